@@ -14,6 +14,7 @@ option(SLUICE_FAILPOINTS "Compile failpoints in (never in a release build)" ON)
 option(SLUICE_JEMALLOC "Allocate with jemalloc" ON)
 option(SLUICE_STATIC_COMMAND "Link dependencies into the command: it starts faster, but misses their security updates" OFF)
 option(SLUICE_TESTS "Build the tests" ON)
+option(SLUICE_COVERAGE "Give each test its own directory of coverage profiles" OFF)
 option(SLUICE_FUZZ "Build the fuzz targets (Clang, with SLUICE_TESTS)" OFF)
 
 include(cmake/warnings.cmake)

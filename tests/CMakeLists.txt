@@ -42,6 +42,11 @@ if(TARGET sluice)
   list(APPEND script_environment SLUICE=$<TARGET_FILE:sluice>)
 endif()
 
+# Under a sanitizer, a sweep takes its sampled form (support/sample.h), unless only its full form reaches some line.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS plan.txt)
+file(STRINGS plan.txt unsampled REGEX "^[a-z].* full$")
+list(TRANSFORM unsampled REPLACE " .*" "")
+
 function(sluice_test area name) # COMMAND...
   set(timeout 900)
   if(DEFINED ENV{SLUICE_LONG})
@@ -50,6 +55,12 @@ function(sluice_test area name) # COMMAND...
   add_test(NAME ${area}.${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/lib/timed ${ARGN})
   set_property(GLOBAL PROPERTY command_of_${area}.${name} ${ARGN})
   set_tests_properties(${area}.${name} PROPERTIES LABELS ${area} TIMEOUT ${timeout} SKIP_RETURN_CODE 77)
+  if(SLUICE_COVERAGE) # one mapped file for each program that the test runs, which all of its processes share
+    set_tests_properties(${area}.${name} PROPERTIES
+      ENVIRONMENT_MODIFICATION LLVM_PROFILE_FILE=set:${PROJECT_BINARY_DIR}/profiles/${area}.${name}/%m%c.profraw)
+  elseif(SLUICE_SANITIZE AND NOT ${area}.${name} IN_LIST unsampled)
+    set_tests_properties(${area}.${name} PROPERTIES ENVIRONMENT_MODIFICATION SLUICE_TEST_SAMPLED=set:1)
+  endif()
 endfunction()
 
 function(sluice_script_test area script interpreter)
@@ -180,7 +191,8 @@ foreach(long cases.test_cases sabotage.test_sabotage log.test_log_crash sim.test
         python.test_parts python.test_python install.test_install docs.test_transcripts s3.test_races s3.test_graph s3.test_soak
         cli.test_modes cli.test_backup cli.test_salvage arrow.test_input read.test_many_fragments compat.test_stored compat.test_manuals
         interop.test_arrow_input cypher.test_tck matrix.test_retries matrix.test_admission matrix.test_privacy serve.test_mcp
-        serve.test_pure_client serve.test_sights serve.test_sharing sim.test_bucket statements.test_statement_processes tree.test_rules)
+        serve.test_pure_client serve.test_sights serve.test_sharing sim.test_bucket statements.test_statement_processes tree.test_rules
+        statements.test_admission explorer.test_browser)
   if(TEST ${long})
     set_tests_properties(${long} PROPERTIES COST 100)
   endif()

@@ -1,38 +1,25 @@
 """usage: python3 scripts/lib/beyond_sanitizers.py ORDINARY-BUILD SANITIZED-BUILD
 
-Prints the tests that the sanitized build's last run does not cover: those that it lacks or skipped in part, and those
-whose source does something else under the sanitizers, such as fewer crash points or no bound on memory. A script that
-only repeats a command less often there counts as covered.
+Prints the tests whose full form the sanitized build's last run has not covered: those that it did not run, skipped in
+part or only sampled, and those that check less under a sanitizer, such as no bound on memory.
 """
 
-import json
-import pathlib
-import re
-import subprocess
 import sys
+from pathlib import Path
 
 from ctest_results import Results
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-DIFFERS = re.compile(r"sanitiz|jemalloc", re.IGNORECASE)
-
-
-def differs(test: str) -> bool:
-    area, name = test.split(".", 1)
-    folder = ROOT / "tests" / area
-    sources = list(folder.glob(name + ".*"))
-    if any(source.suffix == ".c" for source in sources):
-        sources += [helper for helper in folder.glob("*.c") if not helper.name.startswith("test_")]
-    return any(DIFFERS.search(source.read_text()) for source in sources)
+from select_tests import TESTS, tests_of
+from test_plan import SAMPLES, SENSES_SANITIZER, mentions, read_plan
 
 
 def main(ordinary: str, sanitized: str) -> None:
-    results = Results(str(ROOT), sanitized)
-    covered = set(results.status) - {test for test, _ in results.skips()}
-    listed = json.loads(subprocess.check_output(["ctest", "--test-dir", ordinary, "--show-only=json-v1"]))
-    for test in listed["tests"]:
-        if test["name"] not in covered or differs(test["name"]):
-            print(test["name"])
+    results = Results(str(TESTS.parent), sanitized)
+    passed = set(results.status) - {test for test, _ in results.skips()}
+    in_full = {test for test, row in read_plan().items() if row.sanitized == "full"}
+    for test in tests_of(Path(ordinary)):
+        was_sampled = test not in in_full and mentions(test, SAMPLES)
+        if test not in passed or was_sampled or mentions(test, SENSES_SANITIZER):
+            print(test)
 
 
 if __name__ == "__main__":

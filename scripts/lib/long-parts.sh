@@ -20,12 +20,14 @@ long_forms() ( # NAME...
 clang_tests() { # scripts spend their time outside the compiled code
   local tests
   tests=$(printf '%s\n' tests/*/test_*.c tests/cypher/test_*.py | sed -E 's#tests/(.*)/(.*)\..*#\1.\2#' | paste -sd'|')
-  CC=clang build clang && run_tests clang -R "$(any_of "$tests")" -E "$(any_of "${slow[@]}")"
+  CC=clang build clang && run_tests clang -R "$(any_of "$tests")"
 }
 
-sampled_tests() { # HALF: 0 or 1
-  local size=$(((${#sampled[@]} + 1) / 2))
-  test_only asan "${sampled[@]:$1*size:size}"
+sanitized_tests() { # HALF: 0 or 1, of the tests that CI does not run under ASan
+  local all chosen
+  configure asan && all=$(planned all asan) && chosen=$(planned sanitized asan) || return
+  mapfile -t selected < <(grep -vxF "$chosen" <<<"$all" | sed -n "$(($1 + 1))~2p")
+  test_only asan "${selected[@]}"
 }
 
 ceph_tests() { scripts/setup --long && SLUICE_TEST_S3=ceph at_once=$jobs test_only dev s3; }
@@ -43,17 +45,24 @@ with_mounts() { # COMMAND...
   if unshare --mount true 2>/dev/null; then "$@"; else echo "skipped: this part needs root and mounts"; fi
 }
 
-coverage() { # of the named areas and tests, if there are any
-  local status=0 profiles=$PWD/build/coverage/profiles only=(-E "$(any_of "${slow[@]}")")
-  scripts/setup --coverage || return
-  export LLVM_PROFILE_FILE=$profiles/%m%c.profraw # one mapped file for each program, which all of its processes share
-  if [ ${#names[@]} -eq 0 ]; then
-    build coverage || return
-  else
-    build_for coverage "${names[@]}" && compile coverage sluice sluice_shared || return
-    only=(-R "$(any_of "${selected[@]}")")
-  fi
-  rm -rf "$profiles"
-  run_tests coverage "${only[@]}" || status=$?
-  scripts/coverage && return $status
+record_coverage() { # FORM [ctest arguments]: see scripts/lib/line_coverage.py
+  local status=0
+  rm -rf build/coverage/profiles
+  mkdir build/coverage/profiles
+  run_tests coverage "${@:2}" || status=$?
+  mv build/coverage/profiles "build/coverage/$1" && cp build/coverage/times.tsv "build/coverage/$1" && return $status
 }
+
+coverage() ( # of the named areas and tests; or of all, and then it writes tests/plan.txt
+  local sampling
+  export SLUICE_SEED=$fixed_seed LLVM_PROFILE_FILE=$PWD/build/coverage/build.profraw # each test has a file of its own
+  scripts/setup --coverage || return
+  rm -rf build/coverage/{full,sampled}
+  if [ ${#names[@]} -gt 0 ]; then
+    build_for coverage "${names[@]}" && compile coverage sluice sluice_shared &&
+      record_coverage full -R "$(any_of "${selected[@]}")" && scripts/coverage
+    return
+  fi
+  build coverage && record_coverage full && sampling=$(planned sampling coverage | paste -sd'|') &&
+    SLUICE_TEST_SAMPLED=1 record_coverage sampled -R "$(any_of "$sampling")" && scripts/coverage && scripts/coverage --plan
+)

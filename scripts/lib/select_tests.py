@@ -63,18 +63,21 @@ def select(names: list[str], tests: list[str], parts: dict[str, list[str]]) -> l
     return sorted({test for name in names for test in known[name]})
 
 
-def words_of(script: Path) -> set[str]:
-    """The words in those files, among the script and all that it imports from tests/, that use the build directory."""
-    files, words = [script], set()
+def imported_files(script: Path) -> list[Path]:
+    """The script, and all that it imports from tests/."""
+    files = [script]
     for file in files:
-        text = file.read_text()
-        if "BUILD" in text:
-            words.update(re.findall(r"\w+", text))
-        for package, names in re.findall(r"^ *(?:from ([\w.]+) )?import (.+)", text, re.MULTILINE):
+        for package, names in re.findall(r"^ *(?:from ([\w.]+) )?import (.+)", file.read_text(), re.MULTILINE):
             for module in (package, *(f"{package}.{name}" for name in re.findall(r"[\w.]+", names))):
                 paths = {parent / (module.strip(".").replace(".", "/") + ".py") for parent in (TESTS, file.parent)}
                 files += [path for path in paths if path.exists() and path not in files]
-    return words
+    return files
+
+
+def words_of(script: Path) -> set[str]:
+    """The words in those of its files that use the build directory."""
+    texts = (file.read_text() for file in imported_files(script))
+    return {word for text in texts if "BUILD" in text for word in re.findall(r"\w+", text)}
 
 
 def targets_of(build: Path, tests: list[str]) -> list[str]:
