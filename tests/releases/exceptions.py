@@ -259,6 +259,16 @@ def nothing_decides_between_two_pairs(difference):
     return sum(set(pair) <= names for pair in ENDPOINTS) == 2
 
 
+@exception("0.3.0")
+def keys_decide_between_two_pairs(difference):
+    """Of two pairs of columns, an import takes the one that holds keys. 0.3.0 went by their names, and then refused the
+    edges if those were years."""
+    has_two_pairs = any({"source", "from"} <= set(re.findall(r"\w+", text.partition("\n")[0]))
+                        for text in input_files(difference).values())
+    return (errors(difference) == ("CONSTRAINT_ENDPOINT", None) and has_two_pairs
+            and old_said(difference, "column from: there is no"))
+
+
 @exception("0.4.0")
 def two_pairs_of_keys_are_imported(difference):
     """0.4.0 refused edges with two pairs of columns that could be the endpoints. 0.3.0's choice is back."""
@@ -374,6 +384,17 @@ def lost_rows_are_reported(difference):
     has_expired = any(step.kind.endswith("gc") and "keep" in str(step) for step in between)
     reads_rows = re.search(r"^command|^query(?!.*fetch=False)|\['fetch'", str(difference.step))
     return (has_expired or HANDOVER in between) and reads_rows and " RETURN " in str(difference.step)
+
+
+@exception("0.3.0")
+def the_outcome_under_an_expired_id_is_unknown(difference):
+    """If gc has expired the state before an operation's commit, a transaction under its id may be a retry that has seen
+    other rows. Its refusal therefore has committed: null, where 0.3.0 gave false."""
+    uses = earlier_uses(difference)
+    if not uses or (difference.member, difference.old, difference.new) != ("report.committed", False, None):
+        return False
+    between = difference.program[difference.program.index(uses[0]):]
+    return any(step.kind.endswith("gc") and "keep" in str(step) for step in between)
 
 
 @exception("0.4.0")

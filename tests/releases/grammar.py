@@ -8,7 +8,7 @@ Graphs are directories whose names start with "graph". Any change here changes t
 """
 
 import json
-from random import Random
+import random
 
 from releases.inputs import ENDPOINTS, Inputs
 from releases.program import step
@@ -24,7 +24,7 @@ PRODUCTIONS = {
 
 def generate(seed, release):
     """The program of a seed. It uses only what that release offers."""
-    return Generator(Random(seed), tuple(map(int, release.split(".")))).program()
+    return Generator(random.Random(seed), tuple(map(int, release.split(".")))).program()
 
 
 def flags(options):
