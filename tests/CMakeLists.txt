@@ -42,7 +42,7 @@ if(TARGET sluice)
   list(APPEND script_environment SLUICE=$<TARGET_FILE:sluice>)
 endif()
 
-# Under a sanitizer, a sweep takes its sampled form (support/sample.h), unless only its full form reaches some line.
+# Under a sanitizer, scripts/test asks for the sampled forms of sweeps (support/sample.h). The plan exempts some of them.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS plan.txt)
 file(STRINGS plan.txt unsampled REGEX "^[a-z].* full$")
 list(TRANSFORM unsampled REPLACE " .*" "")
@@ -58,8 +58,8 @@ function(sluice_test area name) # COMMAND...
   if(SLUICE_COVERAGE) # one mapped file for each program that the test runs, which all of its processes share
     set_tests_properties(${area}.${name} PROPERTIES
       ENVIRONMENT_MODIFICATION LLVM_PROFILE_FILE=set:${PROJECT_BINARY_DIR}/profiles/${area}.${name}/%m%c.profraw)
-  elseif(SLUICE_SANITIZE AND NOT ${area}.${name} IN_LIST unsampled)
-    set_tests_properties(${area}.${name} PROPERTIES ENVIRONMENT_MODIFICATION SLUICE_TEST_SAMPLED=set:1)
+  elseif(${area}.${name} IN_LIST unsampled)
+    set_tests_properties(${area}.${name} PROPERTIES ENVIRONMENT_MODIFICATION SLUICE_TEST_SAMPLED=unset:)
   endif()
 endfunction()
 

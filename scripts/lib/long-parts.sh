@@ -23,11 +23,11 @@ clang_tests() { # scripts spend their time outside the compiled code
   CC=clang build clang && run_tests clang -R "$(any_of "$tests")"
 }
 
-sanitized_tests() { # HALF: 0 or 1, of the tests that CI does not run under ASan
-  local all chosen
-  configure asan && all=$(planned all asan) && chosen=$(planned sanitized asan) || return
-  mapfile -t selected < <(grep -vxF "$chosen" <<<"$all" | sed -n "$(($1 + 1))~2p")
-  test_only asan "${selected[@]}"
+sanitized_tests() { # HALF: 0 or 1, of the tests whose full form CI does not run under ASan
+  local rest
+  configure asan && rest=$(planned unsanitized asan) || return
+  mapfile -t selected < <(sed -n "$(($1 + 1))~2p" <<<"$rest")
+  unsampled=yes test_only asan "${selected[@]}"
 }
 
 ceph_tests() { scripts/setup --long && SLUICE_TEST_S3=ceph at_once=$jobs test_only dev s3; }

@@ -1,11 +1,11 @@
 """usage: python3 scripts/lib/test_plan.py KIND BUILD
 
-Prints tests of the configured build. The first two kinds come from tests/plan.txt, which scripts/coverage writes.
+Prints tests of the configured build. The first three kinds come from tests/plan.txt, which scripts/coverage writes.
 
     ordinary    those that scripts/test runs
     sanitized   those that CI runs under ASan
+    unsanitized those whose full form it does not run there
     sampling    those that have a sampled form (tests/support/sample.h)
-    all
 """
 
 import re
@@ -78,8 +78,8 @@ def choose(kind: str, tests: list[str], plan: dict[str, Row]) -> list[str]:
     conditions: dict[str, Callable[[str], bool]] = {
         "ordinary": lambda test: is_unknown(test) or plan[test].ordinary,
         "sanitized": lambda test: is_unknown(test) or plan[test].sanitized != "-",
+        "unsanitized": lambda test: test not in plan or plan[test].sanitized in ("-", "sampled"),
         "sampling": lambda test: mentions(test, SAMPLES),
-        "all": lambda test: True,
     }
     return list(filter(conditions[kind], tests))
 

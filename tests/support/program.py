@@ -230,7 +230,7 @@ class ProgramTest(unittest.TestCase):
 
     def done(self, *words, env=None, **options):
         shape = (tuple(re.sub(r"[0-9a-f]*[0-9][0-9a-f-]*", "0", word) for word in words), tuple(sorted(env or {})))
-        if SAMPLED and shape in self.shapes:
+        if SANITIZED and not os.environ.get("SLUICE_LONG") and shape in self.shapes:
             env = {**self.no_leaks, **(env or {})}
         self.shapes.add(shape)
         result = self.run_program(*words, env=env, **options)

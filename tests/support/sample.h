@@ -1,6 +1,6 @@
 /*
- * A sweep that is slow under a sanitizer has a sampled form, which takes only some of its steps. The build chooses
- * the form of each test (tests/cover.txt), and CI also runs the full form of every test.
+ * A sweep that is slow under a sanitizer has a sampled form, which takes only some of its steps. tests/plan.txt chooses
+ * the form under ASan, and CI also runs the full form of every test.
  */
 #ifndef TESTS_SUPPORT_SAMPLE_H
 #define TESTS_SUPPORT_SAMPLE_H
