@@ -185,7 +185,7 @@ static sluice_status add_wildcard(parser *p, const char *text, size_t literal)
     return st_query_add_term(p->query, split.term, p->err);
 }
 
-/* The wildcard, or the words before its final question marks. */
+/* The wildcard, or the words before its final ?. */
 static sluice_status add_wildcard_or_words(parser *p, uint32_t clause, const char *text, size_t literal)
 {
     st_text_query *query = p->query;
@@ -206,10 +206,9 @@ static sluice_status parse_term(parser *p, uint32_t clause, st_datum text)
     double edits = -1;
     PF_TRY(read_suffixes(p, clause, ST_EDITS_MAX, &edits));
     if (literal < text.length) {
-        const size_t marks = strspn((const char *)text.bytes + literal, (const char[]){ST_ANY_CHARACTER, 0});
-        const bool question = literal + marks == text.length;
+        const bool question = literal == text.length - 1 && ((const char *)text.bytes)[literal] == ST_ANY_CHARACTER;
         /* The mark that ends a question of three or more words must not lose its last word. */
-        if (question && marks == 1 && !p->has_operator && p->query->words.count >= 2)
+        if (question && !p->has_operator && p->query->words.count >= 2)
             return st_query_add_words(p->query, clause, (st_datum){text.bytes, literal}, true, p->err);
         if (question && p->fields)
             return add_wildcard_or_words(p, clause, text.bytes, literal);

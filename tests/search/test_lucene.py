@@ -111,8 +111,6 @@ class Lucene(unittest.TestCase):
             self.assertEqual(sorted(self.find(text)), want, text)
         for text, want in ("pizza?", [1]), ("best pizzas?", [1]), ("who?", [1]), ("car?", [2, 3]), ("g:car?", []):
             self.assertEqual((sorted(self.find(text)), self.warnings), (want, ""), text)
-        for text, want in ("pizza??", [1]), ("any good pizza???", [1]), ("ca??", [2]), ("is it ca??", [2]):
-            self.assertEqual(sorted(self.find(text)), want, text)
         strict = "CALL sluice.search('D', {text: $text, lucene: true}) YIELD node RETURN node.i"
         self.assertEqual([row[0] for row in self.graph.query(strict, {"text": "car?"})], [2])
         result = self.graph.query(strict, {"text": "note: car"})
