@@ -223,13 +223,15 @@ done:
 }
 
 /* A damaged file fails the listing, as it would fail the load: nothing shows that it has no other rows. A skipped
- * original is a copy of one that was compared before. */
+ * original is a leftover, or a copy of one that was compared before. */
 static sluice_status skip_contained_namesakes(imp_job *job, const namesakes_list *pairs, sluice_error *err)
 {
     for (size_t i = 0; i < pairs->count; i++) {
         candidate *file = pairs->items[i].files[0];
         const candidate *original = pairs->items[i].files[1];
         wk_likeness likeness = WK_DIFFERENT;
+        if (original->skipped && is_leftover(original->found.path))
+            file->skipped = original->skipped; /* a compressed backup is a backup, whatever it holds */
         if (file->skipped || original->skipped)
             continue;
         PF_TRY(compare_namesakes(job, &pairs->items[i], &likeness, err));

@@ -294,6 +294,9 @@ def _skip_copies(files: list[File], warn: Callable[[str], None]) -> None:
             if original is None or original is file:
                 continue
             compared = compared or original
+            if original.skipped and _LEFTOVER.search(original.name):  # a compressed backup is a backup
+                file.skipped = original.skipped
+                break
             if not original.skipped and (kind := _kind_of_copy(file, original, suffix)):
                 file.skipped = f"{kind} copy of {original.path}"
                 break

@@ -88,7 +88,8 @@ class Paths(ApiTest):
 
     def test_every_route_reads_each_file_once_and_names_the_others(self) -> None:
         read = ["d/a/b/e.csv", "d/a/e.csv", "d/e.csv", "d/f.csv.gz", "r/a/b/e.csv", "r/a/e.csv", "r/e.csv"]
-        skipped = ["d/e.csv~", "d/e.csv.bak", "d/e.csv.tmp", "d/e.csv.gz = d/e.csv", "d/README", "d/0 -> a"]
+        skipped = ["d/e.csv~", "d/e.csv.bak", "d/e.csv.bak.gz", "d/e.csv.tmp"]
+        skipped += ["d/e.csv.gz = d/e.csv", "d/README", "d/0 -> a"]
         skipped += ["d/0.csv -> e.csv", "d/a/cycle -> ..", "d/outside -> ..", "r/a/cycle -> ."]
         put(*read, *skipped, "d/.hidden.csv", "d/_SUCCESS", "r/e.txt")
         os.link("d/e.csv", "d/hard.csv")
