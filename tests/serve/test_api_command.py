@@ -165,9 +165,13 @@ class Command(ApiTest):
         self.serve()
         settings = {"schema": SCHEMA, "tokens": [entry("G-admin", "admin")]}
         self.assertEqual(self.ask("PUT", "/v1/graphs/G", json.dumps(settings), token="operator").status, 201)
-        feed = self.start("changes", self.url(), "--follow")
+        feed = self.start("changes", self.url(), "--follow", "--json")
         self.addCleanup(feed.kill)
         self.until("the feed runs", lambda: any(job["state"] == "running" for job in self.jobs()))
+        # The command's first request does not follow. The second row is too late for that request.
+        for key in 1, 2:
+            self.sluice("load", self.url(), "P=" + self.write("p.csv", f"id,v\n{key},row{key}\n"))
+            self.assertTrue(any(b"row%d" % key in line for line in feed.stdout))
         self.assertEqual(self.ask("DELETE", "/v1/graphs/G", token="operator").status, 200)
         said = self.finish(feed).err
         self.assertIn("the graph was removed (CANCELLED)", said)
