@@ -5,6 +5,7 @@ that have changed since, and the C files that include one of them. It prints all
 changed, or if the checkout lacks that commit.
 """
 
+import functools
 import re
 import subprocess
 import sys
@@ -12,7 +13,11 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-SETTINGS = re.compile(r"\.clang-|ruff\.toml|biome\.json|cmake/warnings\.cmake|scripts/(lint$|lib/lint-exempt)")
+SETTINGS = re.compile(
+    r"\.clang-|ruff\.toml|biome\.json|scripts/(lint$|lib/lint-exempt)|.*tsconfig\.json"
+    r"|(.*/)?CMake|cmake/.*\.cmake"  # they hold the compiler's definitions
+    r"|platform/allocation\.h|tests/support/area\.h"  # the build includes them by an option
+)
 
 
 def changed_since(commit: str) -> set[str] | None:
@@ -27,11 +32,16 @@ def changed_since(commit: str) -> set[str] | None:
     return paths
 
 
+@functools.cache
+def test_areas() -> list[Path]:
+    return [path.relative_to(ROOT) for path in (ROOT / "tests").iterdir() if path.is_dir()]
+
+
 def includes_of(file: str) -> set[str]:
-    """Every path that an #include of the file can mean. The build adds platform/allocation.h to each source."""
+    """Every path that an #include of the file can mean. A test may use the helpers of another area."""
     names = re.findall(r'^\s*#\s*include\s+["<](.+?)[">]', (ROOT / file).read_text(), re.MULTILINE)
-    paths = {str(parent / name) for name in names for parent in (Path(), Path("include"), Path(file).parent)}
-    return paths | {"platform/allocation.h"}
+    parents = [Path(), Path("include"), Path(file).parent, *(test_areas() if file.startswith("tests/") else [])]
+    return {f"{parent}/{name}".removeprefix("./") for name in names for parent in parents}
 
 
 def affected(changed: Iterable[str], includes: Mapping[str, set[str]]) -> set[str]:

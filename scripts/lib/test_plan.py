@@ -25,8 +25,9 @@ HEAD = """\
 #
 # CI runs the full form of every test in one build or the other. A new or changed test runs everywhere.
 """
+ALWAYS_SANITIZED = "fuzz."  # a kept input guards against a memory error, whichever lines it reaches
 SAMPLES = re.compile(r"test_is_sampled|sanitized_sample|SAMPLED|\bsome\(")
-SENSES_SANITIZER = re.compile(r'SANITIZED|"sanitizers"|asan\b|jemalloc')
+SENSES_SANITIZER = re.compile(r'SANITIZED|"sanitizers"|asan\b|jemalloc|JEMALLOC|ifndef __SANITIZE')
 
 
 class Row(NamedTuple):
@@ -77,7 +78,7 @@ def choose(kind: str, tests: list[str], plan: dict[str, Row]) -> list[str]:
 
     conditions: dict[str, Callable[[str], bool]] = {
         "ordinary": lambda test: is_unknown(test) or plan[test].ordinary,
-        "sanitized": lambda test: is_unknown(test) or plan[test].sanitized != "-",
+        "sanitized": lambda test: is_unknown(test) or plan[test].sanitized != "-" or test.startswith(ALWAYS_SANITIZED),
         "unsanitized": lambda test: test not in plan or plan[test].sanitized in ("-", "sampled"),
         "sampling": lambda test: mentions(test, SAMPLES),
     }

@@ -2,8 +2,8 @@
 """The recovery matrix: writer × window × what happens × who comes after it (tests/matrix/cells.py says what must hold).
 
 Windows are generated: every failpoint that the program lists and a traced run of the writer passes. Each run takes one cell
-for every writer, then kills a writer at every failpoint where none has died yet (except under the sanitizers). The commit seeds
-the choice; SLUICE_SEED repeats a run. All cells with SLUICE_LONG=1; SLUICE_MATRIX=REGEX runs those whose names match,
+for every writer, then kills a writer at every failpoint where none has died yet (except under the sanitizers). SLUICE_SEED makes
+the choice. All cells with SLUICE_LONG=1; SLUICE_MATRIX=REGEX runs those whose names match,
 and SLUICE_SHARD=K/N the K-th of N parts.
 """
 

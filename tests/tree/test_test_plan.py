@@ -59,15 +59,21 @@ class Plan(unittest.TestCase):
         for kind in "ordinary", "sanitized":
             self.assertEqual(choose(kind, tests, plan), [changed, new])
 
+    def test_the_inputs_that_fuzzing_kept_always_run_under_asan(self):
+        plan = {"fuzz.replay_csv": Row(checksum("fuzz.replay_csv"), False, "-")}
+        self.assertEqual(choose("sanitized", list(plan), plan), list(plan))
+
     def test_forms_are_found_in_tests_and_their_helpers(self):
         for test in "sim.test_sim", "matrix.test_every_disk", "matrix.test_retries", "mutate.test_variants":
             self.assertTrue(mentions(test, SAMPLES), test)
-        self.assertTrue(mentions("recovery.test_kills_under_pressure", SENSES_SANITIZER))
+        for test in "recovery.test_kills_under_pressure", "fragment.test_deletion":
+            self.assertTrue(mentions(test, SENSES_SANITIZER), test)
         self.assertFalse(mentions("tree.test_rules", SAMPLES) or mentions("search.test_analyzer", SENSES_SANITIZER))
 
     def test_no_planned_test_has_gone(self):
-        """Its lines may have been those of no other planned test."""
-        gone = set(read_plan()) - set(map(unsharded, tests_of(BUILD)))
+        """Its lines may have been those of no other planned test. The coverage run is about to replace the plan."""
+        planned = set() if BUILD.name == "coverage" else set(read_plan())
+        gone = planned - set(map(unsharded, tests_of(BUILD)))
         self.assertEqual(gone, set(), "run scripts/test --long coverage, which writes tests/plan.txt")
 
 
@@ -79,11 +85,13 @@ class ChangedFiles(unittest.TestCase):
     def test_includes_are_found_from_the_root_and_from_the_file(self):
         self.assertIn("tests/shm/step.h", includes_of("tests/shm/step.c"))
         self.assertIn("include/sluice/call.h", includes_of("tests/lib/test_lib_no_memory.c"))
-        self.assertLessEqual({"platform/digest.h", "platform/allocation.h"}, includes_of("platform/digest.c"))
+        self.assertIn("platform/digest.h", includes_of("platform/digest.c"))
+        self.assertIn("tests/load/load_fixture.h", includes_of("tests/matrix/acts.h"))
 
     def test_all_files_count_without_history_or_after_a_change_of_settings(self):
         self.assertIsNone(changed_since("0" * 40))
-        self.assertTrue(all(map(SETTINGS.match, (".clang-tidy", "scripts/lint", "scripts/lib/lint-exempt"))))
+        for path in ".clang-tidy", "scripts/lint", "tests/CMakeLists.txt", "platform/allocation.h":
+            self.assertTrue(SETTINGS.match(path), path)
         self.assertFalse(SETTINGS.match("scripts/lib/linted-commit"))
 
 
