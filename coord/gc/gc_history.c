@@ -1,5 +1,5 @@
 /*
- * Letting go of history (coord/gc/gc_job.h; LESSONS G-03, L-044).
+ * Expires history (coord/gc/gc_job.h).
  *
  * Order, and what stands when it is cut short behind each step:
  *   1 the plan, under the refs lock                                             nothing happened
