@@ -263,8 +263,8 @@ def nothing_decides_between_two_pairs(difference):
 def keys_decide_between_two_pairs(difference):
     """Of two pairs of columns, an import takes the one that holds keys. 0.3.0 went by their names, and then refused the
     edges if those were years."""
-    has_two_pairs = any({"source", "from"} <= set(re.findall(r"\w+", text.partition("\n")[0]))
-                        for text in input_files(difference).values())
+    headers = [set(re.findall(r"\w+", text.partition("\n")[0])) for text in input_files(difference).values()]
+    has_two_pairs = any(sum(set(pair) <= names for pair in ENDPOINTS) == 2 for names in headers)
     return (errors(difference) == ("CONSTRAINT_ENDPOINT", None) and has_two_pairs
             and old_said(difference, "column from: there is no"))
 
@@ -391,7 +391,7 @@ def the_outcome_under_an_expired_id_is_unknown(difference):
     """If gc has expired the state before an operation's commit, a transaction under its id may be a retry that has seen
     other rows. Its refusal therefore has committed: null, where 0.3.0 gave false."""
     uses = earlier_uses(difference)
-    if not uses or (difference.member, difference.old, difference.new) != ("report.committed", False, None):
+    if not uses or (difference.path[-1], difference.old, difference.new) != ("committed", False, None):
         return False
     between = difference.program[difference.program.index(uses[0]):]
     return any(step.kind.endswith("gc") and "keep" in str(step) for step in between)
