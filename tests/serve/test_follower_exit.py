@@ -23,8 +23,8 @@ class FollowerExit(ApiTest):
         self.environment.update(SLUICE_TOKEN="G-read", SLUICE_SOCKET=self.socket_path)
         self.ok("POST", "mutate", insert(0))
 
-    def followers(self) -> list[int]:
-        return [job["id"] for job in self.jobs() if job["state"] == "running"]
+    def followers(self) -> list[str]:
+        return [job["job"] for job in self.jobs() if job["state"] == "running"]
 
     def follow(self, graph: str, *words: str) -> subprocess.Popen[bytes]:
         """Returns when the feed has passed its backlog."""
@@ -39,6 +39,7 @@ class FollowerExit(ApiTest):
         )
         self.addCleanup(lambda: (command.kill(), command.wait()))
         self.until("it follows", lambda: [job["state"] for job in self.jobs()][before:] == ["done", "running"])
+        self.assertEqual(len(self.followers()), 1)
         return command
 
     def cursor_of_head(self) -> str:
