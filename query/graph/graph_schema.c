@@ -1,17 +1,17 @@
 /*
- * Where a write goes: the type for a set of labels, and the column for a value. An open schema grows by what is missing,
- * in a private copy that the commit publishes.
+ * Binds the elements that a statement writes to rows, by the rules of store/element. An open schema grows by what is missing,
+ * in a private copy that the commit publishes. This file keeps the statement's tables in step with that copy, and words the refusals.
  */
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_undo.h"
 #include "store/arrow/list.h"
+#include "store/element/fit.h"
+#include "store/element/route.h"
 #include "store/schema/copy.h"
 #include "store/schema/extra.h"
 #include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
-#include "store/schema/placement.h"
-#include "store/state/retype.h"
 #include <stdio.h>
 
 /* ---- growing ---- */
@@ -50,10 +50,8 @@ sluice_status qy_table_for(qy_graph *graph, uint64_t id, qy_table **ret_table, s
     return SLUICE_OK;
 }
 
-static sluice_status end_placement(qy_graph *graph, bool edge, const uint64_t *id, sluice_status status,
-                                   sluice_error *err)
+static sluice_status end_routing(qy_graph *graph, bool edge, sluice_status status, sluice_error *err)
 {
-    status = status == SLUICE_OK ? st_rules_inherit(graph->grown, *id, err) : status;
     status = status == SLUICE_OK ? qy_table_add(graph, edge, err) : status;
     return status == SLUICE_OK ? status : qy_schema_end(graph, status);
 }
@@ -98,22 +96,14 @@ static sluice_status fail_labels(qy_graph *graph, qy_value labels, const char **
 sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels, sluice_error *err)
 {
     const char **texts;
-    uint32_t own = 0;
     PF_TRY(label_texts(graph, labels.items, labels.length, &texts, err));
-    for (uint32_t i = 0; i < labels.length; i++)
-        own += st_type_has_label(table->type, texts[i]);
-    if (own < st_type_label_count(table->type))
-        PF_TRY(qy_relax_rules(graph, table, -1, err));
-    if (qy_table_stores_labels(table) &&
-        st_scope_extent(&(st_scope){.count = labels.length, .labels = texts}, table->type) != ST_NO_ROWS)
+    const st_scope set = {.count = labels.length, .labels = texts};
+    if (st_type_takes_labels(graph->schema, table->type, &set))
         return SLUICE_OK;
     if (!graph->schema->open)
         return fail_labels(graph, labels, texts, err);
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(qy_schema_end(graph, st_schema_allow_label(graph->grown, table->id, NULL, err)));
-    for (uint32_t i = 0; i < labels.length; i++)
-        PF_TRY(st_schema_allow_label(graph->grown, table->id, texts[i], err));
-    return qy_schema_end(graph, st_rules_inherit(graph->grown, table->id, err));
+    return qy_schema_end(graph, st_route_labels(graph->grown, table->id, &set, err));
 }
 
 sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_table, sluice_error *err)
@@ -129,7 +119,8 @@ sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_tab
     if (!graph->schema->open)
         return fail_labels(graph, labels, texts, err);
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(end_placement(graph, false, &id, st_schema_place_node(graph->grown, texts, labels.length, &id, err), err));
+    const st_scope set = {.count = labels.length, .labels = texts};
+    PF_TRY(end_routing(graph, false, st_route_node(graph->grown, &set, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
 
@@ -161,7 +152,7 @@ sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *labe
                                    to->type->name),
                            st_schema_find(graph->schema, *text) ? NULL : st_schema_nearest(graph->schema, *text), err);
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(end_placement(graph, true, &id, st_schema_place_edge(graph->grown, *text, from->id, to->id, &id, err), err));
+    PF_TRY(end_routing(graph, true, st_route_edge(graph->grown, *text, from->id, to->id, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
 
@@ -192,23 +183,13 @@ static sluice_status check_empty(qy_graph *graph, qy_table *table, int column, b
     return status;
 }
 
-/* Has it a rule that would serve a column of this type? A full-text index keeps its strings. */
-static bool has_rule(const st_type_def *type, uint32_t property, st_type wanted)
+static sluice_status grow_for(qy_graph *graph, const qy_table *table, const st_offer *offer, st_fit fit,
+                              sluice_error *err)
 {
-    bool found = false;
-    for (uint32_t i = 0; i < type->index_count; i++)
-        for (uint32_t k = 0; k < type->indexes[i].count; k++) {
-            if (type->indexes[i].properties[k] != property)
-                continue;
-            if (type->indexes[i].kind == ST_INDEX_TEXT && !st_index_accepts(ST_INDEX_TEXT, wanted))
-                return false;
-            found = true;
-        }
-    for (uint32_t i = 0; i < type->unique_count; i++)
-        for (uint32_t k = 0; k < type->uniques[i].count; k++)
-            if (type->uniques[i].properties[k] == property)
-                return true;
-    return found;
+    if (!st_fit_needs_growth(graph->schema, table->type, offer, fit))
+        return SLUICE_OK;
+    PF_TRY(qy_schema_begin(graph, err));
+    return qy_schema_end(graph, st_fit_grow(qy_graph_view(graph), graph->grown, table->id, offer, fit, err));
 }
 
 sluice_status qy_retype_if_empty(qy_graph *graph, qy_table *table, int column, st_type type, sluice_error *err)
@@ -221,50 +202,24 @@ sluice_status qy_retype_if_empty(qy_graph *graph, qy_table *table, int column, s
     if (!is_empty || qy_graph_may_restore(graph, table->index, column))
         return SLUICE_OK;
     PF_TRY(qy_note_scan(graph, table, err));
-    PF_TRY(qy_schema_begin(graph, err));
-    return qy_schema_end(
-        graph, st_view_retype_property(qy_graph_view(graph), graph->grown, table->id, (uint32_t)column, type, err));
+    return grow_for(graph, table, &(st_offer){.property = column}, (st_fit){ST_FIT_RETYPE, type}, err);
 }
 
-/* CREATE CONSTRAINT and CREATE INDEX add a missing property as a string or a vector. Its first value decides the type. */
-static sluice_status settle_type(qy_graph *graph, qy_table *table, int column, qy_value value, sluice_error *err)
+/* Sets *ret_held to the value as the column would return it, unless the column cannot hold it. */
+static sluice_status match_column(qy_graph *graph, st_type type, qy_value value, st_match *ret_match,
+                                  qy_value *ret_held, sluice_error *err)
 {
-    const st_property *property = &table->type->properties[column];
-    const bool is_vector = st_vector_length(property->type) > 0;
-    st_type type = ST_STRING;
-    if (!graph->schema->open || !st_property_is_inferred(property) || table->settled == property->id ||
-        (!is_vector && (property->type != ST_STRING || value.kind == QY_STRING)))
-        return SLUICE_OK;
-    if (is_vector)
-        type = ST_LIST_OF(ST_FLOAT64);
-    if ((!is_vector && !qy_column_type(value, &type)) || !has_rule(table->type, (uint32_t)column, type))
-        return SLUICE_OK;
-    return qy_retype_if_empty(graph, table, column, type, err);
-}
-
-static bool may_spill(const qy_graph *graph, const qy_table *table, int column)
-{
-    return (graph->schema->open || qy_table_spills(table)) &&
-           st_property_may_spill(graph->schema, table->type, (uint32_t)column);
-}
-
-/* A declared column converts a value as a load does, and so does a vector. An inferred one keeps values as they are. */
-static sluice_status try_column(qy_graph *graph, const qy_table *table, int column, qy_value *value, bool *ret_fits,
-                                sluice_error *err)
-{
-    const st_property *property = &table->type->properties[column];
     qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};
     st_datum_room room = {0};
     st_datum datum = {0};
     qy_fit fit = QY_FIT_NONE;
-    sluice_status status = qy_to_datum(&cx, property->type, *value, &room, &datum, &fit);
-    *ret_fits = fit == QY_FIT_EXACT ||
-                (fit != QY_FIT_NONE && (!st_property_is_inferred(property) || st_vector_length(property->type) > 0 ||
-                                        !may_spill(graph, table, column)));
-    if (status == SLUICE_OK && *ret_fits && (fit != QY_FIT_EXACT || qy_holds_datetime(*value))) {
-        status = qy_from_datum(&cx, property->type, datum, value);
+    sluice_status status = qy_to_datum(&cx, type, value, &room, &datum, &fit);
+    *ret_match = fit == QY_FIT_EXACT ? ST_MATCH_EXACT : fit == QY_FIT_NONE ? ST_MATCH_NONE : ST_MATCH_CONVERTED;
+    *ret_held = value;
+    if (status == SLUICE_OK && fit != QY_FIT_NONE && (fit != QY_FIT_EXACT || qy_holds_datetime(value))) {
+        status = qy_from_datum(&cx, type, datum, ret_held);
         if (status == SLUICE_OK)
-            status = qy_copy(graph, &graph->scratch, *value, value, err);
+            status = qy_copy(graph, &graph->scratch, *ret_held, ret_held, err);
     }
     pf_buffer_free(&room.buffer);
     return status;
@@ -336,58 +291,77 @@ static sluice_status fail_property(qy_graph *graph, const qy_table *table, const
         nearest.best, err);
 }
 
-static sluice_status add_named_column(qy_graph *graph, qy_table *table, const qy_name *name, st_type type,
-                                      sluice_error *err)
-{
-    if (!graph->schema->open || !st_name_is_valid(name->text, name->length, table->type->edge))
-        return SLUICE_OK;
-    const char *text = pf_arena_copy(&graph->scratch, name->text, name->length);
-    if (!text)
-        return pf_fail_memory(err);
-    if (!st_type_takes_column(graph->schema, table->type, text))
-        return SLUICE_OK;
-    PF_TRY(qy_schema_begin(graph, err));
-    return qy_schema_end(graph, st_schema_add_property(graph->grown, table->id, text, type, &(uint32_t){0}, err));
-}
-
 sluice_status qy_want_column(qy_graph *graph, qy_table *table, qy_name *name, st_type type, sluice_error *err)
 {
+    const st_offer offer = {name->text, name->length, -1, .has_type = true, .type = type};
     if (qy_table_column(table, name) >= 0)
         return SLUICE_OK;
-    return graph->schema->open ? add_named_column(graph, table, name, type, err)
-                               : fail_property(graph, table, name, err);
+    const st_fit fit = st_fit_decide(&st_policies[ST_STATEMENT], graph->schema, table->type, &offer);
+    if (fit.kind == ST_FIT_NO_PROPERTY)
+        return fail_property(graph, table, name, err);
+    return fit.kind == ST_FIT_NEW_COLUMN ? grow_for(graph, table, &offer, fit, err) : SLUICE_OK;
+}
+
+typedef struct fitting {
+    st_offer offer;
+    st_fit fit;
+    qy_value held; /* the value as the column would return it */
+} fitting;
+
+static sluice_status decide_fit(qy_graph *graph, qy_table *table, qy_name *name, qy_value value, bool is_settled,
+                                fitting *ret, sluice_error *err)
+{
+    st_offer *offer = &ret->offer;
+    *offer = (st_offer){name->text, name->length, .property = qy_table_column(table, name)};
+    if (offer->property >= 0) {
+        const st_property *property = &table->type->properties[offer->property];
+        offer->is_settled = is_settled || table->settled == property->id;
+        PF_TRY(match_column(graph, property->type, value, &offer->match, &ret->held, err));
+    }
+    offer->has_type = offer->match != ST_MATCH_EXACT && qy_column_type(value, &offer->type);
+    ret->fit = st_fit_decide(&st_policies[ST_STATEMENT], graph->schema, table->type, offer);
+    return SLUICE_OK;
+}
+
+/* Adds or retypes the column if the value calls for that, so the fit is neither of these. */
+static sluice_status fit_value(qy_graph *graph, qy_table *table, qy_name *name, qy_value value, fitting *ret,
+                               sluice_error *err)
+{
+    PF_TRY(decide_fit(graph, table, name, value, false, ret, err));
+    if (ret->fit.kind == ST_FIT_NEW_COLUMN)
+        PF_TRY(grow_for(graph, table, &ret->offer, ret->fit, err));
+    else if (ret->fit.kind == ST_FIT_RETYPE)
+        PF_TRY(qy_retype_if_empty(graph, table, ret->offer.property, ret->fit.type, err));
+    else
+        return SLUICE_OK;
+    return decide_fit(graph, table, name, value, true, ret, err);
 }
 
 sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_value *value, int *ret_column,
                              sluice_error *err)
 {
+    qy_context cx = {.arena = &graph->scratch, .err = err};
     qy_table *table = qy_table_of(graph, row);
-    int column = qy_table_column(table, name);
-    st_type type = ST_STRING;
-    bool fits = false;
+    const int column = qy_table_column(table, name);
+    fitting found = {0};
     if (column < 0 || table->type->properties[column].type != ST_JSON)
-        PF_TRY(qy_check_property(&(qy_context){.arena = &graph->scratch, .err = err}, *value));
-    if (column >= 0)
-        PF_TRY(settle_type(graph, table, column, *value, err));
-    else if (qy_column_type(*value, &type))
-        PF_TRY(add_named_column(graph, table, name, type, err));
-    *ret_column = column = qy_table_column(table, name);
-    if (column >= 0)
-        PF_TRY(try_column(graph, table, column, value, &fits, err));
-    if (fits)
+        PF_TRY(qy_check_property(&cx, *value));
+    PF_TRY(fit_value(graph, table, name, *value, &found, err));
+    if (found.fit.kind == ST_FIT_COLUMN) {
+        *ret_column = found.offer.property;
+        *value = found.held;
         return SLUICE_OK;
-    qy_value old = qy_null(); /* a closed schema lets a row keep a property without a column, but not get one */
-    if (!graph->schema->open && column < 0)
-        PF_TRY(qy_row_property(graph, row, name, &graph->scratch, &old, err));
-    if (column >= 0 && !may_spill(graph, table, column))
-        return fail_type(graph, table->type, &table->type->properties[column], *value, err);
-    if (column < 0 && !graph->schema->open && old.kind == QY_NULL)
-        return fail_property(graph, table, name, err);
-    PF_TRY(qy_check_property(&(qy_context){.arena = &graph->scratch, .err = err}, *value));
-    if (st_spill_needs_growth(graph->schema, table->type, column)) {
-        PF_TRY(qy_schema_begin(graph, err));
-        PF_TRY(qy_schema_end(graph, st_schema_allow_spill(graph->grown, table->id, column, err)));
     }
+    if (found.fit.kind == ST_FIT_WRONG_TYPE)
+        return fail_type(graph, table->type, &table->type->properties[found.offer.property], *value, err);
+    if (found.fit.kind == ST_FIT_NO_PROPERTY) { /* a row may keep a property without a column, but not get one */
+        qy_value old = qy_null();
+        PF_TRY(qy_row_property(graph, row, name, &graph->scratch, &old, err));
+        if (old.kind == QY_NULL)
+            return fail_property(graph, table, name, err);
+    }
+    PF_TRY(qy_check_property(&cx, *value));
+    PF_TRY(grow_for(graph, table, &found.offer, (st_fit){.kind = ST_FIT_EXTRA}, err));
     *ret_column = table->extra_column;
-    return qy_move_to_utc(&(qy_context){.arena = &graph->scratch, .err = err}, *value, false, value);
+    return qy_move_to_utc(&cx, *value, false, value);
 }

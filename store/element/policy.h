@@ -1,0 +1,46 @@
+/*
+ * The differences between the writers of elements.
+ *
+ * An *element* is a node or a relationship as a user writes it: labels and named values. A *row* is the form in which a table
+ * stores it. Statements, mutations and loads turn one into the other by the same rules: route.h chooses the table, and fit.h the
+ * column of each value. Wherever the manual promises that writers differ, the rule asks the writer's policy.
+ */
+#ifndef STORE_ELEMENT_POLICY_H
+#define STORE_ELEMENT_POLICY_H
+
+#include <stdbool.h>
+
+typedef enum st_writer {
+    ST_STATEMENT,
+    ST_LOAD_BY_LABEL,
+    ST_LOAD_BY_TYPE,
+    ST_MUTATION_BY_LABEL,
+    ST_MUTATION_BY_ALIAS, /* it gives a bare name that stands for a label */
+    ST_MUTATION_BY_TYPE,
+    ST_WRITER_COUNT
+} st_writer;
+
+/* Which empty, inferred columns take the type of their first value. */
+typedef enum st_retyping {
+    ST_RETYPES_NONE,
+    ST_RETYPES_RULED, /* a string or vector column that a constraint or an index uses; a vector becomes list<float64> */
+    ST_RETYPES_STRINGS, /* any string column */
+    ST_RETYPES_ANY      /* any string or vector column */
+} st_retyping;
+
+/* To *spill* is to store a value in `_extra` (store/schema/extra.h). Each rule is for an open schema, unless it says otherwise. */
+typedef struct st_policy {
+    bool adds_columns; /* a new property gets a column; otherwise only a shared type accepts it, and spills it */
+    st_retyping retypes;
+    bool converts;        /* an inferred column converts the values that it can; otherwise it spills them unchanged */
+    bool spills_declared; /* a declared column spills a value that it cannot hold, instead of refusing it */
+    bool
+        spills_defaulted; /* an inferred column that has a default spills like any other; otherwise it counts as declared */
+    bool spills_vectors; /* an inferred vector column spills a value that it cannot hold */
+    bool spills_closed;  /* a column spills in a closed schema too, if its type has `_extra` */
+    bool evolves; /* a new property gets a column in a closed schema too. A load with --evolve sets it in its copy */
+} st_policy;
+
+extern const st_policy st_policies[ST_WRITER_COUNT];
+
+#endif
