@@ -14,6 +14,8 @@
 #include "store/schema/nearest.h"
 #include <stdio.h>
 
+#define POLICY (&st_policies[ST_STATEMENT])
+
 /* ---- growing ---- */
 
 sluice_status qy_schema_end(qy_graph *graph, sluice_status status)
@@ -103,7 +105,7 @@ sluice_status qy_allow_labels(qy_graph *graph, qy_table *table, qy_value labels,
     if (!graph->schema->open)
         return fail_labels(graph, labels, texts, err);
     PF_TRY(qy_schema_begin(graph, err));
-    return qy_schema_end(graph, st_route_labels(graph->grown, table->id, &set, err));
+    return qy_schema_end(graph, st_route_labels(POLICY, graph->grown, table->id, &set, err));
 }
 
 sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_table, sluice_error *err)
@@ -120,7 +122,7 @@ sluice_status qy_node_table(qy_graph *graph, qy_value labels, qy_table **ret_tab
         return fail_labels(graph, labels, texts, err);
     PF_TRY(qy_schema_begin(graph, err));
     const st_scope set = {.count = labels.length, .labels = texts};
-    PF_TRY(end_routing(graph, false, st_route_node(graph->grown, &set, &id, err), err));
+    PF_TRY(end_routing(graph, false, st_route_node(POLICY, graph->grown, &set, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
 
@@ -152,7 +154,7 @@ sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *labe
                                    to->type->name),
                            st_schema_find(graph->schema, *text) ? NULL : st_schema_nearest(graph->schema, *text), err);
     PF_TRY(qy_schema_begin(graph, err));
-    PF_TRY(end_routing(graph, true, st_route_edge(graph->grown, *text, from->id, to->id, &id, err), err));
+    PF_TRY(end_routing(graph, true, st_route_edge(POLICY, graph->grown, *text, from->id, to->id, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
 }
 
@@ -296,7 +298,7 @@ sluice_status qy_want_column(qy_graph *graph, qy_table *table, qy_name *name, st
     const st_offer offer = {name->text, name->length, -1, .has_type = true, .type = type};
     if (qy_table_column(table, name) >= 0)
         return SLUICE_OK;
-    const st_fit fit = st_fit_decide(&st_policies[ST_STATEMENT], graph->schema, table->type, &offer);
+    const st_fit fit = st_fit_decide(POLICY, graph->schema, table->type, &offer);
     if (fit.kind == ST_FIT_NO_PROPERTY)
         return fail_property(graph, table, name, err);
     return fit.kind == ST_FIT_NEW_COLUMN ? grow_for(graph, table, &offer, fit, err) : SLUICE_OK;
@@ -319,7 +321,7 @@ static sluice_status decide_fit(qy_graph *graph, qy_table *table, qy_name *name,
         PF_TRY(match_column(graph, property->type, value, &offer->match, &ret->held, err));
     }
     offer->has_type = offer->match != ST_MATCH_EXACT && qy_column_type(value, &offer->type);
-    ret->fit = st_fit_decide(&st_policies[ST_STATEMENT], graph->schema, table->type, offer);
+    ret->fit = st_fit_decide(POLICY, graph->schema, table->type, offer);
     return SLUICE_OK;
 }
 

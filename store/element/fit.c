@@ -28,7 +28,7 @@ static bool copy_name(const st_type_def *type, const st_offer *offer, char name[
 
 static bool spills_new_names(const st_policy *policy, const st_schema *schema, const st_type_def *type)
 {
-    return schema->open && (policy->adds_columns || type->shared);
+    return schema->open && (policy->spills_names || type->shared);
 }
 
 static st_fit fit_new_name(const st_policy *policy, const st_schema *schema, const st_type_def *type,
@@ -70,8 +70,7 @@ static bool wants_other_type(const st_policy *policy, const st_schema *schema, c
     const st_property *property = &type->properties[index];
     const bool is_vector = st_vector_length(property->type) > 0, needs_rule = policy->retypes == ST_RETYPES_RULED;
     if (offer->is_settled || policy->retypes == ST_RETYPES_NONE || !schema->open ||
-        (is_vector ? policy->retypes == ST_RETYPES_STRINGS : property->type != ST_STRING) ||
-        !st_property_is_inferred(property))
+        (is_vector ? !policy->retypes_vectors : property->type != ST_STRING) || !st_property_is_inferred(property))
         return false;
     if (is_vector && needs_rule)
         *ret_type = ST_LIST_OF(ST_FLOAT64);

@@ -20,18 +20,21 @@ typedef enum st_writer {
     ST_WRITER_COUNT
 } st_writer;
 
-/* Which empty, inferred columns take the type of their first value. */
+/* Which empty, inferred string columns take the type of their first value. */
 typedef enum st_retyping {
     ST_RETYPES_NONE,
-    ST_RETYPES_RULED, /* a string or vector column that a constraint or an index uses; a vector becomes list<float64> */
-    ST_RETYPES_STRINGS, /* any string column */
-    ST_RETYPES_ANY      /* any string or vector column */
+    ST_RETYPES_RULED, /* those that a constraint or an index uses */
+    ST_RETYPES_ANY
 } st_retyping;
 
 /* To *spill* is to store a value in `_extra` (store/schema/extra.h). Each rule is for an open schema, unless it says otherwise. */
 typedef struct st_policy {
-    bool adds_columns; /* a new property gets a column; otherwise only a shared type accepts it, and spills it */
+    bool
+        inherits_indexes; /* a type that is new or gains a label declares the indexes of its labels, and gets their columns */
+    bool adds_columns; /* a new property gets a column, if the type has room for one */
+    bool spills_names; /* any type spills a property without a column; otherwise only a shared one does */
     st_retyping retypes;
+    bool retypes_vectors; /* vector columns too; under ST_RETYPES_RULED they become list<float64> */
     bool converts;        /* an inferred column converts the values that it can; otherwise it spills them unchanged */
     bool spills_declared; /* a declared column spills a value that it cannot hold, instead of refusing it */
     bool
