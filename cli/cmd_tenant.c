@@ -20,6 +20,7 @@ enum {
     TENANT_URL,
     TENANT_SCHEMA,
     TENANT_OPEN,
+    TENANT_SHARED_TYPES,
     TENANT_SETTINGS,
     TENANT_FIELDS,
     TENANT_OPTIONS = TENANT_FIELDS + 6
@@ -29,6 +30,7 @@ static const op_field tenant_options[TENANT_OPTIONS] = {
     {"url", 0, OP_TEXT, "URL", "instead: https://HOST:PORT of its API, with an operator's SLUICE_TOKEN", 0},
     {"schema", 0, OP_TEXT, "FILE", "create: the graph's schema (default: no types)", 0},
     {"open", 0, OP_FLAG, NULL, "create: let statements add labels and properties", 0},
+    {"shared-types", 0, OP_FLAG, NULL, "create: like --open, but new labels share one table", 0},
     {"settings", 0, OP_TEXT, "JSON", "create, set: an object of settings; null restores a default", 0},
     {"keep", 0, OP_TEXT, "DURATION", "remove: how long it can be restored (default: the host's keep_removed)", 0},
     {"entry", 0, OP_ID, "ID", "restore, purge: which of several removed graphs of this name", 0},
@@ -79,6 +81,12 @@ static sluice_status read_schema(tenant_call *own, sluice_error *err)
     return parse_object("schema", text->data ? (const char *)text->data : "", text->length, &own->schema, err);
 }
 
+static void put_schema(const tenant_call *own, st_json *json)
+{
+    host_put_new_schema(json, st_tree_root(own->schema), cli_option_value(own->run, TENANT_OPEN)->given,
+                        cli_option_value(own->run, TENANT_SHARED_TYPES)->given);
+}
+
 static sluice_status bind_options(tenant_call *own, sluice_error *err)
 {
     const cli_run *run = own->run;
@@ -86,7 +94,7 @@ static sluice_status bind_options(tenant_call *own, sluice_error *err)
     const char *settings = cli_text_or(run, TENANT_SETTINGS, creates ? "{}" : NULL);
     for (uint32_t i = TENANT_SCHEMA; i < TENANT_OPTIONS; i++) {
         int index = op_field_index(own->call.op, tenant_options[i].name);
-        bool takes = i <= TENANT_OPEN ? creates : i == TENANT_SETTINGS ? own->method->settings : index >= 0;
+        bool takes = i <= TENANT_SHARED_TYPES ? creates : i == TENANT_SETTINGS ? own->method->settings : index >= 0;
         if (!takes && cli_option_value(run, i)->given)
             return refuse(run, "this subcommand takes no --", tenant_options[i].name, err);
         if (index >= 0)
@@ -133,7 +141,7 @@ static sluice_status put_params(tenant_call *own, sluice_error *err)
     st_json_object(&json);
     op_put_text(&json, "graph", own->graph);
     if (own->schema)
-        host_put_new_schema(&json, st_tree_root(own->schema), cli_option_value(own->run, TENANT_OPEN)->given);
+        put_schema(own, &json);
     st_json_name(&json, own->settings ? "settings" : "request");
     if (own->settings)
         op_put_node(&json, st_tree_root(own->settings));
@@ -257,7 +265,7 @@ static sluice_status put_body(const tenant_call *own, pf_buffer *body, sluice_er
     } else if (own->settings) {
         st_json_object(&json);
         if (own->schema)
-            host_put_new_schema(&json, st_tree_root(own->schema), cli_option_value(own->run, TENANT_OPEN)->given);
+            put_schema(own, &json);
         for (const st_node *member = st_tree_root(own->settings)->first; member; member = member->next) {
             st_json_name(&json, member->name);
             op_put_node(&json, member);

@@ -55,6 +55,8 @@ void op_put_operation(op_call *call);             /* "repeated", "operation_id",
 sluice_status op_report_named(op_call *call, uint64_t incarnation, sluice_error *err);
 
 void op_note(op_call *call, const char *fmt, ...) PF_PRINTF(2, 3); /* a warning for the user */
+/* A note with one more member, by which programs recognize it. */
+void op_note_with(op_call *call, const char *member, const char *value, const char *text);
 /* A note with the member "input": a file or its column is not read as the user may expect. */
 void op_note_input(op_call *call, const char *path, const char *text);
 void op_send_receipt(op_call *call);

@@ -166,15 +166,20 @@ void op_note(op_call *call, const char *fmt, ...)
     free(text);
 }
 
+void op_note_with(op_call *call, const char *member, const char *value, const char *text)
+{
+    op_event event;
+    op_put_text(begin_event(&event, "note"), "text", text);
+    op_put_text(&event.json, member, value);
+    send_event(call, &event);
+}
+
 void op_note_input(op_call *call, const char *path, const char *text)
 {
     char *line = NULL;
     if (asprintf(&line, "warning: %s: %s", path, text) < 0)
         return;
-    op_event event;
-    op_put_text(begin_event(&event, "note"), "text", line);
-    op_put_text(&event.json, "input", path);
-    send_event(call, &event);
+    op_note_with(call, "input", path, line);
     free(line);
 }
 

@@ -378,6 +378,8 @@ const char *const *qy_warnings(qy_run *run, size_t *count)
         reported[*count] = mention;
         warnings[(*count)++] = text;
     }
+    if (!run->warning)
+        run->warning = qy_growth_warning(run->graph);
     if (run->warning && !warnings) {
         *count = 1;
         return &run->warning;

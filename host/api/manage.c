@@ -12,7 +12,10 @@ static sluice_status put_settings(api_request *request, const st_node *body, st_
     const st_node *open = creates ? op_member(body, "open") : NULL;
     if (open && open->kind != ST_NODE_BOOL)
         return pf_fail(&request->error, SLUICE_USAGE, "\"open\" must be true or false");
-    const bool opens = open && open->boolean;
+    const st_node *shared_types = creates ? op_member(body, "shared_types") : NULL;
+    if (shared_types && shared_types->kind != ST_NODE_BOOL)
+        return pf_fail(&request->error, SLUICE_USAGE, "\"shared_types\" must be true or false");
+    const bool shares = shared_types && shared_types->boolean, opens = shares || (open && open->boolean);
     if (!body || (creates && (schema ? schema->kind != ST_NODE_OBJECT : !opens)))
         return pf_fail(&request->error, SLUICE_USAGE, "the body must be a JSON object with %s",
                        creates ? "a \"schema\" object, or \"open\": true" : "the settings to change");
@@ -21,10 +24,10 @@ static sluice_status put_settings(api_request *request, const st_node *body, st_
     if (creates && op_given(&request->call, "op-id"))
         op_put_id(json, "operation_id", &op_arg(&request->call, "op-id")->id);
     if (creates)
-        host_put_new_schema(json, schema, opens);
+        host_put_new_schema(json, schema, opens, shares);
     op_put_object(json, "settings");
     for (const st_node *member = body->first; member; member = member->next) {
-        if (member == schema || member == open)
+        if (member == schema || member == open || member == shared_types)
             continue;
         if (strlen(member->name) != member->name_length)
             return pf_fail(&request->error, SLUICE_USAGE, "the name of a setting contains U+0000");

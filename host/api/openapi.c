@@ -23,8 +23,10 @@ static const char bytes[] = "{'schema':{'type':'string','format':'binary'}}";
 
 static const char new_graph[] =
     "{'required':true,'content':{'application/json':{'schema':{'type':'object',"
-    "'description':'The schema or open, and any member of graphs[] in the configuration but path and name',"
-    "'properties':{'schema':{'type':'object'},'open':{'type':'boolean'},'quota':{'type':['string','integer']},"
+    "'description':'The schema, open or shared_types, and any member of graphs[] in the configuration but path and "
+    "name',"
+    "'properties':{'schema':{'type':'object'},'open':{'type':'boolean'},'shared_types':{'type':'boolean'},"
+    "'quota':{'type':['string','integer']},"
     "'tokens':{'type':'array','items':{'type':'object','required':['name','role','sha256'],"
     "'properties':{'name':{'type':'string'},'role':{'enum':['read','write','admin']},"
     "'expires':{'type':'string','format':'date-time'},"

@@ -73,19 +73,22 @@ static sluice_status update_graph(host_managing *request, sluice_error *err)
     return show_graph(request, err);
 }
 
-void host_put_new_schema(st_json *json, const st_node *schema, bool opens)
+void host_put_new_schema(st_json *json, const st_node *schema, bool opens, bool shares)
 {
+    opens |= shares;
     op_put_object(json, "schema");
     if (!schema)
         op_put_json(json, "nodes", "{}");
     for (const st_node *member = schema ? schema->first : NULL; member; member = member->next) {
-        if (opens && strcmp(member->name, "open") == 0)
+        if ((opens && strcmp(member->name, "open") == 0) || (shares && strcmp(member->name, "shared_types") == 0))
             continue;
         st_json_name(json, member->name);
         op_put_node(json, member);
     }
     if (opens)
         op_put_bool(json, "open", true);
+    if (shares)
+        op_put_bool(json, "shared_types", true);
     st_json_object_end(json);
 }
 

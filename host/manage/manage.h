@@ -50,8 +50,9 @@ void host_put_managed(st_json *json, const st_node *result, const char *graph, c
 
 /* ---- settings.c ---- */
 
-/* The member "schema" of create_graph. `schema` is an object, or NULL for no types. */
-void host_put_new_schema(st_json *json, const st_node *schema, bool opens);
+/* The member "schema" of create_graph. `schema` is an object, or NULL for no types. `opens` and `shares` set its
+ * members "open" and "shared_types"; the latter sets both. */
+void host_put_new_schema(st_json *json, const st_node *schema, bool opens, bool shares);
 /* Sets request->graph. With `created`, USAGE for a graph of the configuration. */
 sluice_status host_managed_graph(host_managing *request, bool created, sluice_error *err);
 void host_put_tokens(st_json *json, const host_graph *graph); /* the member "tokens" */

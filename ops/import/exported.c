@@ -263,6 +263,8 @@ sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err
     op_put_object(&json, "schema");
     if (imp_option(job, "open")->given && !schema->open)
         op_put_bool(&json, "open", true);
+    if (imp_option(job, "shared-types")->given)
+        op_put_bool(&json, "shared_types", true);
     st_schema_show_head(&json, schema);
     for (int edges = 0; edges < 2; edges++) {
         op_put_object(&json, edges ? "edges" : "nodes");

@@ -4,6 +4,7 @@
 #include "ops/import/survey.h"
 #include "platform/files/path.h"
 #include "store/schema/extra.h"
+#include "store/schema/placement.h"
 #include "store/schema/rules.h"
 #include <inttypes.h>
 
@@ -139,9 +140,13 @@ static sluice_status parse(imp_job *job, sluice_error *err)
 {
     static const member of_plan[] = {
         {"format", ST_NODE_STRING, false}, {"inputs", ST_NODE_ARRAY, true}, {"schema", ST_NODE_OBJECT, false}, {0}};
-    static const member of_schema[] = {{"nodes", ST_NODE_OBJECT, false},        {"edges", ST_NODE_OBJECT, false},
-                                       {"open", ST_NODE_BOOL, false},           {"rules", ST_NODE_ARRAY, false},
-                                       {"shared_labels", ST_NODE_ARRAY, false}, {0}};
+    static const member of_schema[] = {{"nodes", ST_NODE_OBJECT, false},
+                                       {"edges", ST_NODE_OBJECT, false},
+                                       {"open", ST_NODE_BOOL, false},
+                                       {"rules", ST_NODE_ARRAY, false},
+                                       {"shared_labels", ST_NODE_ARRAY, false},
+                                       {"shared_types", ST_NODE_BOOL, false},
+                                       {0}};
     static const member of_input[] = {{"file", ST_NODE_STRING, true},           {"options", ST_NODE_OBJECT, false},
                                       {"envelope", ST_NODE_BOOL, false},        {"as_text", ST_NODE_BOOL, false},
                                       {"skip_other_rows", ST_NODE_BOOL, false}, {"ignore", ST_NODE_ARRAY, false},
@@ -492,7 +497,10 @@ sluice_status imp_plan_bind(imp_job *job, sluice_error *err)
     const st_node *root = st_tree_root(job->tree);
     PF_TRY(make_schema(job, op_member(root, "schema"), err));
     mark_inferred(job, op_member(root, "schema"));
-    if (imp_option(job, "open")->given && !job->schema->open) {
+    const bool shares = imp_option(job, "shared-types")->given;
+    if (shares)
+        PF_TRY(st_schema_declare_shared(job->schema, err));
+    if (shares || (imp_option(job, "open")->given && !job->schema->open)) {
         job->schema->open = true;
         PF_TRY(st_rules_settle(job->schema, err));
     }

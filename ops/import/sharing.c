@@ -1,6 +1,7 @@
 /*
  * Imports with very many relationship types. A type for each label and pair of node types would be their product, so the
  * labelled edges of such a file go to one shared type per pair (store/schema/placement.h). Later imports of those labels do too.
+ * With --shared-types, any number counts as very many.
  *
  * The labelled nodes of one id space then share a type as well, which leaves few pairs. A label keeps its own type if sharing
  * would change a value's type or repeat a key, or if the request names node types.
@@ -58,7 +59,7 @@ sluice_status imp_count_types(imp_inference *in, bool *ret_too_many, sluice_erro
             PF_TRY(imp_key_add(job, set, &added, err));
             count += added != NULL;
         }
-    *ret_too_many = count > OWN_TYPES_MAX;
+    *ret_too_many = count > OWN_TYPES_MAX || imp_option(job, "shared-types")->given;
     return SLUICE_OK;
 }
 

@@ -120,6 +120,8 @@ static sluice_status put_schema(imp_inference *in, st_json *json, sluice_error *
     op_put_object(json, "schema");
     if (imp_option(in->job, "open")->given)
         op_put_bool(json, "open", true);
+    if (imp_option(in->job, "shared-types")->given)
+        op_put_bool(json, "shared_types", true);
     if (in->job->shared_labels.count > 0)
         st_labels_write(json, "shared_labels", &in->job->shared_labels);
     op_put_object(json, "nodes");

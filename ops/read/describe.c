@@ -5,6 +5,7 @@
 #include "ops/read/label_warning.h"
 #include "platform/array.h"
 #include "store/read/profile.h"
+#include "store/schema/placement.h"
 #include <stdlib.h>
 
 #define SHOWN_BYTES 32u /* of a value that is shown to a person */
@@ -204,6 +205,8 @@ static sluice_status run_describe(op_call *call, sluice_error *err)
     if (type)
         return describe_source(call, type, err);
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    if (call->detail && st_schema_is_multiplied(schema))
+        op_note(call, ST_MULTIPLIED_WARNING);
     if (op_given(call, "by") ? op_number(call, "by") == 1 : call->detail && schema->open)
         return op_describe_labels(call, err);
     for (uint32_t i = 0; i < schema->type_count; i++)

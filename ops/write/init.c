@@ -4,6 +4,7 @@
 #include "store/state/init.h"
 #include "ops/infer/infer.h"
 #include "ops/write/inputs.h"
+#include "store/schema/placement.h"
 #include "store/schema/rules.h"
 #include <string.h>
 
@@ -14,6 +15,7 @@ static const op_field fields[] = {
     {"text", 0, OP_CONTENT, "TEXT", "the schema itself, instead of a file", 0},
     {"infer", 0, OP_FLAG, NULL, "infer the types from the files TYPE=FILE...", 0},
     {"open", 0, OP_FLAG, NULL, "let statements add labels and properties; needs no schema", 0},
+    {"shared-types", 0, OP_FLAG, NULL, "like --open, but new labels share one table: for many sets of labels", 0},
     {"mode", 0, OP_CHOICE, "optimistic|single|queued",
      "concurrent writers: retry on conflict (default), one at a time, or in a queue", 0},
     OP_INPUT_FIELDS,
@@ -21,12 +23,17 @@ static const op_field fields[] = {
     {0},
 };
 
+static bool wants_open(const op_call *call)
+{
+    return op_given(call, "open") || op_given(call, "shared-types");
+}
+
 static sluice_status get_schema(op_call *call, pf_buffer *storage, st_schema **ret_schema, sluice_error *err)
 {
     const char *file = op_text(call, "schema");
     bool infer = op_given(call, "infer");
     bool declared = file || op_given(call, "text");
-    if (infer ? declared : !declared && !op_given(call, "open")) {
+    if (infer ? declared : !declared && !wants_open(call)) {
         pf_fail(err, SLUICE_USAGE, infer ? "--schema and --infer cannot be combined" : "init requires a schema");
         pf_hint(err, "usage: sluice init GRAPH --schema FILE, or: sluice init GRAPH --infer TYPE=FILE..., or: sluice "
                      "init GRAPH --open");
@@ -73,7 +80,9 @@ static sluice_status run_init(op_call *call, sluice_error *err)
     pf_buffer storage = {0};
     pf_id id;
     sluice_status status = get_schema(call, &storage, &schema, err);
-    if (status == SLUICE_OK && op_given(call, "open")) {
+    if (status == SLUICE_OK && op_given(call, "shared-types"))
+        status = st_schema_declare_shared(schema, err);
+    if (status == SLUICE_OK && wants_open(call)) {
         schema->open = true;
         status = st_rules_settle(schema, err);
     }

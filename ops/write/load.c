@@ -4,6 +4,7 @@
 #include "ops/import/import.h"
 #include "ops/write/inputs.h"
 #include "platform/process/watch.h"
+#include "store/schema/placement.h"
 
 static const op_field fields[] = {
     OP_LOAD_FIELDS_WITH(CO_LOAD_CHOICES, "fail on existing keys (default), update them, replace all rows of the types, "
@@ -109,6 +110,9 @@ static void warn(op_call *call, const co_load_result *result)
                 "warning: the input lacks %.*s, so the sync %s its stored values; --keep preserves a property, except "
                 "in changed rows without a key",
                 (int)strcspn(line, "\n"), line, result->receipt.committed ? "removed" : "would remove");
+    if (result->older && result->newer && st_schema_is_multiplied(result->newer) &&
+        !st_schema_is_multiplied(result->older))
+        op_note_with(call, "option", "shared_types", "warning: " ST_MULTIPLIED_WARNING);
     if (result->unlisted && result->rejected > 0)
         op_note(call, "this load was already committed, with %llu rows skipped; they are not listed again",
                 (unsigned long long)result->rejected);

@@ -60,6 +60,8 @@ class Operation:
             self.info.append(event["text"])
             if "input" in event:
                 log(event["text"].removeprefix("warning: "))
+            elif "option" in event:  # as a Python warning, it could become an error and hide the commit
+                logging.getLogger("sluice.schema").warning("%s", event["text"].removeprefix("warning: "))
         elif event["event"] == "reject" and self.rejects is not None:
             self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
         elif event["event"] == "progress" and self.progress is not None:

@@ -174,6 +174,7 @@ class Graph:
         """Creates a graph in the new directory `path` and opens it for writing.
 
         Without a schema the graph is open: statements add labels and properties as they need them.
+        The schema {"shared_types": True} makes an open graph whose labels share one table, for many sets of labels.
         The path ":memory:" means `temporary`, unless such a directory exists; this process can `open` the newest again.
         """
         if _means_temporary(path):

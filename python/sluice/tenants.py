@@ -82,13 +82,19 @@ class Operator:
         """A graph's usage, settings and tokens."""
         return self._ask("show_graph", graph)
 
-    def create(self, graph: str, schema: Document | None = None, *, open: bool = False, **settings: Any) -> None:
+    def create(self, graph: str, schema: Document | None = None, *, open: bool = False, shared_types: bool = False,
+               **settings: Any) -> None:
         """Creates a graph, by default without types. `settings` are members of graphs[] in the configuration.
 
         With `open`, statements add labels and properties.
+        With `shared_types` they do too, and new labels share one table.
         """
         schema = {"nodes": {}} if schema is None else schema
-        self._ask("create_graph", graph, schema={**schema, "open": True} if open else schema, settings=settings)
+        if open or shared_types:
+            schema = {**schema, "open": True}
+        if shared_types:
+            schema = {**schema, "shared_types": True}
+        self._ask("create_graph", graph, schema=schema, settings=settings)
 
     def update(self, graph: str, **settings: Any) -> Document:
         """Changes these settings and keeps the others. None restores a default."""

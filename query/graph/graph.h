@@ -75,6 +75,8 @@ bool qy_graph_is_worth_keeping(const qy_graph *graph);
 /* ---- statistics: estimates, which record nothing ---- */
 
 typedef enum qy_name_kind { QY_NAME_LABEL, QY_NAME_TYPE, QY_NAME_PROPERTY, QY_NAME_CONSTRAINT } qy_name_kind;
+/* A static warning about the types that this graph's writes have added, or NULL. */
+const char *qy_growth_warning(qy_graph *graph);
 /* Does the schema know the name? Always true for a property where rows may hold undeclared ones. For warnings. */
 bool qy_graph_knows(qy_graph *graph, qy_name_kind kind, qy_name *name);
 double qy_graph_estimate_nodes(qy_graph *graph, const qy_names *labels);

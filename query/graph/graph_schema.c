@@ -12,6 +12,7 @@
 #include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
+#include "store/schema/placement.h"
 #include <stdio.h>
 
 #define POLICY (&st_policies[ST_STATEMENT])
@@ -156,6 +157,13 @@ sluice_status qy_edge_table(qy_graph *graph, qy_table *from, const qy_name *labe
     PF_TRY(qy_schema_begin(graph, err));
     PF_TRY(end_routing(graph, true, st_route_edge(POLICY, graph->grown, *text, from->id, to->id, &id, err), err));
     return qy_table_for(graph, id, ret_table, err);
+}
+
+const char *qy_growth_warning(qy_graph *graph)
+{
+    const bool multiplied =
+        graph->grown && st_schema_is_multiplied(graph->grown) && !st_schema_is_multiplied(qy_graph_view(graph)->schema);
+    return multiplied ? ST_MULTIPLIED_WARNING : NULL;
 }
 
 /* ---- properties ---- */

@@ -286,8 +286,7 @@ static sluice_status insert_type(st_schema *schema, st_type_def *type, const pf_
 {
     if (schema->type_count == ST_SCHEMA_TYPES_MAX) {
         pf_fail(err, SLUICE_RESOURCE_LIMIT, "the schema would have more than %u types", ST_SCHEMA_TYPES_MAX);
-        pf_hint(err,
-                "each connected pair of node types takes one; use a graph that has a shared node type from the start");
+        pf_hint(err, "each connected pair of node types takes one; use a graph that was created with --shared-types");
         return SLUICE_RESOURCE_LIMIT;
     }
     st_type_def *types =

@@ -9,6 +9,7 @@
 #include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
+#include "store/schema/placement.h"
 #include "store/schema/rule_forms.h"
 #include "store/value/scalar.h"
 #include <stdarg.h>
@@ -485,16 +486,31 @@ static sluice_status parse_type_def(const st_schema_parser *parser, const st_nod
     return parse_labels(parser, node, type);
 }
 
+/* "shared_types" implies "open". */
+static sluice_status parse_options(const st_schema_parser *parser, const st_node *root, bool *ret_open,
+                                   bool *ret_shares)
+{
+    const st_node *open = st_node_member(root, "open"), *shares = st_node_member(root, "shared_types");
+    if (open)
+        PF_TRY(st_schema_expect(parser, open, ST_NODE_BOOL));
+    if (shares)
+        PF_TRY(st_schema_expect(parser, shares, ST_NODE_BOOL));
+    *ret_shares = shares && shares->boolean;
+    *ret_open = open ? open->boolean : *ret_shares;
+    if (*ret_shares && !*ret_open)
+        return st_schema_fault(parser, shares, SLUICE_INPUT_SYNTAX,
+                               "only an open schema can have this option: remove \"open\": false");
+    return SLUICE_OK;
+}
+
 static sluice_status parse_root(const st_schema_parser *parser, const st_node *root, st_schema *schema)
 {
-    static const char *const members[] = {"nodes", "edges", "open", "rules", "shared_labels", NULL};
+    static const char *const members[] = {"nodes", "edges", "open", "rules", "shared_labels", "shared_types", NULL};
     void *array = NULL;
     PF_TRY(st_schema_expect_members(parser, root, members));
     const st_node *nodes = st_node_member(root, "nodes"), *edges = st_node_member(root, "edges");
-    const st_node *open = st_node_member(root, "open");
-    if (open)
-        PF_TRY(st_schema_expect(parser, open, ST_NODE_BOOL));
-    schema->open = open && open->boolean;
+    bool shares = false;
+    PF_TRY(parse_options(parser, root, &schema->open, &shares));
     if (!nodes && !schema->open)
         return st_schema_fault(parser, root, SLUICE_INPUT_SYNTAX, "\"nodes\" is missing");
     if (nodes)
@@ -511,6 +527,8 @@ static sluice_status parse_root(const st_schema_parser *parser, const st_node *r
         PF_TRY(parse_type_def(parser, node, schema, false));
     for (const st_node *node = edges ? edges->first : NULL; node; node = node->next)
         PF_TRY(parse_type_def(parser, node, schema, true));
+    if (shares)
+        PF_TRY(st_schema_declare_shared(schema, parser->err));
     PF_TRY(parse_label_list(parser, st_node_member(root, "shared_labels"), &schema->shared_labels));
     PF_TRY(st_rules_parse(parser, st_node_member(root, "rules"), schema));
     return st_rules_settle(schema, parser->err);

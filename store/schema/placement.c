@@ -7,12 +7,13 @@
 #include "store/schema/grow.h"
 #include "store/schema/rules.h"
 
-#define NODE_TYPES     120u  /* at least */
-#define OWN_TYPES      1024u /* of both kinds: all that release 0.3.0 allows, whose programs may use their names */
-#define PAIRED_TYPES   252u  /* node types whose pairs all fit */
-#define CROWDED_TYPES  8192u
-#define COLUMNS        1000u
-#define SHARED_COLUMNS 32u /* each costs space in every row; properties with a rule may have as many again */
+#define NODE_TYPES       120u  /* at least */
+#define OWN_TYPES        1024u /* of both kinds: all that release 0.3.0 allows, whose programs may use their names */
+#define PAIRED_TYPES     252u  /* node types whose pairs all fit */
+#define CROWDED_TYPES    8192u
+#define MULTIPLIED_TYPES 256u /* edge types */
+#define COLUMNS          1000u
+#define SHARED_COLUMNS   32u /* each costs space in every row; properties with a rule may have as many again */
 
 _Static_assert((PAIRED_TYPES + 1) * (PAIRED_TYPES + 2) + OWN_TYPES <= ST_SCHEMA_TYPES_MAX, "their pairs fit");
 
@@ -106,13 +107,31 @@ const st_type_def *st_node_type_for(const st_schema *schema, const char *const *
     return type && can_hold(type, &set) ? type : NULL;
 }
 
-bool st_schema_shares_nodes(const st_schema *schema)
+bool st_schema_has_shared_nodes(const st_schema *schema)
 {
-    const uint32_t count = count_node_types(schema);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < schema->type_count && !schema->types[i].edge; i++)
         if (schema->types[i].shared)
             return true;
-    return is_crowded(schema) || count >= budget(schema->type_count < OWN_TYPES ? OWN_TYPES : NODE_TYPES);
+    return false;
+}
+
+bool st_schema_shares_nodes(const st_schema *schema)
+{
+    return st_schema_has_shared_nodes(schema) || is_crowded(schema) ||
+           count_node_types(schema) >= budget(schema->type_count < OWN_TYPES ? OWN_TYPES : NODE_TYPES);
+}
+
+sluice_status st_schema_declare_shared(st_schema *schema, sluice_error *err)
+{
+    uint64_t table = 0;
+    schema->open = true;
+    if (st_schema_has_shared_nodes(schema))
+        return SLUICE_OK;
+    PF_TRY(st_schema_add_shared_type(schema, 0, 0, &table, err));
+    st_type_def *type = &schema->types[count_node_types(schema) - 1];
+    PF_ASSERT(type->table == table && type->property_count == 1);
+    type->table = type->properties[0].id = 0; /* it gets its ids with the other types */
+    return SLUICE_OK;
 }
 
 sluice_status st_schema_place_node(st_schema *schema, const char *const *labels, uint32_t count, uint64_t *ret_table,
@@ -206,6 +225,14 @@ sluice_status st_schema_place_edge(st_schema *schema, const char *label, uint64_
     else
         PF_TRY(st_schema_add_shared_type(schema, from, to, ret_table, err));
     return type && !type->shared ? SLUICE_OK : st_labels_add(&schema->shared_labels, label, err);
+}
+
+bool st_schema_is_multiplied(const st_schema *schema)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; schema->open && i < schema->type_count && count < MULTIPLIED_TYPES; i++)
+        count += schema->types[i].edge && !schema->types[i].shared && st_has_generated_key(&schema->types[i]);
+    return count == MULTIPLIED_TYPES;
 }
 
 /* ---- properties ---- */

@@ -5,7 +5,11 @@
  * Later ones go to shared types: one for nodes, and one for each pair of node types. A schema is *crowded* if it has
  * thousands of types, and more pairs of node types than ST_SCHEMA_TYPES_MAX. Then new nodes of known labels go to the shared
  * type too, so only relationships between older nodes can reach that limit. Doing so sooner gains no speed, and would hide nodes
- * from readers that name a type. A schema that declares a shared type has it used from the start.
+ * from readers that name a type.
+ *
+ * A schema that declares a shared type has it used from the start, which is what the option "shared_types" of a new graph
+ * does. That cannot be the default. A type's name keeps a row whose labels change, and schemas and exports list the type.
+ * An alias (store/labels/source.h) follows the labels, and is not listed.
  */
 #ifndef STORE_SCHEMA_PLACEMENT_H
 #define STORE_SCHEMA_PLACEMENT_H
@@ -36,6 +40,17 @@ void st_pair_index_free(st_pair_index *index);
 bool st_type_is_exactly(const st_type_def *type, const st_scope *set);
 /* Would a new set of labels go to the shared type? */
 bool st_schema_shares_nodes(const st_schema *schema);
+/* Opens a schema that has no ids yet, and adds a shared node type unless it has one. Pointers to its types become invalid,
+ * and the caller settles its rules. */
+sluice_status st_schema_declare_shared(st_schema *schema, sluice_error *err);
+bool st_schema_has_shared_nodes(const st_schema *schema);
+/* Do relationships have so many types of their own that "shared_types" would be much faster? A write reports
+ * ST_MULTIPLIED_WARNING if this becomes true through it. */
+bool st_schema_is_multiplied(const st_schema *schema);
+#define ST_MULTIPLIED_WARNING                                                                                          \
+    "the graph has hundreds of tables, one for each relationship type between two sets of labels, which slows loads "  \
+    "and "                                                                                                             \
+    "traversals; create such a graph with --shared-types, or with the schema {\"shared_types\": true}"
 /* May the type get a column for this property? Otherwise its values spill (extra.h). */
 bool st_type_takes_column(const st_schema *schema, const st_type_def *type, const char *name);
 
