@@ -21,6 +21,7 @@
 #include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
+#include "store/schema/placement.h"
 #include "store/state/init.h"
 
 #define NAMES_SHOWN   64 /* bytes of type names after which a message lists no more */
@@ -38,6 +39,7 @@ static const op_field fields[] = {
     {"drop-duplicates", 0, OP_FLAG, NULL, "load identical node rows once", 0},
     OP_LOAD_FIELDS,
     {"open", 0, OP_FLAG, NULL, "let statements add labels and properties to the new graph", 0},
+    {"shared-types", 0, OP_FLAG, NULL, "like --open, but labels share tables: for many sets of labels", 0},
     {0},
 };
 
@@ -330,6 +332,12 @@ static void put_steps(const co_load_result *result, st_json *json)
 /* Opening a schema extends its constraints from types to labels, and a load does not check the stored rows for that. */
 static sluice_status check_opening(const imp_job *job, sluice_error *err)
 {
+    if (imp_option(job, "shared-types")->given && job->base && job->base->type_count > 0 &&
+        !(job->base->open && st_schema_has_shared_nodes(job->base))) {
+        pf_fail(err, SLUICE_USAGE, "--shared-types cannot change a graph that already has types");
+        pf_hint(err, "import into a new graph, or add \"shared_types\": true to this one's schema with `schema apply`");
+        return SLUICE_USAGE;
+    }
     if (!imp_option(job, "open")->given || !job->base || job->base->open || job->base->type_count == 0)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "--open cannot open a graph that already has types");
