@@ -49,6 +49,21 @@ class FirstSteps(ManagedTest):
             self.assertRegex(self.fails("INPUT_SYNTAX", change, name, weight="secret").message, "not a string$")
         self.end()
 
+    def test_a_tenant_is_created_with_shared_types(self) -> None:
+        self.manage()
+        self.command("tenant", "create", "a", "--shared-types", "--socket", self.socket_path)
+        url, env = f"http://127.0.0.1:{self.port}", {"SLUICE_TOKEN": "operator"}
+        self.command("tenant", "create", "b", "--shared-types", "--url", url, env=env)
+        self.operator.create("c", {**SCHEMA, "open": False}, shared_types=True)
+        for value, status in ((1, 400), (False, 400), (True, 201)):
+            body, headers = json.dumps({"shared_types": value}), {"Content-Type": "application/json"}
+            self.assertEqual(self.ask("PUT", "/v1/graphs/d", body, headers, token="operator").status, status)
+        for name in "abcd":
+            graph = self.client_of(name)
+            graph.query("CREATE (:New), (:New:X)")
+            self.assertEqual(graph.count("shared"), 2)
+        self.end()
+
     def test_an_analyst_gets_early_warnings_and_a_timeout(self) -> None:
         self.manage()
         self.operator.create("a", open=True)
