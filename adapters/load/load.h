@@ -33,6 +33,7 @@ typedef struct co_load_input {
     const wk_source *source;   /* its plain bytes, which are a part of `scratch` */
     wk_remap remap;
     const st_type_def *planned; /* the type that remap.inferred describes, which another writer may change; or NULL */
+    const char *given_name;     /* the label under which its rows were given, for messages; NULL: `type` */
 } co_load_input;
 
 #define CO_LOAD_ALL UINT64_C(1000000) /* 100% */
@@ -55,7 +56,7 @@ typedef struct co_load_options {
     bool detach;               /* delete, sync: also the edges of deleted nodes */
     const char *where;         /* sync: the filter of the rows that it covers; NULL: all */
     co_load_limit max_deleted; /* sync */
-    const char *const *keep;   /* sync: each is PROPERTY or TYPE.PROPERTY */
+    const char *const *keep;   /* sync: each is PROPERTY or NAME.PROPERTY (worker/load/keep.h) */
     uint32_t keep_count;
     unsigned workers;         /* 0: SLUICE_WORKERS, else the machine's processors */
     uint64_t memory;          /* anonymous memory of all processes of the job; 0: half of what there is */
@@ -98,15 +99,15 @@ typedef struct co_load_result {
     } * bare;
     char *unknown; /* the columns that ignore_unknown skipped, one on each line; NULL: none */
     bool unlisted; /* repeated: what the first run left out is counted, and not named again */
-    char *emptied; /* sync: each TYPE.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
+    char *emptied; /* sync: each NAME.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
     st_evolution steps;       /* of the schema, unless it is repeated */
     st_schema *older, *newer; /* which the steps point into */
 } co_load_result;
 void co_load_result_free(co_load_result *result); /* its insides; safe on a zeroed one */
 
-/* Marks the columns of a type that a sync keeps, in a zeroed array. Returns their number, without members of the key. */
-struct wk_kept;
-uint32_t co_load_list_kept(const co_load_options *options, const st_type_def *type, struct wk_kept *kept);
+/* The columns of a type, without its key, whose values a sync keeps in all rows. `_extra` counts if --keep names anything. */
+sluice_status co_load_count_kept(const co_load_options *options, const st_schema *schema, const st_type_def *type,
+                                 uint32_t *ret_count, sluice_error *err);
 
 /* Runs a load in an embedded pool of workers. A missing input file is USAGE. */
 sluice_status co_load(const co_load_options *options, co_load_result *ret_result, sluice_error *err);

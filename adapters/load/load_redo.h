@@ -50,7 +50,7 @@ typedef struct load_redo_type {
     /* Set by the mode's `open`: */
     st_row_set **vanished; /* places of the rows that the input removes. NULL: the mode removes none */
     st_row_set **removed;  /* of those, and of the edges that go with their nodes */
-    const wk_kept *kept;
+    const wk_keep *keep;   /* see wk_upsert */
 } load_redo_type;
 
 typedef struct load_redo {

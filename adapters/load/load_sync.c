@@ -2,6 +2,7 @@
  * Loads that make types equal to their input, and write only the differences (--mode sync).
  *
  *   | phase       | task                         | result                                                    |
+ *   | members     | a chunk of a type's records  | the names in their `_extra` (worker/load/given.h)         |
  *   | fingerprint | a slice of either side       | its rows that meet the filter (worker/load/diff.h)        |
  *   | compare     | a range of fingerprints      | the vanished rows, and a list of added and updated ones   |
  *   | orphans     | an endpoint of an edge type  | the remaining edges of vanished nodes                     |
@@ -17,10 +18,10 @@
 #include "worker/load/complete.h"
 #include <stdio.h>
 
-enum step { TYPES = 1, SLICES, VANISHED, REMOVED }; /* each but the first reads the results of a phase */
+enum step { TYPES = 1, MEMBERS, SLICES, VANISHED, REMOVED }; /* each but the first reads the results of a phase */
 static sluice_status state_get(load_job *job, enum step step, sluice_error *err);
 
-/* ---- fingerprints ---- */
+/* ---- types ---- */
 
 static sluice_status open_filter(const load_job *job, const st_type_def *type, st_filter **ret_filter,
                                  sluice_error *err)
@@ -36,12 +37,33 @@ static sluice_status open_filter(const load_job *job, const st_type_def *type, s
     return status == SLUICE_OK ? st_filter_see_members(*ret_filter, type, err) : status;
 }
 
+static load_sync_type *sync_of_item(const load_job *job, uint32_t item)
+{
+    return load_sync_of(job, job->files[job->catalogue.items[item].argument].columns.type);
+}
+
+/* Members matter only where stored rows may have some. */
+static sluice_status list_tallied(load_job *job, sluice_error *err)
+{
+    load_sync_state *state = job->plan.state;
+
+    for (uint32_t item = 0; item < job->catalogue.count; item++) {
+        if (job->catalogue.items[item].add.fragment.rows == 0)
+            continue;
+        const wk_diff *diff = &sync_of_item(job, item)->diff;
+        if (diff->buckets > 0 && st_type_spills(diff->type))
+            PF_TRY(PF_ARRAY_PUSH(&state->tallied, err, item));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status open_types(load_job *job, sluice_error *err)
 {
     load_sync_state *state = job->plan.state;
     const st_schema *schema = job->payload.schema;
 
     PF_TRY(PF_NEW(state->types, schema->type_count, err));
+    PF_TRY(load_sync_open_keep(job->spec->options, schema, &state->keep, err));
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++) {
         load_sync_type *sync = load_sync_of(job, type);
         PF_TRY(st_row_set_new(&sync->vanished, err));
@@ -56,23 +78,70 @@ static sluice_status open_types(load_job *job, sluice_error *err)
                                .catalogue = &job->catalogue,
                                .filter = sync->filter,
                                .covered = load_basis_covered(job->spec->options->basis, type->table),
+                               .keep = &state->keep,
                                .plan = job->plan.number,
                                .seed = pf_xxh64_of(&job->plan.commit, sizeof job->plan.commit),
                                .slice_rows = load_slice_rows()};
         PF_TRY(st_table_reader_get(job->plan.base, type->table, &sync->diff.reader, err));
         PF_TRY(wk_diff_open(&sync->diff, err));
-        PF_TRY(load_sync_open_kept(job, sync, err));
         state->slices += sync->diff.slice_count;
+    }
+    return list_tallied(job, err);
+}
+
+/* ---- the members that records give ---- */
+
+static sluice_status tally_members(void *context, co_task *task, sluice_error *err)
+{
+    load_job *job = context;
+    wk_member_tally tally = {0};
+
+    PF_TRY(state_get(job, TYPES, err));
+    const uint32_t item = ((const load_sync_state *)job->plan.state)->tallied.items[task->index];
+    sluice_status status = wk_tally_add_chunk(&tally, &job->runner.spool, sync_of_item(job, item)->diff.type,
+                                              &job->catalogue.items[item], err);
+    if (status == SLUICE_OK)
+        status = co_put(&task->result, tally.counts.items, tally.counts.count * sizeof *tally.counts.items, err);
+    wk_tally_free(&tally);
+    return status;
+}
+
+static sluice_status collect_members(void *context, uint32_t task, co_result *result, sluice_error *err)
+{
+    const load_job *job = context;
+    load_sync_type *sync = sync_of_item(job, ((const load_sync_state *)job->plan.state)->tallied.items[task]);
+    const co_result counts = co_take(result);
+    wk_member_count count;
+
+    for (size_t at = 0; at + sizeof count <= counts.length; at += sizeof count) {
+        memcpy(&count, counts.data + at, sizeof count);
+        PF_TRY(wk_tally_add(&sync->members, count, err));
     }
     return SLUICE_OK;
 }
+
+static const co_task_phase members_phase = {
+    "members", tally_members, collect_members, .id = 95, .input = &load_plan_input, .after = load_after_result};
+
+static sluice_status read_members(load_job *job, sluice_error *err)
+{
+    load_sync_state *state = job->plan.state;
+
+    PF_TRY(co_phase_collect(&job->runner, &members_phase, (uint32_t)state->tallied.count, err));
+    for (load_sync_type *sync = state->types; sync < state->types + job->payload.schema->type_count; sync++)
+        if (sync->diff.type)
+            PF_TRY(load_sync_open_kept(job, sync, err));
+    return SLUICE_OK;
+}
+
+/* ---- fingerprints ---- */
 
 static sluice_status fingerprint(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
     wk_diff_slice slice;
 
-    PF_TRY(state_get(job, TYPES, err));
+    PF_TRY(state_get(job, MEMBERS, err));
     const load_sync_type *sync = load_sync_of(job, job->payload.schema->types);
     while (task->index >= sync->first_slice + sync->diff.slice_count)
         sync++;
@@ -178,7 +247,7 @@ static sluice_status match(load_job *job, wk_complete *slice, uint32_t item, slu
 
     PF_TRY(state_get(job, SLICES, err));
     const load_sync_type *sync = load_sync_of(job, slice->type);
-    slice->kept = sync->kept;
+    slice->keep = sync->diff.keep;
     for (uint64_t i = 0; i < slice->high - slice->low; i++)
         places[i] = sync->diff.buckets > 0 ? WK_COMPLETE_PASSED : WK_MATCH_NONE; /* else the base has no rows */
     for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins && status == SLUICE_OK; join++) {
@@ -304,11 +373,14 @@ static void drop(load_job *job)
 
     for (uint32_t i = 0; state->types && i < job->payload.schema->type_count; i++) {
         wk_diff_close(&state->types[i].diff);
+        wk_tally_free(&state->types[i].members);
         st_filter_free(state->types[i].filter);
         st_row_set_free(state->types[i].vanished);
         st_row_set_free(state->types[i].removed);
     }
     free(state->types);
+    free(state->tallied.items);
+    wk_keep_close(&state->keep);
     load_upsert_drop(job);
     *state = (load_sync_state){0};
 }
@@ -322,6 +394,9 @@ static sluice_status state_get(load_job *job, enum step step, sluice_error *err)
         switch ((enum step)++ state->known) {
         case TYPES:
             status = open_types(job, err);
+            break;
+        case MEMBERS:
+            status = read_members(job, err);
             break;
         case SLICES:
             status = read_slices(job, err);
@@ -355,6 +430,8 @@ static sluice_status find_changes(load_job *job, sluice_error *err)
     PF_TRY(refuse_names(job, err));
     job->runner.attempt.litter = true; /* the staged rows */
     PF_TRY(state_get(job, TYPES, err));
+    PF_TRY(co_phase_run(&job->runner, &members_phase, (uint32_t)state->tallied.count, err));
+    PF_TRY(state_get(job, MEMBERS, err));
     PF_TRY(load_sync_check_keep(job, err));
     PF_TRY(co_phase_run(&job->runner, &fingerprint_phase, state->slices, err));
     PF_TRY(state_get(job, SLICES, err));
@@ -387,8 +464,9 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
 const load_mode load_sync = {.needs_key = true,
                              .strict = true,
                              .lists_absent = true,
-                             .phases = (const co_task_phase *const[]){&fingerprint_phase, &compare_phase,
-                                                                      &orphans_phase, &load_complete_phase, NULL},
+                             .phases =
+                                 (const co_task_phase *const[]){&members_phase, &fingerprint_phase, &compare_phase,
+                                                                &orphans_phase, &load_complete_phase, NULL},
                              .state_size = sizeof(load_sync_state),
                              .drop = drop,
                              .before = find_changes,

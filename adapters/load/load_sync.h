@@ -11,7 +11,7 @@
 typedef struct load_sync_type {
     wk_diff diff; /* zeroed if no input names the type */
     st_filter *filter;
-    wk_kept *kept;                    /* per column */
+    wk_member_tally members;          /* of its records; empty unless it has stored rows */
     uint32_t first_slice, first_join; /* the numbers of its first tasks */
     uint64_t covered;                 /* stored rows that meet the filter */
     /* Places in the base: */
@@ -22,7 +22,9 @@ typedef struct load_sync_type {
 typedef struct load_sync_state {
     load_upsert_state upsert;
     load_sync_type *types; /* per type of the schema */
-    unsigned known;        /* how many of the steps in load_sync.c this process has taken */
+    wk_keep keep;
+    PF_ARRAY(uint32_t) tallied; /* per task of the phase `members`: its staged item */
+    unsigned known;             /* how many of the steps in load_sync.c this process has taken */
     uint32_t slices, joins;
     struct load_orphan {         /* an edge that would lose an endpoint, and that the request does not delete */
         const st_type_def *type; /* NULL: there is none */
@@ -46,11 +48,40 @@ sluice_status load_sync_check_share(const co_load_limit *limit, const char *name
                                     sluice_error *err);
 sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted, sluice_error *err);
 
-/* load_sync_keep.c */
-int load_sync_find_kept(const st_type_def *type, const char *name); /* PROPERTY or TYPE.PROPERTY; -1 if it has none */
+/* ---- load_sync_keep.c ---- */
+
+/* As wk_keep_open, with the load's options. */
+sluice_status load_sync_open_keep(const co_load_options *options, const st_schema *schema, wk_keep *ret_keep,
+                                  sluice_error *err);
+/* Sets diff.given and diff.kept, once `members` is complete. */
+sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err);
+typedef enum load_lacking { LOAD_ALL_RECORDS, LOAD_SOME_CHUNK, LOAD_SOME_RECORD } load_lacking;
+/* A bit for each column that so many records of the type lack. The plan owns them. */
+sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, load_lacking among,
+                                     const uint8_t **ret_bits, sluice_error *err);
+typedef struct load_synced {
+    const st_type_def *type;
+    const wk_member_tally *members; /* of its records; may be NULL */
+} load_synced;
+/* The first argument of --keep that means no column, stored member or given member of these types; or NULL. */
+sluice_status load_sync_find_unknown(const wk_keep *keep, const co_load_options *options, st_snapshot *base,
+                                     const load_synced *types, size_t count, const char **ret_argument,
+                                     sluice_error *err);
+sluice_status load_sync_check_keep(load_job *job, sluice_error *err);
+
+/* ---- load_sync_emptied.c ---- */
+
+typedef struct load_emptied_lines { /* zeroed, except for the first two members */
+    const co_load_options *options;
+    const st_schema *schema;
+    pf_buffer text; /* see co_load_result */
+    pf_number_map hashes;
+    PF_ARRAY(st_source *) sources; /* of the names that the inputs were given */
+} load_emptied_lines;
+sluice_status load_emptied_add(load_emptied_lines *lines, const st_type_def *type, const wk_emptied *emptied,
+                               sluice_error *err);
+void load_emptied_free(load_emptied_lines *lines);
 sluice_status load_sync_put_emptied(load_job *job, const pf_buffer *lines, sluice_error *err); /* under job->outcome */
-sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err); /* also sets diff.ignored */
-sluice_status load_sync_check_keep(const load_job *job, sluice_error *err);
 sluice_status load_sync_note_emptied(load_job *job, sluice_error *err); /* the leader, once the rows are complete */
 /* The owner: sets co_load_result.emptied, if the plan of this commit has noted any. */
 sluice_status load_sync_read_emptied(const wk_spool *spool, const pf_id *commit, char **ret_lines, sluice_error *err);

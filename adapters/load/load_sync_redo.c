@@ -207,7 +207,7 @@ static sluice_status open_type(load_redo *redo, load_redo_type *of, sluice_error
     (void)err;
     of->vanished = &sync->vanished;
     of->removed = &sync->removed;
-    of->kept = sync->kept;
+    of->keep = sync->diff.keep;
     sync->diff.reader = sync->diff.type ? of->base.reader : NULL;
     return SLUICE_OK;
 }

@@ -103,7 +103,7 @@ static sluice_status declare_sync(load_job *job, co_write *write, const load_wid
         PF_TRY(ad_gate_table(write, type->table, false, err));
         PF_TRY(co_read_set_add(&write->reads, &(co_read){CO_READ_ROW, {.table = type->table, .whole = true}}, err));
     }
-    return load_sync_put_emptied(job, &diff->emptied, err);
+    return load_sync_put_emptied(job, &diff->emptied.text, err);
 }
 
 static sluice_status plan_diff(load_job *job, co_write *write, load_wide_diff *diff, sluice_error *err)

@@ -11,7 +11,7 @@
 #ifndef ADAPTERS_LOAD_LOAD_WIDE_H
 #define ADAPTERS_LOAD_LOAD_WIDE_H
 
-#include "adapters/load/load_mode.h"
+#include "adapters/load/load_sync.h"
 #include "adapters/mutate/mutate_typed.h"
 
 typedef struct load_wide_type {
@@ -49,7 +49,8 @@ sluice_status load_wide_copy_row(pf_arena *arena, const st_type_def *type, const
 typedef struct load_wide_diff {
     PF_ARRAY(mut_typed) records, deletes; /* in the end, the first has all */
     uint64_t *rows;                       /* of a dry run, per type of the load */
-    pf_buffer emptied;                    /* see co_load_result */
+    wk_keep keep;                         /* of a sync */
+    load_emptied_lines emptied;
     bool detaches;
     pf_arena arena;
 } load_wide_diff;

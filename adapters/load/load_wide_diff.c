@@ -62,6 +62,15 @@ static sluice_status select_record(comparison *c, const mut_typed *record, sluic
     return SLUICE_OK;
 }
 
+static sluice_status take_completed(comparison *c, mut_typed *record, sluice_error *err)
+{
+    for (uint32_t i = 0; i < c->completed.count; i++)
+        st_builder_view(c->completed.builders[i], &c->completed.views[i]);
+    record->set_count = 0;
+    PF_TRY(load_wide_copy_row(&c->diff->arena, c->type, c->completed.views, 0, NULL, record, err));
+    return check_memory(c, err);
+}
+
 static sluice_status update_row(comparison *c, mut_typed record, uint64_t place, sluice_error *err)
 {
     load_wide_diff *diff = c->diff;
@@ -75,14 +84,11 @@ static sluice_status update_row(comparison *c, mut_typed record, uint64_t place,
     *c->written += change.any;
     record.set_count = 0;
     if (change.any) {
-        for (uint32_t i = 0; i < c->completed.count; i++)
-            st_builder_view(c->completed.builders[i], &c->completed.views[i]);
-        PF_TRY(load_wide_copy_row(&diff->arena, c->type, c->completed.views, 0, NULL, &record, err));
+        PF_TRY(take_completed(c, &record, err));
     } else if (c->seen && !(diff->detaches && c->type->edge)) {
         return SLUICE_OK;
     }
     record.op = c->seen ? MUT_UPDATE : MUT_UPSERT; /* an update fails if its edge was detached */
-    PF_TRY(check_memory(c, err));
     return PF_ARRAY_PUSH(&diff->records, err, record);
 }
 
@@ -103,6 +109,11 @@ static sluice_status compare_record(comparison *c, mut_typed record, sluice_erro
         return leave_to_staging(err);
     ++*c->written;
     record.set_count = c->type->property_count - 1;
+    const int extra = upsert->staged_row.extra_column;
+    if (extra >= 0 && !st_column_is_null(&upsert->batch[extra], 0)) { /* it may have null members */
+        PF_TRY(wk_upsert_insert(&c->upsert, 0, &c->completed, err));
+        PF_TRY(take_completed(c, &record, err));
+    }
     return PF_ARRAY_PUSH(&c->diff->records, err, record);
 }
 
@@ -146,13 +157,8 @@ static sluice_status delete_unseen(comparison *c, const load_wide_type *table, s
 
 static sluice_status begin_sync(comparison *c, sluice_error *err)
 {
-    const co_load_options *options = c->job->spec->options;
-    wk_kept *kept;
-
-    PF_TRY(PF_ARENA_NEW(&c->diff->arena, kept, c->upsert.count, err));
-    (void)co_load_list_kept(options, c->type, kept);
-    c->upsert.kept = kept;
-    c->covered = load_basis_covered(options->basis, c->type->table);
+    c->upsert.keep = &c->diff->keep;
+    c->covered = load_basis_covered(c->job->spec->options->basis, c->type->table);
     return st_row_set_new(&c->seen, err);
 }
 
@@ -174,9 +180,7 @@ static sluice_status compare_type(comparison *c, co_write *write, const load_wid
         PF_TRY(compare_record(c, c->job->spec->wide->records.items[i], err));
     if (!c->seen)
         return SLUICE_OK;
-    for (uint32_t i = upsert->endpoints; i < upsert->count; i++)
-        if (st_bit((const uint8_t *)upsert->changed, upsert->count + i))
-            PF_TRY(pf_buffer_append_format(&c->diff->emptied, err, "%s.%s\n", c->type->name, upsert->specs[i].name));
+    PF_TRY(load_emptied_add(&c->diff->emptied, c->type, &upsert->emptied, err));
     return delete_unseen(c, table, err);
 }
 
@@ -203,8 +207,28 @@ static sluice_status take_type(load_job *job, co_write *write, size_t number, lo
     return status;
 }
 
+/* Staging judges a name in --keep that the stored rows do not have. */
+static sluice_status open_keep(load_job *job, co_write *write, load_wide_diff *diff, sluice_error *err)
+{
+    const co_load_options *options = job->spec->options;
+    const st_schema *schema = st_snapshot_view(write->base)->schema;
+    const load_wide *wide = job->spec->wide;
+    const char *unknown = NULL;
+    load_synced *types;
+
+    diff->emptied = (load_emptied_lines){options, .schema = schema};
+    PF_TRY(load_sync_open_keep(options, schema, &diff->keep, err));
+    PF_TRY(PF_ARENA_NEW(&diff->arena, types, wide->types.count, err));
+    for (size_t i = 0; i < wide->types.count; i++)
+        types[i].type = st_schema_find_table(schema, wide->types.items[i].table);
+    PF_TRY(load_sync_find_unknown(&diff->keep, options, write->base, types, wide->types.count, &unknown, err));
+    return unknown ? leave_to_staging(err) : SLUICE_OK;
+}
+
 sluice_status load_wide_compare(load_job *job, co_write *write, load_wide_diff *diff, sluice_error *err)
 {
+    if (job->spec->options->mode == CO_LOAD_SYNC)
+        PF_TRY(open_keep(job, write, diff, err));
     PF_TRY(PF_ARENA_NEW(&diff->arena, diff->rows, job->spec->wide->types.count, err));
     for (size_t i = 0; i < job->spec->wide->types.count; i++)
         PF_TRY(take_type(job, write, i, diff, err));
@@ -222,6 +246,7 @@ void load_wide_diff_free(load_wide_diff *diff)
 {
     free(diff->records.items);
     free(diff->deletes.items);
-    pf_buffer_free(&diff->emptied);
+    wk_keep_close(&diff->keep);
+    load_emptied_free(&diff->emptied);
     pf_arena_free(&diff->arena);
 }

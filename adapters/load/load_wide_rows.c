@@ -248,12 +248,6 @@ static void prepare_sync(const parser *p)
         type += type->name != input->type;
         type->has_empty_file |= wide->outcomes.items[pf_number_map_find(&p->files, (uintptr_t)input->path)].rows == 0;
     }
-    for (uint32_t k = 0; k < options->keep_count && wide->fits; k++) { /* staging judges an unknown name */
-        wide->fits = false;
-        for (type = wide->types.items; type < wide->types.items + wide->types.count; type++)
-            wide->fits |=
-                load_sync_find_kept(st_schema_find_table(p->columns.schema, type->table), options->keep[k]) >= 0;
-    }
 }
 
 sluice_status load_wide_parse(load_spec *spec, load_wide *wide, sluice_error *err)

@@ -426,10 +426,10 @@ static sluice_status need_keys(splitter *s, uint32_t number, sluice_error *err)
 static sluice_status check_synced_endpoints(imp_job *job, const imp_table *table, const st_type_def *node,
                                             sluice_error *err)
 {
-    wk_kept *kept;
+    uint32_t kept = 0;
 
-    IMP_NEW(job, kept, node->property_count + 1);
-    bool listed = node->property_count == node->key_count + co_load_list_kept(&job->options, node, kept);
+    PF_TRY(co_load_count_kept(&job->options, job->schema, node, &kept, err));
+    bool listed = node->property_count == node->key_count + kept;
     for (uint32_t t = 0; t < job->table_count; t++)
         for (uint32_t i = 0; i < job->tables[t].mapping_count; i++)
             listed |= job->tables[t].mappings[i].type == node && !job->tables[t].mappings[i].if_missing;

@@ -10,11 +10,6 @@
 
 #define WK_ABSENT_BYTES ((ST_SCHEMA_PROPERTIES_MAX + 2 + 7) / 8) /* of one record, at most */
 
-typedef struct wk_kept { /* a column under a sync */
-    bool kept;           /* its stored value stays if the record lacks both it */
-    uint32_t partner;    /* and this column, which may be the same */
-} wk_kept;
-
 /* The bits of the columns that all of the rows [first, end) lack, or with `any` at least one. */
 sluice_status wk_absent_columns(const wk_spool *spool, const char *name, uint32_t columns, uint64_t first, uint64_t end,
                                 bool any, uint8_t ret_bits[WK_ABSENT_BYTES], sluice_error *err);

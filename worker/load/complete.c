@@ -3,6 +3,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/read/snapshot.h"
+#include "store/schema/equality.h"
 #include "worker/load/plain.h"
 #include "worker/load/upsert.h"
 #include <inttypes.h>
@@ -28,7 +29,8 @@ typedef struct output { /* one of the two fragments */
 typedef struct completing {
     const wk_complete *request;
     const wk_staged *staged;
-    uint64_t rows; /* of the slice */
+    uint64_t rows;  /* of the slice */
+    bool as_staged; /* the chunk's fragment is what is added */
     wk_upsert upsert;
     uint64_t *places; /* per row of the slice: where the base has it */
     match *matches;
@@ -132,8 +134,8 @@ static bool find_lacking(completing *c)
     bool any = false;
 
     for (uint64_t position = c->request->low; position < c->request->high; position++)
-        if ((c->request->all_new || *place_of(c, position) == NEW) && lacks_value(c, position)) {
-            if (!c->request->all_new)
+        if ((c->as_staged || *place_of(c, position) == NEW) && lacks_value(c, position)) {
+            if (!c->as_staged)
                 *place_of(c, position) = LACKING;
             any = true;
         }
@@ -145,7 +147,7 @@ static sluice_status add_new_rows(completing *c, sluice_error *err)
     for (uint64_t position = c->request->low; position < c->request->high; position++) {
         if (*place_of(c, position) != NEW)
             continue;
-        PF_TRY(wk_upsert_copy(&c->upsert, position, &c->added.rows, err));
+        PF_TRY(wk_upsert_insert(&c->upsert, position, &c->added.rows, err));
         PF_TRY(end_row(c, &c->added, position, err));
     }
     return wk_upsert_flush(&c->added.rows, err);
@@ -239,6 +241,7 @@ static sluice_status write_gone(completing *c, sluice_error *err)
     if (st_row_set_count(c->gone.ids) == 0)
         return SLUICE_OK;
     memcpy(c->gone.changed, c->upsert.changed, wk_gone_column_words(c->request->type) * sizeof *c->gone.changed);
+    PF_TRY(wk_emptied_add(&c->gone.emptied, st_bytes_of(&c->upsert.emptied.entries), err));
     return wk_gone_put(c->request->spool, c->request->stem, &c->gone, err);
 }
 
@@ -261,9 +264,9 @@ static sluice_status open_inputs(completing *c, sluice_error *err)
 {
     const wk_complete *request = c->request;
 
-    c->upsert.kept = request->kept;
+    c->upsert.keep = request->keep;
     PF_TRY(wk_upsert_select(&c->upsert, request->absent, request->low, request->high, err));
-    if (request->all_new)
+    if (c->as_staged)
         return SLUICE_OK;
     c->places = request->places ? request->places : malloc((c->rows + 1) * sizeof *c->places);
     if (c->places == NULL)
@@ -284,6 +287,17 @@ static void close_all(completing *c)
     if (!c->request->places)
         free(c->places);
     wk_upsert_close(&c->upsert);
+}
+
+/* A null member of `_extra` must not be stored (given.h). */
+static sluice_status lacks_null_members(const completing *c, bool *ret_lacks, sluice_error *err)
+{
+    wk_member_tally tally = {0};
+    const sluice_status status = wk_tally_add_chunk(&tally, c->request->spool, c->request->type, c->staged, err);
+
+    *ret_lacks = !tally.has_null;
+    wk_tally_free(&tally);
+    return status;
 }
 
 /* All rows are new: the chunk's fragment is what is added. */
@@ -311,14 +325,18 @@ static sluice_status run(completing *c, wk_completed *out, sluice_error *err)
     }
     if (passed == c->rows)
         return SLUICE_OK;
-    whole &= passed == 0;
+    whole &= passed == 0 && c->match_count == 0;
+    if (whole && c->request->all_new)
+        PF_TRY(lacks_null_members(c, &c->as_staged, err));
     PF_TRY(wk_upsert_open(&c->upsert, &keys, err));
     PF_TRY(open_inputs(c, err));
     if (!c->request->all_new && !c->request->places)
         PF_TRY(wk_match_rows(&keys, c->places, &c->match_count, err));
     mark_passed(c);
     bool lacking = find_lacking(c);
-    if (whole && c->match_count == 0 && (!lacking || c->request->all_new)) {
+    if (whole && !c->request->all_new && c->match_count == 0 && !lacking)
+        PF_TRY(lacks_null_members(c, &c->as_staged, err));
+    if (c->as_staged) {
         PF_TRY(use_as_staged(c, &out->added, err));
         out->added.least = c->least; /* then the load is lost, and what it would add does not matter */
         return SLUICE_OK;

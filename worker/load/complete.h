@@ -13,6 +13,7 @@
 
 #include "worker/load/absent.h"
 #include "worker/load/gone.h"
+#include "worker/load/keep.h"
 #include "worker/load/match.h"
 #include "worker/sink/sink.h"
 
@@ -27,7 +28,7 @@ typedef struct wk_complete {
     const wk_staged *staged; /* of this chunk */
     st_row_set *dead;        /* positions of the chunk that are passed over; NULL: none */
     const char *absent;      /* the file of what its records did not give; NULL: they are complete */
-    const wk_kept *kept;     /* see wk_upsert */
+    const wk_keep *keep;     /* see wk_upsert */
     uint64_t *places;   /* per row of the slice, as wk_match_rows sets them; may be changed. NULL: keys are looked up */
     const char *stem;   /* of the names of the files that it leaves in the attempt's folder */
     const char *prefix; /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */

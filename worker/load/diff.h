@@ -12,6 +12,8 @@
  *   | several, keyed                | any         | all are added and all removed; the key probe refuses them  |
  *   | n, otherwise                  | m           | n - m are added, or the last m - n are removed             |
  *
+ * A value that its row keeps, of a property that no record gives, counts as null. The members of `_extra` count in any order.
+ *
  * Values are equal as st_value_same has it, and keys as st_key_equal has it. Fingerprints stand for them without a
  * second look: 96 bits of XXH3 for an identity, and 64 for the other values of one key. The seed is random for each full pass,
  * so no pair of rows is mistaken twice.
@@ -21,6 +23,7 @@
 
 #include "store/read/filter.h"
 #include "worker/load/events.h"
+#include "worker/load/keep.h"
 
 #define WK_DIFF_NO_ROW UINT64_MAX
 
@@ -43,7 +46,9 @@ typedef struct wk_diff {
     st_table_reader *reader;
     const st_filter *filter;   /* NULL: all rows */
     const st_row_set *covered; /* the places of the stored rows that are compared; NULL: all */
-    const bool *ignored;       /* per column: it is not compared */
+    const wk_keep *keep;
+    wk_given given;        /* by any record; this and `kept` are first needed for fingerprints */
+    const st_extent *kept; /* per column: the rows in which it is not compared */
     uint32_t plan;
     uint64_t seed, slice_rows;
     /* Set by wk_diff_open: */

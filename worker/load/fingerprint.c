@@ -20,6 +20,7 @@
 
 typedef struct encoding { /* of some columns of the batch */
     const st_column **leaves;
+    uint32_t *columns; /* of each leaf */
     uint32_t count, words;
 } encoding;
 
@@ -31,6 +32,9 @@ typedef struct hashing {
     const st_column **pointers;
     bool *in_filter, *in_key;
     encoding identity, values;
+    bool some_rows_keep; /* the value of some column */
+    st_properties row;
+    pf_buffer member;
     PF_ARRAY(uint64_t) words;
     PF_ARRAY(uint8_t) keep;
     uint64_t first; /* the number of the slice's first row */
@@ -57,9 +61,10 @@ static void list_leaves(hashing *h, encoding *e, bool of_identity)
     for (uint32_t i = 0; i < h->count; i++) {
         const st_column *column = &h->columns[i];
         const bool nested = column->type == ST_STRUCT;
-        if (h->diff->ignored[i] || (h->in_key[i] || !wk_type_has_key(h->diff->type)) != of_identity)
+        if (h->diff->kept[i] == ST_ALL_ROWS || (h->in_key[i] || !wk_type_has_key(h->diff->type)) != of_identity)
             continue;
         for (uint32_t m = 0; m < (nested ? column->child_count : 1); m++) {
+            e->columns[e->count] = i;
             e->leaves[e->count] = nested ? &column->children[m] : column;
             e->words += words_of(e->leaves[e->count++]);
         }
@@ -109,7 +114,47 @@ static void encode_leaf(const st_column *leaf, const uint32_t *rows, uint32_t co
     }
 }
 
-static void encode(const hashing *h, const encoding *e, const uint32_t *rows, uint32_t count)
+/* Adds the hash of each member that counts to the two words. */
+static sluice_status sum_members(hashing *h, uint64_t sum[2], sluice_error *err)
+{
+    const wk_diff *diff = h->diff;
+
+    for (const st_node *member = h->row.extra.first; member; member = member->next) {
+        const st_named property = st_properties_member(&h->row, member);
+        if (!st_named_member(&property) || wk_keeps(diff->keep, &h->row, &property, &diff->given))
+            continue;
+        h->member.length = 0;
+        PF_TRY(st_extra_put(&h->member, member, err));
+        const XXH128_hash_t hash = XXH3_128bits_withSeed(h->member.data, h->member.length, diff->seed);
+        sum[0] += hash.low64;
+        sum[1] += hash.high64;
+    }
+    return SLUICE_OK;
+}
+
+/* Corrects the words of one row: for `_extra`, and for the columns that only some rows keep. */
+static sluice_status encode_by_name(hashing *h, const encoding *e, uint32_t row, uint64_t *words, sluice_error *err)
+{
+    const wk_diff *diff = h->diff;
+    size_t at = null_words(e);
+
+    PF_TRY(st_properties_read(&h->row, h->columns, row, err));
+    for (uint32_t l = 0; l < e->count; at += words_of(e->leaves[l++])) {
+        const bool is_extra = (int)e->columns[l] == h->row.extra_column;
+        if (!is_extra && diff->kept[e->columns[l]] != ST_SOME_ROWS)
+            continue;
+        const st_named property = st_properties_column(&h->row, e->columns[l]);
+        if (!is_extra && !wk_keeps(diff->keep, &h->row, &property, &diff->given))
+            continue;
+        words[l / 64] |= UINT64_C(1) << l % 64;
+        memset(&words[at], 0, words_of(e->leaves[l]) * sizeof *words);
+        if (is_extra)
+            PF_TRY(sum_members(h, &words[at], err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status encode(hashing *h, const encoding *e, const uint32_t *rows, uint32_t count, sluice_error *err)
 {
     const bool is_key = e == &h->identity && wk_type_has_key(h->diff->type);
     uint64_t *words = h->words.items;
@@ -125,27 +170,32 @@ static void encode(const hashing *h, const encoding *e, const uint32_t *rows, ui
                 memset(&words[i * e->words + at], 0, words_of(leaf) * sizeof *words);
             }
     }
+    for (size_t i = 0; !is_key && i < count && (h->some_rows_keep || h->row.extra_column >= 0); i++)
+        if (h->some_rows_keep || !st_column_is_null(&h->columns[h->row.extra_column], rows[i]))
+            PF_TRY(encode_by_name(h, e, rows[i], words + i * e->words, err));
+    return SLUICE_OK;
 }
 
 /* `first`: the number of the batch's first row. */
-static void hash_group(hashing *h, const uint32_t *rows, uint32_t count, uint64_t first)
+static sluice_status hash_group(hashing *h, const uint32_t *rows, uint32_t count, uint64_t first, sluice_error *err)
 {
     wk_fingerprint *prints = h->prints + h->result.selected;
     uint32_t *buckets = h->buckets + h->result.selected;
     const uint64_t *words = h->words.items, seed = h->diff->seed;
 
     h->result.selected += count;
-    encode(h, &h->identity, rows, count);
+    PF_TRY(encode(h, &h->identity, rows, count, err));
     for (size_t i = 0, length = h->identity.words; i < count; i++) {
         const XXH128_hash_t hash = XXH3_128bits_withSeed(words + i * length, length * sizeof *words, seed);
         prints[i] = (wk_fingerprint){hash.low64, (uint32_t)hash.high64, (uint32_t)(first + rows[i] - h->first), 0};
         buckets[i] = (uint32_t)((hash.high64 >> 32) * h->diff->buckets >> 32);
     }
     if (h->values.count == 0)
-        return;
-    encode(h, &h->values, rows, count);
+        return SLUICE_OK;
+    PF_TRY(encode(h, &h->values, rows, count, err));
     for (size_t i = 0, length = h->values.words; i < count; i++)
         prints[i].values = XXH3_64bits_withSeed(words + i * length, length * sizeof *words, seed);
+    return SLUICE_OK;
 }
 
 /* ---- reading ---- */
@@ -160,7 +210,8 @@ typedef struct batch_range {
 static sluice_status read_columns(hashing *h, const batch_range *at, bool of_filter, sluice_error *err)
 {
     for (uint32_t i = 0; i < h->count; i++)
-        if (h->in_filter[i] == of_filter && (of_filter || !h->diff->ignored[i]))
+        if (h->in_filter[i] == of_filter &&
+            (of_filter || h->diff->kept[i] != ST_ALL_ROWS || (int)i == h->row.label_column))
             PF_TRY(h->stored ? st_table_reader_column(h->diff->reader, at->opened, at->batch, i, &h->columns[i], err)
                              : st_fragment_column(at->opened, at->batch, i, &h->columns[i], err));
     return SLUICE_OK;
@@ -202,7 +253,7 @@ static sluice_status hash_batch(hashing *h, const batch_range *at, uint64_t firs
             rows[count] = row;
             count += keep[row];
         }
-        hash_group(h, rows, count, first);
+        PF_TRY(hash_group(h, rows, count, first, err));
     }
     return SLUICE_OK;
 }
@@ -288,13 +339,18 @@ static sluice_status open_hashing(hashing *h, uint64_t rows, sluice_error *err)
     PF_TRY(PF_NEW(h->in_key, h->count, err));
     PF_TRY(PF_NEW(h->identity.leaves, h->count + 2 * ST_KEY_MEMBERS_MAX, err));
     PF_TRY(PF_NEW(h->values.leaves, h->count, err));
+    PF_TRY(PF_NEW(h->identity.columns, h->count + 2 * ST_KEY_MEMBERS_MAX, err));
+    PF_TRY(PF_NEW(h->values.columns, h->count, err));
+    h->row = st_properties_of(type);
     if (!(h->prints = pf_block_take(rows * ROW_BYTES)))
         return pf_fail_memory(err);
     h->buckets = (uint32_t *)(void *)(h->prints + rows);
     if (h->diff->filter)
         st_filter_mark(h->diff->filter, h->in_filter);
-    for (uint32_t i = 0; i < h->count; i++)
+    for (uint32_t i = 0; i < h->count; i++) {
         h->pointers[i] = &h->columns[i];
+        h->some_rows_keep |= h->diff->kept[i] == ST_SOME_ROWS;
+    }
     for (uint32_t i = st_run_columns(type, ST_RUN_KEY, 0, key); i-- > 0;)
         h->in_key[key[i]] = true;
     return SLUICE_OK;
@@ -308,6 +364,10 @@ static void close_hashing(hashing *h, uint64_t rows)
     free(h->in_key);
     free(h->identity.leaves);
     free(h->values.leaves);
+    free(h->identity.columns);
+    free(h->values.columns);
+    st_properties_free(&h->row);
+    pf_buffer_free(&h->member);
     free(h->words.items);
     free(h->keep.items);
     pf_block_give(h->prints, rows * ROW_BYTES);
@@ -380,7 +440,7 @@ sluice_status wk_diff_each_row(const wk_diff *diff, st_table_reader *reader, con
             PF_GOTO(status, done, move_to(&h, &at, place, err));
         const uint32_t row = (uint32_t)((uint32_t)place - at.position);
         h.result.selected = 0;
-        hash_group(&h, &row, 1, 0);
+        PF_GOTO(status, done, hash_group(&h, &row, 1, 0, err));
         uint8_t selected = !reader || !diff->covered || st_row_set_contains(diff->covered, place);
         if (diff->filter)
             PF_GOTO(status, done, st_filter_decide(diff->filter, h.pointers, row, 1, &selected, err));

@@ -39,6 +39,7 @@ void wk_gone_free(wk_gone *gone)
         free(gone->freed[i].items);
     free(gone->freed);
     free(gone->changed);
+    wk_emptied_free(&gone->emptied);
     st_row_set_free(gone->ids);
     st_row_set_free(gone->places);
     *gone = (wk_gone){0};
@@ -73,6 +74,7 @@ sluice_status wk_gone_put(const wk_spool *spool, const char *stem, const wk_gone
     PF_GOTO(status, done, put_rows(&file, gone->ids, err));
     PF_GOTO(status, done, put_rows(&file, gone->places, err));
     PF_GOTO(status, done, put_block(&file, gone->changed, wk_gone_column_words(gone->type) * WORD, err));
+    PF_GOTO(status, done, put_block(&file, gone->emptied.entries.data, gone->emptied.entries.length, err));
     for (const wk_hashes *hashes = gone->freed; hashes < gone->set + gone->type->unique_count; hashes++) {
         PF_GOTO(status, done, put_block(&file, &hashes->total, WORD, err));
         PF_GOTO(status, done, put_block(&file, hashes->items, hashes->count * WORD, err));
@@ -120,13 +122,15 @@ static sluice_status take_rows(block *rest, st_row_set *sum, sluice_error *err)
 static sluice_status take_all(block rest, wk_gone *sum, sluice_error *err)
 {
     const uint64_t words = wk_gone_column_words(sum->type);
-    block changed = {0}, total = {0}, listed = {0};
+    block changed = {0}, emptied = {0}, total = {0}, listed = {0};
 
     PF_TRY(take_rows(&rest, sum->ids, err));
     PF_TRY(take_rows(&rest, sum->places, err));
     PF_TRY(take_block(&rest, words * WORD, &changed, err));
     for (uint64_t i = 0; i < words; i++)
         sum->changed[i] |= changed.words[i];
+    PF_TRY(take_block(&rest, 0, &emptied, err));
+    PF_TRY(wk_emptied_add(&sum->emptied, (st_datum){emptied.words, emptied.length}, err));
     for (wk_hashes *hashes = sum->freed; hashes < sum->set + sum->type->unique_count; hashes++) {
         PF_TRY(take_block(&rest, WORD, &total, err));
         const uint64_t count = total.words[0];

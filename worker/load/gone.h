@@ -7,6 +7,7 @@
 #define WORKER_LOAD_GONE_H
 
 #include "store/state/state.h"
+#include "worker/load/emptied.h"
 #include "worker/sink/spool.h"
 
 typedef struct wk_hashes {
@@ -20,13 +21,14 @@ typedef struct wk_gone {
     const st_type_def *type;
     st_row_set *ids;
     st_row_set *places;     /* wk_row_code in the base; only of a type with unique tuples */
-    uint64_t *changed;      /* as wk_upsert.changed: two bits for each column */
+    uint64_t *changed;      /* as wk_upsert.changed: a bit for each column */
+    wk_emptied emptied;     /* by a sync */
     wk_hashes *freed, *set; /* per unique tuple: those that these rows no longer have, and have newly */
 } wk_gone;
 /* Words of `changed`. */
 static inline uint64_t wk_gone_column_words(const st_type_def *type)
 {
-    return (2 * (type->property_count + (type->edge ? 2u : 0u)) + 63u) / 64u;
+    return (type->property_count + (type->edge ? 2u : 0u) + 63u) / 64u;
 }
 
 /* An empty one. Call wk_gone_free also if this fails; it is safe on a zeroed one. */

@@ -81,10 +81,10 @@ sluice_status wk_upsert_open(wk_upsert *upsert, const wk_match *chunk, sluice_er
 
 sluice_status wk_upsert_open_rows(wk_upsert *upsert, sluice_error *err)
 {
-    upsert->extra_column = st_extra_column(upsert->slice.type);
     const wk_match *slice = &upsert->slice;
     const st_type_def *type = slice->type;
 
+    upsert->staged_row = upsert->stored_row = st_properties_of(type);
     upsert->in_key = calloc((size_t)upsert->count + 1, sizeof *upsert->in_key);
     upsert->batch = calloc((size_t)upsert->count + 1, sizeof *upsert->batch);
     upsert->changed = calloc(wk_gone_column_words(type) + 1, sizeof *upsert->changed);
@@ -108,6 +108,9 @@ void wk_upsert_close(wk_upsert *upsert)
     free(upsert->in_key);
     free(upsert->batch);
     free(upsert->changed);
+    st_properties_free(&upsert->staged_row);
+    st_properties_free(&upsert->stored_row);
+    wk_emptied_free(&upsert->emptied);
     st_fragment_close(upsert->fragment);
     st_type_columns_free(upsert->specs, upsert->count);
     pf_buffer_free(&upsert->absent);
@@ -126,9 +129,14 @@ sluice_status wk_upsert_select(wk_upsert *upsert, const char *absent, uint64_t l
 
 /* ---- invalid rows ---- */
 
+static const uint8_t *absent_bits(const wk_upsert *upsert, uint64_t position)
+{
+    return upsert->absent.data ? upsert->absent.data + (position - upsert->slice.low) * upsert->stride : NULL;
+}
+
 static bool is_absent(const wk_upsert *upsert, uint64_t position, uint32_t column)
 {
-    return upsert->absent.data && st_bit(upsert->absent.data + (position - upsert->slice.low) * upsert->stride, column);
+    return upsert->absent.data && st_bit(absent_bits(upsert, position), column);
 }
 
 uint32_t wk_upsert_missing(const wk_upsert *upsert, uint64_t position)
@@ -213,6 +221,32 @@ sluice_status wk_upsert_copy(wk_upsert *upsert, uint64_t position, wk_upsert_out
     return SLUICE_OK;
 }
 
+/* Appends the members in `scratch` as the cell of `_extra`. */
+static sluice_status append_members(wk_upsert *upsert, wk_upsert_output *out, sluice_error *err)
+{
+    const pf_buffer *json = &upsert->scratch;
+
+    out->row_bytes += json->length;
+    return st_append_datum(out->builders[upsert->staged_row.extra_column],
+                           (st_datum){json->length > 0 ? json->data : NULL, json->length}, err);
+}
+
+sluice_status wk_upsert_insert(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err)
+{
+    st_properties *staged = &upsert->staged_row;
+
+    PF_TRY(wk_upsert_copy(upsert, position, out, err));
+    if (staged->extra_column < 0 || !is_absent(upsert, position, (uint32_t)staged->extra_column))
+        return SLUICE_OK;
+    PF_TRY(st_properties_read(staged, upsert->batch, position - upsert->batch_low, err));
+    upsert->scratch.length = 0;
+    for (const st_node *member = staged->extra.first; member; member = member->next)
+        if (member->kind != ST_NODE_NULL)
+            PF_TRY(st_extra_put(&upsert->scratch, member, err));
+    st_builder_truncate(out->builders[staged->extra_column], out->rows);
+    return append_members(upsert, out, err);
+}
+
 void wk_upsert_tuple(const wk_upsert *upsert, wk_upsert_output *out, const st_unique *unique, const st_column **ret_old,
                      const st_column **ret_new)
 {
@@ -235,91 +269,96 @@ static bool changes_tuple(wk_upsert *upsert, wk_upsert_output *out, const st_uni
     return false;
 }
 
-static bool is_kept(const wk_upsert *upsert, uint64_t position, uint32_t column)
+/* Does the stored value stay? One that goes although the record does not give the property is noted as emptied. */
+static sluice_status decide_stored(wk_upsert *upsert, const wk_given *given, const st_named *property, bool has_value,
+                                   bool *ret_stays, sluice_error *err)
 {
-    return is_absent(upsert, position, column) &&
-           (!upsert->kept || (upsert->kept[column].kept && is_absent(upsert, position, upsert->kept[column].partner)));
+    const bool lacked = !wk_gives(given, property);
+
+    *ret_stays = lacked && (!upsert->keep || wk_keeps(upsert->keep, &upsert->stored_row, property, given));
+    return lacked && has_value && !*ret_stays ? wk_emptied_note(&upsert->emptied, &upsert->stored_row, property, err)
+                                              : SLUICE_OK;
 }
 
-/* Of a column that has a stored value. */
-static void note_replaced(const wk_upsert *upsert, uint64_t position, uint32_t column)
+static const st_node *unless_null(const st_node *member)
 {
-    if (is_absent(upsert, position, column))
-        st_bit_set((uint8_t *)upsert->changed, upsert->count + column);
+    return member && member->kind != ST_NODE_NULL ? member : NULL;
 }
 
-/* For a record that lacks `_extra`. A stored member goes if the record gives its column. A load by label stages members
- * nevertheless: each replaces the stored one, and a null removes it. */
-static sluice_status merge_extra(wk_upsert *upsert, uint64_t position, const st_extra *given, bool *ret_changed,
-                                 sluice_error *err)
+static sluice_status complete_member(wk_upsert *upsert, const wk_given *given, const st_node *old, const st_node *new,
+                                     bool *changed, sluice_error *err)
 {
-    pf_buffer *json = &upsert->scratch;
-    sluice_status status = SLUICE_OK;
-    st_extra stored;
+    bool stays = false;
 
-    json->length = 0;
-    PF_TRY(st_extra_read(&upsert->stored[upsert->extra_column], 0, &stored, err));
-    for (const st_node *pair[2] = {0}; st_extra_next_pair(&stored, given, pair);) {
-        const st_node *old = pair[0], *new = pair[1];
-        const int property = new ? -1 : st_extra_property(upsert->slice.type, old);
-        bool same = true;
-        if (property >= 0 && !is_kept(upsert, position, (uint32_t)property + upsert->endpoints))
-            note_replaced(upsert, position, (uint32_t)property + upsert->endpoints);
-        else if (!new)
-            new = old;
-        if (new != old && (old || new->kind != ST_NODE_NULL))
-            PF_GOTO(status, done, st_extra_same(old, new, &same, err));
-        *ret_changed |= !same;
-        if (new &&new->kind != ST_NODE_NULL)
-            PF_GOTO(status, done, st_extra_put(json, new, err));
+    old = unless_null(old);
+    if (old && !new) {
+        const st_named property = st_properties_member(&upsert->stored_row, old);
+        PF_TRY(decide_stored(upsert, given, &property, true, &stays, err));
     }
-done:
-    st_tree_free(stored.tree);
-    return status;
+    new = stays ? old : unless_null(new);
+    bool same = old == new;
+    if (!same)
+        PF_TRY(st_extra_same(old, new, &same, err));
+    *changed |= !same;
+    return new ? st_extra_put(&upsert->scratch, new, err) : SLUICE_OK;
 }
 
-/* `given`: the staged members of `_extra`, each of which replaces the value in its column. */
-static sluice_status complete_columns(wk_upsert *upsert, uint64_t position, uint64_t row, const st_extra *given,
-                                      wk_upsert_output *out, bool *ret_changed, sluice_error *err)
+/* The members keep the stored order, unless the record gives `_extra` itself. Their order alone changes no row. */
+static sluice_status complete_members(wk_upsert *upsert, const wk_given *given, bool gives_cell, wk_upsert_output *out,
+                                      bool *ret_changed, sluice_error *err)
 {
-    for (uint32_t i = 0; i < upsert->count; i++) {
-        const st_column *staged = &upsert->batch[i], *stored = &upsert->stored[i];
-        bool keep = upsert->in_key[i] || is_kept(upsert, position, i) || st_value_same(staged, row, stored, 0);
-        const char *name = upsert->specs[i].name;
-        bool replaced = given->first && !upsert->in_key[i] && name[0] != '_' && !st_column_is_null(stored, 0) &&
-                        st_extra_find(given, name, strlen(name));
-        st_datum value = {0};
-        if ((int)i == upsert->extra_column && is_kept(upsert, position, i)) {
-            PF_TRY(merge_extra(upsert, position, given, &replaced, err));
-            value = (st_datum){upsert->scratch.length ? upsert->scratch.data : NULL, upsert->scratch.length};
-            out->row_bytes += replaced ? value.length : 0;
-        }
-        PF_TRY(replaced ? st_append_datum(out->builders[i], value, err)
-                        : append(out, i, keep ? stored : staged, keep ? 0 : row, err));
-        if (!keep && !st_column_is_null(stored, 0))
-            note_replaced(upsert, position, i);
-        if (!keep || replaced) {
-            upsert->changed[i / 64] |= UINT64_C(1) << i % 64;
-            *ret_changed = true;
-        }
+    const st_extra *sides[2] = {&upsert->stored_row.extra, given->members};
+    const uint32_t column = (uint32_t)upsert->stored_row.extra_column;
+
+    upsert->scratch.length = 0;
+    for (const st_node *pair[2] = {0}; st_extra_next_pair(sides[gives_cell], sides[!gives_cell], pair);)
+        PF_TRY(complete_member(upsert, given, pair[gives_cell], pair[!gives_cell], ret_changed, err));
+    return *ret_changed ? append_members(upsert, out, err) : append(out, column, &upsert->stored[column], 0, err);
+}
+
+static sluice_status complete_column(wk_upsert *upsert, const wk_given *given, uint32_t column, bool absent,
+                                     wk_upsert_output *out, bool *ret_changed, sluice_error *err)
+{
+    const st_column *staged = &upsert->batch[column], *stored = &upsert->stored[column];
+    const uint64_t row = upsert->staged_row.row;
+    const char *name = upsert->specs[column].name;
+
+    if (upsert->in_key[column])
+        return append(out, column, stored, 0, err);
+    if (given->members->first && name[0] != '_' && st_extra_find(given->members, name, strlen(name)) &&
+        (absent || st_column_is_null(staged, row))) { /* the value is the member */
+        *ret_changed = !st_column_is_null(stored, 0);
+        return st_append_null(out->builders[column], err);
     }
-    return SLUICE_OK;
+    bool stays = (absent && !upsert->keep) || st_value_same(staged, row, stored, 0);
+    if (absent && !stays) {
+        const st_named property = st_properties_column(&upsert->stored_row, column);
+        PF_TRY(decide_stored(upsert, given, &property, !st_column_is_null(stored, 0), &stays, err));
+    }
+    *ret_changed = !stays;
+    return append(out, column, stays ? stored : staged, stays ? 0 : row, err);
 }
 
 sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t place, wk_upsert_output *out,
                                  wk_upsert_change *ret_change, sluice_error *err)
 {
-    st_extra given = {0};
+    const wk_given given = {absent_bits(upsert, position), .members = &upsert->staged_row.extra};
     uint64_t row = 0;
 
     *ret_change = (wk_upsert_change){0};
     PF_TRY(read_stored(upsert, place, err));
     PF_TRY(read_staged(upsert, position, &row, err));
-    if (upsert->extra_column >= 0)
-        PF_TRY(st_extra_read(&upsert->batch[upsert->extra_column], row, &given, err));
-    const sluice_status status = complete_columns(upsert, position, row, &given, out, &ret_change->any, err);
-    st_tree_free(given.tree);
-    PF_TRY(status);
+    PF_TRY(st_properties_read(&upsert->stored_row, upsert->stored, 0, err));
+    PF_TRY(st_properties_read(&upsert->staged_row, upsert->batch, row, err));
+    for (uint32_t i = 0; i < upsert->count; i++) {
+        const bool absent = is_absent(upsert, position, i);
+        bool changed = false;
+        PF_TRY((int)i == upsert->stored_row.extra_column && (absent || upsert->keep)
+                   ? complete_members(upsert, &given, !absent, out, &changed, err)
+                   : complete_column(upsert, &given, i, absent, out, &changed, err));
+        upsert->changed[i / 64] |= (uint64_t)changed << i % 64;
+        ret_change->any |= changed;
+    }
     for (uint32_t tuple = 0; ret_change->any && tuple < upsert->slice.type->unique_count; tuple++)
         if (changes_tuple(upsert, out, &upsert->slice.type->uniques[tuple]))
             ret_change->tuples |= UINT64_C(1) << tuple;

@@ -1,6 +1,9 @@
 /*
  * Upsert row completion: a staged row takes its key, and every value that its record omits, from the stored row.
  *
+ * A record whose `_extra` is marked as absent may have members nevertheless: each replaces the stored value of its name, and a
+ * null removes it. In an upsert, an `_extra` that is given replaces the stored cell. A sync always goes by names (keep.h).
+ *
  * Two consumers must agree on the result: complete.c writes the rows that are committed, and whole.c writes the rows
  * that constraints are checked against when bad rows are skipped.
  */
@@ -8,6 +11,8 @@
 #define WORKER_LOAD_UPSERT_H
 
 #include "worker/load/absent.h"
+#include "worker/load/emptied.h"
+#include "worker/load/keep.h"
 #include "worker/load/match.h"
 #include "worker/sink/sink.h"
 
@@ -20,7 +25,7 @@ typedef struct wk_upsert {
     uint32_t endpoints;    /* columns before the first property */
     pf_buffer absent;      /* per row of the slice, a bit for each column that its record omits */
     size_t stride;
-    const wk_kept *kept; /* per column, set by a sync; NULL: every omitted value is kept */
+    const wk_keep *keep; /* set by a sync; NULL: every omitted value is kept */
     bool *required;      /* per property: a new row must give a value */
     /* From wk_upsert_open_rows on: */
     st_table_reader *reader;
@@ -28,11 +33,11 @@ typedef struct wk_upsert {
     st_column *batch; /* the staged positions [batch_low, batch_high) */
     uint64_t batch_low, batch_high;
     bool *in_key;
-    int extra_column; /* -1: none */
     st_column_builder **stored_builders;
-    st_column *stored; /* the stored row that was read last */
-    /* A bit for each column that any completed row has changed; then one for each that lost a value by being omitted. */
-    uint64_t *changed;
+    st_column *stored;                    /* the stored row that was read last */
+    st_properties staged_row, stored_row; /* that were read last */
+    uint64_t *changed;                    /* a bit for each column that any completed row has changed */
+    wk_emptied emptied;
     pf_buffer scratch;
 } wk_upsert;
 
@@ -63,8 +68,9 @@ sluice_status wk_upsert_select(wk_upsert *upsert, const char *absent, uint64_t l
 uint32_t wk_upsert_missing(const wk_upsert *upsert, uint64_t position);
 void wk_upsert_fault_missing(const st_type_def *type, uint32_t property, wk_fault *ret_fault);
 
-/* Each begins a row of `out`: the staged row unchanged, or completed from the stored row at `place`. */
+/* Each begins a row of `out`: the staged row unchanged, as a new row, or completed from the stored row at `place`. */
 sluice_status wk_upsert_copy(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err);
+sluice_status wk_upsert_insert(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err);
 sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t place, wk_upsert_output *out,
                                  wk_upsert_change *ret_change, sluice_error *err);
 /* A unique tuple of the row just completed: before (row 0 of ret_old) and after (row out->rows of ret_new). */

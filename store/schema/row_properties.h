@@ -1,0 +1,54 @@
+/*
+ * The properties of one row, by name. A value lies in the column with that name, or else in a member of `_extra` (extra.h).
+ * Code that decides about a property, such as whether a sync keeps it or which labels have it, reads rows through this.
+ *
+ * Call st_properties_of once for a type, st_properties_read for each row, and st_properties_free at the end. Before the first row,
+ * the view describes the type alone: it finds columns, but no members and no values.
+ */
+#ifndef STORE_SCHEMA_ROW_PROPERTIES_H
+#define STORE_SCHEMA_ROW_PROPERTIES_H
+
+#include "store/schema/extra.h"
+
+typedef struct st_properties { /* read-only */
+    const st_type_def *type;
+    int extra_column, label_column; /* in the type's layout, or -1 */
+    const st_column *columns;       /* borrowed; NULL: there is no row */
+    uint64_t row;
+    st_extra extra;
+} st_properties;
+
+/* Where a row has the value of one name. It is valid until the next row is read. */
+typedef struct st_named {
+    const char *name; /* zero-terminated, but the name of a member may also contain a zero */
+    size_t length;
+    int column;            /* in the type's layout; -1: the type has none with this name */
+    const st_node *member; /* NULL: the row has none. A staged row may have a null one */
+} st_named;
+
+st_properties st_properties_of(const st_type_def *type);
+/* `columns` is in the type's layout. Only `_extra` is read now; other columns need to be valid only if their values are asked for. */
+sluice_status st_properties_read(st_properties *view, const st_column *columns, uint64_t row, sluice_error *err);
+void st_properties_free(st_properties *view); /* safe on a zeroed one */
+
+st_named st_properties_find(const st_properties *view, const char *name);  /* borrows the name */
+st_named st_properties_column(const st_properties *view, uint32_t column); /* not of an endpoint */
+/* For the name of a member, which may be another row's. */
+st_named st_properties_member(const st_properties *view, const st_node *member);
+
+/* The definition of its column, or NULL. */
+const st_property *st_named_definition(const st_properties *view, const st_named *property);
+/* Is its value that of the column? Otherwise it is st_named_member. */
+bool st_named_in_column(const st_properties *view, const st_named *property);
+/* The member, unless it is null. */
+static inline const st_node *st_named_member(const st_named *property)
+{
+    return property->member && property->member->kind != ST_NODE_NULL ? property->member : NULL;
+}
+
+/* Steps through the properties that have a value, without the hidden ones. `property` starts zeroed. It reads all columns. */
+bool st_properties_next(const st_properties *view, st_named *property);
+/* The row's cell of `_labels` or `_label`, as st_scope_has_row takes it. */
+st_datum st_properties_labels(const st_properties *view);
+
+#endif

@@ -1,0 +1,172 @@
+/* See keep.h. */
+#include "worker/load/keep.h"
+
+#include "store/arrow/bits.h"
+#include "store/schema/grow.h"
+#include "store/schema/pattern_ids.h"
+#include <string.h>
+
+#define SOURCE_SUFFIX "_source"
+#define SUFFIX_LENGTH (sizeof SOURCE_SUFFIX - 1)
+#define NAME_BYTES    (256 + sizeof SOURCE_SUFFIX)
+
+/* ---- the arguments of --keep ---- */
+
+/* A name may be a type's, a label and a relationship type at once. It then means the rows of each. */
+static sluice_status add_sources(wk_keep *keep, const st_schema *schema, wk_keep_entry entry, const char *name,
+                                 pf_buffer *spelled, sluice_error *err)
+{
+    static const char *const forms[][2] = {{"", ""}, {":", ""}, {"[:", "]"}};
+    const int length = (int)(entry.property - 1 - name);
+
+    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
+        spelled->length = 0;
+        PF_TRY(pf_buffer_append_format(spelled, err, "%s%.*s%s", forms[i][0], length, name, forms[i][1]));
+        PF_TRY(pf_buffer_append(spelled, "", 1, err));
+        PF_TRY(PF_ARRAY_RESERVE(&keep->entries, 1, err));
+        PF_TRY(st_source_find(schema, (const char *)spelled->data, ST_WANT_ANY, &entry.source, err));
+        if (entry.source)
+            keep->entries.items[keep->entries.count++] = entry;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status wk_keep_open(const st_schema *schema, const char *const *arguments, uint32_t count, bool embeddings,
+                           wk_keep *ret_keep, sluice_error *err)
+{
+    pf_buffer spelled = {0};
+    sluice_status status = SLUICE_OK;
+
+    *ret_keep = (wk_keep){.embeddings = embeddings};
+    for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
+        const char *text = arguments[i];
+        status = PF_ARRAY_PUSH(&ret_keep->entries, err, (wk_keep_entry){i, NULL, text});
+        for (const char *dot = strchr(text, '.'); dot && status == SLUICE_OK; dot = strchr(dot + 1, '.'))
+            if (dot > text)
+                status = add_sources(ret_keep, schema, (wk_keep_entry){i, NULL, dot + 1}, text, &spelled, err);
+    }
+    pf_buffer_free(&spelled);
+    return status;
+}
+
+void wk_keep_close(wk_keep *keep)
+{
+    for (size_t i = 0; i < keep->entries.count; i++)
+        st_source_close(keep->entries.items[i].source);
+    PF_ARRAY_FREE(&keep->entries);
+}
+
+st_extent wk_keep_entry_extent(const wk_keep_entry *entry, const st_type_def *type)
+{
+    if (!entry->source)
+        return ST_ALL_ROWS;
+    const st_part *part = st_source_part(entry->source, type->table);
+    return !part ? ST_NO_ROWS : part->whole ? ST_ALL_ROWS : ST_SOME_ROWS;
+}
+
+/* The rows for which --keep has this name. If the view has a row, the answer is for that one. */
+static st_extent find_listed(const wk_keep *keep, const st_properties *stored, const char *name, size_t length)
+{
+    st_extent found = ST_NO_ROWS;
+
+    for (size_t i = 0; i < keep->entries.count && found != ST_ALL_ROWS; i++) {
+        const wk_keep_entry *entry = &keep->entries.items[i];
+        if (strcmp(entry->property, name) != 0 || strlen(name) != length)
+            continue;
+        st_extent extent = wk_keep_entry_extent(entry, stored->type);
+        if (extent == ST_SOME_ROWS && stored->columns) {
+            const st_part *part = st_source_part(entry->source, stored->type->table);
+            extent = st_source_has_labels(entry->source, part, st_properties_labels(stored)) ? ST_ALL_ROWS : ST_NO_ROWS;
+        }
+        found = extent > found ? extent : found;
+    }
+    return found;
+}
+
+/* ---- embeddings ---- */
+
+/* An open graph infers a list of integers from a vector such as [1, 0]. */
+static bool holds_vectors(const st_property *column)
+{
+    return st_vector_length(column->type) || column->type == ST_LIST_OF(ST_FLOAT32) ||
+           column->type == ST_LIST_OF(ST_FLOAT64) ||
+           (column->type == ST_LIST_OF(ST_INT64) && st_property_is_inferred(column));
+}
+
+static bool is_vector(const st_properties *stored, const st_named *property)
+{
+    const st_property *column = st_named_definition(stored, property);
+    const st_node *list = property->member;
+
+    if (column && holds_vectors(column))
+        return true;
+    if (!list || list->kind != ST_NODE_ARRAY)
+        return false;
+    for (const st_node *item = list->first; item; item = item->next)
+        if (item->kind != ST_NODE_NUMBER)
+            return false;
+    return list->count > 0;
+}
+
+static bool is_source(const st_properties *stored, const st_named *property)
+{
+    const st_property *column = st_named_definition(stored, property);
+
+    return property->length > SUFFIX_LENGTH &&
+           strcmp(property->name + property->length - SUFFIX_LENGTH, SOURCE_SUFFIX) == 0 &&
+           ((column && column->type == ST_STRING) || (property->member && property->member->kind == ST_NODE_STRING));
+}
+
+static bool is_half_of_embedding(const st_properties *stored, const st_named *property)
+{
+    return property->length + SUFFIX_LENGTH < NAME_BYTES &&
+           (is_vector(stored, property) || is_source(stored, property));
+}
+
+/* Is the other half of the embedding stored too, and not given either? */
+static bool keeps_other_half(const st_properties *stored, const st_named *half, const wk_given *given)
+{
+    const bool of_vector = is_vector(stored, half);
+    char name[NAME_BYTES];
+
+    memcpy(name, half->name, half->length);
+    if (of_vector)
+        memcpy(name + half->length, SOURCE_SUFFIX, sizeof SOURCE_SUFFIX);
+    else
+        name[half->length - SUFFIX_LENGTH] = '\0';
+    const st_named other = st_properties_find(stored, name);
+    return (of_vector ? is_source(stored, &other) : is_vector(stored, &other)) && !wk_gives(given, &other);
+}
+
+/* ---- the rule ---- */
+
+static bool keeps_all_members(const wk_keep *keep, const st_properties *stored, const wk_given *given)
+{
+    return given->absent && stored->extra_column >= 0 && st_bit(given->absent, (uint64_t)stored->extra_column) &&
+           find_listed(keep, stored, ST_PROPERTY_EXTRA, strlen(ST_PROPERTY_EXTRA)) == ST_ALL_ROWS;
+}
+
+bool wk_keeps(const wk_keep *keep, const st_properties *stored, const st_named *property, const wk_given *given)
+{
+    if (wk_gives(given, property))
+        return false;
+    if (find_listed(keep, stored, property->name, property->length) == ST_ALL_ROWS)
+        return true;
+    if (property->column < 0 ? keeps_all_members(keep, stored, given) : strcmp(property->name, ST_PROPERTY_TWINS) == 0)
+        return true;
+    return keep->embeddings && is_half_of_embedding(stored, property) && keeps_other_half(stored, property, given);
+}
+
+st_extent wk_keep_extent(const wk_keep *keep, const st_properties *layout, uint32_t column, const wk_given *given)
+{
+    const st_named property = st_properties_column(layout, column);
+
+    PF_ASSERT(!layout->columns);
+    if (wk_keeps(keep, layout, &property, given))
+        return ST_ALL_ROWS;
+    if (wk_gives(given, &property))
+        return ST_NO_ROWS;
+    if (keep->embeddings && layout->extra_column >= 0 && is_half_of_embedding(layout, &property))
+        return ST_SOME_ROWS; /* the other half may be a member */
+    return find_listed(keep, layout, property.name, property.length);
+}
