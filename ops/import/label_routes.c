@@ -148,10 +148,6 @@ static sluice_status put_cell(lab_pass *pass, const wk_cell *cell, sluice_error 
 
 static sluice_status spill(lab_pass *pass, st_type_def *type, uint32_t column, int at, sluice_error *err)
 {
-    if (pass->job->options.keep_count > 0)
-        return LAB_REFUSE(pass, SLUICE_CONSTRAINT_TYPE, "omit --keep, or use --mode upsert",
-                          "column %s: a sync with --keep cannot store a value outside its property's column",
-                          pass->input->fields.items[column].name);
     PF_TRY(lab_put_member(pass, column, err));
     pass->needed = true;
     if (at >= 0 && st_property_has_rule(type, (uint32_t)at))
@@ -180,7 +176,7 @@ static sluice_status put_property(lab_pass *pass, st_type_def *type, lab_target 
     char shown[WK_SHOWN_ROOM];
 
     if (!field->value.present) {
-        if (pass->mode == CO_LOAD_UPSERT && pass->exists && cell->kind != WK_CELL_ABSENT &&
+        if ((pass->mode == CO_LOAD_UPSERT || pass->mode == CO_LOAD_SYNC) && cell->kind != WK_CELL_ABSENT &&
             pass->input->columns[LAB_EXTRA] == IMP_NONE && st_type_find_property(type, field->name) < 0 &&
             st_type_spills(type))
             PF_TRY(lab_put_member(pass, column, err)); /* a null removes the stored member */
@@ -248,8 +244,7 @@ static sluice_status end_row(lab_pass *pass, sluice_error *err)
             PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + i));
     if (marks && !pass->input->edge && pass->labels.length == 0)
         PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + table->count + LAB_LABELS));
-    if (marks && (extra == IMP_NONE || table->cells[extra].kind == WK_CELL_ABSENT) &&
-        (pass->mode == CO_LOAD_UPSERT || pass->extra.length == 0))
+    if (marks && (extra == IMP_NONE || table->cells[extra].kind == WK_CELL_ABSENT))
         PF_TRY(pf_buffer_append_format(&pass->row, err, ":%u", 1 + table->count + LAB_EXTRA));
     return pf_buffer_append(&pass->row, "\n", 1, err);
 }
@@ -422,6 +417,7 @@ sluice_status lab_route_input(lab_pass *pass, const lab_route *route, co_load_in
                                  .dialect = &pass->input->dialect,
                                  .source = &route->stream->source,
                                  .remap = {headings, count, .extracted = true,
-                                           .partitions = route->borrowed ? NULL : table->given.remap.partitions}};
+                                           .partitions = route->borrowed ? NULL : table->given.remap.partitions},
+                                 .given_name = pass->input->name};
     return SLUICE_OK;
 }
