@@ -85,7 +85,7 @@ static sluice_status note_columns(keyless *k, sluice_error *err)
     for (uint32_t i = 0, column = type->edge ? 2 : 0; i < type->property_count; i++, column++) {
         const st_named property = st_properties_column(&k->stored, column);
         bool found = false;
-        if ((int)column != k->stored.extra_column && may_lose(k, &property))
+        if (property.column != st_properties_holder(&k->stored).column && may_lose(k, &property))
             PF_TRY(find_value(k, &property, &found, err));
         if (found)
             PF_TRY(wk_emptied_note(k->emptied, &k->stored, &property, err));

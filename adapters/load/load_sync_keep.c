@@ -24,11 +24,9 @@ sluice_status co_load_count_kept(const co_load_options *options, const st_schema
     const sluice_status status = load_sync_open_keep(options, schema, &keep, err);
 
     memset(all, 0xff, sizeof all);
-    *ret_count = 0;
+    *ret_count = st_type_spills(type) && options->keep_count > 0;
     for (uint32_t i = 0, column = type->edge ? 2 : 0; status == SLUICE_OK && i < type->property_count; i++, column++)
-        if ((int)column == layout.extra_column)
-            *ret_count += options->keep_count > 0;
-        else if (!st_type_key_has(type, i))
+        if (!st_type_key_has(type, i))
             *ret_count += wk_keep_extent(&keep, &layout, column, &(wk_given){.absent = all}) == ST_ALL_ROWS;
     wk_keep_close(&keep);
     return status;
@@ -75,8 +73,8 @@ static bool classify_columns(const wk_diff *diff, st_extent *kept)
     bool any = false;
 
     for (uint32_t i = 0, column = type->edge ? 2 : 0; i < type->property_count; i++, column++) {
-        const bool is_value = (int)column != layout.extra_column && !st_type_key_has(type, i);
-        kept[column] = is_value ? wk_keep_extent(diff->keep, &layout, column, &diff->given) : ST_NO_ROWS;
+        kept[column] =
+            st_type_key_has(type, i) ? ST_NO_ROWS : wk_keep_extent(diff->keep, &layout, column, &diff->given);
         any |= kept[column] != ST_NO_ROWS;
     }
     return any;

@@ -109,8 +109,7 @@ static sluice_status compare_record(comparison *c, mut_typed record, sluice_erro
         return leave_to_staging(err);
     ++*c->written;
     record.set_count = c->type->property_count - 1;
-    const int extra = upsert->staged_row.extra_column;
-    if (extra >= 0 && !st_column_is_null(&upsert->batch[extra], 0)) { /* it may have null members */
+    if (st_properties_may_spill(&upsert->staged_row, upsert->batch, 0)) { /* it may have null members */
         PF_TRY(wk_upsert_insert(&c->upsert, 0, &c->completed, err));
         PF_TRY(take_completed(c, &record, err));
     }

@@ -19,6 +19,16 @@ st_properties st_properties_of(const st_type_def *type)
     return (st_properties){.type = type, .extra_column = st_extra_column(type), .label_column = st_label_column(type)};
 }
 
+bool st_properties_needs(const st_properties *view, uint32_t column)
+{
+    return (int)column == view->extra_column || (int)column == view->label_column;
+}
+
+bool st_properties_may_spill(const st_properties *view, const st_column *columns, uint64_t row)
+{
+    return view->extra_column >= 0 && !st_column_is_null(&columns[view->extra_column], row);
+}
+
 sluice_status st_properties_read(st_properties *view, const st_column *columns, uint64_t row, sluice_error *err)
 {
     st_properties_free(view);
@@ -50,6 +60,12 @@ st_named st_properties_column(const st_properties *view, uint32_t column)
 
     return (st_named){property->name, length, (int)column,
                       st_property_is_hidden(property) ? NULL : st_extra_find(&view->extra, property->name, length)};
+}
+
+st_named st_properties_holder(const st_properties *view)
+{
+    return view->extra_column < 0 ? (st_named){"", .column = -1}
+                                  : st_properties_column(view, (uint32_t)view->extra_column);
 }
 
 st_named st_properties_member(const st_properties *view, const st_node *member)

@@ -27,12 +27,17 @@ typedef struct st_named {
 } st_named;
 
 st_properties st_properties_of(const st_type_def *type);
-/* `columns` is in the type's layout. Only `_extra` is read now; other columns need to be valid only if their values are asked for. */
+/* Does the view read this column for every row? The others need to be valid only if their values are asked for. */
+bool st_properties_needs(const st_properties *view, uint32_t column);
+/* False if the row has no members. It parses nothing. `columns` is in the type's layout. */
+bool st_properties_may_spill(const st_properties *view, const st_column *columns, uint64_t row);
 sluice_status st_properties_read(st_properties *view, const st_column *columns, uint64_t row, sluice_error *err);
 void st_properties_free(st_properties *view); /* safe on a zeroed one */
 
 st_named st_properties_find(const st_properties *view, const char *name);  /* borrows the name */
 st_named st_properties_column(const st_properties *view, uint32_t column); /* not of an endpoint */
+/* `_extra` itself, which holds properties and is none. Its `column` is -1 if the type has no such column. */
+st_named st_properties_holder(const st_properties *view);
 /* For the name of a member, which may be another row's. */
 st_named st_properties_member(const st_properties *view, const st_node *member);
 

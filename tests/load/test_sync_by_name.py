@@ -1,4 +1,4 @@
-"""A sync knows a property by its name: it keeps and reports the same values, whether they lie in columns or in `_extra`."""
+"""A sync keeps and reports properties by name, whether their values lie in columns or in `_extra`."""
 
 import json
 import os
@@ -110,7 +110,8 @@ class NoColumnsLeft(SharedType):
 
     def test_the_values_are_members(self) -> None:
         self.set(score=1)
-        self.assertEqual([type for type, each in self.graph.schema()["nodes"].items() if "score" in each["properties"]], [])
+        (shared,) = self.graph.schema()["nodes"].values()
+        self.assertNotIn("score", shared["properties"])
 
 
 class Wide(NoColumnsLeft):
@@ -155,14 +156,15 @@ class Types(ProgramTest):
         emptied: list[str] = []
         parts = [{"id": 1}], [{"id": 2, "_extra": {"rank": 3}}]
         with sluice.DistributedLoad(self.graph, 2) as load:
-            staged = [sluice.stage(self.graph.path, load.ticket, i, {"T": rows}, mode="sync") for i, rows in enumerate(parts)]
+            staged = [sluice.stage(self.graph.path, load.ticket, i, {"T": parts[i]}, mode="sync") for i in (0, 1)]
             load.commit(staged, mode="sync", keep="rank", emptied=emptied)
         self.assertEqual(self.members(), [{"rank": rank, "vec_source": "hash"} for rank in (2, 3)])
         self.assertEqual(emptied, ["T.a"])
 
     def test_after_a_conflict(self) -> None:
         self.make("G", True)
-        changes = [{"op": "update", "node": "T", "key": i, "set": {"_extra": {"rank": 7, f"late{i}": 1}}} for i in (1, 2)]
+        changes = [{"op": "update", "node": "T", "key": i, "set": {"_extra": {"rank": 7, f"late{i}": 1}}}
+                   for i in (1, 2)]
         other = self.enterContext(sluice.Graph.open(self.graph.path))
 
         def compete(*_: int) -> None:  # the sync has its base by its first report

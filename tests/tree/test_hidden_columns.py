@@ -1,7 +1,7 @@
 """The files that depend on how a row stores its labels and spilled values. The lists may only shrink.
 
 Other code reads a source, or calls st_type_spills, st_type_stores_labels, st_schema_allow_spill, st_element_labels,
-st_element_spilled or qy_row_spilled.
+st_element_spilled or qy_row_spilled, or finds properties by name (store/schema/row_properties.h).
 """
 
 import re
@@ -24,13 +24,14 @@ CELLS = r"\b(st_extra_(column|index|read|parse|put)|st_label_(column|property)|(
 CELLS += r"|\b(st_row_extra|st_vector_extras)\b"
 # Further files that find or decode the columns.
 USE_CELLS = """
-    adapters/load/load_basis.c adapters/load/load_sync_keep.c ops/import/label_match.c ops/import/label_stored.c
+    adapters/load/load_basis.c ops/import/label_match.c ops/import/label_stored.c
     ops/import/plan.c query/graph/effect.c query/graph/graph_element.c query/graph/graph_impl.h query/graph/graph_rows.c
     query/graph/graph_schema.c query/graph/graph_tables.c query/graph/graph_unique.c query/graph/graph_write.c
     store/index/build.c store/index/vector.c store/index/vector.h store/labels/element_text.c store/read/memos.c
     store/rules/rule_check.c store/labels/rule_values.c store/labels/source_shapes.c store/schema/extra.h
     store/schema/scope.c store/schema/scope.h store/search/search.c store/search/values.c store/search/vector_search.c
-    worker/ingest/check.c worker/ingest/rows.c worker/load/upsert.c worker/load/upsert.h
+    worker/ingest/check.c worker/ingest/rows.c worker/load/upsert.c store/schema/row_properties.c
+    store/schema/row_properties.h
 """
 
 

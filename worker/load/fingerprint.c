@@ -33,6 +33,7 @@ typedef struct hashing {
     bool *in_filter, *in_key;
     encoding identity, values;
     bool some_rows_keep; /* the value of some column */
+    bool spills;
     st_properties row;
     pf_buffer member;
     PF_ARRAY(uint64_t) words;
@@ -124,7 +125,9 @@ static sluice_status sum_members(hashing *h, uint64_t sum[2], sluice_error *err)
         if (!st_named_member(&property) || wk_keeps(diff->keep, &h->row, &property, &diff->given))
             continue;
         h->member.length = 0;
-        PF_TRY(st_extra_put(&h->member, member, err));
+        PF_TRY(pf_buffer_append(&h->member, &property.length, sizeof property.length, err));
+        PF_TRY(pf_buffer_append(&h->member, property.name, property.length, err));
+        PF_TRY(st_node_write(member, ST_JSON_VALUE_DEPTH, &h->member, err));
         const XXH128_hash_t hash = XXH3_128bits_withSeed(h->member.data, h->member.length, diff->seed);
         sum[0] += hash.low64;
         sum[1] += hash.high64;
@@ -136,11 +139,12 @@ static sluice_status sum_members(hashing *h, uint64_t sum[2], sluice_error *err)
 static sluice_status encode_by_name(hashing *h, const encoding *e, uint32_t row, uint64_t *words, sluice_error *err)
 {
     const wk_diff *diff = h->diff;
+    const int holder = st_properties_holder(&h->row).column;
     size_t at = null_words(e);
 
     PF_TRY(st_properties_read(&h->row, h->columns, row, err));
     for (uint32_t l = 0; l < e->count; at += words_of(e->leaves[l++])) {
-        const bool is_extra = (int)e->columns[l] == h->row.extra_column;
+        const bool is_extra = (int)e->columns[l] == holder;
         if (!is_extra && diff->kept[e->columns[l]] != ST_SOME_ROWS)
             continue;
         const st_named property = st_properties_column(&h->row, e->columns[l]);
@@ -170,8 +174,8 @@ static sluice_status encode(hashing *h, const encoding *e, const uint32_t *rows,
                 memset(&words[i * e->words + at], 0, words_of(leaf) * sizeof *words);
             }
     }
-    for (size_t i = 0; !is_key && i < count && (h->some_rows_keep || h->row.extra_column >= 0); i++)
-        if (h->some_rows_keep || !st_column_is_null(&h->columns[h->row.extra_column], rows[i]))
+    for (size_t i = 0; !is_key && i < count && (h->some_rows_keep || h->spills); i++)
+        if (h->some_rows_keep || st_properties_may_spill(&h->row, h->columns, rows[i]))
             PF_TRY(encode_by_name(h, e, rows[i], words + i * e->words, err));
     return SLUICE_OK;
 }
@@ -211,7 +215,7 @@ static sluice_status read_columns(hashing *h, const batch_range *at, bool of_fil
 {
     for (uint32_t i = 0; i < h->count; i++)
         if (h->in_filter[i] == of_filter &&
-            (of_filter || h->diff->kept[i] != ST_ALL_ROWS || (int)i == h->row.label_column))
+            (of_filter || h->diff->kept[i] != ST_ALL_ROWS || st_properties_needs(&h->row, i)))
             PF_TRY(h->stored ? st_table_reader_column(h->diff->reader, at->opened, at->batch, i, &h->columns[i], err)
                              : st_fragment_column(at->opened, at->batch, i, &h->columns[i], err));
     return SLUICE_OK;
@@ -342,6 +346,7 @@ static sluice_status open_hashing(hashing *h, uint64_t rows, sluice_error *err)
     PF_TRY(PF_NEW(h->identity.columns, h->count + 2 * ST_KEY_MEMBERS_MAX, err));
     PF_TRY(PF_NEW(h->values.columns, h->count, err));
     h->row = st_properties_of(type);
+    h->spills = st_type_spills(type);
     if (!(h->prints = pf_block_take(rows * ROW_BYTES)))
         return pf_fail_memory(err);
     h->buckets = (uint32_t *)(void *)(h->prints + rows);

@@ -17,26 +17,29 @@ sluice_status wk_tally_add(wk_member_tally *tally, wk_member_count count, sluice
     return pf_number_map_add(&tally->positions, count.name_hash, tally->counts.count - 1, err);
 }
 
-static sluice_status add_row(wk_member_tally *tally, const st_column *cells, uint64_t row, sluice_error *err)
+static sluice_status add_row(wk_member_tally *tally, st_properties *view, const st_column *columns, uint64_t row,
+                             sluice_error *err)
 {
-    st_extra extra;
-    sluice_status status = st_extra_read(cells, row, &extra, err);
-
-    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
+    PF_TRY(st_properties_read(view, columns, row, err));
+    for (const st_node *member = view->extra.first; member; member = member->next) {
         tally->has_null |= member->kind == ST_NODE_NULL;
-        status = wk_tally_add(tally, (wk_member_count){pf_xxh64_of(member->name, member->name_length), 1}, err);
+        PF_TRY(wk_tally_add(tally, (wk_member_count){pf_xxh64_of(member->name, member->name_length), 1}, err));
     }
-    st_tree_free(extra.tree);
-    return status;
+    return SLUICE_OK;
 }
 
-static sluice_status add_fragment(wk_member_tally *tally, st_fragment *fragment, uint32_t column, sluice_error *err)
+/* `columns` has room for the type's layout, of which there are `count`. */
+static sluice_status add_fragment(wk_member_tally *tally, st_properties *view, st_fragment *fragment,
+                                  st_column *columns, uint32_t count, sluice_error *err)
 {
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
-        st_column cells;
-        PF_TRY(st_fragment_column(fragment, batch, column, &cells, err));
-        for (uint64_t row = 0; cells.nulls < cells.length && row < cells.length; row++)
-            PF_TRY(add_row(tally, &cells, row, err));
+        const uint64_t rows = st_fragment_batch_rows(fragment, batch);
+        for (uint32_t i = 0; i < count; i++)
+            if (st_properties_needs(view, i))
+                PF_TRY(st_fragment_column(fragment, batch, i, &columns[i], err));
+        for (uint64_t row = 0; row < rows; row++)
+            if (st_properties_may_spill(view, columns, row))
+                PF_TRY(add_row(tally, view, columns, row, err));
         st_fragment_drop_unpacked(fragment);
     }
     return SLUICE_OK;
@@ -45,14 +48,20 @@ static sluice_status add_fragment(wk_member_tally *tally, st_fragment *fragment,
 sluice_status wk_tally_add_chunk(wk_member_tally *tally, const wk_spool *spool, const st_type_def *type,
                                  const wk_staged *chunk, sluice_error *err)
 {
-    const int column = st_extra_column(type);
+    const uint32_t count = (type->edge ? 2 : 0) + type->property_count;
+    st_properties view = st_properties_of(type);
     st_fragment *fragment = NULL;
+    st_column *columns = NULL;
 
-    if (column < 0 || chunk->add.fragment.rows == 0)
+    if (!st_type_spills(type) || chunk->add.fragment.rows == 0)
         return SLUICE_OK;
-    PF_TRY(wk_fragment_open(spool, type->table, &chunk->add.fragment, &fragment, err));
-    const sluice_status status = add_fragment(tally, fragment, (uint32_t)column, err);
+    PF_TRY(PF_NEW(columns, count, err));
+    sluice_status status = wk_fragment_open(spool, type->table, &chunk->add.fragment, &fragment, err);
+    if (status == SLUICE_OK)
+        status = add_fragment(tally, &view, fragment, columns, count, err);
+    st_properties_free(&view);
     st_fragment_close(fragment);
+    free(columns);
     return status;
 }
 

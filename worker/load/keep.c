@@ -1,7 +1,6 @@
 /* See keep.h. */
 #include "worker/load/keep.h"
 
-#include "store/arrow/bits.h"
 #include "store/schema/grow.h"
 #include "store/schema/pattern_ids.h"
 #include <string.h>
@@ -65,13 +64,13 @@ st_extent wk_keep_entry_extent(const wk_keep_entry *entry, const st_type_def *ty
 }
 
 /* The rows for which --keep has this name. If the view has a row, the answer is for that one. */
-static st_extent find_listed(const wk_keep *keep, const st_properties *stored, const char *name, size_t length)
+static st_extent find_listed(const wk_keep *keep, const st_properties *stored, const st_named *property)
 {
     st_extent found = ST_NO_ROWS;
 
     for (size_t i = 0; i < keep->entries.count && found != ST_ALL_ROWS; i++) {
         const wk_keep_entry *entry = &keep->entries.items[i];
-        if (strcmp(entry->property, name) != 0 || strlen(name) != length)
+        if (strcmp(entry->property, property->name) != 0 || strlen(property->name) != property->length)
             continue;
         st_extent extent = wk_keep_entry_extent(entry, stored->type);
         if (extent == ST_SOME_ROWS && stored->columns) {
@@ -142,15 +141,16 @@ static bool keeps_other_half(const st_properties *stored, const st_named *half, 
 
 static bool keeps_all_members(const wk_keep *keep, const st_properties *stored, const wk_given *given)
 {
-    return given->absent && stored->extra_column >= 0 && st_bit(given->absent, (uint64_t)stored->extra_column) &&
-           find_listed(keep, stored, ST_PROPERTY_EXTRA, strlen(ST_PROPERTY_EXTRA)) == ST_ALL_ROWS;
+    const st_named holder = st_properties_holder(stored);
+
+    return holder.column >= 0 && !wk_gives(given, &holder) && find_listed(keep, stored, &holder) == ST_ALL_ROWS;
 }
 
 bool wk_keeps(const wk_keep *keep, const st_properties *stored, const st_named *property, const wk_given *given)
 {
     if (wk_gives(given, property))
         return false;
-    if (find_listed(keep, stored, property->name, property->length) == ST_ALL_ROWS)
+    if (find_listed(keep, stored, property) == ST_ALL_ROWS)
         return true;
     if (property->column < 0 ? keeps_all_members(keep, stored, given) : strcmp(property->name, ST_PROPERTY_TWINS) == 0)
         return true;
@@ -162,11 +162,13 @@ st_extent wk_keep_extent(const wk_keep *keep, const st_properties *layout, uint3
     const st_named property = st_properties_column(layout, column);
 
     PF_ASSERT(!layout->columns);
+    if (property.column == st_properties_holder(layout).column)
+        return ST_NO_ROWS;
     if (wk_keeps(keep, layout, &property, given))
         return ST_ALL_ROWS;
     if (wk_gives(given, &property))
         return ST_NO_ROWS;
-    if (keep->embeddings && layout->extra_column >= 0 && is_half_of_embedding(layout, &property))
+    if (keep->embeddings && st_type_spills(layout->type) && is_half_of_embedding(layout, &property))
         return ST_SOME_ROWS; /* the other half may be a member */
-    return find_listed(keep, layout, property.name, property.length);
+    return find_listed(keep, layout, &property);
 }

@@ -37,7 +37,8 @@ void wk_keep_close(wk_keep *keep);
 
 /* Does this row keep its value? Of the row's columns, only its labels are read. Without a row: do all rows of the type? */
 bool wk_keeps(const wk_keep *keep, const st_properties *stored, const st_named *property, const wk_given *given);
-/* Which rows of the type keep the value in this column? `layout` has no row. With ST_SOME_ROWS, wk_keeps decides. */
+/* Which rows of the type keep the value in this column? `layout` has no row. With ST_SOME_ROWS, wk_keeps decides.
+ * For `_extra` it is ST_NO_ROWS, since each member is decided by its name. */
 st_extent wk_keep_extent(const wk_keep *keep, const st_properties *layout, uint32_t column, const wk_given *given);
 /* Which rows of the type does the entry mean? */
 st_extent wk_keep_entry_extent(const wk_keep_entry *entry, const st_type_def *type);
