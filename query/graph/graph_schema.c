@@ -216,7 +216,7 @@ sluice_status qy_retype_if_empty(qy_graph *graph, qy_table *table, int column, s
 }
 
 /* Sets *ret_held to the value as the column would return it, unless the column cannot hold it. */
-static sluice_status match_column(qy_graph *graph, st_type type, qy_value value, st_match *ret_match,
+static sluice_status match_column(qy_graph *graph, st_type type, qy_value value, st_type_match *ret_match,
                                   qy_value *ret_held, sluice_error *err)
 {
     qy_context cx = {.arena = &graph->scratch, .graph = graph, .err = err};

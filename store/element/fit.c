@@ -9,7 +9,7 @@
 
 #define NAME_ROOM 256
 
-st_match st_match_types(st_type column, st_type value)
+st_type_match st_match_types(st_type column, st_type value)
 {
     return column == value || (column == ST_INT64 && value == ST_INT32) ? ST_MATCH_EXACT : ST_MATCH_CONVERTED;
 }

@@ -14,18 +14,18 @@
 #include "store/state/state.h"
 
 /* What a column would make of a value. */
-typedef enum st_match {
+typedef enum st_type_match {
     ST_MATCH_NONE,      /* it cannot hold the value */
     ST_MATCH_CONVERTED, /* the value would read back rounded or as another kind, as 1 does from a float column */
     ST_MATCH_EXACT
-} st_match;
+} st_type_match;
 
 typedef struct st_offer {
     const char *name; /* of the property; need not be terminated */
     size_t length;
-    int property;   /* the index of that name's column among the type's properties, or -1 */
-    st_match match; /* for that column */
-    bool has_type;  /* some column type holds the value exactly; an empty or mixed list has none */
+    int property;        /* the index of that name's column among the type's properties, or -1 */
+    st_type_match match; /* for that column */
+    bool has_type;       /* some column type holds the value exactly; an empty or mixed list has none */
     st_type type;
     bool is_settled; /* the column is known to have a value, in the base or from this write, so it keeps its type */
 } st_offer;
@@ -46,7 +46,7 @@ typedef struct st_fit {
 } st_fit;
 
 /* The match for a writer that knows only the value's type. It is never ST_MATCH_NONE: the conversion finds that out. */
-st_match st_match_types(st_type column, st_type value);
+st_type_match st_match_types(st_type column, st_type value);
 
 st_fit st_fit_decide(const st_policy *policy, const st_schema *schema, const st_type_def *type, const st_offer *offer);
 /* Does the column spill every value that it would otherwise convert? With -1: does the type spill a name without a column? */
