@@ -19,20 +19,36 @@ static sluice_status warn_of_omitted(sluice_snapshot *snapshot, st_source *sourc
     return SLUICE_OK;
 }
 
-/* `split` may be NULL. */
-static sluice_status open_stream(sluice_snapshot *snapshot, const char *type, const st_split *split,
-                                 const st_stream_options *options, struct ArrowArrayStream *ret_stream,
-                                 sluice_error *err)
+typedef struct stream_request {
+    sluice_snapshot *snapshot;
+    const st_split *split; /* or NULL */
+    const st_stream_options *options;
+    struct ArrowArrayStream *stream;
+} stream_request;
+
+static sluice_status stream_name(void *context, const char *name, sluice_error *err)
 {
+    const stream_request *request = context;
+    sluice_snapshot *snapshot = request->snapshot;
+    const st_split *split = request->split;
     st_source *source = NULL;
-    PF_TRY(st_source_open(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    PF_TRY(st_source_open(snapshot->snapshot, name, ST_WANT_ANY, &source, err));
     /* sluice_splits warns once for all splits. */
     const sluice_status status = split ? st_split_check(split, source, err) : warn_of_omitted(snapshot, source, err);
     if (status != SLUICE_OK) {
         st_source_close(source);
         return status;
     }
-    PF_TRY(st_source_stream(source, split, options, ret_stream, err));
+    return st_source_stream(source, split, request->options, request->stream, err);
+}
+
+/* `split` may be NULL. */
+static sluice_status open_stream(sluice_snapshot *snapshot, const char *type, const st_split *split,
+                                 const st_stream_options *options, struct ArrowArrayStream *ret_stream,
+                                 sluice_error *err)
+{
+    PF_TRY(st_use_name(st_snapshot_view(snapshot->snapshot)->schema, type, stream_name,
+                       &(stream_request){snapshot, split, options, ret_stream}, err));
     return lib_stream_wrap(snapshot, ret_stream, err);
 }
 

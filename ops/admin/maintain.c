@@ -4,13 +4,15 @@
 #include "adapters/maintain/purge.h"
 #include "coord/control/holders.h"
 #include "ops/indexes.h"
+#include "platform/array.h"
 #include "platform/process/watch.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
+#include "store/labels/source.h"
 
 #define COMMON_FIELDS                                                                                                  \
-    {"types", 0, OP_LIST, "TYPE", "the types (default: all)", OP_OPERAND}, OP_WRITE_BRANCH_FIELD, OP_WORKERS_FIELD,    \
-        OP_MEMORY_FIELD, OP_COMMIT_FIELDS
+    {"types", 0, OP_LIST, "TYPE", "the types, or labels for the types that hold them (default: all)", OP_OPERAND},     \
+        OP_WRITE_BRANCH_FIELD, OP_WORKERS_FIELD, OP_MEMORY_FIELD, OP_COMMIT_FIELDS
 
 static const op_field index_fields[] = {COMMON_FIELDS, {0}};
 static const op_field optimize_fields[] = {
@@ -107,7 +109,7 @@ static sluice_status run_purge(op_call *call, const co_maintain_options *options
     return co_purge(call->graph, options, call->owns_process, &executor, ret_result, ret_clean, err);
 }
 
-static sluice_status run_maintain(op_call *call, sluice_error *err)
+static sluice_status maintain_types(op_call *call, sluice_error *err)
 {
     co_maintain_options options = {.kind = call->op->fields == index_fields ? CO_INDEX : CO_OPTIMIZE,
                                    .graph_path = call->path,
@@ -150,6 +152,59 @@ static sluice_status run_maintain(op_call *call, sluice_error *err)
     if (status == SLUICE_OK)
         status = report_tables(call, &result, &clean, err);
     co_maintain_result_free(&result);
+    return status;
+}
+
+/* ---- labels ---- */
+
+typedef struct type_names {
+    PF_ARRAY(const char *) all;
+    pf_arena arena;
+} type_names;
+
+/* A name that selects no type stays, so that the job refuses it, or recognizes its retry. */
+static sluice_status add_types(const st_schema *schema, const char *name, type_names *names, sluice_error *err)
+{
+    st_source *source = NULL;
+    PF_TRY(st_source_find(schema, name, ST_WANT_ANY, &source, err));
+    sluice_status status = source && source->part_count > 0 ? SLUICE_OK : PF_ARRAY_PUSH(&names->all, err, name);
+    for (uint32_t i = 0; source && i < source->part_count && status == SLUICE_OK; i++) {
+        const char *own = source->parts[i].type->name, *copy = pf_arena_copy(&names->arena, own, strlen(own));
+        status = copy ? PF_ARRAY_PUSH(&names->all, err, copy) : pf_fail_memory(err);
+    }
+    st_source_close(source);
+    return status;
+}
+
+/* The job opens the graph in its own way, so a handle that is opened here is closed again. */
+static sluice_status find_types(op_call *call, const op_value *given, type_names *names, sluice_error *err)
+{
+    st_graph *own = NULL;
+    st_snapshot *head = NULL;
+    if (!call->graph)
+        PF_TRY(op_graph_open(call->path, PF_READ, &own, err));
+    sluice_status status = st_snapshot_open(own ? own : call->graph, op_branch(call), NULL, &head, err);
+    for (uint64_t i = 0; i < given->number && status == SLUICE_OK; i++)
+        status = add_types(st_snapshot_view(head)->schema, given->items[i], names, err);
+    st_snapshot_close(head);
+    st_graph_close(own);
+    return status;
+}
+
+static sluice_status run_maintain(op_call *call, sluice_error *err)
+{
+    op_value *types = &call->values[op_field_index(call->op, "types")];
+    const op_value given = *types;
+    type_names names = {0};
+    sluice_status status = given.number > 0 ? find_types(call, &given, &names, err) : SLUICE_OK;
+    if (status == SLUICE_OK) {
+        types->items = names.all.items; /* the building of index files reads them too */
+        types->number = names.all.count;
+        status = maintain_types(call, err);
+        *types = given;
+    }
+    free((void *)names.all.items);
+    pf_arena_free(&names.arena);
     return status;
 }
 

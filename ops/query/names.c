@@ -9,13 +9,15 @@
 #define NAME_BYTES 4096
 
 /* Takes the source over. */
-static sluice_status add_table(sql_session *session, st_source *source, sql_table **ret_table, sluice_error *err)
+static sluice_status add_table(sql_session *session, const char *name, st_source *source, sql_table **ret_table,
+                               sluice_error *err)
 {
-    if (PF_NEW(*ret_table, 1, err) != SLUICE_OK) {
+    const char *copy = pf_arena_copy(&source->arena, name, strlen(name));
+    if (!copy || PF_NEW(*ret_table, 1, err) != SLUICE_OK) {
         st_source_close(source);
-        return SLUICE_RESOURCE_LIMIT;
+        return pf_fail_memory(err);
     }
-    **ret_table = (sql_table){.source = source, .next = session->tables};
+    **ret_table = (sql_table){.name = copy, .source = source, .next = session->tables};
     session->tables = *ret_table;
     return SLUICE_OK;
 }
@@ -23,18 +25,22 @@ static sluice_status add_table(sql_session *session, st_source *source, sql_tabl
 static sql_table *find_opened(const sql_session *session, const char *name)
 {
     sql_table *table = session->tables;
-    while (table && strcmp(table->source->name, name) != 0)
+    while (table && strcmp(table->name, name) != 0)
         table = table->next;
     return table;
 }
 
 sluice_status sql_open_table(sql_session *session, const char *name, sql_table **ret_table, sluice_error *err)
 {
+    st_snapshot *snapshot = session->call->snapshot;
     st_source *source = NULL;
+    char label[ST_LABEL_NAME_BYTES];
     if ((*ret_table = find_opened(session, name)))
         return SLUICE_OK;
-    PF_TRY(st_source_open(session->call->snapshot, name, ST_WANT_ANY, &source, err));
-    return add_table(session, source, ret_table, err);
+    const bool is_label =
+        session->means_labels && st_spell_label(st_snapshot_view(snapshot)->schema, name, ST_WANT_ANY, label);
+    PF_TRY(st_source_open(snapshot, is_label ? label : name, ST_WANT_ANY, &source, err));
+    return add_table(session, name, source, ret_table, err);
 }
 
 static bool mentions(const char *text, const char *name)
@@ -57,6 +63,15 @@ sluice_status sql_describe_table(const sql_session *session, sql_table *table, s
     while (table->width > source->shown_count && !mentions(session->text, source->specs[table->width - 1].name))
         table->width--;
     return SLUICE_OK;
+}
+
+bool sql_has_bare_label(const sql_session *session)
+{
+    char label[ST_LABEL_NAME_BYTES];
+    for (const sql_table *table = session->tables; table; table = table->next)
+        if (st_spell_label(table->source->schema, table->name, ST_WANT_ANY, label))
+            return true;
+    return false;
 }
 
 void sql_close_tables(sql_session *session)
@@ -102,11 +117,13 @@ sluice_status sql_find_table(sql_session *session, const char *name, size_t leng
         return s.several ? SLUICE_OK : sql_open_table(session, s.found, ret_table, err);
     s.wanted += exact[0] == ':';
     st_each_label(schema, offer, &s);
-    if (s.found && !s.several)
+    if (s.found && !s.several) {
         memcpy(exact + (exact[0] == ':'), s.found, strlen(s.found) + 1);
+        return sql_open_table(session, exact, ret_table, err);
+    }
     if (!(*ret_table = find_opened(session, exact)))
         PF_TRY(st_source_open_folded(session->call->snapshot, exact, &source, err));
-    return source ? add_table(session, source, ret_table, err) : SLUICE_OK;
+    return source ? add_table(session, source->name, source, ret_table, err) : SLUICE_OK;
 }
 
 static sluice_status name_scan(void *info, sql_session *session, const char *name, sluice_error *err)
@@ -115,7 +132,7 @@ static sluice_status name_scan(void *info, sql_session *session, const char *nam
     PF_TRY(sql_find_table(session, name, strlen(name), &table, err));
     if (!table)
         return SLUICE_OK;
-    void *argument = duck.create_varchar_length(table->source->name, strlen(table->source->name));
+    void *argument = duck.create_varchar_length(table->name, strlen(table->name));
     duck.replacement_scan_set_function_name(info, "scan");
     duck.replacement_scan_add_parameter(info, argument);
     duck.destroy_value(&argument);
@@ -167,19 +184,60 @@ static bool needs_catalog(const char *text)
     return false;
 }
 
-static sluice_status create_view(sql_session *session, const st_schema *schema, const st_type_def *type, pf_buffer *sql,
-                                 sluice_error *err)
+typedef struct view {
+    const char *name;
+    bool is_type;
+} view;
+
+typedef struct view_list {
+    PF_ARRAY(view) all;
+    sluice_status status;
+    sluice_error *err;
+} view_list;
+
+static void add_label_view(void *context, const char *label, bool edge)
 {
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (&schema->types[i] != type && strcasecmp(schema->types[i].name, type->name) == 0)
-            return SLUICE_OK; /* SQL could not tell the two apart; scan() can */
+    view_list *views = context;
+    (void)edge;
+    if (views->status == SLUICE_OK)
+        views->status = PF_ARRAY_PUSH(&views->all, views->err, (view){label, false});
+}
+
+/* Names that SQL cannot tell apart become neighbors, with the types first. */
+static int compare_views(const void *a, const void *b)
+{
+    const view *one = a, *two = b;
+    const int order = strcasecmp(one->name, two->name);
+    if (order != 0)
+        return order;
+    return one->is_type != two->is_type ? two->is_type - one->is_type : strcmp(one->name, two->name);
+}
+
+static sluice_status create_view(sql_session *session, const char *name, pf_buffer *sql, sluice_error *err)
+{
     sql->length = 0;
-    PF_TRY(pf_buffer_append_text(sql, "CREATE VIEW ", err));
-    PF_TRY(pf_duck_quote(sql, '"', type->name, err));
+    PF_TRY(pf_buffer_append_text(sql, "CREATE OR REPLACE VIEW ", err));
+    PF_TRY(pf_duck_quote(sql, '"', name, err));
     PF_TRY(pf_buffer_append_text(sql, " AS FROM scan(", err));
-    PF_TRY(pf_duck_quote(sql, '\'', type->name, err));
+    PF_TRY(pf_duck_quote(sql, '\'', name, err));
     PF_TRY(pf_buffer_append(sql, ")", 2, err));
     return pf_duck_execute(session->db.connection, (const char *)sql->data, err);
+}
+
+/* A type hides the labels with its name. Two types, or two labels, that differ only by case get no view; scan() reads them. */
+static sluice_status create_views(sql_session *session, const view *views, size_t count, sluice_error *err)
+{
+    pf_buffer sql = {0};
+    sluice_status status = SLUICE_OK;
+    for (size_t first = 0, end = 0; first < count && status == SLUICE_OK; first = end) {
+        bool ambiguous = false;
+        for (end = first + 1; end < count && strcasecmp(views[first].name, views[end].name) == 0; end++)
+            ambiguous |= views[end].is_type == views[first].is_type && strcmp(views[first].name, views[end].name) != 0;
+        if (!ambiguous)
+            status = create_view(session, views[first].name, &sql, err);
+    }
+    pf_buffer_free(&sql);
+    return status;
 }
 
 /* DuckDB's functions for vectors take only arrays, but a vector index may be on lists. Those for lists take both. */
@@ -202,7 +260,8 @@ static sluice_status widen_array_functions(sql_session *session, const st_schema
         char sql[160];
         if (!strcasestr(text, names[i]))
             continue;
-        (void)snprintf(sql, sizeof sql, "CREATE TEMP MACRO %s(a, b) AS list%s(a, b)", names[i], strchr(names[i], '_'));
+        (void)snprintf(sql, sizeof sql, "CREATE OR REPLACE TEMP MACRO %s(a, b) AS list%s(a, b)", names[i],
+                       strchr(names[i], '_'));
         PF_TRY(pf_duck_execute(session->db.connection, sql, err)); /* it ends with the call's connection */
     }
     return SLUICE_OK;
@@ -211,14 +270,18 @@ static sluice_status widen_array_functions(sql_session *session, const st_schema
 sluice_status sql_add_views(sql_session *session, const char *text, sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(session->call->snapshot)->schema;
-    pf_buffer sql = {0};
-    sluice_status status = SLUICE_OK;
+    view_list views = {.err = err};
     PF_TRY(widen_array_functions(session, schema, text, err));
     if (session->exports || !needs_catalog(text))
         return SLUICE_OK;
     session->shared = false;
-    for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
-        status = create_view(session, schema, &schema->types[i], &sql, err);
-    pf_buffer_free(&sql);
-    return status;
+    for (uint32_t i = 0; i < schema->type_count && views.status == SLUICE_OK; i++)
+        views.status = PF_ARRAY_PUSH(&views.all, err, (view){schema->types[i].name, true});
+    if (schema->open)
+        st_each_label(schema, add_label_view, &views);
+    PF_ARRAY_SORT(&views.all, compare_views);
+    if (views.status == SLUICE_OK)
+        views.status = create_views(session, views.all.items, views.all.count, err);
+    free(views.all.items);
+    return views.status;
 }

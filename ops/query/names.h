@@ -15,10 +15,12 @@ sluice_status sql_open_table(sql_session *session, const char *name, sql_table *
 sluice_status sql_find_table(sql_session *session, const char *name, size_t length, sql_table **ret_table,
                              sluice_error *err);
 sluice_status sql_describe_table(const sql_session *session, sql_table *table, sluice_error *err);
+bool sql_has_bare_label(const sql_session *session); /* would `means_labels` change one of its tables? */
 void sql_close_tables(sql_session *session);
 
 void sql_add_names(sql_session *session);
-/* Makes views of all types if the query may list tables, or has a name that DuckDB would resolve without asking. */
+/* Makes views of all types, and of an open graph's other labels, if the query may list tables, or has a name that DuckDB would
+ * resolve without asking. */
 sluice_status sql_add_views(sql_session *session, const char *text, sluice_error *err);
 
 #endif

@@ -527,7 +527,7 @@ static void distrust_shadowed(const reader *r)
     bool with = false;
     for (const token *t = r->tokens.items; t->is.length > 0; t++) {
         for (sql_table *table = r->session->tables; table && with && !t->read && !is(t + 1, "."); table = table->next)
-            if (spells(t, table->source->name))
+            if (spells(t, table->name))
                 table->references = 0;
         with |= sql_token_in(t->is, "WITH");
     }

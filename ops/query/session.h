@@ -24,6 +24,7 @@
 #include <stdatomic.h>
 
 typedef struct sql_table { /* of the current query */
+    const char *name;      /* as the query has it; the source's differs if it means a label */
     st_source *source;
     struct sql_table *next;
     uint32_t width; /* SQL sees this many of its columns */
@@ -44,6 +45,7 @@ typedef struct sql_session {
     sql_table *tables;         /* a list */
     const char *text;          /* of the current query; it lives as long as the call */
     bool exports;              /* its tables have the stored columns */
+    bool means_labels;         /* it was refused with types, so its bare names mean their labels */
     struct thread_scan *scans; /* a list, under `lock` */
     atomic_uint entered;       /* threads */
     atomic_bool stopped;       /* cancelled or timed out */

@@ -375,15 +375,56 @@ static sluice_status prepare_query(query *q, sluice_error *err)
     }
 }
 
+static sluice_status bind_names(query *q, const char *text, sluice_error *err)
+{
+    q->text = text;
+    PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, text, err), err));
+    PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, text, &q->parameters, err), err));
+    return prepare_query(q, err);
+}
+
+/* Forgets the tables if bare names can mean labels instead. Nothing has run, so no other thread uses them. */
+static sluice_status prefer_labels(query *q)
+{
+    sql_session *session = q->session;
+    if (!(session->means_labels = !session->exports && sql_has_bare_label(session)))
+        return SLUICE_OK;
+    duck.destroy_prepare(&q->statement);
+    sql_close_tables(session);
+    return SLUICE_OK;
+}
+
+/* As st_use_name does for one name: a query that its types refuse is bound again with their labels. */
+static sluice_status bind_query(query *q, sluice_error *err)
+{
+    sql_session *session = q->session;
+    const char *given = q->text;
+    session->means_labels = false;
+    sluice_status status = bind_names(q, given, err);
+    const sluice_error refusal = err ? *err : (sluice_error){0}, failure = session->failure;
+    if (status != SLUICE_USAGE || (failure.code != SLUICE_OK && failure.code != SLUICE_USAGE))
+        return status;
+    PF_TRY(SQL_WITH_CALL(session, prefer_labels(q), err));
+    if (!session->means_labels)
+        return status;
+    pf_error_clear(err);
+    session->failure = (sluice_error){0};
+    status = bind_names(q, given, err);
+    if (status == SLUICE_USAGE && (session->failure.code == SLUICE_OK || session->failure.code == SLUICE_USAGE)) {
+        session->failure = failure;
+        if (err)
+            *err = refusal;
+    }
+    return status;
+}
+
 static sluice_status start(query *q, sluice_error *err)
 {
     /* Only for the message: DuckDB's would be about views. The statement's type decides, below. */
     if (begins_with(q->text, "INSERT UPDATE DELETE"))
         return refuse_statement(q, err);
     q->session->text = q->text;
-    PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, q->text, err), err));
-    PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
-    PF_TRY(prepare_query(q, err));
+    PF_TRY(bind_query(q, err));
     int kind = duck.prepared_statement_type(q->statement);
     q->is_plan = kind == DUCK_EXPLAIN;
     if (kind != DUCK_SELECT && !q->is_plan)
@@ -626,9 +667,12 @@ static sluice_status warn_of_scanned(sql_session *session, const char *advice, s
 {
     if (advice[0])
         op_note(session->call, "warning: %s", advice);
-    for (const sql_table *table = session->tables; table; table = table->next)
-        if (table->scanned)
-            PF_TRY(op_warn_of_source(session->call, table->source, err));
+    for (const sql_table *table = session->tables; table; table = table->next) {
+        if (!table->scanned)
+            continue;
+        op_note_label(session->call, table->name, table->source);
+        PF_TRY(op_warn_of_source(session->call, table->source, err));
+    }
     return SLUICE_OK;
 }
 

@@ -55,16 +55,44 @@ static sluice_status find_node(st_source *source, const char *name, bool is_json
     return found ? st_table_reader_get(source->snapshot, type->table, &ret_node->reader, err) : status;
 }
 
+typedef struct node_request {
+    st_source *given;
+    const char *name;
+    bool is_json;
+    st_json *json;
+    bool found;
+} node_request;
+
+static sluice_status get_from(node_request *request, st_source *source, sluice_error *err)
+{
+    st_element node = {0};
+    PF_TRY(find_node(source, request->name, request->is_json, &node, err));
+    if (!node.reader)
+        return SLUICE_OK;
+    PF_TRY(st_source_has_row(source, node.reader->type, node.place, &request->found, err));
+    return request->found ? st_source_row_json(source, node.reader->type, node.place, request->json, err) : SLUICE_OK;
+}
+
+/* That a type lacks a node is an answer. The label is asked only if the type refuses the key, and must then have the node. */
+static sluice_status get_by_name(void *context, const char *name, sluice_error *err)
+{
+    node_request *request = context;
+    st_source *label = NULL;
+    if (name == request->given->name)
+        return get_from(request, request->given, err);
+    PF_TRY(st_source_open(request->given->snapshot, name, ST_WANT_NODES, &label, err));
+    const sluice_status status = get_from(request, label, err);
+    st_source_close(label);
+    return status == SLUICE_OK && !request->found ? SLUICE_USAGE : status;
+}
+
 sluice_status op_get_node(st_source *source, const char *name, bool is_json, st_json *json, bool *ret_found,
                           sluice_error *err)
 {
-    st_element node = {0};
-    *ret_found = false;
-    PF_TRY(find_node(source, name, is_json, &node, err));
-    if (!node.reader)
-        return SLUICE_OK;
-    PF_TRY(st_source_has_row(source, node.reader->type, node.place, ret_found, err));
-    return *ret_found ? st_source_row_json(source, node.reader->type, node.place, json, err) : SLUICE_OK;
+    node_request request = {source, name, is_json, json, false};
+    const sluice_status status = st_use_name(source->schema, source->name, get_by_name, &request, err);
+    *ret_found = request.found;
+    return status;
 }
 
 static sluice_status get_all(op_call *call, st_source *source, sluice_error *err)

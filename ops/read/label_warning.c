@@ -1,6 +1,7 @@
 /* See label_warning.h. */
 #include "ops/read/label_warning.h"
 #include "store/labels/extra_scan.h"
+#include <stdio.h>
 
 #define OMITTED "warning: some values of %s.%s do not fit its column and read as null here; they are in _extra, "
 
@@ -11,6 +12,15 @@ sluice_status op_warn_of_export(op_call *call, const st_type_def *type, sluice_e
     if (name)
         op_note(call, OMITTED "which an import reads too", type->name, name);
     return SLUICE_OK;
+}
+
+void op_note_label(op_call *call, const char *name, const st_source *source)
+{
+    char text[ST_WARNING_BYTES];
+    if (strcmp(name, source->name) == 0)
+        return;
+    (void)snprintf(text, sizeof text, "%s means the label here: the rows are those of \"%s\"", name, source->name);
+    op_note_with(call, "label", source->name, text);
 }
 
 sluice_status op_warn_of_source(op_call *call, st_source *source, sluice_error *err)

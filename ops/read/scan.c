@@ -54,7 +54,8 @@ typedef struct scan_plan {
     st_watch watch; /* of a sort, which reads for long without output */
 } scan_plan;
 
-static void free_scan(scan_plan *scan)
+/* Frees and forgets all that depends on the source. */
+static void unbind(scan_plan *scan)
 {
     free(scan->needed);
     free(scan->printed);
@@ -64,7 +65,7 @@ static void free_scan(scan_plan *scan)
     free(scan->printed_columns);
     op_rows_free(&scan->rows);
     st_source_close(scan->source);
-    pf_buffer_free(&scan->storage);
+    *scan = (scan_plan){.as_text = scan->as_text, .parameters = scan->parameters, .storage = scan->storage};
 }
 
 /* "a,b" into scan->printed; _row_id may stand first or anywhere, and is printed first. */
@@ -120,12 +121,27 @@ static bool is_sort_column(const scan_plan *scan, uint32_t column)
     return true;
 }
 
-static sluice_status open_source(op_call *call, scan_plan *scan, sluice_error *err)
+static sluice_status open_source(op_call *call, const char *name, scan_plan *scan, sluice_error *err)
 {
     scan->source = NULL;
-    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &scan->source, err));
+    PF_TRY(st_source_open(call->snapshot, name, ST_WANT_ANY, &scan->source, err));
     PF_TRY(scan->as_text ? st_source_describe_text(scan->source, err) : st_source_describe(scan->source, err));
     return st_source_where(scan->source, op_text(call, "where"), scan->parameters, &scan->where, err);
+}
+
+typedef struct scan_request {
+    op_call *call;
+    scan_plan *scan;
+} scan_request;
+
+static sluice_status bind_name(void *context, const char *name, sluice_error *err)
+{
+    op_call *call = ((scan_request *)context)->call;
+    scan_plan *scan = ((scan_request *)context)->scan;
+    unbind(scan);
+    PF_TRY(open_source(call, name, scan, err));
+    PF_TRY(allocate(scan, err));
+    return choose_columns(scan, op_text(call, "columns"), err);
 }
 
 static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
@@ -133,9 +149,9 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
     const op_value *limit = op_arg(call, "limit");
     PF_TRY(op_pin(call, err));
     PF_TRY(op_query_parameters(call, &scan->storage, &scan->parameters, err));
-    PF_TRY(open_source(call, scan, err));
-    PF_TRY(allocate(scan, err));
-    PF_TRY(choose_columns(scan, op_text(call, "columns"), err));
+    PF_TRY(st_use_name(st_snapshot_view(call->snapshot)->schema, op_text(call, "type"), bind_name,
+                       &(scan_request){call, scan}, err));
+    op_note_label(call, op_text(call, "type"), scan->source);
     for (uint32_t i = 0; i < scan->printed_count; i++) {
         scan->needed[scan->printed[i]] = true;
         scan->printed_specs[i] = &scan->source->specs[scan->printed[i]];
@@ -258,7 +274,8 @@ static sluice_status sort_task(const op_task *task, void *context, sluice_error 
     if (!(sorted.sort = st_row_sort_new(scan.left)))
         return pf_fail_memory(err);
     st_row_sort_spill_to(sorted.sort, sorted.files[task->index]);
-    sluice_status status = open_source(task->call, &scan, err); /* a worker has a snapshot of its own */
+    /* A worker has a snapshot of its own. */
+    sluice_status status = open_source(task->call, sorted.scan->source->name, &scan, err);
     if (status == SLUICE_OK)
         status = st_source_fragments(scan.source, &fragments, err);
     for (uint32_t i = task->index; i < fragments && status == SLUICE_OK; i += task->count)
@@ -390,7 +407,8 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
             op_note(call, "warning: loading this CSV would turn null in %s into its default; export keeps null",
                     scan.printed_specs[i]->name);
 done:
-    free_scan(&scan);
+    unbind(&scan);
+    pf_buffer_free(&scan.storage);
     return op_given(call, "memory") && call->owns_process ? op_hint_at_memory(status, "increase --memory", err)
                                                           : status;
 }

@@ -92,20 +92,14 @@ static sluice_status choose_columns(op_call *call, op_found *found, sluice_error
 }
 
 /* SQL needs the columns beforehand. Otherwise those of a type can wait for the hits, so that no other row is read. */
-static sluice_status plan(op_call *call, op_found *found, bool for_sql, sluice_error *err)
+static sluice_status plan(op_call *call, const char *name, op_found *found, bool for_sql, sluice_error *err)
 {
-    PF_TRY(op_pin(call, err));
-    PF_TRY(st_source_open(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &found->source, err));
+    PF_TRY(st_source_open(call->snapshot, name, ST_WANT_ANY, &found->source, err));
     const st_type_def *type = found->source->type;
     if (!for_sql && type && !op_given(call, "where") && st_type_spills(type))
         return SLUICE_OK;
     PF_TRY((for_sql || !is_text(call) ? st_source_describe : st_source_describe_text)(found->source, err));
     return choose_columns(call, found, err);
-}
-
-sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
-{
-    return plan(call, found, true, err);
 }
 
 static sluice_status plan_for_hits(op_call *call, const st_hits *hits, op_found *found, sluice_error *err)
@@ -149,7 +143,7 @@ static sluice_status check_cancelled(void *context, uint64_t rows, sluice_error 
     return op_check_cancelled(context, err);
 }
 
-sluice_status op_search_read(op_call *call, op_found *found, sluice_error *err)
+static sluice_status find_rows(op_call *call, op_found *found, bool checks_only, sluice_error *err)
 {
     st_search_request request = {.text = op_text(call, "text"),
                                  .literal = op_given(call, "literal"),
@@ -163,6 +157,7 @@ sluice_status op_search_read(op_call *call, op_found *found, sluice_error *err)
                                  .where = op_text(call, "where"),
                                  .keys = op_text(call, "keys"),
                                  .limit = op_given(call, "limit") ? op_number(call, "limit") : ST_SEARCH_LIMIT,
+                                 .checks_only = checks_only,
                                  .skipped = &found->skipped,
                                  .watch = {check_cancelled, call}};
     pf_buffer parameters = {0};
@@ -198,6 +193,42 @@ void op_found_free(op_found *found)
     free(found->row_ids);
 }
 
+typedef struct search_request {
+    op_call *call;
+    op_found *found;
+    bool for_sql, checks_only;
+} search_request;
+
+static sluice_status search_name(void *context, const char *name, sluice_error *err)
+{
+    const search_request *request = context;
+    op_found_free(request->found);
+    *request->found = (op_found){0};
+    PF_TRY(plan(request->call, name, request->found, request->for_sql, err));
+    if (request->checks_only && !request->found->source->type)
+        return SLUICE_OK;
+    return find_rows(request->call, request->found, request->checks_only, err);
+}
+
+/* A search that cannot run still has columns, which DESCRIBE shows. */
+sluice_status op_search_plan(op_call *call, op_found *found, sluice_error *err)
+{
+    PF_TRY(op_pin(call, err));
+    const sluice_status status = st_use_name(st_snapshot_view(call->snapshot)->schema, op_text(call, "type"),
+                                             search_name, &(search_request){call, found, true, true}, err);
+    if (status != SLUICE_USAGE)
+        return status;
+    pf_error_clear(err);
+    op_found_free(found);
+    *found = (op_found){0};
+    return plan(call, op_text(call, "type"), found, true, err);
+}
+
+sluice_status op_search_read(op_call *call, const char *name, op_found *found, sluice_error *err)
+{
+    return search_name(&(search_request){call, found, .for_sql = true}, name, err);
+}
+
 static sluice_status run_search(op_call *call, sluice_error *err)
 {
     op_csv csv = {.spreadsheet = op_given(call, "spreadsheet")};
@@ -205,8 +236,11 @@ static sluice_status run_search(op_call *call, sluice_error *err)
     op_found found = {0};
     op_rows rows = {0};
     sluice_status status;
-    PF_GOTO(status, done, plan(call, &found, false, err));
-    PF_GOTO(status, done, op_search_read(call, &found, err));
+    PF_TRY(op_pin(call, err));
+    PF_GOTO(status, done,
+            st_use_name(st_snapshot_view(call->snapshot)->schema, op_text(call, "type"), search_name,
+                        &(search_request){.call = call, .found = &found}, err));
+    op_note_label(call, op_text(call, "type"), found.source);
     PF_GOTO(status, done, op_warn_of_source(call, found.source, err));
     if (found.skipped.warning[0])
         op_note(call, "warning: %s", found.skipped.warning);

@@ -386,11 +386,11 @@ static sluice_status check_cancelled(void *context, sluice_error *err)
     return SLUICE_TIMEOUT;
 }
 
-/* A missing node may have the label, but another type. */
 static sluice_status find_node(listing *list, const char *type, const char *key, op_walk_end *end, sluice_error *err)
 {
     PF_TRY(op_walk_find(&list->walk, end, op_text(list->call, type), op_text(list->call, key), false, err));
-    return end->found ? SLUICE_OK : op_warn_of_source(list->call, end->source, err);
+    op_note_label(list->call, op_text(list->call, type), end->source);
+    return SLUICE_OK;
 }
 
 /* A host gives every job one. */

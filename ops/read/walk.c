@@ -47,8 +47,15 @@ static sluice_status copy_key(op_walk_end *end, st_element node, sluice_error *e
     return status;
 }
 
-sluice_status op_walk_find(op_walk *walk, op_walk_end *end, const char *type, const char *name, bool json,
-                           sluice_error *err)
+static void free_end(op_walk_end *end)
+{
+    st_source_close(end->source);
+    st_key_values_free(&end->values);
+    *end = (op_walk_end){0};
+}
+
+static sluice_status find_end(op_walk *walk, op_walk_end *end, const char *type, const char *name, bool json,
+                              sluice_error *err)
 {
     st_element node = {0};
     end->name = name;
@@ -66,6 +73,34 @@ sluice_status op_walk_find(op_walk *walk, op_walk_end *end, const char *type, co
     if (node.reader)
         PF_TRY(st_source_has_row(end->source, node.reader->type, node.place, &end->found, err));
     return end->found ? copy_key(end, node, err) : SLUICE_OK;
+}
+
+typedef struct end_request {
+    op_walk *walk;
+    op_walk_end *end;
+    const char *name;
+    bool json;
+} end_request;
+
+/* A missing node is a refusal here, so that st_use_name tries the label. */
+static sluice_status find_in(void *context, const char *type, sluice_error *err)
+{
+    const end_request *request = context;
+    free_end(request->end);
+    PF_TRY(find_end(request->walk, request->end, type, request->name, request->json, err));
+    return request->end->found ? SLUICE_OK : SLUICE_USAGE;
+}
+
+sluice_status op_walk_find(op_walk *walk, op_walk_end *end, const char *type, const char *name, bool json,
+                           sluice_error *err)
+{
+    const sluice_status status = st_use_name(st_snapshot_view(walk->snapshot)->schema, type, find_in,
+                                             &(end_request){walk, end, name, json}, err);
+    if (status != SLUICE_USAGE)
+        return status;
+    pf_error_clear(err);
+    free_end(end);
+    return find_end(walk, end, type, name, json, err); /* the name as given has the reason, or lacks the node */
 }
 
 static sluice_status require_node(const op_walk_end *end, sluice_error *err)
@@ -271,10 +306,8 @@ sluice_status op_walk_run(op_walk *walk, const char *const *edges, size_t edge_c
 
 void op_walk_free(op_walk *walk)
 {
-    st_source_close(walk->start.source);
-    st_source_close(walk->goal.source);
-    st_key_values_free(&walk->start.values);
-    st_key_values_free(&walk->goal.values);
+    free_end(&walk->start);
+    free_end(&walk->goal);
     for (size_t i = 0; i < walk->edges.count; i++)
         st_source_close(walk->edges.items[i]);
     free(walk->edges.items);

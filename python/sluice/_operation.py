@@ -44,6 +44,7 @@ class Operation:
     sink: IO[bytes] | None = None  # a file that receives the output instead
     info: list[str] = dataclasses.field(default_factory=list)  # decisions and warnings
     read_schema: Callable[[], Document] | None = None  # of the graph that receives the inputs
+    label: str | None = None  # such as ":Doc", if a bare name was read as that
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
 
     def __post_init__(self) -> None:
@@ -58,6 +59,7 @@ class Operation:
             log_wait(event["text"])
         elif event["event"] in ("info", "note"):
             self.info.append(event["text"])
+            self.label = event.get("label", self.label)
             if "input" in event:
                 log(event["text"].removeprefix("warning: "))
             elif "option" in event:  # as a Python warning, it could become an error and hide the commit

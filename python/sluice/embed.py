@@ -48,6 +48,35 @@ def _declare_label(snapshot: Snapshot, label: str, property: str, marker: str) -
     return list(columns)[:2] == ["from", "to"], {"key": "_id", "properties": properties, "new": marker not in types}
 
 
+def _declare(snapshot: Snapshot, type: str, property: str, marker: str, sources: list[str]) -> tuple[bool, Document]:
+    """Whether the name's rows are edges, and their type, which has the properties."""
+    schema = snapshot.schema()
+    is_edge = type in schema.get("edges", {})
+    declared = schema.get("edges" if is_edge else "nodes", {}).get(type)
+    if declared is None:
+        is_edge, declared = _declare_label(snapshot, type, property, marker)
+    _check_property(type, declared, property, ("vector<", "list<float"), "vector<384>?")
+    for name in (marker, *sources):
+        _check_property(type, declared, name, ("string",), "string?")
+    return is_edge, declared
+
+
+def _choose(snapshot: Snapshot, type: str, property: str, marker: str,
+            sources: list[str]) -> tuple[str, bool, Document]:
+    """The name to embed, and its `_declare`. In an open graph, a type that cannot serve yields to its label."""
+    try:
+        return type, *_declare(snapshot, type, property, marker, sources)
+    except SluiceError as refused:
+        schema = snapshot.schema()
+        if refused.code != "USAGE" or not schema.get("open"):
+            raise
+        label = f"[:{type}]" if type in schema.get("edges", {}) else f":{type}"
+        try:
+            return label, *_declare(snapshot, label, property, marker, sources)
+        except SluiceError as error:
+            raise (refused if error.code == "USAGE" else error) from None
+
+
 def _key(declared: Document) -> list[str] | None:
     key = declared.get("key")
     return [key] if isinstance(key, str) else key
@@ -102,14 +131,8 @@ def embed(
         raise ValueError(f"embed needs a source other than {marker}, a model's name and a batch_size of at least 1")
     with graph.snapshot(branch) as snapshot:
         snapshot.count(type)  # refuses an unknown type
-        schema = snapshot.schema()
-        is_edge = type in schema.get("edges", {})
-        declared = schema.get("edges" if is_edge else "nodes", {}).get(type)
-        if declared is None:
-            is_edge, declared = _declare_label(snapshot, type, property, marker)
-        _check_property(type, declared, property, ("vector<", "list<float"), "vector<384>?")
-        for name in (marker, *sources):
-            _check_property(type, declared, name, ("string",), "string?")
+        type = snapshot._name_read(type, where=where, parameters=parameters) if where else type
+        type, is_edge, declared = _choose(snapshot, type, property, marker, sources)
         key = _key(declared)
         naming = ["_row_id"] if key is None else ["from", "to", *key] if is_edge else key
         columns = dict.fromkeys([*naming, *sources, *([] if declared.get("new") else [marker])])

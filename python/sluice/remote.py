@@ -242,8 +242,8 @@ class RemoteSnapshot(Snapshot):
                          direction=choice(direction, ("out", "in", "both")))
         return [Neighbor(line["type"], line["key"], line["depth"]) for line in done.lines]
 
-    def _sql(self, request: Document) -> Operation:
-        return self._run("sql", **request)
+    def _run_apart(self, name: str, request: Document) -> Operation:
+        return self._run(name, **request)
 
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,
               timeout: float | None = None) -> Result:

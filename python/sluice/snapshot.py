@@ -55,6 +55,13 @@ def joined(columns: Sequence[str] | None) -> str | None:
     return ",".join(_names(columns)) or None
 
 
+def _empty_scan(type: str, columns: Sequence[str] | None = None, where: str | None = None,
+                parameters: Mapping[str, Any] | None = None) -> Document:
+    """The request of a scan that gives only its notes. The operation cannot name a column that has a comma."""
+    return {"type": type, "columns": joined([name for name in _names(columns) if "," not in name]), "where": where,
+            "params": filter_parameters(parameters), "limit": 0, "format": "arrow"}
+
+
 def _edges(edge: str | Sequence[str] | None) -> str | list[str] | None:
     if edge is None or isinstance(edge, str):
         return edge
@@ -300,9 +307,17 @@ class Snapshot:
         self._warn_of_omissions(type, self._properties(type), unlimited=True)
         return lines.splitlines()
 
-    def _warn_of_omissions(self, type: str, names: Container[str], *, unlimited: bool) -> None:
+    def _warn_of_omissions(self, type: str, names: Container[str], *, unlimited: bool, **choice: Any) -> None:
         if "_extra" in names or (unlimited and type[0] != ":" and ("_id" in names or "_labels" in names)):
-            self._run_apart("scan", {"type": type, "limit": 0, "format": "arrow"}).warn()  # a stream has no warnings
+            done = self._run_apart("scan", _empty_scan(type))  # a stream has no warnings
+            if done.info and self._name_read(type, **choice) == type:
+                done.warn()
+
+    def _name_read(self, type: str, **choice: Any) -> str:
+        """The name whose rows a scan with these columns and this filter reads: `type`, or its label."""
+        if all(each is None for each in choice.values()):
+            return type
+        return self._run_apart("scan", _empty_scan(type, **choice)).label or type
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              parameters: Mapping[str, Any] | None = None, limit: int | None = None,
@@ -331,7 +346,8 @@ class Snapshot:
         weakref.finalize(reader, id, self._handle.lock)  # keeps the lock, and so an unclosed temporary graph
         if split is None:
             names = reader.schema.names if columns is None else self._properties(type)
-            self._warn_of_omissions(type, names, unlimited=limit is None)
+            self._warn_of_omissions(type, names, unlimited=limit is None, columns=columns, where=where,
+                                    parameters=parameters)
         if limit != 0:
             return reader
         empty = pyarrow.RecordBatch.from_pylist([], reader.schema)

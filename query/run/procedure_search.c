@@ -347,13 +347,26 @@ static sluice_status add_source(call_state *call)
     return SLUICE_OK;
 }
 
+static sluice_status search_name(void *context, const char *name, sluice_error *err)
+{
+    call_state *call = context;
+    st_collection_free(&call->collection);
+    st_source_close(call->source);
+    call->source = NULL;
+    PF_TRY(st_source_open(call->cx.graph->snapshot, name, ST_WANT_ANY, &call->source, err));
+    call->collection = (st_collection){call->source->name, call->source->scope, .source = call->source};
+    const char *const earlier = *call->cx.graph->caller.warning;
+    PF_TRY(add_source(call));
+    const sluice_status status = search_collection(call);
+    if (status != SLUICE_OK) /* a warning about the type would be wrong for the label */
+        *call->cx.graph->caller.warning = earlier;
+    return status;
+}
+
 static sluice_status search_type(call_state *call, const qy_value *arguments)
 {
-    qy_graph *graph = call->cx.graph;
-    const char *name = NULL;
-    PF_TRY(take_string(call, "the type", arguments[0], &name));
-    PF_TRY(st_source_open(graph->snapshot, name, ST_WANT_ANY, &call->source, call->cx.err));
-    call->collection = (st_collection){name, call->source->scope, .source = call->source};
+    const char *type = NULL, *name = NULL;
+    PF_TRY(take_string(call, "the type", arguments[0], &type));
     call->request.limit = ST_SEARCH_LIMIT;
     for (uint32_t i = 0; arguments[1].kind == QY_MAP && i < arguments[1].length; i++) {
         PF_TRY(take_string(call, "an option's name", arguments[1].entries[i].key, &name));
@@ -361,8 +374,7 @@ static sluice_status search_type(call_state *call, const qy_value *arguments)
     }
     if (call->request.where)
         PF_TRY(take_parameters(call));
-    PF_TRY(add_source(call));
-    return search_collection(call);
+    return st_use_name(qy_graph_view(call->cx.graph)->schema, type, search_name, call, call->cx.err);
 }
 
 /* Schema files can give one name to several indexes. A type's own comes first. */

@@ -7,6 +7,7 @@
 #include "store/labels/source_impl.h"
 #include "store/schema/nearest.h"
 #include "store/schema/rules.h"
+#include <stdio.h>
 #include <strings.h>
 
 #define ALIAS_LENGTH 240u
@@ -129,6 +130,32 @@ static label_use use_of(const st_schema *schema, const char *label, st_wanted wa
     label_use use = {.label = label};
     st_each_label(schema, note_use, &use);
     return (label_use){label, use.nodes && wanted != ST_WANT_EDGES, use.edges && wanted != ST_WANT_NODES};
+}
+
+bool st_spell_label(const st_schema *schema, const char *name, st_wanted wanted, char ret_name[ST_LABEL_NAME_BYTES])
+{
+    const label_use use = use_of(schema, name, wanted);
+    const st_type_def *type = st_schema_find(schema, name);
+    if (!use.nodes && !use.edges)
+        return false;
+    const bool edges = use.edges && (!use.nodes || (type && type->edge));
+    const int length = snprintf(ret_name, ST_LABEL_NAME_BYTES, edges ? "[:%s]" : ":%s", name);
+    PF_ALWAYS(length < ST_LABEL_NAME_BYTES);
+    return true;
+}
+
+sluice_status st_use_name(const st_schema *schema, const char *name, st_name_fn *use, void *context, sluice_error *err)
+{
+    char label[ST_LABEL_NAME_BYTES];
+    sluice_status status = use(context, name, err);
+    if (status != SLUICE_USAGE || !st_spell_label(schema, name, ST_WANT_ANY, label))
+        return status;
+    const sluice_error refusal = err ? *err : (sluice_error){0};
+    pf_error_clear(err);
+    status = use(context, label, err);
+    if (status == SLUICE_USAGE && err)
+        *err = refusal;
+    return status;
 }
 
 const char *st_take_label(char **rest, bool whole)
@@ -361,7 +388,12 @@ static sluice_status fail_unknown(st_snapshot *snapshot, const char *name, sluic
 static sluice_status open_name(st_snapshot *snapshot, const char *name, st_wanted wanted, bool folds,
                                st_source **ret_source, sluice_error *err)
 {
-    PF_TRY(new_source(st_snapshot_view(snapshot)->schema, ret_source, err));
+    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    const st_type_def *type = wanted == ST_WANT_ANY ? NULL : st_schema_find(schema, name);
+    char label[ST_LABEL_NAME_BYTES];
+    if (type && type->edge != (wanted == ST_WANT_EDGES) && st_spell_label(schema, name, wanted, label))
+        name = label;
+    PF_TRY(new_source(schema, ret_source, err));
     (*ret_source)->snapshot = snapshot;
     (*ret_source)->state->folds = folds;
     return finish(ret_source, try_name(*ret_source, name, wanted, err));

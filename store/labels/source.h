@@ -8,6 +8,8 @@
  * | :A, :A:B       | the nodes with these labels; if there is no such label, the relationships of this type    |
  * | [:KNOWS]       | the relationships of this type                                                            |
  *
+ * A bare name also means its label wherever it would otherwise be refused: see st_use_name.
+ *
  * A *part* is a type that may have such rows. A source has one column for each property. Its type holds every value
  * exactly: a wider one for different numbers, and json for values of several kinds. A source that names a type keeps that
  * type's layout instead, and only widens numbers; values of other kinds show in `_extra`, but filters see them.
@@ -21,7 +23,7 @@
 #include "store/read/memos.h"
 #include "store/schema/scope.h"
 
-typedef enum st_wanted { ST_WANT_ANY, ST_WANT_NODES, ST_WANT_EDGES } st_wanted; /* a type's name is always found */
+typedef enum st_wanted { ST_WANT_ANY, ST_WANT_NODES, ST_WANT_EDGES } st_wanted;
 
 typedef struct st_part {
     const st_type_def *type;
@@ -53,7 +55,8 @@ typedef struct st_source { /* read-only */
 
 /* ---- names (source.c); these read no rows ---- */
 
-/* USAGE, as from st_snapshot_type, if the name means nothing. */
+/* USAGE, as from st_snapshot_type, if the name means nothing. A type of the wrong kind is found unless a label of the
+ * wanted kind has its name. */
 sluice_status st_source_open(st_snapshot *snapshot, const char *name, st_wanted wanted, st_source **ret_source,
                              sluice_error *err);
 /* The same, but an alias may be in any case, and *ret_source is NULL if the name means nothing. */
@@ -61,11 +64,20 @@ sluice_status st_source_open_folded(st_snapshot *snapshot, const char *name, st_
 /* The scope is copied. Without labels and a type, it means all nodes or all relationships. There may be no part. */
 sluice_status st_source_open_scope(st_snapshot *snapshot, const st_scope *scope, st_source **ret_source,
                                    sluice_error *err);
-/* From a schema alone, so it cannot be read. *ret_source is NULL if the name means nothing. */
+/* From a schema alone, so it cannot be read. A type's name is always found. *ret_source is NULL if the name means nothing. */
 sluice_status st_source_find(const st_schema *schema, const char *name, st_wanted wanted, st_source **ret_source,
                              sluice_error *err);
 void st_source_close(st_source *source);                                /* NULL allowed */
 const st_part *st_source_part(const st_source *source, uint64_t table); /* or NULL */
+/* Is the name that of a label or a relationship type? If so, spells it as :Doc or [:CITES]. If it is both, ST_WANT_ANY
+ * chooses the kind of the type with that name, or else nodes. */
+#define ST_LABEL_NAME_BYTES 260
+bool st_spell_label(const st_schema *schema, const char *name, st_wanted wanted, char ret_name[ST_LABEL_NAME_BYTES]);
+/* Calls `use` with the name. If that refuses a bare label with USAGE, calls it again with the label's spelling, which lives
+ * only during the call. So a request that a type can answer keeps the type's rows, and any other gets the label's. If both are
+ * refused, the error is the first. A refusal must print nothing and leave `context` ready for the next call. */
+typedef sluice_status st_name_fn(void *context, const char *name, sluice_error *err);
+sluice_status st_use_name(const st_schema *schema, const char *name, st_name_fn *use, void *context, sluice_error *err);
 /* Calls `each` at least once for every label and relationship type that the schema knows. */
 typedef void st_label_fn(void *context, const char *label, bool edge);
 void st_each_label(const st_schema *schema, st_label_fn *each, void *context);

@@ -129,6 +129,14 @@ class InDirectory(Splits, ProgramTest):
         self.graph.gc(keep=1)
         self.assertEqual(rows.read_all()["id"].to_pylist(), list(range(10)))
 
+    def test_dask_reads_a_label_if_its_type_lacks_a_column(self):
+        from sluice.dask import read
+
+        with sluice.Graph.create(self.path("open")) as graph:
+            graph.query("CREATE (:Doc {n: 1}), (:Doc:X {n: 2, x: 5})")
+            frame = read(graph, "Doc", columns=["n", "x"], partitions=2)
+            self.assertEqual(frame["n"].sum().compute(), 3)
+
     def test_dask_reads_lazily_one_commit_and_only_the_columns_it_needs(self):
         from sluice.dask import read
 

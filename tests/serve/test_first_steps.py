@@ -64,6 +64,15 @@ class FirstSteps(ManagedTest):
             self.assertEqual(graph.count("shared"), 2)
         self.end()
 
+    def test_embed_learns_from_the_host_that_a_name_means_its_label(self) -> None:
+        self.manage()
+        self.operator.create("a", open=True)
+        graph = self.client_of("a")
+        graph.query("CREATE (:Doc {t: 'a', v: [0.0], v_source: ''}), (:Doc:X {t: 'b', x: 1})")
+        self.assertEqual(graph.embed("Doc", "v", source="t", using=lambda _: [[1.0]], model="m", where="x = 1"), 1)
+        self.assertEqual([row[0] for row in graph.query("MATCH (d:Doc) RETURN d.v ORDER BY d.t")], [[0.0], [1.0]])
+        self.end()
+
     def test_an_analyst_gets_early_warnings_and_a_timeout(self) -> None:
         self.manage()
         self.operator.create("a", open=True)
