@@ -84,7 +84,7 @@ static const struct {
     {"CommitDetails", "show ", "{" COMMIT ",rejected:int,schema:text,types:[{type:text,rows:int,bytes:int}]}", NULL},
     {"Diff", "diff ",
      LIST("{type:text,inserted?:int,updated?:int,deleted?:int,schema?:text,change?:text," ROW_NAME
-          ",id?:text,caption?:text,properties?:[text]}", ""), "Counts by type, or with keys=true the changed rows"},
+          ",id?:text,caption?:text,properties?:[text]}", ""), "Counts by type or label, or with keys=true the changed rows"},
     {"RowDiff", "snapshot_diff ",
      LIST("{change:text,type:text," ROW_NAME ",id?:text,caption?:text,before:?Row,after:?Row}", ""), NULL},
     {"Changes", "changes ",

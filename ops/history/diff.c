@@ -1,5 +1,5 @@
 /*
- * diff: the changes between two places, one document per type or per row.
+ * diff: the changes between two places, one document per type, label or row.
  */
 #include "ops/history/diff.h"
 #include "adapters/merge/merge_pairs.h"
@@ -22,6 +22,9 @@ static const op_field fields[] = {
     {"from", 0, OP_TEXT, "A", "a commit id, generation number, time, checkpoint or branch", OP_OPERAND | OP_REQUIRED},
     {"to", 0, OP_TEXT, "B", "the place to compare it with", OP_OPERAND | OP_REQUIRED},
     {"keys", 0, OP_FLAG, NULL, "list each changed row with its key and its updated properties", 0},
+    {"by", 0, OP_CHOICE, "type|label|both",
+     "count by type, by label and relationship type, or both (default: type, but both for a table of an open graph)",
+     0},
     {"since-fork", 0, OP_FLAG, NULL, "only the changes of B: compare it with the last commit that it shares with A", 0},
     {"branch", 0, OP_TEXT, "B", "the branch that the places are on (default: main)", OP_BRANCH},
     OP_POOL_WORKERS_FIELD,
@@ -31,23 +34,30 @@ static const op_field fields[] = {
 
 static const char *const words[] = {[ST_INSERTED] = "inserted", [ST_UPDATED] = "updated", [ST_DELETED] = "deleted"};
 
+enum { BY_TYPE, BY_LABEL, BY_BOTH }; /* the choices of --by */
+
 typedef uint64_t tally[3]; /* by st_difference */
 
-typedef struct group {         /* the rows that have one name (st_change_type_name) */
-    char name[ST_ALIAS_BYTES]; /* first, for compare_groups */
+typedef struct group {              /* the rows that have one name */
+    char name[ST_LABEL_NAME_BYTES]; /* first, for compare_groups */
     tally counts;
 } group;
+typedef PF_ARRAY(group) group_list; /* in the order of their names */
 
 typedef struct comparison {
     op_call *call;
     st_snapshot *from, *to;
     st_diff_pairs twins;
-    bool keys;
+    bool keys, by_type, by_label;
     pf_buffer name;
     const st_type_def *type; /* as the newer place has it, or the older one alone */
+    bool reads_labels;       /* of each of its changed rows */
     tally counts;
-    PF_ARRAY(group) groups; /* of shared types, by name */
-    tally *counted;         /* by workers, for each type of the newer place; NULL: there were none */
+    group_list groups;       /* of shared types, by st_change_type_name */
+    group_list labels;       /* with `by_label`, by their spelling: :Person or [:KNOWS] */
+    group_list types;        /* that were reported, with `by_label` */
+    pf_buffer row_labels[2]; /* of the current row, before and after */
+    tally *counted;          /* by workers, for each type of the newer place; NULL: there were none */
 } comparison;
 
 /* Places come first, so that no branch's name takes one away. *branch becomes that of the snapshot. */
@@ -140,28 +150,97 @@ static sluice_status count_change(void *counts, const st_row_change *change, slu
     return SLUICE_OK;
 }
 
-static sluice_status count_in_group(comparison *state, const char *name, const st_row_change *change, sluice_error *err)
+static sluice_status add_to_group(group_list *groups, const char *name, st_difference kind, uint64_t rows,
+                                  sluice_error *err)
 {
-    const size_t at = PF_ARRAY_LOWER_BOUND(&state->groups, name, compare_groups);
-    PF_TRY(PF_ARRAY_RESERVE(&state->groups, 1, err));
-    group *own = &state->groups.items[at];
-    if (at == state->groups.count || strcmp(own->name, name) != 0) {
-        memmove(own + 1, own, (state->groups.count++ - at) * sizeof *own);
+    const size_t at = PF_ARRAY_LOWER_BOUND(groups, name, compare_groups);
+    PF_TRY(PF_ARRAY_RESERVE(groups, 1, err));
+    group *own = &groups->items[at];
+    if (at == groups->count || strcmp(own->name, name) != 0) {
+        memmove(own + 1, own, (groups->count++ - at) * sizeof *own);
         *own = (group){0};
         (void)snprintf(own->name, sizeof own->name, "%s", name);
     }
-    return count_change(own->counts, change, err);
+    own->counts[kind] += rows;
+    return SLUICE_OK;
 }
+
+/* ---- counting by label ---- */
+
+static sluice_status add_to_label(comparison *state, const char *label, st_difference kind, uint64_t rows,
+                                  sluice_error *err)
+{
+    char name[ST_LABEL_NAME_BYTES];
+    (void)snprintf(name, sizeof name, state->type->edge ? "[:%s]" : ":%s", label);
+    return rows > 0 ? add_to_group(&state->labels, name, kind, rows, err) : SLUICE_OK;
+}
+
+/* Can the labels differ among the type's rows, or between the places? Otherwise they get the type's counts. */
+static bool needs_row_labels(const comparison *state, const st_type_def *type)
+{
+    const st_type_def *older = st_schema_find_table(st_snapshot_view(state->from)->schema, type->table);
+    return state->by_label && (type->shared || st_type_stores_labels(type) || (older && st_type_stores_labels(older)));
+}
+
+static sluice_status read_labels(st_snapshot *snapshot, uint64_t table, st_row_place place, pf_buffer *labels,
+                                 sluice_error *err)
+{
+    st_element row = {.place = ST_PLACE(place.fragment, place.position)};
+    PF_TRY(st_table_reader_get(snapshot, table, &row.reader, err));
+    return st_element_labels(row, labels, err);
+}
+
+static bool has_label(const pf_buffer *labels, const char *wanted)
+{
+    ST_EACH_LABEL(label, labels)
+    {
+        if (strcmp(label, wanted) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A node that gains a label is inserted into it, and one that loses a label is deleted from it. */
+static sluice_status count_by_label(comparison *state, const st_row_change *change, sluice_error *err)
+{
+    pf_buffer *before = &state->row_labels[0], *after = &state->row_labels[1];
+    before->length = after->length = 0;
+    if (change->kind != ST_INSERTED)
+        PF_TRY(read_labels(state->from, state->type->table, change->from, before, err));
+    if (change->kind != ST_DELETED)
+        PF_TRY(read_labels(state->to, state->type->table, change->to, after, err));
+    ST_EACH_LABEL(label, after)
+    {
+        PF_TRY(add_to_label(state, label, has_label(before, label) ? ST_UPDATED : ST_INSERTED, 1, err));
+    }
+    ST_EACH_LABEL(label, before)
+    {
+        PF_TRY(add_to_label(state, label, ST_DELETED, !has_label(after, label), err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status count_own_labels(comparison *state, const tally counts, sluice_error *err)
+{
+    for (uint32_t i = 0; i < st_type_label_count(state->type); i++)
+        for (st_difference kind = 0; kind < 3; kind++)
+            PF_TRY(add_to_label(state, st_type_label(state->type, i), kind, counts[kind], err));
+    return SLUICE_OK;
+}
+
+/* ---- comparing ---- */
 
 static sluice_status take_change(void *context, const st_row_change *change, sluice_error *err)
 {
     comparison *state = context;
     char alias[ST_ALIAS_BYTES];
+    if (state->reads_labels)
+        PF_TRY(count_by_label(state, change, err));
     if (!state->keys && !state->type->shared)
         return count_change(state->counts, change, err);
     PF_TRY(st_change_type_name(state->from, state->to, state->type, change, alias, err));
     if (!state->keys)
-        return count_in_group(state, alias, change, err);
+        return add_to_group(&state->groups, alias, change->kind, 1, err);
     st_json *json = op_begin(state->call);
     op_put_text(json, "type", alias);
     op_put_text(json, "change", words[change->kind]);
@@ -197,9 +276,29 @@ static sluice_status report_counts(const comparison *state, const char *name, co
     return op_end(state->call, err);
 }
 
+static sluice_status report_type(comparison *state, const char *name, const tally counts, const char *schema,
+                                 sluice_error *err)
+{
+    for (st_difference kind = 0; kind < 3 && state->by_label; kind++)
+        PF_TRY(add_to_group(&state->types, name, kind, counts[kind], err));
+    return report_counts(state, name, counts, schema, err);
+}
+
+/* Has a type with the label's name been reported with the same counts? */
+static bool repeats_type(const comparison *state, const group *label)
+{
+    const bool edges = label->name[0] == '[';
+    char name[ST_LABEL_NAME_BYTES];
+    (void)snprintf(name, sizeof name, "%.*s", (int)strlen(label->name) - (edges ? 3 : 1), label->name + 1 + edges);
+    const size_t at = PF_ARRAY_LOWER_BOUND(&state->types, name, compare_groups);
+    return at < state->types.count && strcmp(state->types.items[at].name, name) == 0 &&
+           memcmp(state->types.items[at].counts, label->counts, sizeof label->counts) == 0;
+}
+
 static sluice_status compare_rows(comparison *state, const st_type_def *type, sluice_error *err)
 {
     state->type = type;
+    state->reads_labels = needs_row_labels(state, type);
     return st_diff_table_with(
         state->from, state->to, type->table,
         &(st_diff_options){
@@ -213,16 +312,20 @@ static sluice_status compare_type(comparison *state, const st_type_def *type, co
 {
     const size_t at = PF_ARRAY_LOWER_BOUND(&state->groups, type->name, compare_groups);
     memset(state->counts, 0, sizeof state->counts);
+    state->type = type;
+    if (counted && !type->shared && !needs_row_labels(state, type))
+        memcpy(state->counts, counted, sizeof state->counts);
+    else if (state->keys || !type->shared)
+        PF_TRY(compare_rows(state, type, err));
+    if (state->by_label && !needs_row_labels(state, type))
+        PF_TRY(count_own_labels(state, state->counts, err));
     if (at < state->groups.count && strcmp(state->groups.items[at].name, type->name) == 0) {
-        memcpy(state->counts, state->groups.items[at].counts, sizeof state->counts);
+        for (unsigned i = 0; i < 3; i++)
+            state->counts[i] += state->groups.items[at].counts[i];
         memmove(state->groups.items + at, state->groups.items + at + 1, (--state->groups.count - at) * sizeof(group));
     }
-    for (unsigned i = 0; i < 3 && counted && !type->shared; i++)
-        state->counts[i] += counted[i];
-    if (state->keys || (!counted && !type->shared))
-        PF_TRY(compare_rows(state, type, err));
     bool changed = schema || state->counts[0] + state->counts[1] + state->counts[2] > 0;
-    return changed && !state->keys ? report_counts(state, type->name, state->counts, schema, err) : SLUICE_OK;
+    return changed && state->by_type ? report_type(state, type->name, state->counts, schema, err) : SLUICE_OK;
 }
 
 /* "added", "changed" or NULL. Definitions are compared as `schema show` prints them, because the ids of unique
@@ -261,7 +364,7 @@ static sluice_status compare_definition(const st_schema *older, const st_schema 
 static sluice_status report_rules(comparison *state, const st_schema *schema, const st_schema *other, const char *word,
                                   sluice_error *err)
 {
-    for (uint32_t i = 0; i < schema->rule_count && schema != other && !state->keys; i++) {
+    for (uint32_t i = 0; i < schema->rule_count && schema != other && state->by_type; i++) {
         const st_rule *rule = &schema->rules[i];
         if (!(rule->listed || (state->call->detail && schema->open && rule->kind != ST_RULE_KEY)) ||
             st_rules_find(other, rule, rule->name))
@@ -288,8 +391,11 @@ static sluice_status compare_types(comparison *state, st_snapshot *from, st_snap
         PF_TRY(compare_type(state, type, schema, kept && state->counted ? state->counted[type - newer->types] : NULL,
                             err));
     }
-    for (size_t i = 0; i < state->groups.count; i++)
-        PF_TRY(report_counts(state, state->groups.items[i].name, state->groups.items[i].counts, NULL, err));
+    for (size_t i = 0; i < state->groups.count && state->by_type; i++)
+        PF_TRY(report_type(state, state->groups.items[i].name, state->groups.items[i].counts, NULL, err));
+    for (size_t i = 0; i < state->labels.count; i++)
+        if (!repeats_type(state, &state->labels.items[i]))
+            PF_TRY(report_counts(state, state->labels.items[i].name, state->labels.items[i].counts, NULL, err));
     PF_TRY(report_rules(state, older, newer, "dropped", err));
     return report_rules(state, newer, older, "added", err);
 }
@@ -352,11 +458,17 @@ static sluice_status run_diff(op_call *call, sluice_error *err)
     comparison state = {.call = call, .keys = op_given(call, "keys")};
     const char *branches[] = {op_text(call, "branch"), op_text(call, "branch")};
     sluice_status status;
+    if (state.keys && op_given(call, "by"))
+        return pf_fail(err, SLUICE_USAGE, "--by counts rows, and --keys lists them: give one");
     PF_TRY(op_limit_memory(call, err));
     PF_TRY(op_open(call, PF_READ, err));
     PF_GOTO(status, done, open_place(call->graph, &branches[0], op_text(call, "from"), &state.from, err));
     PF_GOTO(status, done, open_place(call->graph, &branches[1], op_text(call, "to"), &call->snapshot, err));
     state.to = call->snapshot;
+    const uint64_t usual = call->detail && st_snapshot_view(state.to)->schema->open ? BY_BOTH : BY_TYPE;
+    const uint64_t by = op_given(call, "by") ? op_number(call, "by") : usual;
+    state.by_type = !state.keys && by != BY_LABEL;
+    state.by_label = !state.keys && by != BY_TYPE;
     if (op_given(call, "since-fork")) {
         st_snapshot *fork = NULL;
         PF_GOTO(status, done, op_open_fork(call, branches, state.from, state.to, &fork, err));
@@ -373,6 +485,10 @@ done:
     pf_buffer_free(&state.name);
     st_snapshot_close(state.from);
     free(state.groups.items);
+    free(state.labels.items);
+    free(state.types.items);
+    pf_buffer_free(&state.row_labels[0]);
+    pf_buffer_free(&state.row_labels[1]);
     free(state.twins.items);
     free(state.counted);
     return op_hint_at_memory(status, PF_SPILL_HINT, err);

@@ -547,10 +547,14 @@ class Graph:
 
     def diff_summary(self, a: Place, b: Place, *, branch: str | None = None, workers: int | None = None,
                      memory: int | str | None = None, progress: Progress | None = None,
-                     since_fork: bool = False) -> dict[str, Difference]:
-        """The counts of `diff` for each type whose rows or definition differ. It holds no rows in memory."""
+                     since_fork: bool = False, by: str = "type") -> dict[str, Difference]:
+        """The counts of `diff` for each type whose rows or definition differ. It holds no rows in memory.
+
+        by="label" counts for each label instead, such as ":Person" or "[:KNOWS]", and by="both" for both.
+        """
+        chosen = None if choice(by, ("type", "label", "both")) == "type" else by  # older hosts lack the field
         done = self._run("diff", from_=place(a), to=place(b), branch=branch, workers=workers, memory=memory,
-                         progress=progress, since_fork=bool(since_fork) or None)
+                         progress=progress, since_fork=bool(since_fork) or None, by=chosen)
         found: dict[str, Difference] = {}
         for each in done.lines:
             counts = Difference._make(map(each.get, Difference._fields))

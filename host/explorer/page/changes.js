@@ -134,7 +134,7 @@ export class ChangesView {
         : await this.#api.documents("show", { branch, commit: from }, { signal }).catch(() => []);
     if (found?.commit !== base.at)
       return make("p", "dim", "There are no totals: that branch has changed, or its name also names a commit.");
-    const types = await this.#api.documents("diff", { branch, from, to: at }, { signal });
+    const types = await this.#api.documents("diff", { branch, from, to: at, by: "both" }, { signal });
     const rows = types.map(({ type, inserted, updated, deleted, schema }) => [
       cell(type),
       ...[inserted, updated, deleted].map((count) => make("td", "number", number(count))),
