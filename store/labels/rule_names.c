@@ -68,6 +68,14 @@ uint32_t st_scopes_shared(const st_scope *a, const st_scope *b)
     return count;
 }
 
+static bool may_overlap(const st_schema *schema, const st_rule *rule, const st_scope *scope)
+{
+    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
+        if (st_scope_extent(scope, type) != ST_NO_ROWS && st_rule_reaches(rule, type))
+            return true;
+    return false;
+}
+
 /* `type` is the scope's, if it has one. A constraint of another label names only some of its nodes. */
 static bool names_nodes(const st_rule *rule, const st_scope *scope, const st_type_def *type, bool of_others)
 {
@@ -96,6 +104,20 @@ sluice_status st_name_values(const st_schema *schema, const st_scope *scope, con
     return status;
 }
 
+/* As st_name_values, by the constraints of labels that the scope lacks, but that its nodes may have too. */
+static sluice_status name_by_other_labels(const st_schema *schema, const st_scope *scope, reading *name,
+                                          sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count && status == SLUICE_OK; rule++)
+        if (rule->kind == ST_RULE_UNIQUE && !rule->scope.edges && rule->scope.count > 0 &&
+            st_scopes_shared(&rule->scope, scope) == 0 && may_overlap(schema, rule, scope))
+            status = read_as(name, rule, err);
+    pf_buffer_free(&name->values[0]);
+    pf_buffer_free(&name->values[1]);
+    return status;
+}
+
 /* ---- finding ---- */
 
 typedef struct name_search {
@@ -105,6 +127,8 @@ typedef struct name_search {
     size_t length;
     PF_ARRAY(st_table_reader *) readers; /* of the scope's types */
     bool is_possible;                    /* the name has the form of some key or unique value */
+    bool has_constraint;                 /* it has that of a unique value */
+    const st_rule *missed;               /* see find_uncovered */
     st_element node;
     st_elements found;
 } name_search;
@@ -150,7 +174,7 @@ static sluice_status find_by_key(name_search *search, st_table_reader *reader, s
 static sluice_status find_value(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
 {
     name_search *search = context;
-    search->is_possible = true;
+    search->is_possible = search->has_constraint = true;
     search->found.count = 0;
     if (search->naming->sought)
         PF_TRY(search->naming->sought(search->naming->context, rule, value, err));
@@ -162,18 +186,55 @@ static sluice_status find_value(void *context, const st_rule *rule, st_datum val
     return SLUICE_OK;
 }
 
+/* Notes the constraint if a node of the scope has the value, although the constraint does not cover that node. */
+static sluice_status find_uncovered(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
+{
+    name_search *search = context;
+    const st_rule of_scope = {
+        .kind = ST_RULE_UNIQUE, .scope = *search->naming->scope, .properties = rule->properties, .count = rule->count};
+    search->found.count = 0;
+    for (size_t i = 0; i < search->readers.count && !search->missed; i++)
+        PF_TRY(st_rule_find_in(&of_scope, search->readers.items[i], value, &search->found, err));
+    if (search->found.count > 0)
+        search->missed = rule;
+    *found = search->missed != NULL;
+    return SLUICE_OK;
+}
+
+/* Such a constraint need not cover all nodes of the scope. So before a name counts as unknown, the others are searched too. */
+static sluice_status find_by_other_labels(name_search *search, const st_node *name, st_name_form form,
+                                          sluice_error *err)
+{
+    const st_scope *scope = search->naming->scope;
+    PF_TRY(name_by_other_labels(search->schema, scope, &(reading){name, form, find_value, .context = search}, err));
+    if (search->node.reader)
+        return SLUICE_OK;
+    PF_TRY(name_by_other_labels(search->schema, scope, &(reading){name, form, find_uncovered, .context = search}, err));
+    if (!search->missed)
+        return SLUICE_OK;
+    pf_fail_private(err, SLUICE_USAGE, "a name is neither a key nor a unique value",
+                    "%.*s is the %s of a node without the label %s, and this label has no unique constraint on it",
+                    SHOWN_BYTES, search->name, search->missed->properties[0], search->missed->scope.labels[0]);
+    pf_hint(err, "name the node by its _id, or add a constraint with CREATE CONSTRAINT");
+    return SLUICE_USAGE;
+}
+
 static sluice_status find_by_value(name_search *search, sluice_error *err)
 {
     const st_node text = {ST_NODE_STRING, .text = search->name, .length = search->length};
     st_tree *tree = NULL;
-    sluice_status status = SLUICE_OK;
     if ((search->naming->json || search->name[0] == '{') &&
         st_tree_parse(search->name, search->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
                       NULL) == SLUICE_RESOURCE_LIMIT)
         return pf_fail_memory(err);
-    if (tree || !search->naming->json)
-        status = st_name_values(search->schema, search->naming->scope, tree ? st_tree_root(tree) : &text,
-                                tree ? ST_NAME_JSON : ST_NAME_TEXT, find_value, search, err);
+    if (!tree && search->naming->json)
+        return SLUICE_OK;
+    const st_scope *scope = search->naming->scope;
+    const st_node *name = tree ? st_tree_root(tree) : &text;
+    const st_name_form form = tree ? ST_NAME_JSON : ST_NAME_TEXT;
+    sluice_status status = st_name_values(search->schema, scope, name, form, find_value, search, err);
+    if (status == SLUICE_OK && !search->has_constraint && !scope->type && scope->count > 0)
+        status = find_by_other_labels(search, name, form, err);
     st_tree_free(tree);
     return status;
 }

@@ -67,6 +67,7 @@ typedef struct st_naming {
 
 /* The node of the scope with this key (key_text.h), or else with this value of a constraint on one property: the text 3
  * stands for a number or a string. A JSON object, also as a text, gives the properties of a constraint by name.
+ * If no constraint of the scope's labels fits, those of the other labels of its nodes apply.
  * ret_node->reader is NULL if there is none. USAGE if several nodes match, or if the name can be neither a key nor a
  * unique value. */
 sluice_status st_node_find(const st_naming *naming, const char *name, size_t length, st_element *ret_node,

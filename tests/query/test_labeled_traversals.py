@@ -57,8 +57,12 @@ class LabeledTraversals(ProgramTest):
         self.assertEqual(self.reached("Person", "Ada", where="price > 2.5"), ["Bob", "Rome"])
         table = self.done("neighbors", "G", "Person", "Bob", "--columns", "price").out
         self.assertEqual(table.split()[-1], "free")
+        graph.query("CREATE (:Actor {name: 'Di'})")
+        self.assertEqual(self.reached(":Actor", "Cy"), ["Rome"])  # by the constraint of its other label
+        self.assertEqual(graph.get(":Actor", {"name": "Cy"})["price"], "free")
         for start, options, message in (
-            ((":Actor", "Ada"), {}, "no unique constraint"),
+            ((":Actor", "Ada"), {}, "not found"),
+            ((":Actor", "Di"), {}, "Di.* is the name of a node without the label Person"),
             ((":Actor:Person", "Ada"), {}, "not found"),
             (("Person", "Ada"), {"edge": "KNOW"}, "KNOW"),
             (("Person", "Ada"), {"columns": ["prize"]}, "prize"),
