@@ -4,7 +4,8 @@
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
 #include "store/labels/source_impl.h"
-#include "store/schema/extra.h"
+#include "store/schema/grow.h"
+#include "store/schema/row_properties.h"
 
 typedef struct survey {
     st_snapshot *snapshot;
@@ -15,9 +16,16 @@ typedef struct survey {
     const st_type_def *type;
     bool samples;
     PF_ARRAY(uint32_t) columns; /* that are scanned: the endpoints if it samples, and then properties */
-    int label_column;           /* among them, or -1 */
+    st_column *layout;          /* those of a batch, at their positions in the type's layout */
+    st_properties row;
     pf_buffer labels, ends[2];
 } survey;
+
+/* Its rows may differ in their labels, so a column says nothing about a label until such a row has a value in it. */
+static bool has_varying_labels(const st_type_def *type)
+{
+    return type->shared || st_type_stores_labels(type);
+}
 
 static int compare_facts(const void *left, const void *right)
 {
@@ -76,29 +84,35 @@ static sluice_status note_ends(survey *s, const char *label, const st_column *ke
     return SLUICE_OK;
 }
 
-static sluice_status note_cells(survey *s, const char *label, const st_column *columns, uint64_t row, sluice_error *err)
+static sluice_status note_values(survey *s, const char *label, sluice_error *err)
 {
-    sluice_status status = SLUICE_OK;
-    for (size_t i = s->samples ? 2 : 0; i < s->columns.count && status == SLUICE_OK; i++) {
-        const st_property *property = &s->type->properties[s->columns.items[i] - (s->type->edge ? 2 : 0)];
-        st_extra extra = {0};
-        if (st_column_is_null(&columns[i], row))
-            continue;
-        status = strcmp(property->name, ST_PROPERTY_EXTRA) == 0 ? st_extra_read(&columns[i], row, &extra, err)
-                                                                : note_property(s, label, property, err);
-        for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next)
-            status = note(s, ST_FACT_PROPERTY, label, member->name, "any", err);
-        st_tree_free(extra.tree);
+    if (!has_varying_labels(s->type)) {
+        for (const st_node *member = s->row.extra.first; member; member = member->next)
+            if (member->kind != ST_NODE_NULL)
+                PF_TRY(note(s, ST_FACT_PROPERTY, label, member->name, "any", err));
+        return SLUICE_OK;
     }
-    return status;
+    for (st_named property = {0}; st_properties_next(&s->row, &property);)
+        PF_TRY(st_named_in_column(&s->row, &property)
+                   ? note_property(s, label, st_named_definition(&s->row, &property), err)
+                   : note(s, ST_FACT_PROPERTY, label, property.name, "any", err));
+    return SLUICE_OK;
+}
+
+/* A declared column belongs to the type's own labels, also while it is empty. */
+static bool counts_without_value(const st_type_def *type, const char *label, const st_property *property)
+{
+    return !has_varying_labels(type) ||
+           (!type->shared && !st_property_is_inferred(property) && st_type_has_label(type, label));
 }
 
 /* Notes `count` rows like this one; without `columns`, as the type alone describes them. */
 static sluice_status note_rows(survey *s, const st_column *columns, uint64_t row, uint64_t count, sluice_error *err)
 {
     const st_type_def *type = s->type;
-    PF_TRY(st_row_labels(type, st_cell(columns && s->label_column >= 0 ? &columns[s->label_column] : NULL, row),
-                         &s->labels, err));
+    if (columns)
+        PF_TRY(st_properties_read(&s->row, columns, row, err));
+    PF_TRY(st_row_labels(type, columns ? st_properties_labels(&s->row) : (st_datum){0}, &s->labels, err));
     PF_TRY(pf_buffer_append(&s->labels, "", s->labels.length == 0 && count > 0, err));
     ST_EACH_LABEL(label, &s->labels)
     {
@@ -107,12 +121,13 @@ static sluice_status note_rows(survey *s, const st_column *columns, uint64_t row
         s->last->rows += count;
         s->last->table = type->table;
         s->last->table_rows = earlier + count;
-        for (uint32_t i = 0; earlier == 0 && !type->shared && i < type->property_count; i++)
-            PF_TRY(note_property(s, label, &type->properties[i], err));
+        for (uint32_t i = 0; earlier == 0 && i < type->property_count; i++)
+            if (counts_without_value(type, label, &type->properties[i]))
+                PF_TRY(note_property(s, label, &type->properties[i], err));
         if (type->edge && earlier < (s->samples ? ST_CENSUS_SAMPLE : 1))
             PF_TRY(note_ends(s, label, s->samples ? columns : NULL, row, err));
         if (columns)
-            PF_TRY(note_cells(s, label, columns, row, err));
+            PF_TRY(note_values(s, label, err));
     }
     return SLUICE_OK;
 }
@@ -120,17 +135,15 @@ static sluice_status note_rows(survey *s, const st_column *columns, uint64_t row
 static sluice_status choose_columns(survey *s, sluice_error *err)
 {
     const st_type_def *type = s->type, *types = st_snapshot_view(s->snapshot)->schema->types;
-    const int labels = st_label_column(type), extra = st_extra_column(type), ends = type->edge ? 2 : 0;
+    const uint32_t ends = type->edge ? 2 : 0;
     s->samples = type->edge && (st_type_stores_labels(&types[type->from]) || st_type_stores_labels(&types[type->to]));
     s->columns.count = 0;
-    s->label_column = -1;
-    for (int i = 0; i < ends + (int)type->property_count; i++) {
-        if (i == labels)
-            s->label_column = (int)s->columns.count;
-        if (i < ends ? s->samples : type->shared || i == labels || i == extra)
-            PF_TRY(PF_ARRAY_PUSH(&s->columns, err, (uint32_t)i));
-    }
-    return SLUICE_OK;
+    st_properties_free(&s->row);
+    s->row = st_properties_of(type);
+    for (uint32_t i = 0; i < ends + type->property_count; i++)
+        if (i < ends ? s->samples : has_varying_labels(type) || st_properties_needs(&s->row, i))
+            PF_TRY(PF_ARRAY_PUSH(&s->columns, err, i));
+    return PF_RESIZE(s->layout, (size_t)ends + type->property_count + 1, err);
 }
 
 static sluice_status note_type(survey *s, sluice_error *err)
@@ -146,8 +159,10 @@ static sluice_status note_type(survey *s, sluice_error *err)
     PF_TRY(st_scan_open(s->snapshot, s->type, s->columns.items, (uint32_t)s->columns.count, &scan, err));
     while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch) {
         PF_GOTO(status, done, st_watch_step(s->watch, batch->rows, err));
+        for (size_t i = 0; i < s->columns.count; i++)
+            s->layout[s->columns.items[i]] = batch->columns[i];
         for (uint64_t row = 0; row < batch->rows; row++)
-            PF_GOTO(status, done, note_rows(s, batch->columns, row, 1, err));
+            PF_GOTO(status, done, note_rows(s, s->layout, row, 1, err));
         seen += batch->rows;
         if (s->samples && s->columns.count == 2 && seen >= ST_CENSUS_SAMPLE) {
             status = note_rows(s, NULL, 0, rows - seen, err);
@@ -171,6 +186,8 @@ sluice_status st_census_take(st_snapshot *snapshot, st_watch watch, st_census *c
     PF_ARRAY_SORT(&census->facts, compare_facts);
     pf_number_map_free(&s.known);
     free(s.columns.items);
+    free(s.layout);
+    st_properties_free(&s.row);
     pf_buffer_free(&s.labels);
     pf_buffer_free(&s.ends[0]);
     pf_buffer_free(&s.ends[1]);

@@ -1,7 +1,8 @@
 /*
  * A census: which labels and relationship types a snapshot has, with their properties and endpoints.
  *
- * It scans shared types, and the row labels and spilled values of others; their remaining columns count for all rows.
+ * It scans the types whose rows may differ in their labels, and counts a property for the labels of the rows that have it.
+ * Of other types it scans only the spilled values, and their columns count for all rows.
  * Where the endpoints' types do not fix their labels, it samples ST_CENSUS_SAMPLE edges per type and relationship type.
  */
 #ifndef STORE_LABELS_CENSUS_H

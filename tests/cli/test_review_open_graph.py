@@ -59,6 +59,16 @@ class Review(ProgramTest):
         self.done("merge", "G", "agent")
         self.assertEqual(self.lines(*diff), [])
 
+    def test_a_label_has_only_the_properties_of_its_nodes(self) -> None:
+        self.done("init", "G", "--open")
+        self.done("query", "G", "CREATE (p:Entity {name: 'Ann', salary: 5}), (c:Entity {name: 'Oslo'})")
+        self.done("query", "G", "MATCH (p {name: 'Ann'}), (c {name: 'Oslo'}) SET p:Person, c:City, c.name = 1")
+        self.assertEqual(
+            {row["label"]: row["properties"] for row in self.lines("describe", "G", "--by", "label")},
+            {"City": {"name": "any"}, "Entity": {"name": "any", "salary": "int64"},
+             "Person": {"name": "string", "salary": "int64"}},
+        )
+
     def test_the_fork_may_be_on_a_third_branch(self) -> None:
         self.done("init", "G", "--open")
         for name in ("one", "two", "third"):

@@ -16,7 +16,7 @@ USE_NAMES = """
     adapters/common/schema_cost.c adapters/merge/merge_decide.c adapters/merge/merge_element.c
     adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/mutate/mutate_resolve.c
     adapters/schema/schema_convert.c lib/scan.c ops/infer/infer.c ops/import/label_routes.c ops/import/label_values.c
-    ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/census.c store/labels/extra_scan.c
+    ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/extra_scan.c
     store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c
     store/schema/grow.c store/schema/labels.c store/schema/labels.h
 """
