@@ -6,7 +6,7 @@
 
 #include "store/read/snapshot.h"
 #include "store/read/watch.h"
-#include "store/schema/evolve.h"
+#include "store/schema/label_changes.h"
 
 typedef enum co_step_cost {
     CO_COST_METADATA, /* nothing is read */
@@ -24,10 +24,19 @@ typedef struct co_schema_step {
     bool in_extra;      /* it renames or drops spilled values; only a writer that rewrites the type may accept it */
 } co_schema_step;
 
+typedef struct co_schema_spilled { /* a type that may hold, without a column, a property that is dropped or renamed */
+    uint64_t table;
+    bool follows; /* some of its members do, so it is rewritten */
+} co_schema_spilled;
+
 typedef struct co_schema_plan {
     st_schema *newer; /* with the ids that it takes over; the steps point into it and into the base's */
     st_evolution evolution;
     co_schema_step *steps; /* one for each of the evolution's */
+    /* Of a plan that co_schema_plan_make has made (adapters/schema/schema_members.h); else zero: */
+    st_label_changes label_changes;
+    PF_ARRAY(co_schema_spilled) spilled;
+    pf_buffer notes; /* for the user, one on each line */
 } co_schema_plan;
 
 /* Would existing rows have no value for this added property? */

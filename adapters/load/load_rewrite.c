@@ -28,7 +28,8 @@ static sluice_status rewrite_part(void *context, co_task *task, sluice_error *er
     task->base = job->plan.stored;
     task->spool = job->runner.spool;
     task->watch = (st_watch){load_check_cancelled, job->runner.executor};
-    return schema_rewrite_part(&job->plan.rewrites[task->index], job->payload.schema, job->plan.number, task, err);
+    return schema_rewrite_part(&job->plan.rewrites[task->index], job->payload.schema, NULL, job->plan.number, task,
+                               err);
 }
 
 const co_task_phase load_rewrite_phase = {"rewrite", rewrite_part, .id = 100, .input = &load_plan_input,

@@ -9,6 +9,7 @@
 #include "adapters/schema/schema_change.h"
 #include "adapters/common/commit.h"
 #include "adapters/registry.h"
+#include "adapters/schema/schema_members.h"
 #include "coord/stages/validate.h"
 #include "platform/array.h"
 #include "platform/check.h"
@@ -34,6 +35,9 @@ void co_schema_plan_free(co_schema_plan *plan)
     st_evolution_free(&plan->evolution);
     st_schema_free(plan->newer);
     free(plan->steps);
+    free(plan->label_changes.list.items);
+    free(plan->spilled.items);
+    pf_buffer_free(&plan->notes);
     *plan = (co_schema_plan){0};
 }
 
@@ -60,6 +64,7 @@ sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t le
     PF_GOTO(status, failed, st_schema_parse(text, length, file, &plan.newer, err));
     PF_GOTO(status, failed, st_schema_evolve(st_snapshot_view(base)->schema, plan.newer, &plan.evolution, err));
     PF_GOTO(status, failed, judge_steps(base, &plan, err));
+    PF_GOTO(status, failed, schema_members_judge(base, &plan, err));
     *ret_plan = plan;
     return SLUICE_OK;
 failed:
@@ -191,6 +196,8 @@ static bool depends_on_rows(const st_step *step)
 static sluice_status fill_sets(co_write *write, const co_schema_plan *plan, sluice_error *err)
 {
     const st_schema *older = st_snapshot_view(write->base)->schema;
+    for (size_t i = 0; i < plan->spilled.count; i++)
+        PF_TRY(ad_commit_read_table(write, CO_READ_WHOLE_TABLE, plan->spilled.items[i].table, err));
     for (uint32_t i = 0; i < plan->evolution.count; i++) {
         const st_step *step = &plan->evolution.steps[i];
         if (!step->before || !(depends_on_rows(step) || co_schema_misses_extra(step)))
@@ -252,6 +259,10 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
         writer->older = *older;
     }
     PF_TRY(co_schema_plan_make(write->base, request->text, request->length, request->file, &plan, err));
+    if (request->notes) {
+        request->notes->length = 0;
+        PF_GOTO(status, done, pf_buffer_append(request->notes, plan.notes.data, plan.notes.length, err));
+    }
     if (plan.evolution.count == 0) {
         status = SLUICE_OK;
         goto done;

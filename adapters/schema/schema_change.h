@@ -2,7 +2,7 @@
  * Changing the schema of a branch: what a new schema file would do (plan), and doing it (apply).
  *
  * store/schema/evolve.h says which steps lead from one schema to another; here the rows decide what each costs. Only
- * another key or type rewrites rows (schema_rewrite.h): a widened type is made wide as it is read, an added property has
+ * another key or type, or a change of values in `_extra` (schema_members.h), rewrites rows (schema_rewrite.h): a widened type is made wide as it is read, an added property has
  * its initial value, a dropped one is left unread.
  * What a constraint newly forbids is looked for in all rows before the change is made, and what was looked
  * at is read as a whole, so that no row slips in between.
@@ -36,6 +36,7 @@ typedef struct co_schema_request {
     const wk_executor *executor; /* NULL: one that is never cancelled */
     co_caller pool;              /* for rewriting, like the watch; both may be zero */
     st_watch watch;
+    pf_buffer *notes; /* gets those of the last plan; may be NULL */
 } co_schema_request;
 /* Plans and applies, as one commit; a file that changes nothing makes none. Refused steps fail with their own code;
  * USAGE when data would be lost that nobody allowed to. */

@@ -59,15 +59,26 @@ static sluice_status append_value(const span *at, uint64_t owner, const char *na
     return refuse(at, owner, SLUICE_CONSTRAINT_TYPE, text, err);
 }
 
+static sluice_status append_members(const span *at, st_column_builder *builder, sluice_error *err)
+{
+    st_following *members = &at->conversion->members;
+
+    for (uint64_t row = at->first; row < at->first + at->rows; row++) {
+        PF_TRY(st_following_read(members, at->batch->columns, row, err));
+        PF_TRY(st_following_append(members, builder, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status append_column(const span *at, const char *name, const st_column *column,
                                    st_column_builder *builder, sluice_error *err)
 {
-    const bool members = strcmp(name, ST_PROPERTY_EXTRA) == 0;
-    if (!members && st_type_reads_as(column->type, builder->type))
+    if (strcmp(name, ST_PROPERTY_EXTRA) == 0)
+        return append_members(at, builder, err);
+    if (st_type_reads_as(column->type, builder->type))
         return st_append_slice(builder, column, at->first, at->rows, err);
     for (uint64_t row = at->first; row < at->first + at->rows; row++)
-        PF_TRY(members ? st_extra_follow(at->conversion->before, at->conversion->after, column, row, builder, err)
-                       : append_value(at, row, name, column, row, builder, err));
+        PF_TRY(append_value(at, row, name, column, row, builder, err));
     return SLUICE_OK;
 }
 
@@ -215,6 +226,7 @@ sluice_status schema_conversion_open(schema_conversion *conversion, sluice_error
     const st_type_def *after = conversion->after;
 
     conversion->before = st_schema_find_table(st_snapshot_view(conversion->base)->schema, after->table);
+    conversion->members = (st_following){conversion->label_changes, after, .row = st_properties_of(conversion->before)};
     PF_TRY(PF_NEW(conversion->checks, (size_t)after->property_count + 1, err));
     for (uint32_t i = 0; i < after->property_count; i++)
         PF_TRY(wk_check_make(&after->properties[i], after->properties[i].type, st_type_key_has(after, i),
@@ -227,6 +239,7 @@ void schema_conversion_close(schema_conversion *conversion)
     for (uint32_t i = 0; conversion->checks && i < conversion->after->property_count; i++)
         wk_check_free(&conversion->checks[i]);
     free(conversion->checks);
+    st_properties_free(&conversion->members.row);
     st_converter_free(&conversion->values);
     pf_buffer_free(&conversion->key);
 }

@@ -8,6 +8,7 @@
 #include "store/read/snapshot.h"
 #include "store/read/watch.h"
 #include "store/schema/convert.h"
+#include "store/schema/label_changes.h"
 #include "worker/ingest/check.h"
 
 typedef struct schema_conversion {
@@ -15,9 +16,11 @@ typedef struct schema_conversion {
     const st_schema *newer;
     const st_type_def *after; /* in `newer` */
     st_watch watch;
+    const st_label_changes *label_changes; /* or NULL */
     /* Set by schema_conversion_open: */
     const st_type_def *before;
     wk_check *checks; /* per property */
+    st_following members;
     st_converter values;
     pf_buffer key;
     uint64_t row_bytes[2]; /* st_reader_limit_unpacked, per endpoint */

@@ -51,6 +51,9 @@ bool schema_rewrites(const st_snapshot *base, const co_schema_plan *plan, const 
     for (uint32_t i = 0; i < plan->evolution.count; i++)
         if (plan->steps[i].in_extra && plan->evolution.steps[i].after == type)
             return true;
+    for (size_t i = 0; i < plan->spilled.count; i++)
+        if (plan->spilled.items[i].follows && plan->spilled.items[i].table == type->table)
+            return true;
     return co_schema_outdates(st_snapshot_view(base), plan->newer, type);
 }
 
@@ -178,10 +181,12 @@ static sluice_status add_parts(schema_rewrite *rewrite, co_write *write, uint64_
 
 /* ---- tasks ---- */
 
-sluice_status schema_rewrite_part(const schema_task *part, const st_schema *newer, uint32_t round, co_task *task,
+sluice_status schema_rewrite_part(const schema_task *part, const st_schema *newer,
+                                  const st_label_changes *label_changes, uint32_t round, co_task *task,
                                   sluice_error *err)
 {
-    schema_conversion conversion = {task->base, newer, st_schema_find_table(newer, part->table), .watch = task->watch};
+    schema_conversion conversion = {task->base, newer, st_schema_find_table(newer, part->table), task->watch,
+                                    .label_changes = label_changes};
     wk_compaction compaction = {.volume = task->spool.volume,
                                 .graph_format = st_graph_format(task->base->graph),
                                 .base = task->base,
@@ -209,13 +214,14 @@ done:
 
 typedef struct new_parts {
     const schema_task *parts;
-    const st_schema *newer;
+    const co_schema_plan *plan;
 } new_parts;
 
 static sluice_status rewrite_part(void *context, co_task *task, sluice_error *err)
 {
     const new_parts *tasks = context;
-    return schema_rewrite_part(&tasks->parts[task->index], tasks->newer, task->write->plan_number, task, err);
+    return schema_rewrite_part(&tasks->parts[task->index], tasks->plan->newer, &tasks->plan->label_changes,
+                               task->write->plan_number, task, err);
 }
 
 static sluice_status collect_part(void *context, uint32_t index, co_result *result, sluice_error *err)
@@ -248,7 +254,7 @@ static sluice_status make_parts(schema_rewrite *rewrite, co_write *write, const 
     }
     if (rewrite->job.run)
         return rewrite->job.run(rewrite->job.context, write, parts, count, err);
-    const co_tasks tasks = {&phase, &(new_parts){parts, plan->newer}, count, work};
+    const co_tasks tasks = {&phase, &(new_parts){parts, plan}, count, work};
     return co_write_tasks(write, &rewrite->pool, rewrite->watch, &tasks, err);
 }
 
@@ -384,7 +390,8 @@ sluice_status schema_rewrite_dry(st_snapshot *base, const co_schema_plan *plan, 
 {
     PF_TRY(check_new_keys(base, plan, watch, err));
     for (uint32_t i = 0; i < plan->newer->type_count; i++) {
-        schema_conversion conversion = {base, plan->newer, &plan->newer->types[i], .watch = watch};
+        schema_conversion conversion = {base, plan->newer, &plan->newer->types[i], watch,
+                                        .label_changes = &plan->label_changes};
         if (!schema_rewrites(base, plan, conversion.after))
             continue;
         sluice_status status = schema_conversion_open(&conversion, err);

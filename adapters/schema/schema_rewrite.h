@@ -21,8 +21,10 @@ typedef struct schema_task { /* makes one part */
     uint32_t count, fragments[SCHEMA_PART_FRAGMENTS]; /* their numbers in the base's list */
     st_edit *made; /* in the leader, which adds the task's result to it with co_take_adds */
 } schema_task;
-/* Needs the base, spool and watch of `task`. `round` is in the file names, and differs for each list of tasks. */
-sluice_status schema_rewrite_part(const schema_task *part, const st_schema *newer, uint32_t round, co_task *task,
+/* Needs the base, spool and watch of `task`. `round` is in the file names, and differs for each list of tasks.
+ * `label_changes` may be NULL. */
+sluice_status schema_rewrite_part(const schema_task *part, const st_schema *newer,
+                                  const st_label_changes *label_changes, uint32_t round, co_task *task,
                                   sluice_error *err);
 
 typedef struct schema_job { /* of a write that has workers already (coord/pool/job.h); else zero */

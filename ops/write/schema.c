@@ -74,6 +74,15 @@ static sluice_status plan_document(op_call *call, const co_schema_plan *plan, co
     return op_end(call, err);
 }
 
+static void print_notes(op_call *call, const pf_buffer *notes)
+{
+    for (size_t at = 0; at < notes->length;) {
+        const char *line = (const char *)notes->data + at, *end = memchr(line, '\n', notes->length - at);
+        op_note(call, "%.*s", (int)(end - line), line);
+        at += (size_t)(end - line) + 1;
+    }
+}
+
 static sluice_status plan_change(op_call *call, const char *file, sluice_error *err)
 {
     co_schema_plan plan = {0};
@@ -82,6 +91,7 @@ static sluice_status plan_change(op_call *call, const char *file, sluice_error *
     PF_TRY(op_pin(call, err));
     PF_GOTO(status, done,
             co_schema_plan_make(call->snapshot, op_text(call, "text"), op_number(call, "text"), file, &plan, err));
+    print_notes(call, &plan.notes);
     status = co_schema_plan_check(call->snapshot, &plan, op_watch_rows(call), &violation);
     if (status == SLUICE_OK || sluice_status_exit(status) == sluice_status_exit(SLUICE_CONSTRAINT_NULL))
         status = plan_document(call, &plan, status == SLUICE_OK ? NULL : violation.text, err);
@@ -126,7 +136,13 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
         PF_TRY(find_identity(call, op_text(call, "if-schema"), &expected, err));
         request.if_schema = &expected;
     }
-    PF_TRY(co_schema_apply(call->graph, &request, &receipt, err));
+    pf_buffer notes = {0};
+    request.notes = &notes;
+    const sluice_status status = co_schema_apply(call->graph, &request, &receipt, err);
+    if (status == SLUICE_OK)
+        print_notes(call, &notes);
+    pf_buffer_free(&notes);
+    PF_TRY(status);
     call->receipt = receipt;
     op_begin(call);
     op_put_commit(call);

@@ -68,8 +68,11 @@ bool st_property_has_rule(const st_type_def *type, uint32_t property)
 
 sluice_status st_extra_read(const st_column *column, uint64_t row, st_extra *ret_extra, sluice_error *err)
 {
-    return st_extra_parse(st_column_is_null(column, row) ? (st_datum){0} : st_column_datum(column, row), ret_extra,
-                          err);
+    st_datum json = {0};
+
+    if (!st_column_is_null(column, row))
+        json = st_column_datum(column, row);
+    return st_extra_parse(json, ret_extra, err);
 }
 
 sluice_status st_extra_parse(st_datum json, st_extra *ret_extra, sluice_error *err)
@@ -208,31 +211,6 @@ sluice_status st_extra_settle(const st_type_def *type, st_column_builder *const 
         status = st_append_datum(builders[column], (st_datum){rest.data, rest.length}, err);
     }
     pf_buffer_free(&rest);
-    st_tree_free(extra.tree);
-    return status;
-}
-
-sluice_status st_extra_follow(const st_type_def *before, const st_type_def *after, const st_column *column,
-                              uint64_t row, st_column_builder *builder, sluice_error *err)
-{
-    st_extra extra;
-    pf_buffer json = {0};
-    bool changed = false;
-    sluice_status status = st_extra_read(column, row, &extra, err);
-    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
-        const int old = st_extra_property(before, member);
-        const int now = old < 0 ? -1 : st_type_find_property_id(after, before->properties[old].id);
-        st_node renamed = *member;
-        if (now >= 0)
-            renamed.name_length = strlen(renamed.name = after->properties[now].name);
-        changed |= old >= 0 && (now < 0 || strcmp(renamed.name, member->name) != 0);
-        if (old < 0 || now >= 0)
-            status = st_extra_put(&json, &renamed, err);
-    }
-    if (status == SLUICE_OK)
-        status = changed ? st_append_datum(builder, (st_datum){json.data, json.length}, err)
-                         : st_append_from(builder, column, row, err);
-    pf_buffer_free(&json);
     st_tree_free(extra.tree);
     return status;
 }

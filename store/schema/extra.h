@@ -59,8 +59,5 @@ sluice_status st_extra_reorder(pf_buffer *json, const st_extra *model, sluice_er
 /* Leaves each property one value in `row`, the last of the builders of a type's layout. `column` is that of `_extra`. */
 sluice_status st_extra_settle(const st_type_def *type, st_column_builder *const *builders, uint32_t column,
                               uint64_t row, pf_buffer *scratch, sluice_error *err);
-/* Appends the cell for a row of `after`: members follow their properties to new names, and are dropped with them. */
-sluice_status st_extra_follow(const st_type_def *before, const st_type_def *after, const st_column *column,
-                              uint64_t row, st_column_builder *builder, sluice_error *err);
 
 #endif

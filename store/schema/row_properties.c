@@ -114,3 +114,29 @@ st_datum st_properties_labels(const st_properties *view)
 
     return cells && !st_column_is_null(cells, view->row) ? st_column_datum(cells, view->row) : (st_datum){0};
 }
+
+/* Null members are left out of a cell that changes, since a renamed one may take their name. */
+sluice_status st_properties_append_renamed(const st_properties *view, st_rename_fn *name_of, const void *context,
+                                           st_column_builder *builder, sluice_error *err)
+{
+    pf_buffer json = {0};
+    bool changed = false;
+    sluice_status status = SLUICE_OK;
+
+    PF_ASSERT(view->columns && view->extra_column >= 0);
+    for (const st_node *member = view->extra.first; member && status == SLUICE_OK; member = member->next) {
+        const st_named property = st_properties_member(view, member);
+        st_node renamed = *member;
+        renamed.name = name_of(context, &property);
+        changed |= renamed.name != member->name;
+        if (renamed.name && renamed.name != member->name)
+            renamed.name_length = strlen(renamed.name);
+        if (renamed.name && st_named_member(&property))
+            status = st_extra_put(&json, &renamed, err);
+    }
+    if (status == SLUICE_OK)
+        status = changed ? st_append_datum(builder, (st_datum){json.data, json.length}, err)
+                         : st_append_from(builder, &view->columns[view->extra_column], view->row, err);
+    pf_buffer_free(&json);
+    return status;
+}

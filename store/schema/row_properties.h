@@ -56,4 +56,10 @@ bool st_properties_next(const st_properties *view, st_named *property);
 /* The row's cell of `_labels` or `_label`, as st_scope_has_row takes it. */
 st_datum st_properties_labels(const st_properties *view);
 
+/* A member's new name: NULL drops it, and its own `name` keeps it. */
+typedef const char *st_rename_fn(const void *context, const st_named *property);
+/* Appends the row's cell of `_extra` with renamed members. The caller sees to it that values get different names. */
+sluice_status st_properties_append_renamed(const st_properties *view, st_rename_fn *name_of, const void *context,
+                                           st_column_builder *builder, sluice_error *err);
+
 #endif

@@ -1,0 +1,118 @@
+/* See schema_members.h. */
+#include "adapters/schema/schema_members.h"
+#include "store/labels/extra_scan.h"
+#include <inttypes.h>
+
+typedef struct member_count { /* of one change, in one type */
+    bool concerned;
+    uint64_t following, remaining;
+} member_count;
+
+static sluice_status count_row(st_following *following, const st_batch *batch, uint64_t row, member_count *counts,
+                               sluice_error *err)
+{
+    PF_TRY(st_following_read(following, batch->columns, row, err));
+    for (size_t i = 0; i < following->changes->list.count; i++) {
+        const st_label_change *change = &following->changes->list.items[i];
+        if (!counts[i].concerned)
+            continue;
+        const st_named property = st_properties_find(&following->row, change->name);
+        if (!st_named_member(&property) || !st_label_change_concerns_row(change, &following->row))
+            continue;
+        const st_label_change *applied = st_following_change(following, &property);
+        counts[i].following += applied == change;
+        counts[i].remaining += applied == NULL;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status count_rows(st_snapshot *base, st_following *following, member_count *counts, sluice_error *err)
+{
+    const st_batch *batch = NULL;
+    st_scan *scan = NULL;
+    sluice_status status;
+
+    PF_TRY(st_scan_open(base, following->row.type, NULL, 0, &scan, err));
+    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
+        for (uint64_t row = 0; row < batch->rows; row++)
+            if (st_properties_may_spill(&following->row, batch->columns, row))
+                PF_GOTO(status, done, count_row(following, batch, row, counts, err));
+done:
+    st_scan_close(scan);
+    st_properties_free(&following->row);
+    return status;
+}
+
+static sluice_status note_count(co_schema_plan *plan, const st_label_change *change, const st_type_def *type,
+                                const member_count *count, sluice_error *err)
+{
+    const char *text = plan->evolution.steps[change->step].text;
+
+    if (count->following > 0)
+        PF_TRY(pf_buffer_append_format(&plan->notes, err, "%s, also for %" PRIu64 " values outside the columns of %s\n",
+                                       text, count->following, type->name));
+    if (count->remaining == 0)
+        return SLUICE_OK;
+    return pf_buffer_append_format(&plan->notes, err,
+                                   "warning: %s, but %" PRIu64
+                                   " values of %s remain outside the columns of %s, which shares "
+                                   "a label with it; a statement with SET or REMOVE changes them\n",
+                                   text, count->remaining, change->name, type->name);
+}
+
+/* A step that is refused stays so. */
+static void add_cost(co_schema_step *step, const st_label_change *change, uint64_t values, uint64_t rows)
+{
+    if (step->cost == CO_COST_REFUSED)
+        return;
+    step->cost = change->new_name ? CO_COST_REWRITES : CO_COST_LOSES;
+    step->rows += change->new_name ? rows : values;
+}
+
+/* Whole rows are read only if `_extra` has one of the names. */
+static sluice_status judge_type(st_snapshot *base, co_schema_plan *plan, const st_type_def *before,
+                                const st_type_def *after, member_count *counts, sluice_error *err)
+{
+    const st_label_changes *changes = &plan->label_changes;
+    st_following following = {changes, after, .row = st_properties_of(before)};
+    const char *found = NULL;
+    bool concerned = false, follows = false;
+
+    for (size_t i = 0; i < changes->list.count; i++) {
+        counts[i] = (member_count){.concerned = st_label_change_concerns(&changes->list.items[i], before)};
+        concerned |= counts[i].concerned;
+        if (counts[i].concerned && !found)
+            PF_TRY(st_extra_search(base, before, changes->list.items[i].name, &found, NULL, err));
+    }
+    if (found)
+        PF_TRY(count_rows(base, &following, counts, err));
+    for (size_t i = 0; found && i < changes->list.count; i++) {
+        const st_label_change *change = &changes->list.items[i];
+        if (counts[i].following > 0)
+            add_cost(&plan->steps[change->step], change, counts[i].following,
+                     st_view_table(st_snapshot_view(base), before->table)->rows);
+        follows |= counts[i].following > 0;
+        PF_TRY(note_count(plan, change, after, &counts[i], err));
+    }
+    return concerned ? PF_ARRAY_PUSH(&plan->spilled, err, (co_schema_spilled){before->table, follows}) : SLUICE_OK;
+}
+
+sluice_status schema_members_judge(st_snapshot *base, co_schema_plan *plan, sluice_error *err)
+{
+    const st_schema *older = st_snapshot_view(base)->schema;
+    member_count *counts = NULL;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(st_label_changes_find(older, plan->newer, &plan->evolution, &plan->label_changes, err));
+    if (plan->label_changes.list.count == 0)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(counts, plan->label_changes.list.count, err));
+    for (uint32_t i = 0; i < older->type_count && status == SLUICE_OK; i++) {
+        const st_type_def *before = &older->types[i];
+        const st_type_def *after = st_type_spills(before) ? st_schema_find_table(plan->newer, before->table) : NULL;
+        if (after && st_type_spills(after))
+            status = judge_type(base, plan, before, after, counts, err);
+    }
+    free(counts);
+    return status;
+}

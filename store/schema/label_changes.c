@@ -1,0 +1,174 @@
+/* See label_changes.h. */
+#include "store/schema/label_changes.h"
+#include <string.h>
+
+/* ---- changes ---- */
+
+static bool same_text(const char *a, const char *b)
+{
+    return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+static st_label_change change_of(const st_schema *older, const st_step *step, uint32_t number)
+{
+    const st_type_def *type = step->before;
+    const st_labels *others = type->edge && type->shared ? &older->shared_labels : &type->other_labels;
+
+    return (st_label_change){
+        number,
+        type,
+        type->properties[step->property_before].name,
+        step->kind == ST_STEP_RENAME_PROPERTY ? step->after->properties[step->property_after].name : NULL,
+        .own = {type->edge, .count = st_type_label_count(type),
+                .labels = (const char *const *)(type->labeled ? type->labels.names : &type->name)},
+        .others = {type->edge, .any = true, .count = others->count, .labels = (const char *const *)others->names}};
+}
+
+/* Thousands of edge types may have one label, and each has a step of its own. */
+static bool is_repeated(const st_label_changes *changes, const st_label_change *change)
+{
+    for (size_t i = 0; i < changes->list.count && change->others.count == 0; i++) {
+        const st_label_change *earlier = &changes->list.items[i];
+        if (same_text(earlier->name, change->name) && same_text(earlier->new_name, change->new_name) &&
+            earlier->origin->edge == change->origin->edge && st_type_has_same_labels(earlier->origin, change->origin))
+            return true;
+    }
+    return false;
+}
+
+/* Has the type a column with this name afterwards, which it has kept or gets for its members? */
+static bool retains_column(const st_type_def *before, const st_type_def *after, const char *name)
+{
+    const int now = after ? st_type_find_property(after, name) : -1, old = st_type_find_property(before, name);
+
+    if (now < 0)
+        return false;
+    return old >= 0 ? before->properties[old].id == after->properties[now].id
+                    : st_type_find_property_id(before, after->properties[now].id) < 0;
+}
+
+static bool spreads(const st_schema *older, const st_schema *newer, const st_label_change *change)
+{
+    for (const st_type_def *type = older->types; type < older->types + older->type_count; type++)
+        if (st_scope_extent(&change->own, type) != ST_NO_ROWS &&
+            retains_column(type, st_schema_find_table(newer, type->table), change->name))
+            return false;
+    return change->own.count > 0;
+}
+
+sluice_status st_label_changes_find(const st_schema *older, const st_schema *newer, const st_evolution *evolution,
+                                    st_label_changes *changes, sluice_error *err)
+{
+    static const st_step_kind kinds[] = {ST_STEP_RENAME_PROPERTY, ST_STEP_DROP_PROPERTY};
+
+    for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
+        for (uint32_t i = 0; i < evolution->count; i++) {
+            const st_step *step = &evolution->steps[i];
+            if (step->kind != kinds[k] || st_property_is_hidden(&step->before->properties[step->property_before]))
+                continue;
+            st_label_change change = change_of(older, step, i);
+            if (is_repeated(changes, &change))
+                continue;
+            change.spreads = spreads(older, newer, &change);
+            PF_TRY(PF_ARRAY_PUSH(&changes->list, err, change));
+        }
+    return SLUICE_OK;
+}
+
+static bool may_have_any(st_scope labels, const st_type_def *type)
+{
+    labels.any = true;
+    return labels.count > 0 && st_scope_extent(&labels, type) != ST_NO_ROWS;
+}
+
+bool st_label_change_concerns(const st_label_change *change, const st_type_def *type)
+{
+    return st_type_spills(type) && st_type_find_property(type, change->name) < 0 &&
+           (may_have_any(change->own, type) || may_have_any(change->others, type));
+}
+
+static bool has_any(st_scope labels, const st_properties *row)
+{
+    labels.any = true;
+    return st_scope_has_row(&labels, row->type, st_properties_labels(row));
+}
+
+bool st_label_change_concerns_row(const st_label_change *change, const st_properties *row)
+{
+    return has_any(change->own, row) || has_any(change->others, row);
+}
+
+/* ---- rows ---- */
+
+static bool allows_member(const st_type_def *type, const char *name)
+{
+    const int at = st_type_find_property(type, name);
+
+    return at < 0 || (!type->properties[at].default_value.present && !st_property_has_rule(type, (uint32_t)at));
+}
+
+/* The first change that spreads to this property of the row, even if its new name is taken. */
+static const st_label_change *find_spreading(const st_following *following, const st_named *property)
+{
+    const st_properties *row = &following->row;
+
+    for (size_t i = 0; following->changes && property->column < 0 && i < following->changes->list.count; i++) {
+        const st_label_change *change = &following->changes->list.items[i];
+        if (change->spreads && change->origin->edge == row->type->edge && strcmp(change->name, property->name) == 0 &&
+            strlen(change->name) == property->length &&
+            st_scope_has_row(&change->own, row->type, st_properties_labels(row)))
+            return change;
+    }
+    return NULL;
+}
+
+const st_label_change *st_following_change(const st_following *following, const st_named *property)
+{
+    const st_label_change *change = find_spreading(following, property);
+
+    if (change && change->new_name && (following->collides || !allows_member(following->after, change->new_name)))
+        return NULL;
+    return change;
+}
+
+/* NULL if the property is dropped, and its own `name` if that stays. */
+static const char *find_new_name(const void *context, const st_named *property)
+{
+    const st_following *following = context;
+    const st_property *column = st_named_definition(&following->row, property);
+
+    if (column) {
+        const int now = st_type_find_property_id(following->after, column->id);
+        const char *name = now < 0 ? NULL : following->after->properties[now].name;
+        return same_text(name, property->name) ? property->name : name;
+    }
+    const st_label_change *change = st_following_change(following, property);
+    return change ? change->new_name : property->name;
+}
+
+static bool has_collision(const st_following *following)
+{
+    const st_properties *row = &following->row;
+
+    for (const st_node *member = row->extra.first; member; member = member->next) {
+        const st_named renamed = st_properties_member(row, member);
+        const st_label_change *change = st_following_change(following, &renamed);
+        for (st_named other = {0}; change && change->new_name && st_properties_next(row, &other);)
+            if (other.member != member && same_text(find_new_name(following, &other), change->new_name))
+                return true;
+    }
+    return false;
+}
+
+sluice_status st_following_read(st_following *following, const st_column *columns, uint64_t row, sluice_error *err)
+{
+    PF_TRY(st_properties_read(&following->row, columns, row, err));
+    following->collides = false;
+    following->collides = following->changes && has_collision(following);
+    return SLUICE_OK;
+}
+
+sluice_status st_following_append(const st_following *following, st_column_builder *builder, sluice_error *err)
+{
+    return st_properties_append_renamed(&following->row, find_new_name, following, builder, err);
+}

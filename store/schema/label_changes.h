@@ -1,0 +1,57 @@
+/*
+ * Dropping and renaming a property of a label. The steps of a schema change (evolve.h) are about columns, but a label's other
+ * types may hold the same property as members of `_extra`, which no schema shows.
+ *
+ * A step on a column of type T *spreads* to the rows of other types that have all labels of T, unless one of those types
+ * still has a column of that name: then the change is meant for single types. Members of a row follow like this:
+ *
+ *   | the member's name                                     | the member                                             |
+ *   | is that of a column of its type                       | follows that column's step                             |
+ *   | is renamed by a step that spreads to the row          | is renamed, unless the new name is taken (see below)   |
+ *   | is dropped by such a step, and renamed by none        | is dropped                                             |
+ *   | any other                                             | stays                                                  |
+ *
+ * A name is taken if the row would have two values of it, or if its column has a rule or a default, and so allows no members.
+ */
+#ifndef STORE_SCHEMA_LABEL_CHANGES_H
+#define STORE_SCHEMA_LABEL_CHANGES_H
+
+#include "platform/array.h"
+#include "store/schema/evolve.h"
+#include "store/schema/row_properties.h"
+#include "store/schema/scope.h"
+
+typedef struct st_label_change { /* it borrows from both schemas */
+    uint32_t step;               /* the first of the evolution that makes it */
+    const st_type_def *origin;   /* of that step, in the older schema */
+    const char *name, *new_name; /* the latter is NULL for a drop */
+    st_scope own, others;        /* the labels of the origin, and the further ones that its rows may have */
+    bool spreads;
+} st_label_change;
+
+typedef struct st_label_changes { /* the renames come first */
+    PF_ARRAY(st_label_change) list;
+} st_label_changes;
+
+/* Fills a zeroed one. The caller frees `list.items`, also on failure. */
+sluice_status st_label_changes_find(const st_schema *older, const st_schema *newer, const st_evolution *evolution,
+                                    st_label_changes *changes, sluice_error *err);
+/* May rows of this older type share a label with the origin's, and have the property outside any column? */
+bool st_label_change_concerns(const st_label_change *change, const st_type_def *type);
+/* Does the row share a label with the origin's? */
+bool st_label_change_concerns_row(const st_label_change *change, const st_properties *row);
+
+typedef struct st_following {        /* the members of one row after the other */
+    const st_label_changes *changes; /* NULL: only the type's own steps apply */
+    const st_type_def *after;
+    st_properties row; /* of the older type; the caller makes and frees it */
+    bool collides;     /* a rename that spreads would give the row two values of one name, so none applies */
+} st_following;
+
+sluice_status st_following_read(st_following *following, const st_column *columns, uint64_t row, sluice_error *err);
+/* The change that applies to this member of the row, or NULL. */
+const st_label_change *st_following_change(const st_following *following, const st_named *property);
+/* Appends the row's cell of `_extra` under the newer schema. */
+sluice_status st_following_append(const st_following *following, st_column_builder *builder, sluice_error *err);
+
+#endif
