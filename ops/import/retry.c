@@ -92,7 +92,10 @@ static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error
 
 sluice_status imp_digest_inputs(imp_job *job, sluice_error *err)
 {
-    return digest_request(job, BY_CONTENT, err);
+    if (!job->options.request || job->options.request == &job->digest)
+        return digest_request(job, BY_CONTENT, err);
+    job->digest = *job->options.request; /* the caller's, as that of a load in parts */
+    return SLUICE_OK;
 }
 
 sluice_status imp_identify(imp_job *job, sluice_error *err)
