@@ -19,11 +19,13 @@ static sluice_status read_input(void *context, uint64_t offset, void *bytes, siz
 
 wk_source load_file_source(const load_input *input)
 {
+    const bool has_own_file = input->is_copy && !pf_input_is_range(input->file);
+
     return (wk_source){.context = input->file,
                        .size = input->identity.size,
                        .read = read_input,
                        .path = input->path,
-                       .descriptor = input->is_copy ? pf_input_descriptor(input->file) : 0};
+                       .descriptor = has_own_file ? pf_input_descriptor(input->file) : 0};
 }
 
 sluice_status load_files_open(load_job *job, sluice_error *err)

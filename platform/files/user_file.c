@@ -219,8 +219,8 @@ done:
     return status;
 }
 
-/* Takes over the descriptor of a regular file, or reports errno if it is -1. */
-static sluice_status adopt(int fd, const char *name, pf_input **ret_input, sluice_error *err)
+/* Takes over the descriptor of a regular file, or reports errno if it is -1. That of a part is only borrowed. */
+static sluice_status adopt(int fd, const pf_input_part *part, const char *name, pf_input **ret_input, sluice_error *err)
 {
     *ret_input = NULL;
     if (fd < 0)
@@ -228,10 +228,11 @@ static sluice_status adopt(int fd, const char *name, pf_input **ret_input, sluic
     char *copy = strdup(name);
     if (copy == NULL || (*ret_input = malloc(sizeof **ret_input)) == NULL) {
         free(copy);
-        (void)close(fd);
+        if (!part)
+            (void)close(fd);
         return pf_fail_memory(err);
     }
-    **ret_input = (pf_input){.fd = fd, .regular = true, .nameless = true, .name = copy};
+    **ret_input = (pf_input){.fd = fd, .regular = true, .nameless = true, .part = part, .name = copy};
     return SLUICE_OK;
 }
 
@@ -260,12 +261,15 @@ sluice_status pf_input_open_below(const char *directory, const char *name, pf_in
         pf_hint(err, "the name is relative to that directory, and links may not lead out of it");
         return SLUICE_USAGE;
     }
-    return adopt(open_resolved(path), name, ret_input, err);
+    return adopt(open_resolved(path), NULL, name, ret_input, err);
 }
 
 sluice_status pf_scratch_input(const pf_scratch *scratch, const char *name, pf_input **ret_input, sluice_error *err)
 {
-    return adopt(fcntl(pf_scratch_descriptor(scratch), F_DUPFD_CLOEXEC, 3), name, ret_input, err);
+    const pf_input_part *range = pf_scratch_range(scratch);
+    const int fd = pf_scratch_descriptor(scratch);
+
+    return adopt(range ? fd : fcntl(fd, F_DUPFD_CLOEXEC, 3), range, name, ret_input, err);
 }
 
 void pf_input_close(pf_input *input)
@@ -352,6 +356,11 @@ bool pf_input_is_same_stream(const pf_input *a, const pf_input *b)
 const char *pf_input_name(const pf_input *input)
 {
     return input->name;
+}
+
+bool pf_input_is_range(const pf_input *input)
+{
+    return input->part != NULL;
 }
 
 int pf_input_descriptor(const pf_input *input)

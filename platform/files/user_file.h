@@ -67,6 +67,7 @@ bool pf_path_is_input(const char *path, const char *input);
 const char *pf_input_name(const pf_input *input);
 /* The descriptor behind it, for the list of those that workers inherit (wk_job). */
 int pf_input_descriptor(const pf_input *input);
+bool pf_input_is_range(const pf_input *input); /* that descriptor has other bytes too */
 /* As of now. All zero for what is not regular. */
 sluice_status pf_input_identify(pf_input *input, pf_input_identity *ret_identity, sluice_error *err);
 /* INPUT_CHANGED when the file, or the file that its name stands for, is no longer the one of `identity`. Nothing to
@@ -97,7 +98,12 @@ sluice_status pf_scratch_read_at(pf_scratch *scratch, uint64_t offset, void *byt
                                  sluice_error *err);
 uint64_t pf_scratch_bytes(const pf_scratch *scratch);
 int pf_scratch_descriptor(const pf_scratch *scratch);
-/* What was written so far, as a regular input that is called `name`; on a descriptor of its own. */
+/* A range of another's bytes, which is only for pf_scratch_input. It and its inputs borrow the other's descriptor, so their
+ * number is not bound by the limit of open files. Close it before the other. */
+sluice_status pf_scratch_open_range(const pf_scratch *whole, uint64_t offset, uint64_t size, pf_scratch **ret_scratch,
+                                    sluice_error *err);
+const pf_input_part *pf_scratch_range(const pf_scratch *scratch); /* NULL if it is no range */
+/* What was written so far, as a regular input that is called `name`; on a descriptor of its own, unless it is a range. */
 sluice_status pf_scratch_input(const pf_scratch *scratch, const char *name, pf_input **ret_input, sluice_error *err);
 void pf_scratch_close(pf_scratch *scratch); /* NULL allowed */
 

@@ -22,6 +22,8 @@
 struct pf_scratch {
     int fd;
     uint64_t bytes;
+    bool is_range; /* then `fd` is borrowed */
+    pf_input_part range;
 };
 
 static sluice_status fail_scratch(int error_number, sluice_error *err)
@@ -107,10 +109,27 @@ sluice_status pf_scratch_adopt(int descriptor, pf_scratch **ret_scratch, sluice_
     return SLUICE_OK;
 }
 
+sluice_status pf_scratch_open_range(const pf_scratch *whole, uint64_t offset, uint64_t size, pf_scratch **ret_scratch,
+                                    sluice_error *err)
+{
+    PF_ASSERT(!whole->is_range && offset <= whole->bytes && size <= whole->bytes - offset);
+    *ret_scratch = malloc(sizeof **ret_scratch);
+    if (*ret_scratch == NULL)
+        return pf_fail_memory(err);
+    **ret_scratch = (pf_scratch){whole->fd, size, .is_range = true, .range = {.offset = offset, .size = size}};
+    return SLUICE_OK;
+}
+
+const pf_input_part *pf_scratch_range(const pf_scratch *scratch)
+{
+    return scratch->is_range ? &scratch->range : NULL;
+}
+
 sluice_status pf_scratch_append(pf_scratch *scratch, const void *bytes, size_t length, sluice_error *err)
 {
     const char *from = bytes;
 
+    PF_ASSERT(!scratch->is_range);
     while (length > 0) {
         ssize_t n = pwrite(scratch->fd, from, length, (off_t)scratch->bytes);
         if (n < 0 && errno == EINTR)
@@ -136,6 +155,7 @@ sluice_status pf_scratch_read_at(pf_scratch *scratch, uint64_t offset, void *byt
     char *to = bytes;
     size_t got = 0;
 
+    PF_ASSERT(!scratch->is_range);
     while (got < length) {
         ssize_t n = pread(scratch->fd, to + got, length - got, (off_t)(offset + got));
         if (n < 0 && errno == EINTR)
@@ -164,6 +184,7 @@ void pf_scratch_close(pf_scratch *scratch)
 {
     if (scratch == NULL)
         return;
-    (void)close(scratch->fd);
+    if (!scratch->is_range)
+        (void)close(scratch->fd);
     free(scratch);
 }
