@@ -1,6 +1,6 @@
 /* See cli/delegate.h. */
 #include "cli/delegate.h"
-#include "ops/op.h"
+#include "ops/write/parts.h"
 #include "platform/failpoint.h"
 #include "platform/process/watch.h"
 #include "store/value/scalar.h"
@@ -11,6 +11,9 @@
 
 enum { VERSION, GRAPH, ACTOR, OPERATION, REQUEST, FIRST_INPUT };
 enum { INPUT_TYPE, INPUT_KIND, INPUT_SOURCE, PER_INPUT };
+
+#define REQUEST_MAX ((size_t)1 << 30)   /* bytes */
+#define NODES_MAX   (UINT32_C(1) << 21) /* more than a load has parts */
 
 typedef char stream_name[300];
 
@@ -36,12 +39,12 @@ static sluice_status read_input(char *const *arguments, op_input *input, stream_
     return pf_scratch_adopt((int)descriptor, &input->arrow, err);
 }
 
-static sluice_status run_request(op_call *call, const char *request, sluice_error *err)
+static sluice_status run_text(op_call *call, const char *request, size_t length, sluice_error *err)
 {
     st_tree *tree = NULL;
     const char *problem = NULL;
     uint64_t line = 0;
-    sluice_status status = st_tree_parse(request, strlen(request), UINT16_MAX, &tree, &problem, &line, err);
+    sluice_status status = st_tree_parse(request, length, NODES_MAX, &tree, &problem, &line, err);
     if (status == SLUICE_INPUT_SYNTAX)
         return pf_fail(err, SLUICE_USAGE, "the request is not JSON: %s", problem);
     PF_TRY(status);
@@ -56,9 +59,27 @@ done:
     return status;
 }
 
+static sluice_status run_request(op_call *call, const char *request, sluice_error *err)
+{
+    pf_buffer text = {0};
+
+    if (strcmp(request, "-") != 0)
+        return run_text(call, request, strlen(request), err);
+    sluice_status status = pf_input_read_all(request, REQUEST_MAX, &text, err);
+    if (status == SLUICE_OK)
+        status = run_text(call, (const char *)text.data, text.length, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
+static const op_def *find_operation(const char *name)
+{
+    return strcmp(name, "load_commit") == 0 ? &op_load_commit_def : op_find(name);
+}
+
 static sluice_status run(op_call *call, char *const *arguments, uint32_t count, sluice_error *err)
 {
-    call->op = count >= FIRST_INPUT ? op_find(arguments[OPERATION]) : NULL;
+    call->op = count >= FIRST_INPUT ? find_operation(arguments[OPERATION]) : NULL;
     if (!call->op || strcmp(arguments[VERSION], SLUICE_VERSION) != 0 || (count - FIRST_INPUT) % PER_INPUT != 0)
         return pf_fail(err, SLUICE_USAGE, "the command is version " SLUICE_VERSION " and does not match the library");
     call->path = arguments[GRAPH];
@@ -82,11 +103,12 @@ static sluice_status run(op_call *call, char *const *arguments, uint32_t count, 
 int cli_delegate(char *const *arguments, uint32_t count)
 {
     sluice_error err = {0};
-    op_call call = {.owns_process = true, .progress = true, .event = send_event};
-    sluice_status status = run(&call, arguments, count, &err);
+    op_parts_call own = {.call = {.owns_process = true, .progress = true, .event = send_event}};
+    op_call *call = &own.call;
+    sluice_status status = run(call, arguments, count, &err);
     if (status != SLUICE_OK) {
-        op_mark_committed(&call, &err);
-        op_send_error(&call, &err);
+        op_mark_committed(call, &err);
+        op_send_error(call, &err);
     }
     return sluice_status_exit(status);
 }

@@ -5,6 +5,9 @@
  *
  * The request, the result (on standard output) and the events (lines on standard error) are those of sluice_call. A
  * failure is an "error" event. Like the library, it never asks a host. The interface is private, hence VERSION.
+ *
+ * A REQUEST of "-" is read from standard input. OPERATION may be load_commit, if the load has an unbound part: such a commit
+ * only reads the parts' files, which the caller's handle keeps meanwhile.
  */
 #ifndef CLI_DELEGATE_H
 #define CLI_DELEGATE_H

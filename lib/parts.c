@@ -95,10 +95,11 @@ static sluice_status prepare_commit(sluice_parts *parts, const char *const *resu
     return SLUICE_OK;
 }
 
-static sluice_status commit(sluice_parts *parts, const char *const *results, size_t count, op_call *call,
+static sluice_status commit(sluice_parts *parts, const char *const *results, size_t count, op_parts_call *own,
                             const char *request, const sluice_call_options *options, char **ret_result,
                             sluice_error *failure)
 {
+    op_call *call = &own->call;
     sluice_status status = prepare_commit(parts, results, count, call, failure);
     if (status != SLUICE_OK) {
         op_request_free(call);
@@ -106,6 +107,8 @@ static sluice_status commit(sluice_parts *parts, const char *const *results, siz
     }
     status = lib_call(parts->graph, call, NULL, request, options, ret_result, NULL, failure);
     parts->committed = status == SLUICE_OK;
+    if (own->is_unbound) /* so closing removes all files of the parts, whatever the outcome */
+        return status;
     parts->maybe_committed |= status == SLUICE_OK || failure->committed != SLUICE_FALSE;
     parts->attempt.uncertain = status != SLUICE_OK && parts->maybe_committed; /* recovery may need its directory */
     return status;
@@ -122,7 +125,7 @@ sluice_status sluice_parts_commit_with(sluice_parts *parts, const char *const *r
     LIB_SCOPED(entered) = lib_guard_enter(&parts->graph->guard, false, err);
     if (!entered)
         return lib_call_refused(SLUICE_USAGE, options, ret_result);
-    sluice_status status = commit(parts, results, count, &call.call, request, options, ret_result, &failure);
+    sluice_status status = commit(parts, results, count, &call, request, options, ret_result, &failure);
     if (status != SLUICE_OK && err)
         *err = failure;
     return status;

@@ -153,8 +153,10 @@
     X(GC_AFTER_EXPIRY, "gc.after_expiry")                                                                              \
     X(GC_AFTER_DELETE, "gc.after_delete")                                                                              \
     X(PARTS_AFTER_BEGIN, "parts.after_begin")                                                                          \
+    X(PARTS_WHILE_STORING, "parts.while_storing")                                                                      \
     X(PARTS_AFTER_STAGE, "parts.after_stage")                                                                          \
     X(PARTS_BEFORE_COMMIT, "parts.before_commit")                                                                      \
+    X(PARTS_AFTER_GATHER, "parts.after_gather")                                                                        \
     X(PARTS_AFTER_COMMIT, "parts.after_commit")                                                                        \
     X(CLUSTER_AFTER_RESERVE, "cluster.after_reserve")                                                                  \
     X(CLUSTER_AFTER_TASKS, "cluster.after_tasks")                                                                      \

@@ -1,5 +1,7 @@
-#include "adapters/load/load_parts.h"
-#include "adapters/load/load_carried.h"
+/*
+ * The ticket of a load in parts, and its commit (load_parts.h).
+ */
+#include "adapters/load/load_parts_impl.h"
 #include "coord/files/lease.h"
 #include "platform/reason.h"
 #include <inttypes.h>
@@ -7,33 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TICKET_FORMAT  "sluice-load-ticket/1"
-#define RESULT_FORMAT  "sluice-load-part/1"
-#define CARRY_FORMAT   "sluice-load-part/2" /* with "mode" and "carried", which an older release would ignore */
-#define INVALID_RESULT "this is not the result of staging a part"
-#define NUMBER_BITS    59 /* of a try's first file number: 18 digits fit in a file's name */
-
-typedef struct load_parts {
-    /* The ticket */
-    cJSON *document;
-    const char *branch;
-    pf_id attempt, operation;
-    uint64_t incarnation, count;
-    bool is_open; /* `count` is only a bound, until the commit */
-    pf_sha256 schema;
-    /* Staging */
-    uint64_t part;
-    pf_buffer *result;
-    /* Committing */
-    cJSON **results;        /* by part */
-    const cJSON **bad_rows; /* by chunk */
-    uint32_t chunk_count;
-    co_result description; /* for the workers, if there are any */
-    bool is_worker;
-} load_parts;
+#define TICKET_FORMAT "sluice-load-ticket/1"
 
 /* Inserts and overwrites stage the same rows. */
-static const char *staged_for(const load_spec *spec)
+const char *load_parts_staged_for(const load_spec *spec)
 {
     return spec->options->mode == CO_LOAD_UPSERT   ? "upsert"
            : spec->options->mode == CO_LOAD_SYNC   ? "sync"
@@ -41,31 +20,19 @@ static const char *staged_for(const load_spec *spec)
                                                    : "insert";
 }
 
-static bool must_carry(const load_spec *spec)
+bool load_parts_must_carry(const load_spec *spec)
 {
     return spec->mode->partial || spec->mode->lists_absent;
 }
 
 /* The commit does not know the columns of the inputs, so each of them has such a list. */
-static void list_absent_for_all(load_job *job)
+void load_parts_list_absent(load_job *job)
 {
     for (uint32_t i = 0; i < job->spec->input_count; i++)
         job->files[i].columns.lists_absent = job->spec->mode->lists_absent;
 }
 
 /* ---- tickets ---- */
-
-static void put_u64(st_json *json, const char *name, uint64_t value)
-{
-    st_json_name(json, name);
-    st_json_u64(json, value);
-}
-
-static void put_id(st_json *json, const char *name, const pf_id *id)
-{
-    st_json_name(json, name);
-    st_json_id(json, id);
-}
 
 /* The lease also keeps the history from the pins taken after `since` on, and with it the base of a slow commit. */
 static sluice_status make_attempt(st_graph *graph, uint64_t since, co_attempt *ret_attempt, sluice_error *err)
@@ -104,17 +71,21 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
         st_json_begin(&json, ticket);
         st_json_object(&json);
         st_json_named_text(&json, "format", TICKET_FORMAT);
-        put_id(&json, "graph", st_graph_id(graph));
+        load_put_id(&json, "graph", st_graph_id(graph));
         st_json_named_text(&json, "branch", request.branch);
-        put_u64(&json, "incarnation", st_snapshot_view(snapshot)->incarnation);
-        put_id(&json, "attempt", &ret_attempt->id);
-        put_id(&json, "operation", &request.operation);
-        put_u64(&json, "parts", part_count);
+        load_put_u64(&json, "incarnation", st_snapshot_view(snapshot)->incarnation);
+        load_put_id(&json, "attempt", &ret_attempt->id);
+        load_put_id(&json, "operation", &request.operation);
+        load_put_u64(&json, "parts", part_count);
         st_json_name(&json, "schema");
         st_json_sha256(&json, &st_snapshot_view(snapshot)->schema_identity);
         /* The commit reads shares (load_tasks.h). That of an older release would name the wrong input of a fault. */
         st_json_name(&json, "shares");
         st_json_bool(&json, true);
+        st_json_name(&json, "unbound"); /* it also takes such parts */
+        st_json_bool(&json, true);
+        st_json_name(&json, "operation_given");
+        st_json_bool(&json, !pf_id_is_nil(operation));
         st_json_object_end(&json);
         status = st_json_end(&json, false, err);
         if (status == SLUICE_OK)
@@ -146,6 +117,7 @@ static sluice_status decode_ticket(const char *text, load_parts *parts, pf_id *r
         parts->count = CO_PARTS_MAX;
         parts->is_open = true;
     }
+    parts->operation_given = cJSON_IsTrue(st_json_field(parts->document, "operation_given"));
     return st_json_get_sha256(parts->document, "schema", &parts->schema, err);
 }
 
@@ -155,7 +127,12 @@ static sluice_status blame_caller(sluice_status status, const char *what, sluice
     return status == SLUICE_CORRUPT ? pf_fail(err, SLUICE_USAGE, "%s", what) : status;
 }
 
-static sluice_status read_ticket(st_graph *graph, const char *text, load_parts *parts, sluice_error *err)
+sluice_status load_parts_blame_result(sluice_status status, sluice_error *err)
+{
+    return blame_caller(status, LOAD_INVALID_RESULT, err);
+}
+
+sluice_status load_ticket_read(st_graph *graph, const char *text, load_parts *parts, sluice_error *err)
 {
     pf_id id;
     PF_TRY(blame_caller(decode_ticket(text, parts, &id, err), "this is not the ticket of a load", err));
@@ -163,18 +140,44 @@ static sluice_status read_ticket(st_graph *graph, const char *text, load_parts *
                                                 : pf_fail(err, SLUICE_USAGE, "the ticket is for another graph");
 }
 
-static sluice_status check_base(const load_parts *parts, const st_view *base, sluice_error *err)
+sluice_status co_parts_read_ticket(st_graph *graph, const char *ticket, pf_buffer *branch, bool *ret_takes_unbound,
+                                   sluice_error *err)
 {
-    if (base->incarnation == parts->incarnation && pf_sha256_equal(&base->schema_identity, &parts->schema))
-        return SLUICE_OK;
+    load_parts parts = {0};
+    sluice_status status = load_ticket_read(graph, ticket, &parts, err);
+
+    if (status == SLUICE_OK) {
+        *ret_takes_unbound = cJSON_IsTrue(st_json_field(parts.document, "unbound"));
+        status = pf_buffer_append(branch, parts.branch, strlen(parts.branch) + 1, err);
+    }
+    st_json_free(parts.document);
+    return status;
+}
+
+static sluice_status fail_changed(bool is_same_branch, sluice_error *err)
+{
     pf_fail(err, SLUICE_READ_SET_CHANGED, "the %s since the load began",
-            base->incarnation == parts->incarnation ? "schema changed" : "branch was deleted and created again");
+            is_same_branch ? "schema changed" : "branch was deleted and created again");
     pf_hint(err, "begin the load again, and stage all of its parts");
     return SLUICE_READ_SET_CHANGED;
 }
 
-/* An earlier load with the ticket's operation id may have committed, which a failure must not deny. */
-static void report_outcome(st_graph *graph, const load_parts *parts, sluice_status status, sluice_error *err)
+sluice_status load_ticket_check_branch(st_graph *graph, const load_parts *parts, sluice_error *err)
+{
+    uint64_t incarnation = 0;
+
+    PF_TRY(st_ref_read(graph, parts->branch, &incarnation, err));
+    return incarnation == parts->incarnation ? SLUICE_OK : fail_changed(false, err);
+}
+
+sluice_status load_ticket_check_base(const load_parts *parts, const st_view *base, sluice_error *err)
+{
+    if (base->incarnation == parts->incarnation && pf_sha256_equal(&base->schema_identity, &parts->schema))
+        return SLUICE_OK;
+    return fail_changed(base->incarnation == parts->incarnation, err);
+}
+
+void load_parts_report_outcome(st_graph *graph, const load_parts *parts, sluice_status status, sluice_error *err)
 {
     if (status == SLUICE_OK || !err || pf_id_is_nil(&parts->operation))
         return;
@@ -182,159 +185,14 @@ static void report_outcome(st_graph *graph, const load_parts *parts, sluice_stat
     co_write_not_begun(graph, &request, err);
 }
 
-/* ---- staging ---- */
-
-static sluice_status put_chunks(const load_job *job, st_json *json, sluice_error *err)
-{
-    pf_buffer text = {0};
-    sluice_status status = SLUICE_OK;
-
-    st_json_name(json, "chunks");
-    st_json_array(json);
-    for (uint32_t i = 0; i < job->catalogue.count && status == SLUICE_OK; i++) {
-        wk_staged chunk = job->catalogue.items[i];
-        chunk.bad_count = 0; /* which would be binary */
-        chunk.least.present = false;
-        text.length = 0;
-        status = wk_staged_encode(&chunk, &text, err);
-        st_json_bytes_text(json, text.data, text.length);
-    }
-    st_json_array_end(json);
-    pf_buffer_free(&text);
-    return status;
-}
-
-static sluice_status put_carried(load_job *job, st_json *json, sluice_error *err)
-{
-    uint64_t skipped = 0;
-
-    st_json_named_text(json, "mode", staged_for(job->spec));
-    st_json_name(json, "carried");
-    st_json_array(json);
-    for (uint32_t i = 0; i < job->catalogue.count; i++)
-        PF_TRY(load_carried_put(job, i, &skipped, json, err));
-    st_json_array_end(json);
-    return SLUICE_OK;
-}
-
-static sluice_status encode_result(load_job *job, sluice_error *err)
-{
-    const bool carries = must_carry(job->spec) || job->spec->options->skip_bad_rows;
-    const load_parts *parts = job->spec->parts;
-    pf_sha256 digest;
-    st_json json;
-
-    PF_TRY(load_request_digest(job, &digest, err));
-    st_json_begin(&json, parts->result);
-    st_json_object(&json);
-    st_json_named_text(&json, "format", carries ? CARRY_FORMAT : RESULT_FORMAT);
-    put_id(&json, "attempt", &parts->attempt);
-    put_u64(&json, "part", parts->part);
-    st_json_name(&json, "digest");
-    st_json_sha256(&json, &digest);
-    st_json_name(&json, "inputs");
-    st_json_array(&json);
-    for (uint32_t i = 0; i < job->spec->input_count; i++) {
-        st_json_object(&json);
-        st_json_named_text(&json, "type", job->spec->inputs[i].type);
-        st_json_named_text(&json, "name", job->spec->inputs[i].path);
-        load_share_put(&job->files[i].share, &json);
-        if (job->files[i].columns.type == &job->files[i].id_type) {
-            st_json_name(&json, "row_ids");
-            st_json_bool(&json, true);
-        }
-        st_json_object_end(&json);
-    }
-    st_json_array_end(&json);
-    PF_TRY(put_chunks(job, &json, err));
-    if (carries)
-        PF_TRY(put_carried(job, &json, err));
-    st_json_object_end(&json);
-    return st_json_end(&json, false, err);
-}
-
-static sluice_status begin_payload(load_job *job, sluice_error *err)
-{
-    st_snapshot *snapshot = NULL;
-
-    PF_TRY(st_snapshot_open(job->runner.graph, job->spec->parts->branch, NULL, &snapshot, err));
-    sluice_status status = check_base(job->spec->parts, st_snapshot_view(snapshot), err);
-    if (status == SLUICE_OK)
-        status = load_payload_begin(job, st_snapshot_view(snapshot), err);
-    st_snapshot_close(snapshot);
-    if (status != SLUICE_OK || job->names.set_count == 0)
-        return status;
-    /* An edge of another part would take such a name for the row id of an existing node. */
-    pf_fail_private(err, SLUICE_USAGE, "a load in parts cannot name nodes that have no key",
-                    "type %s has no key, and a load in parts cannot name its rows by _row_id or :ID",
-                    job->names.sets[0].node->name);
-    pf_hint(err, "give the type a key, or load it with its edges in an ordinary load");
-    return SLUICE_USAGE;
-}
-
-/* The job's own attempt only holds its task results; the files for the graph are named after the ticket's. */
-static sluice_status lead_stage(void *context, void *answer, sluice_error *err)
-{
-    load_job *job = context;
-    wk_fault fault = {0};
-
-    (void)answer;
-    job->runner.spool.attempt = job->spec->parts->attempt;
-    PF_TRY(load_boundaries_run(job, err));
-    PF_TRY(begin_payload(job, err));
-    list_absent_for_all(job);
-    PF_TRY(load_rows_run(job, err));
-    for (const wk_staged *item = job->catalogue.items; item < job->catalogue.items + job->catalogue.count; item++)
-        if (item->damaged || !job->spec->options->skip_bad_rows)
-            wk_fault_least(&fault, job->spec->options->skip_bad_rows ? &item->damage : &item->least);
-    return fault.present ? load_fail(job, &fault, err) : encode_result(job, err);
-}
-
-static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_load_options options, load_spec *spec,
-                                sluice_error *err)
-{
-    load_answer answer = {0};
-    co_job_type type = load_job_type;
-
-    if (parts->part >= parts->count)
-        return pf_fail(err, SLUICE_USAGE, "the load's parts are numbered from 0 to %" PRIu64, parts->count - 1);
-    options.branch = parts->branch;
-    PF_TRY(load_spec_open(&options, spec, err));
-    PF_TRY(load_find_types(graph, spec, err));
-    for (uint32_t i = 0; i < spec->input_count; i++)
-        spec->inputs[i].scratch = false; /* other machines read the rows */
-    spec->parts = parts;
-    spec->inputs_apart = !cJSON_IsTrue(st_json_field(parts->document, "shares"));
-    spec->first_number = pf_random_u64() >> (64 - NUMBER_BITS);
-    spec->job.graph = graph;
-    type.lead = lead_stage;
-    spec->job.type = &type;
-    sluice_status status = co_job_run(&spec->job, &answer.job, err);
-    (void)co_attempt_finish(graph, &spec->job.attempt, NULL); /* gc removes what this leaves */
-    return status;
-}
-
-sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, const co_load_options *options,
-                             pf_buffer *result, sluice_error *err)
-{
-    load_parts parts = {.part = part, .result = result};
-    load_spec spec = {0};
-    co_attempt attempt = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, read_ticket(graph, ticket, &parts, err));
-    PF_GOTO(status, done, co_cluster_join(graph, &parts.attempt, &attempt, err));
-    PF_GOTO(status, done, stage_part(graph, &parts, *options, &spec, err));
-    status = PF_FAILPOINT(PARTS_AFTER_STAGE, err);
-done:
-    report_outcome(graph, &parts, status, err);
-    co_attempt_leave(&attempt);
-    load_spec_close(&spec);
-    st_json_free(parts.document);
-    return status;
-}
-
 /* ---- committing ---- */
+
+static const char *format_of(const cJSON *result)
+{
+    return load_part_is_unbound(result)       ? LOAD_UNBOUND_FORMAT
+           : st_json_field(result, "carried") ? LOAD_CARRY_FORMAT
+                                              : LOAD_STAGED_FORMAT;
+}
 
 static sluice_status take_result(load_parts *parts, cJSON **result, sluice_error *err)
 {
@@ -342,13 +200,15 @@ static sluice_status take_result(load_parts *parts, cJSON **result, sluice_error
     uint64_t part = 0;
     pf_id attempt;
 
-    PF_TRY(st_json_check_format(*result, st_json_field(*result, "carried") ? CARRY_FORMAT : RESULT_FORMAT, err));
+    PF_TRY(st_json_check_format(*result, format_of(*result), err));
     PF_TRY(st_json_get_id(*result, "attempt", &attempt, err));
     PF_TRY(st_json_get_u64(*result, "part", &part, err));
     PF_TRY(st_json_get_array(*result, "inputs", &list, err));
     if (!list->child)
         return SLUICE_CORRUPT;
     PF_TRY(st_json_get_array(*result, "chunks", &list, err));
+    if (list->child && load_part_is_unbound(*result))
+        return SLUICE_CORRUPT;
     if (!pf_id_equal(&attempt, &parts->attempt))
         return pf_fail(err, SLUICE_USAGE, "a result is from another load");
     if (part >= parts->count)
@@ -401,6 +261,12 @@ static sluice_status read_results(load_parts *parts, const char *const *texts, u
     return parts->bad_rows ? SLUICE_OK : pf_fail_memory(err);
 }
 
+/* The reader of Parquet takes columns from such a directory, whose name must not gain the number of the part. */
+static bool begins_with_partition(const char *path)
+{
+    return strchr(path, '/') && strcspn(path, "=") < strcspn(path, "/");
+}
+
 /* Stands in for load_spec_open: the inputs of all parts, known only by type and name. */
 static sluice_status list_inputs(const load_parts *parts, pf_buffer *names, co_load_input **ret_given, load_spec *spec,
                                  sluice_error *err)
@@ -412,7 +278,8 @@ static sluice_status list_inputs(const load_parts *parts, pf_buffer *names, co_l
             const char *type = NULL, *name = NULL;
             PF_TRY(st_json_get_text(input, "type", &type, err));
             PF_TRY(st_json_get_text(input, "name", &name, err));
-            PF_TRY(pf_buffer_append_format(names, err, "%s%cpart %" PRIu64 ": %s%c", type, 0, part, name, 0));
+            PF_TRY(pf_buffer_append_format(names, err, "%s%cpart %" PRIu64 ": %s%s%c", type, 0, part,
+                                           begins_with_partition(name) ? "./" : "", name, 0));
             count++;
         }
     spec->inputs = calloc((size_t)count + 1, sizeof *spec->inputs);
@@ -433,7 +300,7 @@ static sluice_status blame_eviction(st_graph *graph, const pf_id *attempt, sluic
 {
     sluice_error evicted = {0};
 
-    if (status != SLUICE_CORRUPT || !st_graph_in_bucket(graph) ||
+    if ((status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND) || !st_graph_in_bucket(graph) ||
         st_bucket_refresh(st_graph_volume(graph), NULL) != SLUICE_OK ||
         co_lease_check(graph, attempt, &evicted) != SLUICE_FENCED)
         return status;
@@ -448,40 +315,13 @@ static sluice_status blame_eviction(st_graph *graph, const pf_id *attempt, sluic
     return SLUICE_FENCED;
 }
 
-/* `where`, `max_deleted` and the names in `keep`, as items (result.h). One that is not given is empty. */
-static sluice_status put_sync_options(const co_load_options *options, pf_buffer *bytes, sluice_error *err)
+sluice_status load_parts_put_sync_options(const co_load_options *options, pf_buffer *bytes, sluice_error *err)
 {
     for (uint32_t i = 0; i < 2 + options->keep_count; i++) {
         const char *text = i == 0 ? options->where : i == 1 ? options->max_deleted.text : options->keep[i - 2];
         PF_TRY(co_put(bytes, text, text ? strlen(text) + 1 : 0, err));
     }
     return SLUICE_OK;
-}
-
-/* The inputs' digests and the options that decide the outcome; not the files' names, which differ in every try. */
-static sluice_status request_digest(const load_job *job, pf_sha256 *ret_digest, sluice_error *err)
-{
-    const load_parts *parts = job->spec->parts;
-    const co_load_options *options = job->spec->options;
-    pf_buffer bytes = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, pf_buffer_append_format(&bytes, err, RESULT_FORMAT " %d\n", (int)options->mode));
-    if (options->skip_bad_rows || options->detach)
-        PF_GOTO(status, done,
-                pf_buffer_append_format(&bytes, err, "%d %d %" PRIu64 "\n", options->detach, options->skip_bad_rows,
-                                        options->max_errors));
-    if (options->mode == CO_LOAD_SYNC)
-        PF_GOTO(status, done, put_sync_options(options, &bytes, err));
-    PF_GOTO(status, done, pf_buffer_append(&bytes, &options->if_head, sizeof options->if_head, err));
-    for (uint64_t part = 0; part < parts->count; part++) {
-        PF_GOTO(status, done, st_json_get_sha256(parts->results[part], "digest", ret_digest, err));
-        PF_GOTO(status, done, pf_buffer_append(&bytes, ret_digest, sizeof *ret_digest, err));
-    }
-    *ret_digest = pf_sha256_of(bytes.data, bytes.length);
-done:
-    pf_buffer_free(&bytes);
-    return status;
 }
 
 /* A part may have been staged in another copy of the graph, which has the same id. The probes notice that for all
@@ -504,14 +344,15 @@ static sluice_status check_fragment(const load_job *job, const wk_staged *staged
     return SLUICE_NOT_FOUND;
 }
 
-static sluice_status check_mode(const load_job *job, const cJSON *result, uint32_t part, sluice_error *err)
+sluice_status load_parts_check_mode(const load_spec *spec, uint64_t part, sluice_error *err)
 {
-    const cJSON *given = st_json_field(result, "mode");
+    const cJSON *result = spec->parts->results[part], *given = st_json_field(result, "mode");
     const char *mode = cJSON_IsString(given) ? given->valuestring : "insert";
 
-    if (strcmp(mode, staged_for(job->spec)) == 0 && (st_json_field(result, "carried") || !must_carry(job->spec)))
+    if (strcmp(mode, load_parts_staged_for(spec)) == 0 &&
+        (load_part_is_unbound(result) || st_json_field(result, "carried") || !load_parts_must_carry(spec)))
         return SLUICE_OK;
-    pf_fail(err, SLUICE_USAGE, "part %" PRIu32 " was staged for another mode than the commit's", part);
+    pf_fail(err, SLUICE_USAGE, "part %" PRIu64 " was staged for another mode than the commit's", part);
     pf_hint(err, "give the same mode to each stage and to the commit");
     return SLUICE_USAGE;
 }
@@ -520,7 +361,7 @@ static sluice_status take_carried(load_job *job, const cJSON *carried, sluice_er
 {
     const uint32_t item = job->catalogue.count - 1;
 
-    PF_TRY(blame_caller(load_carried_take(job, item, carried, err), INVALID_RESULT, err));
+    PF_TRY(load_parts_blame_result(load_carried_take(job, item, carried, err), err));
     job->spec->bad_rows[item] = st_json_field(carried, "bad")->child;
     if (job->catalogue.items[item].bad_count == 0 || job->spec->options->skip_bad_rows)
         return SLUICE_OK;
@@ -544,7 +385,7 @@ static sluice_status add_chunks(load_job *job, const cJSON *result, uint32_t fir
             return pf_fail(err, SLUICE_USAGE, "a part's result does not match its inputs");
         staged->argument += first_input;
         if (all_carried && !carried)
-            return pf_fail(err, SLUICE_USAGE, INVALID_RESULT);
+            return pf_fail(err, SLUICE_USAGE, LOAD_INVALID_RESULT);
         if (carried) {
             PF_TRY(take_carried(job, carried, err));
             carried = carried->next;
@@ -573,6 +414,19 @@ static sluice_status check_layouts(const load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* The inputs of an unbound part have none. */
+static sluice_status find_part_types(load_job *job, const cJSON *result, uint32_t first_input, sluice_error *err)
+{
+    const uint32_t end = first_input + (uint32_t)cJSON_GetArraySize(st_json_field(result, "inputs"));
+
+    for (uint32_t i = first_input; i < end && !load_part_is_unbound(result); i++) {
+        job->files[i].columns.type = st_schema_find(job->payload.schema, job->spec->inputs[i].type);
+        if (!job->files[i].columns.type)
+            return pf_fail(err, SLUICE_USAGE, "a part's result names an unknown type");
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status make_catalogue(load_job *job, sluice_error *err)
 {
     const load_parts *parts = job->spec->parts;
@@ -580,12 +434,13 @@ static sluice_status make_catalogue(load_job *job, sluice_error *err)
     job->chunk_count = parts->chunk_count;
     PF_TRY(PF_NEW(job->catalogue.items, job->chunk_count, err));
     for (uint32_t part = 0, first_input = 0; part < parts->count; part++) {
-        PF_TRY(check_mode(job, parts->results[part], part, err));
+        PF_TRY(load_parts_check_mode(job->spec, part, err));
+        PF_TRY(find_part_types(job, parts->results[part], first_input, err));
         PF_TRY(add_chunks(job, parts->results[part], first_input, err));
         for (const cJSON *input = st_json_field(parts->results[part], "inputs")->child; input; input = input->next) {
             load_file *file = &job->files[first_input++];
-            PF_TRY(blame_caller(load_share_take(input, &file->share, err), INVALID_RESULT, err));
-            if (job->spec->mode->takes_row_ids && cJSON_IsTrue(st_json_field(input, "row_ids")))
+            PF_TRY(load_parts_blame_result(load_share_take(input, &file->share, err), err));
+            if (job->spec->mode->takes_row_ids && file->columns.type && cJSON_IsTrue(st_json_field(input, "row_ids")))
                 load_row_ids_use(file, file->columns.type);
         }
     }
@@ -595,12 +450,7 @@ static sluice_status make_catalogue(load_job *job, sluice_error *err)
 /* No task staged these rows, so each process takes its payload and catalogue from the parts' results. */
 static sluice_status adopt_results(load_job *job, sluice_error *err)
 {
-    for (uint32_t i = 0; i < job->spec->input_count; i++) {
-        job->files[i].columns.type = st_schema_find(job->payload.schema, job->spec->inputs[i].type);
-        if (!job->files[i].columns.type)
-            return pf_fail(err, SLUICE_USAGE, "a part's result names an unknown type");
-    }
-    list_absent_for_all(job);
+    load_parts_list_absent(job);
     return make_catalogue(job, err);
 }
 
@@ -610,11 +460,11 @@ static sluice_status adopt_parts(void *context, co_write *write, sluice_error *e
     const load_parts *parts = job->spec->parts;
     bool done = false;
 
-    PF_TRY(request_digest(job, &job->request, err));
+    job->request = parts->request.digest;
     PF_TRY(co_write_set_request(write, &job->request, &done, err));
     if (done)
         return SLUICE_OK;
-    PF_TRY(check_base(parts, st_snapshot_view(write->base), err));
+    PF_TRY(load_ticket_check_base(parts, st_snapshot_view(write->base), err));
     load_payload_drop(job);
     /* A commit that is tried again may have other results, so it shares no side files with the tries before. */
     PF_TRY(co_input_add(&job->runner, &co_description_input, parts->description.data, parts->description.length,
@@ -623,36 +473,28 @@ static sluice_status adopt_parts(void *context, co_write *write, sluice_error *e
     return adopt_results(job, err);
 }
 
-/* What the driver and its workers make of the ticket and the results. It must not be moved. */
-typedef struct committing {
-    load_parts parts;
-    co_load_options options;
-    co_load_input *given;
-    load_spec spec;
-} committing;
-
 /* Call close_commit also if this fails. */
 static sluice_status open_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
-                                 uint64_t count, pf_buffer *names, committing *commit, sluice_error *err)
+                                 uint64_t count, pf_buffer *names, load_commit *commit, sluice_error *err)
 {
     load_parts *parts = &commit->parts;
     load_spec *spec = &commit->spec;
 
-    PF_TRY(read_ticket(graph, ticket, parts, err));
+    PF_TRY(load_ticket_read(graph, ticket, parts, err));
     commit->options.operation = parts->operation;
     load_spec_init(&commit->options, spec);
     spec->parts = parts;
     spec->payload = adopt_parts;
     spec->job.borrowed = &parts->attempt;
     PF_TRY(settle_count(parts, part_count, err));
-    PF_TRY(blame_caller(read_results(parts, results, count, err), INVALID_RESULT, err));
-    PF_TRY(blame_caller(list_inputs(parts, names, &commit->given, spec, err), INVALID_RESULT, err));
+    PF_TRY(load_parts_blame_result(read_results(parts, results, count, err), err));
+    PF_TRY(load_parts_blame_result(list_inputs(parts, names, &commit->given, spec, err), err));
     commit->options.inputs = commit->given;
     spec->bad_rows = parts->bad_rows;
     return SLUICE_OK;
 }
 
-static void close_commit(committing *commit)
+static void close_commit(load_commit *commit)
 {
     load_parts *parts = &commit->parts;
 
@@ -682,7 +524,7 @@ static sluice_status describe(const co_load_options *options, const char *ticket
                                          options->compress,   options->index, options->skip_bad_rows};
 
     PF_TRY(co_put(description, &described, sizeof described, err));
-    PF_TRY(put_sync_options(options, description, err));
+    PF_TRY(load_parts_put_sync_options(options, description, err));
     PF_TRY(co_put(description, ticket, strlen(ticket) + 1, err));
     for (uint64_t i = 0; i < count; i++)
         PF_TRY(co_put(description, results[i], strlen(results[i]) + 1, err));
@@ -695,7 +537,7 @@ static co_plan_name name_plan(const void *context)
     return (co_plan_name){job->payload.number, job->plan.commit, st_snapshot_view(job->plan.stored)->head};
 }
 
-static sluice_status adopt_description(void *context, uint32_t number, sluice_error *err)
+sluice_status load_parts_adopt(void *context, uint32_t number, sluice_error *err)
 {
     load_job *job = context;
 
@@ -705,7 +547,7 @@ static sluice_status adopt_description(void *context, uint32_t number, sluice_er
 }
 
 /* Not load_find_types: the head may have another schema by now, which is for the driver to find. */
-static sluice_status find_described_types(st_graph *graph, committing *commit, sluice_error *err)
+sluice_status load_parts_find_types(st_graph *graph, load_commit *commit, sluice_error *err)
 {
     load_spec *spec = &commit->spec;
     st_schema *schema = NULL;
@@ -729,7 +571,7 @@ typedef struct serving {
 static sluice_status serve(void *context, co_batch *batch, co_result description, sluice_error *err)
 {
     const serving *worker = context;
-    committing commit = {.parts.is_worker = true, .options = *worker->callbacks};
+    load_commit commit = {.parts.is_worker = true, .options = *worker->callbacks};
     PF_ARRAY(const char *) texts = {0};
     described_options described;
     pf_buffer names = {0};
@@ -755,8 +597,8 @@ static sluice_status serve(void *context, co_batch *batch, co_result description
     PF_GOTO(
         status, done,
         open_commit(worker->graph, texts.items[ticket], count, texts.items + ticket + 1, count, &names, &commit, err));
-    PF_GOTO(status, done, find_described_types(worker->graph, &commit, err));
-    status = co_batch_run(batch, &commit.spec.job, adopt_description, name_plan, err);
+    PF_GOTO(status, done, load_parts_find_types(worker->graph, &commit, err));
+    status = co_batch_run(batch, &commit.spec.job, load_parts_adopt, name_plan, err);
 done:
     close_commit(&commit);
     pf_buffer_free(&names);
@@ -772,11 +614,64 @@ sluice_status co_parts_run(st_graph *graph, const char *release, const char *bat
 
 /* ---- the driver ---- */
 
+static bool has_unbound_part(const load_parts *parts)
+{
+    for (uint64_t part = 0; part < parts->count; part++)
+        if (load_part_is_unbound(parts->results[part]))
+            return true;
+    return false;
+}
+
+/* Has the operation id a receipt? The request takes its digest if that is of the same rows, and *ret_same tells. */
+static sluice_status find_receipt(st_graph *graph, load_commit *commit, bool *ret_found, bool *ret_same,
+                                  sluice_error *err)
+{
+    pf_sha256 first;
+
+    PF_TRY(load_find_request(graph, &commit->options, ret_found, &first, err));
+    *ret_same = *ret_found && load_request_adopt(&commit->parts.request, &first);
+    return SLUICE_OK;
+}
+
+/* Another load may commit under the operation id after the lookup, also through the recovery that this one runs. The write
+ * compares digests only as bytes, so it reports a conflict if that load had the rows in another order. */
+static sluice_status settle_conflict(st_graph *graph, load_commit *commit, co_load_result *ret_result,
+                                     sluice_error *err)
+{
+    bool found = false, same = false;
+
+    PF_TRY(st_bucket_refresh(st_graph_volume(graph), err));
+    PF_TRY(find_receipt(graph, commit, &found, &same, err));
+    if (!same)
+        return SLUICE_IDEMPOTENCY_CONFLICT;
+    pf_error_clear(err);
+    co_load_result_free(ret_result);
+    return load_repeat(graph, &commit->options, ret_result, err);
+}
+
+static sluice_status commit_once(st_graph *graph, load_commit *commit, const co_parts_loader *loader,
+                                 co_load_result *ret_result, sluice_error *err)
+{
+    const bool is_unbound = has_unbound_part(&commit->parts);
+    bool found = false, same = false;
+
+    PF_TRY(load_parts_blame_result(load_request_make(&commit->spec, &commit->parts.request, err), err));
+    commit->options.request = &commit->parts.request.digest;
+    if (is_unbound || commit->parts.operation_given)
+        PF_TRY(find_receipt(graph, commit, &found, &same, err));
+    if (found && is_unbound)
+        return load_repeat(graph, &commit->options, ret_result, err);
+    const sluice_status status = is_unbound ? load_unbound_commit(graph, commit, loader, ret_result, err)
+                                            : load_run(graph, &commit->spec, ret_result, err);
+    return status == SLUICE_IDEMPOTENCY_CONFLICT && !found ? settle_conflict(graph, commit, ret_result, err) : status;
+}
+
 sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
                               uint64_t count, const co_load_options *options, const co_scheduler *scheduler,
-                              pf_buffer *names, co_load_result *ret_result, sluice_error *err)
+                              const co_parts_loader *loader, pf_buffer *names, co_load_result *ret_result,
+                              sluice_error *err)
 {
-    committing commit = {.options = *options};
+    load_commit commit = {.options = *options};
     co_cluster cluster = {.scheduler = *scheduler, .name_plan = name_plan};
     pf_buffer description = {0};
     sluice_status status;
@@ -784,18 +679,19 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part
     PF_GOTO(status, done, open_commit(graph, ticket, part_count, results, count, names, &commit, err));
     if (strcmp(options->branch, commit.parts.branch) != 0)
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
-    if (scheduler->map) {
+    if (scheduler->map && !has_unbound_part(&commit.parts)) {
         PF_GOTO(status, done, describe(options, ticket, results, count, &description, err));
         commit.parts.description = (co_result){description.data, description.length};
         co_cluster_attach(&cluster, &commit.spec.job);
     }
     PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));
     PF_GOTO(status, done,
-            blame_eviction(graph, &commit.parts.attempt, load_run(graph, &commit.spec, ret_result, err), err));
+            blame_eviction(graph, &commit.parts.attempt, commit_once(graph, &commit, loader, ret_result, err), err));
     (void)PF_FAILPOINT(PARTS_AFTER_COMMIT, NULL); /* the load is committed in any case */
+    load_stored_remove(graph, &commit.parts);
 done:
     co_cluster_close(&cluster);
-    report_outcome(graph, &commit.parts, status, err);
+    load_parts_report_outcome(graph, &commit.parts, status, err);
     close_commit(&commit);
     pf_buffer_free(&description);
     return status;

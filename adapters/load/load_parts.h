@@ -6,6 +6,10 @@
  *   co_parts_commit   the plan half over one result per part: all probes, one commit
  *   co_parts_run      some tasks of that plan, if the commit has a scheduler (coord/pool/cluster.h)
  *
+ * That is the way of a *staged* part. Which row an element is may depend on all inputs and on the base of the commit, as under a
+ * label. Such a part is *unbound*: it stores its inputs as they are. If a load has one, its commit gathers the inputs of all parts
+ * and passes them to an ordinary load, which has an attempt of its own.
+ *
  * Every try of a part numbers its files from a new random start, so repeated and concurrent tries never share a name.
  * Files of the tries whose results are not committed are orphans, which gc removes once the attempt has ended. The
  * ticket fixes the operation id, so no file can be committed twice. Tickets and results are JSON text.
@@ -22,14 +26,27 @@
 /* `branch` NULL: main; `operation` nil: a new id. Appends the ticket. */
 sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *operation, uint64_t part_count,
                              co_attempt *ret_attempt, pf_buffer *ticket, sluice_error *err);
-/* Uses the inputs, dialect, mode, skipping, compress and callbacks of `options`. Appends the result. */
-sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, const co_load_options *options,
-                             pf_buffer *result, sluice_error *err);
+/* Appends the name of the branch, terminated. A driver of release 0.4.0 or before takes no unbound part. */
+sluice_status co_parts_read_ticket(st_graph *graph, const char *ticket, pf_buffer *branch, bool *ret_takes_unbound,
+                                   sluice_error *err);
+
+typedef enum co_part_kind { CO_PART_STAGED, CO_PART_UNBOUND } co_part_kind;
+/* Uses the inputs, dialect, mode, skipping, compress and callbacks of `options`. Appends the result. The inputs of an unbound
+ * part are no pipes. */
+sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, co_part_kind kind,
+                             const co_load_options *options, pf_buffer *result, sluice_error *err);
+
+typedef struct co_parts_loader { /* runs an ordinary load, whose inputs may name labels */
+    sluice_status (*load)(void *context, const co_load_options *options, co_load_result *ret_result, sluice_error *err);
+    void *context;
+} co_parts_loader;
 /* Uses the branch, mode and its options, skipping, index, commit fields and callbacks of `options`. The names in *ret_result point into `names`, an
- * empty buffer that the caller frees. Without scheduler->map, all tasks run in this process. */
+ * empty buffer that the caller frees. Without scheduler->map, all tasks run in this process. If a part is unbound, the loader
+ * gets those options instead, and the scheduler no task. */
 sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
                               uint64_t count, const co_load_options *options, const co_scheduler *scheduler,
-                              pf_buffer *names, co_load_result *ret_result, sluice_error *err);
+                              const co_parts_loader *loader, pf_buffer *names, co_load_result *ret_result,
+                              sluice_error *err);
 /* co_cluster_serve. Uses the callbacks of `options`. */
 sluice_status co_parts_run(st_graph *graph, const char *release, const char *batch, const co_load_options *options,
                            pf_buffer *result, sluice_error *err);

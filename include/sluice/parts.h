@@ -8,6 +8,9 @@
  *
  * That commit checks, completes and indexes the rows in the driver. sluice_parts_commit_with has the workers do so.
  *
+ * A part that writes by label only checks and stores its inputs. The commit of a load that has such a part is an ordinary
+ * load of all rows in the calling thread, and has no tasks for workers.
+ *
  * Tickets and results are opaque UTF-8 texts without secrets. A part may be staged any number of times, also at once;
  * only the result that is given to the commit counts. Nothing is visible before the commit.
  */
@@ -26,8 +29,9 @@ struct sluice_call_options;
 /* As the number of parts: the request of the commit states it instead, as "parts". */
 #define SLUICE_PARTS_UNKNOWN UINT64_MAX
 
-/* Begins a load of `count` parts into a branch (NULL: main). `operation` is as in sluice_write_options. Until the handle
- * is closed, gc keeps what is staged. The handle belongs to `graph`, as a snapshot does. */
+/* Begins a load of `count` parts into a branch (NULL: main). `operation` is as in sluice_write_options; the same
+ * rows in another order or in other parts are the same request. Until the handle is closed, gc keeps what is staged. The
+ * handle belongs to `graph`, as a snapshot does. */
 sluice_status sluice_parts_begin(sluice_graph *graph, const char *branch, const char *operation, uint64_t count,
                                  sluice_parts **ret_parts, sluice_error *err);
 const char *sluice_parts_ticket(const sluice_parts *parts); /* valid until the handle is closed */
@@ -35,7 +39,7 @@ const char *sluice_parts_ticket(const sluice_parts *parts); /* valid until the h
 /* Parses, checks and stores the rows of part `number`, counted from 0. `graph` is any handle of the graph that can
  * write. `request` and `options` are those of sluice_call for "load", limited to the inputs, the fields that say how
  * to read them, "compress", "mode", "on_error" and "max_errors". Free *ret_result with sluice_free.
- * READ_SET_CHANGED: the schema changed since the load began. FENCED: the load has ended. */
+ * READ_SET_CHANGED: the schema changed since the load began, unless the part writes by label. FENCED: the load has ended. */
 sluice_status sluice_parts_stage(sluice_graph *graph, const char *ticket, uint64_t number, const char *request,
                                  const struct sluice_call_options *options, char **ret_result, sluice_error *err);
 

@@ -1,7 +1,6 @@
 #include "ops/write/parts.h"
-#include "adapters/load/load_parts.h"
-#include "ops/import/import.h"
 #include "ops/write/inputs.h"
+#include "ops/write/part_inputs.h"
 
 static const op_field begin_fields[] = {
     OP_WRITE_BRANCH_FIELD,
@@ -61,17 +60,20 @@ static const op_field stage_fields[] = {
 static sluice_status run_stage(op_call *call, sluice_error *err)
 {
     imp_job job = {.call = call, .options = {.graph_path = call->path, .compress = op_given(call, "compress")}};
+    const char *ticket = op_text(call, "ticket");
+    op_part part = {0};
     sluice_status status;
     PF_TRY(read_mode(call, &job.options, err));
     if (job.options.mode == CO_LOAD_OVERWRITE)
         job.options.mode = CO_LOAD_INSERT;
-    PF_GOTO(status, done, imp_list_inputs(&job, true, false, err));
-    PF_GOTO(status, done,
-            co_parts_stage(call->graph, op_text(call, "ticket"), op_number(call, "part"), &job.options, &call->document,
-                           err));
+    PF_GOTO(status, done, op_part_open(&job, ticket, &part, err));
+    PF_GOTO(
+        status, done,
+        co_parts_stage(call->graph, ticket, op_number(call, "part"), part.kind, &job.options, &call->document, err));
     status = pf_output_write(call->out, call->document.data, call->document.length, err);
 done:
     imp_close(&job);
+    op_part_close(&part);
     return status;
 }
 
@@ -89,10 +91,26 @@ static const op_field commit_fields[] = {
     {"compress", 0, OP_FLAG, NULL, "compress the rows that an upsert completes (zstd)", 0},
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit", 0},
     OP_NO_INDEX_FIELD,
+    OP_WORKERS_FIELD,
+    OP_MEMORY_FIELD,
     {"if-head", 0, OP_ID, "COMMIT", "only if this is the head of the branch", 0},
     {"message", 0, OP_TEXT, "TEXT", "the commit message", 0},
     {0},
 };
+
+/* A co_parts_loader, whose context is an imp_job. */
+static sluice_status load_by_name(void *context, const co_load_options *options, co_load_result *ret_result,
+                                  sluice_error *err)
+{
+    imp_job *job = context;
+
+    ((op_parts_call *)job->call)->is_unbound = true;
+    PF_TRY(pf_buffer_append(&job->inputs, options->inputs, options->input_count * sizeof *options->inputs, err));
+    job->options = *options;
+    job->options.inputs = (const void *)job->inputs.data;
+    job->options.progress = op_on_progress;
+    return op_load_listed(job, ret_result, err);
+}
 
 static sluice_status run_commit(op_call *call, sluice_error *err)
 {
@@ -102,6 +120,8 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
                                .actor = call->actor,
                                .detach = op_given(call, "detach"),
                                .compress = op_given(call, "compress"),
+                               .workers = (unsigned)op_number(call, "workers"),
+                               .memory = op_number(call, "memory"),
                                .reject_context = call,
                                .reject = op_on_reject,
                                .index = op_given(call, "index"),
@@ -109,16 +129,20 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
                                .message = op_text(call, "message"),
                                .progress_context = call,
                                .cancelled = call->cancelled ? op_on_cancelled : NULL};
+    imp_job job = {.call = call};
     co_load_result result = {0};
     pf_buffer names = {0};
     PF_TRY(read_mode(call, &options, err));
     PF_TRY(op_load_sync_options(call, &options, err));
+    PF_TRY(op_open(call, PF_WRITE, err));
     const uint64_t parts = op_given(call, "parts") ? op_number(call, "parts") : CO_PARTS_UNKNOWN;
     sluice_status status = co_parts_commit(call->graph, op_text(call, "ticket"), parts, results->items, results->number,
-                                           &options, &((op_parts_call *)call)->scheduler, &names, &result, err);
+                                           &options, &((op_parts_call *)call)->scheduler,
+                                           &(co_parts_loader){load_by_name, &job}, &names, &result, err);
     if (status == SLUICE_OK)
         status = op_load_report(call, &result, err);
     co_load_result_free(&result);
+    imp_close(&job);
     pf_buffer_free(&names);
     return status;
 }

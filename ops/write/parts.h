@@ -1,6 +1,6 @@
 /*
  * The steps of a load in parts (adapters/load/load_parts.h). These operations are not in ops/table.h: only the
- * library offers them, because the load lives as long as a handle.
+ * library offers them, because the load lives as long as a handle. Its program may delegate a commit (cli/delegate.h).
  */
 #ifndef OPS_WRITE_PARTS_H
 #define OPS_WRITE_PARTS_H
@@ -18,6 +18,7 @@ typedef struct op_parts_begun { /* the context of a call of op_load_begin_def, w
 typedef struct op_parts_call { /* a call of op_load_commit_def or op_load_task_def is one of these */
     op_call call;
     co_scheduler scheduler; /* a task uses only its release */
+    bool is_unbound;        /* set by a commit that an ordinary load made, which names no file of the parts */
 } op_parts_call;
 
 /* co_parts_end. */

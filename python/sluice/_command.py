@@ -100,8 +100,13 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
             records.write(request.pop("text").encode())
             records.seek(0)
             request["file"] = "-"
-        words = [command, "--delegate", _library.version(), path, operation.actor or "python", operation.name,
-                 to_json(request)]
+        text = to_json(request)
+        if operation.name == "load_commit":  # so are the results of its parts
+            records = files.enter_context(tempfile.TemporaryFile(dir=scratch_directory()))
+            records.write(text.encode())
+            records.seek(0)
+            text = "-"
+        words = [command, "--delegate", _library.version(), path, operation.actor or "python", operation.name, text]
         for given in operation.inputs:
             if isinstance(given.rows, str):
                 descriptors += [int(own) for own in re.findall(r"^/(?:dev|proc/self)/fd/(\d+)$", given.rows)]

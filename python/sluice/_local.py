@@ -16,7 +16,7 @@ import json
 import os
 import tempfile
 import warnings
-from typing import TYPE_CHECKING, Any, Iterable, Iterator
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator
 
 from . import _command
 from ._call import Call, Handle, Pool, c_text
@@ -114,7 +114,8 @@ class Local:
         except OSError:
             return False
 
-    def _uses_pool(self, operation: Operation) -> bool:
+    def uses_pool(self, operation: Operation, stored_bytes: int = 0) -> bool:
+        """`stored_bytes` are those of the inputs that the parts of a distributed load have stored."""
         request = operation.request
         if request.get("workers") == 0 or (operation.writes and self._may_hold_admission()):
             request.pop("workers", None)
@@ -123,7 +124,7 @@ class Local:
             return False
         if request.get("workers") is None and request.get("memory") is None:
             # A stream's digest depends on how it is spooled, so a retry must not change sides by itself.
-            return (not request.get("op_id") and _are_large(operation.inputs)
+            return (not request.get("op_id") and (stored_bytes >= POOL_BYTES or _are_large(operation.inputs))
                     and self._writable and self._is_at_path() and _command.find() is not None)
         if ((operation.writes or operation.name == "backup") and not self._writable) or not self._is_at_path():
             raise refusal("USAGE", "worker processes need a graph that this process opened for writing, and that has "
@@ -163,14 +164,17 @@ class Local:
             raise
         self._for_sql.put(handle)
 
+    def run_in_pool(self, operation: Operation) -> None:
+        with self._writer.lock.mutex if operation.writes else contextlib.nullcontext():
+            _command.run(operation, self._path)
+
     def run(self, operation: Operation) -> Operation:
         if operation.name in _SHORT_READS:
             call_library(operation, self.reader)
             return operation
         with rows_in_files(operation):
-            if self._uses_pool(operation):
-                with self._writer.lock.mutex if operation.writes else contextlib.nullcontext():
-                    _command.run(operation, self._path)
+            if self.uses_pool(operation):
+                self.run_in_pool(operation)
             elif operation.name in _LONG_READS and self._is_at_path():
                 call_library(operation, path=self._path)
             else:
@@ -179,8 +183,11 @@ class Local:
 
 
 @contextlib.contextmanager
-def rows_in_files(operation: Operation) -> Iterator[None]:
-    """Replaces inputs of mappings with JSON Lines files, in which, unlike in Arrow, absent and null differ."""
+def rows_in_files(operation: Operation) -> Iterator[Callable[[str], str]]:
+    """Replaces inputs of mappings with JSON Lines files, in which, unlike in Arrow, absent and null differ.
+
+    Yields a function that replaces the names of those files in a text.
+    """
     def in_file(given: Input) -> Input:
         if isinstance(given.rows, str) or hasattr(given.rows, "schema"):
             return given
@@ -211,7 +218,7 @@ def rows_in_files(operation: Operation) -> Iterator[None]:
     with contextlib.ExitStack() as files:
         operation.inputs = [in_file(given) for given in operation.inputs]
         try:
-            yield
+            yield renamed
         except SluiceError as error:
             error.text, error.hint = renamed(error.text), renamed(error.hint)
             error.args = tuple(map(renamed, error.args))

@@ -80,7 +80,7 @@ class Operation:
     def writes(self) -> bool:
         if self.name == "query":  # the host decides; this errs only towards caution
             return bool(_MAY_WRITE.search(self.request["query"]))
-        return self.name in (*WITH_ID, "gc", "recover")
+        return self.name in (*WITH_ID, "load_commit", "gc", "recover")
 
     @property
     def fields(self) -> Document:

@@ -60,6 +60,16 @@ def _without_repeats(type: str, partitions: Iterator[Any]) -> list[Any]:
     return [files.get(number, each) for number, each in enumerate(sources) if files.get(number) != []]
 
 
+def _types_named(schema: Mapping[str, Any], name: str) -> list[Mapping[str, Any]]:
+    """The definition of the type with this name, or else those of the types that may have one of these labels."""
+    types = {**schema.get("nodes", {}), **schema.get("edges", {})}
+    if name in types:
+        return [types[name]]
+    labels = {label.strip("`") for label in name.strip("[:]").split(":")}
+    return [each for own, each in types.items()
+            if labels.intersection([*each.get("labels", [each.get("label", own)]), *each.get("other_labels", ())])]
+
+
 def _parsed_columns(graph: Graph, branch: str | None, type: str, source: Any) -> dict[Any, str]:
     """By default Dask replaces every Python object in a frame with its text, which may be parsed as another value."""
     texts = {_loosely(name): name for name, kind in source.dtypes.items() if str(kind) in ("string", "str")}
@@ -67,9 +77,9 @@ def _parsed_columns(graph: Graph, branch: str | None, type: str, source: Any) ->
         return {}
     with graph.snapshot(branch) as snapshot:
         schema = snapshot.schema()
-    properties = {**schema.get("nodes", {}), **schema.get("edges", {})}.get(type, {}).get("properties", {})
-    kinds = {_loosely(name): spec if isinstance(spec, str) else spec["type"] for name, spec in properties.items()}
-    return {texts[name]: kind.rstrip("?") for name, kind in kinds.items()
+    kinds = [(_loosely(name), spec if isinstance(spec, str) else spec["type"])
+             for each in _types_named(schema, type) for name, spec in each.get("properties", {}).items()]
+    return {texts[name]: kind.rstrip("?") for name, kind in kinds
             if name in texts and kind.startswith(("bytes", "list", "vector", "json"))}
 
 
@@ -142,13 +152,15 @@ def load(
     max_deleted: int | str | None = None,
     keep: str | Sequence[str] | None = None,
     emptied: list[str] | None = None,
+    workers: int | None = None,
+    memory: int | str | None = None,
     **flags: Any,
 ) -> Receipt:
-    """Loads rows as one commit. Each type has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
+    """Loads rows as one commit. Each name has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
 
     Every partition and list item is one task. Tasks run on `client`, by default on Dask's current scheduler; workers
     need this package, and access to the graph and the files. `flags` are those of `stage`. The other arguments are as
-    for Graph.load, except that the schema cannot evolve.
+    for Graph.load, except that the schema cannot evolve. `workers` and `memory` are those of DistributedLoad.commit.
     """
     check_graph(graph)
     check_flags(flags)
@@ -189,6 +201,8 @@ def load(
             max_deleted=max_deleted,
             keep=keep,
             emptied=emptied,
+            workers=workers,
+            memory=memory,
             **shared,
         )
         try:

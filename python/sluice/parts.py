@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import json
 from typing import Any, Callable, Iterable, Sequence
 
 from ._call import Call, Handle, c_text
@@ -17,8 +18,8 @@ from ._library import ffi, lib, string
 from ._local import call_library, rows_in_files
 from ._operation import Operation
 from ._sources import Sources, resolve
-from ._values import Path, choice
-from .errors import SluiceError
+from ._values import Document, Path, choice, to_json
+from .errors import SluiceError, refusal
 from .graph import Graph, _dialect, _report_emptied, schema_at
 from .remote import RemoteGraph
 from .results import Receipt, Reject
@@ -69,6 +70,24 @@ def _map_callback(call: Call, map: Map, path: str) -> Any:
     return call.callback("bool(void *, char **, size_t, char **)", run, False)
 
 
+def _parse(text: str) -> Document:
+    """A ticket or a result; empty for any other text, which the library refuses."""
+    try:
+        document = json.loads(text)
+    except (TypeError, ValueError):
+        return {}
+    return document if isinstance(document, dict) else {}
+
+
+def _stored_bytes(results: Sequence[str]) -> int | None:
+    """Of the parts that stored their inputs for an ordinary load; None if no part did."""
+    stored = [part for part in map(_parse, filter(lambda text: '"stored"' in str(text), results)) if "stored" in part]
+    try:
+        return sum(int(each["bytes"]) for part in stored for each in part["inputs"]) if stored else None
+    except (KeyError, TypeError, ValueError):  # the library refuses such a result
+        return None
+
+
 class DistributedLoad:
     """A load of `parts` parts that others stage with its `ticket`. Closing it discards what it has not committed.
 
@@ -83,7 +102,7 @@ class DistributedLoad:
         self._handle = Handle("parts", writer.lock).open(
             lib.sluice_parts_begin, writer, c_text(branch), c_text(operation), _UNKNOWN if parts is None else parts
         )
-        self._path = graph._local._path
+        self._local, self._branch, self._committed = graph._local, branch, False
         self.ticket = string(lib.sluice_parts_ticket(self._handle.pointer()))
 
     def commit(
@@ -106,6 +125,8 @@ class DistributedLoad:
         emptied: list[str] | None = None,
         map: Map | None = None,
         parts: int | None = None,
+        workers: int | None = None,
+        memory: int | str | None = None,
     ) -> Receipt:
         """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order.
 
@@ -116,20 +137,42 @@ class DistributedLoad:
         With `map`, such as Executor.map, workers check, complete and index the rows instead of this process. It is
         called for each phase with a function and a list of tasks, which can be pickled, and returns the function's
         results in any order. Tasks without a result are passed again. It must not write through this load's graph.
+
+        If a part writes by label, this machine loads the rows of all parts, and `map` is not called. `workers` and
+        `memory` apply only then.
         """
-        texts = [c_text(result) for result in results]
+        results = list(results)
         request = {
             "index": bool(index),
             "message": message,
             "if_head": if_head,
             "parts": parts,
+            "workers": workers,
+            "memory": memory,
             **mode_fields(mode, on_error, max_errors),
         }
         request.update(detach=bool(detach), compress=bool(compress), where=where, max_deleted=max_deleted,
                        keep=keep if keep is None or isinstance(keep, str) else list(keep) or None)
         operation = Operation("load_commit", request, actor=actor, rejects=rejects)
-        rounds = Call()
-        callback = ffi.NULL if map is None else _map_callback(rounds, map, self._path)
+        self._handle.pointer()  # raises if it is closed
+        if self._committed:
+            raise refusal("USAGE", "the load is already committed")
+        stored = _stored_bytes(results)
+        if stored is None:
+            request.update(workers=None, memory=None)
+        if stored is not None and self._local.uses_pool(operation, stored):
+            request.update(ticket=self.ticket, branch=self._branch, results=results)
+            self._local.run_in_pool(operation)
+        else:
+            self._commit_in_library(operation, results, map)
+        self._committed = True
+        if mode == "sync":
+            _report_emptied(operation.document, emptied)
+        return operation.receipt
+
+    def _commit_in_library(self, operation: Operation, results: Sequence[str], map: Map | None) -> None:
+        texts, rounds = [c_text(result) for result in results], Call()
+        callback = ffi.NULL if map is None else _map_callback(rounds, map, self._local._path)
         try:
             call_library(operation, instead=(lib.sluice_parts_commit_with, self._handle, ffi.new("char *[]", texts),
                                              len(texts), callback, ffi.NULL))
@@ -139,9 +182,6 @@ class DistributedLoad:
             raise
         with contextlib.suppress(Exception):  # of the tasks after the commit, which this process then did itself
             rounds.raise_failure()
-        if mode == "sync":
-            _report_emptied(operation.document, emptied)
-        return operation.receipt
 
     def close(self) -> None:
         """Ends the load, and discards its parts unless it has committed them."""
@@ -156,7 +196,7 @@ class DistributedLoad:
 
 def check_flags(flags: dict[str, Any]) -> None:
     """Refuses the arguments of Graph.load that staging lacks, and removes those that ask for nothing."""
-    of_commit = ("where", "max_deleted", "keep", "emptied")
+    of_commit = ("where", "max_deleted", "keep", "emptied", "workers", "memory")
     for name in ("evolve", "schema_changes", "create_branch", "start", "dry_run", *of_commit):
         value = flags.pop(name, None)
         if value is None or value is False:
@@ -184,11 +224,14 @@ def stage(
     """
     check_flags(flags)
     request = {**_dialect(**flags), **mode_fields(mode, on_error, max_errors)}
-    operation = Operation("load_stage", request, resolve(data), read_schema=lambda: schema_at(path, {}))
+    operation = Operation("load_stage", request, resolve(data), read_schema=lambda: schema_at(path, _parse(ticket)))
     graph = Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE)
     try:
-        with rows_in_files(operation):
+        with rows_in_files(operation) as renamed:
             call_library(operation, instead=(lib.sluice_parts_stage, graph, c_text(ticket), part))
     finally:
         graph.close()
-    return operation.output.decode()
+    result = operation.document
+    for each in result["inputs"]:  # the commit reports rows under these names
+        each["name"] = renamed(each["name"])
+    return to_json(result)

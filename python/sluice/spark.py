@@ -48,7 +48,7 @@ _COMMON: _Parsers = {"path": str, "type": str, "branch": str}
 _READ: _Parsers = {**_COMMON, "at": str, "columns": _names, "where": str, "parameters": json.loads, "partitions": int}
 _WRITE: _Parsers = {**_COMMON, **dict.fromkeys(("mode", "operation", "message", "actor", "if_head", "on_error"), str),
                     **dict.fromkeys(("index", "detach", "compress", "ignore_unknown"), _boolean), "max_errors": int,
-                    "where": str, "max_deleted": str, "keep": _names}
+                    "where": str, "max_deleted": str, "keep": _names, "workers": int, "memory": str}
 
 
 def _parse(options: Mapping[str, str], parsers: _Parsers) -> dict[str, Any]:
@@ -160,7 +160,7 @@ def _spread(spark: SparkSession, function: Callable[[str], str], tasks: Sequence
 
 
 _OF_COMMIT: dict[str, tuple[str, ...]] = {  # each with the modes that take it; none: all
-    **dict.fromkeys(("index", "message", "actor", "if_head", "rejects", "emptied"), ()),
+    **dict.fromkeys(("index", "message", "actor", "if_head", "rejects", "emptied", "workers", "memory"), ()),
     **dict.fromkeys(("where", "max_deleted", "keep"), ("sync",)), "detach": ("delete", "sync")}
 
 
@@ -196,11 +196,11 @@ class _Load:
 
 
 def load(graph: Graph, data: Mapping[str, DataFrame], **options: Any) -> Receipt:
-    """Loads a Spark frame for each type, as one commit. Executors need this package and access to the graph.
+    """Loads a Spark frame for each type or label, as one commit. Executors need the package and access to the graph.
 
     The options are these arguments of Graph.load: `mode`, `branch`, `operation`, `message`, `actor`, `if_head`,
     `index`, `on_error`, `max_errors`, `rejects`, `detach`, `compress`, `ignore_unknown`, `where`, `max_deleted`,
-    `keep` and `emptied`.
+    `keep` and `emptied`. `workers` and `memory` are those of DistributedLoad.commit.
     """
     if not data or not all(isinstance(frame, DataFrame) for frame in data.values()):
         raise TypeError("data has a Spark frame for each type, and at least one")

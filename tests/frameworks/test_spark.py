@@ -169,6 +169,26 @@ class Spark(ProgramTest):
         self.assertEqual(sluice.spark.load(self.graph, {"P": self.people(0, 5).limit(0)}, mode="overwrite").deleted, 3)
         self.assertEqual(len(self.graph.log()), before + 8)
 
+    def test_a_write_by_label_is_repeated_in_another_order(self):
+        def write(frame):
+            options = {"type": ":Person", "mode": "upsert", "operation": "people"}
+            frame.write.format("sluice").options(**options).mode("append").save(graph.path)
+
+        graph = self.enterContext(sluice.Graph.create(self.path("open")))
+        graph.query("CREATE CONSTRAINT FOR (p:Person) REQUIRE p.id IS UNIQUE")
+        graph.query("CREATE (:Person {id: 1, age: 30, name: 'kept'})")
+        people = self.spark.range(0, 50, 1, 2).selectExpr("id", "id + 1 as age")
+        write(people)
+        commits = len(graph.log())
+        write(people.repartition(3).sortWithinPartitions("id", ascending=False))
+        self.assertEqual(len(graph.log()), commits)
+        with self.assertRaisesRegex(Exception, "IDEMPOTENCY_CONFLICT"):
+            write(people.limit(49))
+        knows = self.spark.range(49).selectExpr("id as `from`", "id + 1 as to")
+        self.assertEqual(sluice.spark.load(graph, {":KNOWS": knows}, workers=2).inserted, 49)
+        found = graph.query("MATCH (a:Person {id: 1})-[:KNOWS]->(b) RETURN a.name, a.age, b.id").single()
+        self.assertEqual(tuple(found), ("kept", 2, 2))
+
     def test_a_failed_write_leaves_nothing(self):
         self.graph.load({"P": [{"id": 3}]})
         files = sorted(Path(self.graph.path, "tables").rglob("*.*"))

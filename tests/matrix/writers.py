@@ -234,6 +234,7 @@ WRITERS = [
            does=both(make_branch, lambda state: add_type(state, "made")), other={"Q=q.csv": "Q=two.csv"}),
     Writer("parts", ("sluice_parts_commit", "G", "insert", "P", "new.csv", "K", "edges.csv"), insert, **loading("new.csv")),
     Writer("parts-upsert", ("sluice_parts_commit", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
+    Writer("parts-by-label", ("sluice_parts_commit", "G", "upsert", ":P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
     Writer("parts-workers", ("sluice_parts_commit_with", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
     Writer("parts-overwrite", ("sluice_parts_commit", "G", "overwrite", "P", "over.csv"), overwrite, other={"overwrite": "insert"}),
     Writer("parts-sync", ("sluice_parts_commit", "G", "sync", "P", "over.csv"), overwrite, other={"sync": "upsert"}),

@@ -147,19 +147,24 @@ class Kills(GraphTest):
         self.assertEqual(self.ids(graph=copy), self.present)
         self.check_nothing_is_left(copy)
 
-    def test_a_distributed_load(self):
+    def kill_distributed_loads(self, name, *steps):
         def run(command, expected, **variables):
             environment = {**self.environment, **self.elsewhere(**variables)}
             code = subprocess.run(command, cwd=self.folder, env=environment, timeout=TIMEOUT).returncode
             self.assertEqual((code, end_of_orphans()), (expected, []))
 
-        points = ("parts.after_begin", "parts.after_stage", "parts.before_commit", "parts.after_commit")
-        for number, point in enumerate(points, 1):
+        for number, point in enumerate(("parts." + step for step in steps), 1):
             added = [10 * number, 10 * number + 1]
-            command = [PARTS, self.graph, str(uuid.uuid4()), "P", *(self.people(key, 1)[2:] for key in added)]
+            command = [PARTS, self.graph, str(uuid.uuid4()), name, *(self.people(key, 1)[2:] for key in added)]
             run(command, -signal.SIGKILL, SLUICE_FAILPOINT=point + "=kill")
             self.settle(point, added, point == "parts.after_commit", partial(run, command, 0))
         self.check_nothing_is_left()
+
+    def test_a_distributed_load(self):
+        self.kill_distributed_loads("P", "after_begin", "after_stage", "before_commit", "after_commit")
+
+    def test_a_distributed_load_by_label(self):
+        self.kill_distributed_loads(":P", "while_storing", "after_stage", "after_gather", "after_commit")
 
 
 if __name__ == "__main__":

@@ -135,7 +135,7 @@ static void run_driver(void *context)
     for (unsigned i = 0; i < 2; i++) {
         st_graph *stager = site_graph(&run->site, on_sound_request);
         options.inputs = &inputs[NODES + i];
-        ASSERT_OK(co_parts_stage(stager, (const char *)ticket.data, i, &options, &parts[i], &err));
+        ASSERT_OK(co_parts_stage(stager, (const char *)ticket.data, i, CO_PART_STAGED, &options, &parts[i], &err));
         ASSERT_OK(pf_buffer_append(&parts[i], "", 1, &err));
         st_graph_close(stager);
     }
@@ -143,8 +143,8 @@ static void run_driver(void *context)
     options.index = true;
     for (sluice_status status = SLUICE_IO; status != SLUICE_OK; pf_buffer_free(&names)) {
         pf_error_clear(&err);
-        status = co_parts_commit(graph, (const char *)ticket.data, 2, results, 2, &options, &scheduler, &names, &result,
-                                 &err);
+        status = co_parts_commit(graph, (const char *)ticket.data, 2, results, 2, &options, &scheduler, NULL, &names,
+                                 &result, &err);
         if (status != SLUICE_OK && (status != SLUICE_IO || err.committed != SLUICE_FALSE))
             fail_msg("seed %llu: %s", (unsigned long long)run->site.seed, err.text);
     }

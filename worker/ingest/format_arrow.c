@@ -8,6 +8,7 @@
 #include "worker/ingest/arrow_input.h"
 #include "worker/ingest/arrow_value.h"
 #include "worker/ingest/hints.h"
+#include "worker/ingest/row_digest.h"
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -372,6 +373,16 @@ static sluice_status get(const arrow_reader *r, uint32_t i, st_arrow_value *ret_
         return st_arrow_get(&r->arrays[r->slots[i]], r->row, ret_value, err);
     __int128 number = r->state->range_start + (__int128)r->state->range_step * (r->first + r->row);
     *ret_value = (st_arrow_value){.class = ST_CLASS_SIGNED, .i64 = (int64_t)number};
+    return SLUICE_OK;
+}
+
+sluice_status wk_arrow_record_get(const wk_record *record, uint32_t field, st_arrow_value *ret_value, sluice_error *err)
+{
+    const arrow_reader *r = (const arrow_reader *)record;
+
+    if (r->slots[field] != NO_SLOT)
+        return get(r, field, ret_value, err);
+    *ret_value = (st_arrow_value){.class = ST_CLASS_NOTHING};
     return SLUICE_OK;
 }
 

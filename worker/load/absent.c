@@ -45,6 +45,11 @@ static sluice_status encode(const pf_buffer *plain, pf_buffer *text, sluice_erro
     return status;
 }
 
+sluice_status wk_absent_read(const wk_spool *spool, const char *name, pf_buffer *bits, sluice_error *err)
+{
+    return wk_spool_get(spool, name, bits, &(bool){0}, err);
+}
+
 sluice_status wk_absent_export(const wk_spool *spool, const char *name, pf_buffer *text, uint64_t *ret_size,
                                sluice_error *err)
 {

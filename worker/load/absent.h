@@ -14,6 +14,9 @@
 sluice_status wk_absent_columns(const wk_spool *spool, const char *name, uint32_t columns, uint64_t first, uint64_t end,
                                 bool any, uint8_t ret_bits[WK_ABSENT_BYTES], sluice_error *err);
 
+/* Replaces the content of `bits` with those of all rows; it is empty if there is no such file. */
+sluice_status wk_absent_read(const wk_spool *spool, const char *name, pf_buffer *bits, sluice_error *err);
+
 /* Appends the text of a file of the spool; nothing, and *ret_size 0, if it is missing or empty. */
 sluice_status wk_absent_export(const wk_spool *spool, const char *name, pf_buffer *text, uint64_t *ret_size,
                                sluice_error *err);
