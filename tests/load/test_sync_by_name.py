@@ -40,6 +40,10 @@ class Labels:
     def values(self, name: str) -> list[Any]:
         return [row[0] for row in self.graph.query(f"MATCH (n) RETURN n.{name} ORDER BY n.name")]
 
+    def stored_members(self) -> str:
+        types = [type for type, each in self.graph.schema()["nodes"].items() if "_extra" in each["properties"]]
+        return "".join(cell or "" for type in types for cell in self.graph.to_arrow(type)["_extra"].to_pylist())
+
     def load(self, data: Any, **options: Any) -> tuple[int, list[str]]:
         emptied: list[str] = []
         receipt = self.graph.load(data, mode="sync", emptied=emptied, **options)
@@ -75,9 +79,11 @@ class Labels:
             rows = [{"name": "c", "y": "y", "x": 1, "z": None}, {"name": name, "z": None}]
             receipt = self.graph.load({":Cafe": rows}, mode=mode)
             self.assertEqual((receipt.inserted, receipt.updated), (1, 0))
-            for type, definition in self.graph.schema()["nodes"].items():
-                if "_extra" in definition["properties"]:
-                    self.assertNotIn("null", "".join(filter(None, self.graph.to_arrow(type)["_extra"].to_pylist())))
+            self.assertNotIn("null", self.stored_members())
+        for mode in ("upsert", "sync"):  # all rows are new
+            self.graph.query("MATCH (n) DETACH DELETE n")
+            self.graph.load({":Cafe": [{"name": "c", "x": 1, "z": None}]}, mode=mode)
+            self.assertEqual((self.values("x"), "null" in self.stored_members()), ([1], False))
 
     def test_embeddings_stay_unless_a_half_is_given(self) -> None:
         self.set(vec=[0.5, 0.5], vec_source="hash", loose=[1.0, 2.0])

@@ -2,6 +2,7 @@
 #include "worker/load/emptied.h"
 
 #include "platform/digest.h"
+#include "store/arrow/bits.h"
 #include <string.h>
 
 typedef struct head {
@@ -32,6 +33,11 @@ sluice_status wk_emptied_note(wk_emptied *emptied, const st_properties *stored, 
 {
     const wk_emptied_entry entry = {property->column, {property->name, property->length}, st_properties_labels(stored)};
 
+    if (entry.column >= 0 && !entry.labels.bytes) {
+        if (st_bit(emptied->unlabeled, (uint64_t)entry.column))
+            return SLUICE_OK;
+        st_bit_set(emptied->unlabeled, (uint64_t)entry.column);
+    }
     return add_entry(emptied, &entry, err);
 }
 

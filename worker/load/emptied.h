@@ -7,10 +7,12 @@
 
 #include "platform/number_map.h"
 #include "store/schema/row_properties.h"
+#include "worker/load/absent.h"
 
 typedef struct wk_emptied { /* zeroed: none */
     pf_buffer entries;      /* distinct; they can be copied to another process of the job */
     pf_number_map hashes;
+    uint8_t unlabeled[WK_ABSENT_BYTES]; /* the columns that are noted without labels, which spares most rows the hash */
 } wk_emptied;
 
 typedef struct wk_emptied_entry { /* borrowed */
