@@ -35,6 +35,8 @@ typedef enum co_part_kind { CO_PART_STAGED, CO_PART_UNBOUND } co_part_kind;
  * part are no pipes. */
 sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, co_part_kind kind,
                              const co_load_options *options, pf_buffer *result, sluice_error *err);
+/* Completes an error that came before co_parts_stage: an earlier load with the ticket's operation id may have committed. */
+void co_parts_not_staged(st_graph *graph, const char *ticket, sluice_status status, sluice_error *err);
 
 typedef struct co_parts_loader { /* runs an ordinary load, whose inputs may name labels */
     sluice_status (*load)(void *context, const co_load_options *options, co_load_result *ret_result, sluice_error *err);

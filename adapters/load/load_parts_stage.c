@@ -190,3 +190,12 @@ done:
     st_json_free(parts.document);
     return status;
 }
+
+void co_parts_not_staged(st_graph *graph, const char *ticket, sluice_status status, sluice_error *err)
+{
+    load_parts parts = {0};
+
+    if (load_ticket_read(graph, ticket, &parts, NULL) == SLUICE_OK)
+        load_parts_report_outcome(graph, &parts, status, err);
+    st_json_free(parts.document);
+}

@@ -66,7 +66,11 @@ static sluice_status run_stage(op_call *call, sluice_error *err)
     PF_TRY(read_mode(call, &job.options, err));
     if (job.options.mode == CO_LOAD_OVERWRITE)
         job.options.mode = CO_LOAD_INSERT;
-    PF_GOTO(status, done, op_part_open(&job, ticket, &part, err));
+    status = op_part_open(&job, ticket, &part, err);
+    if (status != SLUICE_OK) {
+        co_parts_not_staged(call->graph, ticket, status, err);
+        goto done;
+    }
     PF_GOTO(
         status, done,
         co_parts_stage(call->graph, ticket, op_number(call, "part"), part.kind, &job.options, &call->document, err));

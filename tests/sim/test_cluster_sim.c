@@ -4,6 +4,8 @@
  * and another load may overtake the plan. No object may have two writers, the graph must get exactly the input, and a
  * last collection must leave nothing that the workers exchanged.
  *
+ * In other histories some parts are unbound. Their tries meet the same faults, and the driver loads what they stored.
+ *
  * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
  */
 #include "adapters/load/load_parts.h"
@@ -40,11 +42,12 @@ typedef struct history {
     PF_ARRAY(task) tasks;
     size_t round; /* its first task */
     PF_ARRAY(upload) uploads;
+    unsigned unbound; /* a bit for each such part */
     bool ended, overtaken;
 } history;
 
 static struct {
-    unsigned deaths, taken_names, late_calls, restarts;
+    unsigned deaths, taken_names, late_calls, restarts, failed_parts;
 } seen; /* over all histories */
 
 static void pause_up_to(history *run, uint32_t ms)
@@ -74,6 +77,14 @@ static sim_request_fate on_workers_request(void *context, const pf_object_reques
         REQUIRE(PF_ARRAY_PUSH(&run->uploads, NULL, made) == SLUICE_OK);
     }
     return below(of_name ? 5 : 25) > 0 ? SIM_DELIVERED : (sim_request_fate)(SIM_REQUEST_LOST + below(SIM_DEATH));
+}
+
+static sim_request_fate on_storing_request(void *context, const pf_object_request *request)
+{
+    const bool stores = request && strstr(request->key, ".input");
+
+    pause_up_to(context, stores ? 2000 : 10); /* long enough for a collection */
+    return stores && below(2) ? (sim_request_fate)(SIM_REQUEST_LOST + below(SIM_DEATH)) : SIM_DELIVERED;
 }
 
 static co_receipt upsert(history *run, sim_fate_fn *fate, unsigned first, uint32_t count)
@@ -119,6 +130,29 @@ static bool map(void *context, const char *const *batches, size_t count, const c
     return true;
 }
 
+static void stage(history *run, const char *ticket, unsigned part, const co_load_options *options, pf_buffer *result)
+{
+    const bool is_unbound = run->unbound >> part & 1;
+    sluice_error err = {0};
+
+    for (sluice_status status = SLUICE_IO; status != SLUICE_OK; seen.failed_parts += status != SLUICE_OK) {
+        st_graph *graph = site_graph(&run->site, is_unbound ? on_storing_request : on_sound_request);
+        result->length = 0;
+        pf_error_clear(&err);
+        status =
+            co_parts_stage(graph, ticket, part, is_unbound ? CO_PART_UNBOUND : CO_PART_STAGED, options, result, &err);
+        REQUIRE(status == SLUICE_OK || sim_store_client_is_dead(st_bucket_objects(st_graph_volume(graph))));
+        st_graph_close(graph);
+    }
+    ASSERT_OK(pf_buffer_append(result, "", 1, &err));
+}
+
+static sluice_status load_gathered(void *graph, const co_load_options *options, co_load_result *ret_result,
+                                   sluice_error *err)
+{
+    return co_load_inline(graph, options, ret_result, err);
+}
+
 static void run_driver(void *context)
 {
     history *run = context;
@@ -133,18 +167,15 @@ static void run_driver(void *context)
     ASSERT_OK(co_parts_begin(graph, NULL, &(pf_id){0}, 2, &attempt, &ticket, &err));
     ASSERT_OK(pf_buffer_append(&ticket, "", 1, &err));
     for (unsigned i = 0; i < 2; i++) {
-        st_graph *stager = site_graph(&run->site, on_sound_request);
         options.inputs = &inputs[NODES + i];
-        ASSERT_OK(co_parts_stage(stager, (const char *)ticket.data, i, CO_PART_STAGED, &options, &parts[i], &err));
-        ASSERT_OK(pf_buffer_append(&parts[i], "", 1, &err));
-        st_graph_close(stager);
+        stage(run, (const char *)ticket.data, i, &options, &parts[i]);
     }
     const char *const results[] = {(const char *)parts[0].data, (const char *)parts[1].data};
     options.index = true;
     for (sluice_status status = SLUICE_IO; status != SLUICE_OK; pf_buffer_free(&names)) {
         pf_error_clear(&err);
-        status = co_parts_commit(graph, (const char *)ticket.data, 2, results, 2, &options, &scheduler, NULL, &names,
-                                 &result, &err);
+        status = co_parts_commit(graph, (const char *)ticket.data, 2, results, 2, &options, &scheduler,
+                                 &(co_parts_loader){load_gathered, graph}, &names, &result, &err);
         if (status != SLUICE_OK && (status != SLUICE_IO || err.committed != SLUICE_FALSE))
             fail_msg("seed %llu: %s", (unsigned long long)run->site.seed, err.text);
     }
@@ -217,11 +248,11 @@ static void check_graph(history *run)
     REQUIRE(upsert(run, NULL, RIVAL, 1).committed != run->overtaken);
 }
 
-static void run_history(uint64_t seed)
+static void run_history(uint64_t seed, unsigned unbound)
 {
     static const char schema[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"v\":\"int64\","
                                  "\"w\":\"int64?\"}}},\"edges\":{\"K\":{\"from\":\"P\",\"to\":\"P\",\"key\":[]}}}";
-    history *run = &(history){0};
+    history *run = &(history){.unbound = unbound};
 
     site_open(&run->site, seed, schema);
     (void)upsert(run, NULL, BASE, 1);
@@ -250,12 +281,15 @@ static void repeated_late_and_dying_tasks_change_no_result(void **state)
         FILE *file = fopen(paths[i], "w");
         assert_true(file && fputs(texts[i], file) >= 0 && fclose(file) == 0);
     }
-    for (uint64_t seed = first; seed < first + count; seed++)
-        run_history(seed);
-    print_message("%u deaths, %u names in doubt or taken, %u calls that outlasted the load, %u restarts\n", seen.deaths,
-                  seen.taken_names, seen.late_calls, seen.restarts);
+    for (uint64_t seed = first; seed < first + count; seed++) {
+        run_history(seed, 0);
+        run_history(seed, 1 + (unsigned)(seed % 3));
+    }
+    print_message(
+        "%u deaths, %u names in doubt or taken, %u calls that outlasted the load, %u restarts, %u failed parts\n",
+        seen.deaths, seen.taken_names, seen.late_calls, seen.restarts, seen.failed_parts);
     if (first == TEST_FIXED_SEED && count >= 8)
-        assert_true(seen.deaths && seen.taken_names && seen.late_calls && seen.restarts);
+        assert_true(seen.deaths && seen.taken_names && seen.late_calls && seen.restarts && seen.failed_parts);
     for (unsigned i = 0; i < FILES; i++)
         free(paths[i]);
     test_folder_remove(folder);
