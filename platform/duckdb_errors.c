@@ -43,6 +43,18 @@ const char *pf_duck_missing_table(const char *message, size_t *ret_length)
     return name;
 }
 
+static size_t length_before_query(const char *text)
+{
+    const char *query = strstr(text, " LINE ");
+    return query ? (size_t)(query - text) : strlen(text);
+}
+
+bool pf_duck_same_error(const char *a, const char *b)
+{
+    const size_t length = length_before_query(a);
+    return length == length_before_query(b) && memcmp(a, b, length) == 0;
+}
+
 void pf_duck_trim_error(const char *message, char *ret_text, size_t size)
 {
     const char *class_end = strstr(message, "Error: ");

@@ -26,6 +26,8 @@ bool pf_duck_error_is(const char *message, pf_duck_cause cause);
 const char *pf_duck_range_error(const char *message);
 /* The name, within the message, of a table that does not exist; NULL for another error, or for a NULL message. */
 const char *pf_duck_missing_table(const char *message, size_t *ret_length);
+/* Do two texts of errors differ at most in the query that they quote? */
+bool pf_duck_same_error(const char *a, const char *b);
 /* Copies the message without its class, the quoted query and the names of descriptors. */
 void pf_duck_trim_error(const char *message, char *ret_text, size_t size);
 

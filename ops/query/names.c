@@ -74,6 +74,20 @@ bool sql_has_bare_label(const sql_session *session)
     return false;
 }
 
+/* SQL ignores case. Names that differ only by it are all numbered, so that neither is taken for the other. */
+const char *sql_column_name(const sql_table *table, uint32_t column, char room[SQL_NAME_BYTES])
+{
+    const st_column_spec *specs = table->source->specs;
+    unsigned twins = 0, number = 1;
+    for (uint32_t i = 0; i < table->width; i++) {
+        const bool twin = i != column && strcasecmp(specs[i].name, specs[column].name) == 0;
+        twins += twin;
+        number += twin && i < column;
+    }
+    (void)snprintf(room, SQL_NAME_BYTES, "%s#%u", specs[column].name, number);
+    return twins ? room : specs[column].name;
+}
+
 void sql_close_tables(sql_session *session)
 {
     for (sql_table *table; (table = session->tables); free(table)) {

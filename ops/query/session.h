@@ -4,6 +4,7 @@
  *   sql.c        the operation: cancelling, results
  *   database.c   confinement, and keeping the database between calls
  *   pushdown.c   conditions that become lookups
+ *   mixed.c      uses of properties with values of several kinds
  *   sql_text.c   statements and conditions in the text
  *   parameters.c bound values
  *   names.c      types and labels as tables

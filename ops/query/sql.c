@@ -193,10 +193,15 @@ static sluice_status execute(query *q, sluice_error *err)
     return SLUICE_OK;
 }
 
+static const char *text_to_run(const query *q)
+{
+    return q->mixed.text.length > 0 ? (const char *)q->mixed.text.data : q->text;
+}
+
 /* Runs q->sql, followed by the user's query as a subquery and by `tail`. */
 static sluice_status execute_around(query *q, const char *tail, sluice_error *err)
 {
-    sql_token body = sql_statement_body(q->text);
+    sql_token body = sql_statement_body(text_to_run(q));
     PF_TRY(pf_buffer_append_format(&q->sql, err, " (%.*s)%s%c", (int)body.length, body.text, tail, '\0'));
     PF_TRY(prepare(q, (const char *)q->sql.data, err));
     return execute(q, err);
@@ -357,29 +362,29 @@ static sluice_status refuse_statement(const query *q, sluice_error *err)
     return SLUICE_USAGE;
 }
 
-/* Preparing opens the tables, even if it then fails. Their mixed columns may change q->text. */
+/* Preparing opens the tables, even if it then fails. If the query uses their mixed columns, it is rewritten. */
 static sluice_status prepare_query(query *q, sluice_error *err)
 {
-    const char *given = q->text;
-    for (;;) {
-        const sluice_status status = prepare(q, q->text, err);
-        if (status != SLUICE_OK && status != SLUICE_USAGE)
-            return status;
-        PF_TRY(SQL_WITH_CALL(q->session, sql_mixed_rewrite(q->session, given, &q->parameters, &q->mixed, err), err));
-        const char *text = q->mixed.text.length ? (const char *)q->mixed.text.data : given;
-        if (strcmp(text, q->text) == 0)
-            return status;
-        pf_error_clear(err);
-        if (!(q->text = pf_arena_copy(&q->arena, text, strlen(text))))
-            return pf_fail_memory(err);
+    sluice_error failure = {0};
+    sluice_status status = prepare(q, q->text, &failure);
+    const bool may_rewrite = status == SLUICE_OK || status == SLUICE_USAGE;
+    if (may_rewrite)
+        PF_TRY(sql_mixed_rewrite(q->session, q->text, &q->parameters, &q->mixed, err));
+    if (may_rewrite && q->mixed.text.length > 0) {
+        sluice_error second = {0};
+        status = prepare(q, text_to_run(q), &second);
+        if (!pf_duck_same_error(failure.text, second.text)) /* else the first quotes the user's own line */
+            failure = second;
     }
+    if (status != SLUICE_OK && err)
+        *err = failure;
+    return status;
 }
 
-static sluice_status bind_names(query *q, const char *text, sluice_error *err)
+static sluice_status bind_names(query *q, sluice_error *err)
 {
-    q->text = text;
-    PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, text, err), err));
-    PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, text, &q->parameters, err), err));
+    PF_TRY(SQL_WITH_CALL(q->session, sql_add_views(q->session, q->text, err), err));
+    PF_TRY(SQL_WITH_CALL(q->session, sql_push_down(q->session, q->text, &q->parameters, err), err));
     return prepare_query(q, err);
 }
 
@@ -398,9 +403,8 @@ static sluice_status prefer_labels(query *q)
 static sluice_status bind_query(query *q, sluice_error *err)
 {
     sql_session *session = q->session;
-    const char *given = q->text;
     session->means_labels = false;
-    sluice_status status = bind_names(q, given, err);
+    sluice_status status = bind_names(q, err);
     const sluice_error refusal = err ? *err : (sluice_error){0}, failure = session->failure;
     if (status != SLUICE_USAGE || (failure.code != SLUICE_OK && failure.code != SLUICE_USAGE))
         return status;
@@ -409,7 +413,7 @@ static sluice_status bind_query(query *q, sluice_error *err)
         return status;
     pf_error_clear(err);
     session->failure = (sluice_error){0};
-    status = bind_names(q, given, err);
+    status = bind_names(q, err);
     if (status == SLUICE_USAGE && (session->failure.code == SLUICE_OK || session->failure.code == SLUICE_USAGE)) {
         session->failure = failure;
         if (err)
@@ -663,10 +667,10 @@ static sluice_status print_rows(query *q, op_format format, op_rows *rows, op_cs
     }
 }
 
-static sluice_status warn_of_scanned(sql_session *session, const char *advice, sluice_error *err)
+static sluice_status warn_of_scanned(sql_session *session, const sql_mixed *mixed, sluice_error *err)
 {
-    if (advice[0])
-        op_note(session->call, "warning: %s", advice);
+    if (mixed->warns)
+        op_note(session->call, "warning: %s", mixed->advice);
     for (const sql_table *table = session->tables; table; table = table->next) {
         if (!table->scanned)
             continue;
@@ -715,7 +719,7 @@ static sluice_status run_query(op_call *call, query *q, op_csv *csv, pf_output *
 done:
     if (status == SLUICE_OK) {
         (void)close_statement(q, NULL);
-        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, q->mixed.advice, err);
+        status = q->parquet_names ? SLUICE_OK : warn_of_scanned(q->session, &q->mixed, err);
         q->succeeded = status == SLUICE_OK;
     } else if (!end.abandoned && q->statement) { /* another thread may be in a function call */
         q->session->stopped = true;

@@ -6,9 +6,7 @@
 #include "ops/query/names.h"
 #include "store/read/selection.h"
 #include "store/read/skipping.h"
-#include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #define PARALLEL_ROWS 200000u /* of a scan that is worth more threads */
 #define LOOKUP_ROWS   100u    /* an estimate, for the order of joins */
@@ -38,22 +36,13 @@ typedef struct thread_scan {
     uint64_t row;
 } thread_scan;
 
-static void declare_columns(void *info, const st_source *source, uint32_t count)
+static void declare_columns(void *info, const sql_table *use)
 {
-    const st_column_spec *specs = source->specs;
-    if (source->row_ids)
+    if (use->source->row_ids)
         sql_add_column(info, "_row_id", &(st_column_spec){.type = ST_ROW_ID});
-    for (uint32_t i = 0; i < count; i++) {
-        /* SQL ignores case. Names that differ only by it are all numbered, so that neither is taken for the other. */
-        char numbered[320];
-        unsigned twins = 0, number = 1;
-        for (uint32_t k = 0; k < count; k++) {
-            bool twin = k != i && strcasecmp(specs[k].name, specs[i].name) == 0;
-            twins += twin;
-            number += twin && k < i;
-        }
-        (void)snprintf(numbered, sizeof numbered, "%s#%u", specs[i].name, number);
-        sql_add_column(info, twins ? numbered : specs[i].name, &specs[i]);
+    for (uint32_t i = 0; i < use->width; i++) {
+        char room[SQL_NAME_BYTES];
+        sql_add_column(info, sql_column_name(use, i, room), &use->source->specs[i]);
     }
 }
 
@@ -141,7 +130,7 @@ static sluice_status bind_type(void *info, sql_session *session, const char *nam
         PF_TRY(open_filter(bound, where, parameters, err));
     else if (++bound->use->binds > bound->use->references) /* one of them has no filter */
         bound->use->references = 0;
-    declare_columns(info, bound->use->source, bound->use->width);
+    declare_columns(info, bound->use);
     return estimate_rows(info, bound, err);
 }
 

@@ -47,8 +47,6 @@ class MixedValues(ProgramTest):
         text = 'SELECT MIN(v), max(v), sum(v * 2) s FROM ":P" WHERE v > $x'
         row = json.loads(self.done("sql", "G", text, "--param", "x=0", "--json").out)
         self.assertEqual(row, {"min(v)": 9.99, "max(v)": 100, "s": 259.98})
-        with self.assertWarnsRegex(RuntimeWarning, "several kinds"):  # an alias hides the property
-            self.assertEqual(self.graph.sql('SELECT k v FROM ":P" ORDER BY v')["v"][0].as_py(), "k0")
 
     def test_sql_follows_aliases_and_compares_columns(self) -> None:
         ordered = "RETURN a.k ORDER BY a.v, a.k"
@@ -118,9 +116,8 @@ class MixedValues(ProgramTest):
         self.assertEqual(self.graph.sql('SELECT v FROM ":P" UNION SELECT v FROM ":P" ORDER BY v').num_rows, 9)
 
     def test_sql_never_sorts_as_text_silently(self) -> None:
-        texts = ["SELECT * FROM @ ORDER BY 3, k", "SELECT v FROM @ ORDER BY #1", "SELECT '10' IN (SELECT v FROM @)"]
-        texts += ["SELECT x FROM (SELECT v FROM @) t(x) ORDER BY x", "SELECT max(COLUMNS('v')) FROM @"]
-        texts += ["SELECT v FROM @ UNION ALL SELECT '1' FROM @"]
+        texts = ["SELECT max(COLUMNS('v')) FROM @", "SELECT v FROM @ UNION ALL SELECT '1' FROM @"]
+        texts += ["SELECT k FROM @ ORDER BY (v, k)", "SELECT list_sort(list(v))[1] FROM @", "SUMMARIZE FROM @"]
         for text in texts:
             with self.assertWarnsRegex(RuntimeWarning, "several kinds", msg=text):
                 self.graph.sql(text.replace("@", '":P"'))

@@ -51,10 +51,10 @@ class SpilledValues(ProgramTest):
         graph = self.graph_of("G", 10, [9.99, 100, "n/a"])
         number, string = 'TRY_CAST("v" AS DOUBLE)', "(\"v\"->>'$')"
         with self.assertWarnsRegex(RuntimeWarning, re.escape(number)):
-            graph.sql('SELECT p.V FROM ":P" p ORDER BY coalesce(v)')
+            graph.sql('SELECT p.V FROM ":P" p ORDER BY greatest(v)')
         for cast, test, count in ((number, "> 9", 3), (string, "= 'n/a'", 1)):
             with self.assertRaises(sluice.SluiceError) as caught:
-                graph.sql('FROM ":P" WHERE v > abs(9)')
+                graph.sql('FROM ":P" WHERE v > current_date')
             self.assertIn(cast, caught.exception.hint or "")
             with warnings.catch_warnings():
                 warnings.simplefilter("error")

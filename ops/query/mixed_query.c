@@ -1,0 +1,390 @@
+/*
+ * Visits queries and the tables of their FROM clauses, for the rewriter of mixed columns (mixed_impl.h). It follows each column
+ * through joins, stars, aliases, set operations and common table expressions (CTEs).
+ */
+#include "ops/query/mixed_impl.h"
+#include "ops/query/names.h"
+
+static const char *text_of(mx_rewriter *r, const sql_node *object, const char *member)
+{
+    return sql_string(&r->tree, sql_member(object, member));
+}
+
+static void add_gap(mx_rewriter *r, mx_columns *columns)
+{
+    mx_add_column(r, columns, (mx_column){.is_gap = true});
+}
+
+/* Applies a list of names, as in `t(a, b)`. */
+static void rename_columns(mx_rewriter *r, mx_columns *columns, const sql_node *name)
+{
+    size_t i = 0;
+    for (; name && i < columns->count && !columns->items[i].is_gap; name = name->next)
+        columns->items[i++].name = sql_string(&r->tree, name);
+    if (!name)
+        return;
+    mx_warn(r, mx_first_mixed(columns));
+    columns->count = i; /* any of the others may have lost its name */
+    add_gap(r, columns);
+    for (; name; name = name->next)
+        mx_add_column(r, columns, (mx_column){.name = sql_string(&r->tree, name)});
+}
+
+/* ---- tables ---- */
+
+static sluice_status open_table(sql_session *session, const char *name, bool is_identifier, sql_table **ret_table,
+                                sluice_error *err)
+{
+    PF_TRY(is_identifier ? sql_find_table(session, name, strlen(name), ret_table, err)
+                         : sql_open_table(session, name, ret_table, err));
+    return *ret_table ? sql_describe_table(session, *ret_table, err) : SLUICE_OK;
+}
+
+static mx_columns read_stored_table(mx_rewriter *r, const char *name, bool is_identifier)
+{
+    mx_columns columns = {0};
+    sql_table *table = NULL;
+    sluice_error error = {0};
+    const sluice_status status =
+        SQL_WITH_CALL(r->session, open_table(r->session, name, is_identifier, &table, &error), &error);
+    if (status != SLUICE_OK && status != SLUICE_USAGE && r->tree.failure.code == SLUICE_OK)
+        r->tree.failure = error;
+    if (status != SLUICE_OK || !table) { /* DuckDB reports an unknown name, if the query uses it */
+        add_gap(r, &columns);
+        return columns;
+    }
+    const st_source *source = table->source;
+    if (source->row_ids)
+        mx_add_column(r, &columns, (mx_column){.name = "_row_id"});
+    for (uint32_t i = 0; i < table->width; i++) {
+        mx_column column = {.name = source->specs[i].name};
+        if (source->specs[i].type == ST_JSON) {
+            char room[SQL_NAME_BYTES];
+            column.value = mx_property(source, column.name);
+            column.value.kind = column.value.property ? column.value.kind : MX_JSON;
+            column.name = sql_format(&r->tree, "%s", sql_column_name(table, i, room));
+        }
+        mx_add_column(r, &columns, column);
+    }
+    return columns;
+}
+
+static mx_columns read_named_table(mx_rewriter *r, const mx_scope *scope, const char *name)
+{
+    mx_columns columns = {0};
+    while (scope && !mx_same_name(scope->cte, name))
+        scope = scope->outer;
+    if (!scope)
+        return read_stored_table(r, name, true);
+    for (size_t i = 0; i < scope->results.count; i++)
+        mx_add_column(r, &columns, scope->results.items[i]);
+    return columns;
+}
+
+static mx_columns visit_table_function(mx_rewriter *r, mx_scope *scope, sql_node *call)
+{
+    mx_columns columns = {0};
+    const sql_node *name = sql_member(sql_member(sql_elements(call, "arguments"), "expression"), "literal");
+    mx_visit_other(r, scope, sql_member(call, "arguments"));
+    if (name && sql_member_in(call, "function_name", "scan query_table"))
+        return read_stored_table(r, text_of(r, name, "text"), !sql_member_in(call, "function_name", "scan"));
+    add_gap(r, &columns);
+    return columns;
+}
+
+static void visit_table(mx_rewriter *r, mx_scope *scope, sql_node *table);
+
+/* PIVOT, UNPIVOT, VALUES, DESCRIBE and the like, whose columns are not followed. */
+static mx_columns visit_other_table(mx_rewriter *r, const mx_scope *outer, sql_node *table)
+{
+    mx_scope scope = {.outer = outer};
+    mx_columns columns = {0};
+    sql_node *source = sql_member(table, "source"), *query = sql_member(table, "query");
+    if (source)
+        visit_table(r, &scope, source);
+    if (query)
+        scope.inputs = mx_visit_query(r, outer, query);
+    if (sql_elements(table, "unpivot_names") || sql_member_in(table, "show_type", "SUMMARY"))
+        mx_warn(r, mx_first_mixed(&scope.inputs));
+    for (sql_node *member = table->first; member; member = member->next)
+        if (member != source && member != query)
+            mx_visit_other(r, &scope, member);
+    add_gap(r, &columns);
+    return columns;
+}
+
+/* A column of USING or of a natural join. */
+static void merge_columns(mx_rewriter *r, mx_column *left, mx_column *right)
+{
+    if (!left || !right || left == right)
+        return;
+    right->is_merged = true;
+    r->equates_texts |= left->value.property || right->value.property;
+    if (!left->value.property != !right->value.property)
+        mx_warn(r, left->value.property ? left->value : right->value);
+}
+
+static void visit_join(mx_rewriter *r, mx_scope *scope, sql_node *join)
+{
+    mx_columns *inputs = &scope->inputs;
+    const size_t left = inputs->count;
+    visit_table(r, scope, sql_member(join, "left"));
+    const size_t right = inputs->count;
+    visit_table(r, scope, sql_member(join, "right"));
+    mx_visit_other(r, scope, sql_member(join, "condition"));
+    for (const sql_node *each = sql_elements(join, "using_columns"); each; each = each->next) {
+        const char *name = sql_string(&r->tree, each);
+        merge_columns(r, mx_find_column(inputs, left, name), mx_find_column(inputs, right, name));
+    }
+    for (size_t i = right; i < inputs->count && sql_member_in(join, "ref_type", "NATURAL"); i++)
+        merge_columns(r, mx_find_column(inputs, left, inputs->items[i].name), &inputs->items[i]);
+    if (sql_member_in(join, "join_type", "SEMI ANTI"))
+        inputs->count = right;
+}
+
+/* DuckDB gives a repeated name in a subquery the suffix _1, _2 and so on. Only those of mixed columns matter here. */
+static const char *unique_name(mx_rewriter *r, const mx_columns *columns, size_t index)
+{
+    const mx_column *column = &columns->items[index];
+    size_t repeats = 0;
+    for (size_t i = 0; i < index && column->value.property; i++)
+        repeats += mx_same_name(columns->items[i].name, column->name);
+    return repeats ? sql_format(&r->tree, "%s_%zu", column->name, repeats) : column->name;
+}
+
+/* Adds its columns to the scope's inputs. It sees those that are there, as in a lateral join. */
+static void visit_table(mx_rewriter *r, mx_scope *scope, sql_node *table)
+{
+    const char *name = NULL, *alias = text_of(r, table, "alias");
+    mx_columns columns;
+    if (!table || sql_member_in(table, "type", "EMPTY"))
+        return;
+    if (sql_member_in(table, "type", "JOIN")) {
+        visit_join(r, scope, table);
+        return;
+    }
+    if (sql_member_in(table, "type", "BASE_TABLE")) {
+        name = text_of(r, table, "table_name");
+        columns = read_named_table(r, scope, name);
+    } else if (sql_member_in(table, "type", "TABLE_FUNCTION")) {
+        name = text_of(r, sql_member(table, "function"), "function_name");
+        columns = visit_table_function(r, scope, sql_member(table, "function"));
+    } else if (sql_member_in(table, "type", "SUBQUERY")) {
+        columns = mx_visit_query(r, scope, sql_member(sql_member(table, "subquery"), "node"));
+    } else {
+        columns = visit_other_table(r, scope, table);
+    }
+    rename_columns(r, &columns, sql_elements(table, "column_name_alias"));
+    for (size_t i = 0; i < columns.count; i++)
+        mx_add_column(r, &scope->inputs,
+                      (mx_column){.table = alias[0] ? alias : name,
+                                  .name = unique_name(r, &columns, i),
+                                  .value = columns.items[i].value,
+                                  .is_gap = columns.items[i].is_gap});
+}
+
+/* ---- select lists ---- */
+
+/* `entry` is a name, or an object with a table and a column. */
+static bool names_column(mx_rewriter *r, const sql_node *entry, const mx_column *column)
+{
+    const char *table = text_of(r, entry, "table");
+    const sql_node *name = sql_member(entry, "column");
+    return mx_same_name(sql_string(&r->tree, name ? name : entry), column->name) &&
+           (!table[0] || mx_same_name(table, column->table));
+}
+
+static bool is_excluded(mx_rewriter *r, const sql_node *star, const mx_column *column)
+{
+    static const char *const lists[] = {"exclude_list", "qualified_exclude_list"};
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        for (const sql_node *entry = sql_elements(star, lists[i]); entry; entry = entry->next)
+            if (names_column(r, entry, column))
+                return true;
+    return false;
+}
+
+static void visit_star(mx_rewriter *r, mx_scope *scope, sql_node *star)
+{
+    const char *table = text_of(r, star, "relation_name");
+    mx_columns replaced = {0};
+    const size_t first = scope->results.count;
+    for (sql_node *entry = sql_elements(star, "replace_list"); entry; entry = entry->next) {
+        sql_node *item = sql_member(entry, "value");
+        mx_add_column(r, &replaced,
+                      (mx_column){.name = text_of(r, entry, "key"), .value = mx_visit(r, scope, item), .item = item});
+    }
+    for (size_t i = 0; i < scope->inputs.count; i++) {
+        const mx_column *input = &scope->inputs.items[i];
+        if ((table[0] ? !mx_same_name(input->table, table) : input->is_merged) || is_excluded(r, star, input))
+            continue;
+        const mx_column *replacement = mx_find_column(&replaced, 0, input->name);
+        mx_column column = replacement ? *replacement : *input;
+        column.is_merged = false;
+        for (const sql_node *entry = sql_elements(star, "rename_list"); entry; entry = entry->next)
+            if (names_column(r, sql_member(entry, "key"), input))
+                column.name = text_of(r, entry, "value");
+        column.input = replacement ? NULL : input;
+        mx_add_column(r, &scope->results, column);
+    }
+    if (scope->results.count == first) /* the fields of a struct */
+        add_gap(r, &scope->results);
+}
+
+/* The name of an edited item must not show the macros. A call on a column alone keeps the column's spelling. */
+static const char *name_edited_item(mx_rewriter *r, const sql_node *item)
+{
+    const sql_node *argument = sql_elements(item, "arguments"), *column = sql_member(argument, "expression");
+    const uint64_t start = sql_number(sql_member(column, "query_location"));
+    const uint64_t length = sql_number(sql_member(column, "query_location_length"));
+    const bool is_plain_call = sql_member_in(item, "class", "FUNCTION") && !sql_member(item, "filter") &&
+                               !sql_member_in(item, "is_operator", "true") &&
+                               !sql_member_in(item, "distinct", "true") &&
+                               !sql_elements(sql_member(item, "order_bys"), "orders");
+    if (!is_plain_call || !sql_member_in(column, "class", "COLUMN_REF") || argument->next || start >= strlen(r->text))
+        return sql_default_name(&r->tree, item);
+    return sql_format(&r->tree, "%s(%.*s)", text_of(r, item, "function_name"), (int)length, r->text + start);
+}
+
+static void visit_item(mx_rewriter *r, mx_scope *scope, sql_node *item)
+{
+    if (sql_member_in(item, "class", "STAR") && !sql_member_in(item, "columns", "true")) {
+        visit_star(r, scope, item);
+        return;
+    }
+    sql_node *alias = sql_member(item, "alias");
+    scope->has_star = false;
+    mx_column column = {.name = sql_string(&r->tree, alias), .value = mx_visit(r, scope, item), .item = item};
+    column.is_gap = scope->has_star || sql_member_in(item, "function_name", "unnest unlist");
+    if (!column.name[0] && item->is_edited && alias && !scope->has_star) {
+        column.name = name_edited_item(r, item);
+        sql_replace(alias, sql_quote(&r->tree, column.name));
+    } else if (!column.name[0]) {
+        column.name = sql_member_in(item, "class", "COLUMN_REF") ? mx_last_name(r, item) : NULL;
+    }
+    mx_add_column(r, &scope->results, column);
+}
+
+/* ---- queries ---- */
+
+void mx_visit_groups(mx_rewriter *r, mx_scope *scope, sql_node *first_key)
+{
+    for (sql_node *key = first_key; key; key = key->next) {
+        const uint64_t reads = r->mixed_reads;
+        (void)mx_visit(r, scope, key);
+        r->has_groups = true;
+        r->equates_texts |= r->mixed_reads > reads || mx_key_position(key) > 0;
+    }
+}
+
+static void visit_select(mx_rewriter *r, mx_scope *scope, sql_node *select)
+{
+    visit_table(r, scope, sql_member(select, "from_table"));
+    for (sql_node *item = sql_elements(select, "select_list"); item; item = item->next)
+        visit_item(r, scope, item);
+    mx_visit_other(r, scope, sql_member(select, "where_clause"));
+    mx_visit_groups(r, scope, sql_elements(select, "group_expressions"));
+    r->equates_texts |= sql_member_in(select, "aggregate_handling", "FORCE_AGGREGATES"); /* GROUP BY ALL */
+    mx_visit_other(r, scope, sql_member(select, "qualify"));
+    for (const sql_node *key = sql_elements(select, "group_expressions"); key; key = key->next) {
+        mx_column *input = mx_find_column(&scope->inputs, 0, mx_last_name(r, key));
+        if (input)
+            input->is_grouped = true;
+    }
+    scope->prefers_results = true;
+    mx_visit_other(r, scope, sql_member(select, "having"));
+    scope->prefers_results = false;
+}
+
+/* Adds an operand of a set operation to the columns of the earlier ones. */
+static void unite_columns(mx_rewriter *r, mx_columns *all, const mx_columns *operand, bool by_name)
+{
+    for (size_t i = 0; i < operand->count; i++) {
+        const mx_column *column = &operand->items[i];
+        const mx_column *same = by_name ? mx_find_column(all, 0, column->name) : mx_column_at(all, i + 1);
+        if (same && !column->is_gap) {
+            all->items[same - all->items].value = mx_either(r, same->value, column->value);
+        } else if (by_name) {
+            mx_add_column(r, all, *column);
+        } else { /* the other columns cannot be paired */
+            mx_warn(r, mx_first_mixed(all));
+            mx_warn(r, mx_first_mixed(operand));
+            for (; i < all->count; i++)
+                all->items[i].value = mx_either(r, all->items[i].value, (mx_value){0});
+            return;
+        }
+    }
+}
+
+static void visit_set_operation(mx_rewriter *r, mx_scope *scope, sql_node *query)
+{
+    const sql_node *first = sql_elements(query, "children");
+    for (sql_node *operand = sql_elements(query, "children"); operand; operand = operand->next) {
+        const mx_columns columns = mx_visit_query(r, scope->outer, operand);
+        if (operand == first)
+            scope->results = columns;
+        else
+            unite_columns(r, &scope->results, &columns, sql_member_in(query, "setop_type", "UNION_BY_NAME"));
+    }
+    r->equates_texts |=
+        !sql_member_in(query, "setop_all", "true") || !sql_member_in(query, "setop_type", "UNION UNION_BY_NAME");
+}
+
+/* Its columns have the types of its first operand. */
+static void visit_recursion(mx_rewriter *r, mx_scope *scope, sql_node *query)
+{
+    mx_scope self = {.outer = scope->outer, .cte = text_of(r, query, "cte_name")};
+    self.results = mx_visit_query(r, scope->outer, sql_member(query, "left"));
+    rename_columns(r, &self.results, sql_elements(query, "aliases"));
+    const mx_columns step = mx_visit_query(r, &self, sql_member(query, "right"));
+    for (size_t i = 0; i < step.count; i++) {
+        const mx_column *start = mx_column_at(&self.results, i + 1);
+        if (!start || !start->value.property)
+            mx_warn(r, step.items[i].value);
+    }
+    r->equates_texts |= !sql_member_in(query, "union_all", "true");
+    scope->results = self.results;
+}
+
+/* Returns the scope in which all the query's CTEs are defined. */
+static const mx_scope *visit_ctes(mx_rewriter *r, const mx_scope *outer, const sql_node *query)
+{
+    for (sql_node *entry = sql_elements(sql_member(query, "cte_map"), "map"); entry; entry = entry->next) {
+        const sql_node *cte = sql_member(entry, "value");
+        mx_scope *scope = pf_arena_alloc(&r->tree.arena, 1, sizeof *scope);
+        if (!scope)
+            break; /* the arena remembers it */
+        *scope = (mx_scope){.outer = outer, .cte = text_of(r, entry, "key")};
+        scope->results = mx_visit_query(r, outer, sql_member(cte, "query_node"));
+        rename_columns(r, &scope->results, sql_elements(cte, "aliases"));
+        outer = scope;
+    }
+    return outer;
+}
+
+mx_columns mx_visit_query(mx_rewriter *r, const mx_scope *outer, sql_node *query)
+{
+    mx_scope scope = {.outer = visit_ctes(r, outer, query)};
+    sql_node *order = NULL;
+    if (sql_member_in(query, "type", "SELECT_NODE"))
+        visit_select(r, &scope, query);
+    else if (sql_member_in(query, "type", "SET_OPERATION_NODE"))
+        visit_set_operation(r, &scope, query);
+    else if (sql_member_in(query, "type", "RECURSIVE_CTE_NODE"))
+        visit_recursion(r, &scope, query);
+    else
+        add_gap(r, &scope.results);
+    for (sql_node *modifier = sql_elements(query, "modifiers"); modifier; modifier = modifier->next) {
+        if (sql_member_in(modifier, "type", "ORDER_MODIFIER")) {
+            order = modifier;
+        } else if (sql_member_in(modifier, "type", "DISTINCT_MODIFIER")) {
+            mx_visit_groups(r, &scope, sql_elements(modifier, "distinct_on_targets"));
+            r->equates_texts = true;
+        } else {
+            mx_visit_other(r, &scope, modifier);
+        }
+    }
+    if (order)
+        mx_visit_order(r, &scope, query, order);
+    return scope.results;
+}
