@@ -214,8 +214,11 @@ static sluice_status cast_foreign_types(query *q, sluice_error *err)
     for (uint32_t i = 0; i < q->count; i++) {
         const char *cast = q->layouts[i].cast;
         any |= cast != NULL;
-        PF_TRY(pf_buffer_append_format(&q->sql, err, "%s #%u%s%s", i ? "," : "SELECT", i + 1, cast ? "::" : "",
-                                       cast ? cast : ""));
+        PF_TRY(pf_buffer_append_text(&q->sql, i ? "," : "SELECT", err));
+        if (q->layouts[i].type == ST_LIST_OF(ST_JSON)) /* a cast would write its null items as NULL */
+            PF_TRY(pf_buffer_append_format(&q->sql, err, " to_json(#%u)", i + 1));
+        else
+            PF_TRY(pf_buffer_append_format(&q->sql, err, " #%u%s%s", i + 1, cast ? "::" : "", cast ? cast : ""));
     }
     PF_TRY(pf_buffer_append_text(&q->sql, " FROM", err));
     return any ? execute_around(q, "", err) : SLUICE_OK;
