@@ -6,8 +6,9 @@
  * scope waits at stage C, without gates. So a load that is still parsing obstructs nobody, and other tables go on.
  *
  * Invariants:
- *   1. A reservation costs time, and never decides an outcome. Every pass is arbitrated as if there were none, and a
- *      write that may have waited is judged as if it had begun afterwards (`deferred`).
+ *   1. Every pass is arbitrated as if there were no reservation, so none lets a stale plan commit. One can still change an
+ *      outcome: a write that may have waited is judged as if it had begun afterwards (`deferred`), so it plans again where it
+ *      would have failed with WRITE_CONFLICT (docs/reference/contract.md, Amendments).
  *   2. A write waits only while it holds no reservation, turn, gate or lock of a fold, and leads no commit queue. A holder therefore
  *      ignores other reservations. It took its own only when neither holder could make the other lose.
  *   3. Every reservation expires, after a few times its owner's lost pass. A stopped or dead owner costs no more.
