@@ -11,6 +11,7 @@
 #include "coord/targets/targets.h"
 #include "locks/held.h"
 #include "platform/join.h"
+#include "platform/test_switch.h"
 
 #define TURN_MS 2000
 
@@ -117,9 +118,24 @@ static sluice_status admit(co_run *run, sluice_error *err)
 
 /* ---- B to D ---- */
 
+/* In builds with failpoints, SLUICE_TEST_LATE_GENERATION=N makes an unconditional write that begins on generation N plan on the
+ * one before, as if N had been committed just after its pin. So one process can lose a real conflict. */
+static sluice_status miss_late_generation(co_run *run, sluice_error *err)
+{
+    const st_view *head = st_snapshot_view(run->write.base);
+    if ((int64_t)head->generation != pf_test_switch("SLUICE_TEST_LATE_GENERATION", -1) || run->pinned ||
+        !pf_id_is_nil(&run->request.if_head))
+        return SLUICE_OK;
+    const st_reach earlier = {head->incarnation, head->generation - 1, 0};
+    st_snapshot_close(run->write.base);
+    run->write.base = NULL;
+    return st_snapshot_open_commit(run->write.graph, &earlier, &run->write.base, err);
+}
+
 static sluice_status pin(co_run *run, sluice_error *err)
 {
     PF_TRY(st_snapshot_open_base(run->write.graph, run->request.branch, &run->write.base, err));
+    PF_TRY(miss_late_generation(run, err));
     if (st_snapshot_view(run->write.base)->incarnation != run->incarnation)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
     return SLUICE_OK;

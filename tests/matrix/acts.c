@@ -68,10 +68,11 @@ sluice_status matrix_perform(const matrix_writer *writer, load_fixture *f, st_gr
 {
     if (writer->run)
         return writer->run(f, graph, operation, err);
-    if (writer->staged)
-        assert_int_equal(setenv("SLUICE_NO_ATTACH", "1", 1), 0);
+    for (matrix_words pair = writer->environment; pair && *pair; pair += 2)
+        assert_int_equal(setenv(pair[0], pair[1], 1), 0);
     sluice_status status = run_words(f, graph, writer->words, operation, err);
-    assert_int_equal(unsetenv("SLUICE_NO_ATTACH"), 0);
+    for (matrix_words pair = writer->environment; pair && *pair; pair += 2)
+        assert_int_equal(unsetenv(pair[0]), 0);
     return status;
 }
 

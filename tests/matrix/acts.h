@@ -13,16 +13,23 @@ typedef sluice_status matrix_run(load_fixture *f, st_graph *graph, const pf_id *
 typedef const char *const *matrix_words; /* as in calls.h */
 #define MATRIX_WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
+typedef struct matrix_passages {
+    pf_failpoint point;
+    uint32_t count;
+} matrix_passages;
+
 typedef struct matrix_writer {
     const char *name;
     matrix_words words;
-    const matrix_words *script; /* prepares the graph; ends with NULL */
-    matrix_words dead;          /* recover, gc: this came before, and lost its process ... */
-    pf_failpoint dead_at;       /* ... there */
-    bool staged;                /* with SLUICE_NO_ATTACH */
-    bool settles;               /* in the end it is done, whatever happens */
-    bool follows;               /* something comes after its commit: without it, it is as new */
-    bool unseen;                /* it changes no row, branch or name */
+    const matrix_words *script;   /* prepares the graph; ends with NULL */
+    matrix_words dead;            /* recover, gc: this came before, and lost its process ... */
+    pf_failpoint dead_at;         /* ... there */
+    matrix_words environment;     /* names and values in turn, or NULL */
+    const matrix_passages *route; /* of an undisturbed run */
+    unsigned route_count;
+    bool settles; /* in the end it is done, whatever happens */
+    bool follows; /* something comes after its commit: without it, it is as new */
+    bool unseen;  /* it changes no row, branch or name */
     /* Of those in matrix_more only: */
     matrix_run *run;                  /* instead of words */
     void (*prepare)(load_fixture *f); /* what else comes before it */

@@ -106,6 +106,9 @@ class Cells(ProgramTest):
             windows[name] = max(int(count), windows.get(name, 0))
         return result, windows
 
+    def expect_route(self, writer, windows):
+        self.assertEqual({name: windows.get(name, 0) for name in writer.route}, writer.route, writer.name + " took another route")
+
     def template(self, writer):
         """What a reader says before and after a writer, the windows that it passes, and the intents that it finds."""
         if writer.name in self.made:
@@ -115,6 +118,7 @@ class Cells(ProgramTest):
         dead = len(self.probe())
         result, windows = self.traced(self.words(writer), writer.env)
         self.assertEqual(result.code, 0, writer.name + result.out + result.err)
+        self.expect_route(writer, windows)
         new = self.see(writer)
         self.assertEqual(new["said"], writer.after(old)["said"], writer.name)
         if writer.layout:

@@ -5,9 +5,11 @@
  * works, the same request again gives the first result or runs now, and nothing is left.
  *
  * A sample of the windows, a loss and a successor in turn for each; all of them with SLUICE_LONG=1.
+ * SLUICE_EVERY_DISK=NAME selects one writer.
  */
 #include "acts.h"
 #include "coord/recovery/recover.h"
+#include "every_disk.h"
 #include "tests/support/sample.h"
 #include <stdlib.h>
 #include <string.h>
@@ -135,6 +137,8 @@ static expected learn(const load_fixture *ready, const matrix_writer *writer, st
     e.before = matrix_see(&f);
     *ret_windows = (striker){.disk = f.disk};
     ASSERT_OK(run_watched(&f, writer, &operation, ret_windows, &err));
+    for (unsigned i = 0; i < writer->route_count; i++)
+        assert_int_equal(ret_windows->seen[writer->route[i].point], writer->route[i].count);
     e.after = matrix_see(&f);
     assert_int_equal(is_said(e.before, e.after), writer->unseen);
     pf_sim_disk_free(f.disk);
@@ -181,6 +185,8 @@ static void every_writer_that_loses_power_at_any_window_is_old_or_new(void **sta
     unsigned cells = 0;
     matrix_base(&base);
     for (unsigned i = 0; i < matrix_writer_count; i++) {
+        if (!every_disk_wanted(&matrix_writers[i]))
+            continue;
         unsigned own = run_writer(&base, &matrix_writers[i], i + cells);
         print_message("%s: %u cells\n", matrix_writers[i].name, own);
         cells += own;

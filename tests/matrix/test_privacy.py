@@ -63,6 +63,7 @@ class Privacy(Rules):
             self.prepare(writer)
         result, windows = self.traced(words, writer.env)
         self.succeeded(result)
+        self.expect_route(writer, windows)
         self.assertIn(CANARY + "name", self.done("schema", "show", "G").out)
         if writer.other:
             self.scan_error(self.run_program(*self.signed(writer, writer.other), env=writer.env))

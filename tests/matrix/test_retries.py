@@ -29,6 +29,11 @@ class Retries(Rules):
             return [*self.words(writer), "--if-head", self.commits(writer)[0]["commit"]]
         return self.words(writer)
 
+    def any_request(self, writer: Writer) -> list[str]:
+        """One that passes all the writer's windows. A conditional write never plans twice."""
+        plans_twice = writer.route.get("load.after_edits", 0) > 1
+        return self.request(writer, self.dice.random() < 0.5 and not plans_twice)
+
     def expect_receipt(self, first: Result, again: Result) -> None:
         for member in ("commit", "inserted", "updated", "deleted"):
             self.assertEqual(again.document.get(member), first.document.get(member), member)
@@ -98,7 +103,7 @@ class Retries(Rules):
             self.windows(writer, (*UNLOCKED, "prepare.", "arm.", "publish.", "branch.")) or ["volume.sync"]
         ):
             self.prepare(writer)
-            words = self.request(writer, self.dice.random() < 0.5)
+            words = self.any_request(writer)
             with self.subTest(window=window, words=words), self.stopped(words, window, writer.env) as resume:
                 with self.running(words, writer.env) as retry:
                     with contextlib.suppress(subprocess.TimeoutExpired):  # either order must give the same
@@ -114,7 +119,7 @@ class Retries(Rules):
         prefixes = ("prepare.", "arm.", "publish.", "finalize.", "purge.", "parts.", "branch.", "new_branch.", "gc.")
         for window in self.some_of(self.windows(writer, prefixes) or ["volume.sync"]):
             self.prepare(writer)
-            words = self.request(writer, self.dice.random() < 0.5)
+            words = self.any_request(writer)
             with self.subTest(window=window, words=words):
                 self.kill(words, window, writer.env)
                 self.expect_once(writer, self.done(*words, env=writer.env))

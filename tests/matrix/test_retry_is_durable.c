@@ -4,6 +4,7 @@
  */
 #include "acts.h"
 #include "adapters/mutate/mutate.h"
+#include "every_disk.h"
 #include "tests/support/aftermath.h"
 #include <stdlib.h>
 #include <string.h>
@@ -168,7 +169,7 @@ static void a_repeated_request_answers_from_durable_state(void **state)
     static const char *const more[] = {"upsert-row", "init", "backup", "backup-again"};
     unsigned wrong = 0;
     for (unsigned i = 0; i < matrix_writer_count; i++)
-        if (!matrix_writers[i].unseen && !matrix_writers[i].dead)
+        if (!matrix_writers[i].unseen && !matrix_writers[i].dead && every_disk_wanted(&matrix_writers[i]))
             wrong += retry_after_each_death(*state, &matrix_writers[i], &matrix_writers[i]);
     for (size_t i = 0; i < sizeof more / sizeof *more; i++)
         wrong += retry_after_each_death(*state, find_act(more[i]), find_act(more[i]));

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from writers import FILES, SCHEMA, SET_UP, WRITERS, Writer, nothing
+from writers import FILES, MANY, SCHEMA, SET_UP, WRITERS, Writer, nothing
 
 
 def words(line: Sequence[str]) -> str:
@@ -21,18 +21,26 @@ def file(name: str, content: "str | bytes") -> str:
     return '{"%s", (const uint8_t[]){%s}, %d}' % (name, ",".join(map(str, data)), len(data))
 
 
+def failpoint(name: str) -> str:
+    return "PF_FP_" + name.upper().replace(".", "_")
+
+
 def row(writer: Writer) -> str:
     members = {
         "name": json.dumps(writer.name),
         "words": words(writer.sends or writer.words),
         "script": "(const matrix_words[])" + script(writer.prepare),
-        "staged": int("SLUICE_NO_ATTACH" in writer.env),
         "settles": int(bool(writer.settles)),
         "follows": int(bool(writer.halfway)),
         "unseen": int(writer.does is nothing),
     }
     if writer.dead:
-        members.update(dead=words(writer.dead[0]), dead_at="PF_FP_" + writer.dead[1].upper().replace(".", "_"))
+        members.update(dead=words(writer.dead[0]), dead_at=failpoint(writer.dead[1]))
+    if writer.env and writer.env is not MANY:  # many small tasks would only multiply the disks to try
+        members["environment"] = words([word for pair in writer.env.items() for word in pair])
+    if writer.route:
+        passages = ", ".join(f"{{{failpoint(name)}, {count}}}" for name, count in writer.route.items())
+        members.update(route="(const matrix_passages[]){%s}" % passages, route_count=len(writer.route))
     return "{%s}" % ", ".join(f".{name} = {value}" for name, value in members.items())
 
 

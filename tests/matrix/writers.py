@@ -46,7 +46,7 @@ class Writer:
 
     def __init__(self, name, words, does, *, prepare=(), env=None, operation=True, pool=False, branches=("main",), settles=None,
                  commits=True, layout=None, dead=None, full=False, halfway=None, other=None, bad=None, declares=None, sends=None,
-                 steps=1):
+                 steps=1, route=None):
         self.name, self.words, self.does, self.prepare = name, words, does, prepare
         self.env = env or {}
         self.operation = operation  # takes --op-id
@@ -63,6 +63,7 @@ class Writer:
         self.declares = declares    # a text that it adds to the schema, without spaces
         self.sends = sends          # the command to which a Python method amounts: Python cannot run on the simulated disk
         self.steps = steps          # the most commits that it makes; the last has the operation id
+        self.route = route or {}    # failpoints, and how often an undisturbed run must pass each
 
     def changed(self, replacements):
         assert set(replacements) <= set(self.words), self.name
@@ -204,6 +205,13 @@ def mutating(file):
     return loading(file, "main.jsonl", "taken.jsonl")
 
 
+# Generation 3 updates a row of up.csv, and the load misses it at first. It plans twice, and checks all rows only once.
+REDOING = {"env": {"SLUICE_TEST_LATE_GENERATION": "3", "SLUICE_TEST_BULK": "1", "SLUICE_NO_RESERVATIONS": "1"},
+           "prepare": (("mutate", "G", "late.jsonl"),), "route": {"load.after_edits": 2, "load.before_key_check": 1}}
+FILES["late.jsonl"] = '{"op":"update","node":"P","key":1,"set":{"note":"late"}}\n'
+# A wide load stages no fragment. It takes no edges with a key, such as K's.
+WIDE = {"env": {"SLUICE_TEST_WIDE_TABLES": "1", "SLUICE_TEST_LARGE_SCHEMAS": "1"}, "prepare": OPEN,
+        "route": {"prepare.after_plan": 1, "load.before_fragment": 0}}
 MERGING = {"other": {"b": "c"}, "branches": ("main", "b")}
 
 WRITERS = [
@@ -214,6 +222,9 @@ WRITERS = [
            **loading("P=up.csv")),
     Writer("upsert-by-label", ("load", "G", ":P=up.csv", ":K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
            **loading(":P=up.csv")),
+    Writer("redo", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True, **REDOING,
+           **loading("P=up.csv")),
+    Writer("load-wide", ("load", "G", ":P=aged.csv"), both(insert_big, widen), pool=True, **WIDE, **loading(":P=aged.csv")),
     Writer("overwrite", ("load", "G", "P=over.csv", "--mode", "overwrite", "--workers", "2"), overwrite, pool=True, env=MANY,
            prepare=(("mutate", "G", "six.jsonl"),), other={"overwrite": "sync"}, bad={"P=over.csv": "P=two.csv"}),
     Writer("delete", ("load", "G", "P=six.csv", "--mode", "delete"), delete, pool=True, **loading("P=six.csv", "five.csv", "five.csv")),
