@@ -500,7 +500,8 @@ mx_value mx_visit(mx_rewriter *r, mx_scope *scope, sql_node *expression)
         visit_between(r, scope, expression);
     } else if (sql_member_in(expression, "class", "STAR")) {
         scope->has_star = true;
-        mx_warn(r, mx_first_mixed(&scope->inputs));
+        if (sql_member_in(expression, "columns", "true")) /* else it only selects, as in `* LIKE 'a%'` */
+            mx_warn(r, mx_first_mixed(&scope->inputs));
         visit_members(r, scope, expression);
     } else {
         visit_members(r, scope, expression);

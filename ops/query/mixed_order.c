@@ -64,10 +64,41 @@ static const mx_column *find_result(mx_rewriter *r, const mx_columns *results, c
     return mx_find_column(results, 0, name);
 }
 
-static void read_key(mx_rewriter *r, const mx_columns *results, bool is_select, sql_node *order, sort_keys *keys)
+/* The position of an edited select item that was written as `text`, in any operand of a set operation; or 0. */
+static size_t find_edited_item(mx_rewriter *r, const sql_node *query, const char *text)
 {
-    const sql_node *expression = sql_member(order, "expression"), *name = sql_elements(expression, "column_names");
-    const uint64_t position = mx_key_position(expression);
+    size_t position = 0;
+    for (const sql_node *each = sql_elements(query, "children"); each && position == 0; each = each->next)
+        position = find_edited_item(r, each, text);
+    if (position > 0)
+        return position;
+    for (const sql_node *item = sql_elements(query, "select_list"); item && !sql_member_in(item, "class", "STAR");
+         item = item->next) {
+        position++;
+        if (item->is_edited && mx_same_name(sql_default_name(&r->tree, item), text))
+            return position;
+    }
+    return 0;
+}
+
+/* The key of a set operation may repeat a select item. DuckDB cannot match an edited one, so the key becomes its position. */
+static uint64_t position_of_key(mx_rewriter *r, const sql_node *query, sql_node *key)
+{
+    if (!query->is_edited || !sql_member_in(query, "setop_type", "UNION EXCEPT INTERSECT") ||
+        sql_member_in(key, "class", "COLUMN_REF CONSTANT POSITIONAL_REFERENCE STAR"))
+        return mx_key_position(key);
+    const size_t position = find_edited_item(r, query, sql_default_name(&r->tree, key));
+    if (position > 0)
+        sql_replace(key, sql_position(&r->tree, position));
+    return position;
+}
+
+static void read_key(mx_rewriter *r, const mx_columns *results, const sql_node *query, sql_node *order, sort_keys *keys)
+{
+    sql_node *expression = sql_member(order, "expression");
+    const sql_node *name = sql_elements(expression, "column_names");
+    const bool is_select = sql_member_in(query, "type", "SELECT_NODE");
+    const uint64_t position = position_of_key(r, query, expression);
     sort_key key = {.order = order};
     if (is_all(expression) && !has_gap(results)) {
         for (size_t i = 0; i < results->count; i++)
@@ -190,15 +221,14 @@ static void sort_within(mx_rewriter *r, mx_scope *scope, const sql_node *select,
 
 void mx_visit_order(mx_rewriter *r, mx_scope *scope, sql_node *query, sql_node *order)
 {
-    const bool is_select = sql_member_in(query, "type", "SELECT_NODE");
     sort_keys keys = {0};
     for (sql_node *each = sql_elements(order, "orders"); each; each = each->next)
-        read_key(r, &scope->results, is_select, each, &keys);
+        read_key(r, &scope->results, query, each, &keys);
     if (keys.count == 0)
         return;
     if (should_sort_around(scope, query, &keys)) {
         sort_around(r, scope, query, order, &keys);
-    } else if (is_select) {
+    } else if (sql_member_in(query, "type", "SELECT_NODE")) {
         sort_within(r, scope, query, order, &keys);
     } else {
         for (size_t i = 0; i < keys.count; i++)
