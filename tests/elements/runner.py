@@ -143,6 +143,8 @@ class Run:
             outcome.changes = {name: getattr(receipt, name) for name in COUNTS if getattr(receipt, name)}
             if step.kind == "load" and step.options["mode"] in NET_COUNT_ONLY:
                 outcome.changes = {"net": receipt.inserted - receipt.deleted, "skipped": receipt.skipped}
+            if step.kind == "load" and step.options.get("dry_run"):
+                outcome.changes = {}  # its receipt counts the checked rows, not the changes
         elif step.kind == "statement":
             self.graph.query(step.text, branch=self.branch).all()
         elif step.kind == "embed":
