@@ -1,14 +1,16 @@
-"""One run of the part "labels". Prints a line for each measure.
+"""One run of the part "labels", or of the label sets of the part "elements". Prints a line for each measure.
 
     bench_labels.py facts GRAPH COUNT PER_COMMIT LABELS TYPES [shared]
     bench_labels.py load GRAPH COUNT LABELS TYPES
     bench_labels.py model GRAPH LABELS WRITES
+    bench_labels.py sets GRAPH NODES CONSTRAINT_IS_LAST
 """
 
 from __future__ import annotations
 
 import os
 import random
+import resource
 import statistics
 import sys
 import tempfile
@@ -109,11 +111,46 @@ def run_model(path: str, labels: int, writes: int) -> None:
         assert graph.query("MATCH (n) RETURN count(n)").single()[0] == 3 * labels + 2 * writes
 
 
+def processor_time() -> float:
+    return sum(sum(resource.getrusage(who)[:2]) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
+
+
+def run_sets(path: str, nodes: int, constraint_is_last: int) -> None:
+    """Nodes of one label in 32 sets, and eight relationships for each in 6 types. Times are processor time."""
+    dice, sets = random.Random(1), [f":Entity:K{k}{more}" for k in range(8) for more in ("", ":A", ":B", ":A:B")]
+    constraint = "CREATE CONSTRAINT FOR (e:Entity) REQUIRE e.name IS UNIQUE"
+    with sluice.Graph.create(path) as graph, tempfile.TemporaryDirectory(dir=os.path.dirname(path)) as directory:
+        def write(name: str, lines: list[str]) -> str:
+            with open(os.path.join(directory, name.replace(":", "_") + ".csv"), "w", encoding="utf-8") as file:
+                file.write("\n".join(lines) + "\n")
+            return file.name
+
+        node_files = {name: write(name, ["name", *(f"e{i}" for i in range(first, nodes, len(sets)))])
+                      for first, name in enumerate(sets)}
+        pairs = [f"e{dice.randrange(nodes)},e{dice.randrange(nodes)}" for _ in range(8 * nodes)]
+        edge_files = {f":R{kind}": write(f"R{kind}", ["from,to", *pairs[kind::6]]) for kind in range(6)}
+        began = processor_time()
+        if not constraint_is_last:
+            graph.query(constraint)
+        graph.load(node_files)
+        if constraint_is_last:
+            graph.query(constraint)
+        graph.load(edge_files, index=True)
+        show("load", "s", processor_time() - began)
+        show("files", "", sum(len(files) for _, _, files in os.walk(path)))
+        began, hops = processor_time(), "MATCH (:Entity {name: $name})-->()-->(b) RETURN count(b.name)"
+        reached = sum(graph.query(hops, {"name": f"e{i}"}).single()[0] for i in range(min(nodes, 1000)))
+        show("hops", "s", processor_time() - began)
+        show("answer of the hops", "", reached)
+
+
 if __name__ == "__main__":
     numbers = [int(argument) for argument in sys.argv[3:7]]
     if sys.argv[1] == "facts":
         run_facts(sys.argv[2], numbers[0], numbers[1], numbers[2], numbers[3], "shared" in sys.argv[7:])
     elif sys.argv[1] == "load":
         run_load(sys.argv[2], *numbers)
+    elif sys.argv[1] == "sets":
+        run_sets(sys.argv[2], *numbers)
     else:
         run_model(sys.argv[2], *numbers)

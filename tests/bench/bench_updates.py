@@ -1,4 +1,5 @@
-"""bench_updates.py GRAPH TYPE ROWS RATE: updates the age of a random row RATE times a second, until its input ends.
+"""bench_updates.py GRAPH TYPE ROWS RATE [PREFIX]: updates the age of a random row RATE times a second, until its input
+ends. With PREFIX, it upserts the row whose name is that text and a number.
 
 It prints "ready" after its first update, and at the end a JSON list of [began, ended, error code or null], with times
 of the monotonic clock. An update that is late is not made up for.
@@ -13,12 +14,14 @@ import time
 import sluice
 
 
-def main(path, type, rows, rate):
+def main(path, type, rows, rate, prefix=None):
     chance, updates, period = random.Random(1), [], 1 / float(rate)
     with sluice.Graph.open(path) as graph:
         while True:
             key = chance.randrange(int(rows))
             change = {"op": "update", "node": type, "key": key, "set": {"age": 200 + len(updates)}}
+            if prefix:
+                change.update(op="upsert", key={"name": f"{prefix}{key}"})
             began, code = time.monotonic(), None
             try:
                 graph.mutate([change])
