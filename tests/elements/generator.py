@@ -191,6 +191,7 @@ class History:
         values = self.choose_values(self.choose_columns(name))
         if name in ENDPOINTS:
             start, end = (self.choose_key(label, 1) for label in ENDPOINTS[name])
+            end = {"id": end} if name == "K" else end  # a bare number may be taken for an _id
             return {"op": "insert", "edge": f":{name}", "from": start, "to": end, "set": values}
         op = self.rng.choice(("insert", "upsert", "update", "delete"))
         record: Row = {"op": op, "node": name_of(self.choose_labels(name))}

@@ -257,7 +257,7 @@ def mutate(before: Graph, records: list[Row]) -> tuple[Graph, Effect]:
     graph, effect, seen, guarded = copy.deepcopy(before), Effect(), set(), set()
     for record in records:
         if "edge" in record:
-            endpoints = {side: record[side] for side in ("from", "to")}
+            endpoints = {"from": record["from"], "to": record["to"]["id"] if record["edge"] == ":K" else record["to"]}
             added = relationship_of(record["edge"][1:], {**endpoints, **record["set"]})
             graph.relationships.append(added)
             effect.counts["inserted"] += 1

@@ -118,6 +118,8 @@ class Run:
 
     def mutate(self, step: Step) -> sluice.Receipt:
         text = re.sub(r'(?<=")(:\w+)+(?=")', lambda label: self.name_of(label[0]), "\n".join(step.records))
+        if not self.mode.is_open:  # an object tells a number from an _id, but a key of one property takes none
+            text = re.sub(r'("(?:from|to)": )\{"\w+": (\d+)\}', r"\1\2", text)
         return self.graph.mutate(text, branch=self.branch, workers=self.workers)
 
     def embed(self, label: str, vector: str, source: str) -> None:
