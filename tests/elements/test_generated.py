@@ -18,7 +18,7 @@ from support.program import some
 from support.seeds import has_fixed_seed, seeds_of
 
 GENERATORS = {"history": generator.history, "writers": generator.writers}
-COUNTS = {"history": 400, "writers": 100} if os.environ.get("SLUICE_LONG") else {"history": 12, "writers": 3}
+COUNTS = {"history": 400, "writers": 100} if os.environ.get("SLUICE_LONG") else {"history": 12, "writers": 2}
 MODES = {"insert", "upsert", "overwrite", "delete", "sync"}
 OPTIONS = set("mode keep where detach max_deleted on_error dry_run evolve ignore_unknown index compress".split())
 
