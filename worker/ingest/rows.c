@@ -308,29 +308,13 @@ sluice_status wk_rows_datum(wk_rows *rows, const wk_target *target, const wk_slo
     return SLUICE_OK;
 }
 
-/* A declared spelling goes first. Beside it, a number has no other form, and a date still has its standard one. */
 static sluice_status parse_spelled(wk_rows *rows, const wk_target *target, st_type type, const char *text,
                                    size_t length, st_datum *ret_value, sluice_error *err)
 {
     const wk_spelling *spelling = target->spelled ? &target->spelling : &rows->input->dialect->spelling;
-    bool declared = wk_spelling_applies(spelling, type);
-    char spelled[WK_SPELLED_MAX], shown[WK_SHOWN_ROOM];
 
-    if (!declared && st_datum_parse(type, target->style, text, length, &rows->room, ret_value, err) == SLUICE_OK)
-        return SLUICE_OK;
-    bool untyped = rows->input->format->has_header; /* other formats have numbers and bools of their own */
-    bool integer = type >= ST_INT32 && type <= ST_UINT64;
-    size_t size =
-        declared || untyped || integer || type == ST_TIMESTAMP ? wk_respell(spelling, type, text, length, spelled) : 0;
-    if (size && st_datum_parse(type, target->style, spelled, size, &rows->room, ret_value, NULL) == SLUICE_OK)
-        return SLUICE_OK;
-    if (!declared)
-        return err->code;
-    if (!size && !st_type_is_number(type) &&
-        st_datum_parse(type, target->style, text, length, &rows->room, ret_value, NULL) == SLUICE_OK)
-        return SLUICE_OK;
-    return pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a value is not of its column's type",
-                           "%s is not a %s in the declared format", wk_shown(text, length, shown), st_type_name(type));
+    return wk_parse_spelled(spelling, rows->input->format->has_header, type, target->style, (st_datum){text, length},
+                            &rows->room, ret_value, err);
 }
 
 /* A list of strings as an export writes it, if an item has U+0000, which the usual parser refuses. */

@@ -3,6 +3,7 @@
 #include "platform/date_format.h"
 #include "store/format/utf8.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/fault.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -167,6 +168,31 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
     if (st_ascii_is(out + sign, length - sign, "inf") || st_ascii_is(out, length, "nan"))
         return sign + put(out + sign, (out[sign] | 32) == 'i' ? "Infinity" : "NaN");
     return spelling->decimal_comma ? by_comma(out, sign) : 0;
+}
+
+/* A declared spelling goes first. Beside it, a number has no other form, and a date still has its standard one. */
+sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_type type, st_text_style style,
+                               st_datum text, st_datum_room *room, st_datum *ret_value, sluice_error *err)
+{
+    const bool declared = wk_spelling_applies(spelling, type), integer = type >= ST_INT32 && type <= ST_UINT64;
+    char spelled[WK_SPELLED_MAX], shown[WK_SHOWN_ROOM];
+    sluice_status status = SLUICE_OK;
+
+    if (!declared && (status = st_datum_parse(type, style, text.bytes, text.length, room, ret_value, err)) == SLUICE_OK)
+        return SLUICE_OK;
+    const size_t size = declared || untyped || integer || type == ST_TIMESTAMP
+                            ? wk_respell(spelling, type, text.bytes, text.length, spelled)
+                            : 0;
+    if (size && st_datum_parse(type, style, spelled, size, room, ret_value, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    if (!declared)
+        return status;
+    if (!size && !st_type_is_number(type) &&
+        st_datum_parse(type, style, text.bytes, text.length, room, ret_value, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    return pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a value is not of its column's type",
+                           "%s is not a %s in the declared format", wk_shown(text.bytes, text.length, shown),
+                           st_type_name(type));
 }
 
 /* For a date whose order is beyond doubt. */

@@ -5,7 +5,7 @@
 #ifndef WORKER_INGEST_SPELLING_H
 #define WORKER_INGEST_SPELLING_H
 
-#include "store/arrow/type.h"
+#include "store/value/value.h"
 
 #define WK_SPELLED_MAX 128
 
@@ -19,6 +19,10 @@ typedef struct wk_spelling { /* what the user declared; zero: nothing */
 bool wk_spelling_applies(const wk_spelling *spelling, st_type type);
 /* Returns the length of the translation; 0 if there is none. */
 size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, size_t length, char out[WK_SPELLED_MAX]);
+/* Reads a value of a load or a mutation, as st_datum_parse does, but also in the spellings. `untyped`: the text is a cell of a format
+ * such as CSV, which has no numbers and bools of its own. */
+sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_type type, st_text_style style,
+                               st_datum text, st_datum_room *room, st_datum *ret_value, sluice_error *err);
 bool wk_date_format_is_valid(const char *format);
 /* In a column that is not text: \N, NULL or NA without quotes, or nothing within quotes. */
 bool wk_is_null_word(const char *text, size_t length, bool quoted);
