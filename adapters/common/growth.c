@@ -19,3 +19,15 @@ sluice_status ad_stage_growth(co_write *write, st_schema *grown, sluice_error *e
         return st_schema_identity(grown, &write->delta.new_schema, err);
     return st_graph_store_grown_schema(write->graph, grown, &write->delta.new_schema, err);
 }
+
+sluice_status ad_plan_grown(co_write *write, st_schema *grown, ad_plan_fn *plan, void *context, sluice_error *err)
+{
+    st_snapshot *base = write->base, *recast = NULL;
+    PF_TRY(ad_stage_growth(write, grown, err));
+    PF_TRY(st_snapshot_recast(base, grown, &recast, err));
+    write->base = recast;
+    const sluice_status status = plan(context, write, err);
+    write->base = base;
+    st_snapshot_close(recast);
+    return status;
+}

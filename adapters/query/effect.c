@@ -15,9 +15,16 @@
 #include "store/read/key_text.h"
 #include "store/rules/rule_check.h"
 
-static sluice_status plan_rows(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
-                               sluice_error *err)
+typedef struct effect_rows {
+    const qy_effect *effect;
+    const co_caller *pool;
+    st_watch watch;
+} effect_rows;
+
+static sluice_status plan_rows(void *context, co_write *write, sluice_error *err)
 {
+    const effect_rows *rows = context;
+    const qy_effect *effect = rows->effect;
     static const mut_op ops[] = {
         [QY_WRITE_DELETE] = MUT_DELETE, [QY_WRITE_UPDATE] = MUT_UPDATE, [QY_WRITE_INSERT] = MUT_INSERT};
     mut_typed *records;
@@ -39,7 +46,7 @@ static sluice_status plan_rows(co_write *write, const qy_effect *effect, const c
                                  .set = cells,
                                  .set_count = row->field_count};
     }
-    return mut_plan_typed(write, records, (uint32_t)effect->writes.count, pool, watch, err);
+    return mut_plan_typed(write, records, (uint32_t)effect->writes.count, rows->pool, rows->watch, err);
 }
 
 static sluice_status add_read(co_write *write, const qy_probe *probe, sluice_error *err)
@@ -126,28 +133,18 @@ static sluice_status check_new_tuples(const co_write *write, st_schema *grown, s
     return SLUICE_OK;
 }
 
-static sluice_status plan_with_schema(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
-                                      sluice_error *err)
+static sluice_status plan_with_schema(co_write *write, effect_rows *rows, sluice_error *err)
 {
-    st_snapshot *base = write->base, *recast = NULL;
-    sluice_status status;
-    PF_TRY(st_snapshot_recast(base, effect->schema, &recast, err));
-    PF_GOTO(status, done, ad_stage_growth(write, effect->schema, err));
-    write->base = recast;
-    status = plan_rows(write, effect, pool, watch, err);
-    write->base = base;
-done:
-    st_snapshot_close(recast);
-    PF_TRY(status);
-    PF_TRY(check_new_tuples(write, effect->schema, watch, err));
+    PF_TRY(ad_plan_grown(write, rows->effect->schema, plan_rows, rows, err));
+    PF_TRY(check_new_tuples(write, rows->effect->schema, rows->watch, err));
     return ad_gate_schema(write, err);
 }
 
 sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
                              sluice_error *err)
 {
-    PF_TRY(effect->schema ? plan_with_schema(write, effect, pool, watch, err)
-                          : plan_rows(write, effect, pool, watch, err));
+    effect_rows rows = {effect, pool, watch};
+    PF_TRY(effect->schema ? plan_with_schema(write, &rows, err) : plan_rows(&rows, write, err));
     for (size_t i = 0; i < effect->probes.count; i++)
         PF_TRY(add_read(write, &effect->probes.items[i], err));
     const st_schema *schema = st_snapshot_view(write->base)->schema;
