@@ -7,6 +7,7 @@
 #include "platform/digest.h"
 #include "store/arrow/list.h"
 #include "store/value/scalar.h"
+#include <float.h>
 #include <math.h>
 
 #define HEAD 5u
@@ -62,6 +63,8 @@ static sluice_status normalize(size_t at, bool exact, pf_buffer *bytes, sluice_e
     size_t length = bytes->length - at;
     __int128 digits[2] = {0, 1};
     double real = 0;
+    if (exact && !point && length <= DBL_DIG && (length != 2 || memcmp(text, "-0", 2) != 0))
+        return SLUICE_OK; /* a float holds this integer, and prints it as it is */
     while (exact && point && text + length > point && (text[length - 1] == '0' || text[length - 1] == '.'))
         length--;
     bytes->length = at + length;
