@@ -2,9 +2,9 @@
  * The job of a mutation: one plan at a time (adapters/mutate/mutate.h).
  */
 #include "adapters/common/growth.h"
+#include "adapters/mutate/mutate_bind.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "adapters/mutate/mutate_input.h"
-#include "adapters/mutate/mutate_names.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
 #include "store/format/json.h"
@@ -38,13 +38,18 @@ done:
     return status;
 }
 
-static sluice_status begin_plan(mut_job *job, co_write *write, sluice_error *err)
+static void begin_job(mut_job *job, co_write *write)
 {
     mut_model_free(job);
     job->write = write;
     job->graph = write->graph;
     job->id_base = pf_xxh64_of(write->request->operation.bytes, sizeof write->request->operation.bytes);
     job->schema = st_snapshot_view(write->base)->schema;
+}
+
+static sluice_status begin_plan(mut_job *job, co_write *write, sluice_error *err)
+{
+    begin_job(job, write);
     /* A recast base's schema may not outlive the plan. */
     return mut_model_make(job, write->base->recast ? NULL : st_snapshot_view(write->base)->schema, err);
 }
@@ -79,12 +84,9 @@ sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *p
     bool large = false;
     PF_TRY(begin_plan(job, write, err));
     PF_TRY(mut_check_large(job, &large, err));
-    if (!job->text->typed && job->text->count > CO_MUTATE_RECORDS_MAX)
-        mut_fault(job, job->text->count, SLUICE_RESOURCE_LIMIT, "a file has at most %u mutations",
-                  CO_MUTATE_RECORDS_MAX);
     if (!large)
         PF_TRY(plan_in_one_model(job, err));
-    if (large ? !mut_failed(job) : mut_is_outgrown(job)) {
+    if (large || mut_is_outgrown(job)) {
         PF_TRY(begin_plan(job, write, err));
         PF_TRY(mut_plan_in_batches(job, pool, err));
     }
@@ -96,55 +98,50 @@ sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *p
     return write->delta.edit_count > 0 ? mut_add_gates(job, err) : SLUICE_OK;
 }
 
-static sluice_status plan_resolved(mut_input *input, co_write *write, mut_resolved *resolved, sluice_error *err)
+static sluice_status plan_rows(void *context, co_write *write, sluice_error *err)
 {
-    st_snapshot *base = write->base, *recast = NULL;
-    co_read_set_free(&write->reads); /* batches may have left sets and files */
-    st_changes_free(&write->delta.changes);
-    write->plan_number++;
-    if (resolved->grown) {
-        PF_TRY(ad_stage_growth(write, resolved->grown, err));
-        PF_TRY(st_snapshot_recast(base, resolved->grown, &recast, err));
-        write->base = recast;
-    }
-    input->job.text = &resolved->text;
-    const sluice_status status =
-        mut_plan_records(&input->job, write, &input->options->pool, display_name(input->options), err);
-    input->job.text = &input->text;
-    write->base = base;
-    st_snapshot_close(recast);
-    PF_TRY(status);
-    if (write->delta.edit_count == 0)
-        write->delta.new_schema = (pf_sha256){0};
-    for (; resolved->reads.count > 0; resolved->reads.count--)
-        PF_TRY(co_read_set_add(&write->reads, &resolved->reads.reads[resolved->reads.count - 1], err));
+    mut_input *input = context;
+    return mut_plan_records(&input->job, write, &input->options->pool, display_name(input->options), err);
+}
+
+/* Rows that do not change need no growth, so such a plan keeps the base's schema. */
+static sluice_status plan_with_growth(mut_input *input, co_write *write, st_schema *grown, sluice_error *err)
+{
+    if (input->is_guest)
+        return pf_fail(err, SLUICE_USAGE, "a commit with a new schema joins no group");
+    PF_TRY(ad_plan_grown(write, grown, plan_rows, input, err));
+    if (write->delta.edit_count > 0)
+        return ad_gate_schema(write, err);
+    write->delta.new_schema = (pf_sha256){0};
     return SLUICE_OK;
 }
 
-static sluice_status resolve_and_plan(mut_input *input, co_write *write, sluice_error *err)
+static sluice_status plan_text(mut_input *input, co_write *write, mut_bound *bound, sluice_error *err)
 {
-    mut_resolved resolved = {0};
-    pf_error_clear(err);
-    sluice_status status = mut_resolve(&input->job, &resolved, err);
-    if (status == SLUICE_OK && mut_failed(&input->job))
-        status = wk_fault_fail(&input->job.fault, display_name(input->options), err);
-    else if (status == SLUICE_OK && resolved.grown && input->is_guest)
-        status = pf_fail(err, SLUICE_USAGE, "a commit with a new schema joins no group");
-    else if (status == SLUICE_OK)
-        status = plan_resolved(input, write, &resolved, err);
-    mut_resolved_free(&resolved);
-    return status;
+    mut_job *job = &input->job;
+    mut_text *text = &input->text;
+    job->text = text;
+    begin_job(job, write);
+    PF_TRY(mut_split(text, err));
+    if (text->count > CO_MUTATE_RECORDS_MAX) {
+        mut_fault(job, text->count, SLUICE_RESOURCE_LIMIT, "a file has at most %u mutations", CO_MUTATE_RECORDS_MAX);
+        return wk_fault_fail(&job->fault, display_name(input->options), err);
+    }
+    PF_TRY(mut_bind(job, text, bound, err));
+    PF_TRY(bound->grown ? plan_with_growth(input, write, bound->grown, err) : plan_rows(input, write, err));
+    for (; bound->reads.count > 0; bound->reads.count--) /* the write takes them over */
+        PF_TRY(co_read_set_add(&write->reads, &bound->reads.reads[bound->reads.count - 1], err));
+    return SLUICE_OK;
 }
 
 sluice_status mut_plan(void *context, co_write *write, sluice_error *err)
 {
     mut_input *input = context;
-    input->job.text = &input->text;
-    if (!input->text.lines)
-        PF_TRY(mut_split(&input->text, err));
-    const sluice_status status =
-        mut_plan_records(&input->job, write, &input->options->pool, display_name(input->options), err);
-    return mut_failed(&input->job) && status == input->job.fault.code ? resolve_and_plan(input, write, err) : status;
+    mut_bound bound = {0};
+    const sluice_status status = plan_text(input, write, &bound, err);
+    input->text.bound = NULL;
+    mut_bound_free(&bound);
+    return status;
 }
 
 void mut_input_free(mut_input *input)

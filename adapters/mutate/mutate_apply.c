@@ -50,7 +50,7 @@ static sluice_status insert(mut_job *job, const mut_record *record, sluice_error
         object->row_id = record->new_id;
         for (uint32_t end = 0; end < record->type->ends && !mut_failed(job); end++) {
             object->values[end] = st_builder_length(record->type->pool[end]);
-            PF_TRY(job->text->source->add_end(job, record, end, record->type->pool[end], err));
+            PF_TRY(mut_add_end(job, record, end, record->type->pool[end], err));
         }
     }
     if (mut_failed(job))
@@ -179,11 +179,12 @@ static sluice_status apply(mut_job *job, const mut_record *record, sluice_error 
 
 sluice_status mut_apply(mut_job *job, uint32_t record, sluice_error *err)
 {
-    mut_record parsed;
+    const mut_source *source = job->text->source;
+    st_datum keys[ST_KEY_LEAVES_MAX];
+    mut_record read;
     job->record = record;
-    sluice_status status = job->text->source->read(job, &parsed, err);
-    if (status == SLUICE_OK && !mut_failed(job))
-        status = apply(job, &parsed, err);
-    st_tree_free(parsed.tree);
-    return status;
+    PF_TRY(source->read_identity(job, &read, keys, err));
+    if (!mut_failed(job) && source->read_values)
+        PF_TRY(source->read_values(job, &read, err));
+    return mut_failed(job) ? SLUICE_OK : apply(job, &read, err);
 }

@@ -54,7 +54,7 @@ sluice_status mut_check_large(mut_job *job, bool *ret_large, sluice_error *err);
 /* Fills the write's edits, change sets and reads, or notes a fault. */
 sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_error *err);
 
-/* Sets bulk->batches and the lines' `next` and `place`, for the records before the first that cannot be parsed. */
+/* Sets bulk->batches and the lines' `next` and `place`, for the records before the first whose identity is a fault. */
 sluice_status mut_deal(mut_bulk *bulk, sluice_error *err);
 /* Adds the edges of detached nodes to the deleted rows, declares them, and sets every deleted_ids. */
 sluice_status mut_cascade(mut_bulk *bulk, sluice_error *err);

@@ -39,9 +39,8 @@ static sluice_status check_narrow(mut_job *job, bool *ret_narrow, sluice_error *
     *ret_narrow = true;
     for (job->record = 1; job->record <= job->text->count && *ret_narrow; job->record++) {
         mut_record record;
-        const sluice_status status = job->text->source->read(job, &record, err);
-        st_tree_free(record.tree);
-        PF_TRY(status);
+        st_datum keys[ST_KEY_LEAVES_MAX];
+        PF_TRY(job->text->source->read_identity(job, &record, keys, err));
         if (!mut_failed(job) && !named[record.type - job->types]) {
             named[record.type - job->types] = true;
             tables++;
@@ -67,12 +66,6 @@ sluice_status mut_check_large(mut_job *job, bool *ret_large, sluice_error *err)
     return bytes > pf_memory_part(MODEL_PART, 0, UINT64_MAX) ? SLUICE_OK : check_narrow(job, ret_large, err);
 }
 
-typedef struct record_key {
-    uint64_t hash;
-    uint32_t type;
-    uint32_t present; /* 0: the record inserts a row without a key */
-} record_key;
-
 typedef struct open_batch {
     uint32_t index, records, bytes;
 } open_batch;
@@ -88,76 +81,34 @@ typedef struct dealer {
 
 /* ---- hashing ---- */
 
-static sluice_status hash_record(mut_job *job, record_key *ret_key, sluice_error *err)
+static sluice_status deal_record(dealer *deal, sluice_error *err)
 {
-    mut_record record;
-    sluice_status status = job->text->source->read(job, &record, err);
-    if (status == SLUICE_OK && !mut_failed(job)) {
-        *ret_key = (record_key){.type = (uint32_t)(record.type - job->types),
-                                .present = record.op != MUT_INSERT || record.type->key_count > 0};
-        if (ret_key->present)
-            status = mut_hash_key(job, &record, &ret_key->hash, err);
-    }
-    st_tree_free(record.tree);
-    return status;
-}
-
-static sluice_status hash_records(void *context, co_task *task, sluice_error *err)
-{
-    const dealer *deal = context;
-    mut_job job;
-    uint32_t count = 0;
-    record_key *keys = malloc(deal->each * sizeof *keys);
-    if (!keys)
-        return pf_fail_memory(err);
-    sluice_status status = mut_begin_task(deal->bulk, task, &job, err);
-    job.record = task->index * deal->each + 1;
-    for (; status == SLUICE_OK && count < deal->each && job.record <= job.text->count; count++, job.record++) {
-        PF_GOTO(status, done, hash_record(&job, &keys[count], err));
-        if (mut_failed(&job))
-            break;
-        if ((count + 1) % ST_WATCH_ROWS == 0)
-            status = st_watch_step(task->watch, ST_WATCH_ROWS / 2, err);
-    }
-    if (status == SLUICE_OK)
-        status = co_put(&task->result, keys, count * sizeof *keys, err);
-    if (status == SLUICE_OK)
-        status = co_put(&task->result, &job.fault, sizeof job.fault, err);
-done:
-    mut_model_free(&job);
-    free(keys);
-    return status;
-}
-
-static sluice_status deal_record(dealer *deal, const record_key *key, sluice_error *err)
-{
+    mut_job *job = deal->bulk->job;
     pf_buffer *batches = &deal->bulk->batches;
+    st_datum keys[ST_KEY_LEAVES_MAX];
+    mut_record record;
+    uint64_t hash = 0;
+    PF_TRY(job->text->source->read_identity(job, &record, keys, err));
+    if (mut_failed(job))
+        return SLUICE_OK;
+    const bool has_key = record.op != MUT_INSERT || record.type->key_count > 0;
+    if (has_key)
+        PF_TRY(mut_hash_key(job, &record, &hash, err));
+    if (mut_failed(job))
+        return SLUICE_OK;
+    const uint32_t type = (uint32_t)(record.type - job->types);
     mut_line *line = &deal->lines[++deal->dealt];
-    open_batch *batch = &deal->open[key->type];
+    open_batch *batch = &deal->open[type];
     if (batch->records == 0 || batch->records == deal->each || batch->bytes >= BATCH_BYTES) {
         *batch = (open_batch){.index = (uint32_t)(batches->length / sizeof(mut_batch))};
-        PF_TRY(pf_buffer_append(batches, &(mut_batch){.type = key->type}, sizeof(mut_batch), err));
+        PF_TRY(pf_buffer_append(batches, &(mut_batch){.type = type}, sizeof(mut_batch), err));
     }
     batch->records++;
     batch->bytes += line->length;
     line->next = batch->index;
     line->place = MUT_NOT_JOINED;
-    return key->present ? st_sorter_add(deal->sorter, key->type, &key->hash, 1, deal->dealt, err) : SLUICE_OK;
+    return has_key ? st_sorter_add(deal->sorter, type, &hash, 1, deal->dealt, err) : SLUICE_OK;
 }
-
-static sluice_status collect_keys(void *context, uint32_t index, co_result *result, sluice_error *err)
-{
-    dealer *deal = context;
-    const co_result item = co_take(result);
-    const record_key *keys = (const void *)item.data;
-    (void)index;
-    for (size_t i = 0; i < item.length / sizeof *keys && !mut_failed(deal->bulk->job); i++)
-        PF_TRY(deal_record(deal, &keys[i], err));
-    mut_take_fault(result, &deal->bulk->job->fault);
-    return SLUICE_OK;
-}
-
-static const co_task_phase hashing = {"keys", hash_records, collect_keys, .worker_work = MUT_WORKER_RECORDS};
 
 /* ---- joining ---- */
 
@@ -217,8 +168,11 @@ done:
 static sluice_status deal_all(dealer *deal, sluice_error *err)
 {
     mut_job *job = deal->bulk->job;
-    const co_tasks tasks = {&hashing, deal, (job->text->count - 1) / deal->each + 1, job->text->count};
-    PF_TRY(co_write_tasks(job->write, deal->bulk->pool, job->watch, &tasks, err));
+    for (job->record = 1; job->record <= job->text->count && !mut_failed(job); job->record++) {
+        PF_TRY(deal_record(deal, err));
+        if (job->record % ST_WATCH_ROWS == 0)
+            PF_TRY(st_watch_step(job->watch, ST_WATCH_ROWS / 2, err));
+    }
     for (uint32_t i = 0; i < job->type_count; i++) {
         st_table_reader *reader = NULL;
         if (deal->open[i].records == 0)

@@ -1,9 +1,7 @@
 /*
  * The inside of mutations: a model of the objects that records name, in memory, on top of one pinned base.
  *
- *   mutate_record.c  the JSON source: the lines of a text, and what one asks for
- *   mutate_json.c    its keys, values and conditions
- *   mutate_names.h   labels and unique values instead of types and keys
+ *   mutate_bind.h    the source of JSON records, and their binding to tables and keys
  *   mutate_typed.c   the source of typed records
  *   mutate_model.c   types, keys, objects: found in the base, or new
  *   mutate_value.c   faults, and the values of objects
@@ -47,34 +45,24 @@ typedef struct mut_line {
     uint64_t place; /* of the only row of the base with the hash of its key; ST_NOWHERE; else MUT_NOT_JOINED */
 } mut_line;
 
-/* A form of records. Each part is converted when the model needs it, which sets the order of faults: a key's before a
- * missing row's, and none in the values of a skipped record. */
+/* A form of records. Each function is for job->record. */
 typedef struct mut_source {
-    /* Fills in job->record and sets its type up. The caller frees the record's tree, also on failure. */
-    sluice_status (*read)(mut_job *job, mut_record *ret_record, sluice_error *err);
-    /* Appends a member of the type's own key, or else the row id, to a builder. */
-    sluice_status (*add_key)(mut_job *job, const mut_record *record, uint32_t member, st_column_builder *builder,
-                             sluice_error *err);
-    sluice_status (*add_end)(mut_job *job, const mut_record *record, uint32_t end, st_column_builder *builder,
-                             sluice_error *err);
+    /* Fills in all but the record's values and sets its type up, or notes a fault. Its keys may be in `room`. */
+    sluice_status (*read_identity)(mut_job *job, mut_record *ret_record, st_datum room[ST_KEY_LEAVES_MAX],
+                                   sluice_error *err);
+    /* Adds `set` and `condition`, which last until the next call. NULL if the source has none. */
+    sluice_status (*read_values)(mut_job *job, mut_record *record, sluice_error *err);
     /* Appends each value that the record sets to its pool, and calls mut_assign. */
     sluice_status (*set)(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err);
 } mut_source;
-extern const mut_source mut_json_source;
-
-typedef enum mut_naming {
-    MUT_BY_TYPE,
-    MUT_BY_ALIAS, /* the name that a type would have; the record may use properties without a column */
-    MUT_BY_LABEL  /* and no inferred column converts its values */
-} mut_naming;
 
 typedef struct mut_text { /* the records of a mutation */
     const mut_source *source;
     const mut_typed *typed; /* instead of `bytes` */
     const char *bytes;
     size_t length;
-    mut_line *lines;    /* of each record, from 1 */
-    mut_naming *naming; /* for each record of a resolved text */
+    const struct mut_bound *bound; /* of `bytes`, during a plan */
+    mut_line *lines;               /* of each record, from 1 */
     uint32_t count;
 } mut_text;
 
@@ -94,10 +82,9 @@ struct mut_record {
     uint32_t number; /* from 1 */
     mut_type *type;
     bool detach, absent, present;
-    uint64_t new_id; /* the row id of an insert without a key; 0: the commit assigns it */
-    /* Of a line of JSON: */
-    st_tree *tree;
-    const st_node *key, *from, *to, *row_id, *set, *condition; /* condition: "if", "equals" */
+    uint64_t new_id;                /* the row id of an insert without a key; 0: the commit assigns it */
+    const st_datum *key, *ends[2];  /* as in mut_typed */
+    const st_node *set, *condition; /* of a line of JSON; condition: "if" or "equals" */
 };
 
 struct mut_object {
@@ -159,7 +146,8 @@ struct mut_job {
     mut_type *types;
     struct mut_chunk *chunks; /* hold the objects; the newest first */
     uint32_t type_count;
-    uint32_t record; /* at hand */
+    uint32_t record;  /* at hand */
+    pf_arena scratch; /* for the record at hand */
     uint32_t stamp;
     wk_fault fault; /* the least so far */
     bool fault_is_newest;
@@ -201,11 +189,8 @@ sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *p
 bool mut_needs_edits(const mut_job *job); /* a dry run makes them only if rules are checked on them */
 sluice_status mut_apply(mut_job *job, uint32_t record, sluice_error *err);
 
-/* ---- mutate_record.c, mutate_json.c ---- */
+/* ---- mutate_json.c ---- */
 
-/* Sets the text's source and its lines, which the caller frees. It stops one record beyond the limit. */
-sluice_status mut_split(mut_text *text, sluice_error *err);
-sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error *err); /* mut_source.read */
 /* Do the properties of the object (as it is now) have these values? A fault where a name or value is none. */
 sluice_status mut_condition(mut_job *job, mut_object *object, const st_node *members, bool *ret_holds,
                             sluice_error *err);
@@ -245,8 +230,14 @@ static inline bool mut_builder_is_small(const st_column_builder *builder) /* eno
 sluice_status mut_type_need(mut_job *job, mut_type *type, sluice_error *err);
 /* Advances *type, which starts as NULL, to the next one that this plan has needed. The others have no objects. */
 bool mut_next_used(const mut_job *job, mut_type **type);
-mut_type *mut_type_find(mut_job *job, const char *name);
+static inline mut_type *mut_type_at(const mut_job *job, uint64_t table)
+{
+    return &job->types[st_schema_find_table(job->schema, table) - job->schema->types];
+}
 sluice_status mut_reader(mut_job *job, mut_type *type, st_table_reader **ret_reader, sluice_error *err);
+/* Appends an endpoint of the record's edge to a builder of that column, unless it is a fault. */
+sluice_status mut_add_end(mut_job *job, const mut_record *record, uint32_t end, st_column_builder *builder,
+                          sluice_error *err);
 /* The hash of the key that a record names, unless that is a fault. */
 sluice_status mut_hash_key(mut_job *job, const mut_record *record, uint64_t *ret_hash, sluice_error *err);
 /* The object that a record names; one that is nowhere is made, not existing. */

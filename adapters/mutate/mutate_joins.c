@@ -256,7 +256,7 @@ static sluice_status keep_first(void *context, const wk_event *event, sluice_err
 static sluice_status explain(mut_job *job, const wk_probe_run *run, const wk_event *event, sluice_error *err)
 {
     const wk_probe *probe = run->probe;
-    mut_type *type = mut_type_find(job, probe->type->name);
+    mut_type *type = mut_type_at(job, probe->type->table);
     const wk_catalogue alone = {.items = &run->catalogue->items[event->item], .count = 1};
     wk_side *side = NULL;
     wk_key key;

@@ -1,121 +1,103 @@
 /*
- * The keys, values and conditions of a JSON record (mut_source).
- *
- * Numbers go by their text, so all 64 bits count; a JSON string stands for any type whose text form it is (dates,
- * bytes, NaN), as in files of JSON Lines.
+ * The model's source for a bound text (mutate_bind.h). A record's identity comes from its binding, and its values and conditions
+ * from its line. Each value is converted when the model needs it, so a skipped record has no fault in its values.
  */
-#include "adapters/mutate/mutate_names.h"
+#include "adapters/mutate/mutate_bind.h"
+#include "store/arrow/list.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
-#include "store/value/value.h"
 #include <string.h>
 
-static void misfit(mut_job *job, const st_column_spec *spec, const char *name, const char *what)
+static const mut_binding *binding_of(const mut_job *job)
 {
-    mut_fault(job, job->record, SLUICE_CONSTRAINT_TYPE, "column %s: %s is not a valid %s", name, what,
-              spec->type == ST_STRUCT ? "key" : st_type_name(spec->type));
+    return &job->text->bound->records[job->record];
 }
 
-/* One value of any type but struct. */
-static sluice_status add_value(mut_job *job, const st_column_spec *spec, const char *name, const st_node *node,
-                               st_column_builder *builder, sluice_error *err)
+/* ---- records ---- */
+
+static sluice_status read_identity(mut_job *job, mut_record *ret_record, st_datum room[ST_KEY_LEAVES_MAX],
+                                   sluice_error *err)
 {
-    st_datum_room room = {0};
-    st_datum value;
-    sluice_error error; /* filled by whoever fails: clearing it would cost more than the value */
-    if (node->kind == ST_NODE_NULL)
-        return st_append_null(builder, err);
-    if (!st_type_accepts(spec->type, node->kind)) {
-        misfit(job, spec, name, st_node_kind_name(node->kind));
+    const mut_bound *bound = job->text->bound;
+    const mut_binding *binding = binding_of(job);
+    st_datum keys[MUT_KEY_PARTS], *member = room;
+    if (bound->fault && bound->fault->record == job->record) {
+        job->fault = *bound->fault;
         return SLUICE_OK;
     }
-    sluice_status status = st_datum_from_node(spec->type, node, &room, &value, &error);
-    if (status == SLUICE_OK)
-        status = st_append_datum(builder, value, &error);
-    pf_buffer_free(&room.buffer);
-    if (status == SLUICE_CONSTRAINT_TYPE) {
-        mut_fault(job, job->record, status, "column %s: %s", name, error.text);
-        return SLUICE_OK;
+    *ret_record = (mut_record){.op = binding->op,
+                               .number = job->record,
+                               .type = mut_type_at(job, binding->table),
+                               .detach = binding->detach,
+                               .absent = binding->absent,
+                               .present = binding->present};
+    mut_binding_keys(bound, job->record, keys);
+    for (unsigned part = 0; part < MUT_KEY_PARTS; part++) {
+        *(part == MUT_OWN ? &ret_record->key : &ret_record->ends[part]) = member;
+        while (keys[part].length > 0)
+            *member++ = mut_unpack(&keys[part]);
     }
-    if (status != SLUICE_OK && err)
-        *err = error;
-    return status;
+    return mut_type_need(job, ret_record->type, err);
 }
 
-/* ---- keys ---- */
-
-static sluice_status add_member(mut_job *job, const st_column_spec *spec, const char *name, const st_node *node,
-                                st_column_builder *builder, sluice_error *err)
+sluice_status mut_reread(mut_job *job, uint32_t record, pf_arena *arena, mut_written *ret_given, sluice_error *err)
 {
-    PF_TRY(add_value(job, spec, name, node, builder, err));
-    if (!mut_failed(job))
-        mut_check_key(job, name, builder);
+    const mut_written *parsed = job->text->bound->parsed;
+    if (!parsed)
+        return mut_parse(job, record, arena, ret_given, err);
+    *ret_given = parsed[record];
     return SLUICE_OK;
 }
 
-static sluice_status add_end(mut_job *job, const mut_record *record, uint32_t end, st_column_builder *builder,
-                             sluice_error *err)
+sluice_status mut_with_member(pf_arena *arena, const char *name, const st_node *value, const st_node **object,
+                              sluice_error *err)
 {
-    const st_column_spec *spec = &record->type->specs[end];
-    const st_node *node = end == 0 ? record->from : record->to;
-    const st_node *element = node->kind == ST_NODE_ARRAY ? node->first : NULL;
-    uint64_t rows = st_builder_length(builder);
-    if (spec->type != ST_STRUCT || node->kind == ST_NODE_NULL)
-        return add_member(job, spec, spec->name, node, builder, err);
-    if ((node->kind != ST_NODE_ARRAY && node->kind != ST_NODE_OBJECT) || node->count != spec->child_count) {
-        misfit(job, spec, spec->name, st_node_kind_name(node->kind));
-        mut_hint(job, "a key of %u members is a list of them, or an object of their names and values",
-                 (unsigned)spec->child_count);
-        return SLUICE_OK;
-    }
-    for (uint32_t i = 0; i < spec->child_count && !mut_failed(job); i++) {
-        const st_column_spec *member = &spec->children[i];
-        const st_node *value = element ? element : st_node_member(node, member->name);
-        if (value)
-            PF_TRY(add_member(job, member, spec->name, value, st_builder_child(builder, i), err));
-        else
-            mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "column %s: the key needs the member %s", spec->name,
-                      member->name);
-        element = element ? element->next : NULL;
-    }
-    if (!mut_failed(job))
-        return st_append_struct(builder, err);
-    st_builder_truncate(builder, rows);
+    st_node *nodes;
+    PF_TRY(PF_ARENA_NEW(arena, nodes, 2, err));
+    nodes[0] = (st_node){ST_NODE_OBJECT, .first = &nodes[1], .count = *object ? (*object)->count + 1 : 1};
+    nodes[1] = *value;
+    nodes[1].name = name;
+    nodes[1].name_length = strlen(name);
+    nodes[1].next = *object ? (*object)->first : NULL;
+    *object = nodes;
     return SLUICE_OK;
 }
 
-/* Where member `i` (of `count`) of a key in JSON stands: the value itself, in a list, or by name. */
-static const st_node *member_node(const st_node *key, uint32_t i, uint32_t count, const char *name)
+static sluice_status add_unless_set(pf_arena *arena, const char *name, const st_node *value, const st_node **values,
+                                    sluice_error *err)
 {
-    if (key->kind == ST_NODE_OBJECT)
-        return key->count == count ? st_node_member(key, name) : NULL;
-    if (key->kind != ST_NODE_ARRAY)
-        return count == 1 ? key : NULL;
-    const st_node *node = key->count == count ? key->first : NULL;
-    while (node && i-- > 0)
-        node = node->next;
-    return node;
+    return *values && st_node_member(*values, name) ? SLUICE_OK : mut_with_member(arena, name, value, values, err);
 }
 
-static sluice_status add_key(mut_job *job, const mut_record *record, uint32_t member, st_column_builder *builder,
-                             sluice_error *err)
+sluice_status mut_values_of(pf_arena *arena, const mut_written *given, const mut_binding *binding,
+                            const st_node **ret_values, sluice_error *err)
 {
-    const mut_type *type = record->type;
-    const st_type_def *def = type->def;
-    if (type->key_count == 0)
-        return add_member(job, type->key_specs, "_row_id", record->row_id ? record->row_id : record->key, builder, err);
-    const st_column_spec *spec = &type->key_specs[type->ends + member];
-    const st_node *node = record->key   ? member_node(record->key, member, def->key_count, spec->name)
-                          : record->set ? st_node_member(record->set, spec->name)
-                                        : NULL;
-    if (node)
-        return add_member(job, spec, spec->name, node, builder, err);
-    if (!record->key)
-        return st_append_i64(builder, mut_generated_id(job), err);
-    mut_fault(job, record->number, SLUICE_INPUT_SYNTAX, "the key of %s is %s", def->name,
-              def->key_count == 1 ? "one value" : "a list of its values, or an object of their names and values");
+    *ret_values = given->set;
+    if (binding->named_property)
+        return add_unless_set(arena, binding->named_property, given->key, ret_values, err);
+    for (const st_node *member = binding->keeps_name ? given->key->first : NULL; member; member = member->next)
+        PF_TRY(add_unless_set(arena, member->name, member, ret_values, err));
     return SLUICE_OK;
+}
+
+const st_node *mut_given_labels(const st_node *values)
+{
+    return values ? st_node_member(values, ST_PROPERTY_LABELS) : NULL;
+}
+
+bool mut_gives_all_spilled(const st_node *member)
+{
+    return strcmp(member->name, ST_PROPERTY_EXTRA) == 0;
+}
+
+static sluice_status read_values(mut_job *job, mut_record *record, sluice_error *err)
+{
+    mut_written given;
+    pf_arena_reset(&job->scratch);
+    PF_TRY(mut_reread(job, job->record, &job->scratch, &given, err));
+    record->condition = given.condition;
+    return mut_failed(job) ? SLUICE_OK : mut_values_of(&job->scratch, &given, binding_of(job), &record->set, err);
 }
 
 /* ---- properties by name ---- */
@@ -138,22 +120,6 @@ static int property_of(mut_job *job, const mut_type *type, const st_node *member
     return -1;
 }
 
-/* The text within a tag if the type holds that value exactly, and otherwise the node. */
-static const st_node *untagged(st_type type, const st_node *node)
-{
-    pf_buffer value = {0};
-    st_datum_room room = {0};
-    st_datum datum = {0};
-    if (node->kind != ST_NODE_OBJECT || st_type_is_nested(type))
-        return node;
-    const bool holds = st_canonical_node(node, &value, NULL) == SLUICE_OK &&
-                       st_canonical_to_datum(st_bytes_of(&value), type, &room, &datum, NULL) == SLUICE_OK &&
-                       datum.bytes;
-    pf_buffer_free(&value);
-    pf_buffer_free(&room.buffer);
-    return holds ? node->first : node;
-}
-
 /* Appends a member's value to the pool of the property that it names, unless that is a fault. */
 static sluice_status pool_value(mut_job *job, const mut_type *type, const st_node *member, uint32_t *ret_property,
                                 sluice_error *err)
@@ -162,70 +128,69 @@ static sluice_status pool_value(mut_job *job, const mut_type *type, const st_nod
     if (property < 0)
         return SLUICE_OK;
     const uint32_t column = type->ends + (*ret_property = (uint32_t)property);
-    return add_value(job, &type->specs[column], member->name, untagged(type->specs[column].type, member),
-                     type->pool[column], err);
+    st_datum_room room = {0};
+    st_datum value = {0};
+    sluice_status status = SLUICE_OK;
+    if (member->kind != ST_NODE_NULL)
+        status = mut_value_require(job, type->specs[column].type, member->name, member, &room, &value, err);
+    if (status == SLUICE_OK && !mut_failed(job))
+        status = st_append_datum(type->pool[column], value, err);
+    pf_buffer_free(&room.buffer);
+    return status;
 }
 
 /* ---- values outside their column ---- */
 
-static bool is_simple(const st_node *node)
+/* The schema has grown already, so every column keeps its type, and a name that has none gets none. */
+static bool belongs_in_extra(const mut_job *job, const st_type_def *type, const st_node *member)
 {
-    return node->kind != ST_NODE_ARRAY &&
-           (node->kind != ST_NODE_OBJECT ||
-            (node->count == 1 && node->first->name[0] == '$' && node->first->kind == ST_NODE_STRING));
+    return job->schema->open &&
+           mut_fit(job->schema, type, binding_of(job)->writer, member, true, &(st_offer){0}).kind == ST_FIT_EXTRA;
 }
 
-static bool fits(st_type type, const st_node *node)
-{
-    st_datum_room room = {0};
-    const bool can = node->kind == ST_NODE_NULL ||
-                     (st_type_accepts(type, node->kind) &&
-                      st_datum_from_node(type, node, &room, &(st_datum){0}, NULL) != SLUICE_CONSTRAINT_TYPE);
-    pf_buffer_free(&room.buffer);
-    return can;
-}
-
-/* Of a value that fits: would the column give it another kind? */
-static bool converts(st_type type, const st_node *node)
-{
-    if (type == ST_JSON || st_vector_length(type))
-        return false;
-    for (const st_node *item = node->first; item && node->kind == ST_NODE_ARRAY; item = item->next)
-        if (converts(st_type_item(type), item))
-            return true;
-    if (node->kind == ST_NODE_NUMBER)
-        return (type == ST_FLOAT64 || type == ST_FLOAT32) && !strpbrk(node->text, ".eE");
-    return node->kind == ST_NODE_STRING && type != ST_STRING;
-}
-
-bool mut_spills(const st_type_def *type, const st_node *member, mut_naming naming)
-{
-    const int at = st_type_find_property(type, member->name);
-    const st_property *property = at >= 0 ? &type->properties[at] : NULL;
-    if (property ? !st_property_is_inferred(property) || st_property_has_check(property) ||
-                       (fits(property->type, untagged(property->type, member)) &&
-                        !(naming == MUT_BY_LABEL && converts(property->type, member)))
-                 : (naming == MUT_BY_TYPE && !type->shared) || st_hidden_find(member->name))
-        return false;
-    for (const st_node *item = member->first; item && member->kind == ST_NODE_ARRAY; item = item->next)
-        if (!is_simple(item))
-            return false;
-    return member->kind == ST_NODE_ARRAY || is_simple(member);
-}
-
-static mut_naming naming_of(const mut_job *job)
-{
-    return job->text->naming ? job->text->naming[job->record] : MUT_BY_TYPE;
-}
-
-/* If the schema has no room for it, the member is a fault, which resolving then removes. */
+/* A null removes a spilled value, so it needs no room. */
 static bool spills(const mut_job *job, const st_type_def *type, const st_node *member)
 {
     if (!job->schema->open || (member->kind != ST_NODE_NULL && !st_type_spills(type)) ||
-        !mut_spills(type, member, naming_of(job)))
+        !belongs_in_extra(job, type, member))
         return false;
-    const int property = st_extra_property(type, member);
-    return property < 0 || !st_property_has_rule(type, (uint32_t)property);
+    PF_ASSERT(member->kind == ST_NODE_NULL ||
+              !st_spill_needs_growth(job->schema, type, st_extra_property(type, member)));
+    return true;
+}
+
+static bool is_nonfinite(const st_node *json)
+{
+    return json->kind == ST_NODE_NUMBER && json->text[json->length - 1] > '9';
+}
+
+static bool holds_nonfinite(const st_node *json)
+{
+    const st_node *item = json->kind == ST_NODE_ARRAY ? json->first : NULL;
+    while (item && !is_nonfinite(item))
+        item = item->next;
+    return item || is_nonfinite(json);
+}
+
+/* Stored JSON has no NaN and no infinity, so a copy of the value gets tags for them. */
+static sluice_status tag_nonfinite(pf_arena *arena, const st_node *json, st_node *ret_copy, sluice_error *err)
+{
+    st_node *inner;
+    *ret_copy = *json;
+    if (!holds_nonfinite(json))
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_NEW(arena, inner, json->count + 1, err));
+    ret_copy->first = inner;
+    if (is_nonfinite(json)) {
+        *inner = (st_node){ST_NODE_STRING, .name = "$float", .text = json->text, .length = json->length};
+        ret_copy->kind = ST_NODE_OBJECT;
+        ret_copy->count = 1;
+    }
+    for (const st_node *item = json->first; item; item = item->next, inner++) {
+        PF_TRY(tag_nonfinite(arena, item, inner, err));
+        inner->next = item->next ? inner + 1 : NULL;
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status read_extra(const mut_object *object, st_extra *ret_extra, sluice_error *err)
@@ -266,8 +231,11 @@ static sluice_status settle_extra(mut_job *job, const st_node *values, mut_objec
             PF_TRY(settle_member(job, values, object, pair[0], pair[1], &stays, err));
         const bool sets = !stays && pair[1] && pair[1]->kind != ST_NODE_NULL && spills(job, type->def, pair[1]);
         changes |= sets || (pair[0] && !stays);
+        st_node tagged;
+        if (sets)
+            PF_TRY(tag_nonfinite(&job->scratch, pair[1], &tagged, err));
         if (stays || sets) /* in place, so that an equal value is no update */
-            PF_TRY(st_extra_put(json, pair[sets], err));
+            PF_TRY(st_extra_put(json, sets ? &tagged : pair[0], err));
     }
     if (!changes)
         return SLUICE_OK;
@@ -305,7 +273,7 @@ static sluice_status test_member(mut_job *job, const mut_object *object, const s
         st_builder_view(type->pool[type->ends + property], &view);
         cell = st_column_datum(&view, object->values[type->ends + property]);
     }
-    if ((stored && !cell.bytes) || (job->schema->open && mut_spills(type->def, member, naming_of(job)))) {
+    if ((stored && !cell.bytes) || belongs_in_extra(job, type->def, member)) {
         pf_buffer scratch = {0};
         bool equal = false;
         const sluice_status status = st_property_equals(view.type, cell, stored, member, &scratch, &equal, err);
@@ -333,6 +301,32 @@ sluice_status mut_condition(mut_job *job, mut_object *object, const st_node *mem
     return status;
 }
 
+/* Stores the labels that binding has chosen, unless the record of a node sets them itself. */
+static sluice_status set_labels(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err)
+{
+    const mut_type *type = object->type;
+    const st_scope *labels = binding_of(job)->labels;
+    pf_buffer list = {0};
+    sluice_status status = SLUICE_OK;
+    if (!labels || (!labels->edges && mut_given_labels(record->set)))
+        return SLUICE_OK;
+    const int column = st_label_column(type->def);
+    PF_ALWAYS(column >= 0);
+    st_datum cell = {"", 0};
+    for (uint32_t i = 0; i < labels->count; i++) {
+        cell = (st_datum){labels->labels[i], strlen(labels->labels[i])};
+        if (labels->edges)
+            break;
+        PF_GOTO(status, done, st_items_put(ST_LIST_OF(ST_STRING), cell, &list, err));
+        cell = st_bytes_of(&list);
+    }
+    PF_GOTO(status, done, st_append_datum(type->pool[column], cell, err));
+    mut_assign(job, object, (uint32_t)column - type->ends);
+done:
+    pf_buffer_free(&list);
+    return status;
+}
+
 /* What spills is left to mut_settle_extra. */
 static sluice_status set(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err)
 {
@@ -349,7 +343,7 @@ static sluice_status set(mut_job *job, const mut_record *record, mut_object *obj
         if (!mut_failed(job))
             mut_assign(job, object, property);
     }
-    return SLUICE_OK;
+    return mut_failed(job) ? SLUICE_OK : set_labels(job, record, object, err);
 }
 
-const mut_source mut_json_source = {mut_record_read, add_key, add_end, set};
+const mut_source mut_json_source = {read_identity, read_values, set};

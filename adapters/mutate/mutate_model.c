@@ -120,7 +120,7 @@ static void release_model(void *data)
 bool mut_next_used(const mut_job *job, mut_type **type)
 {
     const size_t from = *type ? (size_t)(*type - job->types) + 1 : 0;
-    const bool *next = memchr(job->model->used + from, true, job->type_count - from);
+    const bool *next = memchr(job->model->used + from, 1, job->type_count - from);
     *type = next ? &job->types[next - job->model->used] : NULL;
     return next != NULL;
 }
@@ -193,17 +193,13 @@ void mut_model_free(mut_job *job)
     for (mut_chunk *chunk; (chunk = job->chunks) != NULL; free(chunk))
         job->chunks = chunk->older;
     pf_buffer_free(&job->detached);
+    pf_arena_free(&job->scratch);
     job->model = NULL;
     job->types = NULL;
     job->record = job->met = 0;
-    job->fault = (wk_fault){0};
+    if (mut_failed(job)) /* it is large */
+        job->fault = (wk_fault){0};
     job->inserted = job->updated = job->deleted = job->skipped = 0;
-}
-
-mut_type *mut_type_find(mut_job *job, const char *name)
-{
-    const st_type_def *def = st_schema_find(job->schema, name);
-    return def ? &job->types[def - job->schema->types] : NULL;
 }
 
 sluice_status mut_type_need(mut_job *job, mut_type *type, sluice_error *err)
@@ -378,11 +374,29 @@ sluice_status mut_new(mut_job *job, mut_type *type, mut_object **ret_object, slu
 
 /* ---- by name ---- */
 
+static sluice_status add_member(mut_job *job, const char *name, st_datum value, st_column_builder *builder,
+                                sluice_error *err)
+{
+    PF_TRY(st_append_datum(builder, value, err));
+    mut_check_key(job, name, builder);
+    return SLUICE_OK;
+}
+
+sluice_status mut_add_end(mut_job *job, const mut_record *record, uint32_t end, st_column_builder *builder,
+                          sluice_error *err)
+{
+    const st_column_spec *spec = &record->type->specs[end];
+    if (spec->type != ST_STRUCT)
+        return add_member(job, spec->name, record->ends[end][0], builder, err);
+    for (uint32_t i = 0; i < spec->child_count; i++)
+        PF_TRY(add_member(job, spec->name, record->ends[end][i], st_builder_child(builder, i), err));
+    return st_append_struct(builder, err);
+}
+
 /* Appends the record's key to the keys of its type, unless it is a fault. */
 static sluice_status add_key(mut_job *job, const mut_record *record, sluice_error *err)
 {
     mut_type *type = record->type;
-    const mut_source *source = job->text->source;
     const uint32_t ends = type->key_count > 0 ? type->ends : 0;
     uint64_t before = st_builder_length(type->keys[0]);
     pf_buffer bytes = {0};
@@ -391,8 +405,8 @@ static sluice_status add_key(mut_job *job, const mut_record *record, sluice_erro
     const st_column *columns[ST_RUN_COLUMNS_MAX];
 
     for (uint32_t i = 0; i < type->key_members && !mut_failed(job); i++)
-        PF_TRY(i < ends ? source->add_end(job, record, i, type->keys[i], err)
-                        : source->add_key(job, record, i - ends, type->keys[i], err));
+        PF_TRY(i < ends ? mut_add_end(job, record, i, type->keys[i], err)
+                        : add_member(job, type->key_specs[i].name, record->key[i - ends], type->keys[i], err));
     if (!mut_failed(job)) {
         mut_key_views(type, storage, columns); /* endpoints longer than a node's key name none */
         if (st_key_bytes(columns + ends, type->key_members - ends, before, NULL, 0) > ST_KEY_BYTES_MAX) {

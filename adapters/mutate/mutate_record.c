@@ -1,10 +1,12 @@
 /*
- * One line of a mutation file: a strict JSON object with the members that its "op" takes.
+ * The form of a record (mutate_bind.h): one line with a JSON object, which has the members that its "op" takes and that identify a
+ * row of its type.
  */
 #include "adapters/mutate/mutate.h"
-#include "adapters/mutate/mutate_job.h"
+#include "adapters/mutate/mutate_bind.h"
 #include "platform/array.h"
 #include "platform/reason.h"
+#include "store/format/record_tree.h"
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
@@ -44,13 +46,14 @@ static const struct {
 
 typedef struct reading {
     mut_job *job;
-    mut_record *record;
+    uint32_t number;
+    mut_written *record;
     const st_node *found[MEMBERS];
 } reading;
 
 static bool refuse(reading *r, const char *what)
 {
-    mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "%s", what);
+    mut_fault(r->job, r->number, SLUICE_INPUT_SYNTAX, "%s", what);
     return false;
 }
 
@@ -74,10 +77,10 @@ static bool take_members(reading *r, const st_node *root)
         return refuse(r, "a mutation must be a JSON object");
     for (const st_node *node = root->first; node; node = node->next) {
         unsigned at = 0;
-        while (at < MEMBERS && (strlen(members[at]) != node->name_length || strcmp(members[at], node->name) != 0))
+        while (at < MEMBERS && (members[at][0] != node->name[0] || strcmp(members[at], node->name) != 0))
             at++;
         if (at == MEMBERS) {
-            mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "a mutation has no member %s",
+            mut_fault(r->job, r->number, SLUICE_INPUT_SYNTAX, "a mutation has no member %s",
                       wk_shown(node->name, node->name_length, shown));
             hint_at_member(r, node);
             return false;
@@ -97,7 +100,7 @@ static bool take_op(reading *r)
     while (at <= MUT_ASSERT && strcmp(ops[at].name, op->text) != 0)
         at++;
     if (at > MUT_ASSERT) {
-        mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX,
+        mut_fault(r->job, r->number, SLUICE_INPUT_SYNTAX,
                   "there is no op %s, only insert, upsert, update, delete, assert",
                   wk_shown(op->text, op->length, shown));
         return false;
@@ -105,28 +108,20 @@ static bool take_op(reading *r)
     r->record->op = (mut_op)at;
     for (unsigned i = 0; i < MEMBERS; i++) {
         if (r->found[i] && !(ops[at].takes & (1u << i))) {
-            mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "%s takes no \"%s\"", ops[at].name, members[i]);
+            mut_fault(r->job, r->number, SLUICE_INPUT_SYNTAX, "%s takes no \"%s\"", ops[at].name, members[i]);
             return false;
         }
     }
     return true;
 }
 
-static bool take_type(reading *r)
+static bool take_name(reading *r)
 {
     const st_node *name = r->found[M_NODE] ? r->found[M_NODE] : r->found[M_EDGE];
-    char shown[WK_SHOWN_ROOM];
     if (!name || (r->found[M_NODE] && r->found[M_EDGE]) || name->kind != ST_NODE_STRING)
         return refuse(r, "exactly one of \"node\" and \"edge\" must give the type");
-    r->record->type = mut_type_find(r->job, name->text);
-    if (!r->record->type || r->record->type->def->edge != (r->found[M_EDGE] != NULL)) {
-        const char *nearest = st_schema_nearest(r->job->schema, name->text);
-        mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "there is no %s type %s",
-                  r->found[M_EDGE] ? "edge" : "node", wk_shown(name->text, name->length, shown));
-        if (nearest)
-            mut_hint(r->job, "did you mean %s?", nearest);
-        return false;
-    }
+    r->record->name = name;
+    r->record->is_edge = r->found[M_EDGE] != NULL;
     return true;
 }
 
@@ -136,7 +131,7 @@ static bool take_flag(reading *r, member which, bool *ret_flag)
     if (!node)
         return true;
     if (node->kind != ST_NODE_BOOL) {
-        mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "\"%s\" must be true or false", members[which]);
+        mut_fault(r->job, r->number, SLUICE_INPUT_SYNTAX, "\"%s\" must be true or false", members[which]);
         return false;
     }
     *ret_flag = node->boolean;
@@ -148,94 +143,30 @@ static bool take_object(reading *r, member which, const st_node **ret_node)
     *ret_node = r->found[which];
     if (!*ret_node || (*ret_node)->kind == ST_NODE_OBJECT)
         return true;
-    mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX, "\"%s\" must be an object of property names and values",
+    mut_fault(r->job, r->number, SLUICE_INPUT_SYNTAX, "\"%s\" must be an object of property names and values",
               members[which]);
     return false;
 }
 
-static bool names_key(const reading *r)
-{
-    const mut_type *type = r->record->type;
-    const st_node *set = r->record->set;
-    for (uint32_t i = 0; i < type->def->key_count; i++)
-        if (!set || !st_node_member(set, type->def->properties[type->def->key[i]].name))
-            return false;
-    return true;
-}
-
-static bool refuse_unnamed(reading *r)
-{
-    (void)refuse(r, "\"key\" is missing");
-    mut_hint(r->job, "\"key\" identifies the row, as in \"key\": 7%s",
-             r->record->type->def->key_count > 1 ? "; a composite key is a list: [\"a\", 1]" : "");
-    return false;
-}
-
-static bool refuse_keyless(reading *r)
-{
-    const st_type_def *def = r->record->type->def;
-    char word[PF_WORD_BYTES];
-    mut_fault(r->job, r->record->number, SLUICE_INPUT_SYNTAX,
-              "%s has no key: its %s are named by \"_row_id\", as in \"_row_id\": 7", def->name,
-              def->edge ? "edges" : "nodes");
-    if (def->edge)
-        mut_hint(r->job, "`sluice scan GRAPH %s --columns _row_id,from,to` shows them", pf_word(word, def->name));
-    else
-        mut_hint(r->job, "`sluice scan GRAPH %s` shows them", pf_word(word, def->name));
-    return false;
-}
-
-/* How the object is named: by key (perhaps inside "set"), by ends, by row id, or, to be inserted, not at all. */
-static bool check_name(reading *r)
-{
-    const mut_record *record = r->record;
-    const st_type_def *def = record->type->def;
-    bool keyless = record->type->key_count == 0, makes = record->op == MUT_INSERT || record->op == MUT_UPSERT;
-    bool ends = record->from && record->to;
-
-    if (!def->edge && (record->from || record->to))
-        return refuse(r, "a node has no \"from\" and \"to\"");
-    if (keyless && record->op == MUT_UPSERT)
-        return refuse(r, "upsert finds objects by their key, and the type has none");
-    if (keyless && record->op == MUT_INSERT) {
-        if (record->key)
-            return refuse(r, "the type has no key: the store gives each object a row id");
-        return !def->edge || ends || refuse(r, "an edge needs \"from\" and \"to\"");
-    }
-    if (keyless) {
-        if (record->from || record->to || (record->key && record->row_id) || (record->key && def->edge) ||
-            (!record->key && !record->row_id))
-            return refuse_keyless(r);
-        return true;
-    }
-    if (record->row_id)
-        return refuse(r, "objects of this type are named by their key, not by \"_row_id\"");
-    if (def->edge && !ends)
-        return refuse(r, "an edge is named by \"from\" and \"to\"");
-    if (def->key_count == 0)
-        return !record->key || refuse(r, "edges of this type have no key other than their endpoints");
-    if (record->op == MUT_INSERT && st_has_generated_key(def))
-        return true;
-    return record->key || (makes && names_key(r)) || refuse_unnamed(r);
-}
-
 static bool check_shape(reading *r)
 {
-    mut_record *record = r->record;
+    mut_written *record = r->record;
     unsigned asked = (record->op == MUT_ASSERT && record->condition) + record->absent + record->present;
 
     if (record->op == MUT_UPDATE && (!record->set || record->set->count == 0))
         return refuse(r, "update needs \"set\" with at least one property");
     if (record->op == MUT_ASSERT && asked != 1)
         return refuse(r, "assert needs one of \"equals\", \"absent\": true, \"present\": true");
-    if (record->detach && record->type->def->edge)
+    if (record->detach && record->is_edge)
         return refuse(r, "\"detach\" is for nodes");
-    return check_name(r);
+    if (!record->is_edge && (record->from || record->to))
+        return refuse(r, "a node has no \"from\" and \"to\"");
+    return true;
 }
 
 static bool understand(reading *r)
 {
-    mut_record *record = r->record;
+    mut_written *record = r->record;
     record->key = r->found[M_KEY];
     record->from = r->found[M_FROM];
     record->to = r->found[M_TO];
@@ -257,7 +188,7 @@ sluice_status mut_split(mut_text *text, sluice_error *err)
 {
     size_t room = 0;
     uint32_t number = 0;
-    text->source = &mut_json_source;
+    text->count = 0;
     if (text->length > UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a mutation has at most 1 GiB");
     for (size_t at = 0, length; at < text->length && text->count <= CO_MUTATE_RECORDS_MAX; at += length + 1) {
@@ -273,18 +204,18 @@ sluice_status mut_split(mut_text *text, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error *err)
+sluice_status mut_parse(mut_job *job, uint32_t record, pf_arena *arena, mut_written *ret_given, sluice_error *err)
 {
-    const mut_line *line = &job->text->lines[job->record];
+    const mut_line *line = &job->text->lines[record];
+    const st_node *root = NULL;
     const char *problem = NULL;
-    uint64_t within = 0;
     sluice_error parse_error; /* filled by whoever fails */
 
-    *ret_record = (mut_record){.number = job->record};
-    sluice_status status = st_tree_parse(job->text->bytes + line->offset, line->length, MUT_RECORD_VALUES,
-                                         &ret_record->tree, &problem, &within, &parse_error);
+    *ret_given = (mut_written){0};
+    const sluice_status status = st_record_tree_parse(job->text->bytes + line->offset, line->length, MUT_RECORD_VALUES,
+                                                      arena, &root, &problem, &parse_error);
     if (status == SLUICE_INPUT_SYNTAX || status == SLUICE_RESOURCE_LIMIT) {
-        mut_fault(job, job->record, status, "%s", problem ? problem : parse_error.text);
+        mut_fault(job, record, status, "%s", problem ? problem : parse_error.text);
         if (status == SLUICE_INPUT_SYNTAX && job->fault_is_newest) {
             mut_hint(job, "the input is JSON Lines: each line is one complete object");
             job->fault.reason = PF_REASON_NOT_JSON_LINES;
@@ -296,10 +227,73 @@ sluice_status mut_record_read(mut_job *job, mut_record *ret_record, sluice_error
             *err = parse_error;
         return status;
     }
-    reading r = {.job = job, .record = ret_record};
-    if (!take_members(&r, st_tree_root(ret_record->tree)) || !take_op(&r) || !take_type(&r))
-        return SLUICE_OK;
-    PF_TRY(mut_type_need(job, ret_record->type, err));
-    (void)understand(&r);
+    reading r = {.job = job, .number = record, .record = ret_given};
+    (void)(take_members(&r, root) && take_op(&r) && take_name(&r) && understand(&r));
     return SLUICE_OK;
+}
+
+/* ---- the members that identify a row ---- */
+
+static bool refuse_identity(mut_job *job, const char *problem)
+{
+    mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "%s", problem);
+    return false;
+}
+
+static bool holds_key(const st_type_def *type, const st_node *values)
+{
+    for (uint32_t i = 0; i < type->key_count; i++)
+        if (!values || !st_node_member(values, type->properties[type->key[i]].name))
+            return false;
+    return true;
+}
+
+static bool refuse_unnamed(mut_job *job, const st_type_def *type)
+{
+    (void)refuse_identity(job, "\"key\" is missing");
+    mut_hint(job, "\"key\" identifies the row, as in \"key\": 7%s",
+             type->key_count > 1 ? "; a composite key is a list: [\"a\", 1]" : "");
+    return false;
+}
+
+static bool refuse_keyless(mut_job *job, const st_type_def *type)
+{
+    char word[PF_WORD_BYTES];
+    mut_fault(job, job->record, SLUICE_INPUT_SYNTAX,
+              "%s has no key: its %s are named by \"_row_id\", as in \"_row_id\": 7", type->name,
+              type->edge ? "edges" : "nodes");
+    if (type->edge)
+        mut_hint(job, "`sluice scan GRAPH %s --columns _row_id,from,to` shows them", pf_word(word, type->name));
+    else
+        mut_hint(job, "`sluice scan GRAPH %s` shows them", pf_word(word, type->name));
+    return false;
+}
+
+/* A row is named by its key (perhaps among the values), its endpoints or its row id. One that is inserted may have no name. */
+bool mut_check_identity(mut_job *job, const st_type_def *type, const mut_draft *draft, const st_node *values)
+{
+    const mut_written *given = &draft->given;
+    const mut_op op = draft->binding.op;
+    const bool has_key = (given->key && !draft->binding.keeps_name) || (draft->keys[MUT_OWN].bytes && !given->row_id);
+    const bool has_ends = (given->from && given->to) || (draft->keys[MUT_FROM].bytes && draft->keys[MUT_TO].bytes);
+
+    if (mut_is_keyless(type)) {
+        if (op == MUT_UPSERT)
+            return refuse_identity(job, "upsert finds objects by their key, and the type has none");
+        if (op == MUT_INSERT && has_key)
+            return refuse_identity(job, "the type has no key: the store gives each object a row id");
+        if (op == MUT_INSERT)
+            return !type->edge || has_ends || refuse_identity(job, "an edge needs \"from\" and \"to\"");
+        return (!given->from && !given->to && has_key != (given->row_id != NULL) && !(has_key && type->edge)) ||
+               refuse_keyless(job, type);
+    }
+    if (given->row_id)
+        return refuse_identity(job, "objects of this type are named by their key, not by \"_row_id\"");
+    if (type->edge && !has_ends)
+        return refuse_identity(job, "an edge is named by \"from\" and \"to\"");
+    if (type->key_count == 0)
+        return !has_key || refuse_identity(job, "edges of this type have no key other than their endpoints");
+    if (op == MUT_INSERT && st_has_generated_key(type))
+        return true;
+    return has_key || (mut_op_creates(op) && holds_key(type, values)) || refuse_unnamed(job, type);
 }

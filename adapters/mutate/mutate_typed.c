@@ -11,45 +11,24 @@ static const mut_typed *typed_of(const mut_job *job)
     return &job->text->typed[job->record - 1];
 }
 
-static sluice_status read_record(mut_job *job, mut_record *ret_record, sluice_error *err)
+static sluice_status read_identity(mut_job *job, mut_record *ret_record, st_datum room[ST_KEY_LEAVES_MAX],
+                                   sluice_error *err)
 {
     const mut_typed *typed = typed_of(job);
     mut_type *type = &job->types[typed->type];
-    *ret_record = (mut_record){.op = typed->op, .number = job->record, .type = type, .detach = typed->detach};
+    (void)room;
+    *ret_record = (mut_record){.op = typed->op,
+                               .number = job->record,
+                               .type = type,
+                               .detach = typed->detach,
+                               .key = typed->key,
+                               .ends = {typed->ends[0], typed->ends[1]}};
     PF_TRY(mut_type_need(job, type, err));
     PF_ASSERT(typed->op != MUT_ASSERT && (typed->op != MUT_UPSERT || type->key_count > 0));
     PF_ASSERT(!typed->detach || !type->def->edge);
     if (typed->op == MUT_INSERT && type->key_count == 0 && typed->key)
         memcpy(&ret_record->new_id, typed->key->bytes, sizeof ret_record->new_id);
     return SLUICE_OK;
-}
-
-static sluice_status add_member(mut_job *job, const char *name, st_datum value, st_column_builder *builder,
-                                sluice_error *err)
-{
-    PF_TRY(st_append_datum(builder, value, err));
-    mut_check_key(job, name, builder);
-    return SLUICE_OK;
-}
-
-static sluice_status add_key(mut_job *job, const mut_record *record, uint32_t member, st_column_builder *builder,
-                             sluice_error *err)
-{
-    const mut_type *type = record->type;
-    const uint32_t ends = type->key_count > 0 ? type->ends : 0;
-    return add_member(job, type->key_specs[ends + member].name, typed_of(job)->key[member], builder, err);
-}
-
-static sluice_status add_end(mut_job *job, const mut_record *record, uint32_t end, st_column_builder *builder,
-                             sluice_error *err)
-{
-    const st_column_spec *spec = &record->type->specs[end];
-    const st_datum *members = typed_of(job)->ends[end];
-    if (spec->type != ST_STRUCT)
-        return add_member(job, spec->name, members[0], builder, err);
-    for (uint32_t i = 0; i < spec->child_count; i++)
-        PF_TRY(add_member(job, spec->name, members[i], st_builder_child(builder, i), err));
-    return st_append_struct(builder, err);
 }
 
 static sluice_status set(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err)
@@ -68,7 +47,7 @@ static sluice_status set(mut_job *job, const mut_record *record, mut_object *obj
 sluice_status mut_plan_typed(co_write *write, const mut_typed *records, uint32_t count, const co_caller *pool,
                              st_watch watch, sluice_error *err)
 {
-    static const mut_source source = {read_record, add_key, add_end, set};
+    static const mut_source source = {read_identity, NULL, set};
     mut_text text = {.source = &source, .typed = records, .count = count};
     mut_job job = {.text = &text, .watch = watch};
     PF_TRY(PF_NEW(text.lines, (size_t)count + 1, err));

@@ -31,8 +31,9 @@ typedef enum st_retyping {
 typedef struct st_policy {
     bool
         inherits_indexes; /* a type that is new or gains a label declares the indexes of its labels, and gets their columns */
-    bool adds_columns; /* a new property gets a column, if the type has room for one */
-    bool spills_names; /* any type spills a property without a column; otherwise only a shared one does */
+    bool adds_columns;  /* a new property gets a column, if the type has room for one */
+    bool widens_shared; /* also in a shared type */
+    bool spills_names;  /* any type spills a property without a column; otherwise only a shared one does */
     st_retyping retypes;
     bool retypes_vectors; /* vector columns too; under ST_RETYPES_RULED they become list<float64> */
     bool converts;        /* an inferred column converts the values that it can; otherwise it spills them unchanged */

@@ -1,10 +1,11 @@
 /*
- * JSON trees (tree.h). Nodes and texts live in one arena of blocks that goes with the tree. Duplicate names are found
+ * JSON trees (tree.h). Nodes and texts live in one arena of blocks that goes with the tree, or in the caller's. Duplicate names are found
  * by sorting each object's names when it closes, so that an object of n members costs n log n.
  */
 #include "store/format/tree.h"
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/format/record_tree.h"
 #include "store/format/tokens.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +13,7 @@
 
 #define BLOCK_BYTES 16384u
 #define FEW_MEMBERS 16u  /* whose names are compared in pairs */
-#define FIRST_BYTES 960u /* a mutation record, in a size that allocators cache */
+#define FIRST_BYTES 960u /* a small document, in a size that allocators cache */
 
 typedef struct block {
     struct block *next;
@@ -21,6 +22,7 @@ typedef struct block {
 } block;
 
 struct st_tree {
+    pf_arena *arena; /* instead of blocks, or NULL */
     block *blocks;
     st_node *root;
     uint32_t nodes, max_nodes;
@@ -28,6 +30,8 @@ struct st_tree {
 
 static sluice_status arena_take(st_tree *tree, size_t size, void **ret_memory, sluice_error *err)
 {
+    if (tree->arena)
+        return (*ret_memory = pf_arena_alloc(tree->arena, 1, size)) ? SLUICE_OK : pf_fail_memory(err);
     size_t wanted = (size + 15) & ~(size_t)15;
     block *top = tree->blocks;
     if (!top || top->size - top->used < wanted) {
@@ -238,6 +242,18 @@ sluice_status st_tree_parse(const char *text, size_t length, uint32_t max_nodes,
         return status;
     }
     *ret_tree = tree;
+    return SLUICE_OK;
+}
+
+sluice_status st_record_tree_parse(const char *text, size_t length, uint32_t max_nodes, pf_arena *arena,
+                                   const st_node **ret_root, const char **ret_problem, sluice_error *err)
+{
+    st_tree tree = {.arena = arena, .max_nodes = max_nodes};
+    st_tokens tokens;
+    *ret_problem = NULL;
+    st_tokens_begin_data(&tokens, text, length);
+    PF_TRY(read_nodes(&tree, &tokens, ret_problem, &(uint64_t){0}, err));
+    *ret_root = tree.root;
     return SLUICE_OK;
 }
 

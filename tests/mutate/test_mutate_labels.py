@@ -83,7 +83,8 @@ class OwnTypes(ProgramTest):
         self.fails("KEY_CONFLICT", node("insert", "Bob"))
         self.fails("CONSTRAINT_UNIQUE", node("insert", set={"name": "Bob"}))
         self.fails("INPUT_SYNTAX", node("delete", "Bob", **{"if": {"age": 0}}), node("upsert", "Bob"))
-        self.fails("INPUT_SYNTAX", node("insert", None, ":Persno"))
+        self.fails("INPUT_SYNTAX", node("insert", None, "Persno"))
+        self.fails("INPUT_SYNTAX", node("delete", "Bob", ":Persno"))
         self.fails("INPUT_SYNTAX", node("upsert", set={"age": 1}))
         self.clean()
 
@@ -127,6 +128,65 @@ class OwnTypes(ProgramTest):
         )
         self.fails("CONSTRAINT_TYPE", node("update", "Ada", set={"age": {"a": 1}}))
 
+    def test_values_that_json_lacks_are_spilled_with_tags(self) -> None:
+        self.graph.mutate('{"op": "update", "node": ":Person", "key": "Ada", "set": {"age": NaN, "x": [1, Infinity]}}')
+        found = self.graph.query("MATCH (n:Person {name: 'Ada'}) RETURN n.age, n.x")
+        self.assertEqual(json.dumps([list(row) for row in found]), "[[NaN, [1, Infinity]]]")
+        self.clean()
+
+    def test_the_first_faulty_line_is_reported(self) -> None:
+        self.fails("KEY_CONFLICT", node("insert", "Bob"), node("delete", "Zoe"), {"op": "no"})
+
+    def test_a_long_text_follows_the_records_before_its_first_search(self) -> None:
+        records = [node("insert", set={"name": f"n{i}", "age": i, "text": "x" * 2000}) for i in range(80)]
+        self.graph.mutate([*records, node("delete", "n3"), node("update", "n79", set={"name": "n3"})])
+        self.assertEqual(self.ages()["n3"], 79)
+
+
+class Growth(ProgramTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.graph = self.enterContext(sluice.Graph.create(self.path("G")))
+
+    def columns(self, name: str) -> dict[str, str]:
+        properties = self.graph.schema()["nodes"][name]["properties"]
+        return {name: kind for name, kind in properties.items() if name != "_id"}
+
+    def test_a_value_gets_the_column_that_a_statement_would_give_it(self) -> None:
+        self.graph.query(
+            "CREATE (:S {a: true, b: 1, c: 1.0, d: '2020-01-31', e: date('2020-01-31'), f: [1, 2], g: ['1'], "
+            "h: [0.5], i: datetime('2020-01-31T00:00Z'), j: 1.0, k: [], l: [1, 2.5], m: ['a', 1]})"
+        )
+        values = {"a": True, "b": 1, "c": 1.0, "d": "2020-01-31", "e": {"$date": "2020-01-31"}, "f": [1, 2], "g": ["1"]}
+        values |= {"h": [0.5], "i": {"$datetime": "2020-01-31T00:00:00Z"}, "j": {"$float": "1"}}
+        self.graph.mutate([node("insert", None, ":M", set=values | {"k": [], "l": [1, 2.5], "m": ["a", 1]})])
+        self.assertEqual(self.columns("M"), self.columns("S"))
+        self.graph.query("MATCH (n:S) SET n.g = ['a', 1]")
+        (stored,) = self.graph.scan("M").read_all().to_pylist()
+        self.graph.mutate([node("update", stored["_id"], ":M", set={"g": ["a", 1]})])
+        stated, mutated = (self.graph.query(f"MATCH (n:{label}) RETURN properties(n)") for label in "SM")
+        self.assertEqual([row[0] for row in mutated], [row[0] for row in stated])
+
+    def test_the_first_value_types_the_column_of_a_constraint(self) -> None:
+        for label, ids, wanted in (("A", [1, "x"], "int64?"), ("B", ["x", 1], "string?"), ("C", [1], "string?")):
+            self.graph.query(f"CREATE CONSTRAINT FOR (n:{label}) REQUIRE n.id IS UNIQUE")
+            stored = ["y"] if label == "C" else []
+            for given in (stored, ids, ids):
+                self.graph.mutate([node("upsert", {"id": value}, ":" + label) for value in given])
+            self.assertEqual(self.columns(label)["id"], wanted)
+            self.assertCountEqual([row[0] for row in self.graph.query(f"MATCH (n:{label}) RETURN n.id")], stored + ids)
+        self.clean()
+
+    def test_an_alias_converts_no_value_of_a_property_that_a_mutation_has_added(self) -> None:
+        with mock.patch.dict(os.environ, SLUICE_TEST_OWN_TYPES="0"):
+            self.graph.mutate([node("insert", None, ":A", set={"code": 1})])
+            self.graph.mutate([node("insert", None, "A", set={"code": "007"})])
+        self.assertCountEqual([row[0] for row in self.graph.query("MATCH (n:A) RETURN n.code")], [1, "007"])
+
+    def test_a_record_may_give_the_spilled_values_of_any_type(self) -> None:
+        self.graph.mutate([node("insert", None, ":A", set={"_extra": {"x": 1}})])
+        self.assertEqual([row[0] for row in self.graph.query("MATCH (n:A) RETURN n.x")], [1])
+
 
 class DeclaredTypes(ProgramTest):
     def test_keys_and_row_ids_of_a_closed_schema(self) -> None:
@@ -163,6 +223,27 @@ class DeclaredTypes(ProgramTest):
         ]:
             with self.assertRaisesRegex(sluice.SluiceError, code):
                 graph.mutate([record])
+
+    def test_a_mutation_and_a_load_read_the_same_values(self) -> None:
+        kinds = {"i": "int32?", "f": "float64?", "t": "timestamp?", "s": "string?", "l": "list<float64>?", "j": "json?"}
+        schema = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", **kinds}}}}
+        graph = self.enterContext(sluice.Graph.create(self.path("G"), schema))
+        accepted = ['"i": 41.0', '"i": "41.0"', '"i": 3e+05', '"f": NaN', '"f": -Infinity', '"l": [NaN, 1]']
+        accepted += ['"t": "2026-01-31 12:00:00 UTC"', '"j": "NaN"']
+        refused = ['"i": 41.5', '"i": 41.000', '"i": NaN', '"f": "nan"', '"s": 1', '"s": NaN', '"j": [NaN]']
+        for member in accepted + refused:
+            with open(self.path("p.jsonl"), "w", encoding="utf-8") as file:
+                file.write('{"id": 1.0, %s}\n' % member)
+            record = '{"op": "upsert", "node": "P", "key": 2.0, "set": {%s}}' % member
+            if member in refused:
+                self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_TYPE", graph.mutate, record)
+                with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_TYPE"):
+                    graph.load({"P": file.name}, mode="upsert")
+                continue
+            graph.mutate(record)
+            graph.load({"P": file.name}, mode="upsert")
+            loaded, mutated = graph.query("MATCH (p:P) RETURN p.i, p.f, p.t, p.l, p.j ORDER BY p.id")
+            self.assertEqual(repr(list(mutated)), repr(list(loaded)), member)
 
 
 class SharedTypes(OwnTypes):

@@ -1,6 +1,6 @@
 """The files that depend on how a row stores its labels and spilled values. The lists may only shrink.
 
-Other code reads a source, or calls st_type_spills, st_type_stores_labels, st_schema_allow_spill, st_element_labels,
+Other code reads a source, or calls st_type_spills, st_type_stores_labels, st_fit_grow, st_element_labels,
 st_element_spilled or qy_row_spilled, or finds properties by name (store/schema/row_properties.h).
 """
 
@@ -14,7 +14,7 @@ NAMES = r"\b(_extra|_labels|ST_PROPERTY_EXTRA|ST_PROPERTY_LABELS)\b"
 # Outside store/, mostly because the names occur in input, output or messages.
 USE_NAMES = """
     adapters/common/schema_cost.c adapters/merge/merge_decide.c adapters/merge/merge_element.c
-    adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/mutate/mutate_resolve.c
+    adapters/merge/merge_schema.c adapters/mutate/mutate_json.c
     adapters/schema/schema_convert.c lib/scan.c ops/infer/infer.c ops/import/label_routes.c ops/import/label_values.c
     ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/extra_scan.c
     store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c

@@ -1,0 +1,271 @@
+/*
+ * The schema as binding sees it (mutate_bind.h): what the names of records mean, and how it grows for their labels and values.
+ * Names are looked up in the base's schema, so the growth changes the meaning of none.
+ */
+#include "adapters/mutate/mutate_bind.h"
+#include "store/element/route.h"
+#include "store/labels/source_impl.h"
+#include "store/schema/copy.h"
+#include "store/schema/nearest.h"
+
+/* ---- names ---- */
+
+/* A copy that lasts for the plan. */
+static sluice_status keep_labels(const mut_binder *binder, const st_scope *scope, st_scope *ret_copy, sluice_error *err)
+{
+    pf_arena *arena = &binder->job->write->arena;
+    const char **labels;
+    PF_TRY(PF_ARENA_NEW(arena, labels, scope->count, err));
+    for (uint32_t i = 0; i < scope->count; i++)
+        if (!(labels[i] = pf_arena_copy(arena, scope->labels[i], strlen(scope->labels[i]))))
+            return pf_fail_memory(err);
+    *ret_copy = (st_scope){scope->edges, .count = scope->count, .labels = labels};
+    return SLUICE_OK;
+}
+
+static st_scope scope_of(const st_labels *labels, bool edges)
+{
+    return (st_scope){edges, .count = labels->count, .labels = (const char *const *)labels->names};
+}
+
+/* Reads :A:B or [:R]. The scope stays without labels if the text is neither. */
+static sluice_status parse_labels(const mut_binder *binder, mut_name *name, sluice_error *err)
+{
+    const size_t length = strlen(name->text);
+    const bool edges = name->scope.edges;
+    const bool bracketed = edges && strncmp(name->text, "[:", 2) == 0 && name->text[length - 1] == ']';
+    if (!bracketed && name->text[0] != ':')
+        return SLUICE_OK;
+    char *rest = pf_arena_copy(binder->arena, name->text + (bracketed ? 2 : 1), length - (bracketed ? 3 : 1));
+    sluice_status status = rest ? SLUICE_OK : pf_fail_memory(err);
+    st_labels labels = {0};
+    bool is_valid = true;
+    while (rest && is_valid && status == SLUICE_OK) {
+        const char *label = st_take_label(&rest, bracketed);
+        is_valid = st_label_is_valid(label, strlen(label)) && !(edges && rest);
+        status = is_valid ? st_labels_add(&labels, label, err) : SLUICE_OK;
+    }
+    if (is_valid && status == SLUICE_OK)
+        status = keep_labels(binder, (st_scope[]){scope_of(&labels, edges)}, &name->scope, err);
+    st_labels_free(&labels);
+    return status;
+}
+
+/* *ret_source is NULL if the name means nothing of this kind. */
+static sluice_status find_source(const st_schema *schema, const mut_name *name, st_source **ret_source,
+                                 sluice_error *err)
+{
+    PF_TRY(st_source_find(schema, name->text, name->scope.edges ? ST_WANT_EDGES : ST_WANT_NODES, ret_source, err));
+    if (*ret_source && (*ret_source)->scope.edges != name->scope.edges) {
+        st_source_close(*ret_source);
+        *ret_source = NULL;
+    }
+    return SLUICE_OK;
+}
+
+/* A label that the base lacks needs a record that creates it, so that a misspelled one is refused wherever it can be. */
+static sluice_status define_name(const mut_binder *binder, mut_name *name, bool creates, sluice_error *err)
+{
+    st_source *grown = NULL;
+    PF_TRY(find_source(binder->job->schema, name, &name->source, err));
+    if (name->source) {
+        const bool is_label = name->text[0] == ':' || (name->scope.edges && !name->source->alias);
+        name->writer = is_label ? ST_MUTATION_BY_LABEL : ST_MUTATION_BY_ALIAS;
+        return keep_labels(binder, &name->source->scope, &name->scope, err);
+    }
+    if (!creates && binder->bound->grown)
+        PF_TRY(find_source(binder->schema, name, &grown, err));
+    const bool is_known = grown != NULL;
+    st_source_close(grown);
+    name->writer = ST_MUTATION_BY_LABEL;
+    return binder->schema->open && (creates || is_known) ? parse_labels(binder, name, err) : SLUICE_OK;
+}
+
+static mut_name name_of_type(const st_type_def *type)
+{
+    return (mut_name){type->name, type, {type->edge, .type = type->name}, .writer = ST_MUTATION_BY_TYPE};
+}
+
+sluice_status mut_find_name(mut_binder *binder, const st_node *text, bool edges, bool creates, mut_name **ret_name,
+                            sluice_error *err)
+{
+    pf_arena *arena = &binder->job->write->arena;
+    uint64_t hash = pf_xxh64_of(text->text, text->length);
+    for (size_t at; (at = pf_number_map_find(&binder->name_map, hash)) != PF_NO_POSITION; hash++) {
+        *ret_name = binder->names.items[at];
+        if ((*ret_name)->scope.edges == edges && strcmp((*ret_name)->text, text->text) == 0)
+            return SLUICE_OK;
+    }
+    const st_type_def *type = st_schema_find(binder->job->schema, text->text);
+    mut_name *name;
+    *ret_name = NULL;
+    PF_TRY(PF_ARENA_NEW(arena, name, 1, err));
+    *name = (mut_name){pf_arena_copy(arena, text->text, text->length), .scope.edges = edges};
+    if (!name->text)
+        return pf_fail_memory(err);
+    PF_TRY(PF_ARRAY_PUSH(&binder->names, err, name));
+    if (type && type->edge == edges)
+        *name = name_of_type(type);
+    else
+        PF_TRY(define_name(binder, name, creates, err));
+    if (!name->type && !name->source && name->scope.count == 0)
+        return SLUICE_OK;
+    *ret_name = name;
+    return pf_number_map_add(&binder->name_map, hash, binder->names.count - 1, err);
+}
+
+/* A type needs no entry among the names, which spares a small mutation their allocations. */
+sluice_status mut_find_own_name(mut_binder *binder, mut_draft *draft, sluice_error *err)
+{
+    const mut_written *given = &draft->given;
+    mut_job *job = binder->job;
+    char shown[WK_SHOWN_ROOM];
+    const st_type_def *type = binder->names.count == 0 ? st_schema_find(job->schema, given->name->text) : NULL;
+    if (type && type->edge == given->is_edge) {
+        binder->type_name = name_of_type(type);
+        draft->name = &binder->type_name;
+        return SLUICE_OK;
+    }
+    PF_TRY(mut_find_name(binder, given->name, given->is_edge, mut_op_creates(given->op), &draft->name, err));
+    if (draft->name)
+        return SLUICE_OK;
+    const char *nearest = st_schema_nearest(job->schema, given->name->text);
+    mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "there is no %s type %s", given->is_edge ? "edge" : "node",
+              wk_shown(given->name->text, given->name->length, shown));
+    if (nearest)
+        mut_hint(job, "did you mean %s?", nearest);
+    return SLUICE_OK;
+}
+
+/* ---- growth for labels ---- */
+
+static sluice_status begin_growth(mut_binder *binder, sluice_error *err)
+{
+    mut_bound *bound = binder->bound;
+    PF_ASSERT(binder->schema->open);
+    if (!bound->grown)
+        PF_TRY(st_schema_borrow(st_snapshot_view(binder->job->write->base)->schema, &bound->grown, err));
+    binder->schema = bound->grown;
+    binder->growth++;
+    return SLUICE_OK;
+}
+
+static sluice_status find_route(mut_binder *binder, const mut_name *name, const uint64_t ends[2], bool creates,
+                                uint64_t *ret_table, sluice_error *err)
+{
+    const st_policy *policy = &st_policies[name->writer];
+    const st_scope *scope = &name->scope;
+    const st_type_def *type = scope->edges ? st_edge_type_for(binder->schema, scope->labels[0], ends[0], ends[1])
+                                           : st_node_type_for(binder->schema, scope->labels, scope->count);
+    *ret_table = type ? type->table : 0;
+    if (type || !creates || !binder->schema->open)
+        return SLUICE_OK;
+    PF_TRY(begin_growth(binder, err));
+    return scope->edges
+               ? st_route_edge(policy, binder->bound->grown, scope->labels[0], ends[0], ends[1], ret_table, err)
+               : st_route_node(policy, binder->bound->grown, scope, ret_table, err);
+}
+
+sluice_status mut_route(mut_binder *binder, mut_draft *draft, const uint64_t ends[2], sluice_error *err)
+{
+    mut_name *name = draft->name;
+    if (!name->route.table || name->route.growth != binder->growth ||
+        memcmp(name->route.ends, ends, sizeof name->route.ends) != 0) {
+        PF_TRY(find_route(binder, name, ends, mut_op_creates(draft->given.op), &name->route.table, err));
+        memcpy(name->route.ends, ends, sizeof name->route.ends);
+        name->route.growth = binder->growth;
+    }
+    draft->binding.table = name->route.table;
+    return SLUICE_OK;
+}
+
+sluice_status mut_relabel(mut_binder *binder, mut_draft *draft, const st_labels *labels, sluice_error *err)
+{
+    st_scope *scope;
+    PF_TRY(PF_ARENA_NEW(&binder->job->write->arena, scope, 1, err));
+    PF_TRY(keep_labels(binder, (st_scope[]){scope_of(labels, false)}, scope, err));
+    draft->binding.labels = scope;
+    if (st_type_takes_labels(binder->schema, mut_type_of(binder, draft->binding.table), scope))
+        return SLUICE_OK;
+    PF_TRY(begin_growth(binder, err));
+    return st_route_labels(&st_policies[draft->name->writer], binder->bound->grown, draft->binding.table, scope, err);
+}
+
+/* ---- growth for values ---- */
+
+static sluice_status end_scan(void *is_found, st_element row, st_datum value, sluice_error *err)
+{
+    (void)row, (void)value, (void)err;
+    *(bool *)is_found = true;
+    return SLUICE_CANCELLED;
+}
+
+static sluice_status is_set_in_base(const mut_job *job, const st_type_def *type, const char *property, bool *ret_is,
+                                    sluice_error *err)
+{
+    const st_rule rule = {
+        .kind = ST_RULE_UNIQUE, .scope = {type->edge, .type = type->name}, .properties = &property, .count = 1};
+    st_table_reader *reader = NULL;
+    *ret_is = false;
+    PF_TRY(st_table_reader_get(job->write->base, type->table, &reader, err));
+    const sluice_status status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, end_scan, ret_is, err);
+    return *ret_is ? SLUICE_OK : status;
+}
+
+static sluice_status is_set_earlier(const mut_binder *binder, uint64_t table, const char *property, bool *ret_is,
+                                    sluice_error *err)
+{
+    pf_arena arena = {0};
+    sluice_status status = SLUICE_OK;
+    *ret_is = false;
+    for (uint32_t record = 1; record < binder->job->record && !*ret_is; record++) {
+        const mut_binding *binding = &binder->bound->records[record];
+        const st_node *values = NULL;
+        mut_written given;
+        if (binding->table != table)
+            continue;
+        pf_arena_reset(&arena);
+        PF_GOTO(status, done, mut_reread(binder->job, record, &arena, &given, err));
+        PF_GOTO(status, done, mut_values_of(&arena, &given, binding, &values, err));
+        const st_node *value = values ? st_node_member(values, property) : NULL;
+        *ret_is = value && value->kind != ST_NODE_NULL;
+    }
+done:
+    pf_arena_free(&arena);
+    return status;
+}
+
+/* A column that has a value keeps its type, which is right whatever others write. So only an empty one is in the read set. */
+static sluice_status check_settled(mut_binder *binder, const st_type_def *type, const st_property *column,
+                                   bool *ret_settled, sluice_error *err)
+{
+    const bool is_stored = st_schema_find_table(binder->job->schema, type->table) != NULL;
+    if ((*ret_settled = pf_number_map_find(&binder->settled, column->id) != PF_NO_POSITION))
+        return SLUICE_OK;
+    if (is_stored)
+        PF_TRY(is_set_in_base(binder->job, type, column->name, ret_settled, err));
+    if (!*ret_settled)
+        PF_TRY(is_set_earlier(binder, type->table, column->name, ret_settled, err));
+    if (*ret_settled)
+        return pf_number_map_add(&binder->settled, column->id, 0, err);
+    return is_stored
+               ? co_read_set_add(&binder->bound->reads, &(co_read){CO_READ_WHOLE_TABLE, {.table = type->table}}, err)
+               : SLUICE_OK;
+}
+
+sluice_status mut_make_room(mut_binder *binder, const mut_binding *binding, const st_node *member, sluice_error *err)
+{
+    const st_type_def *type = mut_type_of(binder, binding->table);
+    bool is_settled = false;
+    st_offer offer;
+    st_fit fit = mut_fit(binder->schema, type, binding->writer, member, false, &offer);
+    if (fit.kind == ST_FIT_RETYPE)
+        PF_TRY(check_settled(binder, type, &type->properties[offer.property], &is_settled, err));
+    if (is_settled)
+        fit = mut_fit(binder->schema, type, binding->writer, member, true, &offer);
+    if (!st_fit_needs_growth(binder->schema, type, &offer, fit))
+        return SLUICE_OK;
+    PF_TRY(begin_growth(binder, err));
+    return st_fit_grow(st_snapshot_view(binder->job->write->base), binder->bound->grown, binding->table, &offer, fit,
+                       err);
+}

@@ -1,0 +1,80 @@
+/*
+ * What binding reads is in the read set: a mutation is planned, another commits, and the first must be bound again unless the
+ * other has changed nothing that it read.
+ */
+#include "mutate_fixture.h"
+
+static const char schema[] =
+    "{\"open\":true,\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"u\":\"string?\","
+    "\"n\":\"string?\"},\"inferred\":[\"n\"],\"unique\":[[\"u\"],[\"n\"]]},"
+    "\"Q\":{\"key\":[\"a\",\"b\"],\"properties\":{\"a\":\"int32\",\"b\":\"string\"}}},"
+    "\"edges\":{\"E\":{\"from\":\"P\",\"to\":\"P\",\"properties\":{},\"key\":[]},"
+    "\"T\":{\"from\":\"Q\",\"to\":\"P\",\"key\":[\"_id\"],\"properties\":{\"_id\":\"int64\",\"w\":\"int64?\"}}}}";
+
+#define NODE(op, key, set) "{\"op\":\"" op "\",\"node\":\":P\",\"key\":" key ",\"set\":{" set "}}\n"
+#define U(value)           "\"u\":\"" value "\""
+#define EDGE_FROM_ONE      "{\"op\":\"insert\",\"edge\":\":E\",\"from\":\"one\",\"to\":3}\n"
+#define T(op, set)         "{\"op\":\"" op "\",\"edge\":\":T\",\"from\":[1,\"a\"],\"to\":3,\"set\":{" set "}}\n"
+
+static const char base[] = NODE("insert", "1", U("one")) NODE("insert", "2", "")
+    NODE("insert", "3", "") "{\"op\":\"insert\",\"node\":\"Q\",\"key\":[1,\"a\"]}\n";
+
+static const struct race {
+    const char *rival, *mine;
+    sluice_status status;
+    unsigned plans;
+    const char *type, *rows; /* afterwards */
+} races[] = {
+    /* an endpoint's value stays, moves, or goes */
+    {NODE("update", "2", U("two")), EDGE_FROM_ONE, SLUICE_OK, 1, "E", "[1,3]\n"},
+    {NODE("update", "1", U("was")) NODE("update", "2", U("one")), EDGE_FROM_ONE, SLUICE_OK, 2, "E", "[2,3]\n"},
+    {NODE("update", "1", U("was")), EDGE_FROM_ONE, SLUICE_CONSTRAINT_ENDPOINT, 1, "E", ""},
+    /* a value that was absent appears */
+    {NODE("update", "2", U("two")),
+     "{\"op\":\"assert\",\"node\":\":P\",\"key\":\"two\",\"absent\":true}\n" EDGE_FROM_ONE, SLUICE_WRITE_CONFLICT, 1,
+     "E", ""},
+    /* the endpoints get an edge */
+    {T("insert", "\"_id\":7"), T("upsert", "\"w\":1"), SLUICE_OK, 2, "T", "[[1,\"a\"],3,7,1]\n"},
+    /* a column that was to be retyped gets a value */
+    {NODE("update", "2", "\"n\":\"x\""), NODE("update", "3", "\"n\":5"), SLUICE_OK, 2, "P",
+     "[1,\"one\",null,null]\n[2,null,\"x\",null]\n[3,null,null,{\"n\":5}]\n"},
+};
+
+typedef struct rival {
+    st_graph *graph;
+    const char *text;
+} rival;
+
+static void commit_once(void *context)
+{
+    rival *other = context;
+    if (other->text)
+        (void)mutate_text(other->graph, other->text);
+    other->text = NULL;
+}
+
+static void a_commit_that_changes_what_was_read_restarts_the_plan(void **state)
+{
+    (void)state;
+    for (const struct race *race = races; race < races + sizeof races / sizeof *races; race++) {
+        pf_sim_disk *disk = mutate_disk_with(1, schema);
+        st_graph *graph = mutate_open(disk), *theirs = mutate_open(disk);
+        (void)mutate_text(graph, base);
+        mutate_try mine = {.text = race->mine, .after_plan = commit_once, .context = &(rival){theirs, race->rival}};
+        mutate_run(graph, &mine);
+        assert_int_equal(mine.status, race->status);
+        assert_int_equal(mine.plans, race->plans);
+        mutate_expect(graph, race->type, race->rows);
+        mutate_expect_whole(graph);
+        st_graph_close(theirs);
+        st_graph_close(graph);
+        pf_sim_disk_free(disk);
+        pf_sim_world_remove();
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_commit_that_changes_what_was_read_restarts_the_plan)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
