@@ -136,6 +136,19 @@ def statements_leave_access_paths_to_the_store():
                 yield "%s:%d: uses %s; find rows through store/read/selection.h or links.h" % (path, number, name)
 
 
+def writers_grow_a_schema_through_store_element():
+    """A merge joins rows that have their tables and columns already, so it does not bind elements."""
+    allowed = ("store/", "adapters/merge/")
+    excepted = ("ops/import/label_",)  # the load by label, which still has rules of its own
+    pattern = re.compile(r"\b(?:st_schema_place_\w+|st_schema_allow_spill|st_view_retype_property)\b")
+    for path in files(".c", ".h", folders=list(MODULES)):
+        if path.startswith(allowed + excepted) or not pattern.search(code_of(path)):
+            continue
+        for number, line in enumerate(code_of(path).split("\n"), 1):
+            for name in pattern.findall(line):
+                yield "%s:%d: uses %s; call store/element/route.h or fit.h" % (path, number, name)
+
+
 def only_the_commit_builder_names_conflict_spaces():
     for path in files(".c", ".h", folders=["adapters"]):
         for number, line in enumerate(code_of(path).split("\n"), 1):
@@ -262,6 +275,11 @@ RULES = {
     includes_go_downward: ("store/x.c", '#include "coord/write.h"\n'),
     adapters_neither_take_gates_nor_append: ("adapters/load/x.c", "int f(void)\n{\n    return st_log_append(0);\n}\n"),
     adapters_leave_results_to_the_task_runner: ("adapters/load/x.c", "int f(void)\n{\n    return wk_spool_put(0);\n}\n"),
+    writers_grow_a_schema_through_store_element: [
+        ("query/graph/x.c", "int f(void)\n{\n    return st_schema_place_node(0);\n}\n"),
+        ("adapters/mutate/x.c", "int f(void)\n{\n    return st_schema_allow_spill(0);\n}\n"),
+        ("worker/load/x.c", "int f(void)\n{\n    return st_view_retype_property(0);\n}\n"),
+    ],
     statements_leave_access_paths_to_the_store: [
         ("query/graph/x.c", "int f(void)\n{\n    return st_sorted_candidates(0);\n}\n"),
         ("query/run/x.h", "#define OPEN st_nearby_open\n"),
