@@ -1,5 +1,5 @@
 /*
- * The ticket of a load in parts, and its commit (load_parts.h).
+ * The ticket of a load in parts, the results of its parts, and the workers of its commit (load_parts.h).
  */
 #include "adapters/load/load_parts_impl.h"
 #include "coord/files/lease.h"
@@ -294,27 +294,6 @@ static sluice_status list_inputs(const load_parts *parts, pf_buffer *names, co_l
     return SLUICE_OK;
 }
 
-/* The commit reads the staged files before it redeems the lease. If gc has evicted that, their absence is no damage.
- * Checking first would refuse the repetition of a commit that succeeded, whose lease is gone too. */
-static sluice_status blame_eviction(st_graph *graph, const pf_id *attempt, sluice_status status, sluice_error *err)
-{
-    sluice_error evicted = {0};
-
-    if ((status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND) || !st_graph_in_bucket(graph) ||
-        st_bucket_refresh(st_graph_volume(graph), NULL) != SLUICE_OK ||
-        co_lease_check(graph, attempt, &evicted) != SLUICE_FENCED)
-        return status;
-    if (err) { /* the operation's id, phase and outcome stay */
-        err->code = SLUICE_FENCED;
-        memcpy(err->message, evicted.message, sizeof err->message);
-        memcpy(err->text, evicted.text, sizeof err->text);
-        memcpy(err->hint, evicted.hint, sizeof err->hint);
-        err->details[0] = '\0';
-        pf_set_reason(err, pf_reason_of(&evicted));
-    }
-    return SLUICE_FENCED;
-}
-
 sluice_status load_parts_put_sync_options(const co_load_options *options, pf_buffer *bytes, sluice_error *err)
 {
     for (uint32_t i = 0; i < 2 + options->keep_count; i++) {
@@ -473,9 +452,8 @@ static sluice_status adopt_parts(void *context, co_write *write, sluice_error *e
     return adopt_results(job, err);
 }
 
-/* Call close_commit also if this fails. */
-static sluice_status open_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
-                                 uint64_t count, pf_buffer *names, load_commit *commit, sluice_error *err)
+sluice_status load_commit_open(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
+                               uint64_t count, pf_buffer *names, load_commit *commit, sluice_error *err)
 {
     load_parts *parts = &commit->parts;
     load_spec *spec = &commit->spec;
@@ -494,7 +472,7 @@ static sluice_status open_commit(st_graph *graph, const char *ticket, uint64_t p
     return SLUICE_OK;
 }
 
-static void close_commit(load_commit *commit)
+void load_commit_close(load_commit *commit)
 {
     load_parts *parts = &commit->parts;
 
@@ -517,8 +495,8 @@ typedef struct described_options {
     bool detach, compress, index, skip_bad_rows;
 } described_options;
 
-static sluice_status describe(const co_load_options *options, const char *ticket, const char *const *results,
-                              uint64_t count, pf_buffer *description, sluice_error *err)
+sluice_status load_commit_describe(const co_load_options *options, const char *ticket, const char *const *results,
+                                   uint64_t count, pf_buffer *description, sluice_error *err)
 {
     const described_options described = {options->max_errors, options->mode,  options->keep_count,   options->detach,
                                          options->compress,   options->index, options->skip_bad_rows};
@@ -531,7 +509,7 @@ static sluice_status describe(const co_load_options *options, const char *ticket
     return SLUICE_OK;
 }
 
-static co_plan_name name_plan(const void *context)
+co_plan_name load_commit_name_plan(const void *context)
 {
     const load_job *job = context;
     return (co_plan_name){job->payload.number, job->plan.commit, st_snapshot_view(job->plan.stored)->head};
@@ -594,13 +572,13 @@ static sluice_status serve(void *context, co_batch *batch, co_result description
     commit.options.where = texts.items[0];         /* only the driver checks max_deleted */
     commit.options.keep = texts.items + 2;
     commit.options.keep_count = described.keep_count;
-    PF_GOTO(
-        status, done,
-        open_commit(worker->graph, texts.items[ticket], count, texts.items + ticket + 1, count, &names, &commit, err));
+    PF_GOTO(status, done,
+            load_commit_open(worker->graph, texts.items[ticket], count, texts.items + ticket + 1, count, &names,
+                             &commit, err));
     PF_GOTO(status, done, load_parts_find_types(worker->graph, &commit, err));
-    status = co_batch_run(batch, &commit.spec.job, load_parts_adopt, name_plan, err);
+    status = co_batch_run(batch, &commit.spec.job, load_parts_adopt, load_commit_name_plan, err);
 done:
-    close_commit(&commit);
+    load_commit_close(&commit);
     pf_buffer_free(&names);
     free(texts.items);
     return status;
@@ -610,89 +588,4 @@ sluice_status co_parts_run(st_graph *graph, const char *release, const char *bat
                            pf_buffer *result, sluice_error *err)
 {
     return co_cluster_serve(graph, release, batch, serve, &(serving){graph, options}, result, err);
-}
-
-/* ---- the driver ---- */
-
-static bool has_unbound_part(const load_parts *parts)
-{
-    for (uint64_t part = 0; part < parts->count; part++)
-        if (load_part_is_unbound(parts->results[part]))
-            return true;
-    return false;
-}
-
-/* Has the operation id a receipt? The request takes its digest if that is of the same rows, and *ret_same tells. */
-static sluice_status find_receipt(st_graph *graph, load_commit *commit, bool *ret_found, bool *ret_same,
-                                  sluice_error *err)
-{
-    pf_sha256 first;
-
-    PF_TRY(load_find_request(graph, &commit->options, ret_found, &first, err));
-    *ret_same = *ret_found && load_request_adopt(&commit->parts.request, &first);
-    return SLUICE_OK;
-}
-
-/* Another load may commit under the operation id after the lookup, also through the recovery that this one runs. The write
- * compares digests only as bytes, so it reports a conflict if that load had the rows in another order. */
-static sluice_status settle_conflict(st_graph *graph, load_commit *commit, co_load_result *ret_result,
-                                     sluice_error *err)
-{
-    bool found = false, same = false;
-
-    PF_TRY(st_bucket_refresh(st_graph_volume(graph), err));
-    PF_TRY(find_receipt(graph, commit, &found, &same, err));
-    if (!same)
-        return SLUICE_IDEMPOTENCY_CONFLICT;
-    pf_error_clear(err);
-    co_load_result_free(ret_result);
-    return load_repeat(graph, &commit->options, ret_result, err);
-}
-
-static sluice_status commit_once(st_graph *graph, load_commit *commit, const co_parts_loader *loader,
-                                 co_load_result *ret_result, sluice_error *err)
-{
-    const bool is_unbound = has_unbound_part(&commit->parts);
-    bool found = false, same = false;
-
-    PF_TRY(load_parts_blame_result(load_request_make(&commit->spec, &commit->parts.request, err), err));
-    commit->options.request = &commit->parts.request.digest;
-    if (is_unbound || commit->parts.operation_given)
-        PF_TRY(find_receipt(graph, commit, &found, &same, err));
-    if (found && is_unbound)
-        return load_repeat(graph, &commit->options, ret_result, err);
-    const sluice_status status = is_unbound ? load_unbound_commit(graph, commit, loader, ret_result, err)
-                                            : load_run(graph, &commit->spec, ret_result, err);
-    return status == SLUICE_IDEMPOTENCY_CONFLICT && !found ? settle_conflict(graph, commit, ret_result, err) : status;
-}
-
-sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
-                              uint64_t count, const co_load_options *options, const co_scheduler *scheduler,
-                              const co_parts_loader *loader, pf_buffer *names, co_load_result *ret_result,
-                              sluice_error *err)
-{
-    load_commit commit = {.options = *options};
-    co_cluster cluster = {.scheduler = *scheduler, .name_plan = name_plan};
-    pf_buffer description = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, open_commit(graph, ticket, part_count, results, count, names, &commit, err));
-    if (strcmp(options->branch, commit.parts.branch) != 0)
-        PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
-    if (scheduler->map && !has_unbound_part(&commit.parts)) {
-        PF_GOTO(status, done, describe(options, ticket, results, count, &description, err));
-        commit.parts.description = (co_result){description.data, description.length};
-        co_cluster_attach(&cluster, &commit.spec.job);
-    }
-    PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));
-    PF_GOTO(status, done,
-            blame_eviction(graph, &commit.parts.attempt, commit_once(graph, &commit, loader, ret_result, err), err));
-    (void)PF_FAILPOINT(PARTS_AFTER_COMMIT, NULL); /* the load is committed in any case */
-    load_stored_remove(graph, &commit.parts);
-done:
-    co_cluster_close(&cluster);
-    load_parts_report_outcome(graph, &commit.parts, status, err);
-    close_commit(&commit);
-    pf_buffer_free(&description);
-    return status;
 }

@@ -1,7 +1,8 @@
 /*
  * What the files of a load in parts share (load_parts.h).
  *
- *   load_parts.c           tickets, and the commit of staged parts with its workers
+ *   load_parts.c           tickets, results, and the workers that commit staged parts
+ *   load_parts_commit.c    the driver
  *   load_parts_stage.c     a part, up to its result
  *   load_parts_digest.c    what identifies the load under its operation id
  *   load_parts_stored.c    the inputs of an unbound part in the graph's storage
@@ -90,6 +91,14 @@ sluice_status load_parts_put_sync_options(const co_load_options *options, pf_buf
 /* For a job that is no write: finds the tables in the ticket's schema, and then gives a process the staged items. */
 sluice_status load_parts_find_types(st_graph *graph, load_commit *commit, sluice_error *err);
 sluice_status load_parts_adopt(void *job, uint32_t description, sluice_error *err);
+/* Close the commit also if opening it fails. */
+sluice_status load_commit_open(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
+                               uint64_t count, pf_buffer *names, load_commit *commit, sluice_error *err);
+void load_commit_close(load_commit *commit);
+/* What the workers of a cluster need to know (coord/pool/cluster.h). */
+sluice_status load_commit_describe(const co_load_options *options, const char *ticket, const char *const *results,
+                                   uint64_t count, pf_buffer *description, sluice_error *err);
+co_plan_name load_commit_name_plan(const void *job);
 
 /* ---- load_parts_digest.c ---- */
 
