@@ -7,7 +7,6 @@
 #include "coord/base/events.h"
 #include "coord/queue/combine.h"
 #include "coord/read_set/rule_reads.h"
-#include "coord/stages/advance.h"
 #include "coord/stages/features.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/speculate.h"
@@ -67,7 +66,7 @@ static sluice_status allow_restart(co_run *run, sluice_error *err)
         return co_fail_terminal(&run->found, err);
     if (!met && !pf_id_is_nil(&run->request.if_head))
         return co_fail_other_head(err);
-    if (!adapter->replays || (run->request.once && met && run->found.table < CO_RULE_TABLE_FIRST))
+    if (!adapter->replays || (run->request.once && met && !co_read_is_repeatable(run->found.kind, run->found.table)))
         return pf_fail(err, met ? SLUICE_WRITE_CONFLICT : SLUICE_READ_SET_CHANGED,
                        "another commit changed what this write read");
     if (run->restarts == 0)
@@ -97,7 +96,7 @@ static sluice_status keep_terminal_reads(co_run *run, sluice_error *err)
         return co_read_set_take_ends(&run->write.reads, &run->left, err);
     run->left = run->write.reads; /* a new schema must not hide a conflict */
     run->write.reads = (co_read_set){0};
-    co_drop_spread_reads(&run->left); /* the next plan is validated again */
+    co_drop_repeatable_reads(&run->left);
     return SLUICE_OK;
 }
 
@@ -138,7 +137,6 @@ static sluice_status restart(co_run *run, sluice_error *err)
 static sluice_status run_passes(co_run *run, sluice_error *err)
 {
     PF_TRY(co_run_call(run, run->target.begin, err));
-    PF_TRY(co_reservation_inherit(run, err));
     PF_TRY(co_epochs_void(run->write.graph, run->write.executor, co_run_deadline(run), err));
     for (;;) {
         sluice_status status = run_pass(run, err);
@@ -210,8 +208,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     return status;
 }
 
-static sluice_status take_admission(st_graph *graph, const co_request *request, wk_executor *executor,
-                                    bool for_transaction, lk_lockfile **ret_admission, sluice_error *err)
+sluice_status co_admission_take(st_graph *graph, const co_request *request, wk_executor *executor,
+                                lk_lockfile **ret_admission, sluice_error *err)
 {
     co_run run;
     sluice_status status;
@@ -222,55 +220,10 @@ static sluice_status take_admission(st_graph *graph, const co_request *request, 
     PF_GOTO(status, done, co_stage_open(&run, err));
     PF_GOTO(status, done, co_stage_barrier(&run, err));
     if (run.admitted)
-        status = co_admission_detach(&run, for_transaction, ret_admission, err);
+        status = co_admission_detach(&run, ret_admission, err);
 done:
     co_run_close(&run);
     return status;
-}
-
-sluice_status co_admission_take(st_graph *graph, const co_request *request, wk_executor *executor,
-                                lk_lockfile **ret_admission, sluice_error *err)
-{
-    return take_admission(graph, request, executor, true, ret_admission, err);
-}
-
-struct co_advance {
-    co_run run;
-    wk_executor executor;
-    lk_lockfile *admission;
-};
-
-sluice_status co_advance_take(st_graph *graph, const co_request *request, wk_executor *executor, const co_loss *loss,
-                              co_advance **ret_advance, sluice_error *err)
-{
-    PF_TRY(PF_NEW(*ret_advance, 1, err));
-    co_advance *advance = *ret_advance;
-    co_run *run = &advance->run;
-    init_run(run, graph, request);
-    advance->executor = *executor;
-    run->write.executor = &advance->executor;
-    if (st_graph_mode(graph) != ST_MODE_OPTIMISTIC)
-        return take_admission(graph, request, executor, false, &advance->admission, err);
-    PF_TRY(co_run_call(run, run->target.begin, err));
-    PF_TRY(co_stage_open(run, err));
-    return co_reservation_take_ahead(run, loss, err);
-}
-
-void co_advance_join(const co_advance *advance, co_request *request)
-{
-    request->operation = advance->run.request.operation;
-    request->admitted = advance->admission != NULL;
-    request->reserved = advance->run.reservation.held ? &advance->run.reservation : NULL;
-}
-
-void co_advance_close(co_advance *advance)
-{
-    if (!advance)
-        return;
-    lk_lockfile_close(advance->admission);
-    co_reservation_end(&advance->run);
-    co_run_close(&advance->run);
-    free(advance);
 }
 
 void co_write_not_begun(st_graph *graph, const co_request *request, sluice_error *err)

@@ -57,6 +57,7 @@
     X(LOAD_AFTER_KEY_CHECK, "load.after_key_check")                                                                    \
     X(LOAD_AFTER_REJECTS, "load.after_rejects")                                                                        \
     X(LOAD_AFTER_ADJACENCY, "load.after_adjacency")                                                                    \
+    X(LOAD_AFTER_BINDING, "load.after_binding")                                                                        \
     X(LOAD_AFTER_EDITS, "load.after_edits")                                                                            \
     X(MAINTAIN_AFTER_LIST, "maintain.after_list")                                                                      \
     X(MAINTAIN_AFTER_TASK_RESULT, "maintain.after_task_result")                                                        \

@@ -24,6 +24,77 @@
 #include "store/graph/transaction.h"
 #include "store/rules/rule_check.h"
 
+#define REQUEST_NOTE "request"
+
+static sluice_status stage_rows(load_job *job, co_write *write, sluice_error *err)
+{
+    PF_TRY(load_payload_begin(job, st_snapshot_view(write->base), err));
+    PF_TRY(load_rows_run(job, err));
+    write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        write->attempt->litter |= job->catalogue.items[i].tries > 0;
+    return SLUICE_OK;
+}
+
+static sluice_status digest_request(load_job *job, sluice_error *err)
+{
+    if (!job->spec->options->request)
+        return load_request_digest(load_given(job), &job->request, err);
+    job->request = *job->spec->options->request;
+    return SLUICE_OK;
+}
+
+/* ---- with a binder (load_bound.h) ---- */
+
+/* The digest depends on whether the inputs were bound. The first one stays, so that a new leader finds its predecessor's commit
+ * before it binds to a base that has those rows. */
+static sluice_status recall_request(load_job *job, co_write *write, bool *ret_known, bool *ret_done, sluice_error *err)
+{
+    const load_binder *binder = job->given->spec->options->binder;
+
+    job->request = *binder->request;
+    *ret_known = !binder->is_optional || binder->declines;
+    if (!*ret_known)
+        PF_TRY(co_note_get(&job->runner.spool, REQUEST_NOTE, 0, &job->request, sizeof job->request, ret_known, err));
+    return *ret_known ? co_write_set_request(write, &job->request, ret_done, err) : SLUICE_OK;
+}
+
+static sluice_status bind_and_stage(load_job *job, co_write *write, sluice_error *err)
+{
+    bool known = false, done = false;
+
+    PF_TRY(load_boundaries_run(job->given, err));
+    PF_TRY(recall_request(job, write, &known, &done, err));
+    if (done)
+        return SLUICE_OK;
+    load_wide_drop(job);
+    PF_TRY(load_bind(job, write, err));
+    if (!known) {
+        PF_TRY(digest_request(job, err));
+        PF_TRY(co_note_put(&job->runner.spool, REQUEST_NOTE, 0, &job->request, sizeof job->request, NULL, err));
+        PF_TRY(co_write_set_request(write, &job->request, &done, err));
+    }
+    if (done || load_is_idle(job))
+        return SLUICE_OK;
+    if (job->layout)
+        PF_TRY(load_wide_open(job, write->base, err));
+    return job->wide ? load_inputs_check(job, err) : stage_rows(job, write, err);
+}
+
+static sluice_status renew_binding(load_job *job, co_write *write, sluice_error *err)
+{
+    bool holds = false;
+
+    PF_TRY(job->given->spec->options->binder->holds(job, write->base, &holds, err));
+    if (holds)
+        return SLUICE_OK;
+    write->attempt->litter = true; /* the rows staged so far */
+    PF_TRY(load_discard_plan(job, err));
+    return bind_and_stage(job, write, err);
+}
+
+/* ---- the steps ---- */
+
 static sluice_status stage_payload(void *context, co_write *write, sluice_error *err)
 {
     load_job *job = context;
@@ -32,21 +103,12 @@ static sluice_status stage_payload(void *context, co_write *write, sluice_error 
     PF_TRY(load_discard_plan(job, err));
     if (job->spec->payload)
         return job->spec->payload(job, write, err);
+    if (job->given)
+        return bind_and_stage(job, write, err);
     PF_TRY(load_boundaries_run(job, err));
-    if (job->spec->options->request)
-        job->request = *job->spec->options->request;
-    else
-        PF_TRY(load_request_digest(job, &job->request, err));
+    PF_TRY(digest_request(job, err));
     PF_TRY(co_write_set_request(write, &job->request, &done, err));
-    if (done)
-        return SLUICE_OK;
-    PF_TRY(load_basis_check(job->spec->options->basis, write, err));
-    PF_TRY(load_payload_begin(job, st_snapshot_view(write->base), err));
-    PF_TRY(load_rows_run(job, err));
-    write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
-    for (uint32_t i = 0; i < job->catalogue.count; i++)
-        write->attempt->litter |= job->catalogue.items[i].tries > 0;
-    return SLUICE_OK;
+    return done ? SLUICE_OK : stage_rows(job, write, err);
 }
 
 static sluice_status stage_schema(load_job *job, co_write *write, sluice_error *err)
@@ -103,24 +165,19 @@ static sluice_status declare(load_job *job, co_write *write, sluice_error *err)
     if (job->spec->options->evolved)
         PF_TRY(stage_schema(job, write, err));
     PF_TRY(load_declare(job, write, err));
-    PF_TRY(load_redo_note(job, write, !rewrites, err));
+    PF_TRY(load_redo_note(job, write, !rewrites && job->scoped.count == 0, err));
     return write->delta.edit_count > 0 ? PF_FAILPOINT(LOAD_AFTER_EDITS, err) : SLUICE_OK;
 }
 
-/* Runs again after each conflict, over the same staged rows. Meanwhile the write's base has the payload's schema. */
-static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
+/* Meanwhile the write's base has the payload's schema. */
+static sluice_status plan_staged_rows(load_job *job, co_write *write, sluice_error *err)
 {
-    load_job *job = context;
     st_snapshot *stored = write->base;
     bool redone = false;
 
-    job->older = write->delta.schema_identity;
-    PF_TRY(load_basis_check(job->spec->options->basis, write, err));
-    if (job->spec->wide)
-        return load_wide_plan(job, write, err);
     if (job->spec->options->evolved)
         PF_TRY(load_rewrite_run(job, write, err));
-    PF_TRY(load_basis_read(job->spec->options->basis, write, err));
+    PF_TRY(load_scoped_declare(job->spec->options, &job->scoped, write, err));
     PF_TRY(load_redo_run(job, write, &redone, err));
     if (!redone) {
         PF_TRY(load_discard_plan(job, err));
@@ -133,6 +190,39 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
         status = declare(job, write, err);
     write->base = stored;
     return status;
+}
+
+/* Records have no lines and cannot be skipped. So if they break a rule, the rows are staged, which names the bad one. */
+static sluice_status plan_wide_rows(load_job *job, co_write *write, sluice_error *err)
+{
+    bool planned = false;
+
+    PF_TRY(load_wide_plan(job, write, &planned, err));
+    if (planned)
+        return load_scoped_declare(job->spec->options, &job->scoped, write, err);
+    load_wide_drop(job);
+    PF_TRY(co_write_begin_plan_again(write, err));
+    PF_TRY(stage_rows(job, write, err));
+    return plan_staged_rows(job, write, err);
+}
+
+/* Runs again after each conflict, over the same staged rows unless a binding no longer holds. */
+static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
+{
+    load_job *job = context;
+
+    job->older = write->delta.schema_identity;
+    if (job->given)
+        PF_TRY(renew_binding(job, write, err));
+    if (load_is_idle(job))
+        return SLUICE_OK;
+    PF_TRY(load_scoped_find(job->spec->options, write->base, &job->scoped, err));
+    if (job->layout)
+        PF_TRY(job->given->spec->options->binder->check_limits(job, write->base, err));
+    PF_TRY((job->wide ? plan_wide_rows : plan_staged_rows)(job, write, err));
+    if (job->layout)
+        PF_TRY(job->given->spec->options->binder->add_reads(job, &write->reads, err));
+    return job->given ? load_layout_note(job, &write->delta.commit.id, err) : SLUICE_OK;
 }
 
 const co_adapter ad_load = {

@@ -3,7 +3,6 @@
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
 #include "adapters/load/load_sync.h"
-#include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
 #include "coord/stages/fate.h"
 #include "store/graph/schemas.h"
@@ -157,6 +156,14 @@ static const struct {
     const load_mode *modes[2];
 } modes[] = {CO_LOAD_MODES(MODE_ROW)};
 
+static void add_phases(load_spec *spec, size_t *count, const co_task_phase *const *phases)
+{
+    for (const co_task_phase *const *phase = phases; phase && *phase; phase++) {
+        PF_ALWAYS(*count < LOAD_PHASES_MAX);
+        spec->phases[(*count)++] = *phase;
+    }
+}
+
 static void list_phases(load_spec *spec)
 {
     static const co_task_phase *const common[] = {&load_spool_phase, &load_boundaries_phase, &load_named_phase,
@@ -167,10 +174,11 @@ static void list_phases(load_spec *spec)
     memcpy(spec->phases, common, sizeof common);
     for (wk_rule rule = WK_RULE_KEY; rule <= WK_RULE_STRANDED; rule++)
         spec->phases[count++] = &load_rule_phases[rule];
-    for (const co_task_phase *const *phase = spec->mode->phases; phase && *phase; phase++) {
-        PF_ALWAYS(count < LOAD_PHASES_MAX);
-        spec->phases[count++] = *phase;
-    }
+    add_phases(spec, &count, spec->mode->phases);
+    if (spec->options->binder)
+        add_phases(spec, &count, spec->options->binder->phases);
+    if (spec->options->binder && spec->options->mode == CO_LOAD_OVERWRITE) /* co_load_limit_overwrite */
+        add_phases(spec, &count, load_sync.phases);
 }
 
 void load_spec_init(const co_load_options *options, load_spec *ret_spec)
@@ -184,12 +192,11 @@ void load_spec_init(const co_load_options *options, load_spec *ret_spec)
     request.message = options->message;
     request.if_head = options->if_head;
     request.dry_run = options->dry_run;
-    request.once = mode->once;
+    request.once = mode->once || options->overwrites;
     request.incremental = mode->redo != NULL;
-    if (options->basis && options->basis->advance)
-        co_advance_join(options->basis->advance, &request);
     *ret_spec = (load_spec){.options = options,
                             .mode = mode,
+                            .sync_mode = &load_sync,
                             .mode_name = options->detach && options->mode == CO_LOAD_DELETE ? "detach"
                                                                                             : modes[options->mode].name,
                             .job = {.type = &load_job_type,
@@ -296,6 +303,12 @@ sluice_status load_find_request(st_graph *graph, const co_load_options *options,
     return SLUICE_OK;
 }
 
+static bool may_stage_as_given(const load_spec *spec)
+{
+    const load_binder *binder = spec->options->binder;
+    return !binder || (binder->is_optional && !binder->declines);
+}
+
 /* Unknown types, before any work. Those of a retry may have changed since its commit. */
 sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *err)
 {
@@ -305,7 +318,7 @@ sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *er
 
     PF_TRY(find_source(graph, spec, err));
     PF_TRY(st_snapshot_open(graph, spec->source.name, spec->source.at, &snapshot, err));
-    for (uint32_t i = 0; i < spec->input_count && status == SLUICE_OK; i++) {
+    for (uint32_t i = 0; i < spec->input_count && status == SLUICE_OK && may_stage_as_given(spec); i++) {
         status = load_type(spec, snapshot, spec->inputs[i].type, &type, err);
         spec->inputs[i].table = status == SLUICE_OK ? type->table : 0;
         if (status == SLUICE_OK && takes_blank_rows(type))
@@ -336,17 +349,11 @@ static void add_rows(co_load_result *result, uint64_t table, uint64_t rows)
 /* Every type of the command, once, with no rows yet. */
 static sluice_status list_types(const load_spec *spec, co_load_result *result, sluice_error *err)
 {
-    if (spec->wide) {
-        PF_TRY(PF_NEW(result->types, spec->wide->types.count, err));
-        result->type_count = (uint32_t)spec->wide->types.count;
-        for (uint32_t i = 0; i < result->type_count; i++)
-            result->types[i] =
-                (struct co_load_rows){spec->wide->types.items[i].name, spec->wide->types.items[i].table, 0};
-        return SLUICE_OK;
-    }
     PF_TRY(PF_NEW(result->types, spec->input_count, err));
     for (uint32_t i = 0; i < spec->input_count; i++) {
         uint32_t known = 0;
+        if (i > 0 && spec->inputs[i].type == spec->inputs[i - 1].type)
+            continue;
         while (known < result->type_count && strcmp(result->types[known].name, spec->inputs[i].type) != 0)
             known++;
         if (known == result->type_count)
@@ -427,13 +434,11 @@ static sluice_status rows_of_dry_run(const load_spec *spec, const wk_spool *spoo
     uint64_t *rows = NULL;
     bool found = false;
 
-    const uint32_t count = spec->wide ? result->type_count : spec->input_count;
+    const uint32_t count = spec->input_count;
     PF_TRY(PF_NEW(rows, count, err));
     sluice_status status = co_note_get(spool, LOAD_DRY_ROWS, 0, rows, count * sizeof *rows, &found, err);
     for (uint32_t i = 0; i < count; i++)
-        if (spec->wide)
-            result->types[i].rows = rows[i];
-        else
+        if (rows[i] > 0)
             add_rows(result, spec->inputs[i].table, rows[i]);
     free(rows);
     return status;
@@ -457,9 +462,6 @@ static sluice_status find_steps(st_graph *graph, const co_load_options *options,
 static sluice_status tell(st_graph *graph, const load_spec *spec, const load_answer *answer, pf_output *rejects,
                           co_load_result *ret_result, sluice_error *err)
 {
-    ret_result->seconds = spec->job.seconds;
-    ret_result->memory_peak = spec->job.memory_peak;
-    ret_result->receipt = answer->job.receipt;
     ret_result->unknown = answer->unknown[0] ? strdup(answer->unknown) : NULL;
     sluice_status status =
         answer->unknown[0] && !ret_result->unknown ? pf_fail_memory(err) : list_types(spec, ret_result, err);
@@ -474,20 +476,57 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
         status = rows_of_dry_run(spec, &spec->job.spool, ret_result, err);
     if (status == SLUICE_OK)
         status = find_steps(graph, spec->options, answer, ret_result, err);
-    if (status == SLUICE_OK && spec->options->mode == CO_LOAD_SYNC && !load_basis_overwrites(spec->options->basis))
+    if (status == SLUICE_OK && spec->options->mode == CO_LOAD_SYNC && !spec->options->overwrites)
         status = load_sync_read_emptied(&spec->job.spool, &answer->outcome, &ret_result->emptied, err);
     if (status != SLUICE_OK)
         pf_output_discard(rejects);
     else if (spec->options->skip_bad_rows)
         status = load_rejects_tell(spec, &spec->job.spool, &answer->outcome, rejects, ret_result, err);
     if (status != SLUICE_OK && answer->job.receipt.committed && spec->options->skip_bad_rows &&
-        !spec->options->basis) { /* whose retry reads no rows */
+        !load_splits_files(spec)) { /* whose retry reads no rows */
         char operation[PF_ID_TEXT];
         pf_id_text(&answer->job.receipt.operation, operation);
         pf_hint(err, "the load is committed; the same command with --op-id %s reports the skipped rows again",
                 operation);
     }
     return status;
+}
+
+static sluice_status tell_layout(st_graph *graph, const load_spec *given, uint32_t number, const load_answer *answer,
+                                 pf_output *rejects, co_load_result *ret_result, sluice_error *err)
+{
+    const load_binder *binder = given->options->binder;
+    load_layout *layout = NULL;
+
+    sluice_status status = load_layout_open(given, NULL, graph, number, &layout, err);
+    if (status == SLUICE_OK && layout->spec.input_count > 0)
+        status = tell(graph, &layout->spec, answer, rejects, ret_result, err);
+    else
+        pf_output_discard(rejects);
+    if (status == SLUICE_OK)
+        status = binder->report(binder, layout, ret_result, err);
+    load_layout_close(binder, layout);
+    return status;
+}
+
+/* Of a load with a binder. Only the job that made a commit knows which rows it had under which name. */
+static sluice_status tell_bound(st_graph *graph, const load_spec *spec, const load_answer *answer, pf_output *rejects,
+                                co_load_result *ret_result, sluice_error *err)
+{
+    const co_receipt *receipt = &answer->job.receipt;
+    uint32_t number = answer->layout;
+    bool is_own = true;
+
+    const sluice_status status =
+        receipt->committed ? load_layout_find(&spec->job.spool, &receipt->commit, &number, &is_own, err) : SLUICE_OK;
+    if (status == SLUICE_OK && number != LOAD_NO_LAYOUT)
+        return tell_layout(graph, spec, number, answer, rejects, ret_result, err);
+    if (status == SLUICE_OK && may_stage_as_given(spec))
+        return tell(graph, spec, answer, rejects, ret_result, err);
+    pf_output_discard(rejects);
+    ret_result->declined = !receipt->committed && !receipt->repeated;
+    ret_result->unlisted = true;
+    return status == SLUICE_OK && receipt->committed ? rows_of_commit(graph, spec, ret_result, err) : status;
 }
 
 /* Files without rows: the branch is made all the same, without a commit of its own. The operation's receipt is that of
@@ -520,11 +559,13 @@ sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_res
     PF_GOTO(status, done, load_find_types(graph, spec, &error));
     PF_GOTO(status, done, load_rejects_open(spec, &rejects, &error));
     status = co_job_run(&spec->job, &answer.job, &error);
+    *ret_result =
+        (co_load_result){answer.job.receipt, .seconds = spec->job.seconds, .memory_peak = spec->job.memory_peak};
     if (status == SLUICE_OK)
-        status = tell(graph, spec, &answer, rejects, ret_result, &error);
+        status = (spec->options->binder ? tell_bound : tell)(graph, spec, &answer, rejects, ret_result, &error);
     else
         pf_output_discard(rejects);
-    if (status == SLUICE_OK && !answer.job.receipt.committed)
+    if (status == SLUICE_OK && !answer.job.receipt.committed && !ret_result->declined)
         status = make_empty_branch(graph, spec, &answer, &error);
 done:
     co_job_end(&spec->job, &answer.job, status, &error);
@@ -578,35 +619,12 @@ static sluice_status run_spec(st_graph *graph, load_spec *spec, co_load_result *
     return status;
 }
 
-/* Staging locates or skips a row that breaks a rule, needs less memory, and plans a delete again after a conflict. */
-static bool calls_for_staging(const sluice_error *cause)
-{
-    return cause->committed == SLUICE_FALSE &&
-           (sluice_status_exit(cause->code) == sluice_status_exit(SLUICE_INPUT_SYNTAX) ||
-            cause->code == SLUICE_KEY_CONFLICT || cause->code == SLUICE_NOT_FOUND ||
-            cause->code == SLUICE_RESOURCE_LIMIT || cause->code == SLUICE_WRITE_CONFLICT);
-}
-
 static sluice_status open_and_run(st_graph *graph, const co_load_options *options, co_load_result *ret_result,
                                   sluice_error *err)
 {
-    sluice_error cause = {0};
     load_spec spec;
-    load_wide wide;
 
-    load_spec_init(options, &spec);
-    sluice_status status = load_wide_open(&spec, &wide, &cause);
-    if (status == SLUICE_OK && wide.fits)
-        status = run_spec(graph, &spec, ret_result, &cause);
-    const bool stages = status == SLUICE_OK ? !wide.fits : calls_for_staging(&cause);
-    load_spec_close(&spec);
-    load_wide_free(&wide);
-    if (!stages) {
-        if (status != SLUICE_OK && err)
-            *err = cause;
-        return status;
-    }
-    status = load_spec_open(options, &spec, err);
+    sluice_status status = load_spec_open(options, &spec, err);
     if (status == SLUICE_OK)
         status = run_spec(graph, &spec, ret_result, err);
     load_spec_close(&spec);

@@ -8,6 +8,7 @@
 #include "coord/write.h"
 #include "platform/files/user_file.h"
 #include "store/schema/evolve.h"
+#include "store/schema/scope.h"
 #include "worker/ingest/format.h"
 
 /* X(identifier, name, its load_mode in a strict load, in a skipping one). Requests hold the position: add rows last. */
@@ -34,7 +35,14 @@ typedef struct co_load_input {
     wk_remap remap;
     const st_type_def *planned; /* the type that remap.inferred describes, which another writer may change; or NULL */
     const char *given_name;     /* the label under which its rows were given, for messages; NULL: `type` */
+    const struct load_route *route; /* instead of a file (load_bound.h) */
 } co_load_input;
+
+typedef struct co_load_scope { /* rows that a sync or an overwrite replaces */
+    const char *name;          /* of a source (store/labels/source.h); NULL: the rows with `labels` */
+    st_scope labels;           /* with a name, only `edges` counts */
+    bool exactly;              /* only the nodes that have no further label */
+} co_load_scope;
 
 #define CO_LOAD_ALL UINT64_C(1000000) /* 100% */
 typedef struct co_load_limit {
@@ -69,8 +77,12 @@ typedef struct co_load_options {
     const pf_sha256 *request; /* identifies the request under `operation`; NULL: its options and bytes do */
     /* The commit also takes the steps between these two schemas, which only add and loosen (load_evolve.c). NULL: none. */
     const st_schema *evolved, *evolved_from;
-    bool loosens;                   /* it may change types that the branch has */
-    const struct load_basis *basis; /* NULL: the inputs do not depend on the graph */
+    bool loosens;                     /* it may change types that the branch has */
+    bool grown;                       /* `evolved` was made from the base by store/element, and is committed as it is */
+    const struct load_binder *binder; /* NULL: each input has rows of one type (load_bound.h) */
+    const co_load_scope *scopes;      /* NULL: all rows of the types (load_scope.h) */
+    uint32_t scope_count;
+    bool overwrites; /* the sync stands for an overwrite of the scopes, so it keeps no value */
     const char *message;
     const char *actor; /* NULL: "cli" */
     void *progress_context;
@@ -98,6 +110,7 @@ typedef struct co_load_result {
         char text[640]; /* of the first one */
     } * bare;
     char *unknown; /* the columns that ignore_unknown skipped, one on each line; NULL: none */
+    bool declined; /* by the binder; nothing was loaded */
     bool unlisted; /* repeated: what the first run left out is counted, and not named again */
     char *emptied; /* sync: each NAME.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
     st_evolution steps;       /* of the schema, unless it is repeated */

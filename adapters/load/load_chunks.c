@@ -43,6 +43,32 @@ sluice_status load_files_open(load_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+sluice_status load_routes_open(load_job *job, sluice_error *err)
+{
+    const load_spec *spec = job->spec;
+
+    PF_TRY(load_places_get(job->given, err));
+    PF_TRY(PF_NEW(job->files, spec->input_count, err));
+    for (uint32_t i = 0; i < spec->input_count; i++) {
+        const load_route *route = spec->options->inputs[i].route;
+        load_file *file = &job->files[i];
+        PF_ASSERT(route->chunk_count > 0);
+        file->input.format = route->format;
+        file->input.dialect = &spec->inputs[i].dialect;
+        file->input.source.size = route->bytes;
+        file->input.state = &file->state;
+        file->input.remap = spec->options->inputs[i].remap;
+        file->state = route->state;
+        file->shape.records = route->records;
+        file->chunks = route->chunk_count;
+        PF_TRY(PF_NEW(file->places, file->chunks, err));
+        memcpy(file->places, route->chunks, file->chunks * sizeof *file->places);
+    }
+    job->chunk = job->given->chunk;
+    job->has_places = true;
+    return SLUICE_OK;
+}
+
 static void open_source(load_job *job, uint32_t input)
 {
     const load_input *from = &job->spec->inputs[input];
@@ -95,6 +121,8 @@ void load_files_close(load_job *job)
     }
     free(job->scans);
     job->scans = NULL;
+    job->scan_count = 0;
+    job->has_places = false;
     free(job->files);
     job->files = NULL;
 }
@@ -157,7 +185,7 @@ static sluice_status scan_chunk(load_job *job, const load_file *file, uint32_t c
 
 static sluice_status find_boundaries(void *context, co_task *task, sluice_error *err)
 {
-    load_job *job = context;
+    load_job *job = load_given(context);
 
     PF_TRY(chunks_get(job, err));
     const load_task *scan = &job->scans[task->index];
@@ -220,7 +248,7 @@ sluice_status load_boundaries_run(load_job *job, sluice_error *err)
 
 sluice_status load_inputs_check(load_job *job, sluice_error *err)
 {
-    return check_inputs(job, true, err);
+    return check_inputs(load_given(job), true, err);
 }
 
 /* ---- the request's digest ---- */

@@ -152,7 +152,7 @@ sluice_status load_evolve(const co_load_options *options, const st_schema *base,
     sluice_status status;
 
     PF_ASSERT(options->evolved && options->evolved_from);
-    if (options->basis && options->basis->grown) {
+    if (options->grown) {
         PF_TRY(st_schema_copy(options->evolved, ret_schema, err));
         return st_schema_compare(base, *ret_schema, ret_steps, err);
     }

@@ -4,42 +4,66 @@
  * The leader can die anywhere. Its successor finds the results of finished tasks in the attempt's directory, and its
  * commit, if there is one, by the operation id; its intent, if it was armed, by recovery at the barrier.
  */
-#include "adapters/load/load_mode.h"
+#include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
+#include "store/labels/source.h"
 
 static sluice_status open_job(void *context, const void *spec, sluice_error *err)
 {
     load_job *job = context;
     job->spec = spec;
-    return load_files_open(job, err);
+    return job->spec->options->binder ? load_bound_open(job, err) : load_files_open(job, err);
 }
 
 static void close_job(void *context)
 {
-    load_payload_drop(context);
-    load_files_close(context);
+    load_job *job = context;
+
+    load_wide_drop(job);
+    load_payload_drop(job);
+    load_files_close(job);
+    load_bound_close(job);
+    load_scoped_free(&job->scoped);
+}
+
+typedef PF_ARRAY(uint64_t) table_list;
+
+static sluice_status add_tables(table_list *tables, const st_schema *schema, const st_type_def *type, sluice_error *err)
+{
+    PF_TRY(PF_ARRAY_PUSH(tables, err, type->table));
+    if (!type->edge)
+        return SLUICE_OK;
+    PF_TRY(PF_ARRAY_PUSH(tables, err, schema->types[type->from].table));
+    return PF_ARRAY_PUSH(tables, err, schema->types[type->to].table);
+}
+
+/* A name that means nothing adds none: the payload refuses it, unless the load is a retry or adds the label. */
+static sluice_status add_named_tables(table_list *tables, const load_spec *spec, const st_schema *schema,
+                                      const char *name, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find(schema, name);
+    st_source *source = NULL;
+
+    if (type || !spec->options->binder)
+        return type ? add_tables(tables, schema, type, err) : SLUICE_OK;
+    sluice_status status = st_source_find(schema, name, ST_WANT_ANY, &source, err);
+    for (uint32_t i = 0; status == SLUICE_OK && source && i < source->part_count; i++)
+        status = add_tables(tables, schema, source->parts[i].type, err);
+    st_source_close(source);
+    return status;
 }
 
 /* The tables that it writes or probes, so that an intent in the way is met before any work. */
-static sluice_status find_tables(load_job *job, uint64_t *tables, uint32_t *ret_count, sluice_error *err)
+static sluice_status find_tables(const load_job *job, const load_spec *spec, table_list *tables, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
 
-    *ret_count = 0;
-    PF_TRY(st_snapshot_open(job->runner.graph, job->spec->source.name, job->spec->source.at, &snapshot, err));
-    const st_schema *schema = load_schema(job->spec, snapshot);
-    for (uint32_t i = 0; i < job->spec->input_count; i++) {
-        const st_type_def *type = st_schema_find(schema, job->spec->inputs[i].type);
-        if (!type) /* the payload refuses it, unless the load is a retry */
-            continue;
-        tables[(*ret_count)++] = type->table;
-        if (type->edge) {
-            tables[(*ret_count)++] = schema->types[type->from].table;
-            tables[(*ret_count)++] = schema->types[type->to].table;
-        }
-    }
+    sluice_status status = st_snapshot_open(job->runner.graph, spec->source.name, spec->source.at, &snapshot, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < spec->input_count; i++)
+        if (i == 0 || strcmp(spec->inputs[i].type, spec->inputs[i - 1].type) != 0)
+            status = add_named_tables(tables, spec, load_schema(spec, snapshot), spec->inputs[i].type, err);
     st_snapshot_close(snapshot);
-    return SLUICE_OK;
+    return status;
 }
 
 static uint64_t count_added(const load_job *job, const st_type_def *type)
@@ -79,13 +103,14 @@ static sluice_status lead(void *context, void *result, sluice_error *err)
     load_job *job = context;
     load_answer *answer = result;
     const co_receipt *receipt = &answer->job.receipt;
-    co_request request = job->spec->job.request;
-    uint64_t *tables = NULL;
+    const load_spec *given = load_given(job)->spec;
+    co_request request = given->job.request;
+    table_list tables = {0};
     sluice_status status;
 
-    PF_TRY(PF_NEW(tables, 3 * (size_t)job->spec->input_count, err));
-    PF_GOTO(status, done, find_tables(job, tables, &request.table_count, err));
-    request.tables = tables;
+    PF_GOTO(status, done, find_tables(job, given, &tables, err));
+    request.tables = tables.items;
+    request.table_count = (uint32_t)tables.count;
     PF_GOTO(status, done, co_job_write(&job->runner, &request, &ad_load, &answer->job, err));
     if (job->spec->options->skip_bad_rows && answer->job.found)
         status = load_skip_again(job, receipt, err);
@@ -96,11 +121,12 @@ static sluice_status lead(void *context, void *result, sluice_error *err)
     answer->outcome = receipt->committed ? receipt->commit : job->outcome;
     answer->request = job->request;
     answer->older = job->older;
+    answer->layout = load_layout_number(job);
     for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
         wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
 done:
     load_plan_drop(job);
-    free(tables);
+    free(tables.items);
     return status;
 }
 

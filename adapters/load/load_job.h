@@ -4,6 +4,7 @@
  *   | phase      | input   | task                           | result                                |
  *   | input      | -       | compressed inputs or a stream  | their plain bytes (load_spool.c)      |
  *   | boundaries | -       | a chunk, or small inputs       | their lanes, lines and digests        |
+ *   | a binder's | its own | see load_bound.h               | routes, which replace the inputs      |
  *   | named      | payload | the same, if it names its rows | what was staged, and the names        |
  *   | rows       | payload | the same (load_tasks.h)        | what was staged                       |
  *   | rewrite    | plan    | some stored fragments          | their rows, retyped (load_rewrite.c)  |
@@ -20,7 +21,8 @@
 #ifndef ADAPTERS_LOAD_LOAD_JOB_H
 #define ADAPTERS_LOAD_LOAD_JOB_H
 
-#include "adapters/load/load_spec.h"
+#include "adapters/load/load_bound.h"
+#include "adapters/load/load_scope.h"
 #include "adapters/load/load_tasks.h"
 #include "adapters/schema/schema_rewrite.h"
 #include "platform/array.h"
@@ -116,17 +118,36 @@ typedef struct load_job {
         uint32_t item;
     } lines;
     load_plan plan;
+    load_scoped scoped;     /* under the plan */
     schema_rewrite rewrite; /* the leader's, under the payload's schema */
     pf_sha256 older;        /* the leader's: the schema of its last base */
     pf_sha256 request;      /* the leader's: the request's digest */
     pf_id outcome;          /* the leader's: under which the last plan noted what it skipped or emptied */
+    /* With a binder (load_bound.h): */
+    struct load_job *given; /* has only the spec and the files of the request */
+    load_layout *layout;    /* NULL: `spec` is that of the request */
+    void *binding;          /* the binder's */
+    struct load_wide *wide; /* the leader's; NULL: the rows are staged */
 } load_job;
+
+/* The job that reads the files of the request. */
+static inline load_job *load_given(load_job *job)
+{
+    return job->given ? job->given : job;
+}
+
+/* Has the binder left nothing to load? */
+static inline bool load_is_idle(const load_job *job)
+{
+    return job->layout ? job->spec->input_count == 0 : job->given && job->spec->options->binder->declines;
+}
 
 /* What the leader returns to the owner. */
 typedef struct load_answer {
     co_job_answer job;
     pf_id outcome;
     pf_sha256 request, older;
+    uint32_t layout; /* of the leader's last plan */
     char unknown[WK_UNKNOWN_BYTES];
 } load_answer;
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */
@@ -162,6 +183,7 @@ sluice_status load_spools_open(load_job *job, sluice_error *err); /* sets the so
 /* load_chunks.c: chunks, boundaries, the request's digest */
 extern const co_task_phase load_boundaries_phase;
 sluice_status load_files_open(load_job *job, sluice_error *err);
+sluice_status load_routes_open(load_job *job, sluice_error *err); /* instead, for a layout */
 void load_files_close(load_job *job);
 sluice_status load_boundaries_run(load_job *job, sluice_error *err);
 sluice_status load_places_get(load_job *job, sluice_error *err); /* the chunks, and where their records begin */

@@ -162,7 +162,7 @@ static sluice_status tell_item(const wk_spool *spool, uint32_t plan, uint32_t it
 
 /* ---- the whole of it ---- */
 
-/* A load by label makes several inputs of a file, which share the address of its path. The first one gets their outcomes. */
+/* The first input of a file gets the outcomes of all its inputs. */
 static sluice_status sum_by_file(const load_spec *spec, load_outcome *inputs, sluice_error *err)
 {
     pf_number_map files = {0};
@@ -187,7 +187,7 @@ static sluice_status sum_by_file(const load_spec *spec, load_outcome *inputs, sl
 
 static sluice_status note_bare(const load_spec *spec, load_outcome *inputs, co_load_result *result, sluice_error *err)
 {
-    if (spec->options->basis)
+    if (load_splits_files(spec))
         PF_TRY(sum_by_file(spec, inputs, err));
     PF_TRY(PF_NEW(result->bare, spec->input_count, err));
     for (uint32_t i = 0; i < spec->input_count; i++) {

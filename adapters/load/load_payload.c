@@ -1,6 +1,7 @@
 /*
  * The payload of a load: the schema under which its rows are staged, and the columns of each input under that schema.
  * As an input of tasks it is the identity of a stored schema, or the text of one that the load brings.
+ * With a binder, the number of a layout comes first (load_bound.h).
  */
 #include "adapters/load/load_mode.h"
 #include "store/graph/transaction.h"
@@ -17,11 +18,6 @@ bool load_is_named(const load_job *job, const st_type_def *type)
         if (job->files[i].columns.type->table == type->table)
             return true;
     return false;
-}
-
-const st_schema *load_schema(const load_spec *spec, const st_snapshot *base)
-{
-    return spec->options->evolved ? spec->options->evolved : st_snapshot_view(base)->schema;
 }
 
 sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
@@ -148,8 +144,13 @@ static sluice_status map_inputs(load_job *job, const co_result *schema, sluice_e
 static sluice_status open_payload(void *context, uint32_t number, co_result *bytes, sluice_error *err)
 {
     load_job *job = context;
+    uint32_t layout = LOAD_NO_LAYOUT;
 
     load_payload_drop(job);
+    if (job->given) {
+        co_take_copy(bytes, &layout, sizeof layout);
+        PF_TRY(load_layout_enter(job, layout, err));
+    }
     job->payload.number = number;
     sluice_status status = map_inputs(job, bytes, err);
     if (status != SLUICE_OK)
@@ -209,10 +210,13 @@ done:
 
 sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_error *err)
 {
+    const uint32_t layout = load_layout_number(job);
     pf_buffer bytes = {0};
     uint32_t number = 0;
     sluice_status status;
 
+    if (job->given)
+        PF_GOTO(status, done, co_put(&bytes, &layout, sizeof layout, err));
     PF_GOTO(status, done,
             job->spec->options->evolved
                 ? put_evolved(job, base, &bytes, err)

@@ -1,6 +1,6 @@
 /*
  * The plan of a load, as the input of its tasks: the base that the rows are checked against.
- * Its items are a plan_input, the tasks that rewrite rows, and then the id and fragments of each rewritten table.
+ * Its items are a plan_input, the rows within the scopes, the tasks that rewrite rows, and then the id and fragments of each rewritten table.
  */
 #include "adapters/common/recast.h"
 #include "adapters/load/load_redo.h"
@@ -82,6 +82,7 @@ static sluice_status open_plan(void *context, uint32_t number, co_result *bytes,
     PF_TRY(co_input_open(&job->runner, &load_payload_input, input.payload, err));
     PF_TRY(load_catalogue_get(job, err));
     PF_TRY(begin(job, number, &input.commit, err));
+    PF_TRY(load_scoped_take(bytes, &job->scoped, err));
     pf_id_text(&input.base, base);
     job->plan.own_base = true;
     PF_TRY(st_snapshot_open(job->runner.graph, job->spec->source.name, base, &job->plan.stored, err));
@@ -117,6 +118,7 @@ sluice_status load_plan_begin(load_job *job, st_snapshot *base, const pf_id *com
     sluice_status status;
 
     PF_GOTO(status, done, co_put(&bytes, &input, sizeof input, err));
+    PF_GOTO(status, done, load_scoped_put(&job->scoped, &bytes, err));
     const size_t rest = bytes.length;
     PF_GOTO(status, done, put_rewriting(&bytes, rewriting, err));
     PF_GOTO(status, done, co_input_add(&job->runner, &load_plan_input, bytes.data, bytes.length, &number, err));

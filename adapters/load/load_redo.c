@@ -16,20 +16,6 @@ static load_redo_type *end_of(const load_redo *redo)
 
 /* ---- the touched rows ---- */
 
-static bool same_edits(const st_table_entry *a, const st_table_entry *b)
-{
-    if (!a || !b)
-        return a == b;
-    bool same = a->rows == b->rows && a->page_count == b->page_count && a->edit_count == b->edit_count;
-    for (uint32_t i = 0; same && i < a->page_count; i++)
-        same = pf_sha256_equal(&a->pages[i].digest, &b->pages[i].digest);
-    if (!same || a->edit_count == 0)
-        return same;
-    const st_edit_place *x = &a->edits[a->edit_count - 1], *y = &b->edits[b->edit_count - 1];
-    return x->incarnation == y->incarnation && x->generation == y->generation && x->index == y->index &&
-           x->at == y->at && x->generations == y->generations && x->edits == y->edits;
-}
-
 /* The most touched rows that are worth a redo. They are completed as one slice. */
 static sluice_status find_budget(const load_job *job, uint64_t *ret_rows, sluice_error *err)
 {
@@ -60,7 +46,7 @@ static sluice_status find_touched(const load_job *job, st_snapshot *old, load_re
     st_snapshot *base = job->plan.stored;
     sluice_status status;
 
-    if (same_edits(st_view_table(st_snapshot_view(old), table), st_view_table(st_snapshot_view(base), table)))
+    if (st_table_is_untouched(old, base, table))
         return SLUICE_OK;
     st_row_set *ids = st_touched_rows(old, base, table, UINT64_MAX);
     if (!ids || st_row_set_count(ids) > *budget) {
@@ -349,7 +335,7 @@ sluice_status load_redo_run(load_job *job, co_write *write, bool *ret_done, slui
     PF_ERROR(cause);
 
     *ret_done = false;
-    if (!mode || !state || !state->last.reusable || write->delta.edit_count > 0)
+    if (!mode || !state || !state->last.reusable || write->delta.edit_count > 0 || job->scoped.count > 0)
         return SLUICE_OK;
     PF_TRY(load_discard_delta(job, err));
     PF_TRY(load_plan_rebase(job, write->base, &write->delta.commit.id, err));

@@ -236,7 +236,7 @@ sluice_status load_skip_again(load_job *job, const co_receipt *receipt, sluice_e
     sluice_error error;
 
     PF_TRY(load_outcome_get(job->spec, &job->runner.spool, &receipt->commit, &known, err));
-    if (known || job->spec->parts || job->spec->wide) { /* which have no input to read again */
+    if (known || job->spec->parts || job->given) { /* a part cannot be read again, and a binding not repeated */
         free(known);
         return SLUICE_OK;
     }

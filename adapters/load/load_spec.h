@@ -5,11 +5,10 @@
 #define ADAPTERS_LOAD_LOAD_SPEC_H
 
 #include "adapters/load/load.h"
-#include "adapters/load/load_basis.h"
 #include "coord/branch/branch_impl.h"
 #include "coord/pool/job.h"
 
-#define LOAD_PHASES_MAX 24u
+#define LOAD_PHASES_MAX 40u
 
 typedef struct load_input {
     const char *type, *path;
@@ -32,7 +31,8 @@ wk_source load_file_source(const load_input *input); /* of a regular file, as it
 typedef struct load_spec {
     const co_load_options *options;
     const struct load_mode *mode;
-    const char *mode_name; /* in the request's digest */
+    const struct load_mode *sync_mode; /* for a layout in which a sync stands for an overwrite */
+    const char *mode_name;             /* in the request's digest */
     load_input *inputs;
     uint32_t input_count, spool_tasks;
     uint64_t held_bytes;
@@ -43,13 +43,18 @@ typedef struct load_spec {
     co_source source; /* of a load that makes its branch; else its name is `branch` and its place the head */
     size_t piece;     /* bytes per read: SLUICE_SPLIT */
 
-    const struct load_wide *wide; /* NULL: its rows are staged */
     /* Of a load in parts (load_parts.h): */
     const struct load_parts *parts; /* NULL: an ordinary load */
     co_step_fn *payload;            /* takes the place of staging */
     const struct cJSON **bad_rows;  /* of the commit, per chunk: the first that its part skipped (load_carried.h) */
     uint64_t first_number;          /* of the files that it stages */
 } load_spec;
+
+/* May one file have several inputs, one for each type? They then share the address of its path. */
+static inline bool load_splits_files(const load_spec *spec)
+{
+    return spec->options->scopes || (spec->input_count > 0 && spec->options->inputs[0].route);
+}
 
 void load_spools_divide(load_spec *spec); /* sets spool_task and spool_tasks */
 
@@ -59,7 +64,10 @@ void load_spec_init(const co_load_options *options, load_spec *ret_spec);
 sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sluice_error *err);
 void load_spec_close(load_spec *spec);
 /* The schema that the load expects to write under, and one of its types; USAGE if there is none. */
-const st_schema *load_schema(const load_spec *spec, const st_snapshot *base);
+static inline const st_schema *load_schema(const load_spec *spec, const st_snapshot *base)
+{
+    return spec->options->evolved ? spec->options->evolved : st_snapshot_view(base)->schema;
+}
 sluice_status load_type(const load_spec *spec, const st_snapshot *base, const char *name, const st_type_def **ret_type,
                         sluice_error *err);
 /* Finds the source branch and the tables of the inputs. USAGE for a type that is unknown or does not suit the mode. */

@@ -147,7 +147,7 @@ static sluice_status spool_all(spooling *s, const uint32_t *inputs, uint32_t cou
 
 static sluice_status spool_inputs(void *context, co_task *task, sluice_error *err)
 {
-    load_job *job = context;
+    load_job *job = load_given(context);
     spooling s = {.job = job};
     uint32_t inputs[LOAD_TASK_INPUTS];
     const uint32_t count = list_inputs(job->spec, task->index, 0, inputs);

@@ -77,7 +77,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
                                .type = type,
                                .catalogue = &job->catalogue,
                                .filter = sync->filter,
-                               .covered = load_basis_covered(job->spec->options->basis, type->table),
+                               .covered = load_scoped_rows(&job->scoped, type->table),
                                .keep = &state->keep,
                                .plan = job->plan.number,
                                .seed = pf_xxh64_of(&job->plan.commit, sizeof job->plan.commit),

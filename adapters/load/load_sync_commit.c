@@ -25,8 +25,7 @@
 /* Empty parts are usual, so a load in parts needs rows only in some input of the type. */
 static bool has_rows(const load_job *job, uint32_t input)
 {
-    for (uint32_t i = 0; job->spec->options->basis && i < job->spec->input_count;
-         i++) /* of one file, for several types */
+    for (uint32_t i = 0; load_splits_files(job->spec) && i < job->spec->input_count; i++)
         if (job->spec->inputs[i].path == job->spec->inputs[input].path && load_input_records(job, i) > 0)
             return true;
     if (!load_commits_parts(job))

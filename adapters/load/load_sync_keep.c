@@ -11,8 +11,7 @@
 sluice_status load_sync_open_keep(const co_load_options *options, const st_schema *schema, wk_keep *ret_keep,
                                   sluice_error *err)
 {
-    return wk_keep_open(schema, options->keep, options->keep_count, !load_basis_overwrites(options->basis), ret_keep,
-                        err);
+    return wk_keep_open(schema, options->keep, options->keep_count, !options->overwrites, ret_keep, err);
 }
 
 sluice_status co_load_count_kept(const co_load_options *options, const st_schema *schema, const st_type_def *type,

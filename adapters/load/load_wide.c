@@ -7,93 +7,97 @@
 #include "platform/process/memory.h"
 #include "platform/test_switch.h"
 #include "store/graph/schemas.h"
+#include "store/schema/large.h"
 
 #define LEAST_TABLES 32
 #define MEMORY_PART  16u /* for the records, whose model takes several times as much */
 #define MEMORY_MAX   (UINT64_C(256) << 20)
-#define TEXT_PART    4u /* of that, for the extracted text, whose rows then about fill a log record */
+#define INPUT_PART   4u /* of that, for the bound rows, which then about fill a log record */
 
-/* The caller's process holds the records, and the job's memory limit is not enforced there. */
 static uint64_t memory_for_records(const co_load_options *options)
 {
     const uint64_t part = (options->memory ? options->memory : pf_memory_limit() / 2) / MEMORY_PART;
     return pf_memory_part(MEMORY_PART, 0, part < MEMORY_MAX ? part : MEMORY_MAX);
 }
 
-bool load_is_wide(const co_load_options *options)
+bool load_is_wide(const co_load_options *options, uint64_t tables, uint64_t bytes)
+{
+    return tables >= (uint64_t)pf_test_switch("SLUICE_TEST_WIDE_TABLES", LEAST_TABLES) &&
+           bytes <= tables * ST_ATTACHED_EDIT_MAX && bytes <= memory_for_records(options) / INPUT_PART;
+}
+
+static bool takes_records(const co_load_options *options, const st_schema *schema)
 {
     uint64_t tables = 0, bytes = 0;
 
-    if (!options->basis || !options->basis->by_type)
-        return false;
     for (uint32_t i = 0; i < options->input_count; i++) {
-        tables += i == 0 || options->inputs[i].type != options->inputs[i - 1].type;
-        bytes += options->inputs[i].source->size;
+        tables += i == 0 || options->inputs[i].route->table != options->inputs[i - 1].route->table;
+        bytes += options->inputs[i].route->bytes;
     }
-    return tables >= (uint64_t)pf_test_switch("SLUICE_TEST_WIDE_TABLES", LEAST_TABLES) &&
-           bytes <= tables * ST_ATTACHED_EDIT_MAX && bytes <= memory_for_records(options) / TEXT_PART;
+    return st_schema_is_large(schema) && options->mode != CO_LOAD_OVERWRITE && !options->where &&
+           load_is_wide(options, tables, bytes);
 }
 
-/* As the only item of plan 0. */
+/* As the only item of a plan that no staged rows have. */
 static sluice_status write_rejects(load_job *job, sluice_error *err)
 {
-    const pf_buffer *lines = &job->spec->wide->rejects;
+    load_wide *wide = job->wide;
     char name[WK_SPOOL_NAME];
     wk_spool_file file;
 
-    co_result_name_in(0, &load_rejects_phase, 0, name);
+    wide->outcomes.items[0].plan = CO_INPUTS_MAX + job->layout->number;
+    wide->outcomes.items[0].items = 1;
+    co_result_name_in(wide->outcomes.items[0].plan, &load_rejects_phase, 0, name);
     PF_TRY(wk_spool_begin(&job->runner.spool, name, &file, err));
-    const sluice_status status = wk_spool_append(&file, lines->data, lines->length, err);
+    const sluice_status status = wk_spool_append(&file, wide->rejects.data, wide->rejects.length, err);
     if (status == SLUICE_OK)
         return wk_spool_end(&file, NULL, err);
     wk_spool_abandon(&file);
     return status;
 }
 
-static sluice_status begin_write(void *context, co_write *write, sluice_error *err)
+sluice_status load_wide_open(load_job *job, const st_snapshot *base, sluice_error *err)
 {
-    load_job *job = context;
-    const load_wide *wide = job->spec->wide;
+    const co_load_options *options = job->spec->options;
+    const st_schema *schema = load_schema(job->spec, base);
+    const wk_executor *executor = job->runner.executor;
 
-    job->request = *job->spec->options->request;
-    PF_TRY(co_write_set_request(write, &job->request, &(bool){0}, err));
-    if (write->executor->advance)
-        write->executor->advance(write->executor->context, wide->records.count, wide->text_bytes);
+    PF_ASSERT(job->layout && !job->wide);
+    if (!takes_records(options, schema))
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(job->wide, 1, err));
+    load_wide *wide = job->wide;
+    *wide = (load_wide){.fits = true, .memory = memory_for_records(options)};
+    PF_TRY(load_wide_read(job->spec, schema, wide, err));
+    if (!wide->fits || (wide->records.count == 0 && options->mode != CO_LOAD_SYNC)) {
+        load_wide_drop(job);
+        return SLUICE_OK;
+    }
+    if (executor->advance)
+        executor->advance(executor->context, wide->records.count, wide->input_bytes);
     return wide->rejected > 0 ? write_rejects(job, err) : SLUICE_OK;
 }
 
-sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err)
+void load_wide_drop(load_job *job)
 {
-    *wide = (load_wide){.fits = load_is_wide(spec->options) && spec->options->mode != CO_LOAD_OVERWRITE &&
-                                !spec->options->where};
-    if (!wide->fits)
-        return SLUICE_OK;
-    PF_ASSERT(spec->options->request);
-    spec->wide = wide;
-    spec->payload = begin_write;
-    spec->job.request.incremental = false;
-    spec->job.pool.workers = 1;
-    wide->memory = memory_for_records(spec->options);
-    PF_TRY(load_wide_parse(spec, wide, err));
-    wide->fits &= wide->records.count > 0 || spec->options->mode == CO_LOAD_SYNC;
-    if (wide->fits)
-        wide->outcomes.items[0].items = 1;
-    return SLUICE_OK;
-}
+    load_wide *wide = job->wide;
 
-void load_wide_free(load_wide *wide)
-{
+    if (!wide)
+        return;
     free(wide->records.items);
     free(wide->types.items);
     free(wide->outcomes.items);
     pf_buffer_free(&wide->rejects);
     pf_arena_free(&wide->arena);
+    st_schema_free(wide->schema);
+    free(wide);
+    job->wide = NULL;
 }
 
 /* As in load_sync_commit.c, the tables must equal the input at the commit, so all their rows are read. */
 static sluice_status declare_sync(load_job *job, co_write *write, const load_wide_diff *diff, sluice_error *err)
 {
-    const load_wide *wide = job->spec->wide;
+    const load_wide *wide = job->wide;
     st_commit *commit = &write->delta.commit;
 
     (void)PF_JOIN(commit->kind, sizeof commit->kind, "sync");
@@ -121,11 +125,11 @@ static sluice_status plan_diff(load_job *job, co_write *write, load_wide_diff *d
         commit->inserted = commit->updated = 0;
     if (!options->dry_run)
         return SLUICE_OK;
-    return co_note_put(&job->runner.spool, LOAD_DRY_ROWS, 0, diff->rows,
-                       job->spec->wide->types.count * sizeof *diff->rows, NULL, err);
+    return co_note_put(&job->runner.spool, LOAD_DRY_ROWS, 0, diff->rows, job->spec->input_count * sizeof *diff->rows,
+                       NULL, err);
 }
 
-static sluice_status plan_records(load_job *job, co_write *write, sluice_error *err)
+static sluice_status plan_records(void *job, co_write *write, sluice_error *err)
 {
     load_wide_diff diff = {0};
 
@@ -136,37 +140,53 @@ static sluice_status plan_records(load_job *job, co_write *write, sluice_error *
 
 static sluice_status plan_with_schema(load_job *job, co_write *write, sluice_error *err)
 {
-    st_snapshot *base = write->base, *recast = NULL;
-
-    if (!job->payload.schema)
-        PF_TRY(st_schema_copy(job->spec->options->evolved, &job->payload.schema, err));
-    PF_TRY(ad_stage_growth(write, job->payload.schema, err));
-    PF_TRY(st_snapshot_recast(base, job->payload.schema, &recast, err));
-    write->base = recast;
-    const sluice_status status = plan_records(job, write, err);
-    write->base = base;
-    st_snapshot_close(recast);
-    PF_TRY(status);
+    if (!job->wide->schema)
+        PF_TRY(st_schema_copy(job->spec->options->evolved, &job->wide->schema, err));
+    PF_TRY(ad_plan_grown(write, job->wide->schema, plan_records, job, err));
     return ad_gate_schema(write, err);
 }
 
-sluice_status load_wide_plan(load_job *job, co_write *write, sluice_error *err)
+/* A mutation ends if an object that it deletes or updates has changed. A load plans again. */
+static void make_reads_repeatable(co_read_set *reads)
+{
+    for (co_read *read = reads->reads; read < reads->reads + reads->count; read++)
+        if (co_read_kind_ends(read->kind))
+            read->kind = CO_READ_ROW;
+}
+
+static sluice_status plan(load_job *job, co_write *write, sluice_error *err)
 {
     const load_spec *spec = job->spec;
     const st_view *base = st_snapshot_view(write->base);
     st_log *log = NULL;
 
-    PF_ASSERT(pf_sha256_equal(&write->delta.schema_identity, &spec->options->basis->reads.schema_identity));
     PF_TRY(st_graph_log(write->graph, base->incarnation, &log, err));
     /* Its row blocks may go into any record, which needs the feature `large-schemas`. A new schema records that. */
     write->row_records =
         st_log_version(log) >= 2 && (spec->options->evolved || st_graph_is_large(write->graph, base->schema));
     write->arms = !write->row_records;
-    write->delta.commit.rejected = spec->wide->rejected;
+    write->delta.commit.rejected = job->wide->rejected;
     PF_TRY(spec->options->evolved ? plan_with_schema(job, write, err) : plan_records(job, write, err));
     write->arms |= write->request->creates;
-    PF_TRY(load_basis_read(spec->options->basis, write, err));
+    make_reads_repeatable(&write->reads);
     if (!spec->options->skip_bad_rows)
         return SLUICE_OK;
-    return load_outcome_put(spec, &job->runner.spool, &job->outcome, spec->wide->outcomes.items, err);
+    return load_outcome_put(spec, &job->runner.spool, &job->outcome, job->wide->outcomes.items, err);
+}
+
+static bool calls_for_staging(sluice_status status)
+{
+    return sluice_status_exit(status) == sluice_status_exit(SLUICE_INPUT_SYNTAX) || status == SLUICE_KEY_CONFLICT ||
+           status == SLUICE_NOT_FOUND || status == SLUICE_RESOURCE_LIMIT;
+}
+
+sluice_status load_wide_plan(load_job *job, co_write *write, bool *ret_planned, sluice_error *err)
+{
+    const sluice_status status = plan(job, write, err);
+
+    *ret_planned = status == SLUICE_OK;
+    if (!calls_for_staging(status))
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
 }

@@ -1,10 +1,9 @@
 /*
  * A *wide* load spreads few rows over many tables of a large schema. Files for each table would cost far more than its rows, so
- * it stages none: its rows become typed records (load_wide_rows.c), which are planned like those of a statement (load_wide.c).
+ * it stages none: its bound rows become typed records (load_wide_records.c), which are planned like those of a statement
+ * (load_wide.c). The layout (load_bound.h) shows whether a load is wide. Only the leader has the records.
  *
- * Invariants:
- *   1. It commits what staging would, or nothing. If the plan breaks a rule, the caller stages the rows, which finds their lines.
- *   2. The records are complete before the job starts. They fit one schema, which the load's basis holds it to.
+ * Invariant: it commits what staging would, or nothing.
  *
  * Crash rule: that of a mutation (adapters/mutate/adapter.c).
  */
@@ -17,6 +16,7 @@
 typedef struct load_wide_type {
     const char *name;
     uint64_t table;
+    uint32_t input;      /* its first one */
     size_t first, end;   /* its records */
     bool has_empty_file; /* among its inputs */
 } load_wide_type;
@@ -27,19 +27,22 @@ typedef struct load_wide {
     PF_ARRAY(load_wide_type) types;
     PF_ARRAY(load_outcome) outcomes; /* per input of the spec */
     pf_buffer rejects;               /* JSON Lines */
-    uint64_t rejected, text_bytes;
-    uint64_t memory; /* for the records, and as much for their comparison */
+    uint64_t rejected, input_bytes;
+    st_schema *schema; /* if the load grows it */
+    uint64_t memory;   /* for the records, and as much for their comparison */
     pf_arena arena;
 } load_wide;
 
-bool load_is_wide(const co_load_options *options); /* by its size */
-/* After load_spec_init. The spec gets one input for each source file, and opens none. It can be run if wide->fits. */
-sluice_status load_wide_open(load_spec *spec, load_wide *wide, sluice_error *err);
-void load_wide_free(load_wide *wide);
-sluice_status load_wide_plan(load_job *job, co_write *write, sluice_error *err);
+/* Have so many routes, for so many tables, few enough bytes? The routes of a large schema must then be ordered by type. */
+bool load_is_wide(const co_load_options *options, uint64_t tables, uint64_t bytes);
+/* Under a layout: sets job->wide, unless the rows must be staged. */
+sluice_status load_wide_open(load_job *job, const st_snapshot *base, sluice_error *err);
+void load_wide_drop(load_job *job);
+/* *ret_planned is false if a record breaks a rule or memory is short. The plan must then begin again, with staged rows. */
+sluice_status load_wide_plan(load_job *job, co_write *write, bool *ret_planned, sluice_error *err);
 
-/* load_wide_rows.c */
-sluice_status load_wide_parse(load_spec *spec, load_wide *wide, sluice_error *err);
+/* load_wide_records.c */
+sluice_status load_wide_read(const load_spec *spec, const st_schema *schema, load_wide *wide, sluice_error *err);
 /* Gives the record the row's identity and, unless it deletes, a cell for each other property. The cells of the `absent`
  * columns (NULL: none) follow the first set_count. */
 sluice_status load_wide_copy_row(pf_arena *arena, const st_type_def *type, const st_column *columns, uint64_t row,
@@ -48,7 +51,7 @@ sluice_status load_wide_copy_row(pf_arena *arena, const st_type_def *type, const
 /* load_wide_diff.c */
 typedef struct load_wide_diff {
     PF_ARRAY(mut_typed) records, deletes; /* in the end, the first has all */
-    uint64_t *rows;                       /* of a dry run, per type of the load */
+    uint64_t *rows;                       /* of a dry run, per input, at the first of each type */
     wk_keep keep;                         /* of a sync */
     load_emptied_lines emptied;
     bool detaches;

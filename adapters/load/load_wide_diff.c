@@ -36,7 +36,7 @@ static sluice_status leave_to_staging(sluice_error *err)
 
 static sluice_status check_memory(const comparison *c, sluice_error *err)
 {
-    return c->diff->arena.bytes <= c->job->spec->wide->memory ? SLUICE_OK : leave_to_staging(err);
+    return c->diff->arena.bytes <= c->job->wide->memory ? SLUICE_OK : leave_to_staging(err);
 }
 
 /* Makes the record the upsert's batch. */
@@ -157,7 +157,7 @@ static sluice_status delete_unseen(comparison *c, const load_wide_type *table, s
 static sluice_status begin_sync(comparison *c, sluice_error *err)
 {
     c->upsert.keep = &c->diff->keep;
-    c->covered = load_basis_covered(c->job->spec->options->basis, c->type->table);
+    c->covered = load_scoped_rows(&c->job->scoped, c->type->table);
     return st_row_set_new(&c->seen, err);
 }
 
@@ -176,7 +176,7 @@ static sluice_status compare_type(comparison *c, co_write *write, const load_wid
     if (c->job->spec->options->mode == CO_LOAD_SYNC)
         PF_TRY(begin_sync(c, err));
     for (size_t i = table->first; i < table->end; i++)
-        PF_TRY(compare_record(c, c->job->spec->wide->records.items[i], err));
+        PF_TRY(compare_record(c, c->job->wide->records.items[i], err));
     if (!c->seen)
         return SLUICE_OK;
     PF_TRY(load_emptied_add(&c->diff->emptied, c->type, &upsert->emptied, err));
@@ -186,10 +186,10 @@ static sluice_status compare_type(comparison *c, co_write *write, const load_wid
 static sluice_status take_type(load_job *job, co_write *write, size_t number, load_wide_diff *diff, sluice_error *err)
 {
     const co_load_options *options = job->spec->options;
-    const load_wide *wide = job->spec->wide;
+    const load_wide *wide = job->wide;
     const load_wide_type *table = &wide->types.items[number];
     comparison c = {job, diff, st_schema_find_table(st_snapshot_view(write->base)->schema, table->table),
-                    .written = &diff->rows[number]};
+                    .written = &diff->rows[table->input]};
 
     if (options->mode != CO_LOAD_SYNC &&
         (options->mode != CO_LOAD_UPSERT || !(options->dry_run || st_type_spills(c.type)))) {
@@ -211,7 +211,7 @@ static sluice_status open_keep(load_job *job, co_write *write, load_wide_diff *d
 {
     const co_load_options *options = job->spec->options;
     const st_schema *schema = st_snapshot_view(write->base)->schema;
-    const load_wide *wide = job->spec->wide;
+    const load_wide *wide = job->wide;
     const char *unknown = NULL;
     load_synced *types;
 
@@ -228,8 +228,8 @@ sluice_status load_wide_compare(load_job *job, co_write *write, load_wide_diff *
 {
     if (job->spec->options->mode == CO_LOAD_SYNC)
         PF_TRY(open_keep(job, write, diff, err));
-    PF_TRY(PF_ARENA_NEW(&diff->arena, diff->rows, job->spec->wide->types.count, err));
-    for (size_t i = 0; i < job->spec->wide->types.count; i++)
+    PF_TRY(PF_ARENA_NEW(&diff->arena, diff->rows, job->spec->input_count, err));
+    for (size_t i = 0; i < job->wide->types.count; i++)
         PF_TRY(take_type(job, write, i, diff, err));
     const size_t deletes = diff->deletes.count;
     diff->records.capacity = diff->records.count + deletes + 1;

@@ -37,8 +37,6 @@ typedef struct co_request {
     pf_deadline
         admit_by; /* ends a wait in the queued mode or for a reservation; zero: after wait_ms if that is set, else never */
     bool admitted; /* the caller holds the branch's admission (co_admission_take) */
-    const struct co_reservation
-        *reserved; /* that the caller holds for this operation (coord/stages/advance.h), or NULL */
 } co_request;
 
 #define CO_NOTE_MAX 124u

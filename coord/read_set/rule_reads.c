@@ -63,13 +63,13 @@ sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, s
     return insert(&changes->items[changes->count - 1], hash_of(rule, value), err);
 }
 
-void co_drop_spread_reads(co_read_set *reads)
+void co_drop_repeatable_reads(co_read_set *reads)
 {
     uint32_t kept = 0;
     co_open_runs_free(reads->open);
     reads->open = NULL;
     for (uint32_t i = 0; i < reads->count; i++) {
-        if (reads->reads[i].set.table < CO_RULE_TABLE_FIRST)
+        if (!co_read_is_repeatable(reads->reads[i].kind, reads->reads[i].set.table))
             reads->reads[kept++] = reads->reads[i];
         else
             free(reads->reads[i].set.hashes);

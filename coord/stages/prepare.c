@@ -165,6 +165,17 @@ static sluice_status start_plan(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+sluice_status co_write_begin_plan_again(co_write *write, sluice_error *err)
+{
+    PF_ASSERT(write->effect_count == 0);
+    st_delta_free(&write->delta);
+    co_read_set_free(&write->reads);
+    write->reads = (co_read_set){0};
+    write->gate_count = 0;
+    write->row_records = false;
+    return start_plan((co_run *)write, err);
+}
+
 static sluice_status run_plan(co_run *run, sluice_error *err)
 {
     run->reservation.plan_began_ns = pf_monotonic_ns();

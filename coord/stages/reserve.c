@@ -1,7 +1,6 @@
 /* Reservations: their scopes, when a write takes one, and waiting for them (coord/stages/reserve.h). */
 #include "coord/stages/reserve.h"
 #include "coord/read_set/rule_reads.h"
-#include "coord/stages/advance.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
@@ -247,8 +246,7 @@ static sluice_status take(co_run *run, sluice_error *err)
     if (!run->target.reservations || pf_test_switch("SLUICE_NO_RESERVATIONS", 0))
         return SLUICE_OK;
     PF_GOTO(status, done, unite(&own->reads, &own->changes, &held, err));
-    if (!run->request.reserved)
-        PF_GOTO(status, done, unite(&own->changes, &own->reads, &opposed, err));
+    PF_GOTO(status, done, unite(&own->changes, &own->reads, &opposed, err));
     for (unsigned attempt = 0;; attempt++) {
         PF_GOTO(status, done, run->target.reservations->take(run, &held, &opposed, duration_ms, &own->held, err));
         if (own->held)
@@ -288,37 +286,6 @@ sluice_status co_reservation_at_barrier(co_run *run, sluice_error *err)
 sluice_status co_reservation_at_gates(co_run *run, sluice_error *err)
 {
     return run->reservation.at == CO_RESERVE_AT_GATES ? take(run, err) : SLUICE_OK;
-}
-
-sluice_status co_reservation_take_ahead(co_run *run, const co_loss *loss, sluice_error *err)
-{
-    co_reservation *own = &run->reservation;
-    PF_ASSERT(loss->count > 0);
-    own->is_long = true;
-    own->lost_ns = loss->duration_ns;
-    if (loss->count > BRANCH_LOSSES)
-        PF_TRY(add(&own->reads, scope_of(ANY_TABLE, KIND_EDIT), err));
-    PF_TRY(add(&own->reads, scope_of(ANY_TABLE, KIND_SCHEMA), err));
-    PF_TRY(add_reads(&own->reads, loss->reads, err));
-    PF_TRY(add(&own->changes, scope_of(ANY_TABLE, KIND_EDIT), err));
-    if (loss->changes_schema)
-        PF_TRY(add(&own->changes, scope_of(ANY_TABLE, KIND_SCHEMA), err));
-    for (size_t i = 0; i < loss->table_count; i++) /* every read meets this space */
-        PF_TRY(add(&own->changes, scope_of(loss->tables[i], ST_SPACE_WHOLE_TABLE), err));
-    return take(run, err);
-}
-
-sluice_status co_reservation_inherit(co_run *run, sluice_error *err)
-{
-    const co_reservation *held = run->request.reserved;
-    co_reservation *own = &run->reservation;
-    if (!held)
-        return SLUICE_OK;
-    own->at = CO_RESERVE_AT_BARRIER;
-    own->is_long = true;
-    own->lost_ns = held->lost_ns;
-    PF_TRY(PF_ARRAY_EXTEND(&own->reads, held->reads.items, held->reads.count, err));
-    return PF_ARRAY_EXTEND(&own->changes, held->changes.items, held->changes.count, err);
 }
 
 void co_reservation_end(co_run *run)

@@ -55,11 +55,6 @@ sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *re
 /* Waits until it need not. LIVE_WRITER_CONTENTION, with the reason RESERVED, only at a deadline that the caller has
  * set, or at once if its executor is impatient. */
 co_stage_fn co_reservation_await;
-/* For a run that only stands in for a later one (coord/stages/advance.h). */
-struct co_loss;
-sluice_status co_reservation_take_ahead(co_run *run, const struct co_loss *loss, sluice_error *err);
-/* Before the first pass of that later run. As a holder, it then takes the same reservation without waiting for any other. */
-co_stage_fn co_reservation_inherit;
 /* At the end of every run. */
 void co_reservation_end(co_run *run);
 

@@ -41,6 +41,8 @@ typedef struct co_write {
 sluice_status co_write_need_attempt(co_write *write, sluice_error *err);
 /* For a plan that has proved long: it no longer leads or joins the commit queue, whose members would wait for it. */
 void co_write_leave_queue(co_write *write);
+/* For a plan step that starts over on the same base: discards what it has planned. The plan gets a new commit id. */
+sluice_status co_write_begin_plan_again(co_write *write, sluice_error *err);
 /* Sets request.request once the payload half knows it; the receipt look-up by operation id then happens. Returns
  * SLUICE_OK to go on; *ret_done true when the operation was found done (the machine answers its receipt). */
 sluice_status co_write_set_request(co_write *write, const pf_sha256 *request, bool *ret_done, sluice_error *err);

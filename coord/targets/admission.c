@@ -44,16 +44,14 @@ static sluice_status set_mark(lk_lockfile *locks, uint64_t range, uint64_t value
     return lk_take(locks, range + value % MARK_BYTES, PF_LOCK_SHARED, PF_AT_ONCE, err);
 }
 
-sluice_status co_admission_detach(co_run *run, bool for_transaction, lk_lockfile **ret_admission, sluice_error *err)
+sluice_status co_admission_detach(co_run *run, lk_lockfile **ret_admission, sluice_error *err)
 {
     PF_ASSERT(run->admitted);
     if (!thread_token)
         thread_token = pf_random_u64() | 1;
     PF_TRY(lk_take(run->locks, thread_byte(), PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
-    if (for_transaction) {
-        PF_TRY(set_mark(run->locks, PID_MARKS, (uint64_t)pf_pid(), err));
-        PF_TRY(set_mark(run->locks, START_MARKS, (uint64_t)(pf_wall_us() / 1000), err));
-    }
+    PF_TRY(set_mark(run->locks, PID_MARKS, (uint64_t)pf_pid(), err));
+    PF_TRY(set_mark(run->locks, START_MARKS, (uint64_t)(pf_wall_us() / 1000), err));
     lk_set_aside(run->locks);
     *ret_admission = run->locks;
     run->locks = NULL;

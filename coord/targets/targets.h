@@ -13,7 +13,7 @@ co_target co_in_object_store(const co_target *inner); /* object_store.c */
 /* admission.c, for the single and queued modes. The run stays without admission if its thread keeps that already. */
 co_stage_fn co_admit_alone;
 /* Moves the admission of a run to its caller's thread, with the run's lock file. */
-sluice_status co_admission_detach(co_run *run, bool for_transaction, lk_lockfile **ret_admission, sluice_error *err);
+sluice_status co_admission_detach(co_run *run, lk_lockfile **ret_admission, sluice_error *err);
 
 extern const co_reservations co_reservations_in_locks; /* reserve_locks.c */
 extern const co_reservations co_reservations_in_root;  /* reserve_root.c */

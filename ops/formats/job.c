@@ -194,7 +194,6 @@ void imp_close(imp_job *job)
     st_schema_free(job->base);
     st_labels_free(&job->shared_labels);
     st_labels_free(&job->shared_nodes);
-    load_basis_free(&job->basis);
     if (job->graph && job->graph != job->call->graph)
         st_graph_close(job->graph);
     pf_buffer *buffers[] = {&job->plan, &job->schema_text, &job->request, &job->inputs, &job->key, &job->datum.buffer};

@@ -8,6 +8,7 @@
 #include "adapters/load/load_spec.h"
 #include "ops/operation.h"
 #include "platform/arena.h"
+#include "platform/array.h"
 #include "platform/s3/s3_files.h"
 #include "store/fragment/key.h"
 #include "store/schema/evolve.h"
@@ -83,7 +84,7 @@ typedef struct imp_table {
     const wk_fault *fault; /* it is malformed; only if the scan asks for such rows */
     bool stop;             /* set by the callback to end the scan */
     bool truncated;        /* the scan did not reach the end */
-    pf_buffer text;
+    pf_buffer text, shown;
 } imp_table;
 
 typedef struct imp_condition {
@@ -146,7 +147,6 @@ struct imp_job {
     pf_buffer request, inputs, key;
     pf_s3_files s3;
     load_spec spec;
-    load_basis basis;
     st_labels shared_labels; /* of the edges that go to shared types */
     st_labels shared_nodes;  /* the first labels of the nodes that do */
     st_graph *graph;         /* for reading */
@@ -209,7 +209,9 @@ typedef struct imp_scan {
     uint64_t limit;
     sluice_status (*each)(void *context, imp_table *table, sluice_error *err);
     void *context;
-    bool with_malformed; /* otherwise such a row is an error, or skipped under --on-error skip */
+    bool with_malformed;        /* otherwise such a row is an error, or skipped under --on-error skip */
+    const wk_chunk_view *chunk; /* only the records of this chunk of the table's file; NULL: all */
+    bool shows_records;         /* table->record is always as a rejects file shows it */
 } imp_scan;
 sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err);
 sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, sluice_error *err);
@@ -244,6 +246,8 @@ sluice_status imp_keys_reserve(imp_job *job, uint64_t more, sluice_error *err);
 /* *ret_new: its entry, valid until the next call; NULL if the set had the key. */
 sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_error *err);
 sluice_status imp_key_get(imp_job *job, uint32_t set, imp_key **ret_entry, sluice_error *err); /* old or new */
+sluice_status imp_key_insert(imp_job *job, imp_key key, imp_key **ret_entry,
+                             sluice_error *err); /* likewise, by its digest */
 sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err);
 void imp_keys_clear(imp_job *job);
 

@@ -9,6 +9,7 @@
 #include "platform/reason.h"
 #include "store/format/tokens.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/text.h"
 
 #define NAME_BYTES 1024
 
@@ -139,7 +140,8 @@ static sluice_status read_record(json_reader *r, wk_name text, uint64_t line, co
 
 static sluice_status scan_lines(json_reader *r, wk_csv *lines, sluice_error *err)
 {
-    while (!r->scan->table->stop) {
+    for (uint64_t left = r->scan->chunk ? r->scan->chunk->place->records : IMP_ALL_ROWS;
+         left > 0 && !r->scan->table->stop; left--) {
         wk_record *line = NULL;
         sluice_error error;
         uint64_t number, at;
@@ -200,7 +202,10 @@ sluice_status imp_json_scan(const imp_scan *scan, sluice_error *err)
     if (!table->document) {
         wk_csv_start start = {.offset = table->input.mark, .line = 1, .piece = scan->job->spec.piece, .fields = 1};
         wk_csv *lines = NULL;
-        PF_TRY(wk_csv_open(&table->input.lexer, &table->input.source, &start, &lines, err));
+        if (scan->chunk && scan->chunk->place->records == 0)
+            return SLUICE_OK;
+        PF_TRY(scan->chunk ? wk_text_open(scan->chunk, 1, &lines, err)
+                           : wk_csv_open(&table->input.lexer, &table->input.source, &start, &lines, err));
         sluice_status status = scan_lines(&r, lines, err);
         wk_csv_close(lines);
         return status;

@@ -125,8 +125,12 @@ sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_
 
 sluice_status imp_key_get(imp_job *job, uint32_t set, imp_key **ret_entry, sluice_error *err)
 {
+    return imp_key_insert(job, imp_key_digest(job, set), ret_entry, err);
+}
+
+sluice_status imp_key_insert(imp_job *job, imp_key key, imp_key **ret_entry, sluice_error *err)
+{
     PF_TRY(imp_keys_reserve(job, 1, err));
-    imp_key key = imp_key_digest(job, set);
     *ret_entry = slot_of(job->keys, job->key_room, &key);
     if (!(*ret_entry)->set) {
         **ret_entry = key;

@@ -172,6 +172,7 @@ void imp_table_close(imp_table *table)
     st_schema_free(table->schema);
     pf_spill_unmap(table->document, table->input.source.size);
     pf_buffer_free(&table->text);
+    pf_buffer_free(&table->shown);
 }
 
 wk_dialect imp_extracted_dialect(const imp_table *table)
@@ -182,10 +183,10 @@ wk_dialect imp_extracted_dialect(const imp_table *table)
 
 /* ---- rows ---- */
 
-static sluice_status read_records(imp_job *job, imp_table *table, const wk_input *input, void *reader,
+static sluice_status read_records(imp_job *job, imp_table *table, const wk_input *input, void *reader, uint64_t count,
                                   wk_record_fn *each, void *context, sluice_error *err)
 {
-    for (table->stop = false; !table->stop;) {
+    for (table->stop = false; !table->stop && count > 0; count--) {
         wk_record *record = NULL;
         sluice_error error;
         uint64_t number, line;
@@ -207,6 +208,20 @@ static sluice_status read_records(imp_job *job, imp_table *table, const wk_input
     return SLUICE_OK;
 }
 
+static sluice_status read_view(imp_job *job, imp_table *table, const wk_chunk_view *view, uint64_t count,
+                               wk_record_fn *each, void *context, sluice_error *err)
+{
+    const wk_input *input = view->input;
+    void *reader = NULL;
+
+    if (view->place->first == WK_NOWHERE || count == 0)
+        return SLUICE_OK;
+    PF_TRY(input->format->open(view, &reader, err));
+    const sluice_status status = read_records(job, table, input, reader, count, each, context, err);
+    input->format->close(reader);
+    return status;
+}
+
 sluice_status imp_each_record(imp_job *job, imp_table *table, const wk_input *input, const wk_columns *columns,
                               wk_record_fn *each, void *context, sluice_error *err)
 {
@@ -214,16 +229,10 @@ sluice_status imp_each_record(imp_job *job, imp_table *table, const wk_input *in
     wk_chunk place;
     wk_shape shape;
     wk_chunk_view view = {input, columns, input->mark, &place, .piece = job->spec.piece};
-    void *reader = NULL;
 
     whole.lanes[WK_LEX_RECORD_START].first = input->mark;
     PF_TRY(input->format->join(input, &whole, 1, &place, &shape, err));
-    if (place.first == WK_NOWHERE)
-        return SLUICE_OK;
-    PF_TRY(input->format->open(&view, &reader, err));
-    sluice_status status = read_records(job, table, input, reader, each, context, err);
-    input->format->close(reader);
-    return status;
+    return read_view(job, table, &view, IMP_ALL_ROWS, each, context, err);
 }
 
 sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, sluice_error *err)
@@ -248,6 +257,18 @@ typedef struct cell_reader {
     wk_fault fault;
 } cell_reader;
 
+/* Before its cells are read: resolving quotes moves bytes. */
+static sluice_status show_record(imp_table *table, wk_record *record, sluice_error *err)
+{
+    const wk_format_ops *format = table->input.format;
+
+    table->shown.length = 0;
+    PF_TRY(format->show ? format->show(record, &table->shown, err)
+                        : pf_buffer_append(&table->shown, record->text, record->length, err));
+    table->record = (wk_name){(const char *)table->shown.data, table->shown.length};
+    return SLUICE_OK;
+}
+
 static sluice_status read_cells(void *context, wk_record *record, sluice_error *err)
 {
     cell_reader *r = context;
@@ -256,6 +277,8 @@ static sluice_status read_cells(void *context, wk_record *record, sluice_error *
     r->fault.present = false;
     table->line = record->line;
     table->record = (wk_name){(const char *)record->text, record->text ? record->length : 0};
+    if (r->scan->shows_records)
+        PF_TRY(show_record(table, record, err));
     table->text.length = 0;
     for (uint32_t i = 0; i < table->count - table->partition_columns && !r->fault.present; i++) {
         PF_TRY(table->input.format->cell(&table->input, record, i, &table->cells[i], &r->fault, err));
@@ -271,6 +294,18 @@ static sluice_status read_cells(void *context, wk_record *record, sluice_error *
     while (r->fault.present && table->record.length && strchr("\r\n", table->record.text[table->record.length - 1]))
         table->record.length--;
     return imp_scan_deliver(r->scan, &r->fault, err);
+}
+
+static sluice_status scan_cells(const imp_scan *scan, const wk_columns *columns, sluice_error *err)
+{
+    cell_reader reader = {.scan = scan};
+
+    if (!scan->chunk)
+        return imp_each_record(scan->job, scan->table, &scan->table->input, columns, read_cells, &reader, err);
+    wk_chunk_view view = *scan->chunk;
+    view.input = &scan->table->input;
+    view.columns = columns;
+    return read_view(scan->job, scan->table, &view, view.place->records, read_cells, &reader, err);
 }
 
 sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err)
@@ -291,8 +326,7 @@ sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err)
             columns.mapping.targets[i] =
                 (wk_target){table->columns[i].stored == WK_UNREADABLE ? WK_TARGET_IGNORE : WK_TARGET_COLUMN,
                             .name = (char *)(uintptr_t)table->columns[i].name}; /* borrowed */
-        status =
-            imp_each_record(scan->job, table, &table->input, &columns, read_cells, &(cell_reader){.scan = scan}, err);
+        status = scan_cells(scan, &columns, err);
         free(columns.mapping.targets);
     }
     for (uint32_t i = 0; i < table->count; i++)

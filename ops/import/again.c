@@ -167,7 +167,8 @@ sluice_status imp_check_links(imp_job *job, sluice_error *err)
                 continue;
             link_check check = {job, m, ++job->sets};
             PF_TRY(read_stored_links(&check, err));
-            PF_TRY(imp_scan_run(&(imp_scan){job, table, IMP_ALL_ROWS, check_link, &check, false}, err));
+            PF_TRY(
+                imp_scan_run(&(imp_scan){job, table, IMP_ALL_ROWS, check_link, &check, .with_malformed = false}, err));
             imp_keys_clear(job);
         }
     return SLUICE_OK;

@@ -5,7 +5,8 @@
  * hold the plan's: it adds nullable properties, allows nulls and widens (worker/ingest/widen.h), and never does the
  * reverse. An inferred column without a value takes any type. So every stored row stays valid.
  */
-#include "ops/import/by_label.h"
+#include "ops/import/survey.h"
+#include "store/labels/first_value.h"
 #include "store/schema/grow.h"
 #include "worker/ingest/widen.h"
 
@@ -29,12 +30,12 @@ sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *
     st_snapshot *snapshot = NULL;
 
     *ret_may = false;
-    if (at < 0 || !(imp_evolves(job) || (job->base->open && lab_has_index_or_tuple(type, (uint32_t)at))) ||
+    if (at < 0 || !(imp_evolves(job) || (job->base->open && st_property_has_index_or_tuple(type, (uint32_t)at))) ||
         type->properties[at].type != ST_STRING || !type->properties[at].nullable ||
         !st_property_is_inferred(&type->properties[at]))
         return SLUICE_OK;
     PF_TRY(imp_snapshot(job, &snapshot, err));
-    const sluice_status status = lab_is_provisional(snapshot, type->table, name, false, ret_may, err);
+    const sluice_status status = st_column_is_provisional(snapshot, type->table, name, false, ret_may, err);
     st_snapshot_close(snapshot);
     return status;
 }

@@ -101,7 +101,7 @@ static sluice_status collect_table(evidence *e, imp_table *table, sluice_error *
     }
     if (first.typed)
         PF_TRY(collect_values(e, table, err));
-    return imp_scan_run(&(imp_scan){e->job, table, SAMPLE_ROWS, collect_values, e, true}, err);
+    return imp_scan_run(&(imp_scan){e->job, table, SAMPLE_ROWS, collect_values, e, .with_malformed = true}, err);
 }
 
 static sluice_status weigh_row(void *context, imp_table *table, sluice_error *err)
@@ -190,7 +190,7 @@ static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibli
         return SLUICE_OK;
     memset(e->columns, 0, sizeof e->columns);
     e->numbered = 0;
-    PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, weigh_row, e, true}, err));
+    PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, weigh_row, e, .with_malformed = true}, err));
     for (uint32_t i = 0; i < table->count && i < COLUMNS_SEEN; i++) {
         wk_cell cell = first_cell(table, i);
         const imp_values *rest = &e->columns[i].rest;
@@ -334,8 +334,9 @@ static void try_single_quotes(imp_job *job, imp_table *table)
     table->dialect.quote = '\'';
     wk_input_prepare(&table->input, table->format);
     if (imp_table_describe(job, table, NULL) != SLUICE_OK ||
-        imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_quotes, &q, true}, NULL) != SLUICE_OK || !q.found ||
-        q.contradicted)
+        imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_quotes, &q, .with_malformed = true}, NULL) !=
+            SLUICE_OK ||
+        !q.found || q.contradicted)
         table->dialect.quote = before;
 }
 
@@ -373,7 +374,7 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
             PF_TRY(check_delimiter(job, table, !table->dialect.no_header && header_owner(job, owners, table) == table,
                                    err));
         if (table->json) {
-            PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_envelope, job, true}, err));
+            PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_envelope, job, .with_malformed = true}, err));
             table->count = 0;
         }
         doubt |= table->format == WK_FORMAT_CSV && !stated && !table->dialect.no_header && !has_header_word(job, table);

@@ -6,7 +6,8 @@
  * The labelled nodes of one id space then share a type as well, which leaves few pairs. A label keeps its own type if sharing
  * would change a value's type or repeat a key, or if the request names node types.
  */
-#include "ops/import/by_label.h"
+#include "adapters/load/load_scope.h"
+#include "ops/import/survey.h"
 #include "ops/write/inputs.h"
 
 #define OWN_TYPES_MAX 1024u /* release 0.3.0 made this many, and programs use their names */
@@ -266,40 +267,53 @@ sluice_status imp_find_sharing(imp_inference *in, sluice_error *err)
 
 /* ---- loading ---- */
 
-static sluice_status cover_and_load(imp_job *job, st_snapshot *snapshot, void *context, co_load_result *result,
-                                    sluice_error *err)
+/* Has some file a label column that decides which rows of this shared type it replaces? */
+static bool replaces_labels_of(const imp_job *job, const st_type_def *type)
 {
-    const bool *covers = context; /* per type of job->schema */
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+            if (m->type == type && m->has_labels && (job->entries || !table->given.type[0]))
+                return true;
+    return false;
+}
 
-    for (uint32_t i = 0; i < job->schema->type_count; i++) {
-        const st_type_def *known =
-            covers[i] ? st_schema_find(st_snapshot_view(snapshot)->schema, job->schema->types[i].name) : NULL;
-        if (!known)
-            continue;
-        const st_labels *labels = known->edge ? &job->shared_labels : &job->shared_nodes;
-        const st_scope scope = {known->edge, true, labels->count, .labels = (const char *const *)labels->names};
-        st_source *source = NULL;
-        PF_TRY(st_source_open_scope(snapshot, &scope, &source, err));
-        const sluice_status status = lab_cover(job, snapshot, known->table, &source, scope.count > 0, false, err);
-        st_source_close(source);
-        PF_TRY(status);
+/* It lists none if all types are replaced as a whole. */
+static sluice_status list_scopes(imp_job *job, co_load_options *options, sluice_error *err)
+{
+    const st_labels *const labels[] = {&job->shared_nodes, &job->shared_labels};
+    co_load_scope *scopes;
+    uint32_t count = 0;
+    bool is_limited[2] = {false, false};
+
+    IMP_NEW(job, scopes, options->input_count + 2);
+    for (uint32_t i = 0; i < options->input_count; i++) {
+        const st_type_def *type = st_schema_find(job->schema, options->inputs[i].type);
+        if (type->shared && replaces_labels_of(job, type))
+            is_limited[type->edge] = true;
+        else
+            scopes[count++] = (co_load_scope){type->name, .labels.edges = type->edge};
     }
-    return op_load_run(job->call, &job->options, result, err);
+    for (int edges = 0; edges < 2; edges++)
+        if (is_limited[edges] && labels[edges]->count > 0)
+            scopes[count++] = (co_load_scope){
+                .labels = {edges, true, labels[edges]->count, .labels = (const char *const *)labels[edges]->names}};
+    options->scopes = is_limited[0] || is_limited[1] ? scopes : NULL;
+    options->scope_count = options->scopes ? count : 0;
+    return SLUICE_OK;
 }
 
 sluice_status imp_load_split(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    bool *covers = NULL;
+    co_load_options options = job->options;
+    st_snapshot *snapshot = NULL;
 
-    for (const imp_table *table = job->tables; job->base && lab_replaces(job) && table < job->tables + job->table_count;
-         table++)
-        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
-            if (!m->type->shared || !m->has_labels || (!job->entries && table->given.type[0]))
-                continue;
-            if (!covers)
-                IMP_NEW(job, covers, job->schema->type_count);
-            covers[m->type - job->schema->types] = true;
-        }
-    return covers ? lab_run_passes(job, cover_and_load, covers, result, err)
-                  : op_load_run(job->call, &job->options, result, err);
+    if (job->base && (options.mode == CO_LOAD_OVERWRITE || options.mode == CO_LOAD_SYNC))
+        PF_TRY(list_scopes(job, &options, err));
+    if (options.scopes && options.mode == CO_LOAD_OVERWRITE) {
+        PF_TRY(imp_snapshot(job, &snapshot, err));
+        const sluice_status status = co_load_limit_overwrite(&options, snapshot, err);
+        st_snapshot_close(snapshot);
+        PF_TRY(status);
+    }
+    return op_load_run(job->call, &options, result, err);
 }

@@ -514,8 +514,9 @@ static sluice_status split_table(splitter *s, imp_table *table, sluice_error *er
             (m->stream || s->key_sets[number_of(s->job, m->type)] || s->numbered[number_of(s->job, m->type)].wanted);
     s->duplicates = 0;
     if (needed)
-        PF_TRY(
-            imp_scan_run(&(imp_scan){s->job, table, IMP_ALL_ROWS, split_row, s, s->job->options.skip_bad_rows}, err));
+        PF_TRY(imp_scan_run(
+            &(imp_scan){s->job, table, IMP_ALL_ROWS, split_row, s, .with_malformed = s->job->options.skip_bad_rows},
+            err));
     for (uint32_t i = 0; s->second_pass && i < table->mapping_count; i++)
         PF_TRY(extract_matrix_nodes(s, table, &table->mappings[i], err));
     if (s->duplicates)

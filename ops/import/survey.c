@@ -224,7 +224,8 @@ sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, imp_group_fn *e
         for (uint32_t i = 0; i < source->group_count; i++)
             wanted |= source->groups[i]->work != NULL;
         if (wanted)
-            PF_TRY(imp_scan_run(&(imp_scan){in->job, source->table, limit, visit_row, &s, false}, err));
+            PF_TRY(
+                imp_scan_run(&(imp_scan){in->job, source->table, limit, visit_row, &s, .with_malformed = false}, err));
     }
     return SLUICE_OK;
 }
@@ -312,8 +313,9 @@ static sluice_status survey_table(imp_inference *in, imp_source *source, imp_tab
         source->set = ++in->job->sets;
         /* The labels of nodes are never guessed from a sample, but the other tables need not wait for that. */
         bool labelled = source->layout.labels[0] != IMP_NONE && source->layout.ends[0] == IMP_NONE;
-        PF_TRY(
-            imp_scan_run(&(imp_scan){in->job, table, labelled ? IMP_ALL_ROWS : in->limit, survey_row, &s, false}, err));
+        PF_TRY(imp_scan_run(
+            &(imp_scan){in->job, table, labelled ? IMP_ALL_ROWS : in->limit, survey_row, &s, .with_malformed = false},
+            err));
     } while (s.restart);
     in->job->sampled |= table->sampled = table->truncated;
     if (table->row > 0 && source->group_count == 0)

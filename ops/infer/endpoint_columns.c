@@ -102,7 +102,7 @@ static sluice_status check_periods(imp_inference *in, imp_table *table, contest 
 {
     c->periods = true;
     c->dates = c->words = 0;
-    PF_TRY(imp_scan_run(&(imp_scan){in->job, table, in->limit, find_periods, c, false}, err));
+    PF_TRY(imp_scan_run(&(imp_scan){in->job, table, in->limit, find_periods, c, .with_malformed = false}, err));
     c->periods &= c->dates >= c->words;
     return SLUICE_OK;
 }

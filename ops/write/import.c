@@ -8,8 +8,8 @@
  * replaced: there, and on an object store, all rows are checked before the graph is created. If another process creates the graph
  * first, the import goes into that graph.
  */
+#include "ops/bind/bind.h"
 #include "ops/import/again.h"
-#include "ops/import/by_label.h"
 #include "ops/infer/infer.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
@@ -402,19 +402,6 @@ static sluice_status open_tables(imp_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* The inputs may be read twice. */
-static sluice_status copy_streams(imp_job *job, sluice_error *err)
-{
-    if (job->tables)
-        return SLUICE_OK;
-    PF_TRY(load_spec_open(&job->options, &job->spec, err));
-    for (uint32_t i = 0; i < job->spec.input_count; i++)
-        if (!pf_input_is_regular(job->spec.inputs[i].file))
-            return open_tables(job, err);
-    load_spec_close(&job->spec);
-    return SLUICE_OK;
-}
-
 /* The receipt's digest tells how the first attempt was loaded (ops/import/retry.c). */
 static sluice_status repeat_load(imp_job *job, const pf_sha256 *first, load_fn *by_type, co_load_result *result,
                                  sluice_error *err)
@@ -433,52 +420,32 @@ static sluice_status repeat_load(imp_job *job, const pf_sha256 *first, load_fn *
     return by_type(job, result, err);
 }
 
-/* Most inputs fit their types, and the workers read those much faster. So that is tried first wherever a misfit fails. */
-static sluice_status load_as_needed(imp_job *job, lab_need need, load_fn *by_type, co_load_result *result,
-                                    sluice_error *err)
+static sluice_status bind_and_load(imp_job *job, bind_need need, load_fn *by_type, co_load_result *result,
+                                   sluice_error *err)
 {
-    sluice_error failure = {0};
-    bool needed = false;
-
-    if (need == LAB_AFTER_FAILURE || (need == LAB_BEFORE_EVOLVING && job->as_loaded && detects_misfits(job))) {
-        const sluice_status status = (need == LAB_AFTER_FAILURE ? by_type : load_unchanged)(job, result, err);
-        if (!blames_input(status))
-            return status;
-        failure = err ? *err : (sluice_error){.code = status};
-        forget_failure(job, result, err);
-    }
-    sluice_status status = open_tables(job, err);
-    if (status == SLUICE_OK)
-        status = lab_load(job, result, &needed, err);
-    else
-        needed = need != LAB_AFTER_FAILURE;
-    if (needed || (status != SLUICE_OK && !blames_input(status) && status != SLUICE_NOT_FOUND))
-        return status;
-    pf_error_clear(err);
-    if (need == LAB_FIRST && job->options.skip_bad_rows) /* a duplicate may be committed after the pass */
-        return load_as_needed(job, LAB_AFTER_FAILURE, by_type, result, err);
-    if (need != LAB_AFTER_FAILURE)
-        return by_type(job, result, err);
-    if (err)
-        *err = failure;
-    return failure.code;
+    PF_TRY(open_tables(job, err));
+    PF_TRY(bind_load(job, need, result, err));
+    if (!result->declined)
+        return SLUICE_OK;
+    forget_failure(job, result, err);
+    return by_type(job, result, err);
 }
 
 static sluice_status load_by_name(imp_job *job, load_fn *by_type, co_load_result *result, sluice_error *err)
 {
     pf_sha256 first;
-    lab_need need;
+    bind_need need;
 
-    PF_TRY(lab_find_need(job, &need, err));
-    if (need == LAB_NEVER)
+    PF_TRY(bind_find_need(job, &need, err));
+    if (need == BIND_NEVER)
         return by_type(job, result, err);
     PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
     if (job->repeats)
         return repeat_load(job, &first, by_type, result, err);
-    PF_TRY(copy_streams(job, err));
-    const sluice_status status = load_as_needed(job, need, by_type, result, err);
-    /* The first attempt may have committed meanwhile, also through the recovery that this one has run. */
-    if (pf_id_is_nil(&job->options.operation) ||
+    const sluice_status status = bind_and_load(job, need, by_type, result, err);
+    /* The first attempt may have committed meanwhile, also through the recovery that this one has run. Its digest depends on
+     * whether it was bound. */
+    if (need == BIND_ALWAYS || pf_id_is_nil(&job->options.operation) ||
         (status != SLUICE_IDEMPOTENCY_CONFLICT && status != SLUICE_NOT_FOUND && !blames_input(status)))
         return status;
     PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));

@@ -3,20 +3,21 @@
  * which follows from their names and the schema.
  */
 #include "ops/write/part_inputs.h"
-#include "ops/import/by_label.h"
+#include "ops/bind/bind.h"
+#include "store/labels/source.h"
 
 #define COPY_STEP ((size_t)64 << 10)
 #define WAIT_MS   100 /* for a pipe, between checks for cancellation */
 
 static sluice_status choose_kind(imp_job *job, co_part_kind *ret_kind, sluice_error *err)
 {
-    lab_need need = LAB_NEVER;
+    bind_need need = BIND_NEVER;
 
     job->graph = job->call->graph;
     job->as_loaded = job->schema_only = true;
     PF_TRY(imp_read_base(job, err));
-    PF_TRY(lab_find_need(job, &need, err));
-    *ret_kind = need == LAB_NEVER ? CO_PART_STAGED : CO_PART_UNBOUND;
+    PF_TRY(bind_find_need(job, &need, err));
+    *ret_kind = need == BIND_NEVER ? CO_PART_STAGED : CO_PART_UNBOUND;
     return SLUICE_OK;
 }
 

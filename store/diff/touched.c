@@ -121,6 +121,21 @@ static sluice_status walk_back(const search *s, uint64_t steps)
     return add_generation(s, &paths[later], paths[!later].last + 1);
 }
 
+bool st_table_is_untouched(const st_snapshot *one, const st_snapshot *two, uint64_t table)
+{
+    const st_table_entry *a = st_view_table(one->view, table), *b = st_view_table(two->view, table);
+    if (!a || !b)
+        return a == b;
+    bool same = a->rows == b->rows && a->page_count == b->page_count && a->edit_count == b->edit_count;
+    for (uint32_t i = 0; same && i < a->page_count; i++)
+        same = pf_sha256_equal(&a->pages[i].digest, &b->pages[i].digest);
+    if (!same || a->edit_count == 0)
+        return same;
+    const st_edit_place *x = &a->edits[a->edit_count - 1], *y = &b->edits[b->edit_count - 1];
+    return x->incarnation == y->incarnation && x->generation == y->generation && x->index == y->index &&
+           x->at == y->at && x->generations == y->generations && x->edits == y->edits;
+}
+
 st_row_set *st_touched_rows(st_snapshot *one, st_snapshot *two, uint64_t table, uint64_t generations_max)
 {
     search s = {.graph = one->graph, .table = table, .views = {one->view, two->view}};

@@ -7,6 +7,8 @@
 
 #include "store/read/snapshot.h"
 
+/* Do the snapshots have the same list for the table? It reads nothing. */
+bool st_table_is_untouched(const st_snapshot *one, const st_snapshot *two, uint64_t table);
 /* The ids of those rows of a table, on both paths from the snapshots' last common first parent. The caller frees them.
  * NULL if the log cannot tell: history has expired, a list was replaced, or it takes over `generations_max`. */
 st_row_set *st_touched_rows(st_snapshot *one, st_snapshot *two, uint64_t table, uint64_t generations_max);

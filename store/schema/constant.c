@@ -35,7 +35,7 @@ st_value st_constant_view(st_type type, st_datum datum)
     return value;
 }
 
-static st_datum datum_of(const st_value *value, float *narrow)
+st_datum st_value_datum(const st_value *value, float *narrow)
 {
     size_t width = st_type_width(value->type);
 
@@ -53,7 +53,7 @@ static st_datum datum_of(const st_value *value, float *narrow)
         return (st_datum){&value->f64, width};
     return (st_datum){value->type == ST_UINT64 ? (const void *)&value->u64 : &value->i64, width}; /* little-endian */
 }
-#define DATUM(value) datum_of((value), &(float){0})
+#define DATUM(value) st_value_datum((value), &(float){0})
 
 static sluice_status copy_datum(st_type type, st_datum datum, st_value *ret_value, sluice_error *err)
 {

@@ -40,6 +40,27 @@ static st_datum content_of(st_datum value)
     return (st_datum){(const uint8_t *)value.bytes + HEAD, value.length - HEAD};
 }
 
+unsigned st_canonical_kind(st_datum value)
+{
+    _Static_assert(KINDS <= 16, "equality.h promises that");
+    return kind_of(value);
+}
+
+st_datum st_canonical_content(st_datum value)
+{
+    return content_of(value);
+}
+
+bool st_canonical_is_string(unsigned of)
+{
+    return of == K_STRING;
+}
+
+bool st_canonical_is_number(unsigned of)
+{
+    return of == K_NUMBER;
+}
+
 /* ---- encoding ---- */
 
 static sluice_status begin(kind of, pf_buffer *bytes, sluice_error *err)

@@ -24,6 +24,11 @@ static inline st_datum st_bytes_of(const pf_buffer *bytes)
 st_datum st_canonical_next(st_datum *tuple);
 bool st_canonical_has_null(st_datum tuple);
 bool st_canonical_equal(st_datum a, st_datum b);
+/* Of one value: a number below 16 for its kind, and its text without that. So 7 and "7" differ only in the first. */
+unsigned st_canonical_kind(st_datum value);
+st_datum st_canonical_content(st_datum value);
+bool st_canonical_is_string(unsigned kind);
+bool st_canonical_is_number(unsigned kind);
 uint64_t st_canonical_hash(st_datum tuple);
 /* The equal value of a column of this type, which points into `value` or `room`; null if the type has none. */
 sluice_status st_canonical_to_datum(st_datum value, st_type type, st_datum_room *room, st_datum *ret_datum,

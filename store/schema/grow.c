@@ -148,6 +148,19 @@ sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const ch
     return st_rules_derive(schema, def, err);
 }
 
+bool st_property_has_index_or_tuple(const st_type_def *type, uint32_t property)
+{
+    bool has = false;
+
+    for (uint32_t i = 0; i < type->unique_count; i++)
+        for (uint32_t k = 0; k < type->uniques[i].count; k++)
+            has |= type->uniques[i].properties[k] == property;
+    for (uint32_t i = 0; i < type->index_count; i++)
+        for (uint32_t k = 0; k < type->indexes[i].count; k++)
+            has |= type->indexes[i].properties[k] == property;
+    return has;
+}
+
 bool st_property_may_retype(const st_schema *schema, const st_type_def *type, uint32_t index, st_type wanted)
 {
     const st_property *property = &type->properties[index];

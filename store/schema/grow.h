@@ -40,6 +40,7 @@ sluice_status st_schema_add_shared_type(st_schema *schema, uint64_t from, uint64
 /* A nullable property, last in the type. The name is new, and passes st_name_is_valid or is hidden (labels.h). */
 sluice_status st_schema_add_property(st_schema *schema, uint64_t table, const char *name, st_type type,
                                      uint32_t *ret_index, sluice_error *err);
+bool st_property_has_index_or_tuple(const st_type_def *type, uint32_t property);
 /* May the property take the type of its first value, provided that no row has one? */
 bool st_property_may_retype(const st_schema *schema, const st_type_def *type, uint32_t index, st_type wanted);
 /* Replaces such a property by one of another type. It keeps its name, index and rules, and gets the id that

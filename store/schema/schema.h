@@ -153,6 +153,7 @@ bool st_type_key_has(const st_type_def *type, uint32_t property); /* is it a mem
 bool st_type_declares_unique(const st_type_def *type);            /* has it a tuple that is no lookup tuple? */
 const st_unique *st_type_find_unique(const st_type_def *type, uint32_t id); /* NULL when absent */
 /* Appends a constant to a column of its type (null when it is null or not present). */
+st_datum st_value_datum(const st_value *value, float *narrow); /* it points into either; null without a value */
 sluice_status st_value_append(const st_value *value, st_column_builder *builder, sluice_error *err);
 /* The physical columns of a type's fragments: nodes its properties; edges `from`, `to` (the key of the end's type: a
  * single member as itself, several as ST_STRUCT, a type without key ST_ROW_ID), then properties. Caller frees each and

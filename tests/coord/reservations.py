@@ -103,15 +103,14 @@ class ReservationCases:
             self.assertIn(operation, error["message"])
         self.assertEqual([self.result_of(statement)["restarts"] for statement in statements], [1, 1])
 
-    def test_a_load_by_label_reserves_before_it_matches_again(self):
+    def test_a_load_by_label_catches_up_like_any_upsert(self):
         rows = self.write("p.csv", "id,n\n0,8\n5,8\n")
         upsert = self.reserved("load", self.graph, ":P=" + rows, "--mode", "upsert",
                                rival={"op": "insert", "node": "P", "set": {"id": 7, "n": 7}})
-        self.change(update("Q", 1, 5))
-        self.must_wait("CREATE (:P {id: 9})")
-        self.assertEqual(self.result_of(upsert)["restarts"], 1)
-        self.change(update("P", 1, 1))
-        self.assertEqual(self.values("P"), {0: 8, 1: 1, 2: 0, 5: 8, 7: 7})
+        self.change({"op": "insert", "node": "P", "set": {"id": 5, "n": 5}})  # does not wait for the second plan
+        self.step(upsert)
+        self.assertEqual(self.result_of(upsert)["restarts"], 2)
+        self.assertEqual(self.values("P"), {0: 8, 1: 0, 2: 0, 5: 8, 7: 7})
 
     def test_an_upsert_catches_up_before_it_reserves(self):
         rows = self.write("p.csv", "id,n\n0,8\n1,8\n2,8\n")

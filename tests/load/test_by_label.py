@@ -128,11 +128,37 @@ class OwnTypes(ProgramTest):
         os.kill(stopped, signal.SIGCONT)
         return self.finish(process)
 
-    def test_only_a_change_of_identities_costs_a_pass(self) -> None:
-        for statement, restarts in (("CREATE (:P {name: 'c'})", 1), ("MATCH (p:P {name: 'a'}) SET p.n = 0", 0)):
-            result = self.load_beside(statement, "--mode", "upsert", point="barrier.after")
-            self.assertEqual(result.document["restarts"], restarts)
-            self.assertEqual(self.nodes(), "P:a=7 P:c=7 PX:b=2 Q:a='text'")
+    def count_bindings(self, statement: str, *words: str) -> int:
+        """Of a load, if the statement commits after its first plan."""
+        trace = self.path(self.write("trace", ""))
+        stop = {"SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_FAILPOINT_TRACE": str(trace)}
+        process = self.start("load", "G", *words, env=stop)
+        stopped = self.stopped_process(process)
+        self.ask(statement)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        return self.read("trace").count("load.after_binding")
+
+    def test_only_a_change_of_a_sought_value_costs_a_second_binding(self) -> None:
+        self.write("p.csv", "name,n\na,7\nb,2\nc,7\n")
+        for statement, bindings in (
+            ("CREATE (:P {name: 'c'})", 2),
+            ("MATCH (p:P {name: 'a'}) SET p.n = 0", 1),
+            ("CREATE (:P {name: 'd', n: 0})", 1),
+            ("MATCH (p:P {name: 'd'}) SET p.name = 'e'", 1),
+            ("MATCH (p:P {name: 'e'}) DELETE p", 1),
+            ("MATCH (p:P {name: 'b'}) REMOVE p:X", 2),
+        ):
+            with self.subTest(statement):
+                self.ask("MATCH (p:P {name: 'a'}) SET p.n = 1")
+                self.assertEqual(self.count_bindings(statement, ":P=p.csv", "--mode", "upsert"), bindings)
+        self.assertEqual(self.nodes(), "P:a=7 P:b=2 P:c=7 Q:a='text'")
+
+    def test_an_endpoint_is_the_node_that_has_its_value_at_the_commit(self) -> None:
+        self.write("e.csv", "from.name,to.name,w\nb,b,5\n")
+        swap = "MATCH (p:P {name: 'b'}) SET p.name = 'old' CREATE (:P {name: 'b'})"
+        self.assertEqual(self.count_bindings(swap, ":K=e.csv"), 2)
+        self.assertIn("bKb=5", self.edges())
 
     def test_an_overwrite_survives_a_new_schema_but_not_a_change_of_its_rows(self) -> None:
         result = self.load_beside("CREATE (:P {name: 'z'})", "--mode", "overwrite")

@@ -15,6 +15,7 @@ import sluice
 
 class OwnTypes(ProgramTest):
     own_types, first = "100", "name: 1, f: 1.5, b: true, d: date('2020-01-01'), i: 1, l: [1.5]"
+    three: object = 3
 
     def setUp(self) -> None:
         self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_OWN_TYPES=self.own_types, SLUICE_CHECK_READS="1"))
@@ -34,7 +35,7 @@ class OwnTypes(ProgramTest):
     def test_texts(self) -> None:
         self.ask("CREATE (:P {name: '007'}), (:P {name: 7}), (:P {name: '7'})")
         self.put(":P", "name,f,i\n007,3,01\n")
-        self.assertEqual(repr(self.ask("MATCH (p {f: 3}) RETURN [p.name, p.f, p.i]")), "[['007', 3, '01']]")
+        self.assertEqual(repr(self.ask("MATCH (p {i: '01'}) RETURN [p.name, p.f]")), repr([["007", self.three]]))
         with self.assertRaisesRegex(sluice.SluiceError, "several nodes"):
             self.put(":P", "name\n7\n", "delete")
         self.put(":P", "name:string\n7\n", "delete")
@@ -111,6 +112,7 @@ class OwnTypes(ProgramTest):
 
 class SharedStrings(OwnTypes):
     own_types, first = "0", "name: 'x', f: 'x', b: 'x', d: 'x', i: 'x', l: 'x'"
+    three = "3"  # a property that holds only text stays text
 
 
 main()

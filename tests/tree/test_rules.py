@@ -139,10 +139,9 @@ def statements_leave_access_paths_to_the_store():
 def writers_grow_a_schema_through_store_element():
     """A merge joins rows that have their tables and columns already, so it does not bind elements."""
     allowed = ("store/", "adapters/merge/")
-    excepted = ("ops/import/label_",)  # the load by label, which still has rules of its own
     pattern = re.compile(r"\b(?:st_schema_place_\w+|st_schema_allow_spill|st_view_retype_property)\b")
     for path in files(".c", ".h", folders=list(MODULES)):
-        if path.startswith(allowed + excepted) or not pattern.search(code_of(path)):
+        if path.startswith(allowed) or not pattern.search(code_of(path)):
             continue
         for number, line in enumerate(code_of(path).split("\n"), 1):
             for name in pattern.findall(line):

@@ -161,69 +161,77 @@ static void refuse_count(const wk_record *record, uint32_t wanted, wk_fault *fau
             wk_hint_line_end(fault);
 }
 
-/* The text still has its escapes when a null token is looked for: that is compared as it stands. */
-static sluice_status add_value(wk_rows *rows, const wk_target *target, wk_record *record, uint32_t i, wk_fault *fault,
-                               sluice_error *err)
+static sluice_status add_text(wk_rows *rows, const wk_target *target, const wk_cell *cell, wk_fault *fault,
+                              sluice_error *err)
 {
-    const wk_field *field = &record->fields[i];
-    const char *text = (const char *)record->text + field->start;
-    bool nothing = field->length == 0 && !(field->flags & WK_FIELD_QUOTED);
-    size_t length;
+    const bool quoted = cell->kind == WK_CELL_QUOTED;
 
-    if (nothing || is_null_token(rows->input->dialect, field, text))
-        return wk_rows_nothing(rows, target, nothing && !target->empty_is_null, fault, err);
-    text = wk_csv_text(&rows->input->lexer, record, i, &length);
-    if (field->flags & WK_FIELD_AMBIGUOUS) {
-        refuse_backslash(rows->input, target, fault);
+    PF_TRY(wk_rows_text(rows, target, cell->text, cell->length, fault, err));
+    if (!fault->present || fault->code != SLUICE_CONSTRAINT_TYPE)
         return SLUICE_OK;
-    }
-    PF_TRY(wk_rows_text(rows, target, text, length, fault, err));
-    if (fault->present && fault->code == SLUICE_CONSTRAINT_TYPE &&
-        wk_is_null_word(text, length, field->flags & WK_FIELD_QUOTED)) {
+    if (wk_is_null_word(cell->text, cell->length, quoted)) {
         if (wk_rows_may_be_null(rows, target)) {
             fault->present = false;
             return wk_rows_nothing(rows, target, false, fault, err);
         }
-        if (!rows->checks[target->column].is_key && length > 0)
+        if (!rows->checks[target->column].is_key && cell->length > 0)
             wk_hint(fault, "if this means null, --evolve allows nulls in the column");
     }
-    if (fault->present && fault->code == SLUICE_CONSTRAINT_TYPE && !(field->flags & WK_FIELD_QUOTED) &&
-        wk_rows_may_be_null(rows, target))
-        wk_hint_null(text, length, fault);
+    if (!quoted && wk_rows_may_be_null(rows, target))
+        wk_hint_null(cell->text, cell->length, fault);
     return SLUICE_OK;
 }
 
+sluice_status wk_rows_cell(wk_rows *rows, const wk_target *target, uint32_t field, const wk_cell *cell, wk_fault *fault,
+                           sluice_error *err)
+{
+    char shown[WK_SHOWN_ROOM];
+
+    switch (target->kind) {
+    case WK_TARGET_COLUMN:
+    case WK_TARGET_MEMBER:
+        return cell->kind == WK_CELL_NULL ? wk_rows_nothing(rows, target, !target->empty_is_null, fault, err)
+                                          : add_text(rows, target, cell, fault, err);
+    case WK_TARGET_LABEL:
+        wk_rows_label(rows, target, cell->text, cell->length, fault);
+        break;
+    case WK_TARGET_NAMELESS:
+        if (cell->length == 0)
+            break;
+        wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "column %u has no name, and holds %s", field + 1,
+                     wk_shown(cell->text, cell->length, shown));
+        wk_hint(fault, "name the column in the header row (the name x:IGNORE skips it)");
+        break;
+    case WK_TARGET_IGNORE:
+        break;
+    }
+    return SLUICE_OK;
+}
+
+/* The text still has its escapes when a null token is looked for: that is compared as it stands. */
 static sluice_status add_field(wk_rows *rows, wk_record *record, uint32_t i, wk_fault *fault, sluice_error *err)
 {
     const wk_target *target = &record->mapping->targets[i];
     const wk_field *field = &record->fields[i];
-    char shown[WK_SHOWN_ROOM];
+    const bool has_value = target->kind == WK_TARGET_COLUMN || target->kind == WK_TARGET_MEMBER;
+    wk_cell cell = {WK_CELL_BARE, (const char *)record->text + field->start, field->length};
 
     fault->column = i;
     if (field->flags & (WK_FIELD_JUNK | WK_FIELD_BARE_CR)) {
         refuse_field(rows->input, record, i, fault);
         return SLUICE_OK;
     }
-    switch (target->kind) {
-    case WK_TARGET_COLUMN:
-    case WK_TARGET_MEMBER:
-        return add_value(rows, target, record, i, fault, err);
-    case WK_TARGET_LABEL: {
-        size_t length;
-        const char *text = wk_csv_text(&rows->input->lexer, record, i, &length);
-        wk_rows_label(rows, target, text, length, fault);
-        break;
-    }
-    case WK_TARGET_NAMELESS:
-        if (field->length > 0)
-            wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "column %u has no name, and holds %s", i + 1,
-                         wk_shown(record->text + field->start, field->length, shown));
-        if (fault->present)
-            wk_hint(fault, "name the column in the header row (the name x:IGNORE skips it)");
-        break;
-    case WK_TARGET_IGNORE:
-        break;
-    }
+    if (field->flags & WK_FIELD_QUOTED)
+        cell.kind = WK_CELL_QUOTED;
+    else if (field->length == 0)
+        cell.kind = WK_CELL_NULL;
+    else if (has_value && is_null_token(rows->input->dialect, field, cell.text))
+        return wk_rows_nothing(rows, target, false, fault, err);
+    if (has_value || target->kind == WK_TARGET_LABEL)
+        cell.text = wk_csv_text(&rows->input->lexer, record, i, &cell.length);
+    if (!has_value || !(field->flags & WK_FIELD_AMBIGUOUS))
+        return wk_rows_cell(rows, target, i, &cell, fault, err);
+    refuse_backslash(rows->input, target, fault);
     return SLUICE_OK;
 }
 

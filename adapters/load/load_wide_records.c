@@ -1,7 +1,7 @@
 /*
- * The records of a wide load (load_wide.h), parsed and checked by the code that stages rows.
+ * The records of a wide load (load_wide.h). Its bound rows are converted and checked by the code that stages rows.
  *
- * An input has the rows of one file for one type, often just one. So all inputs share a lexer, and those of a type their columns.
+ * A route often has just one row, so those of a type share their columns.
  */
 #include "adapters/load/load_sync.h"
 #include "adapters/load/load_wide.h"
@@ -10,47 +10,33 @@
 #include "store/schema/labels.h"
 #include <stdio.h>
 
-typedef struct parser {
-    load_spec *spec;
+typedef struct sink {
+    const load_spec *spec;
     load_wide *wide;
     wk_input input;
     wk_columns columns;
-    wk_rows *rows;       /* of columns.type */
-    pf_number_map files; /* the spec's inputs, by the address of their path */
-    size_t file;         /* that is being read */
+    wk_rows *rows;  /* of columns.type */
+    uint32_t route; /* that is being read */
     wk_fault fault;
     pf_buffer text;
-} parser;
+} sink;
 
 /* ---- rows ---- */
 
-static sluice_status find_file(parser *p, const co_load_input *given, sluice_error *err)
-{
-    load_spec *spec = p->spec;
-
-    if ((p->file = pf_number_map_find(&p->files, (uintptr_t)given->path)) != PF_NO_POSITION)
-        return SLUICE_OK;
-    p->file = spec->input_count;
-    PF_TRY(pf_number_map_add(&p->files, (uintptr_t)given->path, p->file, err));
-    PF_TRY(PF_ARRAY_PUSH(&p->wide->outcomes, err, (load_outcome){0}));
-    const load_input file = {given->type, given->path, *given->dialect, .format = WK_FORMAT_CSV};
-    return PF_APPEND(spec->inputs, spec->input_count, err, file);
-}
-
 /* A short line can make a large row, through nulls and defaults. */
-static bool has_memory(const parser *p)
+static bool has_memory(const sink *p)
 {
     const load_wide *wide = p->wide;
     return wide->arena.bytes + wide->rejects.length + wk_rows_bytes(p->rows) <= wide->memory;
 }
 
-static sluice_status take_record(parser *p, wk_record *record, sluice_error *err)
+static sluice_status take_record(sink *p, wk_record *record, sluice_error *err)
 {
     const co_load_options *options = p->spec->options;
-    load_outcome *outcome = &p->wide->outcomes.items[p->file];
+    load_outcome *outcome = &p->wide->outcomes.items[p->route];
 
     p->text.length = 0;
-    if (options->rejects_path) /* first, since resolving quotes moves bytes */
+    if (options->rejects_path)
         PF_TRY(p->input.format->show(record, &p->text, err));
     PF_TRY(wk_rows_add(p->rows, record, &p->fault, err));
     outcome->rows += !p->fault.present;
@@ -58,7 +44,7 @@ static sluice_status take_record(parser *p, wk_record *record, sluice_error *err
     if (!p->fault.present)
         return SLUICE_OK;
     p->wide->fits &= options->skip_bad_rows && ++p->wide->rejected <= options->max_errors;
-    p->fault.argument = (uint32_t)p->file;
+    p->fault.argument = p->route;
     p->fault.line = record->line;
     if (outcome->rejected++ == 0) {
         outcome->line = record->line;
@@ -78,33 +64,41 @@ static bool has_same_headings(const wk_remap *a, const wk_remap *b)
     return same;
 }
 
-static sluice_status take_input(parser *p, const co_load_input *given, sluice_error *err)
+static sluice_status take_chunk(sink *p, const wk_chunk *chunk, sluice_error *err)
 {
     const wk_format_ops *format = p->input.format;
-    const wk_chunk_view view = {&p->input, &p->columns, .place = &(wk_chunk){.first_line = 1},
-                                .piece = (size_t)given->source->size + 1, .record_max = WK_RECORD_MAX};
-    const bool mapped = p->columns.mapping.targets && has_same_headings(&p->input.remap, &given->remap);
     void *reader = NULL;
     sluice_status status = SLUICE_OK;
 
-    PF_ASSERT(given->remap.extracted);
-    PF_TRY(find_file(p, given, err));
-    p->wide->text_bytes += given->source->size;
-    p->input.dialect = given->dialect;
-    p->input.source = *given->source;
-    p->input.remap = given->remap;
-    if (!mapped) {
-        wk_mapping_free(&p->columns.mapping);
-        PF_TRY(format->map(&p->input, &p->input, &p->columns, &p->fault, err));
-        if (!(p->wide->fits = !p->fault.present))
-            return SLUICE_OK;
-    }
-    wk_rows_read(p->rows, &p->input, &p->columns);
-    PF_TRY(format->open(&view, &reader, err));
+    PF_TRY(format->open(&(wk_chunk_view){&p->input, &p->columns, .place = chunk}, &reader, err));
     for (wk_record *record = NULL; status == SLUICE_OK && p->wide->fits; status = take_record(p, record, err))
         if ((status = format->next(reader, &record, err)) != SLUICE_OK || !record)
             break;
     format->close(reader);
+    return status;
+}
+
+static sluice_status take_route(sink *p, sluice_error *err)
+{
+    const co_load_input *given = &p->spec->options->inputs[p->route];
+    const load_route *route = given->route;
+    const bool mapped = p->columns.mapping.targets && has_same_headings(&p->input.remap, &given->remap);
+    void *state = route->state;
+
+    p->wide->input_bytes += route->bytes;
+    p->input.dialect = given->dialect;
+    p->input.remap = given->remap;
+    p->input.state = &state;
+    if (!mapped) {
+        wk_mapping_free(&p->columns.mapping);
+        PF_TRY(route->format->map(&p->input, &p->input, &p->columns, &p->fault, err));
+        p->wide->fits = !p->fault.present;
+    }
+    wk_rows_read(p->rows, &p->input, &p->columns);
+    sluice_status status = SLUICE_OK;
+    for (uint32_t i = 0; status == SLUICE_OK && p->wide->fits && i < route->chunk_count; i++)
+        status = take_chunk(p, &route->chunks[i], err);
+    p->input.state = NULL;
     return status;
 }
 
@@ -146,7 +140,7 @@ sluice_status load_wide_copy_row(pf_arena *arena, const st_type_def *type, const
     return SLUICE_OK;
 }
 
-static sluice_status add_record(parser *p, const st_column *columns, uint64_t row, sluice_error *err)
+static sluice_status add_record(sink *p, const st_column *columns, uint64_t row, sluice_error *err)
 {
     const co_load_mode mode = p->spec->options->mode;
     const st_type_def *type = p->columns.type;
@@ -209,21 +203,20 @@ static bool takes_records(const co_load_options *options, const st_schema *schem
     return options->mode == CO_LOAD_INSERT || type->edge;
 }
 
-/* Takes all inputs of the type of *next. */
-static sluice_status take_type(parser *p, const co_load_input **next, sluice_error *err)
+/* Takes all routes of the type of the current one. */
+static sluice_status take_type(sink *p, sluice_error *err)
 {
     const co_load_options *options = p->spec->options;
-    const char *name = (*next)->type;
+    const uint32_t input = p->route;
+    const char *name = options->inputs[input].type;
     load_wide *wide = p->wide;
 
     p->columns.type = st_schema_find(p->columns.schema, name);
     if (!(wide->fits = takes_records(options, p->columns.schema, p->columns.type)))
         return SLUICE_OK;
-    if (options->cancelled && options->cancelled(options->progress_context))
-        return pf_fail(err, SLUICE_CANCELLED, "the operation was cancelled");
     PF_TRY(wk_rows_make(&p->input, &p->columns, &p->rows, err));
-    while (wide->fits && *next < options->inputs + options->input_count && (*next)->type == name)
-        PF_TRY(take_input(p, (*next)++, err));
+    for (; wide->fits && p->route < options->input_count && options->inputs[p->route].type == name; p->route++)
+        PF_TRY(take_route(p, err));
     const st_column *columns = wk_rows_columns(p->rows, &(uint32_t){0});
     const uint64_t rows = wk_rows_length(p->rows);
     const size_t first = wide->records.count;
@@ -235,40 +228,46 @@ static sluice_status take_type(parser *p, const co_load_input **next, sluice_err
         PF_TRY(drop_superseded(wide, rows, err));
     wide->fits &= options->mode != CO_LOAD_SYNC || wide->records.count - first == rows;
     return PF_ARRAY_PUSH(&wide->types, err,
-                         (load_wide_type){name, p->columns.type->table, first, wide->records.count, false});
+                         (load_wide_type){name, p->columns.type->table, input, first, wide->records.count, false});
 }
 
-static void prepare_sync(const parser *p)
+/* The routes of one file share the address of its path. */
+static sluice_status mark_empty_files(const co_load_options *options, load_wide *wide, sluice_error *err)
 {
-    const co_load_options *options = p->spec->options;
-    load_wide *wide = p->wide;
     load_wide_type *type = wide->types.items;
-
-    for (const co_load_input *input = options->inputs; input < options->inputs + options->input_count; input++) {
-        type += type->name != input->type;
-        type->has_empty_file |= wide->outcomes.items[pf_number_map_find(&p->files, (uintptr_t)input->path)].rows == 0;
-    }
-}
-
-sluice_status load_wide_parse(load_spec *spec, load_wide *wide, sluice_error *err)
-{
-    const co_load_options *options = spec->options;
-    const co_load_input *next = options->inputs;
-    parser p = {spec, wide, .input = {.dialect = next->dialect, .remap = next->remap}};
+    pf_number_map filled = {0};
     sluice_status status = SLUICE_OK;
 
-    wk_input_prepare(&p.input, WK_FORMAT_CSV);
-    while (status == SLUICE_OK && wide->fits && next < options->inputs + options->input_count) {
+    for (uint32_t i = 0; status == SLUICE_OK && i < options->input_count; i++)
+        if (wide->outcomes.items[i].rows > 0)
+            status = pf_number_map_add(&filled, (uintptr_t)options->inputs[i].path, i, err);
+    for (const co_load_input *input = options->inputs; input < options->inputs + options->input_count; input++) {
+        type += type->name != input->type;
+        type->has_empty_file |= pf_number_map_find(&filled, (uintptr_t)input->path) == PF_NO_POSITION;
+    }
+    pf_number_map_free(&filled);
+    return status;
+}
+
+sluice_status load_wide_read(const load_spec *spec, const st_schema *schema, load_wide *wide, sluice_error *err)
+{
+    const co_load_options *options = spec->options;
+    sink p = {spec, .wide = wide};
+    sluice_status status = SLUICE_OK;
+
+    p.input.format = options->inputs->route->format;
+    p.input.dialect = options->inputs->dialect;
+    while (wide->outcomes.count < options->input_count)
+        PF_TRY(PF_ARRAY_PUSH(&wide->outcomes, err, (load_outcome){0}));
+    while (status == SLUICE_OK && wide->fits && p.route < options->input_count) {
         p.rows = NULL;
-        p.columns = (wk_columns){options->evolved ? options->evolved : options->evolved_from,
-                                 .partial = spec->mode->partial, .lists_absent = spec->mode->lists_absent};
-        status = take_type(&p, &next, err);
+        p.columns = (wk_columns){schema, .partial = spec->mode->partial, .lists_absent = spec->mode->lists_absent};
+        status = take_type(&p, err);
         wk_rows_free(p.rows);
         wk_mapping_free(&p.columns.mapping);
     }
     if (status == SLUICE_OK && wide->fits && options->mode == CO_LOAD_SYNC)
-        prepare_sync(&p);
+        status = mark_empty_files(options, wide, err);
     pf_buffer_free(&p.text);
-    pf_number_map_free(&p.files);
     return status;
 }

@@ -1,0 +1,313 @@
+/*
+ * The node that an endpoint names: by its `_id`, a key or a unique value, in the base or among the nodes of this load (binder.h).
+ *
+ * In a large load, most endpoints are the plain text of one indexed value. The *quick search* takes those with a single probe of each
+ * index. Everything else, and every refusal, is left to the full search, whose results each process remembers.
+ */
+#include "ops/bind/verdicts.h"
+#include "store/value/scalar.h"
+
+#define ENDPOINTS 1u /* their set among job->keys */
+
+static const char *word_of(bind_role end)
+{
+    return end == BIND_TO ? "to" : "from";
+}
+
+/* ---- opening ---- */
+
+static sluice_status mark_rule(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
+{
+    const bind_search *search = context;
+
+    (void)value, (void)found, (void)err;
+    for (bind_end *end = search->binder->input->ends; end < search->binder->input->ends + 2; end++)
+        if (end->source == search->among)
+            end->rules[bind_rule_number(search->binder, rule)] = true;
+    return SLUICE_OK;
+}
+
+sluice_status bind_open_end(bind_state *binder, bind_role role, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    bind_end *end = &binder->input->ends[role];
+    uint32_t count = 0;
+
+    end->column = IMP_NONE;
+    for (uint32_t i = 0; i < input->fields.count; i++)
+        if (input->fields.items[i].role == role)
+            end->column = count++ == 0 ? i : IMP_NONE;
+    if (!end->source || count != 1)
+        return SLUICE_OK;
+    const char *property = input->fields.items[end->column].name;
+    for (const st_type_def *type = binder->base->types;
+         type < binder->base->types + binder->base->type_count && !type->edge; type++)
+        if (!st_has_generated_key(type) && st_scope_extent(&end->source->scope, type) != ST_NO_ROWS)
+            return SLUICE_OK;
+    if (property && strcmp(property, ST_PROPERTY_ID) == 0)
+        return SLUICE_OK;
+    st_node value = {ST_NODE_STRING, .text = "x", .length = 1, .name = property,
+                     .name_length = property ? strlen(property) : 0};
+    const st_node object = {ST_NODE_OBJECT, .first = &value, .count = 1};
+    PF_TRY(PF_NEW(end->rules, binder->base->rule_count, err));
+    return st_name_values(binder->base, &end->source->scope, property ? &object : &value, ST_NAME_TEXT, mark_rule,
+                          &(bind_search){binder, .among = end->source}, err);
+}
+
+/* ---- the quick search ---- */
+
+typedef enum shape {
+    DOUBTFUL, /* it may be another spelling of a value */
+    INTEGER,  /* as a number is written */
+    WORD      /* it can only be a string */
+} shape;
+
+static shape find_shape(const wk_cell *cell, int64_t *ret_integer)
+{
+    const char *text = cell->text;
+    size_t digits = 0;
+
+    if (cell->length == 0 || cell->kind > WK_CELL_NUMBER)
+        return DOUBTFUL;
+    for (*ret_integer = 0; digits < cell->length && digits < 18 && text[digits] >= '0' && text[digits] <= '9'; digits++)
+        *ret_integer = *ret_integer * 10 + (text[digits] - '0');
+    if (digits == cell->length)
+        return text[0] != '0' || digits == 1 ? INTEGER : DOUBTFUL;
+    if (cell->kind == WK_CELL_NUMBER)
+        return DOUBTFUL;
+    const char first = (char)(text[0] | 0x20);
+    if ((unsigned char)text[0] >= 0x80 || (first >= 'a' && first <= 'z'))
+        return cell->length > 8 || !strchr("tfni", first) ||
+                       !imp_is_one_of(text, cell->length, "true false nan inf infinity")
+                   ? WORD
+                   : DOUBTFUL;
+    /* No number and no date has such a letter, but most UUIDs and other codes that start with a digit do. */
+    for (size_t i = digits; digits > 0 && i < cell->length; i++)
+        if ((text[i] | 0x20) >= 'a' && (text[i] | 0x20) <= 'd' && cell->length > 4 && text[4] != '-')
+            return WORD;
+    return DOUBTFUL;
+}
+
+typedef struct quick_search {
+    const bind_end *end;
+    const bind_entry *match;
+    bool is_stored, is_unsure;
+    bool takes_strings, takes_numbers;
+} quick_search;
+
+static void take_entries(quick_search *search, bind_entries all, bool are_stored)
+{
+    for (const bind_entry *entry = all.items; entry < all.items + all.count; entry++) {
+        if (entry->rule == BIND_NO_RULE || !search->end->rules[entry->rule])
+            continue;
+        const bool fits = st_canonical_is_string(entry->kind)
+                              ? search->takes_strings
+                              : st_canonical_is_number(entry->kind) && search->takes_numbers;
+        search->is_unsure |=
+            !fits || (search->match && (search->match->type != entry->type || search->match->key != entry->key));
+        search->is_stored |= are_stored;
+        search->match = search->match ? search->match : entry;
+    }
+}
+
+static sluice_status find_quickly(bind_state *binder, bind_role role, bool *ret_found, sluice_error *err)
+{
+    const bind_end *end = &binder->input->ends[role];
+    const wk_cell *cell = &binder->input->table->cells[end->column];
+    st_source *among = end->source;
+    int64_t integer = 0;
+    const shape form = find_shape(cell, &integer);
+
+    *ret_found = false;
+    if (form == DOUBTFUL || (form == INTEGER && bind_may_be_id(binder, integer)))
+        return SLUICE_OK;
+    const bind_entry sought = bind_entry_of(cell->text, cell->length);
+    quick_search search = {end, .takes_strings = cell->kind != WK_CELL_NUMBER,
+                           .takes_numbers = cell->kind != WK_CELL_STRING};
+    take_entries(&search, bind_index_find(&binder->indexes[BIND_STORED_NODES], &sought), true);
+    take_entries(&search, bind_index_find(&binder->indexes[BIND_LOADED_NODES], &sought), false);
+    if (!search.match || search.is_unsure)
+        return SLUICE_OK;
+    const st_type_def *type = &binder->verdicts->schema->types[search.match->type];
+    bool belongs = st_has_generated_key(type);
+    if (belongs && search.is_stored && (among->type || among->alias || among->scope.count > 0)) {
+        st_element row;
+        PF_TRY(bind_stored_row(binder, search.match, &row, err));
+        PF_TRY(bind_has_row(binder, among, row, &belongs, err));
+    } else if (belongs && (among->type || among->alias)) {
+        belongs = st_source_part(among, type->table) != NULL;
+    }
+    if (!belongs)
+        return SLUICE_OK;
+    binder->ends[role].type = type;
+    binder->ends[role].id = search.match->key;
+    binder->ends[role].key.length = 0;
+    binder->task->summary.needed = binder->task->summary.names_by_value = *ret_found = true;
+    return bind_log_sought(binder, sought.hash, err);
+}
+
+/* ---- the full search ---- */
+
+typedef struct end_name { /* the cells of an endpoint: one value, or the members of an object */
+    st_node members[ST_KEY_MEMBERS_MAX], object;
+    const wk_cell *cell; /* the last */
+} end_name;
+
+static st_node node_of(const wk_cell *cell, const char *name)
+{
+    const st_node_kind kind = cell->kind == WK_CELL_NUMBER ? ST_NODE_NUMBER
+                              : cell->kind == WK_CELL_BOOL ? ST_NODE_BOOL
+                                                           : ST_NODE_STRING;
+
+    return (st_node){
+        kind,         .text = cell->text,         .length = cell->length, .boolean = cell->length == strlen("true"),
+        .name = name, .name_length = strlen(name)};
+}
+
+/* job->key gets what identifies the name. A search among all nodes probes every label, so all inputs share its result. */
+static sluice_status read_name(bind_state *binder, bind_role end, end_name *name, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    const st_source *among = input->ends[end].source;
+    const uint64_t tag =
+        among->type || among->alias || among->scope.count > 0 ? 2 * (uint64_t)(input - binder->inputs) + end + 1 : 0;
+    pf_buffer *key = &binder->job->key;
+    st_node *object = &name->object;
+    size_t starts[ST_KEY_MEMBERS_MAX];
+
+    *object = (st_node){.kind = ST_NODE_OBJECT};
+    name->cell = NULL;
+    PF_TRY(bind_set_text(key, &tag, sizeof tag, err));
+    for (uint32_t i = 0; i < input->fields.count && object->count < ST_KEY_MEMBERS_MAX; i++) {
+        if (input->fields.items[i].role != end || !imp_has_value(input->table, i))
+            continue;
+        const wk_cell *cell = name->cell = &input->table->cells[i];
+        st_node *member = &name->members[object->count];
+        *member = node_of(cell, input->fields.items[i].name ? input->fields.items[i].name : "");
+        member->next = object->first;
+        object->first = member;
+        PF_TRY(
+            pf_buffer_append(key, (size_t[]){member->name_length, cell->kind, cell->length}, 3 * sizeof(size_t), err));
+        PF_TRY(pf_buffer_append(key, member->name, member->name_length, err));
+        starts[object->count++] = key->length;
+        PF_TRY(pf_buffer_append(key, cell->text, cell->length, err));
+        PF_TRY(pf_buffer_append(key, "", 1, err));
+    }
+    for (size_t i = 0; i < object->count; i++) /* a node's text is terminated */
+        name->members[i].text = (const char *)key->data + starts[i];
+    return SLUICE_OK;
+}
+
+static sluice_status search_name(bind_search *search, const end_name *end, sluice_error *err)
+{
+    const wk_cell *cell = end->cell;
+    const st_name_form form = cell->kind > WK_CELL_STORED ? ST_NAME_JSON : ST_NAME_TEXT;
+    const bool bare = end->object.count == 1 && !end->members->name[0];
+    const st_node *name = bare ? end->members : &end->object;
+    st_tree *tree = NULL;
+    int64_t id;
+
+    if ((bare || st_node_member(name, ST_PROPERTY_ID)) && st_parse_i64(cell->text, cell->length, &id) == ST_PARSE_OK)
+        PF_TRY(bind_search_id(search, id, err));
+    if (search->result->type)
+        return SLUICE_OK;
+    search->binder->task->summary.names_by_value = true;
+    if (bare)
+        PF_TRY(bind_search_key(search, (st_datum){cell->text, cell->length}, err));
+    if (search->result->type && search->among->type)
+        return SLUICE_OK;
+    if (bare && cell->length > 0 && cell->text[0] == '{') /* or it is a string */
+        (void)st_tree_parse(cell->text, cell->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
+                            NULL);
+    const sluice_status status =
+        st_name_values(search->binder->base, &search->among->scope, tree ? st_tree_root(tree) : name,
+                       tree ? ST_NAME_JSON : form, bind_search_value, search, err);
+    st_tree_free(tree);
+    return status;
+}
+
+/* The entry's `line` has the low bits of the summary that the search gave, which each task must have. */
+enum { WAS_NEEDED = 1, WAS_BY_VALUE = 2 };
+
+static sluice_status remember(bind_state *binder, imp_key key, const bind_element *node, unsigned flags,
+                              sluice_error *err)
+{
+    const st_schema *schema = binder->verdicts->schema;
+    imp_key *entry;
+
+    PF_TRY(imp_key_insert(binder->job, key, &entry, err));
+    entry->table = (uint64_t)(node->type - schema->types) & 0xFFFFFF;
+    entry->line = flags;
+    entry->row_hash = bind_has_id(node->type) ? node->id : binder->keys.length;
+    if (bind_has_id(node->type))
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append(&binder->keys, &node->key.length, sizeof(size_t), err));
+    return pf_buffer_append(&binder->keys, node->key.data, node->key.length, err);
+}
+
+static sluice_status recall(bind_state *binder, const imp_key *entry, bind_element *node, sluice_error *err)
+{
+    bind_summary *summary = &binder->task->summary;
+    size_t length;
+
+    summary->needed |= (entry->line & WAS_NEEDED) != 0;
+    summary->names_by_value |= (entry->line & WAS_BY_VALUE) != 0;
+    node->type = &binder->verdicts->schema->types[entry->table];
+    node->id = entry->row_hash;
+    node->key.length = 0;
+    if (bind_has_id(node->type))
+        return SLUICE_OK;
+    memcpy(&length, binder->keys.data + entry->row_hash, sizeof length);
+    return bind_set_text(&node->key, binder->keys.data + entry->row_hash + sizeof length, length, err);
+}
+
+static sluice_status refuse_end(const bind_search *search, bind_role end, const wk_cell *cell, sluice_error *err)
+{
+    const st_scope *scope = &search->among->scope;
+    char shown[WK_SHOWN_ROOM];
+
+    (void)wk_shown(cell->text, cell->length, shown);
+    if (search->ambiguous)
+        return BIND_REFUSE(search->binder, SLUICE_CONSTRAINT_ENDPOINT,
+                           "give the property or the label in the header row, as in from.name or :START_ID(Person)",
+                           "column %s: %s matches several nodes", word_of(end), shown);
+    return BIND_REFUSE(
+        search->binder, SLUICE_CONSTRAINT_ENDPOINT,
+        "add the node, or a unique constraint on the property that names it; --on-error skip skips such edges",
+        "column %s: no %s has the key or unique value %s", word_of(end),
+        scope->type || scope->count ? search->among->name : "node", shown);
+}
+
+static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error *err)
+{
+    bind_element *node = &binder->ends[end];
+    bind_search search = {binder, binder->input->ends[end].source, node, .among_loaded = true};
+    bind_summary *summary = &binder->task->summary;
+    end_name name;
+
+    PF_TRY(read_name(binder, end, &name, err));
+    if (!name.cell)
+        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_NULL, "an edge needs the columns from and to",
+                           "column %s: there is no value, and it may not be null", word_of(end));
+    const imp_key key = imp_key_digest(binder->job, ENDPOINTS), *known = imp_key_lookup(binder->job, &key);
+    if (known)
+        return recall(binder, known, node, err);
+    node->type = NULL;
+    PF_TRY(search_name(&search, &name, err));
+    const bool needed = search.by_value &&
+                        (node->type || st_parse_i64(name.cell->text, name.cell->length, &(int64_t){0}) != ST_PARSE_OK);
+    summary->needed |= needed;
+    if (search.ambiguous || !node->type)
+        return refuse_end(&search, end, name.cell, err);
+    node->type = st_schema_find_table(binder->verdicts->schema, node->type->table);
+    return remember(binder, key, node, (needed ? WAS_NEEDED : 0) | (summary->names_by_value ? WAS_BY_VALUE : 0), err);
+}
+
+sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err)
+{
+    bool found = false;
+
+    if (binder->uses_index && binder->input->ends[end].rules)
+        PF_TRY(find_quickly(binder, end, &found, err));
+    return found ? SLUICE_OK : find_fully(binder, end, err);
+}

@@ -1,0 +1,375 @@
+/*
+ * The phase `pair`: rows that claim the same relationship or unique value, which may lie in any chunks (binder.h).
+ *
+ *   | claims of                     | correction                                                                             |
+ *   | a unique value, when skipping | the first element keeps it, and rows of others are rejected                            |
+ *   | a new edge, in an upsert      | all get the id of the first, so the loader takes the last                              |
+ *   | stored edges, in a sync       | a row is the stored edge with its values. The others are new, and lose nothing to them |
+ *
+ * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
+ */
+#include "ops/bind/binder.h"
+#include "store/format/mix.h"
+#include "store/rules/rule_check.h"
+#include "store/schema/row_properties.h"
+
+/* ---- hashes of values ---- */
+
+/* Equal numbers get the same hash, whatever their types. */
+static sluice_status add_typed(bind_state *binder, uint32_t column, st_typed value, uint64_t *sum, sluice_error *err)
+{
+    const st_datum datum = value.datum;
+    int64_t integer;
+    int32_t small;
+    double real;
+
+    if (value.type == ST_STRING) {
+        *sum += st_mix(pf_xxh64_of(datum.bytes, datum.length) + column);
+        return SLUICE_OK;
+    }
+    if (value.type == ST_INT32) {
+        memcpy(&small, datum.bytes, sizeof small);
+        integer = small;
+    } else if (value.type == ST_INT64 || value.type == ST_FLOAT64) {
+        memcpy(&integer, datum.bytes, sizeof integer);
+        memcpy(&real, datum.bytes, sizeof real);
+        if (value.type == ST_FLOAT64 && real > -0x1p63 && real < 0x1p63 && real == (double)(int64_t)real)
+            integer = (int64_t)real;
+    } else {
+        binder->bytes.length = 0;
+        PF_TRY(st_canonical_datum(value.type, datum, &binder->bytes, err));
+        integer = (int64_t)st_canonical_hash(st_bytes_of(&binder->bytes));
+    }
+    *sum += st_mix(st_mix((uint64_t)integer) + column);
+    return SLUICE_OK;
+}
+
+static sluice_status add_member(bind_state *binder, uint32_t column, const st_node *member, uint64_t *sum,
+                                sluice_error *err)
+{
+    st_typed value = {0};
+
+    if (member->kind != ST_NODE_OBJECT && member->kind != ST_NODE_ARRAY) {
+        PF_TRY(st_member_value(&binder->scratch, member, &value, err));
+    } else {
+        binder->text.length = 0;
+        PF_TRY(st_node_write(member, ST_JSON_VALUE_DEPTH, &binder->text, err));
+        value = (st_typed){ST_JSON, st_bytes_of(&binder->text)};
+    }
+    return value.datum.bytes ? add_typed(binder, column, value, sum, err) : SLUICE_OK;
+}
+
+static sluice_status add_value(bind_state *binder, uint32_t column, st_typed value, uint64_t *sum, sluice_error *err)
+{
+    st_tree *tree = NULL;
+
+    if (value.type != ST_JSON)
+        return add_typed(binder, column, value, sum, err);
+    PF_TRY(st_tree_parse(value.datum.bytes, value.datum.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0},
+                         &(uint64_t){0}, err));
+    const sluice_status status = add_member(binder, column, st_tree_root(tree), sum, err);
+    st_tree_free(tree);
+    return status;
+}
+
+/* Only the loader can read a column with options. */
+static bool is_hashed(const bind_field *field)
+{
+    return field->role == BIND_PROPERTY && (field->parts.options.length == 0 || imp_has_word(&field->parts, "ID"));
+}
+
+static st_typed find_default(const st_type_def *type, const char *name, float *room)
+{
+    const int at = st_type_find_property(type, name);
+    return at < 0 ? (st_typed){0}
+                  : (st_typed){type->properties[at].type, st_value_datum(&type->properties[at].default_value, room)};
+}
+
+sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, uint64_t *ret_hash, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    float room;
+
+    *ret_hash = 0;
+    for (uint32_t i = 0; i < input->fields.count; i++) {
+        const bind_field *field = &input->fields.items[i];
+        if (!is_hashed(field))
+            continue;
+        const st_typed value = field->value.present ? (st_typed){field->value.type, field->value.datum}
+                                                    : find_default(type, field->name, &room);
+        if (value.datum.bytes)
+            PF_TRY(add_value(binder, i, value, ret_hash, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_stored_value(bind_state *binder, const st_properties *row, uint32_t column, uint64_t *sum,
+                                      sluice_error *err)
+{
+    const st_named property = st_properties_find(row, binder->input->fields.items[column].name);
+    const st_node *member = st_named_member(&property);
+
+    if (!st_named_in_column(row, &property))
+        return member ? add_member(binder, column, member, sum, err) : SLUICE_OK;
+    const st_column *values = &row->columns[property.column];
+    return add_value(binder, column, (st_typed){values->type, st_column_datum(values, row->row)}, sum, err);
+}
+
+sluice_status bind_hash_stored(bind_state *binder, st_element element, uint64_t *ret_hash, sluice_error *err)
+{
+    st_properties row = st_properties_of(element.reader->type);
+    st_row_cursor cursor = {.reader = element.reader};
+    sluice_status status;
+
+    *ret_hash = 0;
+    PF_GOTO(status, done, st_row_cursor_load(&cursor, element.place, err));
+    PF_GOTO(status, done, st_properties_read(&row, cursor.columns, cursor.row, err));
+    for (uint32_t i = 0; i < binder->input->fields.count; i++)
+        if (is_hashed(&binder->input->fields.items[i]))
+            PF_GOTO(status, done, add_stored_value(binder, &row, i, ret_hash, err));
+    st_reader_limit_unpacked(element.reader, (uint32_t)(element.place >> 32), &binder->row_bytes);
+done:
+    st_properties_free(&row);
+    free(cursor.columns);
+    return status;
+}
+
+/* ---- claims of unique values ---- */
+
+/* The validator would fail the whole load for a duplicate that no probe of the loader finds. */
+static bool is_claimed(const bind_state *binder, const st_rule *rule)
+{
+    const st_type_def *type = binder->element.type;
+
+    if (binder->mode == CO_LOAD_DELETE || (type && type->edge && !st_has_generated_key(type)))
+        return false;
+    return !type || binder->input->spread[bind_rule_number(binder, rule)] || !st_rule_is_declared(rule, type);
+}
+
+sluice_status bind_refuse_stored_duplicate(bind_state *binder, sluice_error *err)
+{
+    for (size_t i = 0; i < binder->input->rules.count; i++) {
+        const st_rule *rule = binder->input->rules.items[i];
+        bind_element other = {0};
+        bind_search search = {binder, .result = &other};
+        sluice_error cause = {0};
+        if (!is_claimed(binder, rule))
+            continue;
+        binder->task->summary.checks_values = true;
+        PF_TRY(bind_read_unique(binder, rule, err));
+        const sluice_status status =
+            binder->value.length ? bind_search_value(&search, rule, st_bytes_of(&binder->value), &(bool){0}, err)
+                                 : SLUICE_OK;
+        pf_buffer_free(&other.key);
+        PF_TRY(status);
+        const st_element own = binder->element.stored;
+        if (!other.type || (binder->exists && other.stored.reader == own.reader && other.stored.place == own.place))
+            continue;
+        binder->task->summary.needed = true;
+        const sluice_status code = st_fail_duplicate(rule, st_bytes_of(&binder->value), &cause);
+        return BIND_REFUSE(binder, code, cause.hint, "%s", cause.text);
+    }
+    return SLUICE_OK;
+}
+
+/* Equal for the rows of one element. */
+static uint64_t hash_element(const bind_state *binder)
+{
+    const bind_element *element = &binder->element;
+
+    if (binder->group)
+        return binder->group;
+    if (element->key.length > 0)
+        return pf_xxh64_of(element->key.data, element->key.length) + element->type->table;
+    return element->type && !bind_has_id(element->type)
+               ? binder->row
+               : st_mix(element->id) + (element->type ? element->type->table : 0);
+}
+
+sluice_status bind_claim_value(bind_state *binder, const st_rule *rule, sluice_error *err)
+{
+    binder->value.length = 0;
+    if (is_claimed(binder, rule))
+        PF_TRY(bind_read_unique(binder, rule, err));
+    if (binder->value.length == 0)
+        return SLUICE_OK;
+    bind_entry claim = bind_entry_of(binder->value.data, binder->value.length);
+    claim.hash += rule->digest;
+    claim.kind = BIND_CLAIMS_VALUE;
+    claim.rule = bind_rule_number(binder, rule) & BIND_NO_RULE;
+    claim.place = binder->row;
+    claim.key = hash_element(binder);
+    return bind_list_add(&binder->task->lists[BIND_CLAIMS], claim, err);
+}
+
+/* ---- corrections ---- */
+
+static sluice_status add_correction(bind_state *binder, const bind_entry *claim, bind_fix kind, bind_entry fix,
+                                    sluice_error *err)
+{
+    fix.hash = st_mix(claim->place);
+    fix.check = 0;
+    fix.kind = kind & 0xF;
+    return bind_list_add(&binder->task->lists[BIND_CORRECTIONS], fix, err);
+}
+
+static bind_input *input_of(const bind_state *binder, const bind_entry *claim)
+{
+    return &binder->inputs[bind_piece_of(binder, claim->place)->input];
+}
+
+static sluice_status reject_duplicates(bind_state *binder, bind_entries claims, sluice_error *err)
+{
+    for (const bind_entry *claim = claims.items + 1; claim < claims.items + claims.count; claim++)
+        if (claim->key != claims.items->key) {
+            binder->task->summary.needed = true;
+            PF_TRY(add_correction(binder, claim, BIND_FIX_DUPLICATE, (bind_entry){.rule = claim->rule}, err));
+        }
+    return SLUICE_OK;
+}
+
+void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, const char *property)
+{
+    bind_field *field = &earlier->fields.items[bind_find_field(earlier, property)];
+
+    if (field->is_discarded)
+        return;
+    field->is_discarded = true;
+    BIND_WARN(binder, bind_subject(earlier, "discarded", property),
+              "warning: %s and %s name the same %s of %s, and only the last row counts, so %s is not stored; load the "
+              "two inputs one after the other",
+              earlier->table->given.path, binder->input->table->given.path, earlier->edge ? "edge" : "node",
+              binder->input->name, property);
+}
+
+static sluice_status join_repeats(bind_state *binder, bind_entries claims, sluice_error *err)
+{
+    for (const bind_entry *claim = claims.items + 1; claim < claims.items + claims.count; claim++) {
+        const bind_input *earlier = input_of(binder, claim - 1);
+        binder->input = input_of(binder, claim);
+        for (const bind_field *field = earlier->fields.items;
+             earlier != binder->input && field < earlier->fields.items + earlier->fields.count; field++)
+            if (field->role == BIND_PROPERTY && bind_find_field(binder->input, field->name) == IMP_NONE)
+                bind_warn_of_discarding(binder, earlier, field->name);
+        if (claim->key != claims.items->key)
+            PF_TRY(add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = claims.items->key}, err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- parallel relationships ---- */
+
+typedef struct candidate {
+    uint64_t hash; /* of its table and values */
+    const bind_entry *entry;
+} candidate;
+typedef PF_ARRAY(candidate) candidates;
+
+typedef struct pairing {
+    candidates stored, rows; /* the first has those that no row has taken */
+} pairing;
+
+static int compare_candidates(const void *left, const void *right)
+{
+    const candidate *a = left, *b = right;
+
+    if (a->hash != b->hash)
+        return a->hash < b->hash ? -1 : 1;
+    return (a->entry > b->entry) - (a->entry < b->entry);
+}
+
+/* `stored` is NULL for a new relationship. */
+static sluice_status settle_row(bind_state *binder, const bind_entry *claim, const bind_entry *stored,
+                                sluice_error *err)
+{
+    const bool was_stored = claim->kind == BIND_CLAIMS_THE_ONLY;
+
+    if (was_stored == (stored != NULL))
+        return SLUICE_OK;
+    if (binder->limits_shares)
+        PF_TRY(bind_count_remaining(binder, stored ? 1 : -1, err));
+    if (stored)
+        return add_correction(binder, claim, BIND_FIX_STORED_ID, *stored, err);
+    const uint64_t id = bind_new_edge_id(binder, binder->input, claim->place, claim->rule != 0);
+    return add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = id}, err);
+}
+
+/* For the rows of the current input, whose columns decide which values count. */
+static sluice_status pair_rows(bind_state *binder, pairing *all, sluice_error *err)
+{
+    candidate *stored = all->stored.items, *end = stored + all->stored.count, *left = stored;
+
+    for (candidate *each = stored; each < end; each++) {
+        st_element row;
+        PF_TRY(bind_stored_row(binder, each->entry, &row, err));
+        PF_TRY(bind_hash_stored(binder, row, &each->hash, err));
+        each->hash += each->entry->type;
+    }
+    PF_ARRAY_SORT(&all->stored, compare_candidates);
+    PF_ARRAY_SORT(&all->rows, compare_candidates);
+    for (const candidate *row = all->rows.items; row < all->rows.items + all->rows.count; row++) {
+        while (stored < end && stored->hash < row->hash)
+            *left++ = *stored++;
+        PF_TRY(settle_row(binder, row->entry, stored < end && stored->hash == row->hash ? stored++->entry : NULL, err));
+    }
+    while (stored < end)
+        *left++ = *stored++;
+    all->stored.count = (size_t)(left - all->stored.items);
+    return SLUICE_OK;
+}
+
+static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pairing *all, sluice_error *err)
+{
+    const bind_entries group = bind_index_find(&binder->indexes[BIND_STORED_EDGES], claims.items);
+
+    PF_TRY(bind_log_sought(binder, claims.items->hash + BIND_PAIRED, err));
+    all->stored.count = 0;
+    for (size_t i = 0; i < group.count; i++)
+        PF_TRY(PF_ARRAY_PUSH(&all->stored, err, (candidate){0, &group.items[i]}));
+    for (const bind_entry *claim = claims.items, *end = claim + claims.count; claim < end;) {
+        binder->input = input_of(binder, claim);
+        for (all->rows.count = 0; claim < end && input_of(binder, claim) == binder->input; claim++)
+            PF_TRY(PF_ARRAY_PUSH(&all->rows, err, (candidate){claim->key + claim->type, claim}));
+        PF_TRY(pair_rows(binder, all, err));
+    }
+    return imp_check_in(binder->job, err);
+}
+
+/* ---- the task ---- */
+
+static sluice_status settle_claims(bind_state *binder, bind_entries claims, pairing *all, sluice_error *err)
+{
+    if (claims.items->kind == BIND_CLAIMS_VALUE)
+        return reject_duplicates(binder, claims, err);
+    return binder->mode == CO_LOAD_UPSERT ? join_repeats(binder, claims, err)
+                                          : pair_parallels(binder, claims, all, err);
+}
+
+static sluice_status settle_partition(bind_state *binder, sluice_error *err)
+{
+    const bind_exchange lists = bind_lists_of(binder, BIND_CLAIMS);
+    pairing all = {0};
+    bind_table table;
+
+    PF_TRY(bind_index_get(binder, BIND_STORED_EDGES, err));
+    sluice_status status = bind_table_gather(&lists, binder->task->number, &table, err);
+    for (uint32_t first = 0, end; status == SLUICE_OK && first < table.count; first = end) {
+        const bind_entry *claim = &table.entries[first];
+        for (end = first + 1; end < table.count && bind_entries_match(claim, &table.entries[end]);)
+            end++;
+        if (end - first > 1 || claim->kind == BIND_CLAIMS_ONE_OF)
+            status = settle_claims(binder, (bind_entries){claim, end - first}, &all, err);
+    }
+    bind_table_free(&table);
+    free(all.stored.items);
+    free(all.rows.items);
+    return status;
+}
+
+static sluice_status run_pair(void *context, co_task *task, sluice_error *err)
+{
+    return bind_task_run(context, task, task->index, settle_partition, err);
+}
+
+const co_task_phase bind_pair_phase = {"pair", run_pair, .id = 115, .input = &bind_binding_input,
+                                       .after = load_after_result};
