@@ -259,6 +259,7 @@ typedef struct bind_state {
     uint64_t note_key;
     bind_input *input;
     const bind_piece *piece;
+    const struct bind_held_row *held; /* window.h; NULL: the row was not in a window */
     uint64_t row;
     bind_element element, ends[2], candidate;
     bool exists;     /* in the base */
@@ -319,9 +320,6 @@ sluice_status bind_result_take(co_result *result, bind_summary *ret_summary, co_
                                co_result *ret_remaining, sluice_error *err);
 bool bind_blames_input(sluice_status status);
 bind_exchange bind_lists_of(const bind_state *binder, bind_list_kind kind);
-/* Calls `each` for the rows of the task's pieces, with binder->input and binder->row set. `is_wanted` may be NULL. */
-sluice_status bind_each_row(bind_state *binder, bool (*is_wanted)(const bind_state *binder, const bind_input *input),
-                            bind_work_fn *each, sluice_error *err);
 const bind_piece *bind_piece_of(const bind_state *binder, uint64_t row);
 /* Notes that the binding depends on which element has this hash (changes.c). */
 sluice_status bind_log_sought(bind_state *binder, uint64_t hash, sluice_error *err);
@@ -411,6 +409,9 @@ bind_entry bind_value_entry(const st_rule *rule, st_datum value);
 /* The entry of a relationship's group. `label` is a hash, and `value` the bytes of its `_id` or unique value. */
 sluice_status bind_group_entry(bind_state *binder, const bind_matching *matching, uint64_t label,
                                const bind_element ends[2], st_datum value, bind_entry *ret_entry, sluice_error *err);
+/* The same without a value, if both endpoints have ids. */
+bind_entry bind_ends_entry(const bind_matching *matching, uint64_t label, const uint64_t tables[2],
+                           const uint64_t ids[2]);
 /* Calls `each` with the entries of the stored relationships among `places`, once for each way to group them. */
 typedef sluice_status bind_entry_fn(void *context, bind_entry entry, sluice_error *err);
 sluice_status bind_list_edges(bind_state *binder, const bind_listed *listed, st_table_reader *reader,

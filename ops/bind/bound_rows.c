@@ -530,13 +530,13 @@ static sluice_status put_segments(const bind_writer *writer, pf_buffer *result, 
     return SLUICE_OK;
 }
 
-sluice_status bind_write_rows(bind_state *binder, bind_work_fn *take, sluice_error *err)
+sluice_status bind_write_rows(bind_state *binder, bind_walk walk, sluice_error *err)
 {
-    bind_writer writer = {.take = take};
+    bind_writer writer = {.take = walk.each};
     sluice_status status;
 
     binder->task->writer = &writer;
-    PF_GOTO(status, done, bind_each_row(binder, NULL, write_row, err));
+    PF_GOTO(status, done, bind_each_row(binder, (bind_walk){.look_ahead = walk.look_ahead, .each = write_row}, err));
     PF_GOTO(status, done, flush_all(binder, err));
     status = put_segments(&writer, &binder->task->result, err);
 done:

@@ -17,7 +17,7 @@
 #ifndef OPS_BIND_BOUND_ROWS_H
 #define OPS_BIND_BOUND_ROWS_H
 
-#include "ops/bind/binder.h"
+#include "ops/bind/window.h"
 
 enum { BIND_REJECTED = 1, BIND_HAS_SOURCE = 2, BIND_MERGES_EXTRA = 4 }; /* flags of a record */
 
@@ -87,8 +87,8 @@ typedef struct bind_route { /* wk_input.state points to one */
 
 /* ---- bound_rows.c ---- */
 
-/* The body of a task that calls `take` for each row, with its values read. `take` refuses the row or calls bind_put_row. */
-sluice_status bind_write_rows(bind_state *binder, bind_work_fn *take, sluice_error *err);
+/* The body of a task that calls walk.each for each row, with its values read. That refuses the row or calls bind_put_row. */
+sluice_status bind_write_rows(bind_state *binder, bind_walk walk, sluice_error *err);
 /* For binder->element, binder->ends and binder->labels. */
 sluice_status bind_put_row(bind_state *binder, sluice_error *err);
 

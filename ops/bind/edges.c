@@ -312,6 +312,27 @@ static sluice_status take_edge(bind_state *binder, sluice_error *err)
     return match_edge(binder, err);
 }
 
+static void prefetch_groups(bind_state *binder, bind_held_row *rows, uint32_t count)
+{
+    const bind_input *input = binder->input;
+    const bind_index *index = &binder->indexes[BIND_STORED_EDGES];
+    const st_type_def *types = binder->verdicts->schema->types;
+    uint64_t hashes[BIND_WINDOW_ROWS];
+    uint32_t begun = 0;
+
+    bind_probe_ends(binder, rows, count);
+    for (uint32_t i = 0; index->partitions > 0 && input->matching.identity == BIND_BY_ENDS && i < count; i++) {
+        const bind_entry *from = rows[i].probes[BIND_FROM].match, *to = rows[i].probes[BIND_TO].match;
+        if (!from || !to)
+            continue;
+        const uint64_t tables[] = {types[from->type].table, types[to->type].table}, ids[] = {from->key, to->key};
+        hashes[begun] = bind_ends_entry(&input->matching, input->label_hash, tables, ids).hash;
+        bind_index_prefetch_bucket(index, hashes[begun++]);
+    }
+    for (uint32_t i = 0; i < begun; i++)
+        bind_index_prefetch_entries(index, hashes[i]);
+}
+
 static sluice_status bind_edges(bind_state *binder, sluice_error *err)
 {
     PF_TRY(bind_index_get(binder, BIND_STORED_NODES, err));
@@ -319,7 +340,7 @@ static sluice_status bind_edges(bind_state *binder, sluice_error *err)
     PF_TRY(bind_index_get(binder, BIND_LOADED_NODES, err));
     PF_TRY(bind_verdicts_get(binder, err));
     binder->element.key.length = 0;
-    return bind_write_rows(binder, take_edge, err);
+    return bind_write_rows(binder, (bind_walk){.look_ahead = prefetch_groups, .each = take_edge}, err);
 }
 
 static sluice_status run_edges(void *context, co_task *task, sluice_error *err)

@@ -5,6 +5,7 @@
  * index. Everything else, and every refusal, is left to the full search, whose results each process remembers.
  */
 #include "ops/bind/verdicts.h"
+#include "ops/bind/window.h"
 #include "store/value/scalar.h"
 
 #define ENDPOINTS 1u /* their set among job->keys */
@@ -77,7 +78,7 @@ static shape find_shape(const wk_cell *cell, int64_t *ret_integer)
         return DOUBTFUL;
     const char first = (char)(text[0] | 0x20);
     if ((unsigned char)text[0] >= 0x80 || (first >= 'a' && first <= 'z'))
-        return cell->length > 8 || !strchr("tfni", first) ||
+        return cell->length > strlen("infinity") || !memchr("tfni", first, 4) ||
                        !imp_is_one_of(text, cell->length, "true false nan inf infinity")
                    ? WORD
                    : DOUBTFUL;
@@ -110,29 +111,60 @@ static void take_entries(quick_search *search, bind_entries all, bool are_stored
     }
 }
 
-static sluice_status find_quickly(bind_state *binder, bind_role role, bool *ret_found, sluice_error *err)
+static void begin_probe(const bind_state *binder, const bind_end *end, const wk_cell *cells, bind_probe *probe)
 {
-    const bind_end *end = &binder->input->ends[role];
-    const wk_cell *cell = &binder->input->table->cells[end->column];
-    st_source *among = end->source;
     int64_t integer = 0;
-    const shape form = find_shape(cell, &integer);
+    const shape form = end->rules ? find_shape(&cells[end->column], &integer) : DOUBTFUL;
 
-    *ret_found = false;
-    if (form == DOUBTFUL || (form == INTEGER && bind_may_be_id(binder, integer)))
-        return SLUICE_OK;
-    const bind_entry sought = bind_entry_of(cell->text, cell->length);
-    quick_search search = {end, .takes_strings = cell->kind != WK_CELL_NUMBER,
-                           .takes_numbers = cell->kind != WK_CELL_STRING};
-    take_entries(&search, bind_index_find(&binder->indexes[BIND_STORED_NODES], &sought), true);
-    take_entries(&search, bind_index_find(&binder->indexes[BIND_LOADED_NODES], &sought), false);
-    if (!search.match || search.is_unsure)
-        return SLUICE_OK;
-    const st_type_def *type = &binder->verdicts->schema->types[search.match->type];
+    probe->match = NULL;
+    probe->is_begun = form == WORD || (form == INTEGER && !bind_may_be_id(binder, integer));
+    if (!probe->is_begun)
+        return;
+    probe->sought = bind_entry_of(cells[end->column].text, cells[end->column].length);
+    bind_index_prefetch_bucket(&binder->indexes[BIND_STORED_NODES], probe->sought.hash);
+    bind_index_prefetch_bucket(&binder->indexes[BIND_LOADED_NODES], probe->sought.hash);
+}
+
+static void finish_probe(const bind_state *binder, const bind_end *end, const wk_cell *cells, bind_probe *probe)
+{
+    const wk_cell_kind kind = cells[end->column].kind;
+    quick_search search = {end, .takes_strings = kind != WK_CELL_NUMBER, .takes_numbers = kind != WK_CELL_STRING};
+
+    take_entries(&search, bind_index_find(&binder->indexes[BIND_STORED_NODES], &probe->sought), true);
+    take_entries(&search, bind_index_find(&binder->indexes[BIND_LOADED_NODES], &probe->sought), false);
+    probe->match = search.is_unsure ? NULL : search.match;
+    probe->is_stored = search.is_stored;
+}
+
+void bind_probe_ends(bind_state *binder, bind_held_row *rows, uint32_t count)
+{
+    const bind_end *ends = binder->input->ends;
+
+    for (bind_held_row *row = rows; row < rows + count; row++)
+        for (int end = 0; end < 2; end++)
+            begin_probe(binder, &ends[end], row->cells, &row->probes[end]);
+    for (const bind_held_row *row = rows; row < rows + count; row++)
+        for (const bind_probe *probe = row->probes; probe < row->probes + 2; probe++)
+            if (probe->is_begun) {
+                bind_index_prefetch_entries(&binder->indexes[BIND_STORED_NODES], probe->sought.hash);
+                bind_index_prefetch_entries(&binder->indexes[BIND_LOADED_NODES], probe->sought.hash);
+            }
+    for (bind_held_row *row = rows; row < rows + count; row++)
+        for (int end = 0; end < 2; end++)
+            if (row->probes[end].is_begun)
+                finish_probe(binder, &ends[end], row->cells, &row->probes[end]);
+}
+
+static sluice_status take_match(bind_state *binder, bind_role role, const bind_probe *probe, bool *ret_found,
+                                sluice_error *err)
+{
+    st_source *among = binder->input->ends[role].source;
+    const st_type_def *type = &binder->verdicts->schema->types[probe->match->type];
     bool belongs = st_has_generated_key(type);
-    if (belongs && search.is_stored && (among->type || among->alias || among->scope.count > 0)) {
+
+    if (belongs && probe->is_stored && (among->type || among->alias || among->scope.count > 0)) {
         st_element row;
-        PF_TRY(bind_stored_row(binder, search.match, &row, err));
+        PF_TRY(bind_stored_row(binder, probe->match, &row, err));
         PF_TRY(bind_has_row(binder, among, row, &belongs, err));
     } else if (belongs && (among->type || among->alias)) {
         belongs = st_source_part(among, type->table) != NULL;
@@ -140,10 +172,10 @@ static sluice_status find_quickly(bind_state *binder, bind_role role, bool *ret_
     if (!belongs)
         return SLUICE_OK;
     binder->ends[role].type = type;
-    binder->ends[role].id = search.match->key;
+    binder->ends[role].id = probe->match->key;
     binder->ends[role].key.length = 0;
     binder->task->summary.needed = binder->task->summary.names_by_value = *ret_found = true;
-    return bind_log_sought(binder, sought.hash, err);
+    return bind_log_sought(binder, probe->sought.hash, err);
 }
 
 /* ---- the full search ---- */
@@ -307,7 +339,7 @@ sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err
 {
     bool found = false;
 
-    if (binder->uses_index && binder->input->ends[end].rules)
-        PF_TRY(find_quickly(binder, end, &found, err));
+    if (binder->held && binder->held->probes[end].match)
+        PF_TRY(take_match(binder, end, &binder->held->probes[end], &found, err));
     return found ? SLUICE_OK : find_fully(binder, end, err);
 }

@@ -200,28 +200,10 @@ sluice_status bind_list_end(bind_list *list, sluice_status status, sluice_error 
 /* ---- gathering a partition ---- */
 
 typedef struct gathering {
-    bind_entry *entries;
-    size_t count, bytes;
+    pf_map *lists;
+    PF_ARRAY(bind_entries) ranges; /* of the partition, in all runs */
+    size_t count;
 } gathering;
-
-static sluice_status add_entries(gathering *all, const bind_entry *entries, size_t count, sluice_error *err)
-{
-    if (count > UINT32_MAX / 2 - all->count)
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a load by label has too many rows with equal values");
-    if ((all->count + count) * sizeof *entries > all->bytes) {
-        const size_t bytes = (all->count + count) * sizeof *entries * 2;
-        void *larger = NULL;
-        PF_TRY(bind_block_new(bytes, &larger, err));
-        if (all->count > 0)
-            memcpy(larger, all->entries, all->count * sizeof *entries);
-        bind_block_free(all->entries, all->bytes);
-        *all = (gathering){larger, all->count, bytes};
-    }
-    if (count > 0)
-        memcpy(all->entries + all->count, entries, count * sizeof *entries);
-    all->count += count;
-    return SLUICE_OK;
-}
 
 static sluice_status add_runs(gathering *all, const pf_map *list, uint32_t partition, uint32_t partitions,
                               sluice_error *err)
@@ -231,9 +213,12 @@ static sluice_status add_runs(gathering *all, const pf_map *list, uint32_t parti
     for (size_t at = 0; at < list->length;) {
         const uint32_t *starts = (const void *)(list->data + at);
         const bind_entry *entries = (const void *)(list->data + at + head);
+        const bind_entries range = {entries + starts[partition], starts[partition + 1] - starts[partition]};
         at += head + starts[partitions] * sizeof *entries;
         PF_ALWAYS(at <= list->length);
-        PF_TRY(add_entries(all, entries + starts[partition], starts[partition + 1] - starts[partition], err));
+        if ((all->count += range.count) > UINT32_MAX / 2)
+            return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a load by label has too many rows with equal values");
+        PF_TRY(PF_ARRAY_PUSH(&all->ranges, err, range));
     }
     return SLUICE_OK;
 }
@@ -286,17 +271,20 @@ static sluice_status make_table(const gathering *all, bind_table *table, sluice_
 {
     const uint32_t buckets = (uint32_t)(all->count / BUCKET_ENTRIES + 1);
     const size_t head = starts_bytes((size_t)buckets + 2);
+    const bind_entries *end = all->ranges.items + all->ranges.count;
 
     table->bytes = head + all->count * sizeof(bind_entry);
     PF_TRY(bind_block_new(table->bytes, &table->block, err));
     uint32_t *starts = (uint32_t *)table->block + 1;
     bind_entry *entries = (void *)((uint8_t *)table->block + head);
     starts[-1] = buckets;
-    for (size_t i = 0; i < all->count; i++)
-        starts[bucket_of(all->entries[i].hash, buckets) + 1]++;
+    for (const bind_entries *range = all->ranges.items; range < end; range++)
+        for (size_t i = 0; i < range->count; i++)
+            starts[bucket_of(range->items[i].hash, buckets) + 1]++;
     sum_counts(starts, buckets);
-    for (size_t i = 0; i < all->count; i++)
-        entries[starts[bucket_of(all->entries[i].hash, buckets) + 1]++] = all->entries[i];
+    for (const bind_entries *range = all->ranges.items; range < end; range++)
+        for (size_t i = 0; i < range->count; i++)
+            entries[starts[bucket_of(range->items[i].hash, buckets) + 1]++] = range->items[i];
     for (uint32_t i = 0; i < buckets; i++)
         sort_bucket(entries + starts[i], starts[i + 1] - starts[i]);
     view_table(table, table->block);
@@ -310,17 +298,30 @@ sluice_status bind_table_gather(const bind_exchange *lists, uint32_t partition, 
     sluice_status status = SLUICE_OK;
 
     *ret_table = (bind_table){0};
-    for (uint32_t task = 0; status == SLUICE_OK && task < lists->tasks; task++) {
-        pf_map list;
-        status = bind_file_map(lists->spool, lists->binding, lists->kind, task, &list, err);
-        if (status == SLUICE_OK)
-            status = add_runs(&all, &list, partition, lists->partitions, err);
-        pf_unmap(&list);
+    PF_TRY(PF_NEW(all.lists, lists->tasks, err));
+    for (uint32_t task = 0; task < lists->tasks; task++) {
+        PF_GOTO(status, done, bind_file_map(lists->spool, lists->binding, lists->kind, task, &all.lists[task], err));
+        PF_GOTO(status, done, add_runs(&all, &all.lists[task], partition, lists->partitions, err));
     }
-    if (status == SLUICE_OK)
-        status = make_table(&all, ret_table, err);
-    bind_block_free(all.entries, all.bytes);
+    status = make_table(&all, ret_table, err);
+done:
+    for (uint32_t task = 0; task < lists->tasks; task++)
+        pf_unmap(&all.lists[task]);
+    free(all.lists);
+    free(all.ranges.items);
     return status;
+}
+
+sluice_status bind_lists_remove(const bind_exchange *lists, sluice_error *err)
+{
+    char name[WK_SPOOL_NAME], path[WK_SPOOL_PATH];
+
+    for (uint32_t task = 0; task < lists->tasks; task++) {
+        bind_file_name(lists->binding, lists->kind, task, name);
+        wk_spool_path(lists->spool, name, path);
+        PF_TRY(pf_remove_if_there(lists->spool->volume, path, err));
+    }
+    return SLUICE_OK;
 }
 
 void bind_table_free(bind_table *table)

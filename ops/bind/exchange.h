@@ -112,6 +112,8 @@ typedef struct bind_exchange { /* the lists of one kind */
 sluice_status bind_table_gather(const bind_exchange *lists, uint32_t partition, bind_table *ret_table,
                                 sluice_error *err);
 void bind_table_free(bind_table *table);
+/* Once every partition has a result, so that no task will gather them again. */
+sluice_status bind_lists_remove(const bind_exchange *lists, sluice_error *err);
 
 typedef struct bind_index { /* zeroed: empty */
     bind_table *tables;

@@ -104,8 +104,11 @@ static sluice_status bind_rows(bind_state *binder, sluice_error *err)
     PF_TRY(run_phase(binder, &bind_nodes_phase, 0, nodes, err));
     PF_TRY(bind_index_build(binder, BIND_LOADED_NODES, &leader->total, err));
     PF_TRY(run_phase(binder, &bind_edges_phase, nodes, edges, err));
-    if (leader->total.listed[BIND_CLAIMS] > 0)
+    if (leader->total.listed[BIND_CLAIMS] > 0) {
+        const bind_exchange claims = bind_lists_of(binder, BIND_CLAIMS);
         PF_TRY(run_phase(binder, &bind_pair_phase, 0, binder->partitions[BIND_CLAIMS], err));
+        PF_TRY(bind_lists_remove(&claims, err));
+    }
     leader->is_complete = true;
     return bind_index_build(binder, BIND_CORRECTIONS, &leader->total, err);
 }

@@ -7,6 +7,7 @@
  * The task's file has the claims. Its result is the number of second choices, and the texts.
  */
 #include "ops/bind/verdicts.h"
+#include "ops/bind/window.h"
 #include "store/arrow/bits.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
@@ -322,6 +323,24 @@ static sluice_status claim_row(bind_state *binder, sluice_error *err)
     return bind_file_put(&binder->task->output, own->names.items, claim->name_count * sizeof *own->names.items, err);
 }
 
+/* Most unique values are hashed as the text of their cell. */
+static void prefetch_values(bind_state *binder, bind_held_row *rows, uint32_t count)
+{
+    const bind_input *input = binder->input;
+    const bind_index *index = &binder->indexes[BIND_STORED_NODES];
+    uint64_t hashes[BIND_WINDOW_ROWS];
+
+    if (index->partitions == 0 || input->rules.count == 0 || input->rules.items[0]->count != 1)
+        return;
+    const uint32_t column = bind_find_field(input, input->rules.items[0]->properties[0]);
+    for (uint32_t i = 0; i < count; i++) {
+        hashes[i] = bind_entry_of(rows[i].cells[column].text, rows[i].cells[column].length).hash;
+        bind_index_prefetch_bucket(index, hashes[i]);
+    }
+    for (uint32_t i = 0; i < count; i++)
+        bind_index_prefetch_entries(index, hashes[i]);
+}
+
 static sluice_status identify_nodes(bind_state *binder, sluice_error *err)
 {
     bind_claimant own = {0};
@@ -329,7 +348,7 @@ static sluice_status identify_nodes(bind_state *binder, sluice_error *err)
 
     binder->task->claimant = &own;
     PF_GOTO(status, done, bind_index_get(binder, BIND_STORED_NODES, err));
-    PF_GOTO(status, done, bind_each_row(binder, bind_needs_claims, claim_row, err));
+    PF_GOTO(status, done, bind_each_row(binder, (bind_walk){bind_needs_claims, prefetch_values, claim_row}, err));
     PF_GOTO(status, done, co_put(&binder->task->result, &own.second_choices, sizeof own.second_choices, err));
     status = bind_texts_put(&own.texts, &binder->task->result, err);
 done:

@@ -177,7 +177,7 @@ static sluice_status bind_nodes(bind_state *binder, sluice_error *err)
 {
     PF_TRY(bind_index_get(binder, BIND_STORED_NODES, err));
     PF_TRY(bind_verdicts_get(binder, err));
-    return bind_write_rows(binder, take_node, err);
+    return bind_write_rows(binder, (bind_walk){.each = take_node}, err);
 }
 
 static sluice_status run_nodes(void *context, co_task *task, sluice_error *err)

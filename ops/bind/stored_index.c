@@ -4,6 +4,7 @@
  * Both are one side of a hash join with the inputs. Nodes are indexed only if that costs less than a probe for each row.
  */
 #include "ops/bind/binder.h"
+#include "store/format/mix.h"
 #include "store/labels/element_text.h"
 #include "store/value/scalar.h"
 
@@ -23,10 +24,24 @@ bind_entry bind_value_entry(const st_rule *rule, st_datum value)
     return entry;
 }
 
+static uint64_t tag_of(const bind_matching *matching)
+{
+    return matching->rule ? matching->rule->digest : matching->identity;
+}
+
+bind_entry bind_ends_entry(const bind_matching *matching, uint64_t label, const uint64_t tables[2],
+                           const uint64_t ids[2])
+{
+    const uint64_t seed = st_mix(st_mix(tag_of(matching) + st_mix(matching->table + label) + tables[0]) + tables[1]);
+    const uint64_t check = st_mix(st_mix(ids[1] - seed) + ids[0]);
+
+    return (bind_entry){st_mix(st_mix(ids[0] + seed) + ids[1]), .check = check & 0xFFFFFF};
+}
+
 sluice_status bind_group_entry(bind_state *binder, const bind_matching *matching, uint64_t label,
                                const bind_element ends[2], st_datum value, bind_entry *ret_entry, sluice_error *err)
 {
-    const uint64_t words[] = {matching->rule ? matching->rule->digest : matching->identity,
+    const uint64_t words[] = {tag_of(matching),
                               matching->table,
                               matching->identity == BIND_BY_ID ? 0 : label,
                               ends[0].type->table,
@@ -36,7 +51,7 @@ sluice_status bind_group_entry(bind_state *binder, const bind_matching *matching
     pf_buffer *bytes = &binder->bytes;
 
     if (ends[0].key.length + ends[1].key.length + value.length == 0) {
-        *ret_entry = bind_entry_of(words, sizeof words);
+        *ret_entry = bind_ends_entry(matching, label, &words[3], &words[5]);
         return SLUICE_OK;
     }
     PF_TRY(bind_set_text(bytes, words, sizeof words, err));

@@ -134,62 +134,6 @@ sluice_status bind_result_take(co_result *result, bind_summary *ret_summary, co_
 
 /* ---- its rows ---- */
 
-typedef struct row_walk {
-    bind_state *binder;
-    bind_work_fn *each;
-    uint64_t end; /* the row after the piece */
-} row_walk;
-
-static bool has_current_row(const bind_input *input)
-{
-    const wk_cell *cell = input->only ? &input->table->cells[input->label_column] : NULL;
-    return !cell || imp_equals((wk_name){cell->text, cell->length}, input->only);
-}
-
-static sluice_status fail_changed(const imp_table *table, sluice_error *err)
-{
-    return imp_fail(table, table->line, SLUICE_INPUT_CHANGED, NULL, err, "the file changed while it was read");
-}
-
-static sluice_status take_row(void *context, imp_table *table, sluice_error *err)
-{
-    const row_walk *walk = context;
-    bind_state *binder = walk->binder;
-
-    if (!table->fault && !has_current_row(binder->input))
-        return SLUICE_OK;
-    if (table->count != binder->input->fields.count || binder->row == walk->end)
-        return fail_changed(table, err);
-    binder->element.type = NULL;
-    binder->element.stored.reader = NULL;
-    binder->labels = (st_datum){0};
-    binder->exists = binder->gives_id = binder->fault.present = false;
-    binder->group = 0;
-    PF_TRY(walk->each(binder, err));
-    binder->row++;
-    return SLUICE_OK;
-}
-
-sluice_status bind_each_row(bind_state *binder, bool (*is_wanted)(const bind_state *binder, const bind_input *input),
-                            bind_work_fn *each, sluice_error *err)
-{
-    const uint32_t *first = &binder->tasks.items[binder->task->number];
-
-    for (const bind_piece *piece = &binder->pieces.items[first[0]]; piece < binder->pieces.items + first[1]; piece++) {
-        row_walk walk = {binder, each, piece->first_row + piece->rows};
-        binder->input = &binder->inputs[piece->input];
-        if (is_wanted && !is_wanted(binder, binder->input))
-            continue;
-        binder->piece = piece;
-        binder->row = piece->first_row;
-        PF_TRY(bind_scan_chunk(binder, binder->input->table, piece->chunk, binder->job->options.skip_bad_rows, take_row,
-                               &walk, err));
-        if (binder->row != walk.end)
-            return fail_changed(binder->input->table, err);
-    }
-    return SLUICE_OK;
-}
-
 const bind_piece *bind_piece_of(const bind_state *binder, uint64_t row)
 {
     size_t low = 0, high = binder->pieces.count;
@@ -245,12 +189,15 @@ static const char *index_note(const bind_state *binder, bind_list_kind kind, cha
 sluice_status bind_index_build(bind_state *binder, bind_list_kind kind, const bind_summary *total, sluice_error *err)
 {
     const co_runner *runner = &binder->load->runner;
+    const bind_exchange lists = bind_lists_of(binder, kind);
     char name[WK_SPOOL_NAME];
 
-    if (total->listed[kind] > 0)
+    if (total->listed[kind] > 0) {
         PF_TRY(co_phase_run(runner, &bind_index_phases[kind], binder->partitions[kind], err));
-    else if (!total->ids.any || (kind != BIND_STORED_NODES && kind != BIND_LOADED_NODES))
+        PF_TRY(bind_lists_remove(&lists, err));
+    } else if (!total->ids.any || (kind != BIND_STORED_NODES && kind != BIND_LOADED_NODES)) {
         return SLUICE_OK;
+    }
     return co_note_put(&runner->spool, index_note(binder, kind, name), 0, total, sizeof *total, NULL, err);
 }
 

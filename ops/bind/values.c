@@ -125,6 +125,28 @@ static bool read_json(const bind_state *binder, uint32_t column)
     return copied;
 }
 
+/* What the rules below make of a plain number, where that is an int64 or a float64. Otherwise false. */
+static bool read_plain_number(const bind_input *input, bind_field *field, const wk_cell *cell)
+{
+    static const double powers[] = {1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13};
+    const bool is_number = field->type == ST_INT64 || field->type == ST_FLOAT64;
+    const bool keeps_kind = field->by_cell ? field->values.typed > 0 && field->type != ST_UINT64
+                                           : field->exact && cell->kind == WK_CELL_NUMBER;
+    wk_plain_number number;
+
+    if ((cell->kind != WK_CELL_BARE && cell->kind != WK_CELL_NUMBER) ||
+        !(is_number || (keeps_kind && field->by_cell)) || input->table->dialect.spelling.decimal_comma ||
+        !wk_read_plain_number(cell->text, cell->length, &number) ||
+        (!keeps_kind && field->type == ST_INT64 && number.fraction > 0))
+        return false;
+    const double real =
+        (double)number.digits / powers[number.fraction]; /* both are exact, so it is rounded correctly */
+    const bool is_integer = keeps_kind ? number.fraction == 0 : field->type == ST_INT64;
+    memcpy(field->room.fixed, is_integer ? (const void *)&number.digits : &real, sizeof real);
+    field->value = (bind_value){is_integer ? ST_INT64 : ST_FLOAT64, {field->room.fixed, sizeof real}, .present = true};
+    return true;
+}
+
 void bind_read_value(const bind_state *binder, uint32_t column)
 {
     const bind_input *input = binder->input;
@@ -133,6 +155,8 @@ void bind_read_value(const bind_state *binder, uint32_t column)
 
     field->value = (bind_value){field->type, .present = cell->kind > WK_CELL_NULL};
     if (!field->value.present || (field->parts.options.length > 0 && !imp_has_word(&field->parts, "ID")))
+        return;
+    if (read_plain_number(input, field, cell))
         return;
     if (field->type == ST_JSON && cell->kind == WK_CELL_STRING) {
         pf_buffer *json = &field->room.buffer;
@@ -145,7 +169,8 @@ void bind_read_value(const bind_state *binder, uint32_t column)
     if (input->from_scan && read_json(binder, column))
         return;
     if (field->by_cell && (field->type == ST_STRING || field->stored_type == ST_STRING) &&
-        imp_is_one_of(cell->text, cell->length, "nan inf infinity") && parse_as(input, column, ST_STRING))
+        cell->length <= strlen("infinity") && imp_is_one_of(cell->text, cell->length, "nan inf infinity") &&
+        parse_as(input, column, ST_STRING))
         return; /* among text, these are names and codes */
     const bool own_type =
         field->by_cell && field->values.typed > 0 && field->type != ST_UINT64 && !imp_is_null_word(cell);

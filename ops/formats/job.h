@@ -214,6 +214,7 @@ typedef struct imp_scan {
     bool shows_records;         /* table->record is always as a rejects file shows it */
 } imp_scan;
 sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err);
+sluice_status imp_fail_row(const imp_table *table, sluice_error *err); /* with table->fault */
 sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, sluice_error *err);
 /* Each record after the header row, as the loader reads it, until `each` sets table->stop. */
 sluice_status imp_each_record(imp_job *job, imp_table *table, const wk_input *input, const wk_columns *columns,

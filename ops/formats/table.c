@@ -66,6 +66,11 @@ static sluice_status report_fault(const imp_table *table, uint64_t line, const w
                           (pf_reason)fault->reason, err);
 }
 
+sluice_status imp_fail_row(const imp_table *table, sluice_error *err)
+{
+    return report_fault(table, table->line, table->fault, err);
+}
+
 sluice_status imp_table_describe(imp_job *job, imp_table *table, sluice_error *err)
 {
     wk_fault fault = {.line = 1};

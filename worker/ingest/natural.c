@@ -193,12 +193,35 @@ static wk_nature of_scalar(const wk_spelling *spelling, wk_cell_kind kind, const
     return nature;
 }
 
+/* What of_scalar finds for the most common cells, but sooner. False for any other. */
+static bool of_common(const wk_spelling *spelling, const wk_cell *cell, wk_nature *ret_nature)
+{
+    const unsigned text = cell->kind == WK_CELL_NUMBER ? 0 : BIT(ST_STRING);
+    wk_plain_number plain;
+
+    if (cell->kind > WK_CELL_NUMBER || cell->length == 0 || spelling->decimal_comma || spelling->date_format)
+        return false;
+    if (cell->length > strlen("infinity") && (cell->text[0] | 32) >= 'a' && (cell->text[0] | 32) <= 'z') {
+        *ret_nature = (wk_nature){text, .possible = text};
+        return true;
+    }
+    if (cell->kind == WK_CELL_STRING || !wk_read_plain_number(cell->text, cell->length, &plain))
+        return false;
+    const unsigned integers = plain.fraction ? 0 : plain.digits < 0 ? BIT(ST_INT64) : INTEGERS;
+    const unsigned types = text | integers | BIT(ST_FLOAT64);
+    const bool padded = text && plain.fraction > 1 && cell->text[cell->length - 1] == '0';
+    *ret_nature = (wk_nature){types, types, padded ? BIT(WK_CHANGE_ZEROS) : 0, .typed = true};
+    return true;
+}
+
 wk_nature wk_nature_of(const wk_spelling *spelling, const wk_cell *cell)
 {
     wk_nature all = {.natural = ~0u, .possible = ~0u};
     st_tokens tokens;
     st_token item;
 
+    if (of_common(spelling, cell, &all))
+        return all;
     if (cell->kind != WK_CELL_LIST)
         return of_scalar(spelling, cell->kind, cell->text, cell->length);
     st_tokens_begin_data(&tokens, cell->text, cell->length);

@@ -31,6 +31,31 @@ typedef struct wk_nature { /* of a list: of all its items */
     bool nested;           /* a list has lists or objects */
 } wk_nature;
 
+/* A *plain* number, such as -12 or 0.50, has at most 15 digits and no leading zero. Every type of numbers reads it alike. */
+typedef struct wk_plain_number {
+    int64_t digits;    /* with the sign, and without the point */
+    unsigned fraction; /* so many of them follow the point */
+} wk_plain_number;
+
+static inline bool wk_read_plain_number(const char *text, size_t length, wk_plain_number *ret_number)
+{
+    const size_t sign = length > 0 && text[0] == '-';
+    size_t point = 0;
+    int64_t digits = 0;
+
+    if (length == sign || length > 15 || (text[sign] == '0' && length > sign + 1 && text[sign + 1] != '.'))
+        return false;
+    for (size_t at = sign; at < length; at++)
+        if (text[at] >= '0' && text[at] <= '9')
+            digits = digits * 10 + (text[at] - '0');
+        else if (text[at] == '.' && !point && at > sign && at + 1 < length)
+            point = at;
+        else
+            return false;
+    *ret_number = (wk_plain_number){sign ? -digits : digits, point ? (unsigned)(length - point - 1) : 0};
+    return digits != 0 || !sign;
+}
+
 /* `cell` is text, or a JSON scalar or well-formed list. */
 wk_nature wk_nature_of(const wk_spelling *spelling, const wk_cell *cell);
 unsigned wk_changes_of(st_type type); /* the bits of the changes that the type makes */
