@@ -116,6 +116,7 @@ typedef struct bind_input {
     bool *spread;                    /* per rule of the base, in a skipping load: st_rule_is_spread */
     uint64_t label_hash, label_term; /* of a relationship type; the second is st_pattern_term */
     size_t label_length;
+    bool is_spelled;  /* its dates or fractions have a declared spelling */
     bool starts_name; /* the input before it has another name */
     bool may_repeat;  /* in an upsert: another input can name the same elements */
 } bind_input;
@@ -185,7 +186,6 @@ typedef struct bind_summary { /* of a task, or of all so far */
     bool needed;              /* some row cannot be loaded as it is given */
     bool names_by_value;      /* an endpoint was sought by something other than its `_id` */
     bool checks_values;       /* a skipping load has sought duplicates */
-    bool sought;              /* of a task: it has a log of sought values */
     bind_id_range ids;        /* of the listed nodes, and those that rows give */
     uint64_t listed[BIND_LISTS];
 } bind_summary;
@@ -239,11 +239,12 @@ typedef struct bind_state {
     bind_index indexes[BIND_CLAIMS];
     bool has_index[BIND_CLAIMS]; /* it was opened, although it may be empty */
     bind_id_range ids;
-    pf_number_map facts; /* answers about the base, by a hash of the question */
-    pf_buffer keys;      /* of the endpoints in job->keys that have declared ones, each after its length */
-    pf_map *key_files;   /* per task of nodes; mapped on first use */
-    st_pair_index pairs; /* of verdicts->schema */
-    struct bind_pair {   /* the last answer of that */
+    uint8_t *logged[BIND_CLAIMS]; /* per entry of an index of nodes: a log of this process has its hash */
+    pf_number_map facts;          /* answers about the base, by a hash of the question */
+    pf_buffer keys;               /* of the endpoints in job->keys that have declared ones, each after its length */
+    pf_map *key_files;            /* per task of nodes; mapped on first use */
+    st_pair_index pairs;          /* of verdicts->schema */
+    struct bind_pair {            /* the last answer of that */
         const bind_input *input;
         const st_type_def *ends[2], *type;
     } last_pair;
@@ -382,6 +383,11 @@ bool bind_kind_fits(const imp_table *table, uint32_t column, st_type type);
 void bind_read_value(const bind_state *binder, uint32_t column);
 /* All properties of the current row, or only those that identify it. */
 sluice_status bind_read_values(bind_state *binder, bool identifying, sluice_error *err);
+static inline bool bind_has_usual_kind(const bind_field *field) /* which needs no bind_check_kind */
+{
+    const st_type type = field->value.type;
+    return type == field->type && (type == field->usual_type || (type != ST_STRING && field->usual_type == WK_UNTYPED));
+}
 sluice_status bind_check_kind(bind_state *binder, uint32_t column,
                               sluice_error *err); /* of a value that will be stored */
 /* Reads a CSV field as a string if it was read as something else, and the reverse. False if it cannot be both. */
@@ -455,6 +461,8 @@ sluice_status bind_try_readings(bind_state *binder, const st_rule *rule, bind_re
 
 /* ---- endpoints.c ---- */
 
+/* A process logs a name only when it first seeks it. So it must forget them all if a log is discarded. */
+void bind_forget_searches(bind_state *binder);
 sluice_status bind_open_end(bind_state *binder, bind_role end, sluice_error *err); /* once the fields are open */
 sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err); /* sets binder->ends[end] */
 

@@ -15,7 +15,8 @@
 
 typedef struct bound_field {
     bind_tag tag;
-    bind_offered content; /* an id or a value is in `value`, and a text in `text` */
+    uint64_t number;      /* an id, an integer, or the bits of a float */
+    bind_offered content; /* of the other tags */
 } bound_field;
 
 typedef struct bound_reader {
@@ -30,12 +31,13 @@ typedef struct bound_reader {
     uint32_t task; /* of that file */
     pf_buffer bytes;
     size_t at;
+    bind_last last;
     /* Of the current record: */
     unsigned flags;
     bound_field *fields;
-    st_datum source, claims;
+    st_datum source;
+    const uint8_t *claims;
     wk_fault refusal;
-    uint64_t corrected_id;
     pf_buffer extra, text, twins;
 } bound_reader;
 
@@ -149,6 +151,7 @@ static sluice_status read_extent(bound_reader *reader, sluice_error *err)
     const bind_extent *extent = reader->extent++;
 
     reader->at = reader->bytes.length = 0;
+    reader->last = (bind_last){0};
     PF_TRY(open_file(reader, extent->task, err));
     PF_TRY(pf_buffer_reserve(&reader->bytes, extent->length, err));
     PF_TRY(pf_read(reader->file, extent->offset, reader->bytes.data, extent->length, &reader->bytes.length, err));
@@ -170,6 +173,12 @@ static inline uint64_t take_number(const uint8_t **at)
     }
 }
 
+static inline uint64_t take_signed(const uint8_t **at)
+{
+    const uint64_t number = take_number(at);
+    return number >> 1 ^ (0 - (number & 1));
+}
+
 static inline st_datum take_bytes(const uint8_t **at)
 {
     const size_t length = take_number(at);
@@ -188,8 +197,12 @@ static inline void take_field(const uint8_t **at, bound_field *field)
     case BIND_TAG_ABSENT:
         break;
     case BIND_TAG_ID:
-        content->value = (st_datum){*at, sizeof(uint64_t)};
-        *at += sizeof(uint64_t);
+    case BIND_TAG_INTEGER:
+        field->number = take_signed(at);
+        break;
+    case BIND_TAG_FLOAT:
+        memcpy(&field->number, *at, sizeof field->number);
+        *at += sizeof field->number;
         break;
     case BIND_TAG_BARE:
     case BIND_TAG_QUOTED:
@@ -212,12 +225,12 @@ static inline void take_field(const uint8_t **at, bound_field *field)
 
 static void refuse_duplicate(bound_reader *reader, uint32_t rule)
 {
-    const uint8_t *at = reader->claims.bytes, *end = at + reader->claims.length;
+    const uint8_t *at = reader->claims;
     sluice_error cause = {0};
 
-    while (at < end && take_number(&at) != rule)
-        (void)take_bytes(&at);
-    PF_ALWAYS(at < end);
+    PF_ALWAYS(reader->flags & BIND_HAS_CLAIMS);
+    for (uint64_t claimed; (claimed = take_number(&at)) != rule + 1; (void)take_bytes(&at))
+        PF_ALWAYS(claimed != 0);
     (void)st_fail_duplicate(&reader->route->binder->base->rules[rule], take_bytes(&at), &cause);
     wk_fault_from_error(&reader->refusal, &cause);
     reader->flags |= BIND_REJECTED;
@@ -237,7 +250,7 @@ static sluice_status correct_twins(bound_reader *reader, const bind_entry *fix, 
     PF_TRY(st_element_cell(row, st_hidden_column(row.reader->type, ST_PROPERTY_TWINS), &twins, err));
     if (twins.bytes) {
         PF_TRY(bind_set_text(&reader->twins, twins.bytes, twins.length, err));
-        *field = (bound_field){BIND_TAG_VALUE, {ST_LIST_OF(ST_INT64), .value = st_bytes_of(&reader->twins)}};
+        *field = (bound_field){BIND_TAG_VALUE, .content = {ST_LIST_OF(ST_INT64), .value = st_bytes_of(&reader->twins)}};
     }
     st_reader_limit_unpacked(row.reader, (uint32_t)(row.place >> 32), &binder->row_bytes);
     return SLUICE_OK;
@@ -253,42 +266,69 @@ static sluice_status apply_corrections(bound_reader *reader, uint64_t row, sluic
             refuse_duplicate(reader, fix->rule);
             break;
         }
-        reader->corrected_id = fix->key;
-        reader->fields[reader->count + BIND_ADDED_KEY] =
-            (bound_field){BIND_TAG_ID, {.value = {&reader->corrected_id, sizeof reader->corrected_id}}};
+        reader->fields[reader->count + BIND_ADDED_KEY] = (bound_field){BIND_TAG_ID, .number = fix->key};
         PF_TRY(correct_twins(reader, fix, err));
     }
     return SLUICE_OK;
 }
 
+static void take_refusal(bound_reader *reader, const uint8_t **at)
+{
+    const sluice_status code = (sluice_status)take_number(at);
+    const st_datum text = take_bytes(at);
+
+    reader->refusal = (wk_fault){0};
+    wk_fault_set(&reader->refusal, code, "%.*s", (int)text.length, (const char *)text.bytes);
+}
+
+static inline void take_fields(bound_reader *reader, const uint8_t **at)
+{
+    const bind_input *input = reader->route->input;
+    bound_field *added = reader->fields + reader->count, *labels = &added[BIND_ADDED_LABELS];
+
+    for (uint32_t i = 0; i < reader->count; i++)
+        if (bind_is_carried(&input->fields.items[i]))
+            take_field(at, &reader->fields[i]);
+    for (unsigned i = 0; i < BIND_ADDED_LABELS; i++) {
+        take_field(at, &added[i]);
+        if (added[i].tag == BIND_TAG_ID)
+            added[i].number = reader->last.ids[i] += added[i].number;
+    }
+    for (unsigned i = BIND_ADDED_LABELS; i < BIND_ADDED_FIELDS; i++)
+        if (reader->flags & BIND_HAS_HIDDEN)
+            take_field(at, &added[i]);
+        else
+            added[i].tag = BIND_TAG_NULL;
+    if (input->edge && !input->source->type) {
+        labels->tag = BIND_TAG_VALUE;
+        labels->content.type = ST_STRING;
+        labels->content.value = (st_datum){input->labels.names[0], input->label_length};
+    } else if (!input->edge && labels->tag == BIND_TAG_NULL && bind_marks_absent(reader->route->binder)) {
+        labels->tag = BIND_TAG_ABSENT;
+    }
+    reader->claims = *at;
+    while (reader->flags & BIND_HAS_CLAIMS && take_number(at) != 0)
+        (void)take_bytes(at);
+}
+
 static sluice_status take_record(bound_reader *reader, sluice_error *err)
 {
-    const bind_field *given = reader->route->input->fields.items;
     wk_record *record = &reader->record;
-    uint32_t length;
+    const uint8_t *at = record->text = reader->bytes.data + reader->at;
 
-    record->text = reader->bytes.data + reader->at;
-    memcpy(&length, record->text, sizeof length);
-    PF_ALWAYS(length <= reader->bytes.length - reader->at);
-    reader->at += record->length = length;
-    const uint8_t *at = record->text + sizeof length, *end = record->text + length;
     reader->flags = *at++;
-    record->line = take_number(&at);
-    const uint64_t row = take_number(&at);
+    record->line = reader->last.line += take_signed(&at);
+    reader->last.row += take_signed(&at);
     reader->source = reader->flags & BIND_HAS_SOURCE ? take_bytes(&at) : (st_datum){0};
-    if (reader->flags & BIND_REJECTED) {
-        const sluice_status code = (sluice_status)take_number(&at);
-        const st_datum text = take_bytes(&at);
-        reader->refusal = (wk_fault){0};
-        wk_fault_set(&reader->refusal, code, "%.*s", (int)text.length, (const char *)text.bytes);
-        return SLUICE_OK;
-    }
-    for (uint32_t i = 0; i < reader->count + BIND_ADDED_FIELDS; i++)
-        if (i >= reader->count || bind_is_carried(&given[i]))
-            take_field(&at, &reader->fields[i]);
-    reader->claims = (st_datum){at, (size_t)(end - at)};
-    return reader->route->binder->indexes[BIND_CORRECTIONS].partitions ? apply_corrections(reader, row, err)
-                                                                       : SLUICE_OK;
+    if (reader->flags & BIND_REJECTED)
+        take_refusal(reader, &at);
+    else
+        take_fields(reader, &at);
+    reader->at += record->length = (size_t)(at - record->text);
+    PF_ALWAYS(reader->at <= reader->bytes.length);
+    return reader->flags & BIND_REJECTED || reader->route->binder->indexes[BIND_CORRECTIONS].partitions == 0
+               ? SLUICE_OK
+               : apply_corrections(reader, reader->last.row, err);
 }
 
 static sluice_status next_record(void *context, wk_record **ret_record, sluice_error *err)
@@ -316,16 +356,22 @@ static void find_place(const void *context, uint64_t *ret_number, uint64_t *ret_
 
 /* ---- the text of a field ---- */
 
+static inline st_typed value_of(const bound_field *field)
+{
+    if (field->tag == BIND_TAG_VALUE || field->tag == BIND_TAG_OFFER)
+        return (st_typed){field->content.type, field->content.value};
+    return (st_typed){field->tag == BIND_TAG_FLOAT ? ST_FLOAT64 : ST_INT64, {&field->number, sizeof field->number}};
+}
+
 static sluice_status format_field(bound_reader *reader, const bound_field *field, st_datum *ret_text, sluice_error *err)
 {
-    const bind_offered *content = &field->content;
-
-    *ret_text = field->tag <= BIND_TAG_ABSENT ? (st_datum){"", 0} : content->text;
-    if (field->tag != BIND_TAG_ID && field->tag != BIND_TAG_VALUE &&
-        (field->tag != BIND_TAG_OFFER || content->text.bytes))
+    *ret_text = field->tag <= BIND_TAG_ABSENT ? (st_datum){"", 0} : field->content.text;
+    if (field->tag <= BIND_TAG_ABSENT || field->tag == BIND_TAG_BARE || field->tag == BIND_TAG_QUOTED ||
+        (field->tag == BIND_TAG_OFFER && ret_text->bytes))
         return SLUICE_OK;
+    const st_typed value = value_of(field);
     PF_TRY(bind_set_text(&reader->text, "", 0, err));
-    PF_TRY(st_datum_text(field->tag == BIND_TAG_ID ? ST_INT64 : content->type, content->value, &reader->text, err));
+    PF_TRY(st_datum_text(value.type, value.datum, &reader->text, err));
     *ret_text = st_bytes_of(&reader->text);
     return SLUICE_OK;
 }
@@ -378,23 +424,26 @@ static sluice_status add_nothing(wk_rows *rows, bound_reader *reader, uint32_t i
 }
 
 /* The loader checks a string as it checks a text. */
-static inline sluice_status add_value(wk_rows *rows, bound_reader *reader, uint32_t i, st_type type, wk_fault *fault,
+static inline sluice_status add_value(wk_rows *rows, bound_reader *reader, uint32_t i, wk_fault *fault,
                                       sluice_error *err)
 {
     const wk_target *target = &reader->mapping.targets[i];
-    const st_datum value = reader->fields[i].content.value;
+    const st_typed value = value_of(&reader->fields[i]);
+    int64_t integer;
+    double real;
 
-    if (target->kind != WK_TARGET_COLUMN || rows->specs[target->column].type != type)
+    if (target->kind != WK_TARGET_COLUMN || rows->specs[target->column].type != value.type)
         return target->kind == WK_TARGET_IGNORE ? SLUICE_OK : add_text(rows, reader, i, fault, err);
-    if (type == ST_STRING && value.length > 0 && memchr(value.bytes, 0, value.length))
-        return wk_rows_text(rows, target, value.bytes, value.length, fault, err);
-    if (type == ST_INT64 && !rows->checks[target->column].any) {
-        int64_t number;
-        memcpy(&number, value.bytes, sizeof number);
-        return st_append_i64(rows->builders[target->column], number, err);
+    if (value.type == ST_STRING && value.datum.length > 0 && memchr(value.datum.bytes, 0, value.datum.length))
+        return wk_rows_text(rows, target, value.datum.bytes, value.datum.length, fault, err);
+    if ((value.type == ST_INT64 || value.type == ST_FLOAT64) && !rows->checks[target->column].any) {
+        memcpy(&integer, value.datum.bytes, sizeof integer);
+        memcpy(&real, value.datum.bytes, sizeof real);
+        return value.type == ST_INT64 ? st_append_i64(rows->builders[target->column], integer, err)
+                                      : st_append_f64(rows->builders[target->column], real, err);
     }
     const wk_slot slot = wk_rows_slot(rows, target);
-    return wk_rows_datum(rows, target, &slot, value, fault, err);
+    return wk_rows_datum(rows, target, &slot, value.datum, fault, err);
 }
 
 static sluice_status add_offer(wk_rows *rows, bound_reader *reader, uint32_t i, wk_fault *fault, sluice_error *err)
@@ -410,8 +459,7 @@ static sluice_status add_offer(wk_rows *rows, bound_reader *reader, uint32_t i, 
     bool repeated = false;
 
     if (may_fit && type->properties[at].type == offer->type)
-        return offer->value.bytes ? add_value(rows, reader, i, offer->type, fault, err)
-                                  : add_text(rows, reader, i, fault, err);
+        return offer->value.bytes ? add_value(rows, reader, i, fault, err) : add_text(rows, reader, i, fault, err);
     if (extra->tag != BIND_TAG_NULL && !(offer->flags & BIND_MUST_SPILL))
         PF_TRY(bind_has_member(extra->content.text, given->name, &repeated, err));
     if (!repeated && may_fit &&
@@ -432,9 +480,10 @@ static inline sluice_status add_field(wk_rows *rows, bound_reader *reader, uint3
     fault->column = i;
     switch (reader->fields[i].tag) {
     case BIND_TAG_ID:
-        return add_value(rows, reader, i, ST_INT64, fault, err);
+    case BIND_TAG_INTEGER:
+    case BIND_TAG_FLOAT:
     case BIND_TAG_VALUE:
-        return add_value(rows, reader, i, reader->fields[i].content.type, fault, err);
+        return add_value(rows, reader, i, fault, err);
     case BIND_TAG_OFFER:
         return add_offer(rows, reader, i, fault, err);
     case BIND_TAG_BARE:
@@ -473,11 +522,6 @@ static sluice_status add_record(wk_rows *rows, wk_record *record, wk_fault *faul
     reader->extra.length = 0;
     if (extra->tag != BIND_TAG_NULL)
         PF_TRY(pf_buffer_append(&reader->extra, extra->content.text.bytes, extra->content.text.length, err));
-    if (input->edge && !input->source->type) {
-        const char *label = input->labels.names[0];
-        reader->fields[reader->count + BIND_ADDED_LABELS] =
-            (bound_field){BIND_TAG_VALUE, {ST_STRING, .value = {label, input->label_length}}};
-    }
     for (uint32_t i = 0; i < reader->count + BIND_ADDED_EXTRA && !fault->present; i++)
         if (reader->mapping.targets[i].kind != WK_TARGET_IGNORE ||
             (i < reader->count && input->fields.items[i].role == BIND_PROPERTY))

@@ -24,6 +24,7 @@ typedef struct target { /* a field in a segment */
 typedef struct segment {
     bind_segment head;
     target *targets;
+    bind_last last;
     PF_ARRAY(bind_wish) wishes;
     PF_ARRAY(bind_extent) extents;
     pf_buffer pending;
@@ -35,6 +36,7 @@ typedef struct bind_writer {
     pf_number_map numbers; /* of the segments, by a hash of their input and tables */
     size_t last;           /* the one of the last row */
     size_t first;          /* of the input of that one */
+    bind_last next;        /* what the current record makes of its segment's */
     size_t pending;        /* bytes */
 } bind_writer;
 
@@ -42,9 +44,23 @@ typedef struct bind_writer {
 
 static inline void put_number(pf_buffer *out, uint64_t number)
 {
+    uint8_t *at = out->data + out->length;
+
     for (; number >= 0x80; number >>= 7)
-        out->data[out->length++] = (uint8_t)(number | 0x80);
-    out->data[out->length++] = (uint8_t)number;
+        *at++ = (uint8_t)(number | 0x80);
+    *at++ = (uint8_t)number;
+    out->length = (size_t)(at - out->data);
+}
+
+static inline void put_signed(pf_buffer *out, uint64_t number)
+{
+    put_number(out, number << 1 ^ (0 - (number >> 63)));
+}
+
+static inline void put_step(pf_buffer *out, uint64_t *last, uint64_t number)
+{
+    put_signed(out, number - *last);
+    *last = number;
 }
 
 static inline sluice_status make_room(pf_buffer *out, size_t bytes, sluice_error *err)
@@ -86,20 +102,25 @@ static sluice_status put_cell(const bind_state *binder, pf_buffer *out, const wk
                     (st_datum){cell->text, cell->length}, err);
 }
 
-static sluice_status put_value(pf_buffer *out, st_type type, st_datum value, sluice_error *err)
+static inline sluice_status put_value(pf_buffer *out, st_type type, st_datum value, sluice_error *err)
 {
+    uint64_t number;
+
     if (!value.bytes)
         return put_tag(out, BIND_TAG_NULL, err);
-    PF_TRY(put_tag(out, BIND_TAG_VALUE, err));
-    put_number(out, type);
-    return put_bytes(out, value, err);
-}
-
-static inline sluice_status put_id(pf_buffer *out, uint64_t id, sluice_error *err)
-{
-    PF_TRY(put_tag(out, BIND_TAG_ID, err));
-    memcpy(out->data + out->length, &id, sizeof id);
-    out->length += sizeof id;
+    if (type != ST_INT64 && type != ST_FLOAT64) {
+        PF_TRY(put_tag(out, BIND_TAG_VALUE, err));
+        put_number(out, type);
+        return put_bytes(out, value, err);
+    }
+    PF_TRY(put_tag(out, type == ST_INT64 ? BIND_TAG_INTEGER : BIND_TAG_FLOAT, err));
+    memcpy(&number, value.bytes, sizeof number);
+    if (type == ST_INT64) {
+        put_signed(out, number);
+    } else {
+        memcpy(out->data + out->length, &number, sizeof number);
+        out->length += sizeof number;
+    }
     return SLUICE_OK;
 }
 
@@ -116,6 +137,7 @@ static sluice_status flush_segment(bind_state *binder, segment *own, sluice_erro
     PF_TRY(bind_file_put(&task->output, own->pending.data, own->pending.length, err));
     task->writer->pending -= own->pending.length;
     own->pending.length = 0;
+    own->last = (bind_last){0};
     return SLUICE_OK;
 }
 
@@ -176,18 +198,20 @@ static sluice_status find_segment(bind_state *binder, segment **ret_segment, slu
 
 /* ---- records ---- */
 
-static sluice_status begin_record(const bind_state *binder, pf_buffer *out, unsigned flags, sluice_error *err)
+static inline sluice_status begin_record(const bind_state *binder, segment *own, unsigned flags, sluice_error *err)
 {
     const imp_table *table = binder->input->table;
     wk_name source = binder->job->options.rejects_path ? table->record : (wk_name){0};
+    bind_last *next = &binder->task->writer->next;
+    pf_buffer *out = &own->pending;
 
     while (source.length > 0 && (source.text[source.length - 1] == '\n' || source.text[source.length - 1] == '\r'))
         source.length--;
     PF_TRY(make_room(out, 0, err));
-    out->length += sizeof(uint32_t);
+    *next = own->last;
     out->data[out->length++] = (uint8_t)(flags | (source.length > 0 ? BIND_HAS_SOURCE : 0));
-    put_number(out, table->line);
-    put_number(out, binder->row);
+    put_step(out, &next->line, table->line);
+    put_step(out, &next->row, binder->row);
     return source.length > 0 ? put_bytes(out, (st_datum){source.text, source.length}, err) : SLUICE_OK;
 }
 
@@ -199,7 +223,7 @@ static sluice_status end_record(bind_state *binder, segment *own, size_t start, 
     if (own->pending.length > UINT32_MAX)
         return imp_fail(binder->input->table, binder->input->table->line, SLUICE_RESOURCE_LIMIT, NULL, err,
                         "the row is too long for a load by label");
-    memcpy(own->pending.data + start, &(uint32_t){(uint32_t)length}, sizeof(uint32_t));
+    own->last = writer->next;
     own->head.records++;
     own->head.bytes += length;
     writer->pending += length;
@@ -216,7 +240,7 @@ static sluice_status put_reject(bind_state *binder, const wk_fault *fault, sluic
         PF_TRY(add_segment(binder, err));
     segment *own = &writer->segments.items[writer->first];
     const size_t start = own->pending.length;
-    PF_TRY(begin_record(binder, &own->pending, BIND_REJECTED, err));
+    PF_TRY(begin_record(binder, own, BIND_REJECTED, err));
     put_number(&own->pending, (uint64_t)fault->code);
     PF_TRY(put_bytes(&own->pending, (st_datum){fault->text, strlen(fault->text)}, err));
     return end_record(binder, own, start, err);
@@ -329,8 +353,7 @@ static sluice_status open_target(bind_state *binder, const bind_field *field, ta
 
 static bool is_final(const bind_state *binder, const bind_value *value)
 {
-    return value->datum.bytes &&
-           (value->decoded || !wk_spelling_applies(&binder->input->table->dialect.spelling, value->type));
+    return value->datum.bytes && (value->decoded || value->type == ST_INT64 || !binder->input->is_spelled);
 }
 
 static sluice_status put_property(bind_state *binder, segment *own, uint32_t column, sluice_error *err)
@@ -346,7 +369,8 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
     if (!value->present)
         return put_cell(binder, &own->pending, cell->kind == WK_CELL_ABSENT ? cell : &(wk_cell){.kind = WK_CELL_NULL},
                         err);
-    PF_TRY(bind_check_kind(binder, column, err));
+    if (!bind_has_usual_kind(field))
+        PF_TRY(bind_check_kind(binder, column, err));
     if (!place->is_open)
         PF_TRY(open_target(binder, field, place, err));
     const bool has_column = place->at >= 0 && !place->is_provisional && !(value->tagged && value->type == ST_JSON);
@@ -394,11 +418,16 @@ static sluice_status read_extra(bind_state *binder, sluice_error *err)
     return pf_buffer_append(&binder->extra, json.bytes, json.length, err);
 }
 
-static inline sluice_status put_key(pf_buffer *out, const bind_element *element, sluice_error *err)
+static inline sluice_status put_key(const bind_state *binder, pf_buffer *out, bind_added field,
+                                    const bind_element *element, sluice_error *err)
 {
-    if (element->key.length > 0 || (element->type && !element->type->edge && !bind_has_id(element->type)))
-        return put_text(out, BIND_TAG_QUOTED, st_bytes_of(&element->key), err);
-    return put_id(out, element->id, err);
+    if (element->type && !element->type->edge && !bind_has_id(element->type))
+        return field == BIND_ADDED_KEY && element->key.length == 0
+                   ? put_tag(out, BIND_TAG_NULL, err)
+                   : put_text(out, BIND_TAG_QUOTED, st_bytes_of(&element->key), err);
+    PF_TRY(put_tag(out, BIND_TAG_ID, err));
+    put_step(out, &binder->task->writer->next.ids[field], element->id);
+    return SLUICE_OK;
 }
 
 /* An element that keeps its `_id` must keep its twins, or later merges miss it. In other modes the loader keeps them. */
@@ -416,22 +445,23 @@ static sluice_status put_twins(bind_state *binder, pf_buffer *out, sluice_error 
     return SLUICE_OK;
 }
 
+static bool has_hidden(const bind_state *binder)
+{
+    return binder->labels.bytes || binder->extra.length > 0 || (binder->mode == CO_LOAD_OVERWRITE && binder->exists);
+}
+
 static sluice_status put_added(bind_state *binder, pf_buffer *out, sluice_error *err)
 {
     const bind_input *input = binder->input;
-    const bind_element *element = &binder->element;
 
-    for (int end = 0; end < 2; end++)
-        PF_TRY(input->ends[end].source ? put_key(out, &binder->ends[end], err) : put_tag(out, BIND_TAG_NULL, err));
-    if (binder->gives_id)
-        PF_TRY(put_cell(binder, out, bind_cell(input, BIND_ID), err));
-    else if (input->edge || bind_has_id(element->type) || element->key.length > 0)
-        PF_TRY(put_key(out, element, err));
-    else
-        PF_TRY(put_tag(out, BIND_TAG_NULL, err));
-    PF_TRY(binder->labels.bytes || input->edge || !bind_marks_absent(binder)
-               ? put_value(out, ST_LIST_OF(ST_STRING), binder->labels, err)
-               : put_tag(out, BIND_TAG_ABSENT, err));
+    for (bind_added end = BIND_ADDED_FROM; end <= BIND_ADDED_TO; end++)
+        PF_TRY(input->ends[end].source ? put_key(binder, out, end, &binder->ends[end], err)
+                                       : put_tag(out, BIND_TAG_NULL, err));
+    PF_TRY(binder->gives_id ? put_cell(binder, out, bind_cell(input, BIND_ID), err)
+                            : put_key(binder, out, BIND_ADDED_KEY, &binder->element, err));
+    if (!has_hidden(binder))
+        return SLUICE_OK;
+    PF_TRY(put_value(out, ST_LIST_OF(ST_STRING), binder->labels, err));
     PF_TRY(put_twins(binder, out, err));
     return binder->extra.length ? put_text(out, BIND_TAG_QUOTED, st_bytes_of(&binder->extra), err)
                                 : put_tag(out, BIND_TAG_NULL, err);
@@ -447,10 +477,10 @@ static sluice_status put_claims(bind_state *binder, pf_buffer *out, sluice_error
         if (binder->value.length == 0)
             continue;
         PF_TRY(make_room(out, 0, err));
-        put_number(out, bind_rule_number(binder, rule));
+        put_number(out, bind_rule_number(binder, rule) + 1);
         PF_TRY(put_bytes(out, st_bytes_of(&binder->value), err));
     }
-    return SLUICE_OK;
+    return pf_buffer_append(out, "", 1, err);
 }
 
 static sluice_status put_fields(bind_state *binder, segment *own, sluice_error *err)
@@ -459,17 +489,21 @@ static sluice_status put_fields(bind_state *binder, segment *own, sluice_error *
     const uint32_t extra = input->columns[BIND_EXTRA];
     const bool merges =
         bind_marks_absent(binder) && (extra == IMP_NONE || input->table->cells[extra].kind == WK_CELL_ABSENT);
+    const bool claims = binder->job->options.skip_bad_rows && input->rules.count > 0;
 
     PF_TRY(read_extra(binder, err));
     own->head.has_extra |= binder->extra.length > 0;
-    PF_TRY(begin_record(binder, &own->pending, merges ? BIND_MERGES_EXTRA : 0, err));
+    PF_TRY(begin_record(binder, own,
+                        (merges ? BIND_MERGES_EXTRA : 0) | (has_hidden(binder) ? BIND_HAS_HIDDEN : 0) |
+                            (claims ? BIND_HAS_CLAIMS : 0),
+                        err));
     for (uint32_t i = 0; i < input->fields.count; i++)
         if (input->fields.items[i].role == BIND_PROPERTY && binder->mode != CO_LOAD_DELETE)
             PF_TRY(put_property(binder, own, i, err));
         else if (bind_is_carried(&input->fields.items[i]))
             PF_TRY(put_cell(binder, &own->pending, &input->table->cells[i], err));
     PF_TRY(put_added(binder, &own->pending, err));
-    return binder->job->options.skip_bad_rows ? put_claims(binder, &own->pending, err) : SLUICE_OK;
+    return claims ? put_claims(binder, &own->pending, err) : SLUICE_OK;
 }
 
 static void warn_of_added_scan(bind_state *binder)

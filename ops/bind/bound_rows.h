@@ -4,12 +4,15 @@
  * A task writes them to one file, in a *segment* for each input and table. The loader reads them as a format (bound_format.c).
  * Only the processes of one job read them, so numbers are in the machine's byte order.
  *
- *   record  its length (uint32_t); flags; its line and row (varints); the input's record if it may be rejected; then
+ *   record  flags; its line and row (steps); the input's record if it may be rejected; then
  *             of a rejected row: the error code and the message
- *             of any other: a field for each column that bind_is_carried, and for each bind_added; then, if it claims unique
- *             values, the number and the value of each rule
+ *             of any other: a field for each column that bind_is_carried, and for each bind_added, of which the flags may omit the
+ *             hidden ones; then, if it claims unique values, the number plus 1 and the value of each rule, and 0
  *   field   a bind_tag, and what that says
- *   bytes   their length (varint), and the bytes
+ *   bytes   their length, and the bytes
+ *   step    the difference from the same number in the last record of the extent (bind_last)
+ *
+ * Numbers are varints, and signed ones are zigzag-encoded. A load writes all these bytes once more than its input, so they are few.
  *
  * A value that has no column yet, or does not fit its column, is an *offer*. The leader grows the schema for the offers of all
  * chunks together, from the *wishes* of the segments. Staging then puts each offer into its column, or else into `_extra`.
@@ -19,16 +22,24 @@
 
 #include "ops/bind/window.h"
 
-enum { BIND_REJECTED = 1, BIND_HAS_SOURCE = 2, BIND_MERGES_EXTRA = 4 }; /* flags of a record */
+enum {
+    BIND_REJECTED = 1,
+    BIND_HAS_SOURCE = 2,
+    BIND_MERGES_EXTRA = 4,
+    BIND_HAS_HIDDEN = 8,
+    BIND_HAS_CLAIMS = 16
+}; /* flags of a record */
 
 typedef enum bind_tag {
     BIND_TAG_NULL,
     BIND_TAG_ABSENT,
-    BIND_TAG_ID,     /* 8 bytes */
-    BIND_TAG_BARE,   /* bytes: the user's text, which the loader parses for its column */
-    BIND_TAG_QUOTED, /* the same, but never a word for null */
-    BIND_TAG_VALUE,  /* its type (varint), and the bytes of a value of its column's type */
-    BIND_TAG_OFFER   /* its type; the flags below; the bytes of the value, and of the user's text, if it has them */
+    BIND_TAG_ID,      /* a step */
+    BIND_TAG_INTEGER, /* a signed number, for an int64 column */
+    BIND_TAG_FLOAT,   /* 8 bytes, for a float64 column */
+    BIND_TAG_BARE,    /* bytes: the user's text, which the loader parses for its column */
+    BIND_TAG_QUOTED,  /* the same, but never a word for null */
+    BIND_TAG_VALUE,   /* its type (varint), and the bytes of a value of its column's type */
+    BIND_TAG_OFFER    /* its type; the flags below; the bytes of the value, and of the user's text, if it has them */
 } bind_tag;
 
 enum { BIND_HAS_VALUE = 1, BIND_HAS_TEXT = 2, BIND_TEXT_IS_LIST = 4, BIND_MUST_SPILL = 8 }; /* flags of an offer */
@@ -37,11 +48,15 @@ typedef enum bind_added { /* the fields after those of the input */
                           BIND_ADDED_FROM,
                           BIND_ADDED_TO,
                           BIND_ADDED_KEY,
-                          BIND_ADDED_LABELS,
+                          BIND_ADDED_LABELS, /* this and the following ones are hidden */
                           BIND_ADDED_TWINS,
                           BIND_ADDED_EXTRA
 } bind_added;
 #define BIND_ADDED_FIELDS (BIND_ADDED_EXTRA + 1u)
+
+typedef struct bind_last { /* zero at the start of an extent */
+    uint64_t line, row, ids[BIND_ADDED_LABELS];
+} bind_last;
 
 /* The other columns are replaced by added fields. */
 static inline bool bind_is_carried(const bind_field *field)

@@ -6,6 +6,7 @@
  */
 #include "ops/bind/verdicts.h"
 #include "ops/bind/window.h"
+#include "store/arrow/bits.h"
 #include "store/value/scalar.h"
 
 #define ENDPOINTS 1u /* their set among job->keys */
@@ -55,6 +56,16 @@ sluice_status bind_open_end(bind_state *binder, bind_role role, sluice_error *er
                           &(bind_search){binder, .among = end->source}, err);
 }
 
+void bind_forget_searches(bind_state *binder)
+{
+    imp_keys_clear(binder->job);
+    pf_buffer_free(&binder->keys);
+    for (bind_list_kind kind = 0; kind < BIND_CLAIMS; kind++) {
+        free(binder->logged[kind]);
+        binder->logged[kind] = NULL;
+    }
+}
+
 /* ---- the quick search ---- */
 
 typedef enum shape {
@@ -98,7 +109,8 @@ typedef struct quick_search {
 
 static void take_entries(quick_search *search, bind_entries all, bool are_stored)
 {
-    for (const bind_entry *entry = all.items; entry < all.items + all.count; entry++) {
+    for (size_t i = 0; i < all.count; i++) {
+        const bind_entry *entry = &all.items[i];
         if (entry->rule == BIND_NO_RULE || !search->end->rules[entry->rule])
             continue;
         const bool fits = st_canonical_is_string(entry->kind)
@@ -155,6 +167,21 @@ void bind_probe_ends(bind_state *binder, bind_held_row *rows, uint32_t count)
                 finish_probe(binder, &ends[end], row->cells, &row->probes[end]);
 }
 
+/* Many endpoints name one node. */
+static sluice_status log_match(bind_state *binder, const bind_probe *probe, sluice_error *err)
+{
+    const bind_list_kind kind = probe->is_stored ? BIND_STORED_NODES : BIND_LOADED_NODES;
+    const bind_table *table = bind_table_of(&binder->indexes[kind], probe->sought.hash);
+    const uint64_t number = table->first + (uint64_t)(probe->match - table->entries);
+
+    if (!binder->logged[kind])
+        PF_TRY(PF_NEW(binder->logged[kind], binder->indexes[kind].count / 8 + 1, err));
+    if (st_bit(binder->logged[kind], number))
+        return SLUICE_OK;
+    st_bit_set(binder->logged[kind], number);
+    return bind_log_sought(binder, probe->sought.hash, err);
+}
+
 static sluice_status take_match(bind_state *binder, bind_role role, const bind_probe *probe, bool *ret_found,
                                 sluice_error *err)
 {
@@ -175,7 +202,7 @@ static sluice_status take_match(bind_state *binder, bind_role role, const bind_p
     binder->ends[role].id = probe->match->key;
     binder->ends[role].key.length = 0;
     binder->task->summary.needed = binder->task->summary.names_by_value = *ret_found = true;
-    return bind_log_sought(binder, probe->sought.hash, err);
+    return log_match(binder, probe, err);
 }
 
 /* ---- the full search ---- */

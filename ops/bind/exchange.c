@@ -13,8 +13,6 @@
 #define HEAP_BYTES        ((size_t)12 << 20) /* of a block, at most */
 #define PARTITION_ENTRIES (1u << 18)
 #define PARTITIONS_MAX    1024u
-#define BUCKET_ENTRIES    2u /* on average: a cache line */
-#define FEW_ENTRIES       8u /* are searched and sorted one by one */
 #define CACHE_LINE        64u
 
 _Static_assert(sizeof(bind_entry) == 32, "an entry has no padding");
@@ -61,14 +59,16 @@ sluice_status bind_file_put(bind_file *file, const void *bytes, size_t length, s
 
 sluice_status bind_file_end(bind_file *file, sluice_status status, sluice_error *err)
 {
+    bool is_first = true;
+
     if (status == SLUICE_OK)
         status = bind_file_flush(file, err);
     if (file->file.file && status == SLUICE_OK)
-        status = wk_spool_end(&file->file, NULL, err);
+        status = wk_spool_end(&file->file, &is_first, err);
     else if (file->file.file)
         wk_spool_abandon(&file->file);
     pf_buffer_free(&file->pending);
-    *file = (bind_file){0};
+    *file = (bind_file){.has_lost = !is_first};
     return status;
 }
 
@@ -145,11 +145,6 @@ uint32_t bind_partitions_for(uint64_t entries)
     return (uint32_t)(entries / each < most ? entries / each + 1 : most);
 }
 
-static uint32_t partition_of(uint64_t hash, uint32_t partitions)
-{
-    return (uint32_t)((hash >> 32) * partitions >> 32);
-}
-
 static size_t starts_bytes(size_t count)
 {
     return (count * sizeof(uint32_t) + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE;
@@ -178,10 +173,10 @@ sluice_status bind_list_flush(bind_list *list, sluice_error *err)
     uint32_t *starts = memset(out->data, 0, head);
     bind_entry *sorted = (void *)(out->data + head);
     for (const bind_entry *entry = list->run.items; entry < end; entry++)
-        starts[partition_of(entry->hash, list->partitions) + 1]++;
+        starts[bind_partition_of(entry->hash, list->partitions) + 1]++;
     sum_counts(starts, list->partitions);
     for (const bind_entry *entry = list->run.items; entry < end; entry++)
-        sorted[starts[partition_of(entry->hash, list->partitions) + 1]++] = *entry;
+        sorted[starts[bind_partition_of(entry->hash, list->partitions) + 1]++] = *entry;
     out->length = bytes;
     list->run.count = 0;
     return bind_file_flush(&list->file, err);
@@ -242,7 +237,7 @@ static int compare_entries(const void *left, const void *right)
 
 static void sort_bucket(bind_entry *entries, uint32_t count)
 {
-    if (count > FEW_ENTRIES) {
+    if (count > BIND_FEW_ENTRIES) {
         pf_items_sort(entries, count, sizeof *entries, compare_entries);
         return;
     }
@@ -252,11 +247,6 @@ static void sort_bucket(bind_entry *entries, uint32_t count)
             entries[at] = entries[at - 1];
         entries[at] = moved;
     }
-}
-
-static uint32_t bucket_of(uint64_t hash, uint32_t buckets)
-{
-    return (uint32_t)((hash & UINT32_MAX) * buckets >> 32);
 }
 
 static void view_table(bind_table *table, const void *bytes)
@@ -269,7 +259,7 @@ static void view_table(bind_table *table, const void *bytes)
 
 static sluice_status make_table(const gathering *all, bind_table *table, sluice_error *err)
 {
-    const uint32_t buckets = (uint32_t)(all->count / BUCKET_ENTRIES + 1);
+    const uint32_t buckets = (uint32_t)(all->count + 1);
     const size_t head = starts_bytes((size_t)buckets + 2);
     const bind_entries *end = all->ranges.items + all->ranges.count;
 
@@ -280,11 +270,11 @@ static sluice_status make_table(const gathering *all, bind_table *table, sluice_
     starts[-1] = buckets;
     for (const bind_entries *range = all->ranges.items; range < end; range++)
         for (size_t i = 0; i < range->count; i++)
-            starts[bucket_of(range->items[i].hash, buckets) + 1]++;
+            starts[bind_bucket_of(range->items[i].hash, buckets) + 1]++;
     sum_counts(starts, buckets);
     for (const bind_entries *range = all->ranges.items; range < end; range++)
         for (size_t i = 0; i < range->count; i++)
-            entries[starts[bucket_of(range->items[i].hash, buckets) + 1]++] = range->items[i];
+            entries[starts[bind_bucket_of(range->items[i].hash, buckets) + 1]++] = range->items[i];
     for (uint32_t i = 0; i < buckets; i++)
         sort_bucket(entries + starts[i], starts[i + 1] - starts[i]);
     view_table(table, table->block);
@@ -364,6 +354,8 @@ sluice_status bind_index_open(const bind_exchange *lists, bind_index *ret_index,
         if (table->map.length == 0)
             return bind_fail_missing_file(err);
         view_table(table, table->map.data);
+        table->first = ret_index->count;
+        ret_index->count += table->count;
     }
     return SLUICE_OK;
 }
@@ -379,7 +371,7 @@ void bind_index_close(bind_index *index)
 /* The first entry in [first, end) that is above the sought one, or with `least` 0 not below it. */
 static const bind_entry *find_bound(const bind_entry *first, const bind_entry *end, const bind_entry *sought, int least)
 {
-    while (end - first > FEW_ENTRIES) {
+    while (end - first > BIND_FEW_ENTRIES) {
         const bind_entry *middle = first + (end - first) / 2;
         if (compare_hashes(middle, sought) < least)
             first = middle + 1;
@@ -391,40 +383,8 @@ static const bind_entry *find_bound(const bind_entry *first, const bind_entry *e
     return first;
 }
 
-static const uint32_t *find_bucket(const bind_index *index, uint64_t hash, const bind_table **ret_table)
+bind_entries bind_search_bucket(bind_entries bucket, const bind_entry *sought)
 {
-    *ret_table = &index->tables[partition_of(hash, index->partitions)];
-    return &(*ret_table)->starts[bucket_of(hash, (*ret_table)->buckets)];
-}
-
-bind_entries bind_index_find(const bind_index *index, const bind_entry *sought)
-{
-    const bind_table *table;
-
-    if (index->partitions == 0)
-        return (bind_entries){0};
-    const uint32_t *bucket = find_bucket(index, sought->hash, &table);
-    const bind_entry *end = table->entries + bucket[1];
-    const bind_entry *first = find_bound(table->entries + bucket[0], end, sought, 0);
+    const bind_entry *end = bucket.items + bucket.count, *first = find_bound(bucket.items, end, sought, 0);
     return (bind_entries){first, (size_t)(find_bound(first, end, sought, 1) - first)};
-}
-
-void bind_index_prefetch_bucket(const bind_index *index, uint64_t hash)
-{
-    const bind_table *table;
-
-    if (index->partitions > 0)
-        __builtin_prefetch(find_bucket(index, hash, &table));
-}
-
-void bind_index_prefetch_entries(const bind_index *index, uint64_t hash)
-{
-    const bind_table *table;
-
-    if (index->partitions == 0)
-        return;
-    const uint32_t *bucket = find_bucket(index, hash, &table);
-    __builtin_prefetch(&table->entries[bucket[0]]);
-    if (bucket[1] > bucket[0])
-        __builtin_prefetch(&table->entries[bucket[1] - 1]);
 }

@@ -22,6 +22,7 @@ typedef struct bind_file { /* written piece by piece; it exists only if it has b
     char name[WK_SPOOL_NAME];
     wk_spool_file file;
     pf_buffer pending;
+    bool has_lost; /* after its end: another run of the task has published the file first */
 } bind_file;
 
 /* Names the files of a binding. All start with the same prefix for its number. */
@@ -96,7 +97,8 @@ typedef struct bind_table { /* of one partition */
     const uint32_t *starts; /* of its buckets, and then their end */
     const bind_entry *entries;
     uint32_t buckets, count;
-    void *block; /* if it was gathered */
+    uint64_t first; /* the number of its first entry in an index */
+    void *block;    /* if it was gathered */
     size_t bytes;
     pf_map map; /* if it was read */
 } bind_table;
@@ -118,16 +120,87 @@ sluice_status bind_lists_remove(const bind_exchange *lists, sluice_error *err);
 typedef struct bind_index { /* zeroed: empty */
     bind_table *tables;
     uint32_t partitions;
+    uint64_t count; /* of entries */
 } bind_index;
 
 sluice_status bind_index_write(const bind_exchange *lists, uint32_t partition, sluice_error *err);
 /* After all partitions are written. Close it also on failure. */
 sluice_status bind_index_open(const bind_exchange *lists, bind_index *ret_index, sluice_error *err);
 void bind_index_close(bind_index *index);
+
+/* ---- probes, of which each row makes several ---- */
+
+#define BIND_FEW_ENTRIES 8u /* are searched and sorted one by one */
+
+static inline uint32_t bind_partition_of(uint64_t hash, uint32_t partitions)
+{
+    return (uint32_t)((hash >> 32) * partitions >> 32);
+}
+
+static inline uint32_t bind_bucket_of(uint64_t hash, uint32_t buckets)
+{
+    return (uint32_t)((hash & UINT32_MAX) * buckets >> 32);
+}
+
+static inline const bind_table *bind_table_of(const bind_index *index, uint64_t hash) /* the index is not empty */
+{
+    return &index->tables[bind_partition_of(hash, index->partitions)];
+}
+
+static inline bind_entries bind_index_bucket(const bind_index *index, uint64_t hash)
+{
+    if (index->partitions == 0)
+        return (bind_entries){0};
+    const bind_table *table = bind_table_of(index, hash);
+    const uint32_t *start = &table->starts[bind_bucket_of(hash, table->buckets)];
+    return (bind_entries){table->entries + start[0], start[1] - start[0]};
+}
+
+bind_entries bind_search_bucket(bind_entries bucket, const bind_entry *sought);
+
 /* The entries that match this one. They are valid until the index is closed. */
-bind_entries bind_index_find(const bind_index *index, const bind_entry *sought);
+static inline bind_entries bind_index_find(const bind_index *index, const bind_entry *sought)
+{
+    const bind_entries bucket = bind_index_bucket(index, sought->hash);
+    size_t before = 0, equal = 0;
+
+    if (bucket.count == 0)
+        return (bind_entries){0};
+    for (size_t i = 0; i < bucket.count && i < BIND_FEW_ENTRIES;
+         i++) { /* without branches, which would be mispredicted */
+        before += bucket.items[i].hash < sought->hash;
+        equal += bucket.items[i].hash == sought->hash;
+    }
+    if (bucket.count > BIND_FEW_ENTRIES || equal > 1)
+        return bind_search_bucket(bucket, sought);
+    return (bind_entries){bucket.items + before, equal && bucket.items[before].check == sought->check};
+}
+
+/* GCC removes a call to a function that does nothing but prefetch. The empty statement counts as an effect. */
+static inline void bind_prefetch(const void *address)
+{
+    __builtin_prefetch(address);
+    __asm__ volatile("");
+}
+
 /* Called in this order some time before bind_index_find, these let its two cache misses overlap with other work. */
-void bind_index_prefetch_bucket(const bind_index *index, uint64_t hash);
-void bind_index_prefetch_entries(const bind_index *index, uint64_t hash);
+static inline void bind_index_prefetch_bucket(const bind_index *index, uint64_t hash)
+{
+    const bind_table *table = index->partitions ? bind_table_of(index, hash) : NULL;
+
+    if (table)
+        bind_prefetch(&table->starts[bind_bucket_of(hash, table->buckets)]);
+}
+
+static inline void bind_index_prefetch_entries(const bind_index *index, uint64_t hash)
+{
+    const bind_entries bucket = bind_index_bucket(index, hash);
+
+    if (bucket.count == 0)
+        return;
+    bind_prefetch(bucket.items);
+    bind_prefetch(&bucket.items[bucket.count / 2]);
+    bind_prefetch(&bucket.items[bucket.count - 1]);
+}
 
 #endif

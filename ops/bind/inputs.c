@@ -186,6 +186,8 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     if (input->table->format == WK_FORMAT_CSV && dialect->no_header && !dialect->columns)
         return imp_fail(input->table, 0, SLUICE_USAGE, "add a header row, or --columns", err,
                         "a load by label needs the names of the columns");
+    input->is_spelled =
+        wk_spelling_applies(&dialect->spelling, ST_DATE) || wk_spelling_applies(&dialect->spelling, ST_FLOAT64);
     input->starts_name = input == binder->inputs || strcmp(input->name, input[-1].name) != 0;
     memset(input->columns, 0xff, sizeof input->columns);
     input->edge = bind_find_ends(input->table, input->columns);

@@ -153,10 +153,9 @@ static void free_indexes(bind_state *binder)
     free(binder->slices.items);
     free(binder->indexed_rules);
     pf_number_map_free(&binder->facts);
-    pf_buffer_free(&binder->keys);
     st_pair_index_free(&binder->pairs);
     st_column_builder_free(binder->id_column);
-    imp_keys_clear(binder->job);
+    bind_forget_searches(binder);
 }
 
 static void close_binding(bind_state *binder)

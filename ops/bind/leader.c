@@ -63,8 +63,7 @@ static sluice_status take_result(bind_state *binder, bind_log task, co_result *r
     PF_TRY(status);
     for (size_t i = 0; i < remaining.length / sizeof(int64_t); i++)
         leader->remaining[i] += ((const int64_t *)(const void *)remaining.data)[i];
-    if (summary.sought)
-        PF_TRY(PF_ARRAY_PUSH(&leader->logs, err, task));
+    PF_TRY(PF_ARRAY_PUSH(&leader->logs, err, task));
     return take_notes(leader, notes, err);
 }
 

@@ -63,7 +63,6 @@ static sluice_status begin_task(bind_state *binder, const co_task_phase *phase, 
 
 static sluice_status end_files(bind_task *task, sluice_status status, sluice_error *err)
 {
-    task->summary.sought = bind_file_length(&task->sought) > 0;
     status = bind_file_end(&task->sought, status, err);
     status = bind_file_end(&task->output, status, err);
     status = bind_file_end(&task->keys, status, err);
@@ -99,6 +98,8 @@ sluice_status bind_task_run(load_job *job, co_task *task, uint32_t number, bind_
     if (status == SLUICE_OK && binder->job->arena.failed)
         status = pf_fail_memory(&cause);
     status = end_files(&own, status, &cause);
+    if (status != SLUICE_OK || own.sought.has_lost)
+        bind_forget_searches(binder);
     if (status == SLUICE_OK || bind_blames_input(status))
         status = put_result(binder, &own, status == SLUICE_OK ? NULL : &cause, &task->result, err);
     else if (err)

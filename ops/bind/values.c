@@ -213,8 +213,6 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error 
     char shown[WK_SHOWN_ROOM];
 
     if (!field->loose || field->value.kept || table->format != WK_FORMAT_CSV || field->parts.typed ||
-        (type == field->type &&
-         (type == field->usual_type || (type == field->stored_type && field->usual_type == WK_UNTYPED))) ||
         (input->from_scan && field->scanned && field->scanned->type == ST_JSON))
         return SLUICE_OK;
     const bool among_text = field->by_cell && field->type == ST_STRING && type != ST_STRING &&

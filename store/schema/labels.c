@@ -131,12 +131,6 @@ const st_hidden *st_hidden_find(const char *name)
     return NULL;
 }
 
-bool st_has_generated_key(const st_type_def *type)
-{
-    const st_property *key = type->key_count == 1 ? &type->properties[type->key[0]] : NULL;
-    return key && st_property_is_hidden(key) && key->type == ST_INT64; /* no other hidden property is one */
-}
-
 static bool is_plain(const st_property *property)
 {
     return !property->default_value.present && !property->initial.present && !property->renamed_from &&

@@ -50,7 +50,11 @@ static inline bool st_property_is_hidden(const st_property *property)
 }
 
 /* Is its key `_id`? `_label` may be in a key too, but is not generated. */
-bool st_has_generated_key(const st_type_def *type);
+static inline bool st_has_generated_key(const st_type_def *type)
+{
+    const st_property *key = type->key_count == 1 ? &type->properties[type->key[0]] : NULL;
+    return key && st_property_is_hidden(key) && key->type == ST_INT64; /* no other hidden property is one */
+}
 
 /* ---- for store/schema itself ---- */
 

@@ -283,6 +283,8 @@ static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_
     *ret_cell = (wk_cell){WK_CELL_NULL, "", 0};
     if (record->count != record->mapping->field_count) {
         refuse_count(record, record->mapping->field_count, fault);
+    } else if (field->flags == 0 && field->length > 0 && !input->dialect->null_token) { /* most fields */
+        *ret_cell = (wk_cell){WK_CELL_BARE, (const char *)record->text + field->start, field->length};
     } else if (field->flags & (WK_FIELD_JUNK | WK_FIELD_BARE_CR)) {
         refuse_field(input, record, i, fault);
     } else if ((field->length > 0 || field->flags & WK_FIELD_QUOTED) &&
