@@ -28,7 +28,10 @@
 #include "ops/formats/job.h"
 
 typedef enum bind_need {
-    BIND_NEVER,     /* the names and the schema show that each input has rows of one type */
+    BIND_NEVER, /* the names and the schema show that each input has rows of one type */
+    /* An import or --evolve gives the bare name of a label. Programs rely on its adding a type of that name, so the label is only
+     * meant if the rows cannot be loaded that way. */
+    BIND_IF_REFUSED,
     BIND_IF_NEEDED, /* the inputs name types. They are bound only if some row needs it */
     BIND_ALWAYS
 } bind_need;

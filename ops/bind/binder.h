@@ -55,7 +55,8 @@ typedef struct bind_value {
 
 typedef struct bind_field { /* a column of an input */
     bind_role role;
-    const char *name;              /* of the property, which may be an endpoint's; else NULL */
+    const char *name; /* of the property, which may be an endpoint's; else NULL */
+    uint64_t name_hash;
     const char *heading;           /* for the loader */
     wk_heading parts;              /* of the input's heading */
     st_type type;                  /* values are read as this if they can be */
@@ -112,6 +113,7 @@ typedef struct bind_input {
     PF_ARRAY(bind_field) fields;
     uint32_t columns[BIND_PROPERTY]; /* the first with each role; IMP_NONE */
     PF_ARRAY(const st_rule *) rules; /* the constraints that it has the properties of; a key first, then by column */
+    uint64_t columns_hash;           /* of its source and the names of its properties */
     bind_matching matching;
     bool *spread;                    /* per rule of the base, in a skipping load: st_rule_is_spread */
     uint64_t label_hash, label_term; /* of a relationship type; the second is st_pattern_term */
@@ -173,7 +175,17 @@ typedef enum bind_claim {
     BIND_CLAIMS_ONE_OF /* likewise, of several */
 } bind_claim;
 
-typedef enum bind_fix { BIND_FIX_DUPLICATE, BIND_FIX_NEW_ID, BIND_FIX_STORED_ID } bind_fix;
+enum {
+    BIND_HAS_UNIQUE_VALUE = 1,
+    BIND_IS_LOOKALIKE = 2
+}; /* `rule` of the last two. With the second, `key` hashes its scan */
+
+typedef enum bind_fix {
+    BIND_FIX_DUPLICATE,
+    BIND_FIX_NEW_ID,
+    BIND_FIX_STORED_ID,
+    BIND_FIX_STORED_VALUES /* as well, since the row only has what a scan writes for them */
+} bind_fix;
 
 /* ---- tasks ---- */
 
@@ -203,6 +215,7 @@ typedef struct bind_task {
     pf_buffer notes, result;
     bind_file sought, output, keys;
     bind_list lists[BIND_LISTS];
+    pf_number_map deleted;          /* the groups of parallel relationships that a row has deleted */
     int64_t *remaining;             /* per input: the stored rows of its name that a sync has matched */
     struct bind_writer *writer;     /* bound_rows.c */
     struct bind_claimant *claimant; /* node_claims.c */
@@ -220,6 +233,8 @@ typedef struct bind_state {
     const st_schema *base;
     st_table_reader **readers; /* per type of the base; opened on first use */
     bind_input *inputs;
+    PF_ARRAY(st_source *) sources; /* of the inputs and their endpoints, each once */
+    pf_number_map source_numbers;
     uint32_t input_count;
     PF_ARRAY(bind_piece) pieces;
     PF_ARRAY(uint32_t) tasks; /* the first piece of each, and then their count */
@@ -233,6 +248,7 @@ typedef struct bind_state {
     /* Its indexes */
     PF_ARRAY(bind_listed) listed;
     PF_ARRAY(bind_slice) slices;
+    bool *sought_rules;  /* per rule of the base: are elements sought by it? */
     bool *indexed_rules; /* per rule of the base: are nodes sought by it? */
     bool uses_index;     /* for those; otherwise each is found by a probe */
     uint32_t partitions[BIND_LISTS];
@@ -264,6 +280,7 @@ typedef struct bind_state {
     uint64_t row;
     bind_element element, ends[2], candidate;
     bool exists;     /* in the base */
+    bool is_doomed;  /* the loader will reject the row, so it must not stand in the way of another */
     bool gives_id;   /* the element is new, and its `_id` is the text of the row's cell */
     uint64_t group;  /* in an upsert, the hash that identifies a new relationship; else 0 */
     st_datum labels; /* the value of the row's `_labels`; null: those of its type */
@@ -402,8 +419,10 @@ static inline bool bind_keeps_stored(const bind_state *binder, const bind_input 
 sluice_status bind_find_scanned(const bind_input *input, bind_field *field, const char *name, sluice_error *err);
 /* Replaces the cells that repeat what a scan writes for the element's values by those values. The element may be none. */
 sluice_status bind_keep_stored(bind_state *binder, st_element element, sluice_error *err);
-/* The same for parallel relationships, any of which the row may repeat. */
-sluice_status bind_keep_among(bind_state *binder, bind_entries group, sluice_error *err);
+/* The same for parallel relationships, any of which the row may repeat. If it repeats all values of one, *ret_hash is that of
+ * bind_hash_scanned, and else 0. */
+sluice_status bind_keep_among(bind_state *binder, bind_entries group, uint64_t *ret_hash, sluice_error *err);
+sluice_status bind_hash_scanned(bind_state *binder, st_element element, uint64_t *ret_hash, sluice_error *err);
 /* Gives the row the stored unique value that a scan writes as its cells, if there is one. */
 sluice_status bind_keep_unique(bind_state *binder, const st_rule *rule, bool *ret_kept, sluice_error *err);
 
@@ -438,6 +457,7 @@ sluice_status bind_has_row(bind_state *binder, st_source *source, st_element row
 sluice_status bind_stored_row(bind_state *binder, const bind_entry *entry, st_element *ret_row, sluice_error *err);
 sluice_status bind_read_element(bind_state *binder, st_element row, bind_element *element, sluice_error *err);
 sluice_status bind_read_id(st_element row, uint64_t *ret_id, sluice_error *err); /* if bind_has_id */
+bool bind_is_same(const bind_element *a, const bind_element *b);
 bool bind_may_be_id(const bind_state *binder, int64_t id);
 /* These find no row in a type that the base lacks. */
 sluice_status bind_find_id(bind_state *binder, const st_type_def *type, int64_t id, st_element *ret_row,
@@ -477,8 +497,11 @@ sluice_status bind_refuse_stored_duplicate(bind_state *binder, sluice_error *err
 sluice_status bind_claim_value(bind_state *binder, const st_rule *rule, sluice_error *err);
 sluice_status bind_check_edge_type(const bind_state *binder, const bind_input *input, const st_type_def *type,
                                    sluice_error *err);
-/* Of an upsert: warns that a row of the current input replaces one that gave this property. */
-void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, const char *property);
+/* In an upsert, a row of the current input replaces an earlier one. This finds the first column of that which the row lacks, or
+ * IMP_NONE. `absent` has, for the earlier row and the current one, a bit for each field without a member; or null. */
+sluice_status bind_find_discarded(bind_state *binder, const bind_input *earlier, const st_datum absent[2],
+                                  uint32_t *ret_column, sluice_error *err);
+void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, uint32_t column);
 uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool has_value);
 /* Hashes of the properties that the current input gives, for telling parallel relationships apart. `type` has their defaults. */
 sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, uint64_t *ret_hash, sluice_error *err);

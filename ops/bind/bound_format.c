@@ -9,7 +9,7 @@
 #include "store/labels/element_text.h"
 #include "store/rules/rule_check.h"
 #include "store/schema/pattern_ids.h"
-#include "store/value/scalar.h"
+#include "store/schema/row_properties.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/rows_build.h"
 
@@ -38,7 +38,7 @@ typedef struct bound_reader {
     st_datum source;
     const uint8_t *claims;
     wk_fault refusal;
-    pf_buffer extra, text, twins;
+    pf_buffer extra, text, twins, values;
 } bound_reader;
 
 /* ---- columns ---- */
@@ -96,6 +96,7 @@ static void close_reader(void *context)
     pf_buffer_free(&reader->extra);
     pf_buffer_free(&reader->text);
     pf_buffer_free(&reader->twins);
+    pf_buffer_free(&reader->values);
     free(reader->mapping.present);
     free(reader->fields);
     free(reader);
@@ -244,7 +245,7 @@ static sluice_status correct_twins(bound_reader *reader, const bind_entry *fix, 
     st_element row;
 
     field->tag = BIND_TAG_NULL;
-    if (fix->kind != BIND_FIX_STORED_ID || binder->mode != CO_LOAD_OVERWRITE)
+    if (fix->kind == BIND_FIX_NEW_ID || binder->mode != CO_LOAD_OVERWRITE)
         return SLUICE_OK;
     PF_TRY(bind_stored_row(binder, fix, &row, err));
     PF_TRY(st_element_cell(row, st_hidden_column(row.reader->type, ST_PROPERTY_TWINS), &twins, err));
@@ -254,6 +255,60 @@ static sluice_status correct_twins(bound_reader *reader, const bind_entry *fix, 
     }
     st_reader_limit_unpacked(row.reader, (uint32_t)(row.place >> 32), &binder->row_bytes);
     return SLUICE_OK;
+}
+
+/* The value lies in reader->values, which may still move. So its place is in `number` meanwhile. */
+static sluice_status copy_value(bound_reader *reader, const st_properties *row, uint32_t i, sluice_error *err)
+{
+    const bind_field *given = &reader->route->input->fields.items[i];
+    const st_named property = st_properties_find(row, given->member ? given->member : given->name);
+    bound_field *field = &reader->fields[i];
+    const size_t start = reader->values.length;
+
+    if (st_named_in_column(row, &property)) {
+        const st_column *column = &row->columns[property.column];
+        const st_datum value = st_column_datum(column, row->row);
+        *field = (bound_field){BIND_TAG_VALUE, start, {column->type, .flags = 0}};
+        PF_TRY(pf_buffer_append(&reader->values, value.bytes, value.length, err));
+    } else if (st_named_member(&property)) {
+        *field = (bound_field){BIND_TAG_OFFER, start, {ST_JSON, .flags = BIND_HAS_VALUE | BIND_MUST_SPILL}};
+        PF_TRY(st_node_write(property.member, ST_JSON_VALUE_DEPTH, &reader->values, err));
+    } else {
+        field->tag = BIND_TAG_NULL;
+    }
+    field->content.value.length = reader->values.length - start;
+    return SLUICE_OK;
+}
+
+static bool repeats_scan(const bound_reader *reader, uint32_t i)
+{
+    const bind_field *given = &reader->route->input->fields.items[i];
+    return given->role == BIND_PROPERTY && given->scanned && !given->parts.typed &&
+           reader->fields[i].tag > BIND_TAG_ABSENT;
+}
+
+static sluice_status correct_values(bound_reader *reader, const bind_entry *fix, sluice_error *err)
+{
+    bind_state *binder = reader->route->binder;
+    st_properties row = st_properties_of(&binder->base->types[fix->type]);
+    st_row_cursor cursor = {0};
+    sluice_status status;
+
+    PF_TRY(bind_reader_get(binder, fix->type, &cursor.reader, err));
+    PF_GOTO(status, done, st_row_cursor_load(&cursor, fix->place, err));
+    PF_GOTO(status, done, st_properties_read(&row, cursor.columns, cursor.row, err));
+    PF_GOTO(status, done, bind_set_text(&reader->values, "", 0, err));
+    for (uint32_t i = 0; i < reader->count; i++)
+        if (repeats_scan(reader, i))
+            PF_GOTO(status, done, copy_value(reader, &row, i, err));
+    for (uint32_t i = 0; i < reader->count; i++)
+        if (repeats_scan(reader, i))
+            reader->fields[i].content.value.bytes = reader->values.data + reader->fields[i].number;
+    st_reader_limit_unpacked(cursor.reader, (uint32_t)(fix->place >> 32), &binder->row_bytes);
+done:
+    st_properties_free(&row);
+    free(cursor.columns);
+    return status;
 }
 
 static sluice_status apply_corrections(bound_reader *reader, uint64_t row, sluice_error *err)
@@ -268,6 +323,8 @@ static sluice_status apply_corrections(bound_reader *reader, uint64_t row, sluic
         }
         reader->fields[reader->count + BIND_ADDED_KEY] = (bound_field){BIND_TAG_ID, .number = fix->key};
         PF_TRY(correct_twins(reader, fix, err));
+        if (fix->kind == BIND_FIX_STORED_VALUES)
+            PF_TRY(correct_values(reader, fix, err));
     }
     return SLUICE_OK;
 }

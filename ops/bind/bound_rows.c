@@ -17,6 +17,7 @@
 typedef struct target { /* a field in a segment */
     bool is_open;
     bool is_provisional; /* its column is */
+    bool has_no_room;    /* the type has no column for it, and takes none */
     int at;              /* that column among the type's properties, or -1 */
     uint32_t wish;       /* its position plus 1; 0: there is none */
 } target;
@@ -304,8 +305,7 @@ static bool needs_binder(bind_state *binder, const target *place, uint32_t colum
     if (value->tagged && value->type == ST_JSON)
         return true;
     if (place->at < 0)
-        return !evolves || !type ||
-               !st_type_takes_column(binder->verdicts->schema, type, binder->input->fields.items[column].name);
+        return !evolves || !type || place->has_no_room;
     const st_type of = type->properties[place->at].type;
     if (place->is_provisional)
         return value->type != of && !loosens && (evolves || st_property_has_index_or_tuple(type, (uint32_t)place->at));
@@ -336,6 +336,11 @@ static sluice_status put_converted(bind_state *binder, pf_buffer *out, uint32_t 
     if (!bind_kind_fits(table, column, of) && !field->parts.options.length)
         return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, st_type_hint(of), "column %s: %s is not of type %s",
                            field->name, wk_shown(cell->text, cell->length, shown), st_type_name(of));
+    if (binder->job->options.skip_bad_rows && of != ST_JSON && !field->parts.options.length && !field->parts.array &&
+        !imp_is_null_word(cell))
+        binder->is_doomed |= wk_parse_spelled(&table->dialect.spelling, true, of, (st_text_style){0},
+                                              (st_datum){cell->text, cell->length}, &binder->job->datum, &(st_datum){0},
+                                              NULL) != SLUICE_OK;
     if (of != ST_JSON || cell->kind != WK_CELL_STRING)
         return put_cell(binder, out, cell, err);
     PF_TRY(st_datum_json(ST_STRING, (st_datum){cell->text, cell->length}, &binder->text, err));
@@ -347,6 +352,7 @@ static sluice_status open_target(bind_state *binder, const bind_field *field, ta
     const st_type_def *type = binder->element.type;
 
     *place = (target){true, .at = type ? st_type_find_property(type, field->name) : -1};
+    place->has_no_room = type && place->at < 0 && !st_type_takes_column(binder->verdicts->schema, type, field->name);
     return place->at < 0 ? SLUICE_OK
                          : bind_is_provisional(binder, binder->input, type, place->at, &place->is_provisional, err);
 }
@@ -391,6 +397,8 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
                            "column \"%s\": type %s has no such property", field->name, type->name);
     if (!binder->task->summary.needed)
         binder->task->summary.needed = needs_binder(binder, place, column);
+    if (has_column || place->has_no_room)
+        PF_TRY(bind_check_member(binder, column, err));
     return put_offer(binder, own, column, err);
 }
 

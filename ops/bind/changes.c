@@ -26,9 +26,9 @@ typedef struct comparison {
     PF_ARRAY(name_sum) names;
     pf_number_map numbers;
     uint64_t touched;
-    bool is_later;     /* the side that is being read */
-    bool is_void;      /* regardless of the names */
-    bind_element node; /* scratch */
+    bool is_later;        /* the side that is being read */
+    bool is_void;         /* regardless of the names */
+    bind_element element; /* scratch */
 } comparison;
 
 static sluice_status add_name(comparison *all, uint64_t hash, uint64_t element, sluice_error *err)
@@ -52,22 +52,23 @@ static sluice_status add_edge(void *context, bind_entry entry, sluice_error *err
     return add_name(all, entry.hash + BIND_PAIRED, all->is_later ? 1 : UINT64_MAX, err);
 }
 
-static sluice_status add_node(comparison *all, st_element row, sluice_error *err)
+static sluice_status add_element(comparison *all, st_element row, sluice_error *err)
 {
     bind_state *binder = all->binder;
     const st_table_reader *reader = row.reader;
     st_datum labels;
 
-    PF_TRY(bind_read_element(binder, row, &all->node, err));
-    const bind_entry key =
-        bind_has_id(reader->type) ? bind_id_entry((int64_t)all->node.id) : bind_key_entry(st_bytes_of(&all->node.key));
+    PF_TRY(bind_read_element(binder, row, &all->element, err));
+    const bind_entry key = bind_has_id(reader->type) ? bind_id_entry((int64_t)all->element.id)
+                                                     : bind_key_entry(st_bytes_of(&all->element.key));
     PF_TRY(st_element_cell(row, st_label_column(reader->type), &labels, err));
     const uint64_t element =
         st_mix(st_mix(key.hash + reader->type->table) + (labels.bytes ? pf_xxh64_of(labels.bytes, labels.length) : 0));
-    PF_TRY(add_name(all, key.hash, element, err));
+    if (!reader->type->edge)
+        PF_TRY(add_name(all, key.hash, element, err));
     for (uint32_t i = 0; i < binder->base->rule_count; i++) {
         const st_rule *rule = &binder->base->rules[i];
-        if (!binder->indexed_rules[i] || !st_rule_reaches(rule, reader->type))
+        if (!binder->sought_rules[i] || !st_rule_reaches(rule, reader->type))
             continue;
         PF_TRY(st_rule_value(rule, row, &binder->value, err));
         if (binder->value.length == 0)
@@ -85,11 +86,11 @@ static sluice_status add_rows(comparison *all, const bind_listed *listed, st_tab
 
     if (listed->matchings.count > 0)
         PF_TRY(bind_list_edges(all->binder, listed, reader, places, add_edge, all, err));
-    if (listed->type->edge)
+    if (listed->type->edge && !all->binder->leader->total.checks_values)
         return SLUICE_OK;
     sluice_status status = st_row_set_rows(places, &rows, &count, err);
     for (uint64_t i = 0; status == SLUICE_OK && i < count; i++)
-        status = add_node(all, (st_element){reader, rows[i]}, err);
+        status = add_element(all, (st_element){reader, rows[i]}, err);
     free(rows);
     return status;
 }
@@ -200,7 +201,7 @@ sluice_status bind_holds(load_job *job, st_snapshot *base, bool *ret_holds, slui
     *ret_holds = status == SLUICE_OK && !all.is_void;
     free(all.names.items);
     pf_number_map_free(&all.numbers);
-    pf_buffer_free(&all.node.key);
+    pf_buffer_free(&all.element.key);
     if (status != SLUICE_NOT_FOUND) /* gc has removed the earlier base */
         return status;
     pf_error_clear(err);
@@ -223,7 +224,7 @@ static bool is_searched_by(const bind_state *binder, const bind_listed *listed, 
     for (size_t i = 0; i < listed->matchings.count; i++)
         if (listed->matchings.items[i].rule == rule)
             return true;
-    return binder->indexed_rules[bind_rule_number(binder, rule)] && st_rule_reaches(rule, listed->type);
+    return binder->sought_rules[bind_rule_number(binder, rule)] && st_rule_reaches(rule, listed->type);
 }
 
 static sluice_status read_names(const bind_state *binder, const bind_listed *listed, co_read_set *reads,
@@ -254,7 +255,7 @@ static bool was_searched(const bind_state *binder, const bind_listed *listed)
     const bind_summary *total = &binder->leader->total;
 
     if (listed->type->edge)
-        return st_has_generated_key(listed->type);
+        return total->checks_values || (listed->matchings.count > 0 && st_has_generated_key(listed->type));
     return total->names_by_value || total->checks_values || (binder->rows[0] > 0 && binder->mode != CO_LOAD_INSERT);
 }
 

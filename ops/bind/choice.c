@@ -67,14 +67,14 @@ static sluice_status need_of_label(const imp_job *job, const char *name, bind_ne
     bool is_label = imp_is_label_name(name) || (is_plain_load(job) && (source || job->base->open));
     for (uint32_t i = 0; source && i < source->part_count; i++)
         is_label |= source->parts[i].type->shared;
-    *ret_need = is_label ? BIND_ALWAYS : BIND_NEVER;
+    *ret_need = is_label ? BIND_ALWAYS : source && job->base->open ? BIND_IF_REFUSED : BIND_NEVER;
     st_source_close(source);
     return SLUICE_OK;
 }
 
 sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *err)
 {
-    bool adds_type = false;
+    bool adds_type = false, may_add_type = false, binds_first = false;
 
     *ret_need = BIND_NEVER;
     for (uint32_t i = 0; job->base && i < job->options.input_count; i++) {
@@ -85,10 +85,15 @@ sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *er
         if (!type)
             PF_TRY(need_of_label(job, bind_name_of(job, i), &need, err));
         adds_type |= !type && need == BIND_NEVER;
+        may_add_type |= need == BIND_IF_REFUSED;
+        binds_first |=
+            need == BIND_IF_NEEDED && st_has_generated_key(type) && (imp_evolves(job) || job->options.skip_bad_rows);
         *ret_need = need > *ret_need ? need : *ret_need;
     }
     if (*ret_need != BIND_NEVER && ((adds_type && *ret_need != BIND_ALWAYS) || !has_plain_inputs(job)))
         *ret_need = BIND_NEVER;
+    if (*ret_need == BIND_IF_NEEDED && may_add_type)
+        *ret_need = binds_first ? BIND_ALWAYS : BIND_IF_REFUSED;
     if (overwrites_label_sets(job))
         *ret_need = BIND_IF_NEEDED;
     return SLUICE_OK;

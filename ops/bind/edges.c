@@ -23,6 +23,7 @@ typedef struct edge_group {
     bind_entries stored;
     unsigned readings; /* of the unique value that have a group */
     bool has_value;    /* besides the endpoints */
+    uint64_t scanned;  /* from bind_keep_among */
     int64_t id;        /* that the row gives */
 } edge_group;
 
@@ -171,7 +172,7 @@ static sluice_status add_claim(const edge_group *group, bind_claim kind, uint32_
     bind_entry claim = group->sought;
 
     claim.kind = kind & 0xF;
-    claim.rule = group->has_value;
+    claim.rule = (group->has_value ? BIND_HAS_UNIQUE_VALUE : 0) | (group->scanned ? BIND_IS_LOOKALIKE : 0);
     claim.type = (uint16_t)type;
     claim.place = group->binder->row;
     claim.key = key;
@@ -188,7 +189,7 @@ static sluice_status keep_loader_values(bind_state *binder, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(find_group(&group, &(bind_matching){.identity = BIND_BY_LOADER}, (st_datum){0}, err));
     if (group.stored.count != 1)
-        return group.stored.count ? bind_keep_among(binder, group.stored, err) : SLUICE_OK;
+        return group.stored.count ? bind_keep_among(binder, group.stored, &group.scanned, err) : SLUICE_OK;
     PF_TRY(bind_stored_row(binder, group.stored.items, &row, err));
     return bind_keep_stored(binder, row, err);
 }
@@ -217,7 +218,7 @@ static sluice_status choose_table(const edge_group *group, uint64_t hash, uint32
 {
     bind_state *binder = group->binder;
     const bind_entry *first = group->stored.items, *end = first + group->stored.count;
-    const uint64_t question = st_mix(first->hash + st_mix((uint64_t)(binder->input - binder->inputs)));
+    const uint64_t question = st_mix(first->hash + binder->input->columns_hash);
     const bool is_known = pf_number_map_find(&binder->facts, question) != PF_NO_POSITION;
     bool is_divided = false;
 
@@ -237,22 +238,22 @@ static sluice_status choose_table(const edge_group *group, uint64_t hash, uint32
     return SLUICE_OK;
 }
 
-static sluice_status put_one_of_several(const edge_group *group, sluice_error *err)
+static sluice_status put_one_of_several(edge_group *group, sluice_error *err)
 {
     bind_state *binder = group->binder;
     uint64_t hash;
     uint32_t type;
 
-    PF_TRY(bind_keep_among(binder, group->stored, err));
+    PF_TRY(bind_keep_among(binder, group->stored, &group->scanned, err));
     PF_TRY(bind_hash_row(binder, &binder->base->types[group->stored.items->type], &hash, err));
     PF_TRY(choose_table(group, hash, &type, err));
     binder->element.type = find_stored_type(binder, type);
     binder->element.id = bind_new_edge_id(binder, binder->input, binder->row, group->has_value);
     PF_TRY(bind_put_row(binder, err));
-    return add_claim(group, BIND_CLAIMS_ONE_OF, type, hash, err);
+    return add_claim(group, BIND_CLAIMS_ONE_OF, type, group->scanned ? group->scanned : hash, err);
 }
 
-static sluice_status put_the_only(const edge_group *group, sluice_error *err)
+static sluice_status put_the_only(edge_group *group, sluice_error *err)
 {
     bind_state *binder = group->binder;
     const bind_entry *stored = group->stored.items;
@@ -268,6 +269,19 @@ static sluice_status put_the_only(const edge_group *group, sluice_error *err)
     return add_claim(group, BIND_CLAIMS_THE_ONLY, stored->type, hash, err);
 }
 
+/* A later row with the same group deletes nothing more, so one relationship stands for it. */
+static sluice_status put_deleted(const edge_group *group, sluice_error *err)
+{
+    bind_state *binder = group->binder;
+    const bool is_repeated = pf_number_map_find(&binder->task->deleted, group->sought.hash) != PF_NO_POSITION;
+
+    for (size_t i = 0; i < (is_repeated ? 1 : group->stored.count); i++) {
+        PF_TRY(take_stored(binder, &group->stored.items[i], err));
+        PF_TRY(bind_put_row(binder, err));
+    }
+    return group->stored.count > 1 ? pf_number_map_add(&binder->task->deleted, group->sought.hash, 0, err) : SLUICE_OK;
+}
+
 static sluice_status match_edge(bind_state *binder, sluice_error *err)
 {
     edge_group group = {.binder = binder};
@@ -281,11 +295,7 @@ static sluice_status match_edge(bind_state *binder, sluice_error *err)
     binder->task->summary.needed |= binder->input->matching.identity != BIND_BY_ID && binder->mode != CO_LOAD_OVERWRITE;
     if (binder->mode != CO_LOAD_DELETE)
         return (group.stored.count == 1 ? put_the_only : put_one_of_several)(&group, err);
-    for (size_t i = 0; i < group.stored.count; i++) {
-        PF_TRY(take_stored(binder, &group.stored.items[i], err));
-        PF_TRY(bind_put_row(binder, err));
-    }
-    return SLUICE_OK;
+    return put_deleted(&group, err);
 }
 
 static sluice_status take_edge(bind_state *binder, sluice_error *err)

@@ -18,14 +18,17 @@ static const char *word_of(bind_role end)
 
 /* ---- opening ---- */
 
+typedef struct rule_marks {
+    const bind_state *binder;
+    bool *rules;
+} rule_marks;
+
 static sluice_status mark_rule(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
 {
-    const bind_search *search = context;
+    const rule_marks *marks = context;
 
     (void)value, (void)found, (void)err;
-    for (bind_end *end = search->binder->input->ends; end < search->binder->input->ends + 2; end++)
-        if (end->source == search->among)
-            end->rules[bind_rule_number(search->binder, rule)] = true;
+    marks->rules[bind_rule_number(marks->binder, rule)] = true;
     return SLUICE_OK;
 }
 
@@ -53,7 +56,7 @@ sluice_status bind_open_end(bind_state *binder, bind_role role, sluice_error *er
     const st_node object = {ST_NODE_OBJECT, .first = &value, .count = 1};
     PF_TRY(PF_NEW(end->rules, binder->base->rule_count, err));
     return st_name_values(binder->base, &end->source->scope, property ? &object : &value, ST_NAME_TEXT, mark_rule,
-                          &(bind_search){binder, .among = end->source}, err);
+                          &(rule_marks){binder, end->rules}, err);
 }
 
 void bind_forget_searches(bind_state *binder)
@@ -223,13 +226,12 @@ static st_node node_of(const wk_cell *cell, const char *name)
         .name = name, .name_length = strlen(name)};
 }
 
-/* job->key gets what identifies the name. A search among all nodes probes every label, so all inputs share its result. */
+/* job->key gets what identifies the name and the nodes among which it is sought. */
 static sluice_status read_name(bind_state *binder, bind_role end, end_name *name, sluice_error *err)
 {
     const bind_input *input = binder->input;
     const st_source *among = input->ends[end].source;
-    const uint64_t tag =
-        among->type || among->alias || among->scope.count > 0 ? 2 * (uint64_t)(input - binder->inputs) + end + 1 : 0;
+    const uintptr_t tag = (uintptr_t)among;
     pf_buffer *key = &binder->job->key;
     st_node *object = &name->object;
     size_t starts[ST_KEY_MEMBERS_MAX];

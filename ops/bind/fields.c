@@ -31,6 +31,24 @@ sluice_status bind_is_provisional(bind_state *binder, const bind_input *input, c
     return pf_number_map_add(&binder->facts, question, *ret_is, err);
 }
 
+static sluice_status find_first_value(bind_state *binder, const st_type_def *type, const char *name,
+                                      st_first_value *ret_first, sluice_error *err)
+{
+    const st_source *source = binder->input->source;
+    const uint64_t question = st_mix(st_mix((uintptr_t)source + st_mix(type->table)) + pf_xxh64_of(name, strlen(name)));
+    const size_t known = pf_number_map_find(&binder->facts, question);
+
+    *ret_first = (st_first_value){.type = ST_KINDS};
+    if (known != PF_NO_POSITION)
+        *ret_first = (st_first_value){known & 1, known & 2, (st_type)(known >> 2)};
+    if (known != PF_NO_POSITION || !st_type_may_have_property(type, name, strlen(name)))
+        return SLUICE_OK;
+    PF_TRY(imp_check_in(binder->job, err));
+    PF_TRY(st_find_first_value(binder->snapshot, type, &source->scope, name, ret_first, err));
+    return pf_number_map_add(&binder->facts, question,
+                             (size_t)ret_first->type << 2 | ret_first->in_column << 1 | ret_first->found, err);
+}
+
 static sluice_status find_stored_type(bind_state *binder, bind_field *field, bool *ret_known, sluice_error *err)
 {
     const st_source *source = binder->input->source;
@@ -46,7 +64,7 @@ static sluice_status find_stored_type(bind_state *binder, bind_field *field, boo
         if (own && binder->base->open)
             PF_TRY(bind_is_provisional(binder, binder->input, type, at, &provisional, err));
         if (!own)
-            PF_TRY(st_find_first_value(binder->snapshot, type, &source->scope, field->name, &first, err));
+            PF_TRY(find_first_value(binder, type, field->name, &first, err));
         found = own ? !provisional : first.found;
         if (own ? found : first.in_column || first.type == ST_STRING)
             field->type = own ? type->properties[at].type : first.type;
@@ -186,7 +204,7 @@ static bool adds_properties(const bind_state *binder, const bind_input *input)
 }
 
 /* Only a CSV cell leaves its kind open. The values decide, wherever they lie, and not the type of a column. */
-static sluice_status find_usual_type(const bind_state *binder, bind_field *field, sluice_error *err)
+static sluice_status find_usual_type(bind_state *binder, bind_field *field, sluice_error *err)
 {
     const bind_input *input = binder->input;
     const st_source *source = input->source;
@@ -196,9 +214,7 @@ static sluice_status find_usual_type(const bind_state *binder, bind_field *field
     if (!field->loose || input->table->format != WK_FORMAT_CSV || wk_heading_type(&field->parts, &(st_type){0}))
         return SLUICE_OK;
     for (uint32_t i = 0; i < source->part_count && !first.found; i++)
-        if (st_type_may_have_property(source->parts[i].type, field->name, strlen(field->name)))
-            PF_TRY(
-                st_find_first_value(binder->snapshot, source->parts[i].type, &source->scope, field->name, &first, err));
+        PF_TRY(find_first_value(binder, source->parts[i].type, field->name, &first, err));
     if (!first.found)
         return SLUICE_OK;
     PF_TRY(bind_find_scanned(input, field, field->name, err));
@@ -309,6 +325,7 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
     input->from_scan = !input->source->type && !input->only &&
                        (imp_column_find(input->table, ST_PROPERTY_ID, 0) != IMP_NONE ||
                         imp_column_find(input->table, st_label_property(input->edge), 0) != IMP_NONE);
+    input->columns_hash = st_mix((uintptr_t)input->source);
     for (uint32_t i = 0; i < input->fields.count; i++) {
         bind_field *field = &input->fields.items[i];
         if (input->from_scan)
@@ -320,6 +337,10 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
             PF_TRY(open_property(binder, i, field, err));
         else if (field->role < BIND_PROPERTY && input->columns[field->role] == IMP_NONE)
             input->columns[field->role] = i;
+        if (field->role != BIND_PROPERTY)
+            continue;
+        field->name_hash = pf_xxh64_of(field->name, strlen(field->name));
+        input->columns_hash += pf_xxh64_of(field->heading, strlen(field->heading));
     }
     return input->edge && !input->from_scan && !input->only ? check_second_pair(binder, err) : SLUICE_OK;
 }

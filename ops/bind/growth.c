@@ -24,7 +24,7 @@ static sluice_status settle_column(bind_state *binder, const bind_input *input, 
     const st_schema *schema = binder->leader->schema;
     const st_type_def *type = st_schema_find_table(schema, table);
     const bind_field *field = &input->fields.items[wish->field];
-    const uint64_t column = st_mix(table) + pf_xxh64_of(field->name, strlen(field->name));
+    const uint64_t column = st_mix(table) + field->name_hash;
     st_offer offer = bind_describe_offer(field, type, st_type_find_property(type, field->name), wish->column);
     bool is_provisional = false;
 

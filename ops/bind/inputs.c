@@ -3,12 +3,38 @@
  */
 #include "ops/bind/leader.h"
 #include "ops/bind/verdicts.h"
+#include "store/format/mix.h"
 #include "store/labels/source_impl.h"
 #include "store/schema/nearest.h"
 #include "store/schema/pattern_ids.h"
 #include <ctype.h>
 
 /* ---- names ---- */
+
+/* A source reads stored rows to describe itself, so inputs share it. `use` tells the meanings of one name apart. */
+static uint64_t hash_name(const char *name, unsigned use)
+{
+    return st_mix(pf_xxh64_of(name, strlen(name)) + use);
+}
+
+static st_source *recall_source(const bind_state *binder, uint64_t hash)
+{
+    const size_t at = pf_number_map_find(&binder->source_numbers, hash);
+    return at == PF_NO_POSITION ? NULL : binder->sources.items[at];
+}
+
+/* It takes over the source, also on failure. */
+static sluice_status keep_source(bind_state *binder, uint64_t hash, st_source *source, sluice_error *err)
+{
+    const sluice_status status = PF_ARRAY_PUSH(&binder->sources, err, source);
+
+    if (status != SLUICE_OK)
+        st_source_close(source);
+    PF_TRY(status);
+    return pf_number_map_add(&binder->source_numbers, hash, binder->sources.count - 1, err);
+}
+
+enum { OF_NODES, OF_EDGES, OF_END_TYPE, OF_END_LABEL };
 
 /* Of labels that the graph does not have yet. */
 static sluice_status open_new_source(bind_state *binder, bind_input *input, sluice_error *err)
@@ -71,14 +97,18 @@ static sluice_status open_end(bind_state *binder, bind_input *input, bind_role e
     if (source->type && node && !st_has_generated_key(node) &&
         (binder->mode == CO_LOAD_INSERT || !st_has_generated_key(source->type)))
         return SLUICE_OK;
-    if (source->alias || (fixed && node))
-        return try_source(binder, source->alias ? source->ends[end]->name : node->name, ST_WANT_NODES,
-                          &input->ends[end].source, err);
-    if (space.length == 0)
-        return st_source_open_scope(binder->snapshot, &(st_scope){0}, &input->ends[end].source, err);
-    const char *label = imp_format(binder->job, "%.*s", (int)space.length, space.text);
-    return st_source_open_scope(binder->snapshot, &(st_scope){.count = 1, .labels = &label}, &input->ends[end].source,
-                                err);
+    const bool by_type = source->alias || (fixed && node);
+    const char *name = source->alias ? source->ends[end]->name
+                       : by_type     ? node->name
+                                 : imp_format(binder->job, "%.*s", (int)space.length, space.length ? space.text : "");
+    const uint64_t hash = hash_name(name, by_type ? OF_END_TYPE : OF_END_LABEL);
+    st_source **own = &input->ends[end].source;
+    if ((*own = recall_source(binder, hash)))
+        return SLUICE_OK;
+    PF_TRY(by_type ? try_source(binder, name, ST_WANT_NODES, own, err)
+                   : st_source_open_scope(binder->snapshot, &(st_scope){.count = name[0] != '\0', .labels = &name}, own,
+                                          err));
+    return keep_source(binder, hash, *own, err);
 }
 
 /* `:Email` with the columns from and to may well be nodes, and a bare name may be a misspelled one. */
@@ -103,12 +133,18 @@ static void report_new_name(bind_state *binder, const bind_input *input)
 
 static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)
 {
+    const uint64_t hash = hash_name(input->name, input->edge ? OF_EDGES : OF_NODES);
+
+    if ((input->source = recall_source(binder, hash)))
+        return SLUICE_OK;
     if (input->edge)
         PF_TRY(try_source(binder, input->name, ST_WANT_EDGES, &input->source, err));
     if (!input->source)
         PF_TRY(try_source(binder, input->name, ST_WANT_ANY, &input->source, err));
     *ret_is_new = !input->source;
-    return input->source ? SLUICE_OK : open_new_source(binder, input, err);
+    if (!input->source)
+        PF_TRY(open_new_source(binder, input, err));
+    return keep_source(binder, hash, input->source, err);
 }
 
 /* ---- constraints ---- */
@@ -291,12 +327,13 @@ void bind_close_inputs(bind_state *binder)
         free(input->rules.items);
         free(input->spread);
         st_labels_free(&input->labels);
-        st_source_close(input->source);
-        for (int end = 0; end < 2; end++) {
-            st_source_close(input->ends[end].source);
-            free(input->ends[end].rules);
-        }
+        free(input->ends[BIND_FROM].rules);
+        free(input->ends[BIND_TO].rules);
     }
+    for (size_t i = 0; i < binder->sources.count; i++)
+        st_source_close(binder->sources.items[i]);
+    free(binder->sources.items);
+    pf_number_map_free(&binder->source_numbers);
     free(binder->inputs);
     free(binder->pieces.items);
     free(binder->tasks.items);

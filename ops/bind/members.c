@@ -105,6 +105,27 @@ sluice_status bind_put_member(bind_state *binder, const bind_field *field, const
     return status;
 }
 
+sluice_status bind_check_member(bind_state *binder, uint32_t column, sluice_error *err)
+{
+    const bind_field *field = &binder->input->fields.items[column];
+    const wk_cell *cell = &binder->input->table->cells[column];
+    const bind_offered offer = {field->value.type, 0, field->value.datum, {cell->text, cell->length}};
+    bool is_valid = offer.value.bytes != NULL;
+    st_tree *tree = NULL;
+    wk_fault fault;
+
+    if (is_valid && offer.type == ST_JSON && !field->value.tagged) {
+        PF_TRY(st_tree_parse(offer.value.bytes, offer.value.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0},
+                             &(uint64_t){0}, err));
+        is_valid = can_be_member(&offer, st_tree_root(tree));
+        st_tree_free(tree);
+    }
+    if (is_valid)
+        return SLUICE_OK;
+    refuse_member(field, &offer, &fault);
+    return BIND_REFUSE(binder, fault.code, fault.hint, "%s", fault.text);
+}
+
 sluice_status bind_has_member(st_datum extra, const char *name, bool *ret_has, sluice_error *err)
 {
     st_extra given = {0};

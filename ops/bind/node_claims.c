@@ -6,12 +6,14 @@
  *
  * The task's file has the claims. Its result is the number of second choices, and the texts.
  */
+#include "ops/bind/bound_rows.h"
 #include "ops/bind/verdicts.h"
-#include "ops/bind/window.h"
 #include "store/arrow/bits.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
 #include "store/value/scalar.h"
+
+#define NAMES_MAX 0xFFFFFFu /* of a row */
 
 typedef struct bind_claimant {
     bind_search search;
@@ -66,17 +68,18 @@ sluice_status bind_repeat_refusal(bind_state *binder, st_datum text, sluice_erro
 
 static bind_node_name name_of(bind_entry entry, uint32_t rule, uint32_t choice)
 {
-    return (bind_node_name){entry.hash, entry.check, entry.kind, rule & BIND_NO_RULE, .choice = choice & 0x3FFF};
+    return (bind_node_name){entry.hash, (uint32_t)entry.check & 0x3FFFFFu, entry.kind, rule & BIND_NO_RULE,
+                            .choice = choice & 0xFFFF};
 }
 
 static sluice_status add_name(bind_claimant *own, bind_node_name name, sluice_error *err)
 {
-    for (bind_node_name *known = own->names.items; known < own->names.items + own->names.count; known++)
+    for (bind_node_name *known = own->names.items; !name.sought && known < own->names.items + own->names.count; known++)
         if (known->hash == name.hash && known->kind == name.kind && known->rule == name.rule) {
             known->given |= name.given;
             return SLUICE_OK;
         }
-    if (own->names.count == UINT16_MAX)
+    if (own->names.count == NAMES_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a row of a load by label has too many unique values");
     return PF_ARRAY_PUSH(&own->names, err, name);
 }
@@ -279,6 +282,31 @@ static sluice_status keep_declared_key(bind_state *binder, sluice_error *err)
                : SLUICE_OK;
 }
 
+/* A row that will be skipped must leave its labels to no later row. */
+static sluice_status check_values(bind_state *binder, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    const st_type_def *type = binder->element.type        ? binder->element.type
+                              : input->source->part_count ? input->source->parts->type
+                                                          : NULL;
+
+    PF_TRY(bind_read_values(binder, false, err));
+    for (uint32_t i = 0; i < input->fields.count; i++) {
+        const bind_field *field = &input->fields.items[i];
+        if (field->role != BIND_PROPERTY || !field->value.present)
+            continue;
+        PF_TRY(bind_check_kind(binder, i, err));
+        const int at = type ? st_type_find_property(type, field->name) : -1;
+        const st_typed text = {field->value.type, {input->table->cells[i].text, input->table->cells[i].length}};
+        bool is_provisional = false;
+        if (at < 0 || bind_fits_column(binder, input, field, binder->base, type, at, text))
+            continue;
+        PF_TRY(bind_is_provisional(binder, input, type, at, &is_provisional, err));
+        PF_TRY(is_provisional ? SLUICE_OK : bind_check_member(binder, i, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status make_claim(bind_state *binder, sluice_error *err)
 {
     bind_claimant *own = binder->task->claimant;
@@ -293,6 +321,8 @@ static sluice_status make_claim(bind_state *binder, sluice_error *err)
         PF_TRY(describe_stored(binder, err));
     else if (input->may_repeat)
         PF_TRY(keep_declared_key(binder, err));
+    if (binder->job->options.skip_bad_rows && binder->mode == CO_LOAD_UPSERT && (input->may_repeat || labels))
+        PF_TRY(check_values(binder, err));
     if (labels)
         PF_TRY(list_labels(binder, labels, err));
     if (input->may_repeat && input->table->json)
@@ -318,7 +348,7 @@ static sluice_status claim_row(bind_state *binder, sluice_error *err)
         claim->stored.refused = true;
         PF_TRY(bind_keep_refusal(binder, &own->texts, &claim->stored.text, err));
     }
-    claim->name_count = claim->stored.refused ? 0 : (uint16_t)own->names.count;
+    claim->name_count = claim->stored.refused ? 0 : own->names.count & NAMES_MAX;
     PF_TRY(bind_file_put(&binder->task->output, claim, sizeof *claim, err));
     return bind_file_put(&binder->task->output, own->names.items, claim->name_count * sizeof *own->names.items, err);
 }

@@ -7,7 +7,7 @@
  * The verdicts of the rows are one file. Another has the grown schema, the texts and the verdicts of the inputs.
  */
 #include "ops/bind/verdicts.h"
-#include "store/arrow/bits.h"
+
 #include "store/format/mix.h"
 
 #define LOOKAHEAD 12u /* claims whose cache misses overlap */
@@ -218,23 +218,11 @@ static sluice_status place_node(replay *all, uint32_t listed, bind_verdict *node
 
 /* ---- a node with several rows ---- */
 
-static bool is_absent(const replay *all, uint32_t absent, uint32_t field)
+static sluice_status find_discarded(const replay *all, const imp_key *row, uint32_t absent, uint32_t *ret_column,
+                                    sluice_error *err)
 {
-    return field == IMP_NONE || (absent && st_bit(bind_texts_get(&all->texts, absent).bytes, field));
-}
-
-/* A property that the earlier row has and the current one lacks, or NULL. */
-static const char *find_discarded(const replay *all, const imp_key *row, uint32_t absent)
-{
-    const bind_input *earlier = &all->binder->inputs[row->line];
-
-    for (uint32_t i = 0; i < earlier->fields.count; i++) {
-        const bind_field *field = &earlier->fields.items[i];
-        if (field->role == BIND_PROPERTY && !is_absent(all, (uint32_t)row->row_hash, i) &&
-            is_absent(all, absent, bind_find_field(all->binder->input, field->name)))
-            return field->name;
-    }
-    return NULL;
+    const st_datum bits[] = {bind_texts_get(&all->texts, (uint32_t)row->row_hash), bind_texts_get(&all->texts, absent)};
+    return bind_find_discarded(all->binder, &all->binder->inputs[row->line], bits, ret_column, err);
 }
 
 static sluice_status check_repeat(replay *all, const bind_verdict *node, uint32_t absent, sluice_error *err)
@@ -249,13 +237,17 @@ static sluice_status check_repeat(replay *all, const bind_verdict *node, uint32_
     const bind_input *earlier = binder->job->key_count == before ? &binder->inputs[previous.line] : NULL;
     const bool renames = earlier && strcmp(earlier->name, binder->input->name) != 0;
     const imp_key *other = renames ? &previous : earlier ? imp_key_lookup(binder->job, &former) : NULL;
-    const char *property = other ? find_discarded(all, other, absent) : NULL;
-    if (property)
+    uint32_t column = IMP_NONE;
+    if (other)
+        PF_TRY(find_discarded(all, other, absent, &column, err));
+    if (column != IMP_NONE)
         return BIND_REFUSE(binder, SLUICE_KEY_CONFLICT, "load the two inputs one after the other",
                            "%s names this node too, and this row would discard its column %s",
-                           binder->inputs[other->line].name, property);
-    if (earlier && !renames && earlier != binder->input && (property = find_discarded(all, &previous, absent)))
-        bind_warn_of_discarding(binder, earlier, property);
+                           binder->inputs[other->line].name, binder->inputs[other->line].fields.items[column].name);
+    if (earlier && !renames && earlier != binder->input)
+        PF_TRY(find_discarded(all, &previous, absent, &column, err));
+    if (column != IMP_NONE)
+        bind_warn_of_discarding(binder, earlier, column);
     last->line = (uint32_t)(binder->input - binder->inputs);
     last->row_hash = absent;
     if (!renames)

@@ -170,7 +170,7 @@ static sluice_status take_node(bind_state *binder, sluice_error *err)
     binder->exists = verdict->exists;
     PF_TRY((verdict->exists ? read_stored_node : make_new_node)(binder, verdict, err));
     PF_TRY(bind_put_row(binder, err));
-    return binder->rows[1] > 0 ? list_node(binder, verdict, err) : SLUICE_OK;
+    return binder->rows[1] > 0 && !binder->is_doomed ? list_node(binder, verdict, err) : SLUICE_OK;
 }
 
 static sluice_status bind_nodes(bind_state *binder, sluice_error *err)

@@ -9,6 +9,7 @@
  * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
  */
 #include "ops/bind/binder.h"
+#include "store/arrow/bits.h"
 #include "store/format/mix.h"
 #include "store/rules/rule_check.h"
 #include "store/schema/row_properties.h"
@@ -18,13 +19,14 @@
 /* Equal numbers get the same hash, whatever their types. */
 static sluice_status add_typed(bind_state *binder, uint32_t column, st_typed value, uint64_t *sum, sluice_error *err)
 {
+    const uint64_t name = binder->input->fields.items[column].name_hash;
     const st_datum datum = value.datum;
     int64_t integer;
     int32_t small;
     double real;
 
     if (value.type == ST_STRING) {
-        *sum += st_mix(pf_xxh64_of(datum.bytes, datum.length) + column);
+        *sum += st_mix(pf_xxh64_of(datum.bytes, datum.length) + name);
         return SLUICE_OK;
     }
     if (value.type == ST_INT32) {
@@ -40,7 +42,7 @@ static sluice_status add_typed(bind_state *binder, uint32_t column, st_typed val
         PF_TRY(st_canonical_datum(value.type, datum, &binder->bytes, err));
         integer = (int64_t)st_canonical_hash(st_bytes_of(&binder->bytes));
     }
-    *sum += st_mix(st_mix((uint64_t)integer) + column);
+    *sum += st_mix(st_mix((uint64_t)integer) + name);
     return SLUICE_OK;
 }
 
@@ -160,10 +162,10 @@ sluice_status bind_refuse_stored_duplicate(bind_state *binder, sluice_error *err
         const sluice_status status =
             binder->value.length ? bind_search_value(&search, rule, st_bytes_of(&binder->value), &(bool){0}, err)
                                  : SLUICE_OK;
+        const bool is_other = other.type && !(binder->element.type && bind_is_same(&other, &binder->element));
         pf_buffer_free(&other.key);
         PF_TRY(status);
-        const st_element own = binder->element.stored;
-        if (!other.type || (binder->exists && other.stored.reader == own.reader && other.stored.place == own.place))
+        if (!is_other)
             continue;
         binder->task->summary.needed = true;
         const sluice_status code = st_fail_duplicate(rule, st_bytes_of(&binder->value), &cause);
@@ -189,7 +191,7 @@ static uint64_t hash_element(const bind_state *binder)
 sluice_status bind_claim_value(bind_state *binder, const st_rule *rule, sluice_error *err)
 {
     binder->value.length = 0;
-    if (is_claimed(binder, rule))
+    if (!binder->is_doomed && is_claimed(binder, rule))
         PF_TRY(bind_read_unique(binder, rule, err));
     if (binder->value.length == 0)
         return SLUICE_OK;
@@ -228,9 +230,37 @@ static sluice_status reject_duplicates(bind_state *binder, bind_entries claims, 
     return SLUICE_OK;
 }
 
-void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, const char *property)
+static bool is_absent(st_datum absent, uint32_t column)
 {
-    bind_field *field = &earlier->fields.items[bind_find_field(earlier, property)];
+    return column == IMP_NONE || (absent.bytes && st_bit(absent.bytes, column));
+}
+
+sluice_status bind_find_discarded(bind_state *binder, const bind_input *earlier, const st_datum absent[2],
+                                  uint32_t *ret_column, sluice_error *err)
+{
+    uint64_t question = st_mix(st_mix((uintptr_t)earlier) + (uintptr_t)binder->input);
+
+    *ret_column = IMP_NONE;
+    if (earlier->columns_hash == binder->input->columns_hash && !absent[1].bytes)
+        return SLUICE_OK;
+    for (int i = 0; i < 2; i++)
+        question = st_mix(question + (absent[i].bytes ? pf_xxh64_of(absent[i].bytes, absent[i].length) : 0));
+    const size_t known = pf_number_map_find(&binder->facts, question);
+    if (known != PF_NO_POSITION) {
+        *ret_column = (uint32_t)known;
+        return SLUICE_OK;
+    }
+    for (uint32_t i = 0; *ret_column == IMP_NONE && i < earlier->fields.count; i++)
+        if (earlier->fields.items[i].role == BIND_PROPERTY && !is_absent(absent[0], i) &&
+            is_absent(absent[1], bind_find_field(binder->input, earlier->fields.items[i].name)))
+            *ret_column = i;
+    return pf_number_map_add(&binder->facts, question, *ret_column, err);
+}
+
+void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, uint32_t column)
+{
+    bind_field *field = &earlier->fields.items[column];
+    const char *property = field->name;
 
     if (field->is_discarded)
         return;
@@ -247,10 +277,10 @@ static sluice_status join_repeats(bind_state *binder, bind_entries claims, sluic
     for (const bind_entry *claim = claims.items + 1; claim < claims.items + claims.count; claim++) {
         const bind_input *earlier = input_of(binder, claim - 1);
         binder->input = input_of(binder, claim);
-        for (const bind_field *field = earlier->fields.items;
-             earlier != binder->input && field < earlier->fields.items + earlier->fields.count; field++)
-            if (field->role == BIND_PROPERTY && bind_find_field(binder->input, field->name) == IMP_NONE)
-                bind_warn_of_discarding(binder, earlier, field->name);
+        uint32_t column = IMP_NONE;
+        PF_TRY(bind_find_discarded(binder, earlier, (st_datum[2]){0}, &column, err));
+        if (column != IMP_NONE)
+            bind_warn_of_discarding(binder, earlier, column);
         if (claim->key != claims.items->key)
             PF_TRY(add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = claims.items->key}, err));
     }
@@ -289,20 +319,29 @@ static sluice_status settle_row(bind_state *binder, const bind_entry *claim, con
     if (binder->limits_shares)
         PF_TRY(bind_count_remaining(binder, stored ? 1 : -1, err));
     if (stored)
-        return add_correction(binder, claim, BIND_FIX_STORED_ID, *stored, err);
-    const uint64_t id = bind_new_edge_id(binder, binder->input, claim->place, claim->rule != 0);
+        return add_correction(
+            binder, claim, claim->rule & BIND_IS_LOOKALIKE ? BIND_FIX_STORED_VALUES : BIND_FIX_STORED_ID, *stored, err);
+    const uint64_t id = bind_new_edge_id(binder, binder->input, claim->place, claim->rule & BIND_HAS_UNIQUE_VALUE);
     return add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = id}, err);
 }
 
-/* For the rows of the current input, whose columns decide which values count. */
-static sluice_status pair_rows(bind_state *binder, pairing *all, sluice_error *err)
+/* For rows with the columns of the current input, which decide which values count. */
+static sluice_status pair_rows(bind_state *binder, bind_entries claims, bool of_lookalikes, pairing *all,
+                               sluice_error *err)
 {
     candidate *stored = all->stored.items, *end = stored + all->stored.count, *left = stored;
+
+    all->rows.count = 0;
+    for (const bind_entry *claim = claims.items; claim < claims.items + claims.count; claim++)
+        if (((claim->rule & BIND_IS_LOOKALIKE) != 0) == of_lookalikes)
+            PF_TRY(PF_ARRAY_PUSH(&all->rows, err, (candidate){claim->key + claim->type, claim}));
+    if (all->rows.count == 0)
+        return SLUICE_OK;
 
     for (candidate *each = stored; each < end; each++) {
         st_element row;
         PF_TRY(bind_stored_row(binder, each->entry, &row, err));
-        PF_TRY(bind_hash_stored(binder, row, &each->hash, err));
+        PF_TRY((of_lookalikes ? bind_hash_scanned : bind_hash_stored)(binder, row, &each->hash, err));
         each->hash += each->entry->type;
     }
     PF_ARRAY_SORT(&all->stored, compare_candidates);
@@ -328,9 +367,11 @@ static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pai
         PF_TRY(PF_ARRAY_PUSH(&all->stored, err, (candidate){0, &group.items[i]}));
     for (const bind_entry *claim = claims.items, *end = claim + claims.count; claim < end;) {
         binder->input = input_of(binder, claim);
-        for (all->rows.count = 0; claim < end && input_of(binder, claim) == binder->input; claim++)
-            PF_TRY(PF_ARRAY_PUSH(&all->rows, err, (candidate){claim->key + claim->type, claim}));
-        PF_TRY(pair_rows(binder, all, err));
+        bind_entries alike = {claim, 0};
+        for (; claim < end && input_of(binder, claim)->columns_hash == binder->input->columns_hash; claim++)
+            alike.count++;
+        PF_TRY(pair_rows(binder, alike, false, all, err));
+        PF_TRY(pair_rows(binder, alike, true, all, err));
     }
     return imp_check_in(binder->job, err);
 }

@@ -119,7 +119,7 @@ static sluice_status add_empty_routes(route_list *all, uint32_t number, sluice_e
     const open_route *first = find_route(all, number, 0);
     const bool is_empty = !first || !first->route.table;
 
-    for (uint32_t i = 0; i < source->part_count && (bind_replaces(all->binder) || (is_empty && i == 0)); i++)
+    for (uint32_t i = 0; i < source->part_count && (bind_replaces(all->binder) || (is_empty && first && i == 0)); i++)
         if (is_empty || pf_number_map_find(&all->tables, source->parts[i].type->table) == PF_NO_POSITION)
             PF_TRY(get_route(all, number, source->parts[i].type->table, &(open_route *){0}, err));
     return SLUICE_OK;

@@ -161,7 +161,7 @@ sluice_status bind_find_key(bind_state *binder, const st_type_def *type, st_datu
 
 /* ---- candidates ---- */
 
-static bool is_same(const bind_element *a, const bind_element *b)
+bool bind_is_same(const bind_element *a, const bind_element *b)
 {
     return a->type->table == b->type->table &&
            (bind_has_id(a->type) ? a->id == b->id : st_canonical_equal(st_bytes_of(&a->key), st_bytes_of(&b->key)));
@@ -172,7 +172,7 @@ static void take_candidate(bind_search *search)
     bind_element *candidate = &search->binder->candidate;
     const bind_element other = *search->result;
 
-    search->ambiguous |= other.type && !is_same(&other, candidate);
+    search->ambiguous |= other.type && !bind_is_same(&other, candidate);
     if (other.type)
         return;
     *search->result = *candidate;

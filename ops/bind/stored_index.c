@@ -337,8 +337,8 @@ static sluice_status plan_nodes(bind_state *binder, bool *types, sluice_error *e
     return SLUICE_OK;
 }
 
-static sluice_status add_matching(bind_state *binder, pf_number_map *numbers, const st_type_def *type,
-                                  bind_matching matching, sluice_error *err)
+static sluice_status get_listed(bind_state *binder, pf_number_map *numbers, const st_type_def *type,
+                                bind_listed **ret_listed, sluice_error *err)
 {
     size_t at = pf_number_map_find(numbers, type->table);
 
@@ -346,7 +346,35 @@ static sluice_status add_matching(bind_state *binder, pf_number_map *numbers, co
         PF_TRY(pf_number_map_add(numbers, type->table, at = binder->listed.count, err));
         PF_TRY(PF_ARRAY_PUSH(&binder->listed, err, (bind_listed){.type = type}));
     }
-    bind_listed *listed = &binder->listed.items[at];
+    *ret_listed = &binder->listed.items[at];
+    return SLUICE_OK;
+}
+
+/* A skipping load probes for the unique values of its relationships. */
+static sluice_status plan_edge_rules(bind_state *binder, pf_number_map *numbers, sluice_error *err)
+{
+    const st_schema *base = binder->base;
+
+    PF_TRY(PF_NEW(binder->sought_rules, base->rule_count, err));
+    memcpy(binder->sought_rules, binder->indexed_rules, base->rule_count * sizeof *binder->sought_rules);
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        for (size_t i = 0; input->edge && binder->job->options.skip_bad_rows && i < input->rules.count; i++) {
+            const st_rule *rule = input->rules.items[i];
+            bool *is_sought = &binder->sought_rules[bind_rule_number(binder, rule)];
+            for (uint32_t t = 0; !*is_sought && (t = st_rule_next_type(binder->snapshot, rule, t)) < base->type_count;
+                 t++)
+                PF_TRY(get_listed(binder, numbers, &base->types[t], &(bind_listed *){0}, err));
+            *is_sought = true;
+        }
+    return SLUICE_OK;
+}
+
+static sluice_status add_matching(bind_state *binder, pf_number_map *numbers, const st_type_def *type,
+                                  bind_matching matching, sluice_error *err)
+{
+    bind_listed *listed;
+
+    PF_TRY(get_listed(binder, numbers, type, &listed, err));
     for (const bind_matching *known = listed->matchings.items;
          known < listed->matchings.items + listed->matchings.count; known++)
         if (known->identity == matching.identity && known->rule == matching.rule && known->table == matching.table)
@@ -377,7 +405,7 @@ static sluice_status divide_slices(bind_state *binder, sluice_error *err)
         const bind_listed *listed = &binder->listed.items[i];
         bind_slice *last = binder->slices.count ? &binder->slices.items[binder->slices.count - 1] : NULL;
         uint64_t rows = 0;
-        if (!listed->type->edge && !binder->uses_index)
+        if (listed->type->edge ? listed->matchings.count == 0 : !binder->uses_index)
             continue;
         PF_TRY(st_snapshot_count(binder->snapshot, listed->type, &rows, err));
         edges += rows * listed->matchings.count;
@@ -407,6 +435,7 @@ sluice_status bind_plan_indexes(bind_state *binder, sluice_error *err)
     PF_TRY(PF_NEW(types, binder->base->type_count, err));
     PF_GOTO(status, done, plan_nodes(binder, types, err));
     PF_GOTO(status, done, plan_edges(binder, &numbers, err));
+    PF_GOTO(status, done, plan_edge_rules(binder, &numbers, err));
     status = divide_slices(binder, err);
 done:
     pf_number_map_free(&numbers);

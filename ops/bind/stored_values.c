@@ -159,7 +159,7 @@ static sluice_status hash_value(bind_state *binder, uint32_t column, st_typed va
 {
     const st_type type = scanned_type(&binder->input->fields.items[column]);
 
-    PF_TRY(bind_set_text(&binder->text, &column, sizeof column, err));
+    PF_TRY(bind_set_text(&binder->text, &binder->input->fields.items[column].name_hash, sizeof(uint64_t), err));
     PF_TRY(st_family_cast(&binder->scratch, value, type, &value.datum, err));
     PF_TRY(member && type == ST_JSON ? st_member_json(member, &binder->text, err)
                                      : st_datum_json(type, value.datum, &binder->text, err));
@@ -211,6 +211,12 @@ sluice_status bind_keep_stored(bind_state *binder, st_element element, sluice_er
     return visit_values(binder, element, NULL, NULL, err);
 }
 
+sluice_status bind_hash_scanned(bind_state *binder, st_element element, uint64_t *ret_hash, sluice_error *err)
+{
+    *ret_hash = 0;
+    return visit_values(binder, element, NULL, ret_hash, err);
+}
+
 /* ---- lookalikes ---- */
 
 typedef struct lookalikes {
@@ -218,6 +224,7 @@ typedef struct lookalikes {
     const bind_entries *group; /* NULL: all elements of the input's name */
     uint64_t tag;              /* of the group and the columns */
     const st_rule *rule;       /* names the columns; NULL: all */
+    uint64_t hash;             /* of the row */
     uint64_t count;            /* the result, */
     st_element next;           /* and one of them, in turn */
 } lookalikes;
@@ -228,8 +235,8 @@ enum { IS_INDEXED, TURN, FIRST };
 static imp_key key_of(const lookalikes *all, uint64_t hash, uint64_t number)
 {
     const bind_state *binder = all->binder;
-    const uint64_t words[] = {all->tag, (uint64_t)(binder->input - binder->inputs), hash, number,
-                              number == TURN ? (uint64_t)binder->task->serial : 0};
+    const uint64_t words[] = {all->tag, all->rule ? (uintptr_t)binder->input->source : binder->input->columns_hash,
+                              hash, number, number == TURN ? (uint64_t)binder->task->serial : 0};
     const bind_entry entry = bind_entry_of(words, sizeof words);
 
     return (imp_key){entry.hash, entry.check, .set = LOOKALIKES};
@@ -313,6 +320,7 @@ static sluice_status find_lookalikes(lookalikes *all, sluice_error *err)
     }
     const imp_key first = key_of(all, hash, FIRST);
     const imp_key *entry = imp_key_lookup(binder->job, &first);
+    all->hash = hash;
     all->count = entry ? entry->line : 0;
     all->next = (st_element){0};
     if (all->count == 0)
@@ -326,20 +334,22 @@ static sluice_status find_lookalikes(lookalikes *all, sluice_error *err)
 }
 
 /* An edited row has no lookalike in all columns. A value that only one element has then says most. */
-sluice_status bind_keep_among(bind_state *binder, bind_entries group, sluice_error *err)
+sluice_status bind_keep_among(bind_state *binder, bind_entries group, uint64_t *ret_hash, sluice_error *err)
 {
     const bind_input *input = binder->input;
     lookalikes all = {binder, &group, .tag = group.items->hash};
 
+    *ret_hash = 0;
     if (!bind_keeps_stored(binder, input) || !is_doubtful(input))
         return SLUICE_OK;
     PF_TRY(find_lookalikes(&all, err));
+    *ret_hash = all.count > 0 ? all.hash : 0;
     PF_TRY(bind_keep_stored(binder, all.next, err));
     for (unsigned round = 0; round < 2 && all.count == 0; round++)
         for (uint32_t i = 0; i < input->fields.count; i++) {
             const bind_field *field = &input->fields.items[i];
             const st_rule column = {.count = 1, .properties = &field->name};
-            lookalikes some = {binder, &group, all.tag + 1 + i, .rule = &column};
+            lookalikes some = {binder, &group, all.tag + field->name_hash, .rule = &column};
             if (is_compared(field, NULL) && !field->value.kept && imp_has_value(input->table, i))
                 PF_TRY(find_lookalikes(&some, err));
             if (round == 1 || some.count == 1)

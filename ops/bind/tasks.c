@@ -109,6 +109,7 @@ sluice_status bind_task_run(load_job *job, co_task *task, uint32_t number, bind_
     pf_buffer_free(&own.notes);
     pf_buffer_free(&own.result);
     free(own.remaining);
+    pf_number_map_free(&own.deleted);
     return status;
 }
 

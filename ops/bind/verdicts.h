@@ -26,7 +26,7 @@ typedef struct bind_node_claim { /* its names follow. Texts are numbered among t
     uint32_t labels;             /* those that the row lists, together with the input's; 0: it lists none */
     uint32_t key;                /* the declared key that a new node would have, if another input may need it; else 0 */
     uint32_t absent;             /* a bit for each field that the row has no member for; 0: there are none */
-    uint16_t name_count;
+    uint32_t name_count : 24;
     bool
         is_second_choice : 1; /* it was found by a later unique value, which counts only if no other row names that node */
     bool has_id : 1;          /* the row gives `stored.key` as its `_id` */
@@ -35,7 +35,7 @@ typedef struct bind_node_claim { /* its names follow. Texts are numbered among t
 
 typedef struct bind_node_name { /* the hash of an `_id` or a unique value */
     uint64_t hash;
-    uint64_t check : 24, kind : 4, rule : 20, choice : 14;
+    uint64_t check : 22, kind : 4, rule : 20, choice : 16;
     uint64_t sought : 1; /* an earlier row that gave it is this node */
     uint64_t given : 1;
 } bind_node_name;

@@ -30,7 +30,7 @@ static sluice_status take_row(const window *own, const bind_held_row *held, slui
     binder->element.type = NULL;
     binder->element.stored.reader = NULL;
     binder->labels = (st_datum){0};
-    binder->exists = binder->gives_id = binder->fault.present = false;
+    binder->exists = binder->is_doomed = binder->gives_id = binder->fault.present = false;
     binder->group = 0;
     PF_TRY(own->walk.each(binder, err));
     binder->row++;

@@ -424,6 +424,12 @@ static sluice_status bind_and_load(imp_job *job, bind_need need, load_fn *by_typ
                                    sluice_error *err)
 {
     PF_TRY(open_tables(job, err));
+    if (need == BIND_IF_REFUSED) {
+        const sluice_status status = by_type(job, result, err);
+        if (!blames_input(status))
+            return status;
+        forget_failure(job, result, err);
+    }
     PF_TRY(bind_load(job, need, result, err));
     if (!result->declined)
         return SLUICE_OK;

@@ -1,0 +1,132 @@
+"""The binder of a load by label gives one result, however its work is divided and whichever process dies."""
+
+import json
+import os
+import shutil
+import signal
+
+from support.program import ProgramTest, main
+
+TINY_TASKS = {"SLUICE_TEST_CHUNK": "16", "SLUICE_TEST_BULK": "1", "SLUICE_CHECK_READS": "1"}
+DIVISIONS = ({}, TINY_TASKS)
+
+
+class Binding(ProgramTest):
+    def setUp(self):
+        super().setUp()
+        self.done("init", "G", "--open")
+        self.ask("CREATE CONSTRAINT FOR (a:A) REQUIRE a.k IS UNIQUE")
+        self.ask("CREATE (:A {k: 1, v: 1})-[:R {e: 1}]->(:A {k: 2, v: 2})")
+
+    def ask(self, statement, graph="G"):
+        return self.done("query", graph, statement, "--format", "csv").out.split()[1:]
+
+    def nodes(self, graph="G"):
+        return self.ask("MATCH (a) RETURN a.k, a.v, size(labels(a)) ORDER BY a.k", graph)
+
+    def edges(self, graph="G"):
+        return self.ask("MATCH (a)-[r]->(b) RETURN a.k, b.k, r.e, r.f ORDER BY a.k, b.k, r.e, r.f", graph)
+
+    def copies(self):
+        """A fresh copy of the graph for each division of the work."""
+        for number, division in enumerate(DIVISIONS):
+            shutil.copytree(self.path("G"), self.path(f"G{number}"))
+            yield f"G{number}", division
+
+    def test_a_worker_or_the_leader_may_die_after_any_task(self):
+        self.ask("MATCH (a:A {k: 1}), (b:A {k: 2}) CREATE (a)-[:R {e: 2, f: 'flag'}]->(b)")
+        self.write("a.csv", "k,v\n1,10\n3,x\n2,2\n")
+        self.write("r.csv", "from,to,e\n3,1,5\n1,2,2\n1,2,9\n")
+        words = [":A=a.csv", ":R=r.csv", "--mode", "sync", "--keep", "f", "--workers", "2"]
+        trace = {"SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))}
+        self.done("load", "G", *words, "--dry-run", env={**TINY_TASKS, **trace})
+        tasks = self.read("trace").count("load.after_task_result")
+        self.assertGreater(tasks, 20)
+        points = [f"load.after_task_result=kill@{number}" for number in range(1, tasks, 2)]
+        for point in (*points, "load.after_binding=kill", "load.after_edits=kill"):
+            with self.subTest(point):
+                shutil.rmtree(self.path("C"), ignore_errors=True)
+                shutil.copytree(self.path("G"), self.path("C"))
+                self.write("trace", "")
+                self.done("load", "C", *words, env={**TINY_TASKS, **trace, "SLUICE_FAILPOINT": point})
+                self.assertIn(" kill", self.read("trace"))
+                self.assertEqual(self.nodes("C"), ["1,10,1", "2,2,1", "3,x,1"])
+                self.assertEqual(self.edges("C"), ["1,2,2,flag", "1,2,9,", "3,1,5,"])
+
+    def test_an_endpoint_has_the_same_readings_with_and_without_an_index(self):
+        self.ask("CREATE (:A {k: '3'}), (:A {k: true}), (:A {k: 'true story'}), (:A {k: 4.5}), (:A {k: '007'})")
+        self.ask("CREATE (:A {k: 5}), (:A {k: '5'}), (:A {k: date('2020-01-02')}), (:A {k: '9abc-1'})")
+        found = ["2", "2.0", "3", "true", "true story", "4.50", "007", "2020-01-02", "9abc-1", "new"]
+        self.write("a.csv", "k\nnew\n")
+        self.write("r.csv", "from,to,e\n" + "".join(f"1,{to},{e}\n" for e, to in enumerate([*found, "5", "6", "02"])))
+        outcomes = []
+        for graph, division in self.copies():
+            self.done("load", graph, ":A=a.csv", ":S=r.csv", "--on-error", "skip", "--rejects", "bad", env=division)
+            rejects = [(row["line"], row["message"]) for row in map(json.loads, self.read("bad").splitlines())]
+            outcomes.append((self.ask("MATCH ()-[s:S]->(b) RETURN s.e, b.k ORDER BY s.e", graph), rejects))
+        self.assertEqual(outcomes[0], outcomes[1])
+        self.assertEqual([line for line, _ in outcomes[0][1]][:2], [12, 13])
+        self.assertIn("matches several nodes", outcomes[0][1][0][1])
+
+    def test_plain_numbers_are_read_like_any_other(self):
+        texts = ["0", "-12", "0.1", "-0.5", "2.50", "999999999999999", "1234567.1234567", "1234567890123456", "0.3e1"]
+        self.write("n.csv", "i,x\n" + "".join(f"{i},{text}\n" for i, text in enumerate(texts)))
+        self.write("n.jsonl", "".join(f'{{"i": {i}, "x": {text}}}\n' for i, text in enumerate(texts)))
+        self.done("load", "G", ":C=n.csv", ":J=n.jsonl")
+        for label in "CJ":
+            rows = self.done("query", "G", f"MATCH (n:{label}) RETURN n.x AS x ORDER BY n.i", "--format", "jsonl").lines
+            self.assertEqual(repr([row["x"] for row in rows]), repr([json.loads(text) for text in texts]))
+
+    def test_parallel_relationships_that_a_scan_writes_alike_keep_their_values(self):
+        zones = "datetime('2020-01-01T01:00+01:00'), datetime('2020-01-01T00:00Z'), 10, 10.0"
+        self.ask(f"MATCH (a:A {{k: 1}}) UNWIND range(0, 3) AS f CREATE (a)-[:T {{e: [{zones}][f], f: f}}]->(a)")
+        self.write("t.csv", self.done("scan", "G", "[:T]", "--columns", "from,to,e", "--format", "csv").out)
+        for graph, division in self.copies():
+            result = self.done("load", graph, "[:T]=t.csv", "--mode", "sync", "--keep", "f", "--json", env=division)
+            self.assertIsNone(result.document["commit"])
+
+    def test_rows_that_delete_the_same_relationships_do_not_multiply(self):
+        self.write("r.csv", "from,to\n" + "1,2\n" * 3000)
+        self.done("load", "G", ":R=r.csv")
+        trace = {"SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))}
+        result = self.done("load", "G", ":R=r.csv", "--mode", "delete", "--json", env=trace)
+        self.assertEqual((result.document["deleted"], self.edges()), (3001, []))
+        self.assertLess(self.read("trace").count("volume.write"), 100)  # 9 million bound rows would take more
+
+    def test_a_skipped_row_stands_in_the_way_of_no_other(self):
+        self.ask("CREATE (:A:X {k: 9})")
+        self.write("a.jsonl", '{"k": 5, "v": {"a": 1}}\n{"k": 5, "v": 2}\n')
+        self.write("r.jsonl", '{"from": 5, "to": 1}\n')
+        self.write("x.jsonl", '{"k": 1, "v": {"a": 1}}\n')
+        self.write("b.jsonl", '{"k": 1, "v": 7}\n')
+        for graph, division in self.copies():
+            self.done("load", graph, ":A=a.jsonl", ":R=r.jsonl", "--on-error", "skip", env=division)
+            self.done("load", graph, ":A:X=x.jsonl", ":A=b.jsonl", "--mode", "upsert", "--on-error", "skip", env=division)
+            self.assertEqual(self.nodes(graph), ["1,7,1", "2,2,1", "5,2,1", "9,,2"])
+            self.assertEqual(self.edges(graph), ["1,2,1,", "5,1,,"])
+
+    def test_an_input_may_have_no_row_or_only_bad_ones(self):
+        self.write("a.csv", "k\n9\n")
+        for rows in ("", "7,8\n"):
+            self.write("r.csv", "from,to\n" + rows)
+            self.done("load", "G", ":R=r.csv", ":A=a.csv", "--mode", "upsert", "--on-error", "skip", env=TINY_TASKS)
+        self.assertEqual((len(self.nodes()), self.edges()), (3, ["1,2,1,"]))
+
+    def test_a_relationship_is_skipped_if_another_commit_takes_its_unique_value(self):
+        self.ask("CREATE CONSTRAINT FOR ()-[r:R]-() REQUIRE r.e IS UNIQUE")
+        self.ask("MATCH (a:A {k: 1}) CREATE (a)-[:R {e: 2}]->(:Z)")
+        words = ["load", "G", ":R=" + self.write("r.csv", "from,to,e\n2,1,5\n2,2,6\n"), "--on-error", "skip", "--json"]
+        process = self.start(*words, env={"SLUICE_FAILPOINT": "load.after_edits=stop@1"})
+        stopped = self.stopped_process(process)
+        self.assertEqual(self.finish(self.start("query", "G", "MATCH (z:Z) CREATE (z)-[:R {e: 5}]->(z)")).code, 0)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).document["rejected"], 1)
+        self.assertIn("2,2,6,", self.edges())
+
+    def test_an_import_means_the_label_if_no_type_of_that_name_takes_the_rows(self):
+        self.done("import", "G", "R=" + self.write("r.csv", "from,to,e\n2,1,5\n"))
+        self.done("load", "G", "R=" + self.write("r.csv", "from,to,f\n2,2,6\n"), "--evolve")
+        self.assertEqual(self.edges(), ["1,2,1,", "2,1,5,", "2,2,,6"])
+
+
+main()
