@@ -85,7 +85,6 @@ sluice_status mut_bind(mut_job *job, mut_text *text, mut_bound *bound, sluice_er
         st_source_close(binder.names.items[i]->source);
     free(binder.names.items);
     pf_number_map_free(&binder.name_map);
-    pf_number_map_free(&binder.settled);
     pf_buffer_free(&binder.packing);
     mut_known_free(&binder.known);
     return status;

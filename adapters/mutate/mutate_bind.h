@@ -94,7 +94,6 @@ typedef struct mut_binder {
     mut_name type_name;         /* of the record at hand, if it names a type */
     PF_ARRAY(mut_name *) names; /* all others */
     pf_number_map name_map;     /* by the hash of the text */
-    pf_number_map settled;      /* the ids of columns that are known to have a value */
     mut_known known;
 } mut_binder;
 
@@ -233,7 +232,7 @@ sluice_status mut_value_require(mut_job *job, st_type type, const char *column, 
 bool mut_is_property_value(const st_node *json);
 /* Describes a member of "set", "if" or "equals", and decides where it belongs. */
 st_fit mut_fit(const st_schema *schema, const st_type_def *type, st_writer writer, const st_node *member,
-               bool is_settled, st_offer *ret_offer);
+               st_offer *ret_offer);
 
 /* ---- mutate_json.c ---- */
 

@@ -94,24 +94,6 @@ static st_type_match match_column(const st_property *column, const st_node *json
     return changes_kind(column->type, json) ? ST_MATCH_CONVERTED : ST_MATCH_EXACT;
 }
 
-/* The type that a statement would give a column for this value. */
-static bool find_column_type(const st_node *json, st_type *ret_type)
-{
-    static const st_type types[] = {ST_BOOL, ST_INT64, ST_FLOAT64, ST_STRING, ST_BYTES, ST_DATE, ST_TIMESTAMP};
-    const bool is_list = json->kind == ST_NODE_ARRAY;
-    const st_node *first = is_list ? json->first : json;
-    while (is_list && first && first->kind == ST_NODE_NULL)
-        first = first->next;
-    for (size_t i = 0; first && first->kind != ST_NODE_NULL && i < sizeof types / sizeof *types; i++) {
-        if (types[i] == ST_INT64 && first->kind == ST_NODE_OBJECT) /* no tag stands for an integer */
-            continue;
-        *ret_type = is_list ? ST_LIST_OF(types[i]) : types[i];
-        if (!changes_kind(*ret_type, json) && can_hold(*ret_type, json))
-            return true;
-    }
-    return false;
-}
-
 static bool is_simple(const st_node *json)
 {
     return json->kind != ST_NODE_ARRAY &&
@@ -128,12 +110,12 @@ bool mut_is_property_value(const st_node *json)
 }
 
 st_fit mut_fit(const st_schema *schema, const st_type_def *type, st_writer writer, const st_node *member,
-               bool is_settled, st_offer *ret_offer)
+               st_offer *ret_offer)
 {
     const st_policy *policy = &st_policies[writer];
     const int property = st_type_find_property(type, member->name);
-    PF_ASSERT(!policy->spills_declared);
-    *ret_offer = (st_offer){member->name, member->name_length, property, .is_settled = is_settled};
+    PF_ASSERT(!policy->spills_declared && !policy->adds_columns && policy->retypes == ST_RETYPES_NONE);
+    *ret_offer = (st_offer){member->name, member->name_length, property};
     if (property < 0 && mut_gives_all_spilled(member))
         return (st_fit){.kind = ST_FIT_EXTRA};
     if ((member->name[0] == '_' && st_hidden_find(member->name)) || !mut_is_property_value(member) ||
@@ -141,7 +123,5 @@ st_fit mut_fit(const st_schema *schema, const st_type_def *type, st_writer write
         return (st_fit){.kind = property >= 0 ? ST_FIT_COLUMN : ST_FIT_NO_PROPERTY};
     if (property >= 0)
         ret_offer->match = match_column(&type->properties[property], member);
-    if (!is_settled && policy->adds_columns && (property < 0 || ret_offer->match == ST_MATCH_NONE))
-        ret_offer->has_type = find_column_type(member, &ret_offer->type);
     return st_fit_decide(policy, schema, type, ret_offer);
 }

@@ -141,11 +141,10 @@ static sluice_status pool_value(mut_job *job, const mut_type *type, const st_nod
 
 /* ---- values outside their column ---- */
 
-/* The schema has grown already, so every column keeps its type, and a name that has none gets none. */
 static bool belongs_in_extra(const mut_job *job, const st_type_def *type, const st_node *member)
 {
     return job->schema->open &&
-           mut_fit(job->schema, type, binding_of(job)->writer, member, true, &(st_offer){0}).kind == ST_FIT_EXTRA;
+           mut_fit(job->schema, type, binding_of(job)->writer, member, &(st_offer){0}).kind == ST_FIT_EXTRA;
 }
 
 /* A null removes a spilled value, so it needs no room. */

@@ -70,7 +70,7 @@ static sluice_status define_name(const mut_binder *binder, mut_name *name, bool 
     PF_TRY(find_source(binder->job->schema, name, &name->source, err));
     if (name->source) {
         const bool is_label = name->text[0] == ':' || (name->scope.edges && !name->source->alias);
-        name->writer = is_label ? ST_MUTATION_BY_LABEL : ST_MUTATION_BY_ALIAS;
+        name->writer = is_label ? ST_MUTATION_BY_LABEL : ST_MUTATION_BY_TYPE;
         return keep_labels(binder, &name->source->scope, &name->scope, err);
     }
     if (!creates && binder->bound->grown)
@@ -193,76 +193,11 @@ sluice_status mut_relabel(mut_binder *binder, mut_draft *draft, const st_labels 
 
 /* ---- growth for values ---- */
 
-static sluice_status end_scan(void *is_found, st_element row, st_datum value, sluice_error *err)
-{
-    (void)row, (void)value, (void)err;
-    *(bool *)is_found = true;
-    return SLUICE_CANCELLED;
-}
-
-static sluice_status is_set_in_base(const mut_job *job, const st_type_def *type, const char *property, bool *ret_is,
-                                    sluice_error *err)
-{
-    const st_rule rule = {
-        .kind = ST_RULE_UNIQUE, .scope = {type->edge, .type = type->name}, .properties = &property, .count = 1};
-    st_table_reader *reader = NULL;
-    *ret_is = false;
-    PF_TRY(st_table_reader_get(job->write->base, type->table, &reader, err));
-    const sluice_status status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, end_scan, ret_is, err);
-    return *ret_is ? SLUICE_OK : status;
-}
-
-static sluice_status is_set_earlier(const mut_binder *binder, uint64_t table, const char *property, bool *ret_is,
-                                    sluice_error *err)
-{
-    pf_arena arena = {0};
-    sluice_status status = SLUICE_OK;
-    *ret_is = false;
-    for (uint32_t record = 1; record < binder->job->record && !*ret_is; record++) {
-        const mut_binding *binding = &binder->bound->records[record];
-        const st_node *values = NULL;
-        mut_written given;
-        if (binding->table != table)
-            continue;
-        pf_arena_reset(&arena);
-        PF_GOTO(status, done, mut_reread(binder->job, record, &arena, &given, err));
-        PF_GOTO(status, done, mut_values_of(&arena, &given, binding, &values, err));
-        const st_node *value = values ? st_node_member(values, property) : NULL;
-        *ret_is = value && value->kind != ST_NODE_NULL;
-    }
-done:
-    pf_arena_free(&arena);
-    return status;
-}
-
-/* A column that has a value keeps its type, which is right whatever others write. So only an empty one is in the read set. */
-static sluice_status check_settled(mut_binder *binder, const st_type_def *type, const st_property *column,
-                                   bool *ret_settled, sluice_error *err)
-{
-    const bool is_stored = st_schema_find_table(binder->job->schema, type->table) != NULL;
-    if ((*ret_settled = pf_number_map_find(&binder->settled, column->id) != PF_NO_POSITION))
-        return SLUICE_OK;
-    if (is_stored)
-        PF_TRY(is_set_in_base(binder->job, type, column->name, ret_settled, err));
-    if (!*ret_settled)
-        PF_TRY(is_set_earlier(binder, type->table, column->name, ret_settled, err));
-    if (*ret_settled)
-        return pf_number_map_add(&binder->settled, column->id, 0, err);
-    return is_stored
-               ? co_read_set_add(&binder->bound->reads, &(co_read){CO_READ_WHOLE_TABLE, {.table = type->table}}, err)
-               : SLUICE_OK;
-}
-
 sluice_status mut_make_room(mut_binder *binder, const mut_binding *binding, const st_node *member, sluice_error *err)
 {
     const st_type_def *type = mut_type_of(binder, binding->table);
-    bool is_settled = false;
     st_offer offer;
-    st_fit fit = mut_fit(binder->schema, type, binding->writer, member, false, &offer);
-    if (fit.kind == ST_FIT_RETYPE)
-        PF_TRY(check_settled(binder, type, &type->properties[offer.property], &is_settled, err));
-    if (is_settled)
-        fit = mut_fit(binder->schema, type, binding->writer, member, true, &offer);
+    const st_fit fit = mut_fit(binder->schema, type, binding->writer, member, &offer);
     if (!st_fit_needs_growth(binder->schema, type, &offer, fit))
         return SLUICE_OK;
     PF_TRY(begin_growth(binder, err));

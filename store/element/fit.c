@@ -26,19 +26,14 @@ static bool copy_name(const st_type_def *type, const st_offer *offer, char name[
     return true;
 }
 
-static bool spills_new_names(const st_policy *policy, const st_schema *schema, const st_type_def *type)
-{
-    return schema->open && (policy->spills_names || type->shared);
-}
-
 static st_fit fit_new_name(const st_policy *policy, const st_schema *schema, const st_type_def *type,
                            const st_offer *offer)
 {
     char name[NAME_ROOM];
-    if (policy->adds_columns && (policy->widens_shared || !type->shared) && (schema->open || policy->evolves) &&
+    if (policy->adds_columns && (schema->open || policy->evolves) &&
         offer->has_type && copy_name(type, offer, name) && st_type_takes_column(schema, type, name))
         return (st_fit){ST_FIT_NEW_COLUMN, offer->type};
-    return (st_fit){.kind = spills_new_names(policy, schema, type) ? ST_FIT_EXTRA : ST_FIT_NO_PROPERTY};
+    return (st_fit){.kind = schema->open ? ST_FIT_EXTRA : ST_FIT_NO_PROPERTY};
 }
 
 /* ---- retyping ---- */
@@ -102,7 +97,7 @@ static bool may_spill(const st_policy *policy, const st_schema *schema, const st
 bool st_fit_keeps_kinds(const st_policy *policy, const st_schema *schema, const st_type_def *type, int property)
 {
     if (property < 0)
-        return spills_new_names(policy, schema, type);
+        return schema->open;
     return !policy->converts && counts_as_inferred(policy, &type->properties[property]) &&
            st_vector_length(type->properties[property].type) == 0 &&
            may_spill(policy, schema, type, (uint32_t)property);

@@ -15,8 +15,7 @@ typedef enum st_writer {
     ST_LOAD_BY_LABEL,
     ST_LOAD_BY_TYPE,
     ST_MUTATION_BY_LABEL,
-    ST_MUTATION_BY_ALIAS, /* it gives a bare name that stands for a label */
-    ST_MUTATION_BY_TYPE,
+    ST_MUTATION_BY_TYPE, /* also by an alias, or by a node label without a colon */
     ST_WRITER_COUNT
 } st_writer;
 
@@ -31,9 +30,7 @@ typedef enum st_retyping {
 typedef struct st_policy {
     bool
         inherits_indexes; /* a type that is new or gains a label declares the indexes of its labels, and gets their columns */
-    bool adds_columns;  /* a new property gets a column, if the type has room for one */
-    bool widens_shared; /* also in a shared type */
-    bool spills_names;  /* any type spills a property without a column; otherwise only a shared one does */
+    bool adds_columns; /* a new property gets a column, if the type has room for one; otherwise it spills */
     st_retyping retypes;
     bool retypes_vectors; /* vector columns too; under ST_RETYPES_RULED they become list<float64> */
     bool converts;        /* an inferred column converts the values that it can; otherwise it spills them unchanged */

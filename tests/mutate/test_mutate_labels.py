@@ -152,29 +152,22 @@ class Growth(ProgramTest):
         properties = self.graph.schema()["nodes"][name]["properties"]
         return {name: kind for name, kind in properties.items() if name != "_id"}
 
-    def test_a_value_gets_the_column_that_a_statement_would_give_it(self) -> None:
-        self.graph.query(
-            "CREATE (:S {a: true, b: 1, c: 1.0, d: '2020-01-31', e: date('2020-01-31'), f: [1, 2], g: ['1'], "
-            "h: [0.5], i: datetime('2020-01-31T00:00Z'), j: 1.0, k: [], l: [1, 2.5], m: ['a', 1]})"
-        )
-        values = {"a": True, "b": 1, "c": 1.0, "d": "2020-01-31", "e": {"$date": "2020-01-31"}, "f": [1, 2], "g": ["1"]}
-        values |= {"h": [0.5], "i": {"$datetime": "2020-01-31T00:00:00Z"}, "j": {"$float": "1"}}
-        self.graph.mutate([node("insert", None, ":M", set=values | {"k": [], "l": [1, 2.5], "m": ["a", 1]})])
-        self.assertEqual(self.columns("M"), self.columns("S"))
-        self.graph.query("MATCH (n:S) SET n.g = ['a', 1]")
-        (stored,) = self.graph.scan("M").read_all().to_pylist()
-        self.graph.mutate([node("update", stored["_id"], ":M", set={"g": ["a", 1]})])
-        stated, mutated = (self.graph.query(f"MATCH (n:{label}) RETURN properties(n)") for label in "SM")
-        self.assertEqual([row[0] for row in mutated], [row[0] for row in stated])
+    def test_a_new_property_gets_no_column(self) -> None:
+        self.graph.query("CREATE (:A {name: 'a'})")
+        self.graph.query("CREATE CONSTRAINT FOR (n:A) REQUIRE n.name IS UNIQUE")
+        for name, code in ((":A", 1), ("A", "007")):
+            self.graph.mutate([node("update", "a", name, set={"code": code})])
+            (stored,) = self.graph.scan("A").read_all().to_pylist()
+            self.assertEqual(json.loads(stored["_extra"]), {"code": code})
+        self.graph.mutate([node("update", "a", ":A", set={"_extra": None})])
+        self.assertEqual([row[0] for row in self.graph.query("MATCH (n:A) RETURN properties(n)")], [{"name": "a"}])
 
-    def test_the_first_value_types_the_column_of_a_constraint(self) -> None:
-        for label, ids, wanted in (("A", [1, "x"], "int64?"), ("B", ["x", 1], "string?"), ("C", [1], "string?")):
-            self.graph.query(f"CREATE CONSTRAINT FOR (n:{label}) REQUIRE n.id IS UNIQUE")
-            stored = ["y"] if label == "C" else []
-            for given in (stored, ids, ids):
-                self.graph.mutate([node("upsert", {"id": value}, ":" + label) for value in given])
-            self.assertEqual(self.columns(label)["id"], wanted)
-            self.assertCountEqual([row[0] for row in self.graph.query(f"MATCH (n:{label}) RETURN n.id")], stored + ids)
+    def test_the_column_of_a_constraint_keeps_its_type(self) -> None:
+        self.graph.query("CREATE CONSTRAINT FOR (n:A) REQUIRE n.id IS UNIQUE")
+        for _ in range(2):
+            self.graph.mutate([node("upsert", {"id": value}, ":A") for value in (1, "x")])
+        self.assertEqual(self.columns("A")["id"], "string?")
+        self.assertCountEqual([row[0] for row in self.graph.query("MATCH (n:A) RETURN n.id")], [1, "x"])
         self.clean()
 
     def test_an_alias_converts_no_value_of_a_property_that_a_mutation_has_added(self) -> None:
