@@ -13,7 +13,6 @@
  */
 #include "adapters/load/load_sync.h"
 #include "adapters/load/load_redo.h"
-#include "store/labels/extra_scan.h"
 #include "store/read/semi_join.h"
 #include "worker/load/complete.h"
 #include <stdio.h>
@@ -22,20 +21,6 @@ enum step { TYPES = 1, MEMBERS, SLICES, VANISHED, REMOVED }; /* each but the fir
 static sluice_status state_get(load_job *job, enum step step, sluice_error *err);
 
 /* ---- types ---- */
-
-static sluice_status open_filter(const load_job *job, const st_type_def *type, st_filter **ret_filter,
-                                 sluice_error *err)
-{
-    st_column_spec *specs = NULL;
-    uint32_t count = 0;
-
-    PF_TRY(st_type_columns(job->payload.schema, type, &specs, &count, err));
-    sluice_status status = st_filter_parse(job->spec->options->where, specs, count, ret_filter, err);
-    st_type_columns_free(specs, count);
-    if (status == SLUICE_USAGE && err && !err->hint[0])
-        pf_hint(err, "--where applies to every type of the load; this is %.200s", type->name);
-    return status == SLUICE_OK ? st_filter_see_members(*ret_filter, type, err) : status;
-}
 
 static load_sync_type *sync_of_item(const load_job *job, uint32_t item)
 {
@@ -72,7 +57,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
         if (!load_is_named(job, type))
             continue;
         if (job->spec->options->where)
-            PF_TRY(open_filter(job, type, &sync->filter, err));
+            PF_TRY(load_sync_open_filter(job, type, &sync->filter, err));
         sync->diff = (wk_diff){.spool = &job->runner.spool,
                                .type = type,
                                .catalogue = &job->catalogue,
@@ -432,6 +417,7 @@ static sluice_status find_changes(load_job *job, sluice_error *err)
     PF_TRY(state_get(job, TYPES, err));
     PF_TRY(co_phase_run(&job->runner, &members_phase, (uint32_t)state->tallied.count, err));
     PF_TRY(state_get(job, MEMBERS, err));
+    PF_TRY(load_sync_check_filter(job, err));
     PF_TRY(load_sync_check_keep(job, err));
     PF_TRY(co_phase_run(&job->runner, &fingerprint_phase, state->slices, err));
     PF_TRY(state_get(job, SLICES, err));

@@ -48,6 +48,13 @@ sluice_status load_sync_check_share(const co_load_limit *limit, const char *name
                                     sluice_error *err);
 sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted, sluice_error *err);
 
+/* ---- load_sync_filter.c ---- */
+
+sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, st_filter **ret_filter,
+                                    sluice_error *err);
+/* USAGE if --where names a property that no synced type has. `members` must be complete. */
+sluice_status load_sync_check_filter(load_job *job, sluice_error *err);
+
 /* ---- load_sync_keep.c ---- */
 
 /* As wk_keep_open, with the load's options. */

@@ -15,7 +15,7 @@
 #include "adapters/load/load_carried.h"
 #include "adapters/load/load_sync.h"
 #include "platform/join.h"
-#include "store/labels/extra_scan.h"
+#include "store/labels/row_filter.h"
 #include "store/read/row_cursor.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -111,7 +111,7 @@ sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_s
             columns[i] = &cursor.columns[i];
         uint8_t keep = !sync->diff.covered || st_row_set_contains(sync->diff.covered, place);
         if (sync->filter)
-            PF_GOTO(status, done, st_filter_decide(sync->filter, columns, cursor.row, 1, &keep, err));
+            PF_GOTO(status, done, st_row_filter_decide(sync->filter, columns, cursor.row, 1, &keep, err));
         if (keep)
             *ret_place = place;
         st_reader_limit_unpacked(cursor.reader, (uint32_t)(place >> 32), &row_bytes);

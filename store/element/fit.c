@@ -30,8 +30,8 @@ static st_fit fit_new_name(const st_policy *policy, const st_schema *schema, con
                            const st_offer *offer)
 {
     char name[NAME_ROOM];
-    if (policy->adds_columns && (schema->open || policy->evolves) &&
-        offer->has_type && copy_name(type, offer, name) && st_type_takes_column(schema, type, name))
+    if (policy->adds_columns && (schema->open || policy->evolves) && offer->has_type && copy_name(type, offer, name) &&
+        st_type_takes_column(schema, type, name))
         return (st_fit){ST_FIT_NEW_COLUMN, offer->type};
     return (st_fit){.kind = schema->open ? ST_FIT_EXTRA : ST_FIT_NO_PROPERTY};
 }

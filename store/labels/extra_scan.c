@@ -4,7 +4,6 @@
 #include "store/labels/extra_scan.h"
 #include "store/labels/element_text.h"
 #include "store/labels/source_impl.h"
-#include "store/read/filter_impl.h"
 #include <string.h>
 
 static const char *find_member(const st_type_def *type, const st_extra *extra, const char *name)
@@ -61,96 +60,6 @@ sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watc
     for (size_t i = 0; i < places.count && status == SLUICE_OK; i++)
         status = st_row_set_add(*set, places.items[i], err);
     free(places.items);
-    return status;
-}
-
-/* ---- filters ---- */
-
-typedef struct row_test {
-    const st_type_def *type;
-    const st_column *const *columns;
-    uint64_t row;
-    st_extra extra;
-    st_converter scratch;
-} row_test;
-
-static bool is_wide_number(st_type type)
-{
-    return type == ST_INT64 || type == ST_FLOAT64;
-}
-
-static long double number_of(st_type type, st_datum datum)
-{
-    union {
-        int64_t integer;
-        double real;
-    } as;
-    memcpy(&as, datum.bytes, sizeof as);
-    return type == ST_FLOAT64 ? (long double)as.real : (long double)as.integer;
-}
-
-static bool member_meets(const filter_node *node, st_typed value)
-{
-    const bool numbers = is_wide_number(node->type) && is_wide_number(value.type);
-    bool meets = node->kind == FILTER_NOT_EQUAL && node->count == 0;
-    for (size_t i = 0; i < node->count && !meets && value.datum.bytes &&
-                       (numbers || (node->type == ST_TIMESTAMP && value.type == node->type));
-         i++) {
-        const long double a = number_of(value.type, value.datum), b = number_of(node->type, node->values[i]);
-        const bool results[FILTER_ALL] = {[FILTER_EQUAL] = a == b,
-                                          [FILTER_NOT_EQUAL] = a != b,
-                                          [FILTER_LESS] = a<b, [FILTER_LESS_EQUAL] = a <= b, [FILTER_GREATER] = a> b,
-                                          [FILTER_GREATER_EQUAL] = a >= b};
-        meets = results[node->kind];
-    }
-    return meets;
-}
-
-static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, sluice_error *err)
-{
-    *ret_meets = node->kind == FILTER_ALL;
-    for (filter_node *term = node->first; term && *ret_meets == (node->kind == FILTER_ALL); term = term->next)
-        PF_TRY(test_row(t, term, ret_meets, err));
-    if (node->kind >= FILTER_ALL)
-        return SLUICE_OK;
-    const char *name = st_stored_name(t->type, node->column);
-    const st_node *member = name[0] == '_' ? NULL : st_extra_find(&t->extra, name, strlen(name));
-    const bool spilled = member && member->kind != ST_NODE_NULL && st_column_is_null(t->columns[node->column], t->row);
-    st_typed value = {0};
-    PF_TRY(spilled ? st_member_value(&t->scratch, member, &value, err) : SLUICE_OK);
-    *ret_meets = spilled ? member_meets(node, value) : st_filter_meets(&(st_filter){.root = node}, t->columns, t->row);
-    return SLUICE_OK;
-}
-
-sluice_status st_filter_see_members(st_filter *filter, const st_type_def *type, sluice_error *err)
-{
-    const int at = st_extra_column(type);
-    if (at < 0)
-        return SLUICE_OK;
-    PF_TRY(PF_ARENA_NEW(&filter->arena, filter->reads, (size_t)at + 1, err));
-    filter->width = (uint32_t)at + 1;
-    filter->reads[at] = true;
-    filter->context = type;
-    return SLUICE_OK;
-}
-
-sluice_status st_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first, uint64_t rows,
-                               uint8_t *keep, sluice_error *err)
-{
-    row_test t = {filter->context, columns, .row = first};
-    sluice_status status = SLUICE_OK;
-    PF_ASSERT(!filter->decide && (first == 0 || rows == 1));
-    if (!t.type && first == 0)
-        st_filter_apply(filter, columns, rows, keep);
-    else if (!t.type)
-        *keep &= st_filter_meets(filter, columns, first);
-    for (bool meets = false; t.type && t.row < first + rows && status == SLUICE_OK; t.row++) {
-        if ((status = st_extra_read(columns[filter->width - 1], t.row, &t.extra, err)) == SLUICE_OK)
-            status = test_row(&t, filter->root, &meets, err);
-        keep[t.row - first] &= meets;
-        st_tree_free(t.extra.tree);
-    }
-    st_converter_free(&t.scratch);
     return status;
 }
 

@@ -16,11 +16,4 @@ sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const 
 sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watch watch, st_row_set **set,
                               sluice_error *err);
 
-/* For rows that no source describes, such as a load's: a filter on the type's layout then also tests the members. One of
- * another kind than its column, and a list, meets only `!= null`. Apply it with st_filter_decide. */
-sluice_status st_filter_see_members(st_filter *filter, const st_type_def *type, sluice_error *err);
-/* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. */
-sluice_status st_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first, uint64_t rows,
-                               uint8_t *keep, sluice_error *err);
-
 #endif

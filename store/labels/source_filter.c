@@ -84,7 +84,7 @@ sluice_status st_source_where(st_source *source, const char *text, const char *p
     if (text) {
         PF_TRY(st_source_describe(source, err));
         PF_TRY(st_filter_parse_named(text, parameters, source->specs, source->tested_count,
-                                     (st_filter_names){find_endpoint, source, !source->type}, &filter, err));
+                                     (st_filter_names){find_endpoint, source, .exact = !source->type}, &filter, err));
     }
     return st_source_adopt(source, filter, ret_where, err);
 }

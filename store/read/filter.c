@@ -335,6 +335,10 @@ static sluice_status take_column(parser *p, uint32_t *ret_column, sluice_error *
         }
         st_nearest_offer(&nearest, p->specs[i].name);
     }
+    if (p->names.add_column && name[0] != '_' && !is_word(name, "not")) {
+        *ret_column = p->spec_count;
+        return p->names.add_column(p->names.context, name, &p->specs, &p->spec_count, err);
+    }
     pf_fail_private(err, SLUICE_USAGE, "the filter names an unknown column", "filter: no column \"%s\"", name);
     if (is_word(name, "not"))
         pf_hint(err, "filters have no NOT: use the opposite comparison, such as != or >=");

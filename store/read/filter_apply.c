@@ -117,6 +117,11 @@ static bool value_meets(const filter_node *node, st_type type, st_datum value)
     return order == (node->kind <= FILTER_LESS_EQUAL ? -1 : 1);
 }
 
+bool st_filter_value_meets(const filter_node *node, st_type type, st_datum value)
+{
+    return value.bytes ? value_meets(node, type, value) : node->null;
+}
+
 /* ---- blocks ---- */
 
 /* A block of a column that was stored before its property was widened. The result has no nulls, and refers to `room`. */

@@ -18,7 +18,8 @@ typedef struct filter_node {
     st_type type;     /* of the values */
     st_datum *values; /* EQUAL: any number, ascending and not NaN. `!= null`: none. Otherwise one. */
     size_t count;
-    bool null; /* a null passes; only in EQUAL */
+    bool null;          /* a null passes; only in EQUAL */
+    const char *member; /* NULL, or tested instead of the column (store/labels/row_filter.h) */
     struct filter_node *first, *last, *next;
 } filter_node;
 
@@ -36,6 +37,9 @@ struct st_filter {
     st_row_places unindexed; /* ascending */
 };
 
+/* One comparison for one value of this type, which is null without bytes. */
+bool st_filter_value_meets(const filter_node *node, st_type type, st_datum value);
+
 /* Lets `=`, `!=` and `in` take names for the numbers in a column. `find` may set *named, and then appends the number's
  * text, or nothing if the name has none. */
 typedef struct st_filter_names {
@@ -43,6 +47,9 @@ typedef struct st_filter_names {
                           sluice_error *err);
     void *context;
     bool exact; /* among numbers and strings, a parameter or a quoted text equals only its own kind */
+    /* NULL, or takes a name that no column has: it replaces the specs by a longer list, which has that name. */
+    sluice_status (*add_column)(void *context, const char *name, const st_column_spec **specs, uint32_t *count,
+                                sluice_error *err);
 } st_filter_names;
 sluice_status st_filter_parse_named(const char *text, const char *parameters, const st_column_spec *specs,
                                     uint32_t count, st_filter_names names, st_filter **ret_filter, sluice_error *err);

@@ -8,7 +8,7 @@
 #include "platform/blocks.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
-#include "store/labels/extra_scan.h"
+#include "store/labels/row_filter.h"
 #include "store/read/row_cursor.h"
 #include "worker/load/diff.h"
 
@@ -233,7 +233,7 @@ static sluice_status select_rows(hashing *h, const batch_range *at, sluice_error
     if (!h->diff->filter)
         return SLUICE_OK;
     PF_TRY(read_columns(h, at, true, err));
-    PF_TRY(st_filter_decide(h->diff->filter, h->pointers, 0, at->high, keep, err));
+    PF_TRY(st_row_filter_decide(h->diff->filter, h->pointers, 0, at->high, keep, err));
     const uint8_t *outside = h->stored ? NULL : memchr(keep + at->low, 0, at->high - at->low);
     if (outside && h->result.outside == WK_DIFF_NO_ROW)
         h->result.outside = wk_row_code(at->fragment, at->position + (uint64_t)(outside - keep));
@@ -448,7 +448,7 @@ sluice_status wk_diff_each_row(const wk_diff *diff, st_table_reader *reader, con
         PF_GOTO(status, done, hash_group(&h, &row, 1, 0, err));
         uint8_t selected = !reader || !diff->covered || st_row_set_contains(diff->covered, place);
         if (diff->filter)
-            PF_GOTO(status, done, st_filter_decide(diff->filter, h.pointers, row, 1, &selected, err));
+            PF_GOTO(status, done, st_row_filter_decide(diff->filter, h.pointers, row, 1, &selected, err));
         PF_GOTO(status, done, each(context, &(wk_diff_row){h.prints[0], h.buckets[0], selected, place}, err));
     }
 done:
