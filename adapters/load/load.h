@@ -59,6 +59,7 @@ typedef struct co_load_options {
     const char *from;   /* create_branch: a branch, or a commit of any branch; NULL: main */
     const co_load_input *inputs;
     uint32_t input_count;
+    bool inputs_are_parts; /* those of one name are pieces of one input, which may have been divided anywhere */
     wk_dialect dialect;
     co_load_mode mode;
     bool detach;               /* delete, sync: also the edges of deleted nodes */

@@ -185,8 +185,35 @@ static sluice_status sum_by_file(const load_spec *spec, load_outcome *inputs, sl
     return status;
 }
 
+static uint64_t hash_given_name(const load_spec *spec, uint32_t input)
+{
+    const char *label = spec->parts ? NULL : spec->options->inputs[input].given_name;
+    const char *name = label ? label : spec->inputs[input].type;
+    return pf_xxh64_of(name, strlen(name));
+}
+
+/* A small part may well have only bad rows. So each input of a load in parts counts as having rows if any of its name has. */
+static sluice_status share_rows_by_name(const load_spec *spec, load_outcome *inputs, sluice_error *err)
+{
+    pf_number_map loaded = {0};
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; i < spec->input_count && status == SLUICE_OK; i++)
+        if (inputs[i].rows > 0 && pf_number_map_find(&loaded, hash_given_name(spec, i)) == PF_NO_POSITION)
+            status = pf_number_map_add(&loaded, hash_given_name(spec, i), i, err);
+    for (uint32_t i = 0; i < spec->input_count; i++) {
+        const size_t other = pf_number_map_find(&loaded, hash_given_name(spec, i));
+        if (other != PF_NO_POSITION)
+            inputs[i].rows = inputs[other].rows;
+    }
+    pf_number_map_free(&loaded);
+    return status;
+}
+
 static sluice_status note_bare(const load_spec *spec, load_outcome *inputs, co_load_result *result, sluice_error *err)
 {
+    if (spec->parts || spec->options->inputs_are_parts)
+        PF_TRY(share_rows_by_name(spec, inputs, err));
     if (load_splits_files(spec))
         PF_TRY(sum_by_file(spec, inputs, err));
     PF_TRY(PF_NEW(result->bare, spec->input_count, err));

@@ -97,6 +97,7 @@ static sluice_status list_inputs(load_gathered *gathered, uint32_t count, co_loa
     PF_TRY(PF_ARENA_NEW(&gathered->arena, inputs, count, err));
     options->inputs = inputs;
     options->input_count = 0;
+    options->inputs_are_parts = true;
     for (struct load_gathered_input *input = gathered->inputs; input < gathered->inputs + count; input++) {
         if (input->is_omitted)
             continue;
