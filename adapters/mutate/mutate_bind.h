@@ -45,6 +45,7 @@ typedef struct mut_binding {
     uint8_t op;                 /* mut_op; a search may have turned an upsert into an insert or update */
     uint8_t writer;             /* st_writer */
     bool keeps_name;            /* "key" is a unique value that no element had, so the new one gets it */
+    bool may_recreate;          /* an upsert by value, of a node that a condition may have deleted */
     bool detach, absent, present;
 } mut_binding;
 
@@ -159,11 +160,13 @@ typedef struct mut_element { /* a node, or an edge with `_id`, as the records so
     uint64_t table;
     st_datum keys[MUT_KEY_PARTS];
     bool exists;
-    bool in_doubt;          /* a record with a condition may have deleted it, or changed its labels or a unique value */
-    uint32_t life;          /* the record that created it last, or 0 */
-    st_element row;         /* in the base */
-    const st_scope *labels; /* that records gave it; NULL: those of `row`, or of a created one's type */
-    struct mut_held *held;  /* the unique values that records have set in this life */
+    bool may_be_deleted;      /* by a record with a condition; the model finds out */
+    bool may_be_new;          /* an upsert followed such a record, so only the values in `held` are certain */
+    bool in_doubt;            /* a record with a condition may have changed its labels or a unique value */
+    uint32_t life;            /* the record that created it last, or 0 */
+    st_element row;           /* in the base */
+    const st_scope *labels;   /* that records gave it; NULL: those of `row`, or of a created one's type */
+    struct mut_held *held;    /* the unique values that records have set in this life */
     struct mut_element *next; /* between the same endpoints */
 } mut_element;
 
@@ -182,6 +185,7 @@ sluice_status mut_find_by_values(mut_binder *binder, const st_scope *scope, cons
 /* The edge of the scope and table with the endpoints in `keys`, and with its `_id` if that is given. */
 sluice_status mut_find_between(mut_binder *binder, const st_scope *scope, uint64_t table,
                                const st_datum keys[MUT_KEY_PARTS], mut_match *ret_match, sluice_error *err);
+void mut_refuse_doubt(mut_job *job); /* notes the fault of a record whose meaning depends on an earlier condition */
 sluice_status mut_element_labels(mut_binder *binder, const mut_element *node, st_labels *labels, sluice_error *err);
 /* Takes note of what a bound record does, for later searches. */
 sluice_status mut_follow(mut_binder *binder, uint32_t record, const mut_written *given, const st_node *values,

@@ -115,7 +115,7 @@ st_fit mut_fit(const st_schema *schema, const st_type_def *type, st_writer write
     const st_policy *policy = &st_policies[writer];
     const int property = st_type_find_property(type, member->name);
     PF_ASSERT(!policy->spills_declared && !policy->adds_columns && policy->retypes == ST_RETYPES_NONE);
-    *ret_offer = (st_offer){member->name, member->name_length, property};
+    *ret_offer = (st_offer){member->name, member->name_length, .property = property};
     if (property < 0 && mut_gives_all_spilled(member))
         return (st_fit){.kind = ST_FIT_EXTRA};
     if ((member->name[0] == '_' && st_hidden_find(member->name)) || !mut_is_property_value(member) ||

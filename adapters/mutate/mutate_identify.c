@@ -84,7 +84,7 @@ static sluice_status add_labels(mut_binder *binder, mut_draft *draft, const mut_
 {
     const st_scope *scope = &draft->name->scope;
     st_labels labels = {0};
-    if (node->in_doubt) {
+    if (node->in_doubt || node->may_be_deleted) {
         mut_fault(binder->job, binder->job->record, SLUICE_INPUT_SYNTAX,
                   "an earlier line may or may not have changed this node");
         mut_hint(binder->job, "add its labels in a later mutation");
@@ -152,6 +152,28 @@ static sluice_status create_node(mut_binder *binder, mut_draft *draft, const mut
     return SLUICE_OK;
 }
 
+/* The node may have been deleted, and then the upsert creates it under the same key. One binding serves both cases only if the
+ * node has no labels but the record's. */
+static sluice_status allow_recreation(mut_binder *binder, mut_draft *draft, const mut_match *match, sluice_error *err)
+{
+    const st_type_def *type = mut_type_of(binder, match->element->table);
+    const mut_name *name = draft->name;
+    st_labels labels = {0};
+    const sluice_status status = mut_element_labels(binder, match->element, &labels, err);
+    const bool has_others = labels.count != (name->type ? st_type_label_count(type) : name->scope.count);
+    st_labels_free(&labels);
+    if (status != SLUICE_OK)
+        return status;
+    if (has_others || type->key_count == 0)
+        mut_refuse_doubt(binder->job);
+    else if (draft->given.key)
+        keep_name(binder->job, draft, match->rule);
+    if (!name->type && !st_type_is_exactly(type, &name->scope))
+        draft->binding.labels = &name->scope;
+    draft->binding.may_recreate = true;
+    return SLUICE_OK;
+}
+
 static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_error *err)
 {
     const st_type_def *type = draft->name->type;
@@ -167,6 +189,8 @@ static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_
     PF_TRY(find_node(binder, draft, name, &match, err));
     if (match.element) {
         take_element(draft, match.element);
+        if (creates(draft) && match.by_value && match.element->may_be_deleted)
+            return allow_recreation(binder, draft, &match, err);
         if (is_upsert(draft) && mut_type_of(binder, match.element->table)->key_count == 0)
             draft->binding.op = MUT_UPDATE;
         return SLUICE_OK;
@@ -316,6 +340,8 @@ static sluice_status search_edge(mut_binder *binder, mut_draft *draft, sluice_er
     PF_TRY(find_edge(binder, draft, id, &match, err));
     if (match.element) {
         take_element(draft, match.element);
+        if (creates(draft) && match.by_value && match.element->may_be_deleted)
+            mut_refuse_doubt(binder->job);
         return SLUICE_OK;
     }
     const bool was_named =

@@ -4,7 +4,8 @@
  *
  * Facts cost more than a record does, so none are kept about nodes, or about edges, until a record searches for one. The earlier
  * records of that kind are then followed first.
- * Conditions are left to the model. An element that one may have changed is in doubt, and naming it by value is refused.
+ * Conditions are left to the model. An element whose unique values or labels one may have changed is in doubt, and naming it by
+ * value is refused. An element that one may have deleted keeps its name, as it would keep a key.
  */
 #include "adapters/mutate/mutate_bind.h"
 #include "coord/read_set/rule_reads.h"
@@ -334,14 +335,20 @@ sluice_status mut_follow(mut_binder *binder, uint32_t record, const mut_written 
         return SLUICE_OK;
     if (mut_op_creates(given->op) && !element->exists) {
         element->exists = true;
-        element->in_doubt = false;
+        element->may_be_deleted = element->may_be_new = element->in_doubt = false;
         element->life = record;
         element->labels = NULL;
         element->held = NULL;
     }
+    if (mut_op_creates(given->op) && element->may_be_deleted) {
+        element->in_doubt |= !binding->may_recreate;
+        element->may_be_deleted = false;
+        element->may_be_new = true;
+        element->held = NULL;
+    }
     if (given->op == MUT_DELETE)
-        element->exists &= is_conditional;
-    element->in_doubt |= is_conditional && (given->op == MUT_DELETE || labels);
+        element->may_be_deleted = element->exists &= is_conditional;
+    element->in_doubt |= is_conditional && labels;
     if (labels && !is_conditional)
         PF_TRY(follow_labels(binder, element, labels, err));
     else if (binding->labels)
@@ -414,17 +421,20 @@ static sluice_status consider(const search *sought, mut_element *element, sluice
     return SLUICE_OK;
 }
 
+void mut_refuse_doubt(mut_job *job)
+{
+    mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "an earlier line may or may not have changed this unique value");
+    mut_hint(job, "name the node by its key, or in a later mutation");
+}
+
 /* Unless a record has taken the value from the element. */
 static sluice_status consider_holder(const search *sought, const st_rule *rule, const mut_fact *value,
                                      mut_element *element, sluice_error *err)
 {
     mut_job *job = sought->binder->job;
     const mut_held *held = find_held(element, rule);
-    if (element->in_doubt) {
-        mut_fault(job, job->record, SLUICE_INPUT_SYNTAX,
-                  "an earlier line may or may not have changed this unique value");
-        mut_hint(job, "name the node by its key, or in a later mutation");
-    }
+    if (element->in_doubt || (element->may_be_new && !held))
+        mut_refuse_doubt(job);
     return (held ? held->value == value : element->life == 0) ? consider(sought, element, err) : SLUICE_OK;
 }
 
