@@ -92,6 +92,19 @@ static sluice_status check_request(const op_call *call, sluice_error *err)
     return SLUICE_USAGE;
 }
 
+/* The member lets a client that reads "emptied" from the result skip the note. `line` is one of co_load_result.emptied. */
+static void warn_of_emptied(op_call *call, const char *line, bool is_committed)
+{
+    char name[1024], text[sizeof name + 160];
+
+    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(line, "\n"), line);
+    (void)snprintf(text, sizeof text,
+                   "warning: the input lacks %s, so the sync %s its stored values; --keep preserves a property, except "
+                   "in changed rows without a key",
+                   name, is_committed ? "removed" : "would remove");
+    op_note_with(call, "emptied", name, text);
+}
+
 /* A load that leaves out all rows of a file is seldom what was meant. */
 static void warn(op_call *call, const co_load_result *result)
 {
@@ -106,10 +119,7 @@ static void warn(op_call *call, const co_load_result *result)
         else
             op_note(call, "--ignore-unknown skipped further columns");
     for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
-        op_note(call,
-                "warning: the input lacks %.*s, so the sync %s its stored values; --keep preserves a property, except "
-                "in changed rows without a key",
-                (int)strcspn(line, "\n"), line, result->receipt.committed ? "removed" : "would remove");
+        warn_of_emptied(call, line, result->receipt.committed);
     if (result->older && result->newer && st_schema_is_multiplied(result->newer) &&
         !st_schema_is_multiplied(result->older))
         op_note_with(call, "option", "shared_types", "warning: " ST_MULTIPLIED_WARNING);

@@ -52,6 +52,7 @@ def inputs_of_plan(path: str) -> list[Input]:
 
 def _list_files(operation: Operation) -> list[Input]:
     def warn(text: str) -> None:
+        operation.reported.add(len(operation.info))
         operation.info.append(f"warning: {text}")
         _paths.log(text)
 

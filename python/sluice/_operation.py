@@ -43,6 +43,7 @@ class Operation:
     output: bytes = b""
     sink: IO[bytes] | None = None  # a file that receives the output instead
     info: list[str] = dataclasses.field(default_factory=list)  # decisions and warnings
+    reported: set[int] = dataclasses.field(default_factory=set)  # the places in `info` of those that the user has
     read_schema: Callable[[], Document] | None = None  # of the graph that receives the inputs
     label: str | None = None  # such as ":Doc", if a bare name was read as that
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
@@ -58,6 +59,8 @@ class Operation:
         elif event["event"] == "note" and "holder_pid" in event:
             log_wait(event["text"])
         elif event["event"] in ("info", "note"):
+            if event.keys() & {"input", "option", "emptied"}:  # the last is in the result too
+                self.reported.add(len(self.info))
             self.info.append(event["text"])
             self.label = event.get("label", self.label)
             if "input" in event:
@@ -75,6 +78,12 @@ class Operation:
             if text.startswith("warning: "):
                 warnings.warn(text.removeprefix("warning: "), RuntimeWarning, stacklevel=3)
         return self
+
+    def log_warnings(self, logger: str) -> None:
+        """For a write: as Python's, a warning could become an error and hide the commit."""
+        for place, text in enumerate(self.info):
+            if text.startswith("warning: ") and place not in self.reported:
+                logging.getLogger(logger).warning("%s", text.removeprefix("warning: "))
 
     @property
     def writes(self) -> bool:

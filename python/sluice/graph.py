@@ -464,7 +464,7 @@ class Graph:
         would delete more than `max_deleted` rows (100, or "5%"). Of the properties that the input lacks, it keeps
         embeddings and those in `keep`; each other one that loses values is appended to `emptied`, or else logged.
         evolve=True changes the schema as the rows need, and appends each step to `schema_changes`.
-        Other arguments are the flags of `sluice load`.
+        Other arguments are the flags of `sluice load`. Warnings go to the logger `sluice.load`.
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"
         if max_errors is not None and max_errors < 1:
@@ -479,6 +479,7 @@ class Graph:
                          from_=start if create_branch else None, index=bool(index), compress=bool(compress),
                          workers=workers, memory=memory, evolve=bool(evolve),
                          keep=keep if keep is None or isinstance(keep, str) else list(keep) or None, **dialect, **flags)
+        done.log_warnings("sluice.load")
         if mode == "sync":
             _report_emptied(done.document, emptied)
         if evolve and schema_changes is not None:
@@ -617,9 +618,7 @@ class Graph:
                 conflict.values = each["values"]
                 error.conflicts.append(conflict)
             raise
-        for text in done.info:  # a warning that a filter turns into an exception would hide the commit
-            if text.startswith("warning: "):
-                logging.getLogger("sluice.merge").warning("%s", text.removeprefix("warning: "))
+        done.log_warnings("sluice.merge")
         return MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
 
     def checkpoints(self) -> list[Checkpoint]:

@@ -166,6 +166,7 @@ class DistributedLoad:
         else:
             self._commit_in_library(operation, results, map)
         self._committed = True
+        operation.log_warnings("sluice.load")
         if mode == "sync":
             _report_emptied(operation.document, emptied)
         return operation.receipt
@@ -231,6 +232,7 @@ def stage(
             call_library(operation, instead=(lib.sluice_parts_stage, graph, c_text(ticket), part))
     finally:
         graph.close()
+    operation.log_warnings("sluice.load")
     result = operation.document
     for each in result["inputs"]:  # the commit reports rows under these names
         each["name"] = renamed(each["name"])
