@@ -30,7 +30,7 @@ VALUES: dict[str, list[Any]] = {
     "mixed": [3, 9.99, "text", "007", True, [1, 2], ["p"], [0.5], None],
 }
 ANY_VALUES = [0, 7, -(2**63), 2**53 + 1, 7.0, 0.1, 1e300, "", "7", "true", "2026-01-31", "Zürich\n", True, False]
-ANY_VALUES += [[], [1, 2], [1.5], [1, 0.5], ["a", "b"], ["1"], [True]]
+ANY_VALUES += [[], [1, 2], [1.5], [1, "a"], ["a", "b"], ["1"], [True]]
 
 
 def notation(value: Any) -> str:
@@ -176,10 +176,12 @@ class History:
             after = load.run()
         except Refused as refused:
             return self.refusal(lines, refused)
-        for rows in (each.rows for each in inputs):
-            for part in filter(None, (rows[: len(rows) // 2], rows[len(rows) // 2 :])):
-                if all(any(row is bad for bad, _ in load.effect.bad) for row in part):
-                    raise Undecided  # a file without a good row has a warning, and a part is a file
+        if any(all(any(row is bad for bad, _ in load.effect.bad) for row in each.rows) for each in inputs):
+            raise Undecided  # a file without a good row has a warning, but a load in parts knows no files
+        discarded = sorted(name for _, name in load.effect.discarded)
+        if len(set(discarded)) < len(discarded):
+            raise Undecided  # the words of a warning must fit only one
+        lines += [f"warning so {name} is not stored" for name in discarded]
         self.graph = after
         if mode != "overwrite" and "dry_run" not in options:
             lines.append(changes_line(load.effect))
@@ -229,6 +231,7 @@ class History:
         kinds = ("insert", "insert", "upsert", "upsert", "overwrite", "delete", "sync", "sync", "sync", "mutate")
         steps = [self.step(kinds if number > 1 else ("insert", "upsert")) for number in range(STEPS)]
         needs["a filter"] = any("where" in step[0] for step in steps)
+        needs["types of their own"] = any(step[0].startswith("load overwrite") and "skip" in step[0] for step in steps)
         return [f"needs {need}" for need in needs if needs[need]] + [line for step in steps for line in ["", *step]]
 
 

@@ -49,6 +49,7 @@ class Input(NamedTuple):
 class Effect:
     counts: collections.Counter = dataclasses.field(default_factory=collections.Counter)
     emptied: set[str] = dataclasses.field(default_factory=set)
+    discarded: set[tuple[tuple[str, ...], str]] = dataclasses.field(default_factory=set)  # labels and a column
     bad: list[tuple[Row, str]] = dataclasses.field(default_factory=list)  # with their codes
 
 
@@ -128,11 +129,14 @@ class Load:
             self.insert_relationship(relationship, row)
 
     def upsert(self) -> None:
-        first: dict[Identity, tuple[tuple[str, ...], Row]] = {}
+        last_nodes: dict[Identity, tuple[tuple[str, ...], Row]] = {}
         for identity, labels, row in self.node_rows:
-            first_labels, first_row = first.setdefault(identity, (labels, row))
-            if first_row.keys() != row.keys() and (not self.by_label or first_labels != labels):
-                raise Undecided  # under a key the last row wins, and under other labels the row may be refused
+            earlier_labels, earlier = last_nodes.get(identity, (labels, row))
+            if earlier.keys() != row.keys() and (not self.by_label or earlier_labels != labels):
+                raise Undecided  # a key gives no warning, and under other labels the row may be refused
+            self.effect.discarded |= {(labels, name) for name in earlier.keys() - row.keys()}
+            last_nodes[identity] = max(earlier_labels, labels, key=len), row
+        for identity, (labels, row) in last_nodes.items():
             self.graph.upsert_node(identity, labels, row)
         last: dict[Any, tuple[Relationship, Row]] = {}
         for relationship, row in self.relationship_rows:
@@ -254,14 +258,14 @@ class Load:
 
 
 def mutate(before: Graph, records: list[Row]) -> tuple[Graph, Effect]:
-    graph, effect, seen, guarded = copy.deepcopy(before), Effect(), set(), set()
+    graph, effect, seen = copy.deepcopy(before), Effect(), set()
     for record in records:
         if "edge" in record:
             endpoints = {"from": record["from"], "to": record["to"]["id"] if record["edge"] == ":K" else record["to"]}
             added = relationship_of(record["edge"][1:], {**endpoints, **record["set"]})
             graph.relationships.append(added)
             effect.counts["inserted"] += 1
-            if not graph.has_endpoints(added) or {added.start, added.end} & guarded:
+            if not graph.has_endpoints(added):
                 raise Undecided  # only under a key can a relationship precede its node
             continue
         labels, row = tuple(record["node"][1:].split(":")), {**record.get("key", {}), **record.get("set", {})}
@@ -271,10 +275,7 @@ def mutate(before: Graph, records: list[Row]) -> tuple[Graph, Effect]:
             raise Undecided  # a key names the same row again, and a unique value a new one
         if record["op"] in ("update", "delete") and not node:
             raise Refused("NOT_FOUND") if "if" not in record else Undecided
-        if identity in guarded:
-            raise Undecided  # whether the node still has this unique value is not known in time
         seen.add(identity)
-        guarded |= {identity} if "if" in record else set()
         if node and any(node.properties.get(name) != value for name, value in record.get("if", {}).items()):
             effect.counts["skipped"] += 1
         elif record["op"] == "delete":

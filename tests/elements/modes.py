@@ -80,16 +80,16 @@ DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     "labels": lambda mode: mode.naming == "label",
     "a type's name": lambda mode: mode.naming in ("type", "declared"),
     "typed columns": lambda mode: mode.values == "columns",
+    # schema.md: an alias converts no JSON string. loading.md: an overwrite of part of a type skips no row.
+    "types of their own": lambda mode: mode.layout != "shared",
     # loading.md: an open graph adds a label's unknown columns, where a closed schema refuses, ignores or evolves.
     "a closed schema": lambda mode: not mode.is_open,
     # schema.md: a schema lists, and so can drop or rename, only the properties that have a column.
     "columns": lambda mode: mode.values in ("columns", "extra"),
-    # loading.md: a sync's filter takes constants of the column's type.
+    # loading.md: a sync's filter takes constants of the column's type, if there is a column.
     "a filter": lambda mode: mode.values != "extra",
-    # search.md: embed takes a label whose keys are generated, or a type without a column of another kind.
-    "embed": lambda mode: mode.naming == "label" or (mode.naming != "declared-label" and mode.values != "extra"),
-    # loading.md: a relationship with a generated key is identified by its endpoints only under its relationship type.
-    "identity by endpoints": lambda mode: mode.naming != "type",
+    # search.md: embed takes a label only if its keys are generated.
+    "embed": lambda mode: mode.naming != "declared-label",
 }
 # schema.md: what identifies a node in an open graph is a unique value, not a key.
 CODES_OF_OPEN_GRAPHS = {"CONSTRAINT_UNIQUE": "KEY_CONFLICT"}

@@ -2,11 +2,12 @@
 
 import contextlib
 import dataclasses
+import logging
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
-from unittest import mock
+from warnings import catch_warnings, simplefilter
 
 import support.package  # noqa: F401
 
@@ -16,11 +17,9 @@ from elements import inputs
 from elements.case_text import Case, Step
 from elements.graphs import Graphs, identifying
 from elements.modes import CODES_OF_OPEN_GRAPHS, NET_COUNT_ONLY, NOT_IN_PARTS, Mode
-from sluice._operation import Operation
 
 COUNTS = ("inserted", "updated", "deleted", "skipped")
 OPTIONS_OF_STAGE = ("mode", "on_error", "max_errors", "compress", "ignore_unknown")
-EMPTIED_WARNING = re.compile(r"the input lacks .* stored values")  # `emptied` has the same names
 
 
 @dataclasses.dataclass
@@ -57,16 +56,16 @@ def expect_elements(what: str, actual: list[str], expected: list[str]) -> None:
 
 @contextlib.contextmanager
 def recorded_warnings() -> Iterator[list[str]]:
-    """Graph.load and stage do not return the warnings that the command prints, so this takes them from their events."""
-    texts, on_event = [], Operation.on_event
-
-    def record(operation: Operation, event: dict[str, Any]) -> None:
-        if event["event"] in ("info", "note") and event["text"].startswith("warning: "):
-            texts.append(event["text"])
-        on_event(operation, event)
-
-    with mock.patch.object(Operation, "on_event", record):
-        yield texts
+    """The logged ones. A Python warning fails the step, since a filter could turn it into an exception."""
+    texts, handler = [], logging.Handler()
+    handler.emit = lambda record: texts.append(record.getMessage())
+    logging.getLogger("sluice").addHandler(handler)
+    try:
+        with catch_warnings():
+            simplefilter("error", RuntimeWarning)
+            yield texts
+    finally:
+        logging.getLogger("sluice").removeHandler(handler)
 
 
 class Run:
@@ -146,7 +145,7 @@ class Run:
             if step.kind == "load" and step.options["mode"] in NET_COUNT_ONLY:
                 outcome.changes = {"net": receipt.inserted - receipt.deleted, "skipped": receipt.skipped}
             if step.kind == "load" and step.options.get("dry_run"):
-                outcome.changes = {}  # its receipt counts the checked rows, not the changes
+                outcome.changes = {}  # loading.md: its receipt counts the checked rows, not the changes
         elif step.kind == "statement":
             self.graph.query(step.text, branch=self.branch).all()
         elif step.kind == "embed":
@@ -190,7 +189,7 @@ class Run:
             assert outcome.error == self.code_of(code) and words in said, said
         else:
             assert "error" not in expected, f"it succeeded with {outcome.changes}, expected an error"
-            check_warnings(step, [text for text in warnings if not EMPTIED_WARNING.search(text)])
+            check_warnings(step, warnings)
         if commits_nothing:
             assert self.graph.log(branch=self.branch, limit=1) == head, f"it made a commit, with {outcome.changes}"
         self.read_graph(outcome)

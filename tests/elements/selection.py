@@ -16,7 +16,6 @@ import random
 import sys
 from collections.abc import Iterable, Iterator
 
-from elements import known_failures
 from elements.case_text import Case
 from elements.graphs import Graphs
 from elements.modes import AXES, ROWS, Mode, cover, modes_of
@@ -52,9 +51,7 @@ class Selection:
         for case in cases:
             modes = self.modes(case)
             self.used += modes
-            modes = known_failures.remove_crashing(case, modes)
             failed = list(failures(graphs, case, self.traced(case, modes)))
-            failed = known_failures.remove_known(case, modes, failed)
             print(*failed, sep="\n", end="\n" if failed else "", flush=True)
             found += failed
         assert self.used, "no case runs in such a mode"
