@@ -5,10 +5,9 @@
  * kind. A comparison with a facet then names its member, and no column.
  */
 #include "store/labels/row_filter.h"
-#include "store/labels/source_impl.h"
 #include "store/read/filter_impl.h"
-#include "store/schema/extra.h"
 #include "store/schema/families.h"
+#include "store/schema/row_properties.h"
 #include <math.h>
 #include <string.h>
 
@@ -27,8 +26,8 @@ static const st_type member_types[] = {ST_JSON,
 #define SPECS_PER_MEMBER (sizeof member_types / sizeof *member_types)
 
 typedef struct row_layout { /* the context of a filter */
-    const st_type_def *type;
-    int extra; /* the column, or -1 */
+    st_properties view;     /* of no row */
+    int extra;              /* the column, or -1 */
     const char **members;
     size_t member_count;
 } row_layout;
@@ -72,8 +71,9 @@ static sluice_status attach_layout(st_filter *filter, const st_type_def *type, c
     row_layout *layout;
 
     PF_TRY(PF_ARENA_NEW(&filter->arena, layout, 1, err));
-    *layout = (row_layout){type, st_extra_column(type),
-                           .member_count = (list->specs.count - list->stored_count) / SPECS_PER_MEMBER};
+    layout->view = st_properties_of(type);
+    layout->extra = st_properties_holder(&layout->view).column;
+    layout->member_count = (list->specs.count - list->stored_count) / SPECS_PER_MEMBER;
     PF_TRY(PF_ARENA_NEW(&filter->arena, layout->members, layout->member_count + 1, err));
     for (size_t i = 0; i < layout->member_count; i++) {
         const char *name = list->specs.items[list->stored_count + i * SPECS_PER_MEMBER].name;
@@ -123,10 +123,8 @@ const char *st_row_filter_member(const st_filter *filter, size_t number)
 /* ---- deciding ---- */
 
 typedef struct row_test {
-    const st_type_def *type;
+    st_properties view;
     const st_column *const *columns;
-    uint64_t row;
-    st_extra extra;
     st_converter scratch;
 } row_test;
 
@@ -165,12 +163,13 @@ static bool spilled_meets(const filter_node *node, st_typed value)
 /* An integer also belongs to the facet of floats, as long as a float tells it from its neighbours. */
 static sluice_status test_facet(row_test *t, const filter_node *node, bool *ret_meets, sluice_error *err)
 {
-    const st_node *member = st_extra_find(&t->extra, node->member, strlen(node->member));
+    const st_named property = st_properties_find(&t->view, node->member);
+    const st_node *member = st_named_member(&property);
     const st_type facet = node->kind == FILTER_CONTAINS ? ST_LIST_OF(node->type) : node->type;
     st_typed value = {0};
     st_datum in_facet = {0};
 
-    if (member && member->kind != ST_NODE_NULL)
+    if (member)
         PF_TRY(st_member_value(&t->scratch, member, &value, err));
     if (value.datum.bytes &&
         (value.type == facet || value.type == ST_ANY_LIST || facet == ST_JSON ||
@@ -178,6 +177,15 @@ static sluice_status test_facet(row_test *t, const filter_node *node, bool *ret_
         PF_TRY(st_family_cast(&t->scratch, value, facet, &in_facet, err));
     *ret_meets = st_filter_value_meets(node, facet, in_facet);
     return SLUICE_OK;
+}
+
+/* NULL unless the value of this column's property lies in `_extra`. */
+static const st_node *find_spilled(const st_properties *view, uint32_t column)
+{
+    if (view->type->edge && column < 2)
+        return NULL;
+    const st_named property = st_properties_column(view, column);
+    return property.name[0] == '_' || st_named_in_column(view, &property) ? NULL : st_named_member(&property);
 }
 
 static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, sluice_error *err)
@@ -189,12 +197,11 @@ static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, s
         return SLUICE_OK;
     if (node->member)
         return test_facet(t, node, ret_meets, err);
-    const char *name = st_stored_name(t->type, node->column);
-    const st_node *member = name[0] == '_' ? NULL : st_extra_find(&t->extra, name, strlen(name));
-    const bool spilled = member && member->kind != ST_NODE_NULL && st_column_is_null(t->columns[node->column], t->row);
+    const st_node *member = find_spilled(&t->view, node->column);
     st_typed value = {0};
-    PF_TRY(spilled ? st_member_value(&t->scratch, member, &value, err) : SLUICE_OK);
-    *ret_meets = spilled ? spilled_meets(node, value) : st_filter_meets(&(st_filter){.root = node}, t->columns, t->row);
+    PF_TRY(member ? st_member_value(&t->scratch, member, &value, err) : SLUICE_OK);
+    *ret_meets =
+        member ? spilled_meets(node, value) : st_filter_meets(&(st_filter){.root = node}, t->columns, t->view.row);
     return SLUICE_OK;
 }
 
@@ -202,10 +209,11 @@ sluice_status st_row_filter_decide(const st_filter *filter, const st_column *con
                                    uint64_t rows, uint8_t *keep, sluice_error *err)
 {
     const row_layout *layout = filter->context;
-    row_test t = {layout->type, columns, .row = first};
+    row_test t = {layout->view, .columns = columns};
     sluice_status status = SLUICE_OK;
 
     PF_ASSERT(!filter->decide && (first == 0 || rows == 1));
+    PF_ASSERT(layout->extra < 0 || columns[layout->extra] == &columns[0][layout->extra]);
     if (layout->extra < 0 && layout->member_count == 0) {
         if (first == 0)
             st_filter_apply(filter, columns, rows, keep);
@@ -213,14 +221,13 @@ sluice_status st_row_filter_decide(const st_filter *filter, const st_column *con
             *keep &= st_filter_meets(filter, columns, first);
         return SLUICE_OK;
     }
-    for (bool meets = false; t.row < first + rows && status == SLUICE_OK; t.row++) {
-        if (layout->extra >= 0)
-            status = st_extra_read(columns[layout->extra], t.row, &t.extra, err);
-        if (status == SLUICE_OK)
+    for (uint64_t i = 0; i < rows && status == SLUICE_OK; i++) {
+        bool meets = false;
+        if ((status = st_properties_read(&t.view, columns[0], first + i, err)) == SLUICE_OK)
             status = test_row(&t, filter->root, &meets, err);
-        keep[t.row - first] &= meets;
-        st_tree_free(t.extra.tree);
+        keep[i] &= meets;
     }
+    st_properties_free(&t.view);
     st_converter_free(&t.scratch);
     return status;
 }

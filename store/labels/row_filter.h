@@ -18,7 +18,8 @@ sluice_status st_row_filter_parse(const char *text, const st_schema *schema, con
                                   st_filter **ret_filter, sluice_error *err);
 /* The names that it took for properties without a column, by number from 0; then NULL. */
 const char *st_row_filter_member(const st_filter *filter, size_t number);
-/* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. */
+/* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. `columns` has the address of each
+ * element of one array in the type's layout. */
 sluice_status st_row_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first,
                                    uint64_t rows, uint8_t *keep, sluice_error *err);
 

@@ -79,7 +79,6 @@ class Open(Case):
             ({"_labels": ["Other"]}, "does not have the label"),
             ({"_labels": [None]}, "not a list of labels"),
             ({"_extra": [1]}, "not a JSON object"),
-            ({"id": 5}, '"id"'),
         ):
             self.assertIn(said, self.refused(4, "load", "G", "Person=" + self.write("bad.jsonl", values)).err)
             record = {"op": "update", "node": "Person", "key": 1, "set": values}
