@@ -134,7 +134,8 @@ class Load:
             earlier_labels, earlier = last_nodes.get(identity, (labels, row))
             if earlier.keys() != row.keys() and (not self.by_label or earlier_labels != labels):
                 raise Undecided  # a key gives no warning, and under other labels the row may be refused
-            self.effect.discarded |= {(labels, name) for name in earlier.keys() - row.keys()}
+            if lacked := [name for name in earlier if name not in row]:
+                self.effect.discarded.add((labels, lacked[0]))  # a warning names only one
             last_nodes[identity] = max(earlier_labels, labels, key=len), row
         for identity, (labels, row) in last_nodes.items():
             self.graph.upsert_node(identity, labels, row)
