@@ -32,8 +32,9 @@ static sluice_status divide(const load_job *job, joins_fn *joins, load_task **re
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const uint64_t size = job->files[i].input.source.size;
         load_task *last = count > 0 ? &tasks[count - 1] : NULL;
-        if (last && bytes + size <= job->chunk && last->inputs < most && (!joins || joins(job, last->input, i))) {
-            PF_ASSERT(last->chunk == 0 && job->files[i].chunks == 1);
+        if (last && bytes + size <= job->chunk && last->chunk == 0 && job->files[i].chunks == 1 &&
+            last->inputs < most && (!joins || joins(job, last->input, i))) {
+
             last->inputs++;
             bytes += size;
             continue;

@@ -17,6 +17,8 @@
  *
  * *Bound rows* have typed values (bound_rows.h). Staging puts each value into its column, or else into `_extra`.
  *
+  * A *claim* says that a row wants some element or unique value. Rows of different chunks can only be compared by their claims.
+ *
  * Invariants:
  *   1. The result depends on the inputs and the base, and neither on the chunks nor on the number of workers. Only new ids differ.
  *   2. The hash of every value that was sought in the base is logged. A later commit voids the binding only if it changes which

@@ -14,6 +14,7 @@
 #include "platform/number_map.h"
 #include "store/element/fit.h"
 #include "store/element/route.h"
+#include "store/format/mix.h"
 #include "store/labels/rule_values.h"
 #include "store/labels/source.h"
 #include "store/schema/convert.h"
@@ -115,7 +116,7 @@ typedef struct bind_input {
     PF_ARRAY(const st_rule *) rules; /* the constraints that it has the properties of; a key first, then by column */
     uint64_t columns_hash;           /* of its source and the names of its properties */
     bind_matching matching;
-    bool *spread;                    /* per rule of the base, in a skipping load: st_rule_is_spread */
+    bool *spread; /* per rule of the base, in a skipping load: no single table enforces it (st_rule_is_spread) */
     uint64_t label_hash, label_term; /* of a relationship type; the second is st_pattern_term */
     size_t label_length;
     bool is_spelled;  /* its dates or fractions have a declared spelling */
@@ -125,6 +126,7 @@ typedef struct bind_input {
 
 typedef struct bind_piece { /* the rows of an input in one chunk */
     uint32_t input, chunk;
+    bool has_edges;
     uint64_t first_row, rows; /* rows are numbered through all pieces, nodes first */
     uint64_t first_verdict;
 } bind_piece;
@@ -195,7 +197,7 @@ typedef struct bind_id_range { /* of `_id`s; empty unless `any` */
 } bind_id_range;
 
 typedef struct bind_summary { /* of a task, or of all so far */
-    bool needed;              /* some row cannot be loaded as it is given */
+    bool needed;              /* the binder is: the loader could not take some row as it is given */
     bool names_by_value;      /* an endpoint was sought by something other than its `_id` */
     bool checks_values;       /* a skipping load has sought duplicates */
     bind_id_range ids;        /* of the listed nodes, and those that rows give */
@@ -256,8 +258,8 @@ typedef struct bind_state {
     bool has_index[BIND_CLAIMS]; /* it was opened, although it may be empty */
     bind_id_range ids;
     uint8_t *logged[BIND_CLAIMS]; /* per entry of an index of nodes: a log of this process has its hash */
-    pf_number_map facts;          /* answers about the base, by a hash of the question */
-    pf_buffer keys;               /* of the endpoints in job->keys that have declared ones, each after its length */
+    pf_number_map facts;          /* what this process has found out, by bind_question */
+    pf_buffer keys;               /* declared keys of the endpoints that endpoints.c remembers, each after its length */
     pf_map *key_files;            /* per task of nodes; mapped on first use */
     st_pair_index pairs;          /* of verdicts->schema */
     struct bind_pair {            /* the last answer of that */
@@ -289,6 +291,22 @@ typedef struct bind_state {
     st_elements found;
     wk_fault fault;
 } bind_state;
+
+typedef enum bind_fact {
+    BIND_IS_PROVISIONAL,  /* a column */
+    BIND_FIRST_VALUE,     /* of a property in a source */
+    BIND_IN_SOURCE,       /* rows with some labels */
+    BIND_HAS_NO_EDGES,    /* a table of nodes */
+    BIND_GROUP_EXAMINED,  /* parallel relationships */
+    BIND_TABLE_OF_VALUES, /* among those */
+    BIND_DISCARDED_COLUMN
+} bind_fact;
+
+/* What the two numbers mean depends on the fact. An address may be one, since facts never leave their process. */
+static inline uint64_t bind_question(bind_fact fact, uint64_t a, uint64_t b)
+{
+    return st_mix(st_mix(st_mix(fact) + a) + b);
+}
 
 /* Does the load delete stored rows that its inputs lack? A sync with --where does too. */
 static inline bool bind_replaces(const bind_state *binder)
@@ -437,8 +455,8 @@ sluice_status bind_group_entry(bind_state *binder, const bind_matching *matching
 /* The same without a value, if both endpoints have ids. */
 bind_entry bind_ends_entry(const bind_matching *matching, uint64_t label, const uint64_t tables[2],
                            const uint64_t ids[2]);
-/* Calls `each` with the entries of the stored relationships among `places`, once for each way to group them. */
 typedef sluice_status bind_entry_fn(void *context, bind_entry entry, sluice_error *err);
+/* Calls `each` with the entries of the stored relationships among `places`, once for each way to group them. */
 sluice_status bind_list_edges(bind_state *binder, const bind_listed *listed, st_table_reader *reader,
                               const st_row_set *places, bind_entry_fn *each, void *context, sluice_error *err);
 
@@ -473,9 +491,9 @@ bind_entry bind_key_entry(st_datum text);
 sluice_status bind_read_unique(bind_state *binder, const st_rule *rule, sluice_error *err);
 /* The text 7 stands for a number or a string. A bit of `choice` gives a property its second reading. False if it has none. */
 bool bind_choose_reading(bind_state *binder, const st_rule *rule, uint32_t choice);
-/* Calls `has` with each reading in binder->value. The row keeps the one that finds an element, or else the first. */
 typedef sluice_status bind_reading_fn(void *context, const st_rule *rule, uint32_t choice, bool *ret_found,
                                       sluice_error *err);
+/* Calls `has` with each reading in binder->value. The row keeps the one that finds an element, or else the first. */
 sluice_status bind_try_readings(bind_state *binder, const st_rule *rule, bind_reading_fn *has, void *context,
                                 sluice_error *err);
 

@@ -29,6 +29,7 @@ typedef struct segment {
     PF_ARRAY(bind_wish) wishes;
     PF_ARRAY(bind_extent) extents;
     pf_buffer pending;
+    uint64_t pending_records;
 } segment;
 
 typedef struct bind_writer {
@@ -130,7 +131,8 @@ static inline sluice_status put_value(pf_buffer *out, st_type type, st_datum val
 static sluice_status flush_segment(bind_state *binder, segment *own, sluice_error *err)
 {
     bind_task *task = binder->task;
-    const bind_extent extent = {task->number, (uint32_t)own->pending.length, bind_file_length(&task->output)};
+    const bind_extent extent = {task->number, (uint32_t)own->pending.length, bind_file_length(&task->output),
+                                own->pending_records};
 
     if (own->pending.length == 0)
         return SLUICE_OK;
@@ -139,6 +141,7 @@ static sluice_status flush_segment(bind_state *binder, segment *own, sluice_erro
     task->writer->pending -= own->pending.length;
     own->pending.length = 0;
     own->last = (bind_last){0};
+    own->pending_records = 0;
     return SLUICE_OK;
 }
 
@@ -226,6 +229,7 @@ static sluice_status end_record(bind_state *binder, segment *own, size_t start, 
                         "the row is too long for a load by label");
     own->last = writer->next;
     own->head.records++;
+    own->pending_records++;
     own->head.bytes += length;
     writer->pending += length;
     if (own->pending.length >= EXTENT_BYTES)

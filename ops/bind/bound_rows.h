@@ -72,7 +72,7 @@ static inline bool bind_marks_absent(const bind_state *binder)
 
 typedef struct bind_extent { /* whole records in the file of a task */
     uint32_t task, length;
-    uint64_t offset;
+    uint64_t offset, records;
 } bind_extent;
 
 #define BIND_WISH_TYPES 3u /* no column holds so many exactly */

@@ -43,7 +43,7 @@ static sluice_status add_name(comparison *all, uint64_t hash, uint64_t element, 
     return SLUICE_OK;
 }
 
-/* Parallel relationships are paired by their values, so any change to one of them counts. */
+/* Parallel relationships are paired by their values, so any change to one of them counts: both sides add 1, and never cancel. */
 static sluice_status add_edge(void *context, bind_entry entry, sluice_error *err)
 {
     comparison *all = context;

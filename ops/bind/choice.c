@@ -154,15 +154,32 @@ static bool has_spread_rule(const bind_state *binder, const bind_input *input)
     return false;
 }
 
-sluice_status bind_is_plain(bind_state *binder, const bind_input *input, bool *ret_plain, sluice_error *err)
+/* The loader would give each row a new `_id`, although twins or relationships may refer to the old one. */
+static bool may_need_stored_ids(const bind_input *input)
 {
     const st_type_def *type = input->source->type;
-    const bool has_twins = type && st_has_generated_key(type) && st_hidden_column(type, ST_PROPERTY_TWINS) >= 0;
 
+    return st_has_generated_key(type) &&
+           (st_hidden_column(type, ST_PROPERTY_TWINS) >= 0 ||
+            (!type->edge && input->rules.count > 0 && input->columns[BIND_ID] == IMP_NONE));
+}
+
+/* The loader cannot skip a duplicate in another table, nor a row that lacks its `_id`. */
+static bool may_skip_more(const bind_state *binder, const bind_input *input)
+{
+    return binder->job->options.skip_bad_rows &&
+           (has_spread_rule(binder, input) ||
+            (binder->mode == CO_LOAD_UPSERT && st_has_generated_key(input->source->type)));
+}
+
+sluice_status bind_is_plain(bind_state *binder, const bind_input *input, bool *ret_plain, sluice_error *err)
+{
     *ret_plain = false;
-    if (!type || input->ends[BIND_FROM].source || input->ends[BIND_TO].source ||
-        (binder->job->options.skip_bad_rows && has_spread_rule(binder, input)) ||
-        (binder->mode == CO_LOAD_OVERWRITE ? has_twins : binder->mode != CO_LOAD_INSERT && !gives_key(input)))
+    if (!input->source->type || input->ends[BIND_FROM].source || input->ends[BIND_TO].source ||
+        may_skip_more(binder, input))
+        return SLUICE_OK;
+    if (binder->mode == CO_LOAD_OVERWRITE ? may_need_stored_ids(input)
+                                          : binder->mode != CO_LOAD_INSERT && !gives_key(input))
         return SLUICE_OK;
     return fits_columns(binder, input, ret_plain, err);
 }

@@ -218,7 +218,7 @@ static sluice_status choose_table(const edge_group *group, uint64_t hash, uint32
 {
     bind_state *binder = group->binder;
     const bind_entry *first = group->stored.items, *end = first + group->stored.count;
-    const uint64_t question = st_mix(first->hash + binder->input->columns_hash);
+    const uint64_t question = bind_question(BIND_GROUP_EXAMINED, first->hash, binder->input->columns_hash);
     const bool is_known = pf_number_map_find(&binder->facts, question) != PF_NO_POSITION;
     bool is_divided = false;
 
@@ -229,11 +229,12 @@ static sluice_status choose_table(const edge_group *group, uint64_t hash, uint32
         st_element row;
         PF_TRY(bind_stored_row(binder, entry, &row, err));
         PF_TRY(bind_hash_stored(binder, row, &stored, err));
-        PF_TRY(pf_number_map_add(&binder->facts, st_mix(question + stored), entry->type, err));
+        PF_TRY(
+            pf_number_map_add(&binder->facts, bind_question(BIND_TABLE_OF_VALUES, question, stored), entry->type, err));
     }
-    if (is_divided || group->stored.count > 8) /* a small group is examined again */
+    if (is_divided || group->stored.count > BIND_FEW_ENTRIES) /* a small group is examined again */
         PF_TRY(pf_number_map_add(&binder->facts, question, 0, err));
-    const size_t known = pf_number_map_find(&binder->facts, st_mix(question + hash));
+    const size_t known = pf_number_map_find(&binder->facts, bind_question(BIND_TABLE_OF_VALUES, question, hash));
     *ret_type = known == PF_NO_POSITION ? first->type : (uint32_t)known;
     return SLUICE_OK;
 }

@@ -135,20 +135,30 @@ static void begin_probe(const bind_state *binder, const bind_end *end, const wk_
     probe->is_begun = form == WORD || (form == INTEGER && !bind_may_be_id(binder, integer));
     if (!probe->is_begun)
         return;
-    probe->sought = bind_entry_of(cells[end->column].text, cells[end->column].length);
-    bind_index_prefetch_bucket(&binder->indexes[BIND_STORED_NODES], probe->sought.hash);
-    bind_index_prefetch_bucket(&binder->indexes[BIND_LOADED_NODES], probe->sought.hash);
+    const bind_entry sought = bind_entry_of(cells[end->column].text, cells[end->column].length);
+    probe->hash = sought.hash;
+    probe->check = sought.check;
+    bind_index_prefetch_bucket(&binder->indexes[BIND_STORED_NODES], probe->hash);
+    bind_index_prefetch_bucket(&binder->indexes[BIND_LOADED_NODES], probe->hash);
 }
 
 static void finish_probe(const bind_state *binder, const bind_end *end, const wk_cell *cells, bind_probe *probe)
 {
     const wk_cell_kind kind = cells[end->column].kind;
+    const bind_entry sought = {probe->hash, .check = probe->check & 0xFFFFFF};
     quick_search search = {end, .takes_strings = kind != WK_CELL_NUMBER, .takes_numbers = kind != WK_CELL_STRING};
 
-    take_entries(&search, bind_index_find(&binder->indexes[BIND_STORED_NODES], &probe->sought), true);
-    take_entries(&search, bind_index_find(&binder->indexes[BIND_LOADED_NODES], &probe->sought), false);
+    take_entries(&search, bind_index_find(&binder->indexes[BIND_STORED_NODES], &sought), true);
+    take_entries(&search, bind_index_find(&binder->indexes[BIND_LOADED_NODES], &sought), false);
     probe->match = search.is_unsure ? NULL : search.match;
     probe->is_stored = search.is_stored;
+    if (!probe->match)
+        return;
+    const bind_list_kind list = probe->is_stored ? BIND_STORED_NODES : BIND_LOADED_NODES;
+    const bind_table *table = bind_table_of(&binder->indexes[list], probe->hash);
+    probe->number = table->first + (uint64_t)(probe->match - table->entries);
+    if (binder->logged[list])
+        bind_prefetch(&binder->logged[list][probe->number / 8]);
 }
 
 void bind_probe_ends(bind_state *binder, bind_held_row *rows, uint32_t count)
@@ -161,8 +171,8 @@ void bind_probe_ends(bind_state *binder, bind_held_row *rows, uint32_t count)
     for (const bind_held_row *row = rows; row < rows + count; row++)
         for (const bind_probe *probe = row->probes; probe < row->probes + 2; probe++)
             if (probe->is_begun) {
-                bind_index_prefetch_entries(&binder->indexes[BIND_STORED_NODES], probe->sought.hash);
-                bind_index_prefetch_entries(&binder->indexes[BIND_LOADED_NODES], probe->sought.hash);
+                bind_index_prefetch_entries(&binder->indexes[BIND_STORED_NODES], probe->hash);
+                bind_index_prefetch_entries(&binder->indexes[BIND_LOADED_NODES], probe->hash);
             }
     for (bind_held_row *row = rows; row < rows + count; row++)
         for (int end = 0; end < 2; end++)
@@ -174,15 +184,13 @@ void bind_probe_ends(bind_state *binder, bind_held_row *rows, uint32_t count)
 static sluice_status log_match(bind_state *binder, const bind_probe *probe, sluice_error *err)
 {
     const bind_list_kind kind = probe->is_stored ? BIND_STORED_NODES : BIND_LOADED_NODES;
-    const bind_table *table = bind_table_of(&binder->indexes[kind], probe->sought.hash);
-    const uint64_t number = table->first + (uint64_t)(probe->match - table->entries);
 
     if (!binder->logged[kind])
         PF_TRY(PF_NEW(binder->logged[kind], binder->indexes[kind].count / 8 + 1, err));
-    if (st_bit(binder->logged[kind], number))
+    if (st_bit(binder->logged[kind], probe->number))
         return SLUICE_OK;
-    st_bit_set(binder->logged[kind], number);
-    return bind_log_sought(binder, probe->sought.hash, err);
+    st_bit_set(binder->logged[kind], probe->number);
+    return bind_log_sought(binder, probe->hash, err);
 }
 
 static sluice_status take_match(bind_state *binder, bind_role role, const bind_probe *probe, bool *ret_found,
@@ -287,7 +295,8 @@ static sluice_status search_name(bind_search *search, const end_name *end, sluic
     return status;
 }
 
-/* The entry's `line` has the low bits of the summary that the search gave, which each task must have. */
+/* A remembered endpoint has its type in `table`, its id or the place of its key in `row_hash`, and these flags in `line`. A later task
+ * of the process needs them for its own summary. */
 enum { WAS_NEEDED = 1, WAS_BY_VALUE = 2 };
 
 static sluice_status remember(bind_state *binder, imp_key key, const bind_element *node, unsigned flags,

@@ -6,7 +6,8 @@
  * map. So no process holds more than a run or a partition in memory.
  *
  * Entries are sorted by hash, check and place. Two values are taken for equal if their 88 bits of hash are.
- * Crash rule: these are scratch files of the attempt. A repeated task writes the same bytes, and the first file counts.
+ * Crash rule: these are scratch files of the attempt. If a task runs twice, the first file of each name counts. Both
+ * runs write the same bytes, except in the log of sought values, where either is complete (bind_forget_searches).
  */
 #ifndef OPS_BIND_EXCHANGE_H
 #define OPS_BIND_EXCHANGE_H
@@ -199,7 +200,7 @@ static inline void bind_index_prefetch_entries(const bind_index *index, uint64_t
     if (bucket.count == 0)
         return;
     bind_prefetch(bucket.items);
-    bind_prefetch(&bucket.items[bucket.count / 2]);
+
     bind_prefetch(&bucket.items[bucket.count - 1]);
 }
 

@@ -7,7 +7,13 @@
  * text.
  *
  * Where a property can have several kinds, nothing is inferred from a CSV cell's neighbours: one row in two files must name
- * one node. The output of `scan` is read as the label's scan types it.
+  * one node. The output of `scan` is read as the label's scan types it.
+ *
+ *   | a field is | if                                                     | so                                          |
+ *   | loose      | its property may have values of any type               | a value that does not fit goes to `_extra`  |
+ *   | exact      | no declared column and no type's name decides its type | the JSON 3 stays an integer, and "3" text   |
+ *   | literal    | it is loose, and its input is given as :LABEL          | the JSON "2020-01-01" is no date either     |
+ *   | by_cell    | it is loose and in CSV, under a label or as a key      | 12 is a number and 007 text, cell by cell   |
  */
 #include "ops/bind/binder.h"
 #include "ops/write/inputs.h"
@@ -20,7 +26,7 @@ sluice_status bind_is_provisional(bind_state *binder, const bind_input *input, c
                                   bool *ret_is, sluice_error *err)
 {
     const bool also_vector = input->policy.retypes_vectors;
-    const uint64_t question = st_mix(st_mix(type->table) + 2 * (uint64_t)at + also_vector);
+    const uint64_t question = bind_question(BIND_IS_PROVISIONAL, type->table, 2 * (uint64_t)at + also_vector);
     const size_t known = pf_number_map_find(&binder->facts, question);
 
     *ret_is = known == 1;
@@ -35,7 +41,8 @@ static sluice_status find_first_value(bind_state *binder, const st_type_def *typ
                                       st_first_value *ret_first, sluice_error *err)
 {
     const st_source *source = binder->input->source;
-    const uint64_t question = st_mix(st_mix((uintptr_t)source + st_mix(type->table)) + pf_xxh64_of(name, strlen(name)));
+    const uint64_t question =
+        bind_question(BIND_FIRST_VALUE, (uintptr_t)source + st_mix(type->table), pf_xxh64_of(name, strlen(name)));
     const size_t known = pf_number_map_find(&binder->facts, question);
 
     *ret_first = (st_first_value){.type = ST_KINDS};

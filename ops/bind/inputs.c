@@ -272,8 +272,8 @@ static int compare_pieces(const void *left, const void *right)
 {
     const bind_piece *a = left, *b = right;
 
-    if (a->first_row != b->first_row) /* here: whether they are edges */
-        return a->first_row < b->first_row ? -1 : 1;
+    if (a->has_edges != b->has_edges)
+        return a->has_edges ? 1 : -1;
     return a->input != b->input ? (a->input < b->input ? -1 : 1) : (a->chunk > b->chunk) - (a->chunk < b->chunk);
 }
 
@@ -285,20 +285,21 @@ static sluice_status divide_pieces(bind_state *binder, sluice_error *err)
     uint64_t row = 0, bytes = 0;
 
     for (bind_piece *piece = binder->pieces.items; piece < binder->pieces.items + binder->pieces.count; piece++)
-        piece->first_row = binder->inputs[piece->input].edge;
+        piece->has_edges = binder->inputs[piece->input].edge;
     PF_ARRAY_SORT(&binder->pieces, compare_pieces);
     for (uint32_t i = 0; i < binder->pieces.count; i++) {
         bind_piece *piece = &binder->pieces.items[i];
         const bind_input *input = &binder->inputs[piece->input];
         const uint64_t size = given->files[input->table->number].input.source.size;
         if (i == 0 || bytes + size > given->chunk || i - binder->tasks.items[binder->tasks.count - 1] == most ||
-            input->edge != binder->inputs[piece[-1].input].edge) {
+            piece->has_edges != piece[-1].has_edges) {
             PF_TRY(PF_ARRAY_PUSH(&binder->tasks, err, i));
             binder->node_tasks += !input->edge;
             bytes = 0;
         }
         bytes += size;
-        *piece = (bind_piece){piece->input, piece->chunk, row, piece->rows, binder->claim_count};
+        piece->first_row = row;
+        piece->first_verdict = binder->claim_count;
         row += piece->rows;
         binder->claim_count += bind_needs_claims(binder, input) ? piece->rows : 0;
         binder->rows[input->edge] += piece->rows;

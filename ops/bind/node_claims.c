@@ -204,7 +204,7 @@ static sluice_status search_base(bind_state *binder, sluice_error *err)
 static sluice_status has_edges(bind_state *binder, const st_type_def *node, bool *ret_has, sluice_error *err)
 {
     const st_schema *base = binder->base;
-    const uint64_t question = st_mix(~node->table);
+    const uint64_t question = bind_question(BIND_HAS_NO_EDGES, node->table, 0);
     uint64_t rows = 0;
 
     if (!st_has_generated_key(node) || pf_number_map_find(&binder->facts, question) != PF_NO_POSITION)
@@ -316,6 +316,8 @@ static sluice_status make_claim(bind_state *binder, sluice_error *err)
     if (binder->mode != CO_LOAD_INSERT)
         PF_TRY(bind_read_values(binder, true, err));
     PF_TRY(search_base(binder, err));
+    for (size_t i = 0; binder->mode != CO_LOAD_INSERT && i < input->fields.count; i++)
+        own->claim.stored.is_restored |= input->fields.items[i].identifies && input->fields.items[i].value.kept;
     own->claim.must_exist = binder->mode == CO_LOAD_DELETE && (!input->source->type || own->search.by_value);
     if (binder->element.type)
         PF_TRY(describe_stored(binder, err));

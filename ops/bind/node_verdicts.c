@@ -316,6 +316,7 @@ static sluice_status decide_claim(replay *all, const bind_node_claim *claim, bin
 
     PF_TRY(identify_node(all, claim, node, err));
     const bool is_new = node->type == BIND_NO_TYPE;
+    node->is_restored = claim->stored.is_restored;
     if (!is_new && accumulates_labels(all->binder))
         recall_labels(all, node);
     PF_TRY(adopt_text(all, claim->labels, &listed, err));

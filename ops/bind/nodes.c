@@ -164,6 +164,8 @@ static sluice_status take_node(bind_state *binder, sluice_error *err)
         return bind_repeat_refusal(binder, bind_texts_get(&verdicts->texts, verdict->text), err);
     if (verdict->choice != 0)
         (void)bind_choose_reading(binder, &binder->base->rules[verdict->rule], verdict->choice);
+    for (size_t i = 0; verdict->is_restored && !verdict->exists && i < binder->input->rules.count; i++)
+        PF_TRY(bind_keep_unique(binder, binder->input->rules.items[i], &(bool){0}, err));
     binder->element.type = &verdicts->schema->types[verdict->type];
     binder->element.key.length = 0;
     binder->labels = bind_texts_get(&verdicts->texts, verdict->text);

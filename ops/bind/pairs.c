@@ -238,7 +238,7 @@ static bool is_absent(st_datum absent, uint32_t column)
 sluice_status bind_find_discarded(bind_state *binder, const bind_input *earlier, const st_datum absent[2],
                                   uint32_t *ret_column, sluice_error *err)
 {
-    uint64_t question = st_mix(st_mix((uintptr_t)earlier) + (uintptr_t)binder->input);
+    uint64_t question = bind_question(BIND_DISCARDED_COLUMN, (uintptr_t)earlier, (uintptr_t)binder->input);
 
     *ret_column = IMP_NONE;
     if (earlier->columns_hash == binder->input->columns_hash && !absent[1].bytes)

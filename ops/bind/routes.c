@@ -6,9 +6,12 @@
 #include "adapters/load/load_wide.h"
 #include "ops/bind/leader.h"
 #include "store/format/mix.h"
+#include "store/fragment/sorter.h"
 #include "store/schema/large.h"
 
-#define NO_SEGMENT SIZE_MAX
+#define NO_SEGMENT    SIZE_MAX
+#define EDGE_RUNS     3u                  /* its key and its endpoints */
+#define LEAST_RECORDS (UINT64_C(1) << 17) /* of a chunk that is divided for the sorter */
 
 typedef struct listed_segment {
     uint64_t records, bytes;
@@ -19,7 +22,8 @@ typedef struct listed_segment {
 typedef struct open_route {
     bind_layout_route route; /* its table is 0 while it has only rejects */
     size_t first, last;      /* segments */
-    uint64_t order;
+    uint32_t rank;           /* for sorting: the position of its type, or 0; */
+    uint64_t order;          /* then its input and its first row */
 } open_route;
 
 typedef struct route_list {
@@ -152,8 +156,8 @@ static int compare_routes(const void *left, const void *right)
 {
     const open_route *a = left, *b = right;
 
-    if (a->route.first_chunk != b->route.first_chunk) /* here: the position of its type, or 0 */
-        return a->route.first_chunk < b->route.first_chunk ? -1 : 1;
+    if (a->rank != b->rank)
+        return a->rank < b->rank ? -1 : 1;
     return (a->order > b->order) - (a->order < b->order);
 }
 
@@ -166,8 +170,7 @@ static void sort_routes(route_list *all)
     for (size_t i = 0; i < all->routes.count; i++) {
         open_route *own = &all->routes.items[i];
         own->order = (uint64_t)own->route.input << 32 | i;
-        own->route.first_chunk =
-            by_type ? (uint32_t)(st_schema_find_table(schema, own->route.table) - schema->types) : 0;
+        own->rank = by_type ? (uint32_t)(st_schema_find_table(schema, own->route.table) - schema->types) : 0;
     }
     PF_ARRAY_SORT(&all->routes, compare_routes);
 }
@@ -200,6 +203,34 @@ typedef struct layout_parts {
     pf_arena arena;
 } layout_parts;
 
+static sluice_status begin_chunk(layout_parts *parts, const bind_layout_route *route, sluice_error *err)
+{
+    return PF_ARRAY_PUSH(&parts->chunks, err, (wk_chunk){parts->extents.count, 0, route->records, 1});
+}
+
+/* A segment whose keys would not fit the sorter's memory is divided evenly, since a spill costs more than another fragment. */
+static sluice_status add_extents(const route_list *all, const listed_segment *segment, bind_layout_route *route,
+                                 layout_parts *parts, sluice_error *err)
+{
+    const uint64_t capacity = st_sorter_capacity(EDGE_RUNS) / 8 * 7; /* an extent may exceed its share */
+    const uint64_t most = capacity < LEAST_RECORDS ? LEAST_RECORDS : capacity;
+    const uint64_t share = segment->records / (segment->records / most + 1);
+    uint64_t records = 0; /* of the segment, in the last chunk */
+
+    for (size_t i = 0; i < segment->extent_count; i++) {
+        const bind_extent *extent = &all->extents.items[segment->first_extent + i];
+        if (records > share) {
+            PF_TRY(begin_chunk(parts, route, err));
+            records = 0;
+        }
+        PF_TRY(PF_ARRAY_PUSH(&parts->extents, err, *extent));
+        parts->chunks.items[parts->chunks.count - 1].records += extent->records;
+        route->records += extent->records;
+        records += extent->records;
+    }
+    return SLUICE_OK;
+}
+
 /* Small segments share a chunk, so that a table with few rows gets few fragments. */
 static sluice_status divide_route(const route_list *all, const open_route *own, layout_parts *parts, sluice_error *err)
 {
@@ -212,18 +243,14 @@ static sluice_status divide_route(const route_list *all, const open_route *own, 
         PF_TRY(st_snapshot_count(binder->snapshot, stored, &rows, err));
     route.has_stored_rows = rows > 0;
     route.first_chunk = (uint32_t)parts->chunks.count;
-    PF_TRY(PF_ARRAY_PUSH(&parts->chunks, err, (wk_chunk){parts->extents.count, .first_line = 1}));
+    PF_TRY(begin_chunk(parts, &route, err));
     for (size_t at = own->first; at != NO_SEGMENT; at = all->segments.items[at].next) {
         const listed_segment *segment = &all->segments.items[at];
         if (bytes > 0 && bytes + segment->bytes > binder->load->given->chunk) {
-            PF_TRY(PF_ARRAY_PUSH(&parts->chunks, err, (wk_chunk){parts->extents.count, 0, route.records, 1}));
+            PF_TRY(begin_chunk(parts, &route, err));
             bytes = 0;
         }
-        if (segment->extent_count > 0)
-            PF_TRY(PF_ARRAY_EXTEND(&parts->extents, &all->extents.items[segment->first_extent], segment->extent_count,
-                                   err));
-        parts->chunks.items[parts->chunks.count - 1].records += segment->records;
-        route.records += segment->records;
+        PF_TRY(add_extents(all, segment, &route, parts, err));
         route.bytes += segment->bytes;
         bytes += segment->bytes;
     }

@@ -47,7 +47,8 @@ sluice_status bind_has_row(bind_state *binder, st_source *source, st_element row
     if (!part || part->whole)
         return SLUICE_OK;
     PF_TRY(st_element_cell(row, st_label_column(type), &cell, err));
-    const uint64_t question = st_mix((uintptr_t)part) + (cell.bytes ? pf_xxh64_of(cell.bytes, cell.length) : 0);
+    const uint64_t question =
+        bind_question(BIND_IN_SOURCE, (uintptr_t)part, cell.bytes ? pf_xxh64_of(cell.bytes, cell.length) : 0);
     const size_t known = pf_number_map_find(&binder->facts, question);
     *ret_has = known == 1;
     st_reader_limit_unpacked(row.reader, (uint32_t)(row.place >> 32), &binder->row_bytes);

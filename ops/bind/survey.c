@@ -6,7 +6,8 @@
  */
 #include "ops/bind/binder.h"
 
-#define EXAMPLES (2 + WK_CHANGES) /* texts of an imp_values */
+#define LABEL_SEPARATORS ":;|,["          /* that a name of several labels may have */
+#define EXAMPLES         (2 + WK_CHANGES) /* texts of an imp_values */
 
 /* ---- columns ---- */
 
@@ -65,8 +66,9 @@ static sluice_status find_expectation(const bind_state *binder, const imp_table 
     PF_TRY(st_source_find(owner->base, name, ST_WANT_ANY, &source, err));
     ret_expected->type = source ? source->type : NULL;
     /* A new label is a relationship type if its file has endpoints, which the header row of a CSV file shows. */
-    ret_expected->edges = source ? source->scope.edges
-                                 : !table->json && !strchr(name + 1, ':') && bind_find_ends(table, (uint32_t[2]){0});
+    ret_expected->edges =
+        source ? source->scope.edges
+               : !table->json && !strpbrk(name + 1, LABEL_SEPARATORS) && bind_find_ends(table, (uint32_t[2]){0});
     st_source_close(source);
     return SLUICE_OK;
 }

@@ -189,7 +189,7 @@ static bool is_same_kind(st_type a, st_type b)
     return a == b || (st_type_is_number(a) && st_type_is_number(b)) || (is_time(a) && is_time(b));
 }
 
-/* The kind that a CSV cell should have: that of the stored values, or else that of most cells. False if there is none. */
+/* Is a CSV cell of another kind than the stored values or, if those have no one kind, than most cells of its column? */
 static bool is_odd(const bind_field *field)
 {
     const imp_values *values = &field->values;

@@ -18,7 +18,8 @@ typedef struct bind_verdict {
     uint16_t choice; /* for bind_choose_reading with that rule */
     uint16_t type;   /* its position, or BIND_NO_TYPE */
     bool exists, refused;
-    bool is_known; /* the base alone finds this node by that rule, under all labels that it will have */
+    bool is_restored; /* bind_keep_unique has replaced a unique value of the row */
+    bool is_known;    /* the base alone finds this node by that rule, under all labels that it will have */
 } bind_verdict;
 
 typedef struct bind_node_claim { /* its names follow. Texts are numbered among those of its task */

@@ -10,8 +10,10 @@
 #define BIND_WINDOW_ROWS 64u
 
 typedef struct bind_probe { /* of the indexes of nodes, with the text of one cell */
-    bind_entry sought;
+    uint64_t hash;
+    uint32_t check;
     const bind_entry *match; /* NULL: there is none, or only a full search can tell */
+    uint64_t number;         /* of that in its index */
     bool is_begun, is_stored;
 } bind_probe;
 

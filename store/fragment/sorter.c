@@ -54,6 +54,11 @@ static uint64_t most_entries(uint32_t runs, bool in_attempt)
     return pf_memory_part(PART, ENTRIES_MIN * each, in_attempt ? ENTRIES_MAX * each : JOB_BYTES) / each;
 }
 
+uint64_t st_sorter_capacity(uint32_t runs)
+{
+    return most_entries(runs, true);
+}
+
 sluice_status st_sorter_open(pf_volume *volume, const char *folder, uint32_t runs, uint64_t expected,
                              st_sorter **ret_sorter, sluice_error *err)
 {

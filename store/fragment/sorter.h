@@ -17,6 +17,8 @@ typedef struct st_sorter st_sorter;
  * SLUICE_TEST_SPILL=ENTRIES makes little fit. */
 sluice_status st_sorter_open(pf_volume *volume, const char *folder, uint32_t runs, uint64_t expected,
                              st_sorter **ret_sorter, sluice_error *err);
+uint64_t
+st_sorter_capacity(uint32_t runs);       /* the entries of each run that such a sorter with a folder keeps in memory */
 void st_sorter_close(st_sorter *sorter); /* NULL allowed */
 /* Adds the entries of the rows from `position` on to a run. Ascending positions are sorted fastest. */
 sluice_status st_sorter_add(st_sorter *sorter, uint32_t run, const uint64_t *hashes, uint64_t count, uint64_t position,
