@@ -401,6 +401,8 @@ sluice_status bind_read_survey(bind_state *binder, sluice_error *err);
 
 sluice_status bind_open_inputs(bind_state *binder, sluice_error *err); /* after bind_read_survey; divides the tasks */
 void bind_close_inputs(bind_state *binder);
+/* The rows with the labels of the current input, which names a type. The binder owns the source. */
+sluice_status bind_open_own_labels(bind_state *binder, st_source **ret_source, sluice_error *err);
 /* 0 for a key, else by its leftmost column; IMP_NONE if the input lacks one. */
 uint32_t bind_rank_of(const bind_input *input, const st_rule *rule);
 

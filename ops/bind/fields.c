@@ -210,6 +210,19 @@ static bool adds_properties(const bind_state *binder, const bind_input *input)
            (binder->base->open && (!type || (binder->job->as_loaded && st_type_has_label(type, type->name))));
 }
 
+/* A type's own source shows only its columns, so this asks that of its labels. */
+static sluice_status has_other_than_text(bind_state *binder, const char *name, bool *ret_has, sluice_error *err)
+{
+    st_source *labels = NULL;
+    uint32_t column = 0;
+
+    PF_TRY(bind_open_own_labels(binder, &labels, err));
+    PF_TRY(st_source_describe(labels, err));
+    *ret_has = st_source_column(labels, name, strlen(name), &column, NULL) != SLUICE_OK ||
+               labels->specs[column].type != ST_STRING;
+    return SLUICE_OK;
+}
+
 /* Only a CSV cell leaves its kind open. The values decide, wherever they lie, and not the type of a column. */
 static sluice_status find_usual_type(bind_state *binder, bind_field *field, sluice_error *err)
 {
@@ -225,8 +238,10 @@ static sluice_status find_usual_type(bind_state *binder, bind_field *field, slui
     if (!first.found)
         return SLUICE_OK;
     PF_TRY(bind_find_scanned(input, field, field->name, err));
-    if (!field->scanned || field->scanned->type != ST_JSON)
-        field->usual_type = first.type;
+    bool is_mixed = field->scanned && field->scanned->type == ST_JSON;
+    if (source->type && first.type == ST_STRING && !first.in_column)
+        PF_TRY(has_other_than_text(binder, field->name, &is_mixed, err));
+    field->usual_type = is_mixed ? WK_UNTYPED : first.type;
     return SLUICE_OK;
 }
 

@@ -34,7 +34,20 @@ static sluice_status keep_source(bind_state *binder, uint64_t hash, st_source *s
     return pf_number_map_add(&binder->source_numbers, hash, binder->sources.count - 1, err);
 }
 
-enum { OF_NODES, OF_EDGES, OF_END_TYPE, OF_END_LABEL };
+enum { OF_NODES, OF_EDGES, OF_END_TYPE, OF_END_LABEL, OF_OWN_LABELS };
+
+sluice_status bind_open_own_labels(bind_state *binder, st_source **ret_source, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    const st_scope scope = {input->edge, .count = input->labels.count,
+                            .labels = (const char *const *)input->labels.names};
+    const uint64_t hash = hash_name(input->name, OF_OWN_LABELS);
+
+    if ((*ret_source = recall_source(binder, hash)))
+        return SLUICE_OK;
+    PF_TRY(st_source_open_scope(binder->snapshot, &scope, ret_source, err));
+    return keep_source(binder, hash, *ret_source, err);
+}
 
 /* Of labels that the graph does not have yet. */
 static sluice_status open_new_source(bind_state *binder, bind_input *input, sluice_error *err)

@@ -148,6 +148,17 @@ static bool is_doubtful(const bind_input *input)
     return false;
 }
 
+/* Does a lookalike have all values that the row gives? */
+static bool is_compared_in_full(const bind_input *input)
+{
+    for (uint32_t i = 0; i < input->fields.count; i++) {
+        const bind_field *field = &input->fields.items[i];
+        if (field->role == BIND_PROPERTY && !is_compared(field, NULL) && (field->scanned || field->value.present))
+            return false;
+    }
+    return true;
+}
+
 static st_type scanned_type(const bind_field *field)
 {
     return field->scanned->type == ST_ANY_LIST ? ST_JSON : field->scanned->type;
@@ -343,7 +354,7 @@ sluice_status bind_keep_among(bind_state *binder, bind_entries group, uint64_t *
     if (!bind_keeps_stored(binder, input) || !is_doubtful(input))
         return SLUICE_OK;
     PF_TRY(find_lookalikes(&all, err));
-    *ret_hash = all.count > 0 ? all.hash : 0;
+    *ret_hash = all.count > 0 && is_compared_in_full(input) ? all.hash : 0;
     PF_TRY(bind_keep_stored(binder, all.next, err));
     for (unsigned round = 0; round < 2 && all.count == 0; round++)
         for (uint32_t i = 0; i < input->fields.count; i++) {

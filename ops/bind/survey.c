@@ -6,7 +6,7 @@
  */
 #include "ops/bind/binder.h"
 
-#define LABEL_SEPARATORS ":;|,["          /* that a name of several labels may have */
+#define LABEL_SEPARATORS ":;|\""          /* that a name of several labels may have */
 #define EXAMPLES         (2 + WK_CHANGES) /* texts of an imp_values */
 
 /* ---- columns ---- */
@@ -372,6 +372,38 @@ static sluice_status collect_survey(void *context, uint32_t task, co_result *res
 const co_task_phase bind_survey_phase = {"survey",  run_survey,      collect_survey,
                                          .id = 110, .lasting = true, .after = load_after_result};
 
+static uint64_t hash_column(const bind_input *input, const bind_field *field)
+{
+    return st_mix(pf_xxh64_of(input->name, strlen(input->name))) + pf_xxh64_of(field->heading, strlen(field->heading));
+}
+
+/* How an input was divided into parts must not decide how a value is read. So each part gets the values of all with its name. */
+static sluice_status join_parts(bind_state *binder, sluice_error *err)
+{
+    PF_ARRAY(imp_values) sums = {0};
+    pf_number_map numbers = {0};
+    sluice_status status = SLUICE_OK;
+
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        for (const bind_field *field = input->fields.items; field < input->fields.items + input->fields.count;
+             field++) {
+            const size_t known = pf_number_map_find(&numbers, hash_column(input, field));
+            if (known != PF_NO_POSITION) {
+                imp_values_merge(&sums.items[known], &field->values);
+                continue;
+            }
+            PF_GOTO(status, done, pf_number_map_add(&numbers, hash_column(input, field), sums.count, err));
+            PF_GOTO(status, done, PF_ARRAY_PUSH(&sums, err, field->values));
+        }
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        for (bind_field *field = input->fields.items; field < input->fields.items + input->fields.count; field++)
+            field->values = sums.items[pf_number_map_find(&numbers, hash_column(input, field))];
+done:
+    free(sums.items);
+    pf_number_map_free(&numbers);
+    return status;
+}
+
 sluice_status bind_read_survey(bind_state *binder, sluice_error *err)
 {
     PF_TRY(co_phase_collect(&binder->load->runner, &bind_survey_phase, binder->load->given->scan_count, err));
@@ -383,5 +415,5 @@ sluice_status bind_read_survey(bind_state *binder, sluice_error *err)
             input->fields.items[i].unread =
                 input->table->columns[i].stored == WK_UNTYPED && is_unread(&expected, input->table, i);
     }
-    return SLUICE_OK;
+    return binder->job->options.inputs_are_parts ? join_parts(binder, err) : SLUICE_OK;
 }

@@ -180,7 +180,10 @@ void bind_read_value(const bind_state *binder, uint32_t column)
     if (imp_is_null_word(cell))
         field->value.present = false;
     else
-        (void)parse_as(input, column, natural_type(input->table, column)); /* or it is refused where it is stored */
+        (void)parse_as(input, column,
+                       field->usual_type == ST_STRING && !field->by_cell
+                           ? ST_STRING
+                           : natural_type(input->table, column)); /* or it is refused where it is stored */
 }
 
 /* Numbers are one kind, and so are dates and times. */
