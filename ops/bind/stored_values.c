@@ -73,9 +73,12 @@ static sluice_status equals_typed(bind_state *binder, uint32_t column, st_typed 
     if (type == ST_ANY_LIST || (cell->kind == WK_CELL_STORED && input->table->columns[column].stored != type) ||
         (mixed && input->from_scan && type == ST_STRING && input->fields.items[column].value.type != ST_STRING))
         return SLUICE_OK;
-    PF_TRY(st_family_cast(&binder->scratch, stored, type, &stored.datum, err));
-    if (!stored.datum.bytes)
-        return SLUICE_OK;
+    /* A node that an upsert gives the label may have a value that the label's scan could not write. */
+    const sluice_status status = st_family_cast(&binder->scratch, stored, type, &stored.datum, err);
+    if (status == SLUICE_CONSTRAINT_TYPE)
+        pf_error_clear(err);
+    if (status != SLUICE_OK || !stored.datum.bytes)
+        return status == SLUICE_CONSTRAINT_TYPE ? SLUICE_OK : status;
     if (cell->kind > WK_CELL_STORED)
         return equals_json(binder, column, (st_typed){type, stored.datum}, NULL, ret_equal, err);
     if (cell->kind == WK_CELL_STORED) {
