@@ -341,11 +341,13 @@ static sluice_status refuse_end(const bind_search *search, bind_role end, const 
         return BIND_REFUSE(search->binder, SLUICE_CONSTRAINT_ENDPOINT,
                            "give the property or the label in the header row, as in from.name or :START_ID(Person)",
                            "column %s: %s matches several nodes", word_of(end), shown);
-    return BIND_REFUSE(
-        search->binder, SLUICE_CONSTRAINT_ENDPOINT,
-        "add the node, or a unique constraint on the property that names it; --on-error skip skips such edges",
-        "column %s: no %s has the key or unique value %s", word_of(end),
-        scope->type || scope->count ? search->among->name : "node", shown);
+    const char *hint =
+        search->binder->mode == CO_LOAD_SYNC
+            ? "add the node, or a unique constraint on the property that names it, or remove the edge"
+            : "add the node, or a unique constraint on the property that names it; --on-error skip skips such edges";
+    return BIND_REFUSE(search->binder, SLUICE_CONSTRAINT_ENDPOINT, hint,
+                       "column %s: no %s has the key or unique value %s", word_of(end),
+                       scope->type || scope->count ? search->among->name : "node", shown);
 }
 
 static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error *err)

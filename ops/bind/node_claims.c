@@ -194,7 +194,8 @@ static sluice_status search_base(bind_state *binder, sluice_error *err)
     if (own->search.by_value || binder->mode == CO_LOAD_OVERWRITE || (named && !st_has_generated_key(named)))
         return SLUICE_OK;
     return BIND_REFUSE(binder, SLUICE_CONSTRAINT_NULL,
-                       "give _id, or the properties of a unique constraint (case matters); CREATE CONSTRAINT adds one",
+                       "give _id, or the properties of a unique constraint (case matters); CREATE CONSTRAINT adds one; "
+                       "relationships need the columns from and to",
                        "no key or unique value identifies this node of %s", input->name);
 }
 
