@@ -44,6 +44,8 @@ def _declare_label(snapshot: Snapshot, label: str, property: str, marker: str) -
     if "_id" not in columns or snapshot.to_arrow(label, columns=["_id"], where="_id = null", limit=1).num_rows:
         raise refusal("USAGE", "embed takes a label only if its keys are generated", "name each of its types")
     types = {name: "string" if str(each) == "string" else text_type(each) for name, each in columns.items()}
+    if marker in types and types.get(property) in ("list<json>", "list<int64>"):
+        del types[property]  # an earlier run has stored vectors of integers
     properties = {property: "list<float64>", marker: "string", **types}
     return list(columns)[:2] == ["from", "to"], {"key": "_id", "properties": properties, "new": marker not in types}
 

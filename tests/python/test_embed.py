@@ -97,6 +97,14 @@ class Embedding(unittest.TestCase):
             self.assertEqual(self.embed(type, branch="b"), 1, type)
             self.assertEqual(self.graph.to_arrow(type, branch="b")["v"].to_pylist(), [[3, 1]], type)
 
+    def test_a_label_takes_its_vectors_of_integers_again(self) -> None:
+        for name in (":Doc", "Doc"):
+            with sluice.Graph.temporary() as self.graph:
+                self.graph.query("CREATE (:Doc {body: 'one'})")
+                self.assertEqual(self.embed(name), 1)
+                self.graph.query("CREATE (:Doc {body: 'another'})")
+                self.assertEqual(self.embed(name), 1)
+
     def test_mistakes_write_nothing(self) -> None:
         for options, said in (
             ({"source": "id"}, "Doc.id is int64"),
