@@ -27,8 +27,8 @@ sluice_status op_warn_of_source(op_call *call, st_source *source, sluice_error *
 {
     char text[ST_WARNING_BYTES];
     if (source->omitted && source->type)
-        op_note(call, OMITTED "and \":%s\" shows them all", source->name, source->omitted,
-                st_type_label_count(source->type) ? st_type_label(source->type, 0) : "LABEL");
+        op_note(call, OMITTED "as those of other properties may be, and \":%s\" shows them all", source->name,
+                source->omitted, st_type_label_count(source->type) ? st_type_label(source->type, 0) : "LABEL");
     else if (source->omitted)
         op_note(call, "warning: %s has no column for the property \"%.255s\"; openCypher reads it", source->name,
                 source->omitted);
