@@ -13,6 +13,9 @@
 #define LOAD_ALL_RULES WK_RULE_ROW /* instead of a rule: all that can refuse a row */
 #define LOAD_PROBE_ID  64u         /* plus the rule: the id of a phase of probes */
 
+/* Replaces a hint that offers to skip a row, in a mode that cannot. */
+#define LOAD_STRICT_HINT "correct the input; --mode overwrite --dry-run --on-error skip lists its bad rows"
+
 /* The rows that a probe checks. */
 static inline const wk_catalogue *load_probe_rows(const load_job *job, const wk_probe *probe)
 {

@@ -1,7 +1,8 @@
 /*
  * A row that a probe refuses, as a fault with its place and its words: the record is read again, since a message shows
- * the key as it stands in the file.
+ * the key as it stands in the file. A generated key that is not there is replaced by a caption (load_captions.h).
  */
+#include "adapters/load/load_captions.h"
 #include "adapters/load/load_carried.h"
 #include "platform/reason.h"
 #include "worker/ingest/hints.h"
@@ -172,76 +173,134 @@ static void hint_existing(const load_job *job, wk_fault *fault)
     fault->reason = PF_REASON_KEY_EXISTS;
 }
 
-static void say(const load_job *job, const wk_probe *probe, const wk_event *event, const key_words *words,
-                const char *other, wk_fault *fault)
+static void say_of_key(const load_job *job, const wk_event *event, const char *subject, const char *other,
+                       wk_fault *fault)
 {
-    const char *columns = words->fields > 1 ? "columns" : "column", *names = words->names;
-    const char *values = words->fields ? words->values : "its default";
-    char word[PF_WORD_BYTES];
-    switch (probe->rule) {
-    case WK_RULE_KEY:
-    case WK_RULE_IDENTITY: {
-        const char *what = probe->of_names     ? "the name"
-                           : probe->node       ? "the row id"
-                           : probe->type->edge ? "the edge"
-                                               : "the key";
-        if (probe->must_exist) {
-            wk_fault_set(fault, SLUICE_NOT_FOUND, "%s %s: %s %s does not exist in type %s", columns, names, what,
-                         values, probe->type->name);
-            wk_hint(fault, "--on-error skip deletes the rows that exist and reports the other keys");
-            fault->reason = PF_REASON_BAD_ROW;
-        } else if (probe->last_counts) {
-            wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s is superseded by %s, which is skipped", columns,
-                         names, what, values, other);
-        } else if (event->other_in_base && job->spec->options->where) {
-            wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s exists in type %s, in a row outside --where",
-                         columns, names, what, values, probe->type->name);
-            wk_hint(fault, "widen --where to cover that row, or first move it with --mode upsert");
-        } else if (event->other_in_base) {
-            wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s already exists in type %s", columns, names, what,
-                         values, probe->type->name);
-            hint_existing(job, fault);
-        } else
-            wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s %s: %s %s is already on %s", columns, names, what, values,
-                         other);
-        break;
+    const wk_probe *probe = &job->plan.probes[event->probe];
+    const char *in_type = probe->type->shared ? "" : " in type ", *type = probe->type->shared ? "" : probe->type->name;
+
+    if (probe->must_exist) {
+        wk_fault_set(fault, SLUICE_NOT_FOUND, "%s does not exist%s%s", subject, in_type, type);
+        wk_hint(fault, "--on-error skip deletes the rows that exist and reports the other keys");
+        fault->reason = PF_REASON_BAD_ROW;
+    } else if (probe->last_counts) {
+        wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s is superseded by %s, which is skipped", subject, other);
+    } else if (event->other_in_base && job->spec->options->where) {
+        wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s exists%s%s, in a row outside --where", subject, in_type, type);
+        wk_hint(fault, "widen --where to cover that row, or first move it with --mode upsert");
+    } else if (event->other_in_base) {
+        wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s already exists%s%s", subject, in_type, type);
+        hint_existing(job, fault);
+    } else {
+        wk_fault_set(fault, SLUICE_KEY_CONFLICT, "%s is already on %s", subject, other);
     }
-    case WK_RULE_UNIQUE:
-        if (event->other_in_base)
-            wk_fault_set(fault, SLUICE_CONSTRAINT_UNIQUE, "%s %s: the unique value %s already exists in type %s",
-                         columns, names, values, probe->type->name);
-        else
-            wk_fault_set(fault, SLUICE_CONSTRAINT_UNIQUE, "%s %s: the unique value %s is already on %s", columns, names,
-                         values, other);
-        break;
-    case WK_RULE_ENDS:
-        wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s %s: there is no %s with the %s %s (edge type %s)", columns,
-                     names, probe->node->name,
+}
+
+static void say_of_unique(const load_job *job, const wk_event *event, const char *subject, const char *other,
+                          wk_fault *fault)
+{
+    const st_type_def *type = job->plan.probes[event->probe].type;
+
+    if (!event->other_in_base) {
+        wk_fault_set(fault, SLUICE_CONSTRAINT_UNIQUE, "%s is already on %s", subject, other);
+        return;
+    }
+    wk_fault_set(fault, SLUICE_CONSTRAINT_UNIQUE, "%s already exists%s%s", subject, type->shared ? "" : " in type ",
+                 type->shared ? "" : type->name);
+    if (job->spec->options->where)
+        wk_hint(fault,
+                "if that row is outside the filter, widen --where to cover it, or first move it with --mode upsert");
+}
+
+/* A binder has found the node that has a caption, so only this load can have removed it. */
+static void say_of_endpoint(const wk_probe *probe, const char *columns, const char *values, const char *caption,
+                            wk_fault *fault)
+{
+    char word[PF_WORD_BYTES];
+
+    if (caption[0])
+        wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s: %s is deleted or skipped by this load", columns, caption);
+    else
+        wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s: there is no %s with the %s %s (edge type %s)", columns,
+                     probe->node->name,
                      probe->node_named             ? "name"
                      : probe->node->key_count == 0 ? "row id"
                                                    : "key",
                      values, probe->type->name);
-        fault->reason = PF_REASON_NO_ENDPOINT;
-        if (!probe->node_named && probe->node->key_count == 0)
-            wk_hint(fault, "%.80s has no key: edges name its nodes by _row_id, which `sluice scan GRAPH %s` shows",
-                    probe->node->name, pf_word(word, probe->node->name));
+    fault->reason = PF_REASON_NO_ENDPOINT;
+    if (!probe->node_named && probe->node->key_count == 0)
+        wk_hint(fault, "%.80s has no key: edges name its nodes by _row_id, which `sluice scan GRAPH %s` shows",
+                probe->node->name, pf_word(word, probe->node->name));
+}
+
+/* The event's `other` is one of those edges. */
+static sluice_status say_of_edges(const load_job *job, const wk_event *event, const char *subject, wk_fault *fault,
+                                  sluice_error *err)
+{
+    const st_type_def *type = job->plan.probes[event->probe].joined;
+    st_element edge = {.place = ST_PLACE(event->other_item, event->other_position)};
+    char caption[LOAD_CAPTION_ROOM];
+
+    if (load_edges_have_captions(job->payload.schema, type)) {
+        PF_TRY(st_table_reader_get(job->plan.base, type->table, &edge.reader, err));
+        PF_TRY(load_caption_stored(job, edge, caption, err));
+        wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s still has edges, such as the %s", subject, caption);
+    } else {
+        wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s still has edges of type %s", subject, type->name);
+    }
+    wk_hint(fault, "--detach deletes them with it");
+    return SLUICE_OK;
+}
+
+/* The word before the values of the probed columns. */
+static const char *noun_of(const wk_probe *probe)
+{
+    if (probe->rule == WK_RULE_UNIQUE)
+        return "the unique value";
+    if (probe->rule == WK_RULE_COUNTS || probe->rule == WK_RULE_DELETE)
+        return (probe->rule == WK_RULE_COUNTS ? probe->node : probe->type)->name;
+    return probe->of_names ? "the name" : probe->node ? "the row id" : probe->type->edge ? "the edge" : "the key";
+}
+
+static sluice_status say(const load_job *job, const wk_event *event, const key_words *words, const char *other,
+                         wk_fault *fault, sluice_error *err)
+{
+    const wk_probe *probe = &job->plan.probes[event->probe];
+    const char *values = words->fields ? words->values : "its default";
+    char columns[sizeof words->names + sizeof "columns "], caption[LOAD_CAPTION_ROOM], subject[2 * WK_FAULT_TEXT];
+
+    PF_TRY(load_caption_refused(job, event, caption, err));
+    (void)snprintf(columns, sizeof columns, "column%s %s", words->fields > 1 ? "s" : "", words->names);
+    if (!caption[0])
+        (void)snprintf(subject, sizeof subject, "%s: %s %s", columns, noun_of(probe), values);
+    else if (probe->rule == WK_RULE_COUNTS)
+        (void)snprintf(subject, sizeof subject, "%s: %s", columns, caption);
+    else
+        (void)snprintf(subject, sizeof subject, "%s", caption);
+    switch (probe->rule) {
+    case WK_RULE_KEY:
+    case WK_RULE_IDENTITY:
+        say_of_key(job, event, subject, other, fault);
+        break;
+    case WK_RULE_UNIQUE:
+        say_of_unique(job, event, subject, other, fault);
+        break;
+    case WK_RULE_ENDS:
+        say_of_endpoint(probe, columns, values, caption, fault);
         break;
     case WK_RULE_COUNTS:
-        wk_fault_set(fault, SLUICE_CONSTRAINT_CARDINALITY,
-                     "%s %s: %s %s may have at most %" PRIu64 " edges of type %s %s", columns, names, probe->node->name,
-                     values, probe->limit, probe->type->name,
+        wk_fault_set(fault, SLUICE_CONSTRAINT_CARDINALITY, "%s may have at most %" PRIu64 " edges of type %s %s",
+                     subject, probe->limit, probe->type->name,
                      probe->plan.use == ST_RUN_FROM ? "going out" : "coming in");
         break;
     case WK_RULE_DELETE:
-        wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s %s: %s %s still has edges of type %s", columns, names,
-                     probe->type->name, values, probe->joined->name);
-        wk_hint(fault, "--detach deletes them with it");
-        break;
+        return say_of_edges(job, event, subject, fault, err);
     case WK_RULE_ROW:
     case WK_RULE_STRANDED:
     case WK_RULE_END:
         break;
     }
+    return SLUICE_OK;
 }
 
 sluice_status load_fault_of_record(load_job *job, const wk_event *event, uint32_t input, wk_record *record,
@@ -260,8 +319,7 @@ sluice_status load_fault_of_record(load_job *job, const wk_event *event, uint32_
     ret_fault->column = words.column;
     ret_fault->rule = probe->rule;
     ret_fault->line = record->line;
-    say(job, probe, event, &words, other, ret_fault);
-    return SLUICE_OK;
+    return say(job, event, &words, other, ret_fault, err);
 }
 
 typedef struct event_visit {
@@ -328,7 +386,7 @@ sluice_status load_fault_of_part(const load_job *job, const wk_event *event, wk_
         (void)snprintf(other, sizeof other, "row %" PRIu64 " of %s", row_number(job, first, origin),
                        job->spec->inputs[origin.input].path);
     }
-    say(job, probe, event, &words, other, &said);
+    PF_TRY(say(job, event, &words, other, &said, err));
     PF_TRY(find_origin(job, rows, event->item, event->position, &origin, err));
     *ret_fault = (wk_fault){.argument = origin.input, .record = origin.record, .rule = probe->rule};
     wk_fault_set(ret_fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, origin), said.text);
@@ -383,9 +441,8 @@ done:
     return status;
 }
 
-/* As a fault of the first input of its node's type. */
-sluice_status load_fault_of_stranded(load_job *job, const wk_probe *probe, const wk_event *event, wk_fault *ret_fault,
-                                     sluice_error *err)
+static sluice_status say_stranded_by_keys(const load_job *job, const wk_probe *probe, const wk_event *event,
+                                          wk_fault *fault, sluice_error *err)
 {
     char from[160], to[160];
     wk_side *side = NULL;
@@ -394,19 +451,53 @@ sluice_status load_fault_of_stranded(load_job *job, const wk_probe *probe, const
     PF_GOTO(status, done, wk_side_of_base(job->plan.base, probe->type, &side, err));
     PF_GOTO(status, done, show_key(side, ST_RUN_FROM, event, from, sizeof from, err));
     PF_GOTO(status, done, show_key(side, ST_RUN_TO, event, to, sizeof to, err));
-    wk_fault_set(ret_fault, SLUICE_CONSTRAINT_ENDPOINT,
+    wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT,
                  "edge %s from %s to %s would lose an endpoint: %s %s is not in the input", probe->type->name, from, to,
                  probe->node->name, probe->plan.use == ST_RUN_FROM ? from : to);
-    (void)snprintf(ret_fault->hint, sizeof ret_fault->hint, "overwrite %.200s in the same load, too",
-                   probe->type->name);
+    wk_hint(fault, "overwrite %.200s in the same load, too", probe->type->name);
+done:
+    wk_side_close(side);
+    return status;
+}
+
+static sluice_status say_stranded_by_captions(const load_job *job, const wk_probe *probe, const wk_event *event,
+                                              wk_fault *fault, sluice_error *err)
+{
+    const uint32_t end = probe->plan.use == ST_RUN_TO;
+    st_element edge = {.place = ST_PLACE(event->other_item, event->other_position)}, node;
+    char of_edge[LOAD_CAPTION_ROOM], of_node[LOAD_CAPTION_ROOM];
+    st_column keys;
+    st_datum label;
+    uint64_t row = 0;
+
+    PF_TRY(st_table_reader_get(job->plan.base, probe->type->table, &edge.reader, err));
+    PF_TRY(load_caption_stored(job, edge, of_edge, err));
+    PF_TRY(st_element_column(edge, end, &keys, &row, err));
+    PF_TRY(st_edge_node(job->plan.base, edge.reader->type, end, &keys, row, &node, err));
+    PF_TRY(load_caption_stored(job, node, of_node, err));
+    PF_TRY(st_element_cell(edge, st_label_column(edge.reader->type), &label, err));
+    wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s would lose an endpoint: %s is not in the input", of_edge,
+                 of_node);
+    if (probe->type->shared && label.bytes)
+        wk_hint(fault, "overwrite :%.*s in the same load, too", (int)label.length, (const char *)label.bytes);
+    else
+        wk_hint(fault, "overwrite %.200s in the same load, too", probe->type->name);
+    return SLUICE_OK;
+}
+
+/* As a fault of the first input of its node's type. */
+sluice_status load_fault_of_stranded(load_job *job, const wk_probe *probe, const wk_event *event, wk_fault *ret_fault,
+                                     sluice_error *err)
+{
+    PF_TRY(load_edges_have_captions(job->payload.schema, probe->type)
+               ? say_stranded_by_captions(job, probe, event, ret_fault, err)
+               : say_stranded_by_keys(job, probe, event, ret_fault, err));
     ret_fault->rule = probe->rule;
     ret_fault->record = UINT64_MAX; /* behind all rows of its input */
     for (uint32_t i = job->spec->input_count; i-- > 0;)
         if (job->files[i].columns.type == probe->node)
             ret_fault->argument = i;
-done:
-    wk_side_close(side);
-    return status;
+    return SLUICE_OK;
 }
 
 sluice_status load_fault_of_event(load_job *job, const wk_event *event, wk_fault *ret_fault, sluice_error *err)
@@ -455,7 +546,7 @@ sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error
     const bool offers_skip = hint || fault->reason == PF_REASON_BAD_ROW || fault->reason == PF_REASON_KEY_EXISTS;
 
     if (job->spec->mode->strict && offers_skip)
-        hint = "correct the input; --mode overwrite --dry-run --on-error skip lists its bad rows";
+        hint = LOAD_STRICT_HINT;
     if (may_be_other_format(job, fault))
         (void)snprintf(hinted.hint, sizeof hinted.hint,
                        "a pipe is read as uncompressed CSV: name its format with --format, such as jsonl, arrows, "

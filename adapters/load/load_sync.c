@@ -57,7 +57,7 @@ static sluice_status open_types(load_job *job, sluice_error *err)
         if (!load_is_named(job, type))
             continue;
         if (job->spec->options->where)
-            PF_TRY(load_sync_open_filter(job, type, &sync->filter, err));
+            PF_TRY(load_sync_open_filter(job, type, sync, err));
         sync->diff = (wk_diff){.spool = &job->runner.spool,
                                .type = type,
                                .catalogue = &job->catalogue,
@@ -360,6 +360,7 @@ static void drop(load_job *job)
         wk_diff_close(&state->types[i].diff);
         wk_tally_free(&state->types[i].members);
         st_filter_free(state->types[i].filter);
+        pf_buffer_free(&state->types[i].named_ids);
         st_row_set_free(state->types[i].vanished);
         st_row_set_free(state->types[i].removed);
     }

@@ -11,6 +11,7 @@
 typedef struct load_sync_type {
     wk_diff diff; /* zeroed if no input names the type */
     st_filter *filter;
+    pf_buffer named_ids;              /* for each name of an endpoint in the filter: its `_id`, if any, and a comma */
     wk_member_tally members;          /* of its records; empty unless it has stored rows */
     uint32_t first_slice, first_join; /* the numbers of its first tasks */
     uint64_t covered;                 /* stored rows that meet the filter */
@@ -50,8 +51,13 @@ sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted
 
 /* ---- load_sync_filter.c ---- */
 
-sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, st_filter **ret_filter,
+/* Sets `filter` and `named_ids`. */
+sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, load_sync_type *sync,
                                     sluice_error *err);
+/* After the plan has moved to a later base: does the filter still name the same nodes? */
+sluice_status load_sync_names_same(const load_job *job, const load_sync_type *sync, bool *ret_same, sluice_error *err);
+/* Adds those nodes, and the unique values that were sought, to the read set. */
+sluice_status load_sync_read_named(const load_job *job, const load_sync_type *sync, co_write *write, sluice_error *err);
 /* USAGE if --where names a property that no synced type has. `members` must be complete. */
 sluice_status load_sync_check_filter(load_job *job, sluice_error *err);
 

@@ -9,7 +9,7 @@
  *   | keyed   | yes     | the keys of the input and of removed rows; of all others, the filter's properties |
  *   | keyless |         | the table, since its inserts are in no change set                                 |
  *
- * What it changes is declared by key, so it disturbs only writers of the rows that differ.
+ * It also reads the nodes that the filter names. What it changes is declared by key, so it disturbs only writers of the rows that differ.
  */
 #include "adapters/common/commit.h"
 #include "adapters/load/load_carried.h"
@@ -122,6 +122,34 @@ done:
     return status;
 }
 
+static sluice_status copy_row(void *context, const wk_diff_row *row, sluice_error *err)
+{
+    (void)err;
+    *(wk_diff_row *)context = *row;
+    return SLUICE_OK;
+}
+
+/* Makes the fault one of the record that repeats this stored row. */
+static sluice_status locate_in_input(load_job *job, const wk_diff *diff, uint64_t place, wk_fault *fault,
+                                     sluice_error *err)
+{
+    st_row_set *places = NULL;
+    wk_diff_row row = {0};
+
+    PF_TRY(st_row_set_new(&places, err));
+    sluice_status status = st_row_set_add(places, place, err);
+    if (status == SLUICE_OK)
+        status = wk_diff_each_row(diff, diff->reader, NULL, places, copy_row, &row, err);
+    st_row_set_free(places);
+    PF_TRY(status);
+    PF_TRY(wk_diff_find_staged(diff, &row, 1, err));
+    PF_ALWAYS(row.place != WK_DIFF_NO_ROW); /* or the stored row would have vanished */
+    const wk_staged *item = &job->catalogue.items[row.place >> 32];
+    fault->argument = item->argument;
+    fault->record = wk_staged_record(item, (uint32_t)row.place);
+    return load_fault_locate(job, item, fault, err);
+}
+
 static sluice_status refuse_orphan(load_job *job, const struct load_orphan *orphan, sluice_error *err)
 {
     const st_type_def *edge = orphan->type;
@@ -133,6 +161,8 @@ static sluice_status refuse_orphan(load_job *job, const struct load_orphan *orph
     wk_fault fault = {0};
 
     PF_TRY(load_fault_of_stranded(job, &probe, &event, &fault, err));
+    if (orphan->in_input)
+        PF_TRY(locate_in_input(job, &load_sync_of(job, edge)->diff, orphan->place, &fault, err));
     (void)snprintf(fault.hint, sizeof fault.hint, "%s",
                    orphan->in_input ? "the input has this edge: add its node, or remove the edge"
                                     : "--detach deletes such edges with their nodes");
@@ -221,5 +251,6 @@ sluice_status load_sync_declare(load_job *job, const st_type_def *type, co_write
     PF_TRY(load_declare_upsert(job, gone, sync->removed, write, err));
     if (!type->edge && st_row_set_count(sync->removed) > 0)
         PF_TRY(read_no_edges(job, sync, write, err));
+    PF_TRY(load_sync_read_named(job, sync, write, err));
     return read_covered(sync, write, err);
 }

@@ -1,22 +1,154 @@
 /*
  * The filter of a sync (--where). In an open graph it may name a property that has no column in some type, or in any. A misspelled
  * name would be null in every row, so it must be one that some synced type has.
+ *
+ * As in a scan, a unique value stands for the generated key of an endpoint. It names a node of the plan's base, so every process
+ * finds the same one, and the commit relies on that.
  */
+#include "adapters/common/commit.h"
 #include "adapters/load/load_sync.h"
+#include "coord/read_set/rule_reads.h"
+#include "store/labels/element_text.h"
 #include "store/labels/extra_scan.h"
 #include "store/labels/row_filter.h"
 #include "store/schema/nearest.h"
+#include "store/value/scalar.h"
 
-sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, st_filter **ret_filter,
-                                    sluice_error *err)
+/* ---- endpoints by unique value ---- */
+
+typedef struct endpoint_search {
+    const load_job *job;
+    const st_type_def *type;
+    co_write *write; /* NULL: the reads are not declared */
+    pf_buffer *ids;  /* as load_sync_type.named_ids */
+} endpoint_search;
+
+static sluice_status read_value(void *context, const st_rule *rule, st_datum value, sluice_error *err)
 {
-    const sluice_status status =
-        st_row_filter_parse(job->spec->options->where, job->payload.schema, type, ret_filter, err);
+    const endpoint_search *search = context;
+    return search->write ? co_read_value(&search->write->reads, search->job->plan.base, rule, value, err) : SLUICE_OK;
+}
 
-    if (status == SLUICE_USAGE && err && !err->hint[0])
-        pf_hint(err, "--where applies to every type of the load; this is %.200s", type->name);
+static sluice_status read_node(co_write *write, st_element node, sluice_error *err)
+{
+    const st_type_def *type = node.reader->type;
+    st_row_set *places = NULL;
+    sluice_status status;
+
+    PF_TRY(ad_gate_table(write, type->table, false, err));
+    PF_TRY(st_row_set_new(&places, err));
+    PF_GOTO(status, done, st_row_set_add(places, node.place, err));
+    status = ad_commit_read(
+        write, CO_READ_ROW,
+        &(ad_keys){type, ST_RUN_KEY, .listed_max = ST_LISTED_HASHES_MAX, .reader = node.reader, .places = places}, err);
+done:
+    st_row_set_free(places);
     return status;
 }
+
+static bool is_given_by_type(const load_job *job)
+{
+    const load_spec *given = job->given ? job->given->spec : job->spec;
+
+    for (uint32_t i = 0; i < given->input_count; i++) {
+        const st_type_def *type = st_schema_find(job->payload.schema, given->inputs[i].type);
+        if (type && type->edge)
+            return true;
+    }
+    return false;
+}
+
+/* Marks the types with generated keys at this end of any synced edge. An integer stays a key wherever it may be a declared one, and
+ * under a type's name. */
+static bool may_be_unique_value(const load_job *job, uint32_t end, bool is_integer, bool *types)
+{
+    const st_schema *schema = job->payload.schema;
+    bool generated = false, declared = false;
+
+    for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++) {
+        if (!edge->edge || !load_is_named(job, edge))
+            continue;
+        const uint32_t node = end ? edge->to : edge->from;
+        generated |= types[node] = st_has_generated_key(&schema->types[node]);
+        declared |= !types[node];
+    }
+    return generated && !(is_integer && (declared || is_given_by_type(job)));
+}
+
+static sluice_status find_endpoint(void *context, uint32_t end, st_datum name, bool *named, pf_buffer *id,
+                                   sluice_error *err)
+{
+    const endpoint_search *search = context;
+    const st_schema *schema = search->job->payload.schema;
+    const bool is_integer = st_parse_i64(name.bytes, name.length, &(int64_t){0}) == ST_PARSE_OK;
+    st_element node = {0};
+    bool *types = NULL;
+
+    PF_TRY(PF_NEW(types, schema->type_count, err));
+    const bool is_sought = may_be_unique_value(search->job, end, is_integer, types);
+    const st_naming naming = {search->job->plan.base, &(st_scope){0}, .sought = read_value, context, types};
+    const sluice_status status = is_sought ? st_node_find(&naming, name.bytes, name.length, &node, err) : SLUICE_OK;
+    free(types);
+    if (status != SLUICE_OK || !is_sought)
+        return status;
+    *named = node.reader || !is_integer; /* an integer may be the `_id` of a node of this load */
+    if (node.reader && node.reader->type->table == schema->types[end ? search->type->to : search->type->from].table)
+        PF_TRY(st_node_id_text(node, id, err));
+    if (node.reader && search->write)
+        PF_TRY(read_node(search->write, node, err));
+    PF_TRY(pf_buffer_append(search->ids, id->data, id->length, err));
+    return pf_buffer_append_text(search->ids, ",", err);
+}
+
+static sluice_status parse_filter(endpoint_search search, st_filter **ret_filter, sluice_error *err)
+{
+    const sluice_status status =
+        st_row_filter_parse(search.job->spec->options->where, search.job->payload.schema, search.type,
+                            (st_endpoint_names){find_endpoint, &search}, ret_filter, err);
+
+    if (status == SLUICE_USAGE && err && !err->hint[0])
+        pf_hint(err, "--where applies to every type of the load; this is %.200s", search.type->name);
+    return status;
+}
+
+sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, load_sync_type *sync,
+                                    sluice_error *err)
+{
+    return parse_filter((endpoint_search){job, type, .ids = &sync->named_ids}, &sync->filter, err);
+}
+
+/* Seeks the nodes that the filter names again, in the plan's current base. `write` may be NULL. */
+static sluice_status find_named(const load_job *job, const load_sync_type *sync, co_write *write, bool *ret_same,
+                                sluice_error *err)
+{
+    st_filter *filter = NULL;
+    pf_buffer ids = {0};
+
+    *ret_same = true;
+    if (sync->named_ids.length == 0)
+        return SLUICE_OK;
+    const sluice_status status = parse_filter((endpoint_search){job, sync->diff.type, write, &ids}, &filter, err);
+    *ret_same = ids.length == sync->named_ids.length && memcmp(ids.data, sync->named_ids.data, ids.length) == 0;
+    st_filter_free(filter);
+    pf_buffer_free(&ids);
+    return status;
+}
+
+sluice_status load_sync_names_same(const load_job *job, const load_sync_type *sync, bool *ret_same, sluice_error *err)
+{
+    return find_named(job, sync, NULL, ret_same, err);
+}
+
+sluice_status load_sync_read_named(const load_job *job, const load_sync_type *sync, co_write *write, sluice_error *err)
+{
+    bool is_same = false;
+
+    PF_TRY(find_named(job, sync, write, &is_same, err));
+    PF_ALWAYS(is_same);
+    return SLUICE_OK;
+}
+
+/* ---- unknown properties ---- */
 
 /* Without reading rows. The members of records are tallied only for a type with stored rows, so any other may have the name. */
 static bool may_get_property(const load_sync_type *sync, const char *name, bool has_stored_rows)

@@ -99,9 +99,17 @@ sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_er
 
 /* ---- unknown names ---- */
 
-static bool means_column(const wk_keep_entry *entry, const st_type_def *type)
+/* An open graph adds these columns to a type when its first row needs them. */
+static bool may_be_added(const st_schema *schema, const st_type_def *type, const char *name)
 {
-    return wk_keep_entry_extent(entry, type) != ST_NO_ROWS && st_type_find_property(type, entry->property) >= 0;
+    return schema->open &&
+           (strcmp(name, ST_PROPERTY_EXTRA) == 0 || (!type->edge && strcmp(name, ST_PROPERTY_LABELS) == 0));
+}
+
+static bool means_column(const wk_keep_entry *entry, const st_schema *schema, const st_type_def *type)
+{
+    return wk_keep_entry_extent(entry, type) != ST_NO_ROWS &&
+           (st_type_find_property(type, entry->property) >= 0 || may_be_added(schema, type, entry->property));
 }
 
 static sluice_status means_member(const wk_keep_entry *entry, st_snapshot *base, const load_synced *synced,
@@ -129,7 +137,7 @@ static sluice_status is_known(const wk_keep *keep, uint32_t argument, st_snapsho
     *ret_known = false;
     for (const wk_keep_entry *entry = first; entry < end; entry++)
         for (size_t i = 0; i < count && entry->argument == argument; i++)
-            *ret_known |= means_column(entry, types[i].type);
+            *ret_known |= means_column(entry, st_snapshot_view(base)->schema, types[i].type);
     for (const wk_keep_entry *entry = first; entry < end; entry++)
         for (size_t i = 0; i < count && entry->argument == argument && !*ret_known; i++)
             PF_TRY(means_member(entry, base, &types[i], ret_known, err));

@@ -203,8 +203,11 @@ static sluice_status balance(deciding *d, sluice_error *err)
 static sluice_status open_type(load_redo *redo, load_redo_type *of, sluice_error *err)
 {
     load_sync_type *sync = load_sync_of(redo->job, of->type);
+    bool names_same = false;
 
-    (void)err;
+    PF_TRY(load_sync_names_same(redo->job, sync, &names_same, err));
+    if (!names_same)
+        return ad_redo_give_up(err);
     of->vanished = &sync->vanished;
     of->removed = &sync->removed;
     of->keep = sync->diff.keep;

@@ -1,6 +1,7 @@
 /*
  * An input as rows of named cells. CSV and typed formats go through the loader's own readers; JSON through json.c.
  */
+#include "adapters/load/load_checks.h"
 #include "ops/formats/job.h"
 #include "platform/files/user_tree.h"
 #include "platform/reason.h"
@@ -336,5 +337,7 @@ sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err)
     }
     for (uint32_t i = 0; i < table->count; i++)
         table->cells[i] = (wk_cell){WK_CELL_ABSENT, "", 0};
+    if (status != SLUICE_OK && scan->job->options.mode == CO_LOAD_SYNC && pf_error_is(err, PF_REASON_BAD_ROW))
+        pf_hint(err, LOAD_STRICT_HINT);
     return status;
 }

@@ -69,6 +69,15 @@ sluice_status st_element_cell(st_element element, int column, st_datum *ret_cell
     return SLUICE_OK;
 }
 
+sluice_status st_node_id_text(st_element node, pf_buffer *text, sluice_error *err)
+{
+    st_column keys;
+    uint64_t row = 0;
+    PF_ASSERT(st_has_generated_key(node.reader->type));
+    PF_TRY(st_element_column(node, node.reader->type->key[0], &keys, &row, err));
+    return st_value_text(&keys, row, text, err);
+}
+
 sluice_status st_element_labels(st_element element, pf_buffer *labels, sluice_error *err)
 {
     st_datum cell;
@@ -128,10 +137,9 @@ sluice_status st_change_type_name(st_snapshot *from, st_snapshot *to, const st_t
 
 /* ---- patterns ---- */
 
-static sluice_status put_labels(st_element element, pf_buffer *scratch, pf_buffer *text, sluice_error *err)
+static sluice_status put_labels(const pf_buffer *labels, pf_buffer *text, sluice_error *err)
 {
-    PF_TRY(st_element_labels(element, scratch, err));
-    ST_EACH_LABEL(label, scratch)
+    ST_EACH_LABEL(label, labels)
     {
         PF_TRY(pf_buffer_append_format(text, err, ":%s", label));
     }
@@ -151,13 +159,16 @@ static sluice_status put_members(const st_node *first, pf_buffer *text, sluice_e
     return pf_buffer_append_text(text, first ? "})" : ")", err);
 }
 
-sluice_status st_node_pattern(st_element node, pf_buffer *scratch, pf_buffer *text, sluice_error *err)
+sluice_status st_node_pattern_in(const st_schema *schema, const st_type_def *type, const st_column *columns,
+                                 uint64_t row, pf_buffer *scratch, pf_buffer *text, sluice_error *err)
 {
+    const int labels = st_label_column(type);
     st_tree *tree = NULL;
     PF_TRY(pf_buffer_append_text(text, "(", err));
-    PF_TRY(put_labels(node, scratch, text, err));
+    PF_TRY(st_row_labels(type, st_cell(labels >= 0 ? &columns[labels] : NULL, row), scratch, err));
+    PF_TRY(put_labels(scratch, text, err));
     scratch->length = 0;
-    PF_TRY(st_row_caption(node, scratch, NULL, err));
+    PF_TRY(st_row_caption_in(schema, type, columns, row, scratch, NULL, err));
     PF_TRY(st_tree_parse((const char *)scratch->data, scratch->length, UINT32_MAX, &tree, &(const char *){0},
                          &(uint64_t){0}, err));
     const sluice_status status = put_members(st_tree_root(tree)->first, text, err);
@@ -165,7 +176,18 @@ sluice_status st_node_pattern(st_element node, pf_buffer *scratch, pf_buffer *te
     return status;
 }
 
-static sluice_status put_edge(st_snapshot *snapshot, st_element edge, pf_buffer *scratch, pf_buffer *text,
+sluice_status st_node_pattern(st_element node, pf_buffer *scratch, pf_buffer *text, sluice_error *err)
+{
+    st_row_cursor cursor = {.reader = node.reader};
+    sluice_status status = st_row_cursor_load(&cursor, node.place, err);
+    if (status == SLUICE_OK)
+        status =
+            st_node_pattern_in(node.reader->schema, node.reader->type, cursor.columns, cursor.row, scratch, text, err);
+    free(cursor.columns); /* closing it would evict the caller's columns */
+    return status;
+}
+
+sluice_status st_edge_pattern(st_snapshot *snapshot, st_element edge, pf_buffer *scratch, pf_buffer *text,
                               sluice_error *err)
 {
     for (uint32_t end = 0; end < 2; end++) {
@@ -174,7 +196,8 @@ static sluice_status put_edge(st_snapshot *snapshot, st_element edge, pf_buffer 
         uint64_t row = 0;
         if (end == 1) {
             PF_TRY(pf_buffer_append_text(text, "-[", err));
-            PF_TRY(put_labels(edge, scratch, text, err));
+            PF_TRY(st_element_labels(edge, scratch, err));
+            PF_TRY(put_labels(scratch, text, err));
             PF_TRY(pf_buffer_append_text(text, "]->", err));
         }
         PF_TRY(st_element_column(edge, end, &keys, &row, err));
@@ -206,7 +229,8 @@ sluice_status st_change_caption(st_snapshot *from, st_snapshot *to, uint64_t tab
         st_json_lossy_text(json, scratch.data, scratch.length);
     }
     PF_GOTO(status, done,
-            type->edge ? put_edge(snapshot, row, &scratch, &text, err) : st_node_pattern(row, &scratch, &text, err));
+            type->edge ? st_edge_pattern(snapshot, row, &scratch, &text, err)
+                       : st_node_pattern(row, &scratch, &text, err));
     st_json_name(json, "caption");
     st_json_lossy_text(json, text.data, text.length);
 done:

@@ -40,6 +40,14 @@ sluice_status st_change_properties(st_snapshot *from, st_snapshot *to, const st_
                                    const st_row_change *change, st_json *json, sluice_error *err);
 /* Appends a pattern such as (:Person {name: "Ada"}). */
 sluice_status st_node_pattern(st_element node, pf_buffer *scratch, pf_buffer *text, sluice_error *err);
+/* The same for a row of columns in the type's layout. */
+sluice_status st_node_pattern_in(const st_schema *schema, const st_type_def *type, const st_column *columns,
+                                 uint64_t row, pf_buffer *scratch, pf_buffer *text, sluice_error *err);
+/* Appends the patterns of both endpoints, with the relationship's type between them. */
+sluice_status st_edge_pattern(st_snapshot *snapshot, st_element edge, pf_buffer *scratch, pf_buffer *text,
+                              sluice_error *err);
+/* Appends the `_id` of a node with a generated key. */
+sluice_status st_node_id_text(st_element node, pf_buffer *text, sluice_error *err);
 
 /* The node whose key is in an edge's column `from` (end 0) or `to`. It may release the columns of that node's table. */
 sluice_status st_edge_node(st_snapshot *snapshot, const st_type_def *edge, uint32_t end, const st_column *keys,

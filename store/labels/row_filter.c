@@ -38,7 +38,15 @@ typedef struct spec_list {
     PF_ARRAY(st_column_spec) specs; /* the type's columns, and then those of each member */
     uint32_t stored_count;
     pf_arena names;
+    st_endpoint_names endpoints;
 } spec_list;
+
+static sluice_status find_endpoint(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *key,
+                                   sluice_error *err)
+{
+    const spec_list *list = context;
+    return column < 2 ? list->endpoints.find(list->endpoints.context, column, name, named, key, err) : SLUICE_OK;
+}
 
 static sluice_status add_member(void *context, const char *name, const st_column_spec **specs, uint32_t *count,
                                 sluice_error *err)
@@ -91,12 +99,13 @@ static sluice_status attach_layout(st_filter *filter, const st_type_def *type, c
 }
 
 sluice_status st_row_filter_parse(const char *text, const st_schema *schema, const st_type_def *type,
-                                  st_filter **ret_filter, sluice_error *err)
+                                  st_endpoint_names endpoints, st_filter **ret_filter, sluice_error *err)
 {
     st_column_spec *stored = NULL;
     st_filter *filter = NULL;
-    spec_list list = {0};
-    const st_filter_names names = {.context = &list, .add_column = schema->open ? add_member : NULL};
+    spec_list list = {.endpoints = endpoints};
+    const st_filter_names names = {type->edge ? find_endpoint : NULL, &list,
+                                   .add_column = schema->open ? add_member : NULL};
     sluice_status status;
 
     PF_TRY(st_type_columns(schema, type, &stored, &list.stored_count, err));

@@ -57,8 +57,6 @@ static sluice_status find_endpoint(void *context, uint32_t column, st_datum name
     const bool to = strcmp(source->specs[column].name, "to") == 0;
     bool generated = false, declared = source->type != NULL, *types = NULL;
     st_element node = {0};
-    st_column keys;
-    uint64_t row = 0;
     if (!source->scope.edges || (!to && strcmp(source->specs[column].name, "from") != 0))
         return SLUICE_OK;
     PF_TRY(PF_NEW(types, source->schema->type_count + 1, err));
@@ -71,10 +69,7 @@ static sluice_status find_endpoint(void *context, uint32_t column, st_datum name
     const st_naming naming = {source->snapshot, &(st_scope){0}, .types = types};
     const sluice_status status = *named ? st_node_find(&naming, name.bytes, name.length, &node, err) : SLUICE_OK;
     free(types);
-    if (status != SLUICE_OK || !node.reader)
-        return status;
-    PF_TRY(st_element_column(node, node.reader->type->key[0], &keys, &row, err));
-    return st_value_text(&keys, row, id, err);
+    return status == SLUICE_OK && node.reader ? st_node_id_text(node, id, err) : status;
 }
 
 sluice_status st_source_where(st_source *source, const char *text, const char *parameters, st_where **ret_where,

@@ -181,6 +181,22 @@ class OwnTypes(ProgramTest):
         self.put("K", "from,to,w\na,b,1\na,b,2\n", "sync", where="w = null or w > 0")
         self.assertEqual(self.edges(), "aKb=1 aKb=2 aLb=None")
 
+    def test_a_filter_names_the_node_that_has_its_value_at_the_commit(self) -> None:
+        self.ask("MATCH (a:P {name: 'a'}) CREATE (:P {name: 'c'})-[:M]->(a)")
+        [[a]] = [row.values() for row in self.graph.to_arrow(":P", columns=["_id"], where="name = a").to_pylist()]
+        words = "P_M_P=e.csv", "--mode", "sync", "--where", "from in (a, c)"
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_BULK="1"))  # any load is worth a redo
+        for id, old, new, others in (5, "c", "d", " dMa=None"), (6, "d", "c", ""):
+            self.write("e.csv", f"from,to,_id\n{a},{a},{id}\n")  # by ids, so that only the filter reads a name
+            self.count_bindings(f"MATCH (p:P {{name: '{old}'}}) SET p.name = '{new}'", *words)
+            self.assertEqual(self.edges(), "aKb=1 aLb=None aMa=None" + others)
+
+    def test_a_stranded_relationship_is_named_with_its_line(self) -> None:
+        self.write("p.csv", "name\na\n")
+        self.write("e.csv", "from.name,to.name,w\na,a,2\na,b,1\n")
+        said = self.finish(self.start("load", "G", ":P=p.csv", ":K=e.csv", "--mode", "sync", "--detach")).err
+        self.assertIn('e.csv:3: edge (:P {name: "a"})-[:K]->(:P:X {name: "b"}) would lose an endpoint', said)
+
     def test_a_scan_loads_back_unchanged(self) -> None:
         self.ask("CREATE (:S {i: 10, f: 1.5, l: [1]}), (:S {i: 9.99, f: 3, l: [1.5]})")
         name, query = "S" if self.own_types else "shared", "MATCH (s:S) RETURN s.i, s.f, s.l ORDER BY s.i"
