@@ -185,10 +185,11 @@ class OwnTypes(ProgramTest):
         self.ask("MATCH (a:P {name: 'a'}) CREATE (:P {name: 'c'})-[:M]->(a)")
         [[a]] = [row.values() for row in self.graph.to_arrow(":P", columns=["_id"], where="name = a").to_pylist()]
         words = "P_M_P=e.csv", "--mode", "sync", "--where", "from in (a, c)"
-        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_BULK="1"))  # any load is worth a redo
+        self.enterContext(mock.patch.dict(self.environment, SLUICE_TEST_BULK="1"))  # any load is worth a redo
         for id, old, new, others in (5, "c", "d", " dMa=None"), (6, "d", "c", ""):
             self.write("e.csv", f"from,to,_id\n{a},{a},{id}\n")  # by ids, so that only the filter reads a name
-            self.count_bindings(f"MATCH (p:P {{name: '{old}'}}) SET p.name = '{new}'", *words)
+            rename = f"MATCH (p:P {{name: '{old}'}}) SET p.name = '{new}'"
+            self.assertEqual(self.count_bindings(rename, *words), 1)  # a leader that crashed would bind again
             self.assertEqual(self.edges(), "aKb=1 aLb=None aMa=None" + others)
 
     def test_a_stranded_relationship_is_named_with_its_line(self) -> None:
