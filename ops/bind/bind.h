@@ -17,7 +17,7 @@
  *
  * *Bound rows* have typed values (bound_rows.h). Staging puts each value into its column, or else into `_extra`.
  *
-  * A *claim* says that a row wants some element or unique value. Rows of different chunks can only be compared by their claims.
+ * A *claim* says that a row wants some element or unique value. Rows of different chunks can only be compared by their claims.
  *
  * Invariants:
  *   1. The result depends on the inputs and the base, and neither on the chunks nor on the number of workers. Only new ids differ.

@@ -177,10 +177,8 @@ typedef enum bind_claim {
     BIND_CLAIMS_ONE_OF /* likewise, of several */
 } bind_claim;
 
-enum {
-    BIND_HAS_UNIQUE_VALUE = 1,
-    BIND_IS_LOOKALIKE = 2
-}; /* `rule` of the last two. With the second, `key` hashes its scan */
+/* The last two kinds have these flags in `rule`. The `key` of a lookalike is its bind_hash_scanned. */
+enum { BIND_HAS_UNIQUE_VALUE = 1, BIND_IS_LOOKALIKE = 2 };
 
 typedef enum bind_fix {
     BIND_FIX_DUPLICATE,
@@ -197,10 +195,12 @@ typedef struct bind_id_range { /* of `_id`s; empty unless `any` */
 } bind_id_range;
 
 typedef struct bind_summary { /* of a task, or of all so far */
-    bool needed;              /* the binder is: the loader could not take some row as it is given */
+    bool needed;              /* the loader could not take some row as it is given */
     bool names_by_value;      /* an endpoint was sought by something other than its `_id` */
     bool checks_values;       /* a skipping load has sought duplicates */
-    bind_id_range ids;        /* of the listed nodes, and those that rows give */
+    bool has_log;             /* of a task: it has logged sought values */
+    uint32_t wants_label; /* the first input, plus 1, that names a type but has a row of its label in another; else 0 */
+    bind_id_range ids;    /* of the listed nodes, and those that rows give */
     uint64_t listed[BIND_LISTS];
 } bind_summary;
 
@@ -233,7 +233,9 @@ typedef struct bind_state {
     uint32_t number;
     st_snapshot *snapshot; /* NULL: none is open */
     const st_schema *base;
-    st_table_reader **readers; /* per type of the base; opened on first use */
+    uint64_t generation;
+    PF_ARRAY(uint32_t) as_labels; /* inputs whose names stand for the label although a type has them */
+    st_table_reader **readers;    /* per type of the base; opened on first use */
     bind_input *inputs;
     PF_ARRAY(st_source *) sources; /* of the inputs and their endpoints, each once */
     pf_number_map source_numbers;

@@ -150,8 +150,9 @@ static sluice_status search_log(comparison *all, const bind_log *log, const uint
     for (size_t i = 0; i < map.length / sizeof *hashes; i++)
         if (filter[hashes[i] % FILTER_BITS / 64] >> hashes[i] % 64 & 1)
             all->is_void |= has_changed(all, hashes[i]);
+    const bool is_missing = log->must_exist && map.length == 0;
     pf_unmap(&map);
-    return imp_check_in(binder->job, err);
+    return is_missing ? bind_fail_missing_file(err) : imp_check_in(binder->job, err);
 }
 
 static sluice_status search_logs(comparison *all, sluice_error *err)

@@ -167,8 +167,8 @@ static inline bind_entries bind_index_find(const bind_index *index, const bind_e
 
     if (bucket.count == 0)
         return (bind_entries){0};
-    for (size_t i = 0; i < bucket.count && i < BIND_FEW_ENTRIES;
-         i++) { /* without branches, which would be mispredicted */
+    /* Counting needs no branches, which would be mispredicted. */
+    for (size_t i = 0; i < bucket.count && i < BIND_FEW_ENTRIES; i++) {
         before += bucket.items[i].hash < sought->hash;
         equal += bucket.items[i].hash == sought->hash;
     }
@@ -200,7 +200,6 @@ static inline void bind_index_prefetch_entries(const bind_index *index, uint64_t
     if (bucket.count == 0)
         return;
     bind_prefetch(bucket.items);
-
     bind_prefetch(&bucket.items[bucket.count - 1]);
 }
 

@@ -7,7 +7,7 @@
  * text.
  *
  * Where a property can have several kinds, nothing is inferred from a CSV cell's neighbours: one row in two files must name
-  * one node. The output of `scan` is read as the label's scan types it.
+ * one node. The output of `scan` is read as the label's scan types it.
  *
  *   | a field is | if                                                     | so                                          |
  *   | loose      | its property may have values of any type               | a value that does not fit goes to `_extra`  |

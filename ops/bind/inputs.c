@@ -144,13 +144,27 @@ static void report_new_name(bind_state *binder, const bind_input *input)
                 input->name, input->table->given.path, label);
 }
 
+static bool stands_for_label(const bind_state *binder, const bind_input *input)
+{
+    for (size_t i = 0; i < binder->as_labels.count; i++)
+        if (strcmp(binder->inputs[binder->as_labels.items[i]].name, input->name) == 0)
+            return true;
+    return false;
+}
+
 static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)
 {
     const uint64_t hash = hash_name(input->name, input->edge ? OF_EDGES : OF_NODES);
 
     if ((input->source = recall_source(binder, hash)))
         return SLUICE_OK;
-    if (input->edge)
+    if (stands_for_label(binder, input)) {
+        PF_TRY(st_source_open_scope(binder->snapshot, &(st_scope){.count = 1, .labels = &input->name}, &input->source,
+                                    err));
+        op_note(binder->job->call, "%s means the label here, since the input has nodes of that label in other types",
+                input->name);
+    }
+    if (input->edge && !input->source)
         PF_TRY(try_source(binder, input->name, ST_WANT_EDGES, &input->source, err));
     if (!input->source)
         PF_TRY(try_source(binder, input->name, ST_WANT_ANY, &input->source, err));

@@ -44,6 +44,7 @@ static void add_summary(bind_summary *total, const bind_summary *own)
     total->needed |= own->needed;
     total->names_by_value |= own->names_by_value;
     total->checks_values |= own->checks_values;
+    total->wants_label = total->wants_label ? total->wants_label : own->wants_label;
     if (own->ids.any) {
         bind_note_id(&total->ids, own->ids.least);
         bind_note_id(&total->ids, own->ids.greatest);
@@ -63,6 +64,7 @@ static sluice_status take_result(bind_state *binder, bind_log task, co_result *r
     PF_TRY(status);
     for (size_t i = 0; i < remaining.length / sizeof(int64_t); i++)
         leader->remaining[i] += ((const int64_t *)(const void *)remaining.data)[i];
+    task.must_exist = summary.has_log;
     PF_TRY(PF_ARRAY_PUSH(&leader->logs, err, task));
     return take_notes(leader, notes, err);
 }
@@ -80,7 +82,7 @@ static sluice_status run_phase(bind_state *binder, const co_task_phase *phase, u
         buffer.length = 0;
         status = co_result_read(runner, phase, i, &buffer, &result, err);
         if (status == SLUICE_OK)
-            status = take_result(binder, (bind_log){phase, first + i}, &result, err);
+            status = take_result(binder, (bind_log){phase, .task = first + i}, &result, err);
     }
     pf_buffer_free(&buffer);
     return status;
@@ -88,15 +90,21 @@ static sluice_status run_phase(bind_state *binder, const co_task_phase *phase, u
 
 /* ---- the phases ---- */
 
+static sluice_status identify_nodes(bind_state *binder, sluice_error *err)
+{
+    const bind_leader *leader = binder->leader;
+
+    PF_TRY(run_phase(binder, &bind_list_phase, 0, (uint32_t)binder->slices.count, err));
+    PF_TRY(bind_index_build(binder, BIND_STORED_NODES, &leader->total, err));
+    PF_TRY(bind_index_build(binder, BIND_STORED_EDGES, &leader->total, err));
+    return run_phase(binder, &bind_identify_phase, 0, binder->claim_count > 0 ? binder->node_tasks : 0, err);
+}
+
 static sluice_status bind_rows(bind_state *binder, sluice_error *err)
 {
     bind_leader *leader = binder->leader;
     const uint32_t nodes = binder->node_tasks, edges = (uint32_t)binder->tasks.count - 1 - nodes;
 
-    PF_TRY(run_phase(binder, &bind_list_phase, 0, (uint32_t)binder->slices.count, err));
-    PF_TRY(bind_index_build(binder, BIND_STORED_NODES, &leader->total, err));
-    PF_TRY(bind_index_build(binder, BIND_STORED_EDGES, &leader->total, err));
-    PF_TRY(run_phase(binder, &bind_identify_phase, 0, binder->claim_count > 0 ? nodes : 0, err));
     PF_TRY(st_schema_copy(binder->base, &leader->schema, err));
     PF_TRY(bind_resolve_nodes(binder, leader->schema, err));
     PF_TRY(take_own_notes(binder, err));
@@ -131,35 +139,59 @@ static bool has_empty_input(const bind_state *binder)
     return false;
 }
 
-/* The files of the last binding are of no more use: a base never returns. */
-static sluice_status open_binding(bind_state *binder, const st_view *base, sluice_error *err)
+static sluice_status add_binding(const bind_state *binder, const st_view *base, const pf_buffer *as_labels,
+                                 uint32_t *ret_number, sluice_error *err)
+{
+    const bind_base head = {base->head, base->generation};
+    pf_buffer bytes = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, co_put(&bytes, &head, sizeof head, err));
+    PF_GOTO(status, done, co_put(&bytes, as_labels->data, as_labels->length, err));
+    status = co_input_add(&binder->load->runner, &bind_binding_input, bytes.data, bytes.length, ret_number, err);
+done:
+    pf_buffer_free(&bytes);
+    return status;
+}
+
+/* The files of a binding to an earlier base are of no more use, since a base never returns. */
+static sluice_status open_binding(bind_state *binder, const st_view *base, const pf_buffer *as_labels,
+                                  sluice_error *err)
 {
     const co_runner *runner = &binder->load->runner;
-    const bind_base bytes = {base->head, base->generation};
-    const uint32_t last = bind_binding_input.current(runner->context);
+    const uint32_t last =
+        binder->generation < base->generation ? bind_binding_input.current(runner->context) : CO_NO_INPUT;
     uint32_t number;
 
     bind_leader_free(binder->leader);
     binder->leader = NULL;
-    PF_TRY(co_input_add(runner, &bind_binding_input, &bytes, sizeof bytes, &number, err));
+    PF_TRY(add_binding(binder, base, as_labels, &number, err));
     PF_TRY(co_input_open(runner, &bind_binding_input, number, err));
-    if (last != CO_NO_INPUT && last != number)
+    if (last != CO_NO_INPUT)
         PF_TRY(bind_files_remove(&runner->spool, last, err));
     PF_TRY(PF_NEW(binder->leader, 1, err));
-    binder->leader->total.needed = !binder->request->binder.is_optional || binder->names_labels;
+    binder->leader->total.needed =
+        !binder->request->binder.is_optional || binder->names_labels || as_labels->length > 0;
     PF_TRY(PF_NEW(binder->leader->remaining, binder->input_count, err));
     return take_own_notes(binder, err);
 }
 
-static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buffer *layout, sluice_error *err)
+static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buffer *as_labels, pf_buffer *layout,
+                                 sluice_error *err)
 {
     bool as_given = false;
 
     PF_TRY(co_phase_run(&binder->load->runner, &bind_survey_phase, binder->load->given->scan_count, err));
-    PF_TRY(open_binding(binder, base, err));
+    PF_TRY(open_binding(binder, base, as_labels, err));
     PF_TRY(takes_inputs_as_given(binder, &as_given, err));
     if (as_given)
         return SLUICE_OK;
+    PF_TRY(identify_nodes(binder, err));
+    while (binder->leader->total.wants_label) { /* each round turns one name into its label */
+        PF_TRY(pf_buffer_append(as_labels, &(uint32_t){binder->leader->total.wants_label - 1}, sizeof(uint32_t), err));
+        PF_TRY(open_binding(binder, base, as_labels, err));
+        PF_TRY(identify_nodes(binder, err));
+    }
     PF_TRY(bind_rows(binder, err));
     binder->leader->total.needed = binder->leader->total.needed || has_empty_input(binder);
     return binder->leader->total.needed ? bind_write_layout(binder, layout, err) : SLUICE_OK;
@@ -169,10 +201,12 @@ static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buf
  * terms. */
 sluice_status bind_lead(load_job *job, const st_snapshot *base, pf_buffer *layout, sluice_error *err)
 {
+    pf_buffer as_labels = {0};
     bind_state *binder;
 
     PF_TRY(bind_state_get(job, &binder, err));
-    const sluice_status status = bind_inputs(binder, st_snapshot_view(base), layout, err);
+    const sluice_status status = bind_inputs(binder, st_snapshot_view(base), &as_labels, layout, err);
+    pf_buffer_free(&as_labels);
     const bool needed = binder->leader ? binder->leader->total.needed : !binder->request->binder.is_optional;
     if (status == SLUICE_OK || needed || !bind_blames_input(status))
         return status;

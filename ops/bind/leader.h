@@ -6,7 +6,7 @@
 
 #include "ops/bind/bound_rows.h"
 
-typedef struct bind_base { /* the bytes of a binding */
+typedef struct bind_base { /* the first item of a binding; the second is bind_state.as_labels */
     pf_id head;
     uint64_t generation;
 } bind_base;
@@ -14,6 +14,7 @@ typedef struct bind_base { /* the bytes of a binding */
 typedef struct bind_log { /* of a task's sought values */
     const co_task_phase *phase;
     uint32_t task;
+    bool must_exist; /* otherwise only another run of the task may have written one */
 } bind_log;
 
 typedef struct bind_leader {

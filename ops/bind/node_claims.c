@@ -119,6 +119,34 @@ static st_source *find_searched(const bind_state *binder, const st_rule *rule)
     return binder->mode == CO_LOAD_UPSERT && stands_for_label ? NULL : input->source;
 }
 
+/* A type refuses a row whose node is in another type of the label with its name. The name then means that label. An upsert finds
+ * such a node anyway, and a skipping load skips the row. */
+static bool may_want_label(const bind_state *binder, const st_rule *rule)
+{
+    const bind_input *input = binder->input;
+
+    return input->source->type && binder->mode != CO_LOAD_UPSERT && !binder->job->options.skip_bad_rows &&
+           binder->base->open && !binder->task->summary.wants_label && !rule->scope.type && rule->scope.count == 1 &&
+           strcmp(rule->scope.labels[0], input->name) == 0;
+}
+
+/* Another input that covers the node may free its value. */
+static sluice_status search_other_types(bind_state *binder, const st_rule *rule, sluice_error *err)
+{
+    bind_element other = {0};
+    bind_search search = {binder, .result = &other};
+    bool is_covered = false;
+
+    sluice_status status = bind_search_value(&search, rule, st_bytes_of(&binder->value), &(bool){0}, err);
+    pf_buffer_free(&other.key);
+    for (uint32_t i = 0; status == SLUICE_OK && other.type && !is_covered && i < binder->input_count; i++)
+        if (!binder->inputs[i].edge)
+            status = bind_has_row(binder, binder->inputs[i].source, other.stored, &is_covered, err);
+    if (status == SLUICE_OK && other.type && !is_covered)
+        binder->task->summary.wants_label = (uint32_t)(binder->input - binder->inputs) + 1;
+    return status;
+}
+
 static sluice_status has_node(void *context, const st_rule *rule, uint32_t choice, bool *ret_found, sluice_error *err)
 {
     bind_claimant *own = context;
@@ -135,6 +163,8 @@ static sluice_status has_node(void *context, const st_rule *rule, uint32_t choic
         own->claim.stored.rule = number;
         own->claim.stored.choice = (uint16_t)choice;
     }
+    if (!binder->element.type && may_want_label(binder, rule))
+        PF_TRY(search_other_types(binder, rule, err));
     name.sought = true;
     return own->claim.is_second_choice ? SLUICE_OK : add_name(own, name, err);
 }
@@ -193,10 +223,12 @@ static sluice_status search_base(bind_state *binder, sluice_error *err)
     PF_TRY(search_by_values(binder, err));
     if (own->search.by_value || binder->mode == CO_LOAD_OVERWRITE || (named && !st_has_generated_key(named)))
         return SLUICE_OK;
-    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_NULL,
-                       "give _id, or the properties of a unique constraint (case matters); CREATE CONSTRAINT adds one; "
-                       "relationships need the columns from and to",
-                       "no key or unique value identifies this node of %s", input->name);
+    return BIND_REFUSE(
+        binder, SLUICE_CONSTRAINT_NULL,
+        input->source->part_count == 0 && input->rules.count == 0
+            ? "CREATE CONSTRAINT adds a unique property; a file of relationships needs the columns from and to"
+            : "give _id, or the properties of a unique constraint (case matters); CREATE CONSTRAINT adds one",
+        "no key or unique value identifies this node of %s", input->name);
 }
 
 /* ---- the claim ---- */

@@ -7,7 +7,6 @@
  * The verdicts of the rows are one file. Another has the grown schema, the texts and the verdicts of the inputs.
  */
 #include "ops/bind/verdicts.h"
-
 #include "store/format/mix.h"
 
 #define LOOKAHEAD 12u /* claims whose cache misses overlap */

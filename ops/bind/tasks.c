@@ -63,6 +63,7 @@ static sluice_status begin_task(bind_state *binder, const co_task_phase *phase, 
 
 static sluice_status end_files(bind_task *task, sluice_status status, sluice_error *err)
 {
+    task->summary.has_log = bind_file_length(&task->sought) > 0;
     status = bind_file_end(&task->sought, status, err);
     status = bind_file_end(&task->output, status, err);
     status = bind_file_end(&task->keys, status, err);

@@ -205,6 +205,28 @@ static bool is_odd(const bind_field *field)
     return (type == ST_STRING) == (2 * values->typed > values->count - values->null_words && values->untyped.shown);
 }
 
+/* A scan writes a property of several kinds as JSON. Without its hidden columns, nothing shows that the input is one. */
+static bool is_quoted_like_scan(const bind_field *field)
+{
+    const st_datum value = field->value.datum;
+    const char *text = value.bytes;
+
+    return field->scanned && field->scanned->type == ST_JSON && !field->value.kept && !field->value.decoded &&
+           value.length >= 2 && text[0] == '"' && text[value.length - 1] == '"';
+}
+
+static void warn_of_quotes(bind_state *binder, bind_field *field)
+{
+    const bind_input *input = binder->input;
+
+    field->warned = true;
+    BIND_WARN(binder, bind_subject(input, "quotes", field->name),
+              "warning: %s:%" PRIu64
+              ": a value of %s.%s is stored with its quotes; a scan writes this property as JSON, "
+              "since it has several kinds, so edit its rows as JSON Lines",
+              input->table->given.path, input->table->line, input->name, field->name);
+}
+
 /* Among text, 12 may be a name and 1.10 a version. The first gets a warning; the second, which would lose text, an error. */
 sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error *err)
 {
@@ -215,6 +237,8 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error 
     const st_type type = field->value.type;
     char shown[WK_SHOWN_ROOM];
 
+    if (type == ST_STRING && !field->warned && is_quoted_like_scan(field))
+        warn_of_quotes(binder, field);
     if (!field->loose || field->value.kept || table->format != WK_FORMAT_CSV || field->parts.typed ||
         (input->from_scan && field->scanned && field->scanned->type == ST_JSON))
         return SLUICE_OK;

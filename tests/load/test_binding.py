@@ -128,5 +128,25 @@ class Binding(ProgramTest):
         self.done("load", "G", "R=" + self.write("r.csv", "from,to,f\n2,2,6\n"), "--evolve")
         self.assertEqual(self.edges(), ["1,2,1,", "2,1,5,", "2,2,,6"])
 
+    def test_the_name_of_a_type_means_its_label_if_a_row_is_in_another_type(self):
+        self.ask("CREATE (z:Z {k: 3, v: 3}) SET z:A CREATE (y:Z {k: 4, v: 4}) SET y:A")
+        self.done("load", "G", "A=" + self.write("a.csv", "k,v\n1,1\n2,5\n"), "--mode", "sync")
+        self.assertEqual(self.nodes(), ["1,1,1", "2,5,1", "3,3,2", "4,4,2"])
+        self.write("a.csv", "k,v\n1,1\n2,5\n3,6\n")
+        self.write("d.csv", "k\n3\n")
+        for graph, division in self.copies():
+            killed = {**division, "SLUICE_FAILPOINT": "load.after_binding=kill"}
+            self.assertIn("means the label", self.done("load", graph, "A=a.csv", "--mode", "sync", env=killed).err)
+            self.assertEqual(self.nodes(graph), ["1,1,1", "2,5,1", "3,6,2"])
+            self.done("load", graph, "A=d.csv", "--mode", "delete", env=division)
+            self.assertEqual(self.nodes(graph), ["1,1,1", "2,5,1"])
+
+    def test_a_warning_names_an_edited_cell_that_keeps_the_quotes_of_a_scan(self):
+        self.ask("MATCH (a:A {k: 2}) SET a.v = 'old'")
+        scan = self.done("scan", "G", ":A", "--columns", "k,v", "--format", "csv").out
+        for rows, warnings in (scan, 0), (scan.replace("old", "new"), 1):
+            result = self.done("load", "G", ":A=" + self.write("a.csv", rows), "--mode", "upsert")
+            self.assertEqual(result.err.count("is stored with its quotes"), warnings)
+
 
 main()
