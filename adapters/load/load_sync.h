@@ -93,6 +93,11 @@ typedef struct load_emptied_lines { /* zeroed, except for the first two members 
 } load_emptied_lines;
 sluice_status load_emptied_add(load_emptied_lines *lines, const st_type_def *type, const wk_emptied *emptied,
                                sluice_error *err);
+/* Adds a line for a property of the rows that an input names. */
+sluice_status load_emptied_add_named(load_emptied_lines *lines, const st_source *rows, st_datum property,
+                                     sluice_error *err);
+/* Adds the lines of another such text. */
+sluice_status load_emptied_add_text(load_emptied_lines *lines, st_datum text, sluice_error *err);
 void load_emptied_free(load_emptied_lines *lines);
 sluice_status load_sync_put_emptied(load_job *job, const pf_buffer *lines, sluice_error *err); /* under job->outcome */
 sluice_status load_sync_note_emptied(load_job *job, sluice_error *err); /* the leader, once the rows are complete */

@@ -248,18 +248,34 @@ done:
 }
 
 /* Without the punctuation of `:Label` and `[:TYPE]`. */
+static st_datum name_of_source(const st_source *source)
+{
+    const bool bracketed = strncmp(source->name, "[:", 2) == 0;
+    const char *name = source->name + (bracketed ? 2 : source->name[0] == ':');
+
+    return (st_datum){name, strlen(name) - bracketed};
+}
+
 static st_datum name_of_rows(const load_emptied_lines *lines, const st_type_def *type, st_datum labels)
 {
     for (size_t i = 0; i < lines->sources.count; i++) {
         const st_source *source = lines->sources.items[i];
         const st_part *part = st_source_part(source, type->table);
-        if (!part || !st_source_has_labels(source, part, labels))
-            continue;
-        const bool bracketed = strncmp(source->name, "[:", 2) == 0;
-        const char *name = source->name + (bracketed ? 2 : source->name[0] == ':');
-        return (st_datum){name, strlen(name) - bracketed};
+        if (part && st_source_has_labels(source, part, labels))
+            return name_of_source(source);
     }
     return (st_datum){type->name, strlen(type->name)};
+}
+
+/* Removes the line that begins at `start` if an earlier one equals it. */
+static sluice_status drop_repeated_line(load_emptied_lines *lines, size_t start, sluice_error *err)
+{
+    const uint64_t hash = pf_xxh64_of(lines->text.data + start, lines->text.length - start);
+
+    if (pf_number_map_find(&lines->hashes, hash) == PF_NO_POSITION)
+        return pf_number_map_add(&lines->hashes, hash, start, err);
+    lines->text.length = start;
+    return SLUICE_OK;
 }
 
 static sluice_status add_line(load_emptied_lines *lines, st_datum rows, st_datum property, sluice_error *err)
@@ -273,10 +289,26 @@ static sluice_status add_line(load_emptied_lines *lines, st_datum rows, st_datum
     for (size_t i = start; i < text->length; i++) /* the name of a member may have any character */
         text->data[i] = text->data[i] < ' ' ? '?' : text->data[i];
     PF_TRY(pf_buffer_append_text(text, "\n", err));
-    const uint64_t hash = pf_xxh64_of(text->data + start, text->length - start);
-    if (pf_number_map_find(&lines->hashes, hash) == PF_NO_POSITION)
-        return pf_number_map_add(&lines->hashes, hash, start, err);
-    text->length = start;
+    return drop_repeated_line(lines, start, err);
+}
+
+sluice_status load_emptied_add_named(load_emptied_lines *lines, const st_source *rows, st_datum property,
+                                     sluice_error *err)
+{
+    return add_line(lines, name_of_source(rows), property, err);
+}
+
+sluice_status load_emptied_add_text(load_emptied_lines *lines, st_datum text, sluice_error *err)
+{
+    const char *bytes = text.bytes;
+
+    for (size_t first = 0, end = 1; end <= text.length; end++)
+        if (bytes[end - 1] == '\n') {
+            const size_t start = lines->text.length;
+            PF_TRY(pf_buffer_append(&lines->text, bytes + first, end - first, err));
+            PF_TRY(drop_repeated_line(lines, start, err));
+            first = end;
+        }
     return SLUICE_OK;
 }
 

@@ -69,9 +69,11 @@ typedef struct bind_field { /* a column of an input */
     bool by_cell;                  /* each CSV cell has its natural type instead of `type` */
     bool identifies;               /* it belongs to a unique constraint or a key */
     bool uniform;                  /* all stored values are in columns of the scanned type */
+    bool is_new;                   /* no stored relationship of the name has it; set only in a sync or overwrite */
     bool unread;                   /* the survey found its values irrelevant, by the schema at the start of the load */
     bool warned;                   /* in this task */
-    bool is_discarded;             /* likewise, by a later input of an upsert */
+    bool has_namesake;             /* likewise, warned that a stored node has its value as another kind */
+    bool is_discarded;             /* in this task, by a later input of an upsert */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
     const char *member;            /* st_source_member of that */
     imp_values values;

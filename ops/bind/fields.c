@@ -223,6 +223,17 @@ static sluice_status has_other_than_text(bind_state *binder, const char *name, b
     return SLUICE_OK;
 }
 
+/* Among all rows of the current input's name. */
+static sluice_status find_any_value(bind_state *binder, const char *name, st_first_value *ret_first, sluice_error *err)
+{
+    const st_source *source = binder->input->source;
+
+    *ret_first = (st_first_value){0};
+    for (uint32_t i = 0; i < source->part_count && !ret_first->found; i++)
+        PF_TRY(find_first_value(binder, source->parts[i].type, name, ret_first, err));
+    return SLUICE_OK;
+}
+
 /* Only a CSV cell leaves its kind open. The values decide, wherever they lie, and not the type of a column. */
 static sluice_status find_usual_type(bind_state *binder, bind_field *field, sluice_error *err)
 {
@@ -233,8 +244,7 @@ static sluice_status find_usual_type(bind_state *binder, bind_field *field, slui
     field->usual_type = WK_UNTYPED;
     if (!field->loose || input->table->format != WK_FORMAT_CSV || wk_heading_type(&field->parts, &(st_type){0}))
         return SLUICE_OK;
-    for (uint32_t i = 0; i < source->part_count && !first.found; i++)
-        PF_TRY(find_first_value(binder, source->parts[i].type, field->name, &first, err));
+    PF_TRY(find_any_value(binder, field->name, &first, err));
     if (!first.found)
         return SLUICE_OK;
     PF_TRY(bind_find_scanned(input, field, field->name, err));
@@ -269,6 +279,11 @@ static sluice_status consult_graph(bind_state *binder, bind_field *field, bool *
         (void)wk_heading_type(&field->parts, &field->type);
     field->stored_type = field->type;
     field->literal = field->loose && is_literal(input);
+    if (input->edge && bind_replaces(binder)) {
+        st_first_value first;
+        PF_TRY(find_any_value(binder, field->name, &first, err));
+        field->is_new = !first.found;
+    }
     PF_TRY(find_usual_type(binder, field, err));
     if (field->literal && field->usual_type == ST_STRING)
         field->type = ST_STRING;

@@ -12,7 +12,7 @@ typedef struct layout_state {
     const bind_layout_route *routes;
     uint32_t route_count;
     const char **names; /* of the inputs */
-    co_result notes;
+    co_result notes, emptied;
     pf_arena arena;
 } layout_state;
 
@@ -94,6 +94,7 @@ static sluice_status take_items(const bind_request *request, bind_state *binder,
         state->names[i] = (const char *)name.data;
     }
     PF_TRY(copy_item(bytes, &state->arena, &state->notes, err));
+    PF_TRY(copy_item(bytes, &state->arena, &state->emptied, err));
     state->routes = (const void *)routes.data;
     state->route_count = (uint32_t)(routes.length / sizeof *state->routes);
     return list_inputs(request, binder, state, (const void *)chunks.data, (const void *)extents.data, options, err);
@@ -224,6 +225,36 @@ static sluice_status count_by_name(imp_job *job, const layout_state *state, co_l
     return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 
+static int compare_lines(const void *left, const void *right)
+{
+    const char *a = ((const st_datum *)left)->bytes, *b = ((const st_datum *)right)->bytes;
+    return strncmp(a, b, strcspn(a, "\n") + 1);
+}
+
+/* Adds the binder's lines to the loader's. They are sorted, because their order follows from random ids. */
+static sluice_status add_emptied(const layout_state *state, co_load_result *result, sluice_error *err)
+{
+    const char *own = result->emptied ? result->emptied : "";
+    load_emptied_lines all = {0};
+    PF_ARRAY(st_datum) lines = {0};
+    sluice_status status;
+
+    for (const char *line = (const char *)state->emptied.data; *line; line = strchr(line, '\n') + 1)
+        PF_GOTO(status, done, PF_ARRAY_PUSH(&lines, err, (st_datum){line, strcspn(line, "\n") + 1}));
+    PF_ARRAY_SORT(&lines, compare_lines);
+    PF_GOTO(status, done, load_emptied_add_text(&all, (st_datum){own, strlen(own)}, err));
+    for (size_t i = 0; i < lines.count; i++)
+        PF_GOTO(status, done, load_emptied_add_text(&all, lines.items[i], err));
+    PF_GOTO(status, done, pf_buffer_append(&all.text, "", 1, err));
+    free(result->emptied);
+    result->emptied = (char *)all.text.data;
+    all.text = (pf_buffer){0};
+done:
+    load_emptied_free(&all);
+    free(lines.items);
+    return status;
+}
+
 sluice_status bind_report(const load_binder *binder, const load_layout *layout, co_load_result *result,
                           sluice_error *err)
 {
@@ -232,6 +263,8 @@ sluice_status bind_report(const load_binder *binder, const load_layout *layout, 
 
     for (co_result notes = state->notes; notes.length > 0 && job->call->event;)
         job->call->event(job->call->context, (const char *)co_take(&notes).data);
+    if (state->emptied.length > 0)
+        PF_TRY(add_emptied(state, result, err));
     job->inference = NULL;
     job->unconnected = UINT64_MAX;
     return count_by_name(job, state, result, err);

@@ -12,6 +12,7 @@ void bind_leader_free(bind_leader *leader)
     free(leader->remaining);
     pf_buffer_free(&leader->notes);
     pf_number_map_free(&leader->subjects);
+    load_emptied_free(&leader->emptied);
     free(leader->logs.items);
     st_schema_free(leader->schema);
     free(leader->retyped.items);
@@ -66,6 +67,10 @@ static sluice_status take_result(bind_state *binder, bind_log task, co_result *r
         leader->remaining[i] += ((const int64_t *)(const void *)remaining.data)[i];
     task.must_exist = summary.has_log;
     PF_TRY(PF_ARRAY_PUSH(&leader->logs, err, task));
+    if (task.phase == &bind_pair_phase) {
+        const co_result lines = co_take(result);
+        PF_TRY(load_emptied_add_text(&leader->emptied, (st_datum){lines.data, lines.length}, err));
+    }
     return take_notes(leader, notes, err);
 }
 

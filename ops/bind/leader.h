@@ -4,6 +4,7 @@
 #ifndef OPS_BIND_LEADER_H
 #define OPS_BIND_LEADER_H
 
+#include "adapters/load/load_sync.h"
 #include "ops/bind/bound_rows.h"
 
 typedef struct bind_base { /* the first item of a binding; the second is bind_state.as_labels */
@@ -21,7 +22,8 @@ typedef struct bind_leader {
     bind_summary total;
     int64_t *remaining; /* per input */
     pf_buffer notes;
-    pf_number_map subjects; /* of the notes */
+    pf_number_map subjects;     /* of the notes */
+    load_emptied_lines emptied; /* of the phase `pair` */
     PF_ARRAY(bind_log) logs;
     st_schema *schema;          /* private, and growing */
     PF_ARRAY(uint64_t) retyped; /* tables whose column was found empty */
@@ -29,7 +31,7 @@ typedef struct bind_leader {
 } bind_leader;
 
 /* A layout (adapters/load/load_bound.h) is a sequence of these items: a bind_layout_head, the grown schema, the routes, their chunks,
- * their extents, the name of each input, and the notes. */
+ * their extents, the name of each input, the notes, and the emptied properties. */
 typedef struct bind_layout_head {
     pf_sha256 base_schema;
     uint32_t binding, input_count;

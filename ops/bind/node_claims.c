@@ -12,6 +12,8 @@
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
 #include "store/value/scalar.h"
+#include <inttypes.h>
+#include <stdio.h>
 
 #define NAMES_MAX 0xFFFFFFu /* of a row */
 
@@ -210,6 +212,59 @@ static sluice_status search_by_values(bind_state *binder, sluice_error *err)
     return own->search.ambiguous ? bind_refuse_several_nodes(binder, err) : SLUICE_OK;
 }
 
+/* An integer that is written as a string, or the reverse. The result is empty for any other value. */
+static sluice_status respell_integer(bind_state *binder, const bind_field *field, sluice_error *err)
+{
+    const st_datum given = field->value.datum;
+    const bool is_text = field->value.type == ST_STRING;
+    const bool may_be_stored_as_text = field->stored_type == ST_STRING || (field->scanned && !field->uniform);
+    char digits[24];
+    int64_t integer;
+
+    binder->value.length = 0;
+    if (field->value.type == ST_INT64 && may_be_stored_as_text)
+        memcpy(&integer, given.bytes, sizeof integer);
+    else if (!is_text || st_parse_i64(given.bytes, given.length, &integer) != ST_PARSE_OK)
+        return SLUICE_OK;
+    const st_datum text = {digits, (size_t)snprintf(digits, sizeof digits, "%" PRId64, integer)};
+    if (!is_text)
+        return st_canonical_datum(ST_STRING, text, &binder->value, err);
+    return st_canonical_equal(text, given)
+               ? st_canonical_datum(ST_INT64, (st_datum){&integer, sizeof integer}, &binder->value, err)
+               : SLUICE_OK;
+}
+
+/* The number 7 and the string "7" are two nodes. A feed that changes its format rarely means that. */
+static sluice_status warn_of_namesake(bind_state *binder, const st_rule *rule, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    const uint32_t column = bind_find_field(input, rule->properties[0]);
+    bind_field *field = &input->fields.items[column];
+    const bool was_read_as_both = input->table->format == WK_FORMAT_CSV && !(field->literal && field->parts.typed);
+    const wk_cell *cell = &input->table->cells[column];
+    bind_element other = {0};
+    bind_search search = {binder, find_searched(binder, rule), .result = &other};
+    char shown[WK_SHOWN_ROOM];
+
+    if (rule->count > 1 || !field->loose || field->has_namesake || was_read_as_both || !field->value.datum.bytes)
+        return SLUICE_OK;
+    PF_TRY(respell_integer(binder, field, err));
+    if (binder->value.length == 0)
+        return SLUICE_OK;
+    const sluice_status status = bind_search_value(&search, rule, st_bytes_of(&binder->value), &(bool){0}, err);
+    pf_buffer_free(&other.key);
+    field->has_namesake = other.type != NULL;
+    if (field->has_namesake)
+        BIND_WARN(binder, bind_subject(input, "namesake", field->name),
+                  "warning: %s:%" PRIu64
+                  ": %s of %s.%s is a %s here, so it does not match the node that has it as a %s; "
+                  "give it in the stored kind, or convert the stored values with a statement",
+                  input->table->given.path, input->table->line, wk_shown(cell->text, cell->length, shown), input->name,
+                  field->name, field->value.type == ST_STRING ? "string" : "number",
+                  field->value.type == ST_STRING ? "number" : "string");
+    return status;
+}
+
 static sluice_status search_base(bind_state *binder, sluice_error *err)
 {
     bind_claimant *own = binder->task->claimant;
@@ -221,6 +276,8 @@ static sluice_status search_base(bind_state *binder, sluice_error *err)
     if (binder->mode == CO_LOAD_INSERT)
         return SLUICE_OK;
     PF_TRY(search_by_values(binder, err));
+    if (own->search.by_value && !binder->element.type)
+        PF_TRY(warn_of_namesake(binder, input->rules.items[0], err));
     if (own->search.by_value || binder->mode == CO_LOAD_OVERWRITE || (named && !st_has_generated_key(named)))
         return SLUICE_OK;
     return BIND_REFUSE(

@@ -7,7 +7,10 @@
  *   | stored edges, in a sync       | a row is the stored edge with its values. The others are new, and lose nothing to them |
  *
  * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
+ *
+ * A task's result names the properties that a sync loses because it replaces a parallel relationship by a new one.
  */
+#include "adapters/load/load_sync.h"
 #include "ops/bind/binder.h"
 #include "store/arrow/bits.h"
 #include "store/format/mix.h"
@@ -74,10 +77,11 @@ static sluice_status add_value(bind_state *binder, uint32_t column, st_typed val
     return status;
 }
 
-/* Only the loader can read a column with options. */
+/* Only the loader can read a column with options. A new property would make every row differ from every stored relationship. */
 static bool is_hashed(const bind_field *field)
 {
-    return field->role == BIND_PROPERTY && (field->parts.options.length == 0 || imp_has_word(&field->parts, "ID"));
+    return field->role == BIND_PROPERTY && !field->is_new &&
+           (field->parts.options.length == 0 || imp_has_word(&field->parts, "ID"));
 }
 
 static st_typed find_default(const st_type_def *type, const char *name, float *room)
@@ -296,7 +300,9 @@ typedef struct candidate {
 typedef PF_ARRAY(candidate) candidates;
 
 typedef struct pairing {
-    candidates stored, rows; /* the first has those that no row has taken */
+    candidates stored, rows;    /* the first has those that no row has taken */
+    const bind_input *unpaired; /* of a row that took none; NULL: there is no such row */
+    load_emptied_lines emptied;
 } pairing;
 
 static int compare_candidates(const void *left, const void *right)
@@ -349,12 +355,48 @@ static sluice_status pair_rows(bind_state *binder, bind_entries claims, bool of_
     for (const candidate *row = all->rows.items; row < all->rows.items + all->rows.count; row++) {
         while (stored < end && stored->hash < row->hash)
             *left++ = *stored++;
-        PF_TRY(settle_row(binder, row->entry, stored < end && stored->hash == row->hash ? stored++->entry : NULL, err));
+        const bool is_paired = stored < end && stored->hash == row->hash;
+        all->unpaired = is_paired ? all->unpaired : binder->input;
+        PF_TRY(settle_row(binder, row->entry, is_paired ? stored++->entry : NULL, err));
     }
     while (stored < end)
         *left++ = *stored++;
     all->stored.count = (size_t)(left - all->stored.items);
     return SLUICE_OK;
+}
+
+static bool has_default(const st_properties *row, const st_named *property)
+{
+    float room;
+
+    if (!st_named_in_column(row, property))
+        return false;
+    const st_datum usual = find_default(row->type, property->name, &room).datum;
+    return usual.bytes && st_canonical_equal(usual, st_column_datum(&row->columns[property->column], row->row));
+}
+
+/* The unpaired row may be this relationship with a changed value. It gets none of the values that its input lacks. */
+static sluice_status note_lost_properties(bind_state *binder, const bind_entry *stored, pairing *all, sluice_error *err)
+{
+    st_element element;
+
+    PF_TRY(bind_stored_row(binder, stored, &element, err));
+    st_properties row = st_properties_of(element.reader->type);
+    st_row_cursor cursor = {.reader = element.reader};
+    sluice_status status;
+
+    PF_GOTO(status, done, st_row_cursor_load(&cursor, element.place, err));
+    PF_GOTO(status, done, st_properties_read(&row, cursor.columns, cursor.row, err));
+    for (st_named property = {0}; st_properties_next(&row, &property);)
+        if (bind_find_field(all->unpaired, property.name) == IMP_NONE && !has_default(&row, &property))
+            PF_GOTO(status, done,
+                    load_emptied_add_named(&all->emptied, all->unpaired->source,
+                                           (st_datum){property.name, property.length}, err));
+    st_reader_limit_unpacked(element.reader, (uint32_t)(element.place >> 32), &binder->row_bytes);
+done:
+    st_properties_free(&row);
+    free(cursor.columns);
+    return status;
 }
 
 static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pairing *all, sluice_error *err)
@@ -363,6 +405,7 @@ static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pai
 
     PF_TRY(bind_log_sought(binder, claims.items->hash + BIND_PAIRED, err));
     all->stored.count = 0;
+    all->unpaired = NULL;
     for (size_t i = 0; i < group.count; i++)
         PF_TRY(PF_ARRAY_PUSH(&all->stored, err, (candidate){0, &group.items[i]}));
     for (const bind_entry *claim = claims.items, *end = claim + claims.count; claim < end;) {
@@ -373,6 +416,8 @@ static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pai
         PF_TRY(pair_rows(binder, alike, false, all, err));
         PF_TRY(pair_rows(binder, alike, true, all, err));
     }
+    for (size_t i = 0; binder->mode == CO_LOAD_SYNC && all->unpaired && i < all->stored.count; i++)
+        PF_TRY(note_lost_properties(binder, all->stored.items[i].entry, all, err));
     return imp_check_in(binder->job, err);
 }
 
@@ -401,7 +446,10 @@ static sluice_status settle_partition(bind_state *binder, sluice_error *err)
         if (end - first > 1 || claim->kind == BIND_CLAIMS_ONE_OF)
             status = settle_claims(binder, (bind_entries){claim, end - first}, &all, err);
     }
+    if (status == SLUICE_OK)
+        status = co_put(&binder->task->result, all.emptied.text.data, all.emptied.text.length, err);
     bind_table_free(&table);
+    load_emptied_free(&all.emptied);
     free(all.stored.items);
     free(all.rows.items);
     return status;

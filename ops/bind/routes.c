@@ -306,7 +306,8 @@ static sluice_status put_layout(const route_list *all, layout_parts *parts, pf_b
     PF_TRY(co_put(layout, parts->extents.items, parts->extents.count * sizeof *parts->extents.items, err));
     for (uint32_t i = 0; i < binder->input_count; i++)
         PF_TRY(co_put(layout, binder->inputs[i].name, strlen(binder->inputs[i].name) + 1, err));
-    return co_put(layout, binder->leader->notes.data, binder->leader->notes.length, err);
+    PF_TRY(co_put(layout, binder->leader->notes.data, binder->leader->notes.length, err));
+    return co_put(layout, binder->leader->emptied.text.data, binder->leader->emptied.text.length, err);
 }
 
 sluice_status bind_write_layout(bind_state *binder, pf_buffer *layout, sluice_error *err)

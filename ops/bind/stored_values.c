@@ -156,7 +156,8 @@ static bool is_compared_in_full(const bind_input *input)
 {
     for (uint32_t i = 0; i < input->fields.count; i++) {
         const bind_field *field = &input->fields.items[i];
-        if (field->role == BIND_PROPERTY && !is_compared(field, NULL) && (field->scanned || field->value.present))
+        if (field->role == BIND_PROPERTY && !field->is_new && !is_compared(field, NULL) &&
+            (field->scanned || field->value.present))
             return false;
     }
     return true;

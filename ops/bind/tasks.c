@@ -55,8 +55,10 @@ static sluice_status begin_task(bind_state *binder, const co_task_phase *phase, 
     }
     for (bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++) {
         input->warned = false;
-        for (size_t i = 0; i < input->fields.count; i++)
-            input->fields.items[i].warned = input->fields.items[i].is_discarded = false;
+        for (size_t i = 0; i < input->fields.count; i++) {
+            bind_field *field = &input->fields.items[i];
+            field->warned = field->has_namesake = field->is_discarded = false;
+        }
     }
     return binder->limits_shares ? PF_NEW(task->remaining, binder->input_count, err) : SLUICE_OK;
 }

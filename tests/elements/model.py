@@ -211,6 +211,9 @@ class Load:
         for relationship, row in self.relationship_rows:
             if kept in row or any(without(each.properties, kept, *row) for each in stored):
                 raise Undecided  # which properties count as emptied in rows that are deleted
+            known = {name for each in stored if each.type == relationship.type for name in each.properties}
+            if relationship.properties.keys() - known and any(each.pair == relationship.pair for each in stored):
+                raise Undecided  # by label, a new property does not tell parallel relationships apart
             equal = [
                 each
                 for each in left
