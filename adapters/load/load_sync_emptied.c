@@ -7,18 +7,13 @@
 #include "adapters/load/load_sync.h"
 #include "store/arrow/bits.h"
 #include "store/read/row_cursor.h"
-#include "store/schema/pattern_ids.h"
-#include "worker/load/finder.h"
 #include <stdio.h>
-
-#define PAIR_BITS (UINT64_C(1) << 26) /* of a filter of endpoints. A collision can only name one property too many */
 
 /* ---- types without a key ---- */
 
 /* A row without a key changes by being deleted and inserted, which takes its kept values too. Any inserted row may be such a one. */
 typedef struct keyless {
     const load_sync_type *sync;
-    const st_row_set *vanished;
     const uint8_t *lacking; /* the columns that a whole chunk lacks */
     const uint8_t *omitted; /* those that some record lacks; NULL: the sync inserts no row */
     uint64_t records;
@@ -44,8 +39,6 @@ static bool may_lose(const keyless *k, const st_named *property)
     const uint64_t as_member = wk_tally_records(&k->sync->members, property);
     uint8_t all[WK_ABSENT_BYTES];
 
-    if (property->column >= 0 && strcmp(property->name, ST_PROPERTY_TWINS) == 0) /* they belong to the old `_id` */
-        return false;
     memset(all, 0xff, sizeof all);
     const wk_given nothing = {.absent = all};
     const bool kept = k->stored.columns
@@ -63,7 +56,7 @@ static sluice_status find_value(const keyless *k, const st_named *property, bool
     const st_column_spec spec = {.name = definition->name, .type = definition->type, .nullable = true};
     const uint32_t column = (uint32_t)property->column;
     st_table_reader *reader = k->sync->diff.reader;
-    st_row_iterator rows = {.set = k->vanished};
+    st_row_iterator rows = {.set = k->sync->vanished};
     st_column_builder *builder = NULL;
     st_column usual;
     uint64_t row_bytes = 0;
@@ -103,7 +96,7 @@ static sluice_status note_columns(keyless *k, sluice_error *err)
 static sluice_status note_members(keyless *k, sluice_error *err)
 {
     st_row_cursor cursor = {.reader = k->sync->diff.reader};
-    st_row_iterator rows = {.set = k->vanished};
+    st_row_iterator rows = {.set = k->sync->vanished};
     uint64_t row_bytes = 0;
     sluice_status status = SLUICE_OK;
 
@@ -121,99 +114,19 @@ done:
     return status;
 }
 
-static sluice_status find_in_vanished(load_job *job, const load_sync_type *sync, const st_row_set *vanished,
-                                      wk_emptied *emptied, sluice_error *err)
+static sluice_status find_in_vanished(load_job *job, const load_sync_type *sync, wk_emptied *emptied, sluice_error *err)
 {
     const st_type_def *type = sync->diff.type;
-    keyless k = {sync, vanished, .records = sync->diff.staged.starts[sync->diff.staged.fragments],
+    keyless k = {sync, .records = sync->diff.staged.starts[sync->diff.staged.fragments],
                  .stored = st_properties_of(type), .emptied = emptied};
 
-    if (st_row_set_count(vanished) == 0)
+    if (st_row_set_count(sync->vanished) == 0)
         return SLUICE_OK;
     PF_TRY(load_sync_find_lacking(job, type, LOAD_SOME_CHUNK, &k.lacking, err));
     if (adds_rows(job, type))
         PF_TRY(load_sync_find_lacking(job, type, LOAD_SOME_RECORD, &k.omitted, err));
     PF_TRY(note_columns(&k, err));
     return st_type_spills(type) && k.records > 0 ? note_members(&k, err) : SLUICE_OK;
-}
-
-/* ---- relationships with generated keys ---- */
-
-/* A parallel relationship changes like a row without a key. So a vanished one counts if the sync inserts another between its
- * endpoints. */
-static const wk_run_plan endpoints = {.use = ST_RUN_FROM, .columns = {0, 1}, .count = 2};
-
-static uint64_t bit_of(const wk_value *pair)
-{
-    return pf_xxh64_of(pair->bytes.data, pair->bytes.length) % PAIR_BITS;
-}
-
-static sluice_status mark_inserted(load_job *job, const st_type_def *type, uint8_t *pairs, sluice_error *err)
-{
-    const wk_catalogue *added = job->plan.added;
-    wk_finder finder = {0};
-    wk_value pair = {0};
-    sluice_status status;
-
-    PF_GOTO(status, done, wk_finder_of_load(&job->runner.spool, added, type, &finder, err));
-    for (uint32_t i = 0; i < added->count; i++) {
-        const wk_staged *item = &added->items[i];
-        for (uint64_t row = 0; item->table == type->table && !item->updates && row < item->add.fragment.rows; row++) {
-            if (load_row_sets_has(added->dead, i, row))
-                continue;
-            PF_GOTO(status, done, wk_finder_read(&finder, &endpoints, wk_row_code(i, row), &pair, err));
-            st_bit_set(pairs, bit_of(&pair));
-        }
-    }
-done:
-    wk_finder_close(&finder);
-    pf_buffer_free(&pair.bytes);
-    return status;
-}
-
-static sluice_status list_replaced(load_job *job, const load_sync_type *sync, st_row_set *replaced, sluice_error *err)
-{
-    st_row_iterator rows = {.set = sync->vanished};
-    wk_finder finder = {0};
-    wk_value pair = {0};
-    uint8_t *pairs = NULL;
-    sluice_status status;
-
-    PF_GOTO(status, done, PF_NEW(pairs, PAIR_BITS / 8, err));
-    PF_GOTO(status, done, mark_inserted(job, sync->diff.type, pairs, err));
-    PF_GOTO(status, done, wk_finder_of_base(&job->runner.spool, job->plan.base, sync->diff.type, &finder, err));
-    for (uint64_t place; st_row_next(&rows, &place);) {
-        PF_GOTO(status, done, wk_finder_read(&finder, &endpoints, place, &pair, err));
-        if (st_bit(pairs, bit_of(&pair)))
-            PF_GOTO(status, done, st_row_set_add(replaced, place, err));
-    }
-done:
-    wk_finder_close(&finder);
-    pf_buffer_free(&pair.bytes);
-    free(pairs);
-    return status;
-}
-
-/* Endpoints are compared only if some vanished relationship has a value to lose. */
-static sluice_status find_in_replaced(load_job *job, const load_sync_type *sync, wk_emptied *emptied, sluice_error *err)
-{
-    const st_type_def *type = sync->diff.type;
-    st_row_set *replaced = NULL;
-    wk_emptied at_most = {0};
-    sluice_status status;
-
-    if (!job->layout || !type->edge || !st_has_generated_key(type) || !adds_rows(job, type))
-        return SLUICE_OK;
-    PF_GOTO(status, done, find_in_vanished(job, sync, sync->vanished, &at_most, err));
-    if (at_most.entries.length == 0)
-        goto done;
-    PF_GOTO(status, done, st_row_set_new(&replaced, err));
-    PF_GOTO(status, done, list_replaced(job, sync, replaced, err));
-    status = find_in_vanished(job, sync, replaced, emptied, err);
-done:
-    st_row_set_free(replaced);
-    wk_emptied_free(&at_most);
-    return status;
 }
 
 /* ---- lines ---- */
@@ -361,18 +274,14 @@ static sluice_status list_type(load_job *job, const load_sync_type *sync, load_e
     const st_type_def *type = sync->diff.type;
     wk_emptied emptied = {0};
     wk_gone *gone = NULL;
-    sluice_status status;
 
     if (wk_type_has_key(type)) {
         PF_TRY(load_gone_get(job, type, &gone, err));
-        PF_GOTO(status, done,
-                wk_emptied_add(&emptied, (st_datum){gone->emptied.entries.data, gone->emptied.entries.length}, err));
-        PF_GOTO(status, done, find_in_replaced(job, sync, &emptied, err));
-    } else {
-        PF_GOTO(status, done, find_in_vanished(job, sync, sync->vanished, &emptied, err));
+        return load_emptied_add(lines, type, &gone->emptied, err);
     }
-    status = load_emptied_add(lines, type, &emptied, err);
-done:
+    sluice_status status = find_in_vanished(job, sync, &emptied, err);
+    if (status == SLUICE_OK)
+        status = load_emptied_add(lines, type, &emptied, err);
     wk_emptied_free(&emptied);
     return status;
 }

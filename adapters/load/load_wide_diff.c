@@ -12,7 +12,6 @@
 #include "adapters/load/load_sync.h"
 #include "adapters/load/load_wide.h"
 #include "store/arrow/bits.h"
-#include "store/format/mix.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/extra.h"
 #include "worker/load/plain.h"
@@ -26,7 +25,6 @@ typedef struct comparison { /* of one type */
     wk_upsert_output given, completed; /* one row each */
     st_row_set *seen;                  /* by a sync; else NULL */
     const st_row_set *covered;         /* NULL: all */
-    pf_number_map inserted;            /* by a sync: the hashes of the endpoints of new edges */
     uint64_t *written;
 } comparison;
 
@@ -39,12 +37,6 @@ static sluice_status leave_to_staging(sluice_error *err)
 static sluice_status check_memory(const comparison *c, sluice_error *err)
 {
     return c->diff->arena.bytes <= c->job->wide->memory ? SLUICE_OK : leave_to_staging(err);
-}
-
-static uint64_t hash_endpoints(const mut_typed *edge)
-{
-    return st_mix(pf_xxh64_of(edge->ends[0]->bytes, edge->ends[0]->length)) +
-           pf_xxh64_of(edge->ends[1]->bytes, edge->ends[1]->length);
 }
 
 /* Makes the record the upsert's batch. */
@@ -116,8 +108,6 @@ static sluice_status compare_record(comparison *c, mut_typed record, sluice_erro
     if (wk_upsert_missing(upsert, 0) != WK_UPSERT_NONE)
         return leave_to_staging(err);
     ++*c->written;
-    if (c->seen && c->type->edge && pf_number_map_find(&c->inserted, hash_endpoints(&record)) == PF_NO_POSITION)
-        PF_TRY(pf_number_map_add(&c->inserted, hash_endpoints(&record), 0, err));
     record.set_count = c->type->property_count - 1;
     if (st_properties_may_spill(&upsert->staged_row, upsert->batch, 0)) { /* it may have null members */
         PF_TRY(wk_upsert_insert(&c->upsert, 0, &c->completed, err));
@@ -138,8 +128,6 @@ static sluice_status delete_row(comparison *c, uint64_t place, sluice_error *err
         status = load_wide_copy_row(&diff->arena, c->type, cursor.columns, cursor.row, NULL, &record, err);
     free(cursor.columns);
     PF_TRY(status);
-    if (c->type->edge && pf_number_map_find(&c->inserted, hash_endpoints(&record)) != PF_NO_POSITION)
-        return leave_to_staging(err); /* which names the values that a changed parallel relationship loses */
     PF_TRY(wk_plain_relieve(c->upsert.slice.spool, c->type, cursor.reader, (uint32_t)(place >> 32), err));
     PF_TRY(check_memory(c, err));
     diff->detaches |= record.detach;
@@ -215,7 +203,6 @@ static sluice_status take_type(load_job *job, co_write *write, size_t number, lo
     wk_upsert_output_close(&c.completed);
     wk_upsert_close(&c.upsert);
     st_row_set_free(c.seen);
-    pf_number_map_free(&c.inserted);
     return status;
 }
 

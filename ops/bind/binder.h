@@ -182,6 +182,12 @@ typedef enum bind_claim {
 /* The last two kinds have these flags in `rule`. The `key` of a lookalike is its bind_hash_scanned. */
 enum { BIND_HAS_UNIQUE_VALUE = 1, BIND_IS_LOOKALIKE = 2 };
 
+/* The other flags mark the fields that a JSON row lacks. Fields that share one can only make a warning name too many. */
+static inline uint32_t bind_absent_flag(uint32_t column)
+{
+    return 4u << column % 18;
+}
+
 typedef enum bind_fix {
     BIND_FIX_DUPLICATE,
     BIND_FIX_NEW_ID,
@@ -527,10 +533,15 @@ sluice_status bind_find_discarded(bind_state *binder, const bind_input *earlier,
                                   uint32_t *ret_column, sluice_error *err);
 void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, uint32_t column);
 uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool has_value);
+#define BIND_PAIRED UINT64_C(0x9E3779B97F4A7C15) /* added to the logged hash of a group that was paired by its values */
+
+/* ---- row_hash.c ---- */
+
 /* Hashes of the properties that the current input gives, for telling parallel relationships apart. `type` has their defaults. */
 sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, uint64_t *ret_hash, sluice_error *err);
 sluice_status bind_hash_stored(bind_state *binder, st_element row, uint64_t *ret_hash, sluice_error *err);
-#define BIND_PAIRED UINT64_C(0x9E3779B97F4A7C15) /* added to the logged hash of a group that was paired by its values */
+/* The default of a property. Its datum is null if there is none, and may point to `room`. */
+st_typed bind_find_default(const st_type_def *type, const char *name, float *room);
 
 /* ---- shares.c ---- */
 

@@ -308,7 +308,7 @@ static bool needs_binder(bind_state *binder, const target *place, uint32_t colum
 
     if (value->tagged && value->type == ST_JSON)
         return true;
-    if (place->at < 0)
+    if (!type || place->at < 0)
         return !evolves || !type || place->has_no_room;
     const st_type of = type->properties[place->at].type;
     if (place->is_provisional)

@@ -343,6 +343,7 @@ static sluice_status take_survey(bind_state *binder, imp_table *table, uint32_t 
     uint64_t counts[2];
 
     co_take_copy(result, counts, sizeof counts);
+    PF_ALWAYS(table->json || counts[0] == 0); /* other formats name their columns in advance */
     if (table->json)
         IMP_NEW(binder->job, columns, counts[0] + 1);
     for (uint32_t i = 0; i < counts[0]; i++) {
@@ -396,8 +397,11 @@ static sluice_status join_parts(bind_state *binder, sluice_error *err)
             PF_GOTO(status, done, PF_ARRAY_PUSH(&sums, err, field->values));
         }
     for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
-        for (bind_field *field = input->fields.items; field < input->fields.items + input->fields.count; field++)
-            field->values = sums.items[pf_number_map_find(&numbers, hash_column(input, field))];
+        for (bind_field *field = input->fields.items; field < input->fields.items + input->fields.count; field++) {
+            const size_t known = pf_number_map_find(&numbers, hash_column(input, field));
+            PF_ALWAYS(known < sums.count);
+            field->values = sums.items[known];
+        }
 done:
     free(sums.items);
     pf_number_map_free(&numbers);
