@@ -193,7 +193,8 @@ static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buf
         return SLUICE_OK;
     PF_TRY(identify_nodes(binder, err));
     while (binder->leader->total.wants_label) { /* each round turns one name into its label */
-        PF_TRY(pf_buffer_append(as_labels, &(uint32_t){binder->leader->total.wants_label - 1}, sizeof(uint32_t), err));
+        const uint32_t input = binder->leader->total.wants_label - 1;
+        PF_TRY(pf_buffer_append(as_labels, &input, sizeof input, err));
         PF_TRY(open_binding(binder, base, as_labels, err));
         PF_TRY(identify_nodes(binder, err));
     }

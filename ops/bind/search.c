@@ -27,7 +27,9 @@ bind_entry bind_key_entry(st_datum text)
 bind_entry bind_id_entry(int64_t id)
 {
     char text[ST_SCALAR_TEXT_MAX];
-    return bind_key_entry((st_datum){text, st_format_i64(id, text)});
+    const size_t length = st_format_i64(id, text);
+
+    return bind_key_entry((st_datum){text, length});
 }
 
 /* ---- stored rows ---- */

@@ -403,15 +403,17 @@ static sluice_status divide_slices(bind_state *binder, sluice_error *err)
 
     for (uint32_t i = 0; i < binder->listed.count; i++) {
         const bind_listed *listed = &binder->listed.items[i];
-        bind_slice *last = binder->slices.count ? &binder->slices.items[binder->slices.count - 1] : NULL;
+
         uint64_t rows = 0;
         if (listed->type->edge ? listed->matchings.count == 0 : !binder->uses_index)
             continue;
         PF_TRY(st_snapshot_count(binder->snapshot, listed->type, &rows, err));
         edges += rows * listed->matchings.count;
         const uint32_t parts = rows <= most ? 1 : most < SLICE_ROWS ? 2 : (uint32_t)(rows / most + 1);
-        if (last && last->parts == 1 && last->end == i && shared + rows <= most) {
-            last->end++;
+        const size_t count = binder->slices.count;
+        if (count > 0 && binder->slices.items[count - 1].parts == 1 && binder->slices.items[count - 1].end == i &&
+            shared + rows <= most) {
+            binder->slices.items[count - 1].end++;
             shared += rows;
             continue;
         }

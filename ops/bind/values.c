@@ -186,9 +186,11 @@ void bind_read_value(const bind_state *binder, uint32_t column)
                            : natural_type(input->table, column)); /* or it is refused where it is stored */
 }
 
-/* Numbers are one kind, and so are dates and times. */
+/* Numbers are one kind, and so are dates and times. The first may be WK_UNTYPED. */
 static bool is_same_kind(st_type a, st_type b)
 {
+    if (a == WK_UNTYPED)
+        return false;
     return a == b || (st_type_is_number(a) && st_type_is_number(b)) || (is_time(a) && is_time(b));
 }
 

@@ -138,7 +138,8 @@ static sluice_status take_piece(window *own, const bind_piece *piece, sluice_err
 
 sluice_status bind_each_row(bind_state *binder, bind_walk walk, sluice_error *err)
 {
-    const uint32_t *first = &binder->tasks.items[binder->task->number];
+    const uint32_t first = binder->tasks.items[binder->task->number],
+                   end = binder->tasks.items[binder->task->number + 1];
     window *own = malloc(sizeof *own); /* a small load touches little of it */
     sluice_status status = SLUICE_OK;
 
@@ -148,7 +149,7 @@ sluice_status bind_each_row(bind_state *binder, bind_walk walk, sluice_error *er
     own->walk = walk;
     own->count = 0;
     own->used = 0;
-    for (uint32_t i = first[0]; status == SLUICE_OK && i < first[1]; i++) {
+    for (uint32_t i = first; status == SLUICE_OK && i < end; i++) {
         binder->input = &binder->inputs[binder->pieces.items[i].input];
         if (!walk.is_wanted || walk.is_wanted(binder, binder->input))
             status = take_piece(own, &binder->pieces.items[i], err);
