@@ -3,7 +3,7 @@
     bench_labels.py facts GRAPH COUNT PER_COMMIT LABELS TYPES [shared]
     bench_labels.py load GRAPH COUNT LABELS TYPES
     bench_labels.py model GRAPH LABELS WRITES
-    bench_labels.py sets GRAPH NODES CONSTRAINT_IS_LAST
+    bench_labels.py sets GRAPH NODES CONSTRAINT_IS_LAST SHARES_TYPES
 """
 
 from __future__ import annotations
@@ -115,11 +115,12 @@ def processor_time() -> float:
     return sum(sum(resource.getrusage(who)[:2]) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
 
 
-def run_sets(path: str, nodes: int, constraint_is_last: int) -> None:
+def run_sets(path: str, nodes: int, constraint_is_last: int, shares_types: int) -> None:
     """Nodes of one label in 32 sets, and eight relationships for each in 6 types. Times are processor time."""
     dice, sets = random.Random(1), [f":Entity:K{k}{more}" for k in range(8) for more in ("", ":A", ":B", ":A:B")]
     constraint = "CREATE CONSTRAINT FOR (e:Entity) REQUIRE e.name IS UNIQUE"
-    with sluice.Graph.create(path) as graph, tempfile.TemporaryDirectory(dir=os.path.dirname(path)) as directory:
+    graph = sluice.Graph.create(path, {"shared_types": True} if shares_types else None)
+    with graph, tempfile.TemporaryDirectory(dir=os.path.dirname(path)) as directory:
         def write(name: str, lines: list[str]) -> str:
             with open(os.path.join(directory, name.replace(":", "_") + ".csv"), "w", encoding="utf-8") as file:
                 file.write("\n".join(lines) + "\n")

@@ -3,7 +3,8 @@
 - An insert, an upsert of all rows and a sync of 1% changed rows, in an open graph and in a declared one.
 - That upsert beside a writer of its label and a writer of another, whose writes add nodes too.
 - One large mutation by label, and by type in the same open graph.
-- 32 sets of labels and 6 relationship types, with the constraint after the nodes and before them (bench_labels.py).
+- 32 sets of labels and 6 relationship types, with the constraint after the nodes and before them, and in a
+  graph that shares types from the start (bench_labels.py).
 
 Utilization is CPU time as a share of what the workers could have used.
 """
@@ -28,7 +29,7 @@ PART = "elements"
 GRAPH = f"{PART}/graph"
 WORKERS, MEMORY_MIB, DEGREE, WRITES_PER_SECOND = 2, 256, 5, 100
 LABEL, DECLARED, LIVE, TYPE = "by label", "declared", "by label, beside writers", "by type"
-LAST, FIRST = "constraint last", "constraint first"
+LAST, FIRST, SHARED = "constraint last", "constraint first", "constraint last, shared types"
 MODES = ("insert", "upsert", "sync")
 MUTATIONS = ("insert nodes", "update nodes", "insert relationships")
 CHANGED_EVERY = {"insert": 0, "upsert": 1, "sync": 100}
@@ -75,7 +76,8 @@ def bars_of(sizes: Any) -> Iterator[Bar]:
     for work in MUTATIONS:
         yield ratio(mutation_case(work, sizes), "cpu", LABEL, TYPE, 1.5)
     for measure in ("load", "hops", "files"):
-        yield ratio(sets_case(sizes), measure, LAST, FIRST, 1.5)
+        for subject in (LAST, SHARED):
+            yield ratio(sets_case(sizes), measure, subject, FIRST, 1.5)
 
 
 def write_rows(case: Case, name: str, nodes: int, changed_every: int) -> None:
@@ -210,13 +212,13 @@ def measure_mutation(bench: Any, work: str) -> None:
 
 def measure_label_sets(bench: Any) -> None:
     def once(subject: str, number: int) -> None:
-        count, is_last = record_count(bench.sizes), int(subject == LAST)
-        command = (PYTHON, os.path.join(SOURCES, "bench_labels.py"), "sets", GRAPH, count, is_last)
+        count, is_last = record_count(bench.sizes), int(subject != FIRST)
+        command = (PYTHON, os.path.join(SOURCES, "bench_labels.py"), "sets", GRAPH, count, is_last, int(subject == SHARED))
         bench.remove(GRAPH)
         case.keep(subject, command, number)
 
     case = Case(bench, PART, sets_case(bench.sizes))
-    bench.in_turns(PART, case.name, {subject: functools.partial(once, subject) for subject in (LAST, FIRST)})
+    bench.in_turns(PART, case.name, {subject: functools.partial(once, subject) for subject in (LAST, SHARED, FIRST)})
 
 
 def run(bench: Any) -> None:
