@@ -1,4 +1,4 @@
-"""What loads and mutations do to a graph, written from docs/guides alone and without any of the product's code.
+"""What loads and mutations do to a graph, written from the manual alone and without any of the product's code.
 
 A node is known by its first label and its key. Relationships have no key, so they are a multiset.
 """

@@ -72,7 +72,7 @@ class Mode(NamedTuple):
 
 MODES = [mode for mode in itertools.starmap(Mode, itertools.product(*AXES.values())) if mode.exists]
 
-# What a case may need, and the modes that have it. The pages are those of docs/guides.
+# What a case may need, and the modes that have it. The pages are in docs/guides and docs/reference.
 DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     # schema.md: a closed schema gains no labels or properties, and a column there has values of one kind.
     "an open graph": lambda mode: mode.is_open,
@@ -80,11 +80,11 @@ DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     "labels": lambda mode: mode.naming == "label",
     "a type's name": lambda mode: mode.naming in ("type", "declared"),
     "typed columns": lambda mode: mode.values == "columns",
-    # schema.md: an alias converts no JSON string. loading.md: an overwrite of part of a type skips no row.
+    # open-graphs.md: an alias converts no JSON string. loading.md: an overwrite of part of a type skips no row.
     "types of their own": lambda mode: mode.layout != "shared",
     # loading.md: an open graph adds a label's unknown columns, where a closed schema refuses, ignores or evolves.
     "a closed schema": lambda mode: not mode.is_open,
-    # schema.md: a schema lists, and so can drop or rename, only the properties that have a column.
+    # open-graphs.md: a schema lists, and so can drop or rename, only the properties that have a column.
     "columns": lambda mode: mode.values in ("columns", "extra"),
     # loading.md: a sync's filter takes constants of the column's type, if there is a column.
     "a filter": lambda mode: mode.values != "extra",
