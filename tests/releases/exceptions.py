@@ -5,8 +5,8 @@ by the symptom alone. It may match a release's wording, which cannot change any 
 seeds, so that one which has become needless is noticed. Where it can, an exception also has a rewrite, which removes
 the cause from the program: the step must then agree.
 
-An exception for 0.3.0 needs an entry under "Upgrading" in CHANGELOG.md, unless that release refused the step or
-answered wrongly.
+An exception for 0.3.0 needs an entry under "Upgrading" or "Changed" in CHANGELOG.md, unless that release refused
+the step or answered wrongly.
 """
 
 import functools
