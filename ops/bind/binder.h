@@ -180,12 +180,12 @@ typedef enum bind_claim {
 } bind_claim;
 
 /* The last two kinds have these flags in `rule`. The `key` of a lookalike is its bind_hash_scanned. */
-enum { BIND_HAS_UNIQUE_VALUE = 1, BIND_IS_LOOKALIKE = 2 };
+enum { BIND_HAS_UNIQUE_VALUE = 1, BIND_IS_LOOKALIKE = 2, BIND_HAS_NEW_PROPERTY = 4 };
 
 /* The other flags mark the fields that a JSON row lacks. Fields that share one can only make a warning name too many. */
 static inline uint32_t bind_absent_flag(uint32_t column)
 {
-    return 4u << column % 18;
+    return 8u << column % 17;
 }
 
 typedef enum bind_fix {

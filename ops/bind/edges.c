@@ -169,12 +169,18 @@ static sluice_status take_stored(bind_state *binder, const bind_entry *entry, sl
 
 static sluice_status add_claim(const edge_group *group, bind_claim kind, uint32_t type, uint64_t key, sluice_error *err)
 {
-    const imp_table *table = group->binder->input->table;
+    const bind_input *input = group->binder->input;
+    const imp_table *table = input->table;
     uint32_t flags = (group->has_value ? BIND_HAS_UNIQUE_VALUE : 0) | (group->scanned ? BIND_IS_LOOKALIKE : 0);
     bind_entry claim = group->sought;
 
-    for (uint32_t i = 0; table->json && i < table->count; i++)
-        flags |= table->cells[i].kind == WK_CELL_ABSENT ? bind_absent_flag(i) : 0;
+    for (uint32_t i = 0; i < table->count; i++) {
+        const bind_field *field = &input->fields.items[i];
+        if (table->json && table->cells[i].kind == WK_CELL_ABSENT)
+            flags |= bind_absent_flag(i);
+        if (field->is_new && field->role == BIND_PROPERTY && field->value.present)
+            flags |= BIND_HAS_NEW_PROPERTY;
+    }
     claim.kind = kind & 0xF;
     claim.rule = flags & BIND_NO_RULE;
     claim.type = (uint16_t)type;

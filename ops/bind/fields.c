@@ -150,6 +150,22 @@ static bool has_rule(const bind_state *binder, const char *name)
     return false;
 }
 
+/* Under a label, names are exact. So a column CODE would silently escape a constraint on `code`. */
+static void warn_of_similar_rule(const bind_state *binder, const bind_field *field)
+{
+    const bind_input *input = binder->input;
+
+    for (const st_rule *rule = binder->base->rules; rule < binder->base->rules + binder->base->rule_count; rule++)
+        for (uint32_t i = 0; st_rule_is_constraint(rule) && i < rule->count; i++)
+            if (wk_is_loosely(&field->parts.name, rule->properties[i]) &&
+                st_scopes_shared(&rule->scope, &input->source->scope) &&
+                imp_column_find(input->table, rule->properties[i], 0) == IMP_NONE)
+                op_note(binder->job->call,
+                        "warning: %s.%s is a new property, which the constraint on %s does not cover; rename the "
+                        "column if it means that one",
+                        input->name, field->name, rule->properties[i]);
+}
+
 /* Other names stand for types, which convert. The output of `scan` has no tags. */
 static bool is_literal(const bind_input *input)
 {
@@ -332,6 +348,8 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
                         "column \"%s\" has a type that no property can hold", field->name);
     if (!known && !adds_properties(binder, input))
         field->role = BIND_PASSED;
+    else if (!known && !input->source->type)
+        warn_of_similar_rule(binder, field);
     field->identifies = has_rule(binder, field->name) || (!input->edge && is_key_member(binder, field->name));
     field->heading = imp_format(binder->job, "%s%s", field->name, field->heading + field->parts.name.length);
     if (field->type != WK_UNTYPED || wk_heading_type(&field->parts, &field->type))

@@ -203,8 +203,22 @@ static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buf
     return binder->leader->total.needed ? bind_write_layout(binder, layout, err) : SLUICE_OK;
 }
 
+/* The loader would refuse such a header row before it reads any other. */
+static bool has_header_without_id(const bind_state *binder)
+{
+    const imp_job *owner = binder->request->job;
+
+    for (uint32_t i = 0; binder->mode != CO_LOAD_INSERT && binder->mode != CO_LOAD_OVERWRITE && i < owner->table_count;
+         i++) {
+        const st_type_def *type = st_schema_find(owner->base, bind_name_of(owner, i));
+        if (type && st_has_generated_key(type) && imp_column_find(&owner->tables[i], ST_PROPERTY_ID, 0) == IMP_NONE)
+            return true;
+    }
+    return false;
+}
+
 /* If a row is at fault before any needs the binder, the inputs are loaded as they are, and the loader reports that fault in its own
- * terms. */
+ * terms, unless it would not get as far as a malformed row. */
 sluice_status bind_lead(load_job *job, const st_snapshot *base, pf_buffer *layout, sluice_error *err)
 {
     pf_buffer as_labels = {0};
@@ -214,7 +228,8 @@ sluice_status bind_lead(load_job *job, const st_snapshot *base, pf_buffer *layou
     const sluice_status status = bind_inputs(binder, st_snapshot_view(base), &as_labels, layout, err);
     pf_buffer_free(&as_labels);
     const bool needed = binder->leader ? binder->leader->total.needed : !binder->request->binder.is_optional;
-    if (status == SLUICE_OK || needed || !bind_blames_input(status))
+    if (status == SLUICE_OK || needed || !bind_blames_input(status) ||
+        (status == SLUICE_INPUT_SYNTAX && has_header_without_id(binder)))
         return status;
     pf_error_clear(err);
     return SLUICE_OK;

@@ -193,12 +193,15 @@ static sluice_status search_by_values(bind_state *binder, sluice_error *err)
     bind_claimant *own = binder->task->claimant;
     const bind_input *input = binder->input;
     const st_rule *const *rules = input->rules.items;
+    const uint32_t wanted_label = binder->task->summary.wants_label;
     size_t i = 0;
 
     for (; i < input->rules.count &&
            (!own->search.by_value || bind_rank_of(input, rules[i]) == bind_rank_of(input, rules[i - 1]));
          i++)
         PF_TRY(bind_try_readings(binder, rules[i], has_node, own, err));
+    if (binder->element.type) /* a later reading has found a node of the type itself */
+        binder->task->summary.wants_label = wanted_label;
     if (own->search.ambiguous)
         return bind_refuse_several_nodes(binder, err);
     if (binder->element.type || binder->mode != CO_LOAD_SYNC || i == input->rules.count ||

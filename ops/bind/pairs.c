@@ -8,6 +8,9 @@
  *
  * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
  *
+ * The value of a new property is not hashed. A row that has one is paired last, and only if that leaves no choice, since a guess could
+ * move a kept value to another relationship.
+ *
  * A task's result names the properties that a sync loses because it replaces a parallel relationship by a new one.
  */
 #include "adapters/load/load_sync.h"
@@ -176,10 +179,14 @@ typedef struct candidate {
 } candidate;
 typedef PF_ARRAY(candidate) candidates;
 
+typedef struct unpaired_rows { /* of one input, which took no stored relationship */
+    const bind_input *input;
+    uint32_t flags; /* of any of them */
+} unpaired_rows;
+
 typedef struct pairing {
-    candidates stored, rows;    /* the first has those that no row has taken */
-    const bind_input *unpaired; /* of a row that took none; NULL: there is no such row */
-    uint32_t flags;             /* of all such rows */
+    candidates stored, rows; /* the first has those that no row has taken */
+    PF_ARRAY(unpaired_rows) unpaired;
     load_emptied_lines emptied;
 } pairing;
 
@@ -209,15 +216,34 @@ static sluice_status settle_row(bind_state *binder, const bind_entry *claim, con
     return add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = id}, err);
 }
 
-/* For rows with the columns of the current input, which decide which values count. */
-static sluice_status pair_rows(bind_state *binder, bind_entries claims, bool of_lookalikes, pairing *all,
-                               sluice_error *err)
+static sluice_status note_unpaired(const bind_state *binder, const bind_entry *claim, pairing *all, sluice_error *err)
 {
+    const bind_input *input = input_of(binder, claim);
+
+    for (size_t i = 0; i < all->unpaired.count; i++)
+        if (all->unpaired.items[i].input == input) {
+            all->unpaired.items[i].flags |= claim->rule;
+            return SLUICE_OK;
+        }
+    return PF_ARRAY_PUSH(&all->unpaired, err, (unpaired_rows){input, claim->rule});
+}
+
+/* In a sorted list. */
+static bool has_equal(const candidates *all, const candidate *one)
+{
+    return (one > all->items && one[-1].hash == one->hash) ||
+           (one + 1 < all->items + all->count && one[1].hash == one->hash);
+}
+
+/* For rows with the columns of the current input, which decide which values count. `flags` selects among them. */
+static sluice_status pair_rows(bind_state *binder, bind_entries claims, uint32_t flags, pairing *all, sluice_error *err)
+{
+    const bool of_lookalikes = flags & BIND_IS_LOOKALIKE;
     candidate *stored = all->stored.items, *end = stored + all->stored.count, *left = stored;
 
     all->rows.count = 0;
     for (const bind_entry *claim = claims.items; claim < claims.items + claims.count; claim++)
-        if (((claim->rule & BIND_IS_LOOKALIKE) != 0) == of_lookalikes)
+        if ((claim->rule & (BIND_IS_LOOKALIKE | BIND_HAS_NEW_PROPERTY)) == flags)
             PF_TRY(PF_ARRAY_PUSH(&all->rows, err, (candidate){claim->key + claim->type, claim}));
     if (all->rows.count == 0)
         return SLUICE_OK;
@@ -233,11 +259,11 @@ static sluice_status pair_rows(bind_state *binder, bind_entries claims, bool of_
     for (const candidate *row = all->rows.items; row < all->rows.items + all->rows.count; row++) {
         while (stored < end && stored->hash < row->hash)
             *left++ = *stored++;
-        const bool is_paired = stored < end && stored->hash == row->hash;
-        if (!is_paired) {
-            all->unpaired = binder->input;
-            all->flags |= row->entry->rule;
-        }
+        const bool is_paired =
+            stored < end && stored->hash == row->hash &&
+            !(flags & BIND_HAS_NEW_PROPERTY && (has_equal(&all->rows, row) || has_equal(&all->stored, stored)));
+        if (!is_paired)
+            PF_TRY(note_unpaired(binder, row->entry, all, err));
         PF_TRY(settle_row(binder, row->entry, is_paired ? stored++->entry : NULL, err));
     }
     while (stored < end)
@@ -246,10 +272,16 @@ static sluice_status pair_rows(bind_state *binder, bind_entries claims, bool of_
     return SLUICE_OK;
 }
 
-static bool is_lacking(const pairing *all, const char *property)
+/* The input of an unpaired row that lacks the property, or NULL. */
+static const bind_input *find_lacking(const pairing *all, const char *property)
 {
-    const uint32_t column = bind_find_field(all->unpaired, property);
-    return column == IMP_NONE || all->flags & bind_absent_flag(column);
+    for (size_t i = 0; i < all->unpaired.count; i++) {
+        const unpaired_rows *rows = &all->unpaired.items[i];
+        const uint32_t column = bind_find_field(rows->input, property);
+        if (column == IMP_NONE || rows->flags & bind_absent_flag(column))
+            return rows->input;
+    }
+    return NULL;
 }
 
 static bool has_default(const st_properties *row, const st_named *property)
@@ -274,16 +306,31 @@ static sluice_status note_lost_properties(bind_state *binder, const bind_entry *
 
     PF_GOTO(status, done, st_row_cursor_load(&cursor, element.place, err));
     PF_GOTO(status, done, st_properties_read(&row, cursor.columns, cursor.row, err));
-    for (st_named property = {0}; st_properties_next(&row, &property);)
-        if (is_lacking(all, property.name) && !has_default(&row, &property))
-            PF_GOTO(status, done,
-                    load_emptied_add_named(&all->emptied, all->unpaired->source,
-                                           (st_datum){property.name, property.length}, err));
+    for (st_named property = {0}; st_properties_next(&row, &property);) {
+        const bind_input *input = find_lacking(all, property.name);
+        const st_datum name = {property.name, property.length};
+        if (input && !has_default(&row, &property))
+            PF_GOTO(status, done, load_emptied_add_named(&all->emptied, input->source, name, err));
+    }
     st_reader_limit_unpacked(element.reader, (uint32_t)(element.place >> 32), &binder->row_bytes);
 done:
     st_properties_free(&row);
     free(cursor.columns);
     return status;
+}
+
+static sluice_status pair_inputs(bind_state *binder, bind_entries claims, uint32_t flags, pairing *all,
+                                 sluice_error *err)
+{
+    for (const bind_entry *claim = claims.items, *end = claim + claims.count; claim < end;) {
+        binder->input = input_of(binder, claim);
+        bind_entries alike = {claim, 0};
+        for (; claim < end && input_of(binder, claim)->columns_hash == binder->input->columns_hash; claim++)
+            alike.count++;
+        PF_TRY(pair_rows(binder, alike, flags, all, err));
+        PF_TRY(pair_rows(binder, alike, flags | BIND_IS_LOOKALIKE, all, err));
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pairing *all, sluice_error *err)
@@ -292,19 +339,12 @@ static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pai
 
     PF_TRY(bind_log_sought(binder, claims.items->hash + BIND_PAIRED, err));
     all->stored.count = 0;
-    all->unpaired = NULL;
-    all->flags = 0;
+    all->unpaired.count = 0;
     for (size_t i = 0; i < group.count; i++)
         PF_TRY(PF_ARRAY_PUSH(&all->stored, err, (candidate){0, &group.items[i]}));
-    for (const bind_entry *claim = claims.items, *end = claim + claims.count; claim < end;) {
-        binder->input = input_of(binder, claim);
-        bind_entries alike = {claim, 0};
-        for (; claim < end && input_of(binder, claim)->columns_hash == binder->input->columns_hash; claim++)
-            alike.count++;
-        PF_TRY(pair_rows(binder, alike, false, all, err));
-        PF_TRY(pair_rows(binder, alike, true, all, err));
-    }
-    for (size_t i = 0; binder->mode == CO_LOAD_SYNC && all->unpaired && i < all->stored.count; i++)
+    PF_TRY(pair_inputs(binder, claims, 0, all, err));
+    PF_TRY(pair_inputs(binder, claims, BIND_HAS_NEW_PROPERTY, all, err));
+    for (size_t i = 0; binder->mode == CO_LOAD_SYNC && all->unpaired.count > 0 && i < all->stored.count; i++)
         PF_TRY(note_lost_properties(binder, all->stored.items[i].entry, all, err));
     return imp_check_in(binder->job, err);
 }
@@ -340,6 +380,7 @@ static sluice_status settle_partition(bind_state *binder, sluice_error *err)
     load_emptied_free(&all.emptied);
     free(all.stored.items);
     free(all.rows.items);
+    free(all.unpaired.items);
     return status;
 }
 

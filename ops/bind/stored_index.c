@@ -2,10 +2,13 @@
  * The indexes of a binding's base: the nodes by their unique values, and the relationships by their endpoints (binder.h).
  *
  * Both are one side of a hash join with the inputs. Nodes are indexed only if that costs less than a probe for each row.
+ *
+ * A relationship outside a sync's filter is not listed by its endpoints alone, since no row of the input can mean it.
  */
 #include "ops/bind/binder.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
+#include "store/labels/row_filter.h"
 #include "store/value/scalar.h"
 
 #define SLICE_ROWS    (UINT64_C(1) << 18)
@@ -66,6 +69,46 @@ sluice_status bind_group_entry(bind_state *binder, const bind_matching *matching
 
 enum { EDGE_ID = 2, EDGE_LABEL, EDGE_COLUMNS }; /* after the endpoints */
 
+typedef struct edge_filter {
+    st_filter *parsed; /* NULL: every relationship passes */
+    uint32_t count;    /* of each array, which follows the type's layout */
+    bool *needed;
+    st_column *columns;
+    const st_column **pointers;
+} edge_filter;
+
+/* The loader parses the filter for the grown schema, and reports its faults. */
+static sluice_status open_filter(const bind_state *binder, const st_type_def *type, edge_filter *filter,
+                                 sluice_error *err)
+{
+    const char *text = binder->job->options.where;
+
+    if (!text)
+        return SLUICE_OK;
+    const sluice_status status = st_row_filter_parse_properties(text, binder->base, type, &filter->parsed, err);
+    if (status == SLUICE_USAGE) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    filter->count = 2 + type->property_count;
+    PF_TRY(PF_NEW(filter->needed, filter->count, err));
+    PF_TRY(PF_NEW(filter->columns, filter->count, err));
+    PF_TRY(PF_NEW(filter->pointers, filter->count, err));
+    for (uint32_t i = 0; i < filter->count; i++)
+        filter->pointers[i] = &filter->columns[i];
+    st_filter_mark(filter->parsed, filter->needed);
+    return SLUICE_OK;
+}
+
+static void close_filter(edge_filter *filter)
+{
+    st_filter_free(filter->parsed);
+    free(filter->needed);
+    free(filter->columns);
+    free(filter->pointers);
+}
+
 typedef struct edge_walk {
     bind_state *binder;
     const bind_listed *listed;
@@ -77,6 +120,7 @@ typedef struct edge_walk {
     bind_element ends[2];
     bool has_ids[2];
     uint64_t own_label;
+    edge_filter filter;
 } edge_walk;
 
 static uint64_t read_id(const st_column *column, uint64_t row)
@@ -93,7 +137,10 @@ static sluice_status list_edge(edge_walk *walk, uint64_t place, uint64_t row, sl
     const st_column *labels = &walk->columns[EDGE_LABEL];
     const uint64_t id = walk->at[EDGE_ID] >= 0 ? read_id(&walk->columns[EDGE_ID], row) : 0;
     uint64_t label = walk->own_label;
+    uint8_t passes = 1;
 
+    if (walk->filter.parsed)
+        PF_TRY(st_row_filter_decide(walk->filter.parsed, walk->filter.pointers, row, 1, &passes, err));
     for (int end = 0; end < 2; end++) {
         walk->ends[end].key.length = 0;
         if (walk->has_ids[end])
@@ -111,6 +158,8 @@ static sluice_status list_edge(edge_walk *walk, uint64_t place, uint64_t row, sl
             PF_TRY(st_rule_value(matching->rule, (st_element){walk->reader, place}, &binder->value, err));
             value = st_bytes_of(&binder->value);
         }
+        if (!passes && value.length == 0)
+            continue;
         PF_TRY(bind_group_entry(binder, matching, label, walk->ends, value, &entry, err));
         entry.type = (uint16_t)(walk->listed->type - binder->base->types);
         entry.place = place;
@@ -129,6 +178,9 @@ static sluice_status list_edge_batch(void *context, uint32_t fragment, uint64_t 
     for (unsigned i = 0; i < EDGE_COLUMNS; i++)
         if (walk->at[i] >= 0)
             PF_TRY(st_element_column(start, (uint32_t)walk->at[i], &walk->columns[i], &(uint64_t){0}, err));
+    for (uint32_t i = 0; i < walk->filter.count; i++)
+        if (walk->filter.needed[i])
+            PF_TRY(st_element_column(start, i, &walk->filter.columns[i], &(uint64_t){0}, err));
     for (uint32_t i = 0; i < batch->count; i++)
         PF_TRY(list_edge(walk, start.place + batch->rows[i], batch->rows[i], err));
     return imp_check_in(walk->binder->job, err);
@@ -147,8 +199,10 @@ sluice_status bind_list_edges(bind_state *binder, const bind_listed *listed, st_
     }
     if (st_type_label_count(type) > 0)
         walk.own_label = pf_xxh64_of(st_type_label(type, 0), strlen(st_type_label(type, 0)));
-    const sluice_status status =
-        st_hash_rows(&(st_hash_walk){reader, places, .batch = list_edge_batch, .context = &walk}, err);
+    sluice_status status = open_filter(binder, type, &walk.filter, err);
+    if (status == SLUICE_OK)
+        status = st_hash_rows(&(st_hash_walk){reader, places, .batch = list_edge_batch, .context = &walk}, err);
+    close_filter(&walk.filter);
     pf_buffer_free(&walk.ends[0].key);
     pf_buffer_free(&walk.ends[1].key);
     return status;

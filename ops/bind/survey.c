@@ -18,9 +18,18 @@ const char *bind_name_of(const imp_job *job, uint32_t input)
     return job->tables[input].given.type[0] ? job->tables[input].given.type : job->tables[input].stem;
 }
 
+static wk_name without_blanks(wk_name name)
+{
+    while (name.length > 0 && (name.text[0] == ' ' || name.text[0] == '\t'))
+        name = (wk_name){name.text + 1, name.length - 1};
+    while (name.length > 0 && (name.text[name.length - 1] == ' ' || name.text[name.length - 1] == '\t'))
+        name.length--;
+    return name;
+}
+
 bool bind_names_end(const wk_heading *heading, bind_role end, bool by_synonym)
 {
-    const wk_name name = heading->name;
+    const wk_name name = without_blanks(heading->name);
     const char *dot = memchr(name.text, '.', name.length);
 
     if (by_synonym)

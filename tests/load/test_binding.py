@@ -101,7 +101,8 @@ class Binding(ProgramTest):
         self.write("b.jsonl", '{"k": 1, "v": 7}\n')
         for graph, division in self.copies():
             self.done("load", graph, ":A=a.jsonl", ":R=r.jsonl", "--on-error", "skip", env=division)
-            self.done("load", graph, ":A:X=x.jsonl", ":A=b.jsonl", "--mode", "upsert", "--on-error", "skip", env=division)
+            inputs = ":A:X=x.jsonl", ":A=b.jsonl"
+            self.done("load", graph, *inputs, "--mode", "upsert", "--on-error", "skip", env=division)
             self.assertEqual(self.nodes(graph), ["1,7,1", "2,2,1", "5,2,1", "9,,2"])
             self.assertEqual(self.edges(graph), ["1,2,1,", "5,1,,"])
 
@@ -140,6 +141,11 @@ class Binding(ProgramTest):
             self.assertEqual(self.nodes(graph), ["1,1,1", "2,5,1", "3,6,2"])
             self.done("load", graph, "A=d.csv", "--mode", "delete", env=division)
             self.assertEqual(self.nodes(graph), ["1,1,1", "2,5,1"])
+
+    def test_the_name_of_a_type_stays_if_a_cell_also_matches_one_of_its_rows(self):
+        self.ask("CREATE (z:Z {k: 3, v: 3}) SET z:A CREATE (:A {k: '3', v: 4})")
+        self.done("load", "G", "A=" + self.write("a.csv", "k\n3\n"), "--mode", "delete")
+        self.assertEqual(self.nodes(), ["1,1,1", "2,2,1", "3,3,2"])
 
     def test_a_warning_names_an_edited_cell_that_keeps_the_quotes_of_a_scan(self):
         self.ask("MATCH (a:A {k: 2}) SET a.v = 'old'")
