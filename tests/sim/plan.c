@@ -56,6 +56,7 @@ static const struct {
     {PF_FP_LOAD_AFTER_SPOOLING, spooled},
     {PF_FP_LOAD_AFTER_SPILL, "too few rows to spill (tests/matrix)"},
     {PF_FP_LOAD_AFTER_REJECTS, "no load skips rows (tests/load/test_skip_crash.c)"},
+    {PF_FP_LOAD_AFTER_BINDING, "no load is by label (tests/load/test_binding.py)"},
     {PF_FP_INIT_AFTER_LAYOUT, made},
     {PF_FP_INIT_BEFORE_PUBLISH, made},
     {PF_FP_INIT_AFTER_PUBLISH, made},
