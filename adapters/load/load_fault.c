@@ -467,7 +467,7 @@ static sluice_status say_stranded_by_captions(const load_job *job, const wk_prob
     st_element edge = {.place = ST_PLACE(event->other_item, event->other_position)}, node;
     char of_edge[LOAD_CAPTION_ROOM], of_node[LOAD_CAPTION_ROOM];
     st_column keys;
-    st_datum label;
+    pf_buffer label = {0};
     uint64_t row = 0;
 
     PF_TRY(st_table_reader_get(job->plan.base, probe->type->table, &edge.reader, err));
@@ -475,14 +475,15 @@ static sluice_status say_stranded_by_captions(const load_job *job, const wk_prob
     PF_TRY(st_element_column(edge, end, &keys, &row, err));
     PF_TRY(st_edge_node(job->plan.base, edge.reader->type, end, &keys, row, &node, err));
     PF_TRY(load_caption_stored(job, node, of_node, err));
-    PF_TRY(st_element_cell(edge, st_label_column(edge.reader->type), &label, err));
+    const sluice_status status = st_element_labels(edge, &label, err);
     wk_fault_set(fault, SLUICE_CONSTRAINT_ENDPOINT, "%s would lose an endpoint: %s is not in the input", of_edge,
                  of_node);
-    if (probe->type->shared && label.bytes)
-        wk_hint(fault, "overwrite :%.*s in the same load, too", (int)label.length, (const char *)label.bytes);
+    if (status == SLUICE_OK && probe->type->shared && label.length > 0)
+        wk_hint(fault, "overwrite :%.200s in the same load, too", (const char *)label.data);
     else
         wk_hint(fault, "overwrite %.200s in the same load, too", probe->type->name);
-    return SLUICE_OK;
+    pf_buffer_free(&label);
+    return status;
 }
 
 /* As a fault of the first input of its node's type. */
