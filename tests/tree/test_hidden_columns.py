@@ -15,8 +15,8 @@ NAMES = r"\b(_extra|_labels|ST_PROPERTY_EXTRA|ST_PROPERTY_LABELS)\b"
 USE_NAMES = """
     adapters/common/schema_cost.c adapters/merge/merge_decide.c adapters/merge/merge_element.c
     adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/load/load_sync_keep.c
-    adapters/schema/schema_convert.c lib/scan.c ops/infer/infer.c ops/bind/bound_rows.c ops/bind/fields.c ops/bind/headings.c
-    ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/extra_scan.c
+    adapters/schema/schema_convert.c lib/scan.c ops/infer/infer.c ops/bind/bound_rows.c ops/bind/fields.c
+    ops/bind/headings.c ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/extra_scan.c
     store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c
     store/schema/grow.c store/schema/labels.c store/schema/labels.h
 """

@@ -213,7 +213,8 @@ def measure_mutation(bench: Any, work: str) -> None:
 def measure_label_sets(bench: Any) -> None:
     def once(subject: str, number: int) -> None:
         count, is_last = record_count(bench.sizes), int(subject != FIRST)
-        command = (PYTHON, os.path.join(SOURCES, "bench_labels.py"), "sets", GRAPH, count, is_last, int(subject == SHARED))
+        program = os.path.join(SOURCES, "bench_labels.py")
+        command = (PYTHON, program, "sets", GRAPH, count, is_last, int(subject == SHARED))
         bench.remove(GRAPH)
         case.keep(subject, command, number)
 
