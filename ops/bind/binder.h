@@ -76,10 +76,16 @@ typedef struct bind_field { /* a column of an input */
     bool is_discarded;             /* in this task, by a later input of an upsert */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
     const char *member;            /* st_source_member of that */
+    const wk_target *options;      /* of its heading; NULL if it has none, or they do not fit `type` */
     imp_values values;
     bind_value value; /* in the current row */
     st_datum_room room;
 } bind_field;
+
+static inline bool bind_has_options(const bind_field *field) /* for its values, such as {format:%d.%m.%Y} */
+{
+    return field->parts.options.length > 0 && !imp_has_word(&field->parts, "ID");
+}
 
 typedef struct bind_end {
     st_source *source; /* NULL: the loader finds this endpoint */
@@ -125,6 +131,11 @@ typedef struct bind_input {
     bool starts_name; /* the input before it has another name */
     bool may_repeat;  /* in an upsert: another input can name the same elements */
 } bind_input;
+
+static inline const wk_partition *bind_directories_of(const bind_input *input) /* those named COLUMN=VALUE above it */
+{
+    return input->table->given.remap.partitions;
+}
 
 typedef struct bind_piece { /* the rows of an input in one chunk */
     uint32_t input, chunk;
@@ -179,7 +190,7 @@ typedef enum bind_claim {
     BIND_CLAIMS_ONE_OF /* likewise, of several */
 } bind_claim;
 
-/* The last two kinds have these flags in `rule`. The `key` of a lookalike is its bind_hash_scanned. */
+/* The last two kinds have these flags in `rule`. The `key` of a lookalike is its bind_hash_scanned, plus its directories. */
 enum { BIND_HAS_UNIQUE_VALUE = 1, BIND_IS_LOOKALIKE = 2, BIND_HAS_NEW_PROPERTY = 4 };
 
 /* The other flags mark the fields that a JSON row lacks. Fields that share one can only make a warning name too many. */
@@ -540,6 +551,10 @@ uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uin
 /* Hashes of the properties that the current input gives, for telling parallel relationships apart. `type` has their defaults. */
 sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, uint64_t *ret_hash, sluice_error *err);
 sluice_status bind_hash_stored(bind_state *binder, st_element row, uint64_t *ret_hash, sluice_error *err);
+uint32_t bind_count_hashed(const bind_input *input); /* the number of those properties */
+/* These add the values of the input's COLUMN=VALUE directories to a hash. The two hashes above already have them. */
+sluice_status bind_add_row_directories(bind_state *binder, const st_type_def *type, uint64_t *hash, sluice_error *err);
+sluice_status bind_add_stored_directories(bind_state *binder, st_element row, uint64_t *hash, sluice_error *err);
 /* The default of a property. Its datum is null if there is none, and may point to `room`. */
 st_typed bind_find_default(const st_type_def *type, const char *name, float *room);
 

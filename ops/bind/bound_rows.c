@@ -284,7 +284,8 @@ static sluice_status put_offer(const bind_state *binder, segment *own, uint32_t 
     const bind_value *value = &field->value;
     const bool must_spill = value->tagged && value->type == ST_JSON;
     const bool is_list = cell->kind == WK_CELL_LIST && !value->decoded;
-    const bool has_text = is_list || !value->datum.bytes || (st_type_has_items(value->type) && !value->decoded);
+    const bool has_text =
+        is_list || !value->datum.bytes || ((st_type_has_items(value->type) || field->options) && !value->decoded);
     pf_buffer *out = &own->pending;
 
     PF_TRY(note_wish(own, field, column, must_spill, err));
@@ -401,6 +402,8 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
                            "column \"%s\": type %s has no such property", field->name, type->name);
     if (!binder->task->summary.needed)
         binder->task->summary.needed = needs_binder(binder, place, column);
+    if (field->options && !value->datum.bytes && imp_is_null_word(cell))
+        return put_tag(&own->pending, BIND_TAG_NULL, err);
     if (has_column || place->has_no_room)
         PF_TRY(bind_check_member(binder, column, err));
     return put_offer(binder, own, column, err);

@@ -261,7 +261,11 @@ static sluice_status put_one_of_several(edge_group *group, sluice_error *err)
     binder->element.type = find_stored_type(binder, type);
     binder->element.id = bind_new_edge_id(binder, binder->input, binder->row, group->has_value);
     PF_TRY(bind_put_row(binder, err));
-    return add_claim(group, BIND_CLAIMS_ONE_OF, type, group->scanned ? group->scanned : hash, err);
+    if (group->scanned) {
+        hash = group->scanned;
+        PF_TRY(bind_add_row_directories(binder, &binder->base->types[type], &hash, err));
+    }
+    return add_claim(group, BIND_CLAIMS_ONE_OF, type, hash, err);
 }
 
 static sluice_status put_the_only(edge_group *group, sluice_error *err)

@@ -357,6 +357,23 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     return infer_type(binder, column, field, err);
 }
 
+/* The loader reports options that are invalid. */
+static sluice_status read_options(bind_state *binder, bind_field *field, sluice_error *err)
+{
+    wk_target *options;
+
+    IMP_NEW(binder->job, options, 1);
+    if (!wk_heading_style(field->parts, field->type, options))
+        field->options = options;
+    if (!options->spelled)
+        options->spelling = binder->input->table->dialect.spelling;
+    if (options->format)
+        options->spelling.date_format = imp_format(binder->job, "%s", options->format);
+    free(options->format);
+    options->format = NULL;
+    return SLUICE_OK;
+}
+
 static sluice_status check_second_pair(bind_state *binder, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -394,8 +411,12 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
             input->columns[field->role] = i;
         if (field->role != BIND_PROPERTY)
             continue;
+        if (bind_has_options(field))
+            PF_TRY(read_options(binder, field, err));
         field->name_hash = pf_xxh64_of(field->name, strlen(field->name));
         input->columns_hash += pf_xxh64_of(field->heading, strlen(field->heading));
     }
+    IMP_EACH (const wk_partition, partition, bind_directories_of(input))
+        input->columns_hash += st_mix(pf_xxh64_of(partition->name, strlen(partition->name)));
     return input->edge && !input->from_scan && !input->only ? check_second_pair(binder, err) : SLUICE_OK;
 }

@@ -79,8 +79,10 @@ static void refuse_member(const bind_field *field, const bind_offered *offer, wk
 
     wk_fault_set(fault, SLUICE_CONSTRAINT_TYPE, "column %s: %s cannot be stored in this property", field->name,
                  wk_shown(text.bytes, text.length, shown));
-    wk_hint(fault,
-            "a map, or a value with options in its heading, needs a column of its type: add one with `schema apply`");
+    if (bind_has_options(field) && !offer->value.bytes)
+        wk_hint(fault, "correct the value, or the options in the column's header");
+    else
+        wk_hint(fault, "a map needs a column of its type: add one with `schema apply`");
 }
 
 sluice_status bind_put_member(bind_state *binder, const bind_field *field, const bind_offered *offer, pf_buffer *extra,

@@ -8,6 +8,8 @@
  *
  * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
  *
+ * Inputs with more properties are paired first, since a row with fewer may also equal the relationship that one of theirs means.
+ *
  * The value of a new property is not hashed. A row that has one is paired last, and only if that leaves no choice, since a guess could
  * move a kept value to another relationship.
  *
@@ -185,7 +187,8 @@ typedef struct unpaired_rows { /* of one input, which took no stored relationshi
 } unpaired_rows;
 
 typedef struct pairing {
-    candidates stored, rows; /* the first has those that no row has taken */
+    PF_ARRAY(bind_input *) inputs; /* one for each set of columns among the claims */
+    candidates stored, rows;       /* the first has those that no row has taken */
     PF_ARRAY(unpaired_rows) unpaired;
     load_emptied_lines emptied;
 } pairing;
@@ -243,7 +246,8 @@ static sluice_status pair_rows(bind_state *binder, bind_entries claims, uint32_t
 
     all->rows.count = 0;
     for (const bind_entry *claim = claims.items; claim < claims.items + claims.count; claim++)
-        if ((claim->rule & (BIND_IS_LOOKALIKE | BIND_HAS_NEW_PROPERTY)) == flags)
+        if ((claim->rule & (BIND_IS_LOOKALIKE | BIND_HAS_NEW_PROPERTY)) == flags &&
+            (all->inputs.count == 1 || input_of(binder, claim)->columns_hash == binder->input->columns_hash))
             PF_TRY(PF_ARRAY_PUSH(&all->rows, err, (candidate){claim->key + claim->type, claim}));
     if (all->rows.count == 0)
         return SLUICE_OK;
@@ -252,6 +256,8 @@ static sluice_status pair_rows(bind_state *binder, bind_entries claims, uint32_t
         st_element row;
         PF_TRY(bind_stored_row(binder, each->entry, &row, err));
         PF_TRY((of_lookalikes ? bind_hash_scanned : bind_hash_stored)(binder, row, &each->hash, err));
+        if (of_lookalikes)
+            PF_TRY(bind_add_stored_directories(binder, row, &each->hash, err));
         each->hash += each->entry->type;
     }
     PF_ARRAY_SORT(&all->stored, compare_candidates);
@@ -273,12 +279,14 @@ static sluice_status pair_rows(bind_state *binder, bind_entries claims, uint32_t
 }
 
 /* The input of an unpaired row that lacks the property, or NULL. */
-static const bind_input *find_lacking(const pairing *all, const char *property)
+static const bind_input *find_lacking(const pairing *all, const st_named *property)
 {
     for (size_t i = 0; i < all->unpaired.count; i++) {
         const unpaired_rows *rows = &all->unpaired.items[i];
-        const uint32_t column = bind_find_field(rows->input, property);
-        if (column == IMP_NONE || rows->flags & bind_absent_flag(column))
+        const uint32_t column = bind_find_field(rows->input, property->name);
+        const bool is_filled =
+            property->column >= 0 && wk_partition_find(bind_directories_of(rows->input), property->name);
+        if (column == IMP_NONE ? !is_filled : (rows->flags & bind_absent_flag(column)) != 0)
             return rows->input;
     }
     return NULL;
@@ -307,7 +315,7 @@ static sluice_status note_lost_properties(bind_state *binder, const bind_entry *
     PF_GOTO(status, done, st_row_cursor_load(&cursor, element.place, err));
     PF_GOTO(status, done, st_properties_read(&row, cursor.columns, cursor.row, err));
     for (st_named property = {0}; st_properties_next(&row, &property);) {
-        const bind_input *input = find_lacking(all, property.name);
+        const bind_input *input = find_lacking(all, &property);
         const st_datum name = {property.name, property.length};
         if (input && !has_default(&row, &property))
             PF_GOTO(status, done, load_emptied_add_named(&all->emptied, input->source, name, err));
@@ -319,16 +327,38 @@ done:
     return status;
 }
 
+static int compare_inputs(const void *left, const void *right)
+{
+    const bind_input *a = *(bind_input *const *)left, *b = *(bind_input *const *)right;
+    const uint32_t of_a = bind_count_hashed(a), of_b = bind_count_hashed(b);
+
+    if (of_a != of_b)
+        return of_a > of_b ? -1 : 1;
+    return (a > b) - (a < b);
+}
+
+static sluice_status list_inputs(const bind_state *binder, bind_entries claims, pairing *all, sluice_error *err)
+{
+    all->inputs.count = 0;
+    for (const bind_entry *claim = claims.items; claim < claims.items + claims.count; claim++) {
+        bind_input *input = input_of(binder, claim);
+        size_t at = all->inputs.count;
+        while (at > 0 && all->inputs.items[at - 1]->columns_hash != input->columns_hash)
+            at--;
+        if (at == 0)
+            PF_TRY(PF_ARRAY_PUSH(&all->inputs, err, input));
+    }
+    PF_ARRAY_SORT(&all->inputs, compare_inputs);
+    return SLUICE_OK;
+}
+
 static sluice_status pair_inputs(bind_state *binder, bind_entries claims, uint32_t flags, pairing *all,
                                  sluice_error *err)
 {
-    for (const bind_entry *claim = claims.items, *end = claim + claims.count; claim < end;) {
-        binder->input = input_of(binder, claim);
-        bind_entries alike = {claim, 0};
-        for (; claim < end && input_of(binder, claim)->columns_hash == binder->input->columns_hash; claim++)
-            alike.count++;
-        PF_TRY(pair_rows(binder, alike, flags, all, err));
-        PF_TRY(pair_rows(binder, alike, flags | BIND_IS_LOOKALIKE, all, err));
+    for (size_t i = 0; i < all->inputs.count; i++) {
+        binder->input = all->inputs.items[i];
+        PF_TRY(pair_rows(binder, claims, flags, all, err));
+        PF_TRY(pair_rows(binder, claims, flags | BIND_IS_LOOKALIKE, all, err));
     }
     return SLUICE_OK;
 }
@@ -342,6 +372,7 @@ static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pai
     all->unpaired.count = 0;
     for (size_t i = 0; i < group.count; i++)
         PF_TRY(PF_ARRAY_PUSH(&all->stored, err, (candidate){0, &group.items[i]}));
+    PF_TRY(list_inputs(binder, claims, all, err));
     PF_TRY(pair_inputs(binder, claims, 0, all, err));
     PF_TRY(pair_inputs(binder, claims, BIND_HAS_NEW_PROPERTY, all, err));
     for (size_t i = 0; binder->mode == CO_LOAD_SYNC && all->unpaired.count > 0 && i < all->stored.count; i++)
@@ -380,6 +411,7 @@ static sluice_status settle_partition(bind_state *binder, sluice_error *err)
     load_emptied_free(&all.emptied);
     free(all.stored.items);
     free(all.rows.items);
+    free(all.inputs.items);
     free(all.unpaired.items);
     return status;
 }

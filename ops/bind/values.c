@@ -147,6 +147,17 @@ static bool read_plain_number(const bind_input *input, bind_field *field, const 
     return true;
 }
 
+/* A cell that does not follow the options gets no datum. The loader reports it, unless it is a word for null. */
+static void read_with_options(bind_field *field, const wk_cell *cell)
+{
+    const wk_target *options = field->options;
+
+    if (options &&
+        wk_parse_spelled(&options->spelling, true, field->type, options->style, (st_datum){cell->text, cell->length},
+                         &field->room, &field->value.datum, NULL) != SLUICE_OK)
+        field->value.datum = (st_datum){0};
+}
+
 void bind_read_value(const bind_state *binder, uint32_t column)
 {
     const bind_input *input = binder->input;
@@ -154,9 +165,7 @@ void bind_read_value(const bind_state *binder, uint32_t column)
     const wk_cell *cell = &input->table->cells[column];
 
     field->value = (bind_value){field->type, .present = cell->kind > WK_CELL_NULL};
-    if (!field->value.present || (field->parts.options.length > 0 && !imp_has_word(&field->parts, "ID")))
-        return;
-    if (read_plain_number(input, field, cell))
+    if (!field->value.present)
         return;
     if (field->type == ST_JSON && cell->kind == WK_CELL_STRING) {
         pf_buffer *json = &field->room.buffer;
@@ -166,7 +175,11 @@ void bind_read_value(const bind_state *binder, uint32_t column)
         field->value = (bind_value){ST_JSON, st_bytes_of(json), .present = true, .decoded = true};
         return;
     }
-    if (input->from_scan && read_json(binder, column))
+    if (bind_has_options(field)) {
+        read_with_options(field, cell);
+        return;
+    }
+    if (read_plain_number(input, field, cell) || (input->from_scan && read_json(binder, column)))
         return;
     if (field->by_cell && (field->type == ST_STRING || field->stored_type == ST_STRING) &&
         cell->length <= strlen("infinity") && imp_is_one_of(cell->text, cell->length, "nan inf infinity") &&

@@ -147,6 +147,18 @@ class Binding(ProgramTest):
         self.done("load", "G", "A=" + self.write("a.csv", "k\n3\n"), "--mode", "delete")
         self.assertEqual(self.nodes(), ["1,1,1", "2,2,1", "3,3,2"])
 
+    def test_directories_tell_parallel_relationships_apart(self):
+        self.ask("MATCH (a {k: 1})-[r]->(b) SET r.w = 1 CREATE (a)-[:R {e: 2, w: 0.5, f: 'x'}]->(b)")
+        self.ask("MATCH (a {k: 1}), (b {k: 2}) CREATE (a)-[:R {e: 3, w: 1, f: 'y'}]->(b)")
+        for e, w in (2, 0.5), (3, 1), (4, 1):
+            for directory, cell in ("plain", w), ("scanned", float(w)):
+                os.makedirs(self.path(f"{directory}/e={e}"))
+                self.write(f"{directory}/e={e}/r.csv", f"from,to,w\n1,2,{cell}\n")
+        for (graph, division), rows in zip(self.copies(), ("A_R_A=plain", ":R=scanned")):
+            result = self.done("load", graph, rows, "--mode", "sync", "--keep", "f", env=division)
+            self.assertNotIn("lacks", result.err)
+            self.assertEqual(self.edges(graph), ["1,2,2,x", "1,2,3,y", "1,2,4,"])
+
     def test_a_warning_names_an_edited_cell_that_keeps_the_quotes_of_a_scan(self):
         self.ask("MATCH (a:A {k: 2}) SET a.v = 'old'")
         scan = self.done("scan", "G", ":A", "--columns", "k,v", "--format", "csv").out

@@ -191,22 +191,14 @@ static bool take_spelling(wk_target *target, const wk_name *key, const wk_name *
     return target->format && wk_date_format_is_valid(target->format);
 }
 
-/* What a heading says about the values of a column that is loaded. */
-static void take_style(resolver *r, uint32_t field, const wk_name *whole)
+const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target)
 {
-    wk_heading heading = wk_heading_split(whole->text, whole->length);
-    wk_target *target = &r->mapping->targets[field];
-    uint32_t ends = r->type->edge ? 2 : 0;
-    st_type type = target->kind == WK_TARGET_COLUMN && target->column >= ends
-                       ? r->type->properties[target->column - ends].type
-                       : ST_STRUCT;
-
     if (heading.malformed)
-        refuse(r, field, "has something after its type that is not understood", whole);
-    else if (heading.array && !st_type_has_items(type))
-        refuse(r, field, "is an array, but its property is not a list or vector", whole);
+        return "has something after its type that is not understood";
+    if (heading.array && !st_type_has_items(type))
+        return "is an array, but its property is not a list or vector";
     target->style.separator = heading.array ? ';' : 0;
-    while (heading.options.length > 0 && !r->fault->present) {
+    while (heading.options.length > 0) {
         wk_name key = take_until(&heading.options, ':'), value = take_until(&heading.options, ',');
         if (text_is_caseless(&key, "timezone"))
             target->style.zone = st_parse_zone(value.text, value.length);
@@ -216,16 +208,28 @@ static void take_style(resolver *r, uint32_t field, const wk_name *whole)
             target->style.separator = value.text[0];
         else if (text_is(&key, "format") || text_is(&key, "epoch") || text_is(&key, "decimal")) {
             if (!take_spelling(target, &key, &value) || !wk_spelling_applies(&target->spelling, type))
-                refuse(r, field, "has a format, epoch or decimal option that is invalid or does not fit its type",
-                       whole);
+                return "has a format, epoch or decimal option that is invalid or does not fit its type";
         } else if (!text_is_caseless(&key, "label") && !text_is_caseless(&key, "id-type")) /* the schema has both */
-            refuse(
-                r, field,
-                "has an option other than timezone, format, epoch, decimal, separator, label, id-type and empty:null",
-                whole);
+            return "has an option other than timezone, format, epoch, decimal, separator, label, id-type and "
+                   "empty:null";
     }
     if (target->style.zone && type != ST_TIMESTAMP && type != ST_LIST_OF(ST_TIMESTAMP))
-        refuse(r, field, "has a time zone, but is not a timestamp property", whole);
+        return "has a time zone, but is not a timestamp property";
+    return NULL;
+}
+
+/* What a heading says about the values of a column that is loaded. */
+static void take_style(resolver *r, uint32_t field, const wk_name *whole)
+{
+    wk_target *target = &r->mapping->targets[field];
+    uint32_t ends = r->type->edge ? 2 : 0;
+    st_type type = target->kind == WK_TARGET_COLUMN && target->column >= ends
+                       ? r->type->properties[target->column - ends].type
+                       : ST_STRUCT;
+
+    const char *fault = wk_heading_style(wk_heading_split(whole->text, whole->length), type, target);
+    if (fault)
+        refuse(r, field, fault, whole);
 }
 
 /* `x:ID`: the property x, else the key. */

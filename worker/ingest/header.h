@@ -77,6 +77,9 @@ typedef struct wk_heading {
 wk_heading wk_heading_split(const char *text, size_t length);
 /* The type that its word, of neo4j-admin or ours, stands for. */
 bool wk_heading_type(const wk_heading *heading, st_type *ret_type);
+/* Gives the target the heading's style and options, for values of this type. Returns NULL, or else the heading's fault, as the end of
+ * a sentence. In both cases the caller frees target->format. */
+const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target);
 
 /* What a mapping may do without. */
 #define WK_MAP_UNKNOWN    1u /* columns that the type does not know are left out */
