@@ -3,6 +3,7 @@
  */
 #include "cli/help.h"
 #include "cli/output.h"
+#include "platform/check.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -53,13 +54,38 @@ static sluice_status print_option(cli_run *run, const op_field *option, sluice_e
     return cli_print(run, err, "  %-*s%s\n", HELP_INDENT - 2, left, option->help);
 }
 
+/* The command's options, with the everyday ones first. */
+typedef struct option_list {
+    op_field items[OP_FIELDS_MAX];
+    uint32_t count, everyday_count;
+} option_list;
+
+static void list_options(const cli_command *command, option_list *list)
+{
+    list->count = cli_options(command, list->items);
+    list->everyday_count = 0;
+    for (const char *const *name = command->everyday; name && *name; name++) {
+        op_field *next = &list->items[list->everyday_count++], *end = list->items + list->count, *found = next;
+        while (found < end && (!found->name || strcmp(found->name, *name) != 0))
+            found++;
+        PF_ALWAYS(found < end);
+        const op_field option = *found;
+        memmove(next + 1, next, (size_t)(found - next) * sizeof *next);
+        *next = option;
+    }
+}
+
 sluice_status cli_print_help(cli_run *run, const cli_command *command, sluice_error *err)
 {
     PF_TRY(cli_print(run, err, "usage: sluice %s%s%s\n\n%s\n\noptions:\n", command->name,
                      command->operands[0] ? " " : "", command->operands, command->summary));
-    op_field options[OP_FIELDS_MAX];
-    for (uint32_t i = 0, count = cli_options(command, options); i < count; i++)
-        PF_TRY(print_option(run, &options[i], err));
+    option_list options;
+    list_options(command, &options);
+    for (uint32_t i = 0; i < options.count; i++) {
+        PF_TRY(print_option(run, &options.items[i], err));
+        if (i + 1 == options.everyday_count)
+            PF_TRY(cli_print(run, err, "\nmore options:\n"));
+    }
     for (uint32_t i = 0; i < CLI_COMMON_OPTIONS; i++)
         PF_TRY(print_option(run, &cli_common_options[i], err));
     return SLUICE_OK;
@@ -114,9 +140,10 @@ static sluice_status print_man(cli_run *run, sluice_error *err)
         PF_TRY(cli_print(run, err, ".SS \"sluice %s", command->name));
         PF_TRY(print_roff_line(run, command->operands[0] ? " " : "", command->operands, err));
         PF_TRY(print_roff_line(run, "", command->summary, err));
-        op_field options[OP_FIELDS_MAX];
-        for (uint32_t j = 0, count = cli_options(command, options); j < count; j++)
-            PF_TRY(print_man_option(run, &options[j], err));
+        option_list options;
+        list_options(command, &options);
+        for (uint32_t j = 0; j < options.count; j++)
+            PF_TRY(print_man_option(run, &options.items[j], err));
     }
     PF_TRY(print_roff_line(run, ".SH ENVIRONMENT\n", ABOUT_S3, err));
     PF_TRY(cli_print(run, err, ".SH EXIT STATUS\n"));

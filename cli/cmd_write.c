@@ -28,6 +28,9 @@ static sluice_status check_infer(cli_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+static const char *const load_everyday[] = {"mode",    "keep",  "max-deleted", "detach",  "evolve", "on-error",
+                                            "rejects", "index", "branch",      "dry-run", "op-id",  NULL};
+
 const cli_command cli_load = {
     .name = "load",
     .operands = "GRAPH TYPE=FILE...",
@@ -37,15 +40,20 @@ const cli_command cli_load = {
     .options = &infer_option,
     .option_count = 1,
     .run = check_infer,
+    .everyday = load_everyday,
     .forms = {{&op_load_def, .text = load_text},
               {&op_infer_def, .flag = "infer", .lenient = true, .text = "schema of {types} types in {schema_file}\n"}}};
+
+static const char *const import_everyday[] = {"key",    "endpoints", "link",  "create-nodes", "open",    "mode",
+                                              "evolve", "on-error",  "index", "branch",       "dry-run", NULL};
 
 const cli_command cli_import = {"import",
                                 "GRAPH [TYPE=]PATH...",
                                 "Load files as they are: infer the types, and create the graph if needed.",
                                 1,
                                 UINT32_MAX,
-                                .forms = {{&op_import_def, .text = load_text}}};
+                                .forms = {{&op_import_def, .text = load_text}},
+                                .everyday = import_everyday};
 
 static const char mutate_text[] = CLI_CHANGES "\n"
                                               "{skipped?skipped: {skipped} whose \"if\" did not hold\n}"

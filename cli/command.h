@@ -43,6 +43,7 @@ typedef struct cli_command {
     cli_form forms[CLI_FORMS_MAX];
     sluice_status (*run)(cli_run *run, sluice_error *err); /* without forms the command; else it adjusts run->call */
     bool absent;                                           /* on this system: it is refused whatever its arguments */
+    const char *const *everyday; /* the names of the options that its help lists first, ending with NULL; or NULL */
 } cli_command;
 
 struct cli_run {

@@ -17,12 +17,20 @@
 #include <string.h>
 
 const cli_command *const cli_commands[] = {
-    &cli_import, &cli_init,   &cli_load,   &cli_mutate,  &cli_get,        &cli_scan,      &cli_count,   &cli_describe,
-    &cli_query,  &cli_sql,    &cli_shell,  &cli_ui,      &cli_search,     &cli_neighbors, &cli_path,    &cli_export,
-    &cli_log,    &cli_show,   &cli_diff,   &cli_changes, &cli_checkpoint, &cli_revert,    &cli_schema,  &cli_optimize,
-    &cli_index,  &cli_status, &cli_verify, &cli_recover, &cli_gc,         &cli_backup,    &cli_salvage, &cli_upgrade,
-    &cli_branch, &cli_merge,  &cli_serve,  &cli_mcp,     &cli_jobs,       &cli_cancel,    &cli_top,     &cli_reload,
-    &cli_token,  &cli_tenant, &cli_host,   &cli_version, &cli_completion, &cli_help,      NULL};
+    /* Everyday work */
+    &cli_import, &cli_query, &cli_sql, &cli_shell, &cli_ui, &cli_load, &cli_export, &cli_branch, &cli_diff, &cli_merge,
+    &cli_log, &cli_revert, &cli_status, &cli_serve,
+    /* Other writes and reads */
+    &cli_init, &cli_schema, &cli_mutate, &cli_get, &cli_scan, &cli_count, &cli_describe, &cli_search, &cli_neighbors,
+    &cli_path, &cli_mcp,
+    /* History */
+    &cli_show, &cli_changes, &cli_checkpoint,
+    /* Maintenance and repair */
+    &cli_optimize, &cli_index, &cli_gc, &cli_backup, &cli_verify, &cli_recover, &cli_salvage, &cli_upgrade,
+    /* Hosts */
+    &cli_tenant, &cli_token, &cli_host, &cli_top, &cli_jobs, &cli_cancel, &cli_reload,
+    /* The program itself */
+    &cli_version, &cli_completion, &cli_help, NULL};
 
 const cli_command *cli_find_command(const char *name)
 {
