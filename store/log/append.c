@@ -1,15 +1,24 @@
 /*
- * Writing a log: settling its end, switching to a new segment, appending. All of it under the log's publish lock.
+ * Writes to a log: appends a record, settles a tail that may not be durable, and switches to a new segment. The caller
+ * holds the log's publish lock for all three.
  *
- * Crash rules, step by step (L-012 to L-018):
- *   append   one write at the end, one flush. Killed before or inside the write: a torn record, which is nothing and is
- *            overwritten. Whole but not synced: an end above the mark; the next one who appends settles it first.
- *   settle   the same bytes again, synced; then the mark. Whatever of it happens changes no byte that a reader sees.
- *   switch   the new segment's file with its opening record, synced, its name synced; then CURRENT, synced; then the
- *            mark, which names the new segment only when CURRENT does durably. Before CURRENT is written the file is an
- *            orphan; after that CURRENT may be lost again as long as the mark names the older segment, and nothing is
- *            appended to the new one before somebody wrote and synced both again (settle).
- * After an I/O error the log is suspect (suspect.c) and nothing more is appended.
+ * An append writes the record at the tail with one write, flushes it once, and then advances the watermark. A crash
+ * during the write leaves a torn record, which is ignored and later overwritten. A crash after the write may leave an
+ * intact record above the watermark. The next writer settles that record before it appends.
+ *
+ * Settling writes the records above the watermark again, syncs them, and then advances the watermark. It writes the
+ * same bytes, so readers see the same records wherever it is interrupted.
+ *
+ * A segment switch has three steps:
+ *   1. Create the new segment with its opening record. Sync the file and its directory.
+ *   2. Name the segment in CURRENT, and sync CURRENT.
+ *   3. Name the segment in the watermark, and sync the watermark.
+ *
+ * A crash before step 2 leaves an orphaned file. While the watermark still names the old segment, CURRENT may be
+ * unsynced, and a power loss could revert it. So after an interrupted switch nothing is appended until settling has
+ * rewritten and synced both the new segment's records and CURRENT.
+ *
+ * After an I/O error the log is suspect, and nothing is appended until it is repaired (suspect.c).
  */
 #include "store/log/internal.h"
 

@@ -1,13 +1,19 @@
 /*
- * A log as it stood at a cut: copied to another volume, and put back to.
+ * Copies a log to another volume for a backup, and rolls an unfinished copy back. Both work from a cut (st_log_cut),
+ * which identifies the log's tail at one moment.
  *
- * Segments are copied under their own numbers, byte for byte as far as records go, zeros behind: a copy is the same
- * chain with the same opening records, and a later copy goes on where this one ended. What is there of earlier
- * segments is left alone, the segment that was active is written on, new ones are made; then CURRENT, then the mark.
+ * Each segment is copied under its own number, byte for byte up to its last record, with zeros after that. The copy
+ * therefore has the same chain and the same opening records, and a later run can continue where this one stopped:
+ *   1. Keep the earlier segments that the copy already has.
+ *   2. Extend the segment that was active in the copy, and create the newer ones. If gc has removed a segment, copy its
+ *      lineage file instead.
+ *   3. Update CURRENT.
+ *   4. Update the watermark.
  *
- * Crash rule: a copy that is cut short leaves a log that may be anything between two states, so the caller sees to it
- * that nobody looks at it meanwhile (store/graph/cut.c: a document that says where the logs ended before rules while it
- * exists), and puts it back or copies again. Putting back reads nothing but the segment that was active.
+ * Crash rule: an interrupted run can leave the copy in any state between the old and the new one. The caller must hide
+ * that state from readers, and then roll the copy back or copy again. A backup hides it with a file that records the
+ * previous tails and overrides the logs while it exists (store/graph/cut.h). A rollback reads no segment but the one
+ * that was active at the cut.
  */
 #include "store/log/internal.h"
 

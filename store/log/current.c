@@ -1,10 +1,15 @@
 /*
- * The file CURRENT: which segment is the active one. Two sectors at 0 and 4096 of a file of 8192 bytes, written in
- * place in turn: sequence 1 into the first, 2 into the second, 3 into the first. The higher sequence rules.
+ * Reads and writes the file CURRENT, which names the active segment of a log.
  *
- * A sector arrives whole or not at all, so each is zero (never written) or valid, the two sequences follow each other,
- * and only a CURRENT that was written once has a zero one. Anything else, when two reads agree on it, is damage:
- * nothing is guessed from the sector that is left. (One read may meet a writer at work and see half of a sector.)
+ * The file has 8192 bytes, with one sector at offset 0 and one at 4096. Updates overwrite them alternately: odd
+ * sequence numbers go to the first sector, and even ones to the second. The sector with the higher number is in effect.
+ *
+ * A sector reaches the disk completely or not at all, so a crash can leave only two states:
+ *   - The first sector has sequence number 1, and the second is all zeros because it was never written.
+ *   - Both sectors are valid, and their sequence numbers are consecutive.
+ *
+ * A read that overlaps a write may see half a sector, so any other content is read again. If two reads in a row agree
+ * on it, the file is CORRUPT. The active segment is never guessed from the one sector that is still valid.
  */
 #include "store/log/internal.h"
 

@@ -1,6 +1,8 @@
 /*
- * A log that is damaged, opened for what is left of it: for salvage alone. Here, and nowhere else, something is
- * elected: the newest segment that has an intact record, and the newest such record in it.
+ * Opens a damaged log so that salvage can read its intact records. Nothing but salvage may use it.
+ *
+ * This is the only code that chooses a tail instead of reporting corruption. If the active segment fails its checks, it
+ * takes the newest segment that has an intact record, and the newest intact record in that segment.
  */
 #include "store/log/internal.h"
 

@@ -1,15 +1,18 @@
 /*
- * Opening a segment for reading from the mark on, and the index of what stands before it.
+ * Opens the active segment for reading without scanning all of it.
  *
- * The mark says where the record stands up to which everything was acknowledged: who only reads begins there, and reads
- * as much of a segment of a thousand records as of one of ten. Of the opening record he reads the manifest, which the
- * mark has a check of; its attachments have checks of their own. Nothing is believed because the mark says so: the
- * record is whole, of this segment and number, and CURRENT names the opening record; where anything does not fit, the
- * segment is opened and judged whole, as by those who write.
+ * The watermark holds the position of the last acknowledged record. Readers start there, so a long segment opens as
+ * fast as a short one. From the opening record they need only the header and the manifest, whose checksum is in the
+ * watermark. The attachments have checksums of their own.
  *
- * Older generations are found backwards: a head of this segment (salt and check), whose record ends where a known one
- * begins and which that one names as its parent. So damage between the opening record and the mark is found by who
- * comes across it, as in earlier segments, by writers and by verify.
+ * The position is only a hint. The record there must be intact, belong to this segment, and have the expected number
+ * and digest. The opening record must be the one that CURRENT names. If any check fails, the entire segment is read and
+ * checked, as it is for a writer.
+ *
+ * Older generations are indexed on demand, by searching backwards. A record is accepted if its header has a valid
+ * checksum and this segment's salt, if it ends where a known record begins, and if that record names it as its parent.
+ * A reader therefore detects damage before the watermark only when it reaches the damaged record, as in earlier
+ * segments. Verify always detects it, and so does a writer when it opens the log.
  */
 #include "store/log/internal.h"
 

@@ -1,4 +1,6 @@
-/* For a copy that follows a log: these cost what is new, not the log's length. */
+/*
+ * Keeps the copy of a log up to date. The cost of these functions depends on the new records, not on the log's length.
+ */
 #ifndef STORE_LOG_INCREMENT_H
 #define STORE_LOG_INCREMENT_H
 

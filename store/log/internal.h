@@ -1,20 +1,24 @@
 /*
- * What the files of store/log share: the forms on disk, and a log in memory. Nobody outside includes this.
+ * Declares the on-disk structures and the in-memory state that the files of store/log share. No other part of the
+ * product includes this header. log.h defines the terms.
  *
- * record.c   one record: head and body, made and checked in memory
- * sector.c   a checksummed sector, the form of CURRENT, the mark and the suspect file's head
- * opening.c  what the log itself says in an opening record
- * segment.c  one segment: made, read, followed to its end, indexed
- * from_mark.c  opening a segment for reading from the mark on
- * current.c  the file CURRENT
- * mark.c     the file acknowledged
- * prefix.c   the checksum of the active segment's verified prefix, in that file
- * suspect.c  the file suspect; healing
- * lineage.c  what stays of a segment that collection took
- * log.c      opening, refreshing, reading by number
- * append.c   settling, switching segments, appending
- * log_verify.c  reading everything
- * copy.c     a log as of a cut, copied to another volume or put back to one
+ *   record.c      encodes and verifies one record in memory
+ *   sector.c      the checksummed sector that CURRENT, `acknowledged` and `suspect` use
+ *   opening.c     the log's own line in an opening record
+ *   segment.c     creates, reads and indexes one segment, and finds its tail
+ *   from_mark.c   opens a segment for reading, starting at the watermark
+ *   current.c     the file CURRENT
+ *   mark.c        the durable watermark, in the file `acknowledged`
+ *   prefix.c      the checksum of the active segment's verified prefix, in the same file
+ *   suspect.c     the file `suspect`, and the repair after an I/O error
+ *   lineage.c     the history that remains of a segment after gc
+ *   make.c        creates a log
+ *   log.c         opens and refreshes a log, and reads generations by number
+ *   append.c      settles the tail, switches segments and appends
+ *   rewind.c      forgets the records of a transaction that was rolled back
+ *   log_verify.c  verifies an entire log
+ *   damaged.c     opens a damaged log for salvage
+ *   copy.c        copies a log to another volume, or rolls a copy back
  */
 #ifndef STORE_LOG_INTERNAL_H
 #define STORE_LOG_INTERNAL_H

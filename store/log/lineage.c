@@ -1,15 +1,23 @@
 /*
- * What stays of a segment that collection took: F/lineage/<number>, one file a segment, immutable
- * (docs/internals/format.md "Lineage").
+ * Keeps the commit history of a segment that gc removes. Each such segment leaves one immutable file, lineage/<number>,
+ * in the log's directory (docs/internals/format.md "Lineage").
  *
- * Head (256 bytes, little-endian): 0 magic "SLUICEL1" · 8 u64 version · 16 u64 incarnation · 24 u64 segment · 32 u64
- * base · 40 base digest[32] · 72 opening digest[32] · 104 u64 oldest · 112 u64 repeats · 120 u64 earlier count · 128
- * u64 records · 136 u64 body length · 144 SHA-256 of the body[32] · 176 XXH3-64 of the head before it · rest zero.
- * Body: the earlier segments as the opening record named them (48 bytes each: number, first, opening digest), then per
- * generation its number, own digest[32], manifest length, and the manifest without what only its segment could give.
+ * The header has 256 bytes. Integers are little-endian u64, digests have 32 bytes, and unused bytes are zero.
  *
- * Crash rule: whole and synced, its name too, before the segment's own file moves; made again when it was cut short
- * (then only a temporary name is there). A segment that has neither is missing, and that is corruption.
+ *     0  magic "SLUICEL1"                 104  oldest readable generation
+ *     8  version                          112  1 if the first record repeats the base
+ *    16  incarnation                      120  number of earlier segments
+ *    24  segment number                   128  number of records
+ *    32  base generation                  136  length of the body
+ *    40  digest of the base               144  SHA-256 of the body
+ *    72  digest of the opening record     176  XXH3-64 of the preceding bytes
+ *
+ * The body first lists the earlier segments that the opening record named. Each takes 48 bytes: its number, its first
+ * generation and the digest of its opening record. Then each generation follows with its number, its digest, the length
+ * of its manifest and the manifest. The manifest omits the parts that are useless without the segment.
+ *
+ * Crash rule: the file and its directory are synced before gc moves the segment away. An interrupted write leaves only
+ * a temporary file, and the next run writes it again. If neither a segment nor its lineage exists, the log is CORRUPT.
  */
 #include "store/log/internal.h"
 

@@ -1,13 +1,16 @@
 /*
- * A log as one process sees it: opening, refreshing, reading a generation by its number.
+ * Implements a handle on a log: opens it, refreshes it to see new records, and reads a generation by its number.
  *
- * Order of looking: the mark first, then CURRENT, then the chain. What the mark says was written before it, so an end
- * below it, or a CURRENT that names an older segment than it, is damage and never a matter of timing. Nothing here
- * waits for a lock and, on a handle for reading, nothing is written.
+ * A refresh reads the watermark first, then CURRENT, and then the chain of records. Writers update the watermark last,
+ * so everything that it refers to was written before it. If the tail is below the watermark, or CURRENT names an older
+ * segment than the watermark does, the cause is therefore damage and never a race.
  *
- * A restore in place puts another history under the handle's index. So a changed mark must be proven to continue the
- * index, by digests; where it is not, the last record known to be durable is read again. If that is gone, the handle
- * is FENCED for good.
+ * Restoring a backup in place can replace the history that an open handle has indexed. So when the watermark changes,
+ * the digests must prove that it continues the indexed chain. If they do not, the handle rereads the header of the last
+ * record that it knew to be durable. If that record is gone, or the watermark contradicts the index, this refresh and
+ * all later ones fail with FENCED.
+ *
+ * Lock rule: nothing here waits for a lock, and a read-only handle writes nothing.
  *
  * All files of a log may be parked (platform/volume/parking.h), so any number of logs can be open.
  */

@@ -1,22 +1,33 @@
 /*
- * A log: the commit authority of one branch, and (in control/) of the graph.
+ * A log is the append-only sequence of records that decides what is committed. Each branch has one, and so has the
+ * graph's control state. A generation is one numbered record, which holds a commit or a group of commits.
  *
- * Layout, below the log's folder F ("branches/<incarnation>" or "control"):
- *   F/log/<number>.seg  segments: preallocated, zeroed; an opening record, then generation records, each on a 4 KiB
- * boundary F/CURRENT           two sectors of 512 bytes at 0 and 4096: names the active segment (number, SHA-256 of its
- * opening record) F/acknowledged      one sector: highest acknowledged number, written before the publish lock is
- * released, synced lazily F/suspect           exists while an I/O error in the log has not been healed F/locks
- * byte-range locks (locks/oslock.h); never mapped, never authority Record head (256 bytes) and opening records:
- * DECISIONS "Log record", docs/internals/format.md.
+ * These files are in the log's directory F, which is "branches/<incarnation>" or "control". Their byte layouts are in
+ * docs/internals/format.md "Log".
  *
- * CURRENT-the-authority is the last whole record of the chain that begins at the active segment's opening record. Only
- * the holder of the publish lock appends, at the end of the chain. A record is whole when head check, SHA-256, length,
- * salt, number and parent all fit. Behind the end: zeros, or a torn record that is nothing and is overwritten. An end
- * below the acknowledged mark, or a whole successor behind a damaged record, is CORRUPT; nothing is ever elected.
- * Readers take the mark first, and call a record damaged only after reading it again.
+ *   F/log/<number>.seg  A segment. It is preallocated with zeros, and holds an opening record and then generation
+ *                       records. Each record starts on a 4 KiB boundary with a header of 256 bytes.
+ *   F/CURRENT           Names the active segment by its number and the SHA-256 of its opening record.
+ *   F/acknowledged      The durable watermark ("mark" in identifiers): the highest acknowledged generation. It is
+ *                       written before the publish lock is released, and synced later.
+ *   F/lineage/<number>  The commit history of a segment that gc has removed.
+ *   F/suspect           Exists from an I/O error until the log is repaired.
+ *   F/locks             Used for byte-range locks (locks/oslock.h). It is never mapped and decides no commit.
  *
- * An end above the mark may be the work of a publisher that died: who builds on it calls st_log_settle first (under the
- * publish lock), which writes the same bytes and CURRENT again, syncs them and advances the mark.
+ * Each record contains the digest of its parent, so the records form a chain. A record is intact if its header
+ * checksum, SHA-256, length, salt, number and parent are all correct. The tail ("end" in identifiers) is the last
+ * intact record of the chain that starts at the active segment's opening record. The tail defines the current state.
+ *
+ * Invariants:
+ *   - Only the holder of the publish lock appends, and only at the tail.
+ *   - The tail is followed by zeros or by a torn record. A torn record is ignored, and the next append overwrites it.
+ *   - The log is CORRUPT if its tail is below the watermark, or if a damaged record has a valid successor. Only salvage
+ *     ever chooses a tail among the surviving records.
+ *   - A reader reads the watermark first, and reports a record as damaged only after reading it a second time.
+ *
+ * Crash rule: a tail above the watermark may come from a writer that died before its flush. A caller must therefore
+ * settle the log before building on it. st_log_settle, under the publish lock, writes the same bytes again, syncs them
+ * and advances the watermark. After an interrupted segment switch it also rewrites and syncs CURRENT.
  */
 #ifndef STORE_LOG_LOG_H
 #define STORE_LOG_LOG_H

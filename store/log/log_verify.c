@@ -1,5 +1,6 @@
 /*
- * Reading a whole log: every record of every segment that is still there, and that each continues the one before.
+ * Verifies an entire log. It lists the segments, reads every record from the oldest on, and checks that each record
+ * continues the one before it. Where gc has removed a segment, it follows the digests in the lineage file.
  */
 #include "store/log/internal.h"
 

@@ -1,8 +1,9 @@
 /*
- * Making a log: every file of it, whole and synced, before any name outside says that it exists.
+ * Creates the files of a new log: the first segment, the watermark, the lock file and finally CURRENT. It then syncs
+ * the directory, so the log is complete and durable before anything refers to it.
  *
- * Nothing here is a commit: a log that is cut short belongs to a branch that no ref names yet, or to a graph without
- * FORMAT. CURRENT comes last.
+ * Crash rule: no step here commits anything. An incomplete log belongs to a branch that no ref names yet, or to a graph
+ * that has no FORMAT file yet.
  */
 #include "store/log/internal.h"
 

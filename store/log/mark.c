@@ -1,12 +1,17 @@
 /*
- * The file acknowledged: the highest acknowledged generation, and the active segment when that was said. One
- * checksummed sector, written in place without a sync of its own, before the answer goes out and only after the flush
- * returned.
+ * Reads and writes the durable watermark, which is the first sector of the file `acknowledged`. It holds:
+ *   - The highest acknowledged generation.
+ *   - The segment that was active when the watermark was written. A CURRENT that names a newer segment may never have
+ *     been synced. Only a watermark that names the same segment proves that it was.
+ *   - The position of the generation's record, so that readers can start there (from_mark.c).
  *
- * It elects nothing: it only makes a shorter chain, or an older CURRENT, corrupt. It may lag behind after a power loss,
- * and a missing or torn one says nothing and is made again by the next writer. It also says where the record stands, so
- * that who only reads can begin there (from_mark.c). The segment stands in it because a
- * CURRENT that names a newer one may never have been synced: only a mark that names the same segment says that it was.
+ * A writer overwrites the sector after the record's flush has returned, and before it reports the commit. It does not
+ * sync the sector for each commit, so the watermark may lag after a power loss.
+ *
+ * The watermark never selects the tail. It is a lower bound: a shorter chain or an older CURRENT is corrupt. A
+ * watermark that is missing or fails its checksum reads as zero, and the next writer replaces it. But if it fails its
+ * checksum and the tail is followed by an invalid record, log.c reports CORRUPT, since that record may have been
+ * acknowledged.
  */
 #include "store/log/internal.h"
 

@@ -1,9 +1,9 @@
 /*
- * The first line of an opening record's manifest: what the log itself has to say there (docs/internals/format.md
- * "Opening record"). The caller's own manifest is the second line.
+ * Encodes and decodes the first line of an opening record's manifest, which holds the log's own metadata. The caller's
+ * manifest is the second line (docs/internals/format.md "Opening record").
  *
- * It names the earlier segments, so that old generations are found without listing names: at most ST_EARLIER_MAX of
- * them, the newest; older ones are named by the opening record of the oldest in the list.
+ * The line lists the earlier segments, so that old generations can be found without listing the directory. It has at
+ * most the newest ST_EARLIER_MAX of them. Older ones are found through the opening record of the oldest in the list.
  */
 #include "store/log/internal.h"
 

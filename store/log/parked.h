@@ -1,5 +1,5 @@
 /*
- * A log whose files were parked (platform/volume/parking.h).
+ * Resumes the use of a log whose files were parked, that is, closed to save descriptors (platform/volume/parking.h).
  */
 #ifndef STORE_LOG_PARKED_H
 #define STORE_LOG_PARKED_H

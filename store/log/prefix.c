@@ -1,12 +1,14 @@
 /*
- * The verified prefix of the active segment: the second sector of the file acknowledged (docs/internals/format.md).
+ * Lets a writer skip the SHA-256 of records that an earlier writer has verified.
  *
- * A writer checks the entire active segment when it opens a log, and the SHA-256 of a full one costs more than all the
- * rest of a small command. So a writer that closes the log stores an XXH3-64 sum of the records that it has verified or
- * written, and the next one compares their bytes with that.
+ * A writer checks the entire active segment when it opens a log, and the SHA-256 of a full segment costs more than all
+ * the rest of a small command. So a writer that closes the log stores an XXH3-64 sum of the records that it has
+ * verified or written, and the next writer compares their bytes with that sum. These records are the verified prefix.
+ * The sum is in the second sector of the file `acknowledged` (docs/internals/format.md "Durable watermark").
  *
- * The sector only says that bytes with this sum are intact records, which stays true whatever happens to the log. So it
- * needs no lock and no sync: one that is missing, torn, stale or of another history only costs the digests.
+ * The sector only states that bytes with this sum are intact records, which stays true whatever happens to the log. It
+ * therefore needs no lock and no sync. If it is missing, torn, stale or from another history, the writer just computes
+ * the digests again.
  */
 #include "store/log/prefix.h"
 #include "store/log/internal.h"

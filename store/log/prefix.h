@@ -1,5 +1,5 @@
 /*
- * Handing the verified prefix of a log's active segment on to the next writer (prefix.c).
+ * Records how much of the active segment a writer has verified, so that the next writer opens it faster (prefix.c).
  */
 #ifndef STORE_LOG_PREFIX_H
 #define STORE_LOG_PREFIX_H

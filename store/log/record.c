@@ -1,11 +1,13 @@
 /*
- * One record of a log, in memory (docs/internals/format.md "Log record").
+ * Encodes and verifies one log record in memory (docs/internals/format.md "Log record"). Three checks protect a record:
  *
- * The own digest covers the head with salt, digest and check set to zero, then the body: it does not depend on the
- * segment, so that a record written again into another segment stays the same link of the chain. The check (XXH3-64)
- * covers the whole head, salt and digest included: a head that passes it was written by us into this segment. Behind
- * the body zeros fill up to ST_RECORD_ALIGN; they are checked too, for a record is whole only when its last sector has
- * arrived.
+ *   - Its digest (SHA-256, `own`) covers the header and the body, with the header's salt, digest and checksum set to
+ *     zero. The salt is a random value that identifies the segment. Because the digest excludes it, a record that is
+ *     written again into another segment remains the same link of the chain.
+ *   - The header checksum (XXH3-64) covers the entire header, including the salt and the digest. A header with a valid
+ *     checksum and a segment's salt was therefore written for that segment.
+ *   - Zeros pad the record to a multiple of ST_RECORD_ALIGN. They are checked too, because a record is intact only once
+ *     its last sector has been written.
  */
 #include "store/log/internal.h"
 

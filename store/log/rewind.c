@@ -1,6 +1,6 @@
 /*
- * Rewinding a log (store/log/rewind.h). Usually a record or two leave the index. After a segment switch, or a failure
- * that made the handle suspect, the active segment is read again.
+ * Rewinds a log's handle after a rollback (store/log/rewind.h). Usually this only removes a record or two from the
+ * index. After a segment switch, or a failure that made the handle suspect, the active segment is read again.
  */
 #include "store/log/rewind.h"
 #include "store/log/internal.h"

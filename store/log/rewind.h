@@ -1,5 +1,6 @@
 /*
- * A log on a volume with transactions: what was appended in one that is undone disappears again.
+ * On a volume with transactions, a rollback removes the records that the transaction appended. Rewinding makes the
+ * log's handle forget them too.
  */
 #ifndef STORE_LOG_REWIND_H
 #define STORE_LOG_REWIND_H

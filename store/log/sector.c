@@ -1,7 +1,13 @@
 /*
- * One checksummed sector of 512 bytes: what is small enough to be written in place, because a sector arrives whole or
- * not at all. 0 magic · 8 u64 · 16 u64 · 24 digest[32] · zeros · 504 u64 XXH3-64 of the 504 bytes before.
- * Little-endian.
+ * Encodes and decodes a checksummed sector of 512 bytes. A sector reaches the disk completely or not at all, so data of
+ * this size can safely be overwritten in place. Integers are little-endian.
+ *
+ *     0  magic
+ *     8  u64 `first`
+ *    16  u64 `second`
+ *    24  digest, 32 bytes
+ *    56  zeros
+ *   504  u64 XXH3-64 of the preceding 504 bytes
  */
 #include "platform/bytes.h"
 #include "store/log/internal.h"

@@ -1,11 +1,14 @@
 /*
- * One segment of a log: a preallocated file that begins with an opening record and goes on with generation records,
- * each on a boundary of ST_RECORD_ALIGN, then zeros.
+ * Creates, reads and indexes one segment of a log. A segment is a preallocated file that holds an opening record, then
+ * generation records, and then zeros. Each record starts at a multiple of ST_RECORD_ALIGN.
  *
- * The end of the chain is where the next record is not whole. What stands there is nothing, whatever it is, unless a
- * record of this segment with a higher number stands behind it: nobody appends behind a record that is not synced, so
- * that is damage (CORRUPT). A publisher may be at work while we read, and a long read sees its older and its newer
- * bytes; so damage is declared only after the place was read again and did not move.
+ * The chain stops at the first position that holds no intact next record. The bytes there are ignored as a torn write,
+ * with two exceptions. A header of a newer format is UNSUPPORTED_FORMAT. And if a valid header of this segment with a
+ * number above the tail's appears further on, the segment is CORRUPT: no writer appends after an unsynced record, so a
+ * crash cannot leave such a gap.
+ *
+ * A writer may append during a long read, which then sees a mixture of old and new bytes. Damage is therefore reported
+ * only if the position has been read again and the tail has not advanced.
  */
 #include "store/log/internal.h"
 

@@ -1,16 +1,23 @@
 /*
- * The file suspect, and how a log gets rid of it.
+ * Marks a log as suspect after an I/O error, and repairs it ("heal" in identifiers).
  *
- * After an I/O error nobody knows what the medium holds: a failed sync may have dropped the pages and called them
- * clean. The log is then suspect for every process: it is read, and nothing is appended. Its file exists while that
- * lasts, and holds a copy of the newest record when that one may have been seen by somebody without being durable
- * (L-017). The copy is never read to answer anything; only healing uses it, and only as the exact continuation of the
- * chain.
+ * After an I/O error the contents of the disk are unknown, because a failed sync may mark pages as clean without having
+ * written them. While the file `suspect` exists, every process may read the log, but none appends to it.
  *
- * Healing, under the publish lock: read the newest record as everybody sees it; verify what was acknowledged on the
- * medium, past the cache; open a new segment that continues the end and carries the newest record once more; name it in
- * CURRENT; remove the file last. Killed anywhere, the file stays and healing begins again: it appends nothing to the
- * old segment and takes a number that no CURRENT names, in the cache or on the medium.
+ * If a reader may have seen the newest record although it is not durable, the file also holds a copy of that record. No
+ * read is ever answered from the copy. Only the repair uses it, and only if it continues the chain exactly.
+ *
+ * The repair runs under the publish lock:
+ *   1. Reopen the log, and read the newest record through the page cache, as other processes see it.
+ *   2. Verify the acknowledged records of the active segment on the disk, bypassing the cache.
+ *   3. Rewrite and sync CURRENT, so that it is the same in the cache and on the disk.
+ *   4. Create a segment that continues the tail and repeats the newest record. If the chain has lost the record that
+ *      was copied, the segment gets the copy instead.
+ *   5. Name the new segment in CURRENT, and then in the watermark.
+ *   6. Remove the file `suspect`.
+ *
+ * Crash rule: after a crash before step 6 the file remains, and the repair starts over. That is safe because it appends
+ * nothing to the old segment, and takes a segment number that CURRENT names neither in the cache nor on the disk.
  */
 #include "platform/join.h"
 #include "store/log/internal.h"
