@@ -1,10 +1,16 @@
 /*
- * Publishing deltas (coord/commit/append.h).
+ * Publishes deltas as one generation (coord/commit/append.h). The steps are:
+ *   1. Check that the writer's epoch is still valid, upgrade the log's format if necessary, and check its features.
+ *   2. Check that every file that the deltas reference exists. On an object store the write's target does this instead.
+ *   3. Build the record on the branch's head, and check that no delta has changed since it was prepared.
+ *   4. Append and flush the record.
  *
- * Lock rules: the caller holds the branch's publish lock; the reclaim lock is held shared from the look at the named
- * objects until the append is over, so that collection cannot move one in between (a record that names none does
- * without it). Crash rule: the append is the only durable step; before it nothing stands, after it the chain says what
- * happened.
+ * Lock rule: the caller holds the branch's publish lock. The reclaim lock is held shared from step 2 until the append
+ * is over, so that gc cannot remove a file in between. A record that references nothing outside itself does not need
+ * it.
+ *
+ * Crash rule: the append is the only step that commits anything. A crash before it publishes nothing, and after it the
+ * log alone determines the outcome.
  */
 #include "coord/commit/append.h"
 #include "coord/base/epoch.h"

@@ -1,9 +1,12 @@
 /*
- * The one place that publishes: deltas that were arbitrated under the publish lock become a generation
- * (OW-001, OW-011, OW-077).
+ * Publishes writes: turns their deltas (the changes that they prepared) into one generation of a branch's log. The
+ * caller has arbitrated them under the publish lock (OW-001, OW-011 and OW-077 in docs/internals/obligations.md).
  *
- * Called by stage G, recovery's roll-forward and a write that creates its branch (invariant 1). Also here: what both do to a log before they
- * rely on it (heal a suspect one, settle an end above the mark).
+ * Every write is published here. The only callers are stage G, recovery's roll-forward, and a write that creates its
+ * branch (invariant 1 in docs/internals/protocol.md).
+ *
+ * The other functions prepare a log for use. They repair a suspect log, make a tail above the watermark durable, and
+ * switch to a new segment.
  */
 #ifndef COORD_COMMIT_APPEND_H
 #define COORD_COMMIT_APPEND_H

@@ -1,8 +1,10 @@
 /*
- * Arbitration of one prepared write (coord/commit/arbitrate.h). Reads the log and runs; takes no lock, writes nothing.
+ * Arbitrates one prepared write (coord/commit/arbitrate.h). It reads the log and the run files of large change sets. It
+ * takes no lock and writes nothing.
  *
- * Identity comes first: a commit of mine further on outranks a conflict met before it, since it passed its own
- * arbitration. So after a conflict the rest of the interval is still searched for it.
+ * If the log already has the write's own commit or operation, that finding overrides a conflict with an earlier commit,
+ * because the published commit passed its own arbitration. So after a conflict, the remaining generations are still
+ * searched for those ids.
  */
 #include "coord/commit/arbitrate.h"
 #include "platform/check.h"

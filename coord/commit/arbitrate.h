@@ -1,10 +1,12 @@
 /*
- * Arbitration: does a prepared write still hold against what was published since its base? (OW-027, OW-053, LESSONS
- * P-04)
+ * Arbitration decides whether a prepared write is still valid after the commits that were published since its base
+ * (docs/internals/protocol.md "Arbitration"; OW-027 and OW-053 in docs/internals/obligations.md).
  *
- * The same test for D, for G and for recovery: my reads against the change sets of all commits in (verdict, end], and,
- * before anything else, whether my own commit or my operation is among them. The verdict is kept, so each generation is
- * judged once: D advances it without the publish lock, G looks only at what came since.
+ * Stage D, stage G and recovery all use the same test. For each new commit, it first checks whether that commit has the
+ * write's own commit id or operation id. Otherwise it compares the write's read set with the commit's change set.
+ *
+ * The claim remembers the last generation that was found free of conflicts, so each generation is checked only once.
+ * Stage D does most of the work without the publish lock, and stage G checks only the generations that arrived since.
  */
 #ifndef COORD_COMMIT_ARBITRATE_H
 #define COORD_COMMIT_ARBITRATE_H

@@ -1,6 +1,8 @@
 /*
- * Plans as bytes, inline or in side files (coord/commit/plan.h). Crash rule: the side file and its name are durable before the
- * frame that holds its digest is written; it is never changed afterwards.
+ * Encodes and decodes plans, and reads and writes their side files (coord/commit/plan.h).
+ *
+ * Crash rule: a side file and its directory are synced before the intent's frame with its digest is written. The file
+ * never changes afterwards.
  */
 #include "coord/commit/plan.h"
 #include "platform/array.h"

@@ -1,9 +1,15 @@
 /*
- * A plan as bytes: the read set and the delta of one prepared write, which recovery arbitrates and publishes with.
+ * Serializes the plan of a prepared write, which is its read set and its delta. If the writer dies, recovery uses the
+ * stored plan to arbitrate and publish the write.
  *
- * "SLUICPLN", u64 length of the read set, u64 length of the delta (little-endian), then both as their own encoders
- * wrote them, then the delta's attached fragments, which need the feature `large-schemas`. Its SHA-256 stands in the
- * intent's frame; the bytes stand there too when they fit, else in the attempt's side file.
+ * An encoded plan has these parts, in order:
+ *   - The magic "SLUICPLN".
+ *   - The length of the read set and the length of the delta, each a little-endian u64.
+ *   - The read set and the delta, as their own encoders write them.
+ *   - The delta's attached fragments, if any. They require the feature `large-schemas`.
+ *
+ * The intent's frame holds the plan's SHA-256. It also holds the plan itself, if that fits and has no attached
+ * fragments. Otherwise the plan is in a side file in the attempt's directory.
  */
 #ifndef COORD_COMMIT_PLAN_H
 #define COORD_COMMIT_PLAN_H

@@ -1,5 +1,6 @@
 /*
- * The receipts in control/, of operations that create or delete a name.
+ * Stores and looks up the receipts of operations that create or delete a name, such as a branch's. A receipt lets a
+ * retry with the same operation id find the first result. These receipts are in control/, so they outlive the branch.
  */
 #ifndef COORD_COMMIT_RECEIPTS_H
 #define COORD_COMMIT_RECEIPTS_H

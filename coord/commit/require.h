@@ -1,6 +1,7 @@
 /*
- * Raising what a graph requires of a program: its format version, and its features (store/graph/features.h). No stored
- * byte is rewritten, so history, ids, receipts and cursors are unchanged.
+ * Raises the format version of a graph and adds required features (store/graph/features.h), so that a program which
+ * does not support them refuses the graph. No existing data is rewritten, so history, ids, receipts and cursors are
+ * unchanged.
  *
  *   step                                       from then on, a program that lacks the version or a feature
  *   1  raise FORMAT and the log of control/    cannot open the graph (version)
@@ -8,9 +9,11 @@
  *   3  switch each branch to a new segment     cannot use that branch on a handle that is already open
  *   4  record the features as enforced
  *
- * Crash rule: the graph is valid after any step. Nothing depends on a feature before step 4, and until then every use
- * of it repeats all steps, as do concurrent first uses. On an object store they are one transaction.
- * Lock rule: takes the refs lock shared, and one publish lock at a time. Writers go on.
+ * Crash rule: the graph is valid after any step. Nothing depends on a feature before step 4. Until then, every write
+ * that needs the feature repeats all steps, even concurrently with another. On an object store the steps are one
+ * transaction.
+ *
+ * Lock rule: the steps hold the refs lock shared, and take one publish lock at a time, so other writers can continue.
  */
 #ifndef COORD_COMMIT_REQUIRE_H
 #define COORD_COMMIT_REQUIRE_H

@@ -1,5 +1,5 @@
 /*
- * Audit rows: written once, listed for people (coord/recovery/audit.h).
+ * Writes and lists the rows of recovery's audit (coord/recovery/audit.h). A row never changes once it is written.
  */
 #include "coord/recovery/audit.h"
 #include "store/format/document.h"

@@ -1,10 +1,13 @@
 /*
- * The audit of recovery: one row per operation and outcome (DESIGN 8, OW-086, LESSONS L-019).
+ * The audit records what recovery did, with one row for each operation and outcome (docs/internals/protocol.md
+ * "Recovery"; OW-086 in docs/internals/obligations.md).
  *
- * audit/<operation>-<outcome>.json, canonical JSON of ids, kinds and times. A row is written under a temporary name,
- * synced, and given its name by rename without replace, so it is whole or absent, and the first one stands. It is made
- * before the intent is retired, under the intent's slot lock, and is never an authority: nothing is decided by its
- * presence.
+ * A row is the file audit/<operation>-<outcome>.json, which holds ids, kinds and a time as canonical JSON. Rows are
+ * only informative: no outcome depends on whether one exists.
+ *
+ * Crash rule: a row is written under a temporary name, synced, and renamed without replacing an existing file. So it is
+ * either complete or absent, and a repeated recovery keeps the first row. Recovery writes the row while it holds the
+ * intent's slot lock and before it retires the intent, so a crash cannot leave a recovered intent without a row.
  */
 #ifndef COORD_RECOVERY_AUDIT_H
 #define COORD_RECOVERY_AUDIT_H

@@ -1,8 +1,8 @@
 /*
- * Putting slots aside and listing them (coord/recovery/quarantine.h).
+ * Moves intents into the quarantine, and lists them (coord/recovery/quarantine.h).
  *
- * Crash rule: the copy has its name, and the name is durable, before the slot is freed; a copy that is already there is
- * the one that a dead recoverer made from this slot.
+ * Crash rule: the copy and its directory are synced before the slot is freed. If the copy already exists, an earlier
+ * recovery made it from this slot and did not finish, so it is kept.
  */
 #include "coord/recovery/quarantine.h"
 #include "coord/intent/board.h"

@@ -1,11 +1,13 @@
 /*
- * Quarantine: intents that this program cannot read or prove, kept aside so that slots do not run out (DESIGN 8, row
- * 6).
+ * The quarantine holds intents that this program cannot read or verify. Recovery moves them there so that they do not
+ * use up the intent slots (row 6 in docs/internals/protocol.md "Recovery").
  *
- * quarantine/<commit id>.intent, or slot-<n>-<hash>.intent when even the scope header is damaged: the 32 KiB of the
- * slot as they were. It blocks what its scope header says it overlaps, with its id, until somebody removes the file;
- * without a readable header it blocks only what concerns the graph as a whole (gc, and recovery's own report). Reading
- * is never blocked.
+ * Each file is an exact copy of the slot's 32 KiB. Its name is quarantine/<commit id>.intent, or
+ * quarantine/slot-<n>-<hash>.intent if even the scope header, which names the branch and the tables, is damaged.
+ *
+ * Until an operator removes the file, writes that overlap its scope fail with RECOVERY_REQUIRED, and the error names
+ * the file. An intent without a readable scope blocks only operations on the graph as a whole: gc, recovery of all
+ * branches, and creating or deleting a branch. Reads are never blocked.
  */
 #ifndef COORD_RECOVERY_QUARANTINE_H
 #define COORD_RECOVERY_QUARANTINE_H

@@ -1,10 +1,17 @@
 /*
- * Recovery: every intent of a dead owner that overlaps is resolved, one slot after the other (coord/recovery/recover.h, DESIGN
- * 8).
+ * Finds the intents of dead owners that overlap the caller's branch and tables, and resolves them
+ * (coord/recovery/recover.h). The steps are:
+ *   1. List the slots that may be in use. If the listing fails, recovery fails.
+ *   2. Take over each overlapping slot in turn, and read it again under its lock. Skip it if its owner is alive, or if
+ *      it has become free since the listing.
+ *   3. Resolve the intent by the table in resolve.c. An intent that cannot be understood goes to the quarantine.
+ *   4. In a full recovery, also make the tails of the branches, refs/ and control/ durable.
+ *   5. Fail with RECOVERY_REQUIRED if a quarantined intent blocks the caller.
  *
- * It is idempotent and may be killed anywhere: each slot is resolved under its own lock, by rows that look at what
- * stands (coord/recovery/resolve.c). A live owner's slot is never touched. What cannot be understood goes to quarantine and
- * blocks what it overlaps. A listing that fails is loud; a slot that became free between list and look is fine.
+ * A probe only reports the intents, and changes nothing.
+ *
+ * Crash rule: recovery is idempotent and may be killed at any point, because each decision is made under the slot's
+ * lock and depends only on the stored state.
  */
 #include "coord/base/events.h"
 #include "coord/base/kept_files.h"

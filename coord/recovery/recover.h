@@ -1,6 +1,9 @@
 /*
- * Intents and recovery (DESIGN 4 and 8). Intents lie in 64 slots of 32 KiB of GRAPH/intents; a slot's lock is held from
- * arming to retiring; a lock that can be taken means a dead owner, a busy one a live owner, never touched.
+ * Recovery completes or discards the writes of processes that have died (docs/internals/protocol.md "Recovery").
+ *
+ * An intent is the durable record of a write in progress. The file GRAPH/intents has 64 slots of 32 KiB for them. A
+ * writer holds its slot's lock from arming the intent until retiring it. If recovery can take that lock, the owner has
+ * died or abandoned the write. Recovery never touches an intent whose owner still holds the lock.
  */
 #ifndef COORD_RECOVERY_RECOVER_H
 #define COORD_RECOVERY_RECOVER_H

@@ -1,5 +1,5 @@
 /*
- * Recovery as the rest of coord/ uses it; coord/recovery/recover.h is what others see. Internal.
+ * Declares the recovery functions that are internal to coord/. Other layers use coord/recovery/recover.h.
  */
 #ifndef COORD_RECOVERY_RECOVERY_H
 #define COORD_RECOVERY_RECOVERY_H

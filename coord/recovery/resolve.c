@@ -1,5 +1,6 @@
 /*
- * Resolving one intent of a dead owner, whose slot is held throughout. The first matching row applies:
+ * Decides whether the write of a dead owner is committed or discarded, and retires its intent. The first matching row
+ * applies. The rows are numbered as in docs/internals/protocol.md "Recovery".
  *
  *   row  finding                                          action                    audited as
  *   6    unknown kind, newer strategy, or damaged plan    quarantine by its scope   quarantined
@@ -11,9 +12,17 @@
  *   4    confirmed; read set holds and all files exist    publish the exact delta   committed
  *   5    confirmed; a conflict, or a file or effect gone  undo effects              discarded
  *
- * Rows 1, 3, 4 and 5 are decided under the branch's publish lock, row 1 first, so that a finished commit is never taken
- * for a conflict. An intent that creates its branch has rows of its own (resolve_new.c). Then come undo, audit and
- * retire, in this order. After a death in between, the next recoverer reaches the same row or row 1.
+ * The plan is read only when row 4 needs it, so a damaged plan does not affect the rows before that one. An intent that
+ * creates its branch has a table of its own (resolve_new.c).
+ *
+ * After the decision, recovery undoes the effects of a discarded write, or runs the follow-up effects of a committed
+ * one. It then writes the audit row, and retires the intent last.
+ *
+ * Lock rule: the caller holds the intent's slot throughout. Rows 1, 3, 4 and 5 are decided under the branch's publish
+ * lock. Row 1 is tested first, so that a finished commit is never mistaken for a conflict.
+ *
+ * Crash rule: if recovery dies before it retires the intent, the next recovery decides again. It reaches row 1 if the
+ * commit has been published by then.
  */
 #include "coord/commit/append.h"
 #include "coord/commit/arbitrate.h"

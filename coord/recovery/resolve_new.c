@@ -1,14 +1,17 @@
 /*
- * Resolving the intent of a write that creates its branch, under the slot's lock and the refs lock. The first matching
- * row applies; resolve.c has the rows for other writes.
+ * Decides the outcome of a dead owner's write that creates its branch. Such a write builds the branch with its commit,
+ * confirms its intent, writes a receipt, and then creates the ref that makes the branch visible. The first matching row
+ * applies; resolve.c has the rows for other writes.
  *
- *   finding                                          action                   audited as
- *   its receipt is done: the branch was deleted      none                     committed
- *   the name holds its incarnation                   make the ref durable     committed
- *   armed: the branch may be incomplete              gc removes it            discarded
- *   confirmed; the name holds another incarnation    gc removes it            discarded
- *   confirmed; no such name; the commit is there     receipt, then the ref    committed
- *   confirmed; no such name; the commit is missing   quarantine               quarantined
+ *   finding                                              action                           audited as
+ *   its receipt is done: the branch was deleted since    none                             committed
+ *   the ref names its incarnation                        make the ref durable             committed
+ *   armed, not confirmed: the branch may be incomplete   leave the branch to gc           discarded
+ *   confirmed; the ref names another incarnation         leave the branch to gc           discarded
+ *   confirmed; no ref; the commit is in the log          write the receipt, then the ref  committed
+ *   confirmed; no ref; the commit is missing or damaged  quarantine                       quarantined
+ *
+ * Lock rule: the caller holds the intent's slot, and the decision is made under the exclusive refs lock.
  */
 #include "coord/commit/arbitrate.h"
 #include "coord/commit/durable.h"
