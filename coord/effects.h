@@ -1,6 +1,6 @@
 /*
- * The effects that are visible by themselves, for the adapters that have them (OW-030, OW-031, OW-096; LESSONS section
- * 2).
+ * The effects that are visible by themselves, for the adapters that have them (OW-030, OW-031, OW-096;
+ * docs/internals/protocol.md "Recovery").
  *
  * | effect        | not done                 | done                | foreign             | undo                      |
  * |---------------|--------------------------|---------------------|---------------------|---------------------------|

@@ -1,5 +1,5 @@
 /*
- * `sluice serve`: one supervisor that hosts several graphs of several tenants (DESIGN 7).
+ * `sluice serve`: one supervisor that hosts several graphs of several tenants (docs/guides/hosting.md).
  *
  * The supervisor does no work of a graph. It listens, admits jobs, and hands each to a runner: a process that it forked
  * for one graph and that never serves another. A runner runs an operation (ops/op.h), the same code that the command

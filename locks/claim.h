@@ -1,5 +1,5 @@
 /*
- * Durable global claims: who does a thing of which a graph has one at a time (DESIGN 9).
+ * Durable global claims: who does a thing of which a graph has one at a time (docs/internals/format.md "Claims").
  *
  * GRAPH/claims is one preallocated, zero-filled file of 64 slots of 4 KiB; each key has a slot of its own. A slot has
  * two sectors of 512 bytes, at 0 and 2048, written in turn (little-endian): 0 magic "SLUICCLM" · 8 u64 version · 16 u64

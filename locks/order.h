@@ -1,6 +1,7 @@
 /*
- * The order of everything lockable, top first (DESIGN 5). In builds with assertions each process keeps what it holds,
- * and waiting for something above or beside what is already held is a defect: lk_order_failed, which aborts.
+ * The order of everything lockable, top first (docs/internals/locking.md "Lock order"). In builds with assertions each
+ * process keeps what it holds, and waiting for something above or beside what is already held is a defect:
+ * lk_order_failed, which aborts.
  *
  * Who holds is an actor: one process, or one volume of it (two handles of one process are two actors: they conflict
  * like two processes, and only a bounded wait tells). The actor NULL is the process itself, below and above all of its

@@ -1,5 +1,5 @@
 /*
- * The region's gate table: who holds which gate and who is next, inside one pool (DESIGN 5).
+ * The region's gate table: who holds which gate and who is next, inside one pool (docs/internals/locking.md "Gates").
  *
  * Holders and waiters are listed in their workers' entries (shm_holder) and nowhere else: what a gate admits is counted
  * from these, so there is nothing that could disagree with them. Waiters have tickets; the lowest one's turn it is. One

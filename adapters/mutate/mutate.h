@@ -1,5 +1,5 @@
 /*
- * Mutations: a file of JSON Lines, one record a change, as one commit (INTERFACE "Mutations").
+ * Mutations: a file of JSON Lines, one record a change, as one commit (docs/guides/mutations.md).
  *
  * Records act one after the other, each on what the ones before it have left; what the commit does is their net effect
  * on each object, and all rules are checked on that. `assert` and the properties that are set tie the commit to what it

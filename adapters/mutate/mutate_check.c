@@ -1,5 +1,5 @@
 /*
- * The rules, on the net effect: null, checks of values, unique tuples (LESSONS K-06), ends and counts.
+ * The rules, on the net effect: null, checks of values, unique tuples, ends and counts.
  *
  * A tuple may be taken that another object of the file gives up, by deletion or by another value: so two may swap.
  */

@@ -91,7 +91,7 @@ sluice_status co_source_find(st_graph *graph, const char *from, const char *at, 
     return st_ref_read(graph, ret_source->name, &ret_source->incarnation, err);
 }
 
-/* The branch may rely on the place only once it cannot go any more (DESIGN 2, "Relying on it"). */
+/* A branch may start from a commit only once that commit is durable, so that a power loss cannot remove it. */
 sluice_status co_view_acknowledge(st_graph *graph, const st_view *view, pf_deadline deadline, sluice_error *err)
 {
     st_log *log = NULL;

@@ -1,5 +1,5 @@
 /*
- * Branch control: making and deleting branches (DESIGN 9, LESSONS 6, docs/internals/protocol.md "Branch control").
+ * Branch control: making and deleting branches (docs/internals/protocol.md "Branch control").
  * These are control operations, no commits: they emit no lineage, and the ref is their authority.
  *
  * Names are data, any two different ones are different branches. An incarnation is minted once and never comes back, so

@@ -1,6 +1,5 @@
 /*
- * Making a branch (coord/branch/branch.h). The steps, and what a death after each leaves (LESSONS 6;
- * tests/coord/test_branch*):
+ * Making a branch (coord/branch/branch.h). The steps, and what a death after each leaves (tests/coord/test_branch*):
  *
  *   receipt in control/ with the minted incarnation   nothing to be seen; a retry replaces it
  *   folder, log and CURRENT, synced                   nothing to be seen; the folder is litter

@@ -1,5 +1,5 @@
 /*
- * Deleting a branch (coord/branch/branch.h). The steps, and what a death after each leaves (LESSONS 6):
+ * Deleting a branch (coord/branch/branch.h). The steps, and what a death after each leaves:
  *
  *   the branch's dead intents are settled             nothing else
  *   the intents as they stand are synced              nothing else (a retirement whose owner died before its sync,

@@ -1,5 +1,5 @@
 /*
- * Checkpoints: names for commits, kept in control/ (DESIGN 9, OW-005). A checkpoint is a root of collection: its commit
+ * Checkpoints: names for commits, kept in control/ (OW-005). A checkpoint is a root of collection: its commit
  * can be read, branched from and reverted to until it is deleted, whatever becomes of the branch.
  *
  * Both operations are authority-first: one record of control/ is all of them. Killed before it is whole, nothing

@@ -1,5 +1,6 @@
 /*
- * Which generations collection keeps (DESIGN 9 "GC", LESSONS G-01): the decision, and what it says in control/.
+ * Which generations collection keeps (docs/internals/protocol.md "Garbage collection"): the decision, and what it says
+ * in control/.
  *
  * Kept of every branch's lineage: its head; of the generations before, what the caller's limits keep (no limit: all).
  * Kept wherever they stand: where a branch begins; where two living branches met last (every place that the history of

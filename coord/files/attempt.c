@@ -1,5 +1,5 @@
 /*
- * Attempts: attempts/<id>/ and its lock (DECISIONS "attempts/<id>/", OW-057, LESSONS G-05).
+ * Attempts: attempts/<id>/ and its lock (OW-057; invariant 4 in docs/internals/protocol.md).
  *
  * Everybody who stages under an attempt shares byte 0 of its lock file, so the attempt is over exactly when that byte
  * can be taken alone; nothing else (age, pid, heartbeat) proves it. It stands outside the lock order: it is shared by

@@ -1,6 +1,6 @@
 /*
- * Listing staged objects and marking the named ones (coord/files/objects.h). Reads only; a root that cannot be read stops it
- * (G-03).
+ * Listing staged objects and marking the named ones (coord/files/objects.h). Reads only; a root that cannot be read
+ * stops it, because the files that this root needs would otherwise look unused.
  */
 #include "coord/files/objects.h"
 #include "platform/array.h"

@@ -20,7 +20,7 @@ typedef struct co_object {
 typedef struct co_objects {
     co_object *items; /* sorted by path */
     size_t count, room;
-    uint64_t unknown;      /* entries that are not ours: kept and never touched (L-051) */
+    uint64_t unknown;      /* entries that are not ours: kept and never touched */
     pf_number_map schemas; /* that the marked generations have, by the first bytes of their identities */
 } co_objects;
 bool co_objects_name_schema(const co_objects *objects, const pf_sha256 *identity);

@@ -152,8 +152,8 @@ static sluice_status load_tail(st_graph *graph, st_log *log, st_view **ret_view,
     return st_view_load_ancestry(graph, log, co_settled_end(log), ret_view, err);
 }
 
-/* What a branch has merged and main has not: where it met with another one may lie there (LESSONS G-01). Branches that
- * main has merged are not needed for that any more. */
+/* Keeps the branches that this branch has merged and main has not, because a merge base may lie in one of them.
+ * Branches that main has merged are no longer needed for that. */
 static sluice_status add_merged(st_graph *graph, st_log *log, const st_fork *fork, co_roots *roots, sluice_error *err)
 {
     st_view *view = NULL;

@@ -1,5 +1,5 @@
 /*
- * Collecting what nothing needs (DESIGN 9 "GC", LESSONS G-03 to G-06, L-044).
+ * Collecting what nothing needs (docs/internals/protocol.md "Garbage collection").
  *
  * The order is the proof:
  *   1 the retention claim: one collection at a time, checked before every step; recovery, so that what can be finished
@@ -83,7 +83,7 @@ static sluice_status on_attempt(void *context, const char *name, pf_kind kind, s
     gc_job *gc = context;
     pf_id id;
     if (kind != PF_KIND_FOLDER || !pf_id_parse(name, &id))
-        return SLUICE_OK; /* not ours: kept (L-051) */
+        return SLUICE_OK; /* not ours: kept */
     if (gc->folder_count == gc->folder_room) {
         uint32_t room = gc->folder_room ? gc->folder_room * 2 : 64;
         pf_id *grown = realloc(gc->folders, room * sizeof *grown);

@@ -1,6 +1,6 @@
 /*
- * Intents: what a write says, durably, before its first effect that stands by itself (DESIGN 4, stages E to H; LESSONS
- * 2).
+ * Intents: what a write says, durably, before its first effect that stands by itself (stages E to H in
+ * docs/internals/protocol.md).
  *
  * GRAPH/intents is one preallocated, zero-filled file of 64 slots of 32 KiB. A slot (all numbers little-endian):
  *

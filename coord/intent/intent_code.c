@@ -1,5 +1,6 @@
 /*
- * The document of an intent: canonical JSON ("sluice-intent/1"). Decoding trusts nothing and re-encodes (F-07, I-1).
+ * The document of an intent: canonical JSON ("sluice-intent/1"). Decoding trusts nothing and re-encodes to compare the
+ * bytes.
  */
 #include "coord/intent/intent.h"
 #include "store/format/fields.h"

@@ -362,7 +362,7 @@ sluice_status co_join(st_graph *graph, const pf_sha256 *identity, const st_chang
         uint64_t low = i * width + (i ? 1 : 0), high = i + 1 == slices ? UINT64_MAX : (i + 1) * width;
         status = join_slice(&join, low, high, ret_meet, &join_error);
     }
-    if (status == SLUICE_CORRUPT && join.touched == theirs) { /* unreadable: they may have written anything (K-02) */
+    if (status == SLUICE_CORRUPT && join.touched == theirs) { /* unreadable: they may have written anything */
         *ret_meet = true;
         status = SLUICE_OK;
     } else if (status != SLUICE_OK && err) {

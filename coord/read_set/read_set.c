@@ -2,7 +2,7 @@
  * The arbitration of read sets: one rule per kind of read says which conflict spaces it meets (OW-029).
  *
  * A conflict is: something that I read meets something that they wrote. There is no filter that can err and no
- * direction: the order of arrival does not matter. What is missing or unreadable counts as "wrote everything" (K-02).
+ * direction: the order of arrival does not matter. What is missing or unreadable counts as "wrote everything".
  * Nothing here takes a lock or writes.
  */
 #include "coord/read_set/read_set.h"

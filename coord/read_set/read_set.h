@@ -1,6 +1,6 @@
 /*
- * Read sets and their arbitration (OW-016 to OW-029, LESSONS K-01, P-04): conflict = my reads meet their writes,
- * key-exact.
+ * Read sets and their arbitration (OW-016 to OW-029; docs/internals/protocol.md "Arbitration"): conflict = my reads
+ * meet their writes, key-exact.
  */
 #ifndef COORD_READ_SET_READ_SET_H
 #define COORD_READ_SET_READ_SET_H

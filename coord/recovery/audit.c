@@ -144,7 +144,7 @@ static sluice_status list_one(void *context, const char *name, pf_kind kind, slu
     if (kind != PF_KIND_FILE || length < 6 || length > 80 || strcmp(name + length - 5, ".json") != 0)
         return SLUICE_OK;
     (void)snprintf(path, sizeof path, FOLDER "/%s", name);
-    /* Advisory: a row that cannot be read denies nothing (L-050). */
+    /* The audit is only informative, so an unreadable row is skipped. */
     bool good = st_document_read(st_graph_volume(listing->graph), path, ROW_MAX, &bytes, NULL) == SLUICE_OK &&
                 decode(bytes.data, bytes.length, &row, NULL) == SLUICE_OK;
     pf_buffer_free(&bytes);

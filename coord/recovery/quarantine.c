@@ -62,7 +62,7 @@ static sluice_status on_entry(void *context, const char *name, pf_kind kind, slu
     co_quarantined item = {0};
     if (kind != PF_KIND_FILE || length >= sizeof item.name || length < sizeof suffix ||
         strcmp(name + length - (sizeof suffix - 1), suffix) != 0)
-        return SLUICE_OK; /* not one of ours: kept, and of no meaning (L-051) */
+        return SLUICE_OK; /* not a quarantined intent: the file is kept and ignored */
     (void)snprintf(item.name, sizeof item.name, "%s", name);
 
     char path[128];
@@ -73,7 +73,7 @@ static sluice_status on_entry(void *context, const char *name, pf_kind kind, slu
     (void)snprintf(path, sizeof path, FOLDER "/%s", name);
     sluice_status status = pf_open(st_graph_volume(walk->graph), path, PF_READ, &file, &open_error);
     if (status == SLUICE_NOT_FOUND)
-        return SLUICE_OK; /* removed between list and look: settled (L-031) */
+        return SLUICE_OK; /* removed since the listing, so it blocks nothing */
     if (status != SLUICE_OK) {
         if (err)
             *err = open_error;

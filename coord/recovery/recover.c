@@ -43,8 +43,7 @@ static bool overlaps(const co_overlap *overlap, const co_scope *scope)
     return co_scope_overlaps(scope, overlap->incarnation, overlap->tables, overlap->table_count);
 }
 
-/* Does a quarantined intent stand in the way? One without a readable scope concerns the graph as a whole only (L-036).
- */
+/* Does a quarantined intent block the caller? One without a readable scope blocks only work on the entire graph. */
 static bool blocks(const co_overlap *overlap, const co_quarantined *item)
 {
     if (!item->scope_known)
@@ -143,7 +142,7 @@ static sluice_status take_and_resolve_once(recovery_state *recovery, uint32_t nu
     return status;
 }
 
-/* On a full disk the reserve is let go of, so that recovery can always finish (L-035). */
+/* On a full disk, releases the reserved space and tries again, so that recovery can finish. */
 static sluice_status take_and_resolve(recovery_state *recovery, uint32_t number, co_recovered *line, bool *ret_mine,
                                       sluice_error *err)
 {

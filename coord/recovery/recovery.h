@@ -36,7 +36,7 @@ sluice_status co_recovery_scopes(st_graph *graph, co_scope_fn *each, void *conte
 typedef sluice_status co_base_fn(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err);
 sluice_status co_recovery_bases(st_graph *graph, co_base_fn *each, void *context, sluice_error *err);
 
-/* Resolves one intent whose slot is held (rows 1 to 5 of DESIGN 8; 6 for what this program does not understand). */
+/* The context in which intents are resolved. */
 typedef struct co_resolution {
     st_graph *graph;
     lk_lockfile *graph_locks;
@@ -56,6 +56,7 @@ const ad_effect *co_intent_made_ref(const co_intent *intent);
 /* Decides an intent that has one (coord/recovery/resolve_new.c). */
 sluice_status co_judge_new(const co_resolution *how, const co_intent *intent, co_verdict *ret_verdict,
                            sluice_error *err);
+/* Resolves one intent, whose slot the caller holds, by the table in coord/recovery/resolve.c. */
 sluice_status co_resolve(const co_resolution *how, co_slot *slot, const co_intent *intent, co_recovered *line,
                          sluice_error *err);
 

@@ -234,8 +234,8 @@ static sluice_status audit_and_retire(const co_resolution *how, co_slot *slot, c
     return PF_FAILPOINT(RECOVER_AFTER_RETIRE, err);
 }
 
-/* What the commit said would come after it, if what it meant is still as it was (L-042). Only what may end well the
- * next time leaves the intent. */
+/* Runs the commit's follow-up effects, each only if its target is unchanged. An error keeps the intent only if a later
+ * attempt may succeed. */
 static sluice_status follow_up(const co_resolution *how, const co_adapter *adapter, const co_intent *intent,
                                sluice_error *err)
 {

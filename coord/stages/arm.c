@@ -3,7 +3,7 @@
  *
  * With inert effects only, arming and confirming are one write. With effects that are visible by themselves, the intent
  * is durable as armed before the first of them and as confirmed after the last. Limits are checked before anything is
- * written (I-2). From the moment the frame's write is tried, the intent counts as armed: a failure must retire it
+ * written. From the moment the frame's write is tried, the intent counts as armed: a failure must retire it
  * before it is answered.
  */
 #include "coord/commit/plan.h"

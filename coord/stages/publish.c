@@ -1,5 +1,5 @@
 /*
- * Stage G: the publish (OW-077 to OW-083, LESSONS P-04).
+ * Stage G: the publish (OW-077 to OW-083; docs/internals/protocol.md "Stages").
  *
  * One critical section of the branch's publish lock: read the branch's end anew, settle it, look for each member's own
  * commit and operation, judge what came since its D and what goes before it in the group, check that everything named

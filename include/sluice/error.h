@@ -105,7 +105,7 @@ typedef struct sluice_error {
 
 /* The code's name without prefix ("KEY_CONFLICT"), "OK" for SLUICE_OK; static storage. */
 const char *sluice_status_name(sluice_status status);
-/* The exit status of the command line for this code (INTERFACE: 0 to 10). */
+/* The exit status of the command line for this code, from 0 to 10 (docs/reference/errors.md). */
 int sluice_status_exit(sluice_status status);
 bool sluice_status_retryable(sluice_status status);
 sluice_action sluice_status_action(sluice_status status);

@@ -1,5 +1,5 @@
 /*
- * Filesystem preflight (F-01 to F-05): decides, before anything is created or changed, whether a place can carry the
+ * Filesystem preflight: decides, before anything is created or changed, whether a place can carry the
  * durability contract. Fails closed with UNSUPPORTED_FILESYSTEM; there is no weaker tier and no override.
  *
  * Admitted: ext2, ext3, ext4, xfs, btrfs, f2fs; local, writable, barriers on, on fixed disks. Decided by statfs magic,
@@ -37,7 +37,7 @@ typedef struct pf_filesystem {
  * and follows links. */
 sluice_status pf_preflight_classify(const char *path, pf_access access, pf_filesystem *ret_filesystem,
                                     sluice_error *err);
-/* The live probe in a private sibling folder below `parent` (F-01: CREATE, WRITE, FILE_SYNC, LOCK against a forked
+/* The live probe in a private sibling folder below `parent` (CREATE, WRITE, FILE_SYNC, LOCK against a forked
  * child that is killed, EXCLUSIVE, REPLACE, DIR_SYNC, MAP, CLEANUP). Leaves nothing behind, and takes away what a
  * killed one left. Runs once per (boot, mount, device): its evidence is kept under `evidence_folder` (GRAPH/cache, or
  * XDG_RUNTIME_DIR for graphs being made; NULL: not kept), advisory: evidence that is missing, torn or cannot be written

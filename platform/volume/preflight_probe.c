@@ -1,5 +1,5 @@
 /*
- * The live probe: does this place do what its kind promises? (F-01, F-02)
+ * The live probe: does this place do what its kind promises?
  *
  * It works in a folder of its own, PARENT/.sluice-probe-<random>, and with four names in it that are known: `lock`,
  * `one`, `two`, `three`. `lock` is made first and removed last, and is held locked from its making to its removal, so

@@ -64,7 +64,7 @@ sluice_status pf_volume_make(const char *path, pf_volume **ret_volume, sluice_er
 /* Makes the root's own name durable, when somebody else made the folder: syncs the folder above it. */
 sluice_status pf_volume_sync_name(pf_volume *volume, sluice_error *err);
 void pf_volume_close(pf_volume *volume); /* NULL allowed; all files of it must be closed before */
-/* The root is still the folder that its path names (F-06): SLUICE_OK, else FENCED ("moved or replaced"). */
+/* The root is still the folder that its path names: SLUICE_OK, else FENCED ("moved or replaced"). */
 sluice_status pf_volume_check_identity(pf_volume *volume, sluice_error *err);
 /* Asked before every call that changes something; returning false refuses it with FENCED. NULL: always allowed. */
 void pf_volume_set_fence(pf_volume *volume, bool (*allowed)(void *context), void *context);

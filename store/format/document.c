@@ -1,6 +1,6 @@
 /*
  * Control documents as files (see store/format/document.h). A published file never has two links: it is renamed without
- * replace, so that a creation cut short leaves its temporary name or the target, never both (L-015).
+ * replace, so that a creation cut short leaves its temporary name or the target, never both.
  */
 #include "store/format/document.h"
 #include "platform/reason.h"

@@ -4,7 +4,7 @@
  * numbers as doubles.
  *
  * st_json_parse refuses: not UTF-8, U+0000 (also escaped), duplicate names, depth over 32, bytes behind the document.
- * Whoever decodes a control document re-encodes it and compares the bytes (F-07): st_json_check_canonical does that.
+ * Whoever decodes a control document re-encodes it and compares the bytes: st_json_check_canonical does that.
  */
 #ifndef STORE_FORMAT_JSON_H
 #define STORE_FORMAT_JSON_H

@@ -1,8 +1,8 @@
 /*
  * Writing fragments: Arrow IPC files whose every byte is bound by the digest of the footer.
  *
- * Each buffer is hashed once, while it is put (LESSONS N-03). A writer that failed stays failed, since half a batch may
- * have been put; its file is litter that nothing names.
+ * Each buffer is hashed once, while it is put, so the file need not be read back. A writer that failed stays failed,
+ * since half a batch may have been put; its file is litter that nothing names.
  */
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"

@@ -1,5 +1,5 @@
 /*
- * Keys: one definition of canonical bytes, and the hash and the equality that follow from it (LESSONS K-04).
+ * Keys: one definition of canonical bytes, and the hash and the equality that follow from it.
  *
  * Hashes are stored in runs and compared between processes and releases: neither st_mix() nor the canonical bytes may
  * change without a new format version of runs.

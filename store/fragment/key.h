@@ -1,5 +1,5 @@
 /*
- * Keys: canonical bytes, hashes, equality (LESSONS K-04).
+ * Keys: canonical bytes, hashes, equality (docs/internals/format.md "Keys and hashes").
  *
  * A key is one or more columns read at one row (a node's key properties, an edge's from/to and key properties, a unique
  * tuple). Canonical bytes: per member its length as u32 little-endian, then its bytes (integers and bool 8 bytes

@@ -1,5 +1,5 @@
 /*
- * A graph directory: init, open, its control log, its branch refs. Layout: DESIGN 2, docs/internals/format.md.
+ * A graph directory: init, open, its control log, its branch refs. Layout: docs/internals/format.md.
  *
  * control/ is a log (store/log) whose generations hold the whole, small control state: the next table id, property id,
  * branch incarnation and row-id block, voided epochs, checkpoints, gc boundary, receipts of control operations. It

@@ -1,6 +1,6 @@
 /*
  * Branch refs: refs/<SHA-256 of the name>.json says which incarnation a name stands for, and is the only authority that
- * a branch exists (LESSONS 6).
+ * a branch exists (docs/internals/protocol.md "Branch control").
  *
  * A ref is created exclusively (rename without replace) and never changed; a removed and re-created branch has another
  * incarnation. Whoever relies on a name for writing syncs refs/ first, because its maker may have died before it did;

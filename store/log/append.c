@@ -229,7 +229,7 @@ done:
 
 /* ---- appending ---- */
 
-/* Nothing is suspect, the chain ends where the caller thinks, and the root is still the one of its name (F-06). */
+/* Nothing is suspect, the chain ends where the caller thinks, and the root is still the one of its name. */
 static sluice_status check_end(st_log *log, sluice_error *err)
 {
     uint64_t number = st_segment_end_number(&log->active);
@@ -243,7 +243,7 @@ static sluice_status check_end(st_log *log, sluice_error *err)
     return pf_volume_check_identity(log->volume, err);
 }
 
-/* Everything before the end is acknowledged, and segment and CURRENT are still the ones in the directory (F-06). */
+/* Everything before the end is acknowledged, and segment and CURRENT are still the ones in the directory. */
 static sluice_status check_ready(st_log *log, sluice_error *err)
 {
     if (log->suspect)

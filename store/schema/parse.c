@@ -1,5 +1,5 @@
 /*
- * The user's schema file (schema.h, INTERFACE "Schema file"): from JSON text to an st_schema without ids.
+ * The user's schema file (schema.h, docs/guides/schema.md): from JSON text to an st_schema without ids.
  *
  * The file is read into a tree first (strict JSON, exact numbers), then walked: node types before edge types, since
  * edges name nodes. The first fault ends it; its text names file, line and path.

@@ -1,7 +1,7 @@
 /*
  * Schemas: the types of a graph with their properties, keys and constraints.
  *
- * Two forms. The *schema file* of a user (INTERFACE: names only). The *accepted schema*, which has ids: canonical JSON
+ * Two forms. The *schema file* of a user (names only). The *accepted schema*, which has ids: canonical JSON
  * at schema/<sha256>.json; its SHA-256 is the schema identity (a read-set member); the *shape* digest leaves ids out.
  * Ids of types (table ids, from 64 on) and of properties come from control/, or are derived from names when a statement
  * adds them (grow.h). They never come back.
@@ -162,7 +162,8 @@ sluice_status st_type_columns(const st_schema *schema, const st_type_def *type, 
                               uint32_t *ret_count, sluice_error *err);
 /* Frees what st_type_columns made. NULL allowed. */
 void st_type_columns_free(st_column_spec *specs, uint32_t count);
-/* Names: 1..255 bytes of UTF-8 as INTERFACE says. */
+/* A name has 1 to 255 bytes of UTF-8, without control characters, slashes, backslashes, '=' or ':'. It does not start
+ * with '_', and is not "." or "..". A property of an edge cannot be called "from" or "to". */
 bool st_name_is_valid(const char *name, size_t length, bool property_of_edge);
 
 #define ST_SCHEMA_PATH 96

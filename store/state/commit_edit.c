@@ -569,7 +569,7 @@ static sluice_status read_row_changes(const commit_edits *from, st_changes *ret_
     return status;
 }
 
-/* K-02: what cannot be read counts as the whole of every table, never as nothing. */
+/* What cannot be read counts as the whole of every table, never as nothing. */
 static sluice_status everything(st_changes *ret_changes, sluice_error *err)
 {
     ret_changes->items = calloc(1, sizeof(*ret_changes->items));

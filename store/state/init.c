@@ -2,7 +2,7 @@
  * Making a graph.
  *
  * The first thing made is FORMAT.new, durable before anything else; the last step renames it to FORMAT, and that is the
- * commit point: before it there is no graph, after it there is exactly the empty one (L-037, L-038). A folder with
+ * commit point: before it there is no graph, after it there is exactly the empty one. A folder with
  * FORMAT.new is a graph in the making: whoever runs init again takes the lock, clears what is made once, and makes it
  * afresh. A folder that holds anything and neither of the two names is somebody else's: refused, nothing is touched.
  */

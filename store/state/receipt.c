@@ -1,5 +1,5 @@
 /*
- * Receipts (R-01): the commits themselves. A look-up goes through the records of the active segment, newest first, then
+ * Receipts: the commits themselves. A look-up goes through the records of the active segment, newest first, then
  * the table that its opening record carries of the segments before: so it costs the same however long the history is.
  * Nearly every operation is a new one, and a filter that the handle keeps up with the log says so without reading.
  * Receipts that have left the table are sought in the receipt window (receipt_window.h).

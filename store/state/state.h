@@ -1,5 +1,5 @@
 /*
- * What a generation says: commits, table entries, edits, change sets (DESIGN 2, DECISIONS "Table entry").
+ * What a generation says: commits, table entries, edits, change sets (docs/internals/format.md "Branch state").
  *
  * Table state is a list of fragments, each with its set of deleted rows. It changes by edits, immutable objects that
  * name no parent: add, delete, substitute, replace; applied in publication order to the list that stands. The state at
@@ -82,7 +82,7 @@ sluice_status st_edit_decode(const void *bytes, size_t length, st_edit *ret_edit
  * `room`. */
 bool st_object_name_is_valid(const char *name, size_t room);
 
-/* ---- change sets (K-01): what a commit did, per table and conflict space ---- */
+/* ---- change sets: what a commit did, per table and conflict space ---- */
 
 typedef enum st_space {
     ST_SPACE_KEY_INSERTED,  /* node keys, edge identities */

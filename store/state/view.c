@@ -3,7 +3,7 @@
  * continues it), the state pages that this names, and the schema.
  *
  * The state between two commits of one generation is that of the generation before, with the edits of the first commits
- * applied (D-1). Pages are sought where they were written; where that segment is gone, in the opening record of the
+ * applied. Pages are sought where they were written; where that segment is gone, in the opening record of the
  * active one.
  */
 #include "platform/array.h"

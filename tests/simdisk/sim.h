@@ -1,6 +1,6 @@
 /*
  * The simulated disk: an in-memory file system for tests that keeps, for contents and for names apart, what is in the
- * cache and what has been synced, so that a crash can yield any state that the contract permits (O-02).
+ * cache and what has been synced, so that a crash can yield any state that the contract permits.
  *
  * One pf_sim_disk, any number of actors: each actor is a pf_volume and stands for one process. Locks are held per
  * handle and fall with the actor. Everything is a function of the seed and of the calls made: same seed, same calls,
@@ -84,7 +84,7 @@ void pf_sim_set_failed_sync(pf_sim_disk *disk, pf_sim_loss outcome);
 /* Just before the k-th mutating-or-syncing call from now on `act` runs once: what others do while this process stands
  * still (stop and resume). It may kill this very actor. k = 0 disarms. */
 void pf_sim_interrupt_at(pf_volume *volume, uint64_t k, void (*act)(void *context), void *context);
-/* Mutating-or-syncing calls that this actor has made (the W of O-04). */
+/* Mutating-or-syncing calls that this actor has made. A crash test can stop it at each of them. */
 uint64_t pf_sim_calls(const pf_volume *volume);
 bool pf_sim_is_dead(const pf_volume *volume);
 void pf_sim_kill(pf_volume *volume);

@@ -1,6 +1,6 @@
 /*
  * Checks of single values, as the schema declares them: minimum, maximum, enumeration, length, pattern; and what every
- * key has to keep: no NaN and no infinity (K-04).
+ * key has to keep: no NaN and no infinity.
  */
 #ifndef WORKER_INGEST_CHECK_H
 #define WORKER_INGEST_CHECK_H

@@ -1,6 +1,7 @@
 /*
- * Probes: the rules that look at more than one record (DESIGN 4 "plan half"), each over one range of key hashes, so
- * that the ranges of one rule can be checked by different workers and together say the same whatever their number.
+ * Probes: the rules that look at more than one record (the plan step in docs/internals/protocol.md), each over one
+ * range of key hashes, so that the ranges of one rule can be checked by different workers and together say the same
+ * whatever their number.
  *
  *   key       a node's key is new: neither in the base nor earlier in the input
  *   unique    so is a unique tuple (tuples with a null never collide)

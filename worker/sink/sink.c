@@ -89,7 +89,7 @@ sluice_status wk_run_is_exact(const st_schema *schema, const st_type_def *type, 
 
 /* ---- batches ---- */
 
-/* Tuples with a null never collide (K-06): they are not in the run. */
+/* Tuples with a null never collide: they are not in the run. */
 static sluice_status add_present(wk_sink *s, uint32_t run, const st_column *const *key, uint32_t count, uint64_t rows,
                                  sluice_error *err)
 {
