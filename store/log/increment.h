@@ -6,9 +6,9 @@
 
 #include "store/log/log.h"
 
-/* Moves a log that is open as of a cut to a later one. After an error it can only be closed. */
+/* Moves a log that was opened at a cut to a later cut. After an error, the log can only be closed. */
 sluice_status st_log_advance(st_log *log, const st_log_cut *until, sluice_error *err);
-/* st_log_copy that trusts what the copy has up to `have`. */
+/* Like st_log_copy, but trusts the copy's contents up to `have`. */
 sluice_status st_log_copy_new(st_log *log, pf_volume *to, const st_log_cut *have, st_copied *copied, sluice_error *err);
 
 #endif

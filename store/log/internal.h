@@ -29,8 +29,8 @@
 #define ST_SECTOR       512u
 #define ST_RECORD_MAX   (256u * 1024u * 1024u) /* bytes of one record; more is RESOURCE_LIMIT */
 #define ST_CURRENT_SIZE 8192u
-#define ST_MARK_SIZE    4096u /* of which the first sector is used */
-/* An opening record names at most so many earlier segments; older ones are found through the oldest that it names. */
+#define ST_MARK_SIZE    4096u /* the first sector is the watermark, and the second the verified prefix */
+/* The most earlier segments that an opening record lists. Older ones are found through the oldest in the list. */
 #define ST_EARLIER_MAX 64u
 
 /* ---- record.c ---- */
@@ -46,7 +46,7 @@ typedef struct st_head {
 
 typedef enum st_head_state { ST_HEAD_NONE, ST_HEAD_VALID, ST_HEAD_NEWER } st_head_state;
 
-/* What a record has to be in order to continue a chain. */
+/* The header fields that a record must have to continue a chain. */
 typedef struct st_expected {
     unsigned version; /* to write; a repaired segment may repeat a record of an older one */
     st_record_kind kind;
@@ -55,19 +55,21 @@ typedef struct st_expected {
     pf_sha256 parent;
 } st_expected;
 
-/* Encodes a record: head, manifest (JSON and LF), attachments, padding to ST_RECORD_ALIGN. Own digest into *ret_own. */
+/* Encodes a record: header, manifest (JSON and LF), attachments, and padding to ST_RECORD_ALIGN. *ret_own receives its
+ * digest. */
 sluice_status st_record_encode(const st_expected *place, const void *manifest, size_t manifest_length,
                                const void *attachments, size_t attachments_length, pf_buffer *ret_bytes,
                                pf_sha256 *ret_own, sluice_error *err);
-/* Gives an encoded record another salt: the same record in another segment. Its own digest stays. */
+/* Replaces the salt of an encoded record, so that it can go into another segment. Its digest does not change. */
 void st_record_resalt(uint8_t *bytes, const uint8_t salt[16]);
-/* Decodes ST_RECORD_HEAD bytes; ST_HEAD_NONE: they are no head of ours, or a damaged one. */
+/* Decodes ST_RECORD_HEAD bytes. Returns ST_HEAD_NONE if they are not a record header, or a damaged one. */
 st_head_state st_head_decode(const uint8_t *bytes, st_head *ret_head);
 uint64_t st_head_record_size(const st_head *head);
 bool st_head_fits(const st_head *head, const st_expected *expected);
-/* Own digest, padding and manifest ending are right. `bytes` (record size) is changed meanwhile and restored. */
+/* Checks the digest, the padding and the manifest's final LF. `bytes` holds the entire record, and is modified during
+ * the call and then restored. */
 bool st_record_body_is_whole(const st_head *head, uint8_t *bytes);
-/* A record over `bytes`, which it takes over (storage) when `owned`. */
+/* Fills in a record that points into `bytes`. With `owned`, the record takes ownership of them. */
 void st_record_view(const st_head *head, uint64_t segment, uint64_t offset, uint8_t *bytes, bool owned,
                     st_record *ret_record);
 bool st_bytes_are_zero(const uint8_t *bytes, size_t length);
@@ -95,7 +97,7 @@ typedef struct st_prefix { /* intact records from the start of a segment (prefix
 typedef struct st_segment {
     uint64_t number;  /* 0: none */
     unsigned version; /* of its opening record */
-    bool collected;   /* the file is its lineage; the entries are places of manifests there */
+    bool collected;   /* `file` is its lineage file, and the entries locate the manifests there */
     pf_file *file;
     uint64_t size;
     uint64_t incarnation;
@@ -110,21 +112,21 @@ typedef struct st_segment {
     uint64_t oldest;        /* the first generation of the log that could still be read when this segment was opened */
     st_earlier *earlier;    /* ascending */
     uint32_t earlier_count;
-    st_entry *entries; /* without gaps up to the end; of a segment opened from the mark on, not from the first */
+    st_entry *entries; /* consecutive up to the tail; with `from_mark`, the oldest may be missing */
     size_t entry_count, entry_capacity;
-    pf_sha256 before; /* then: the parent of the first entry */
-    bool from_mark;   /* it was opened so: what lies before the mark was not looked at */
-    uint64_t end;     /* offset behind the last whole record */
-    bool capped;      /* it is followed up to generation `cap` and no further, whatever stands there */
+    pf_sha256 before; /* with `from_mark`: the parent of the first entry */
+    bool from_mark;   /* opened at the watermark, without checking the records before it */
+    uint64_t end;     /* offset after the last intact record */
+    bool capped;      /* records after generation `cap` are ignored */
     uint64_t cap;
     st_prefix verified;  /* by this handle */
     st_prefix claimed;   /* while it is opened: the stored prefix, until `verified` equals it; else zeros */
     uint64_t digested;   /* bytes of the records that needed their SHA-256 to be indexed */
-    struct st_followed { /* small records that were followed last, whole, until they are asked for */
+    struct st_followed { /* the last small records that were read and verified, until a caller takes them */
         uint8_t *bytes;  /* NULL: none */
         uint64_t offset;
     } followed[ST_FOLLOWED];
-    uint32_t next_followed; /* whose place the next one takes */
+    uint32_t next_followed; /* selects the element of `followed` to replace next */
 } st_segment;
 
 /* First line of an opening record's manifest; the caller's own manifest follows. */
@@ -139,10 +141,11 @@ typedef struct st_opening_line {
 
 sluice_status st_opening_line_encode(uint64_t segment, const st_opening_line *line, pf_buffer *buffer,
                                      sluice_error *err);
-/* Decodes the line at the head of an opening record's manifest into segment->repeats, oldest, earlier; its length. */
+/* Decodes the first line of an opening record's manifest into the segment's `repeats`, `oldest` and `earlier`.
+ * *ret_line receives the line's length. */
 sluice_status st_opening_line_decode(const char *manifest, size_t length, st_segment *segment, size_t *ret_line,
                                      sluice_error *err);
-/* Leaves of a checked opening record's manifest the caller's part. */
+/* Skips the first line of a verified opening record's manifest, which leaves the caller's part. */
 void st_opening_line_skip(st_record *record);
 
 typedef struct st_segment_plan { /* a segment to be made */
@@ -152,25 +155,25 @@ typedef struct st_segment_plan { /* a segment to be made */
     pf_sha256 base_digest;
     st_opening_line line;
     const pf_buffer *manifest, *attachments; /* of the opening record, the caller's part */
-    const uint8_t *behind; /* one record to stand right behind the opening record, or NULL; its salt is replaced */
+    const uint8_t *behind; /* a record to write right after the opening record, or NULL; its salt is replaced */
     uint64_t behind_size;
-    uint64_t room; /* at least so many bytes behind the opening record */
+    uint64_t room; /* the minimum number of bytes after the opening record */
 } st_segment_plan;
 
 typedef enum st_source { ST_FROM_CACHE, ST_FROM_MEDIUM } st_source;
 
 sluice_status st_segment_corrupt(const st_segment *segment, const char *what, sluice_error *err);
-/* Room for records, aligned so that their attachments are aligned too. */
+/* Allocates a buffer for records, aligned so that their attachments are aligned too. */
 sluice_status st_segment_allocate(uint64_t size, uint8_t **ret_bytes, sluice_error *err);
 sluice_status st_segment_open_file(pf_volume *volume, const char *folder, pf_access access, st_segment *segment,
                                    sluice_error *err);
-/* Takes over what the opening record in `bytes` says, whose head and manifest are right. */
+/* Initializes the segment from the opening record in `bytes`, whose header and manifest the caller has verified. */
 sluice_status st_segment_take_manifest(st_segment *segment, const st_head *head, uint8_t *bytes, sluice_error *err);
 void st_segment_path(const char *folder, uint64_t number, char ret_path[128]);
-/* Makes the segment's file, whole and synced, its name too. An orphan of that number is removed first. */
+/* Creates the segment's file, and syncs it and its directory. An orphaned file with that number is removed first. */
 sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_segment_plan *plan,
                               st_segment *ret_segment, sluice_error *err);
-/* Opens a segment, reads all of it, checks the opening record against `opening` and follows it to its end. */
+/* Opens a segment, reads all of it, checks the opening record against `opening`, and finds the tail. */
 sluice_status st_segment_open(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                               const pf_sha256 *opening, pf_access access, st_source source, st_segment *ret_segment,
                               sluice_error *err);
@@ -178,8 +181,9 @@ sluice_status st_segment_open(pf_volume *volume, const char *folder, uint64_t nu
 sluice_status st_segment_open_after(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                     const pf_sha256 *opening, st_prefix stored, st_segment *ret_segment,
                                     sluice_error *err);
-/* For who has followed the one before to its end: reads the opening record (its manifest only, where `check`, the
- * mark's of it, is not 0), and then what follows it, one record after the other. */
+/* Opens the segment after the one that a handle has been following. It reads the opening record, and then one record at
+ * a time. If `check`, the watermark's checksum of the opening manifest, is nonzero and matches, it skips the opening
+ * record's attachments. */
 sluice_status st_segment_open_next(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                    const pf_sha256 *opening, pf_access access, uint64_t check, st_segment *ret_segment,
                                    sluice_error *err);
@@ -187,45 +191,45 @@ sluice_status st_segment_open_next(pf_volume *volume, const char *folder, uint64
 sluice_status st_segment_open_until(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                     const pf_sha256 *opening, uint64_t cap, pf_access access, st_segment *ret_segment,
                                     sluice_error *err);
-/* Whatever can be found in a segment that is damaged: the newest whole record is its end, what is lost before it has a
- * place in the index and cannot be read. *ret_seen: the newest generation of which there is a trace. */
+/* Indexes all records that can be found in a damaged segment. The newest intact record becomes the tail. Lost records
+ * before it have index entries, but cannot be read. *ret_seen is the newest generation of which there is a trace. */
 sluice_status st_segment_open_damaged(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                       st_segment *ret_segment, uint64_t *ret_seen, sluice_error *err);
-/* Opens an earlier segment for single reads: the opening record is read, of the others only the heads, up to generation
- * `last`. (Behind it may stand what a healed segment put aside.) */
+/* Opens an earlier segment for single reads. It reads the opening record, and only the headers of the other records, up
+ * to generation `last`. Any record after that was superseded by a repair. */
 sluice_status st_segment_index(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                                const pf_sha256 *opening, uint64_t last, st_segment *ret_segment, sluice_error *err);
-/* lineage.c: opens what stays of a collected segment; its entries are those of the chain. NOT_FOUND. */
+/* lineage.c: opens the lineage file of a removed segment, and indexes its generations. NOT_FOUND if there is none. */
 sluice_status st_lineage_open(pf_volume *volume, const char *folder, uint64_t number, uint64_t incarnation,
                               const pf_sha256 *opening, st_segment *ret_segment, sluice_error *err);
 sluice_status st_lineage_read_entry(const st_segment *segment, const st_entry *entry, st_record *ret_record,
                                     sluice_error *err);
-/* Follows to the end from where it stands. */
+/* Indexes the records that were appended after the known tail. */
 sluice_status st_segment_follow(st_segment *segment, sluice_error *err);
-/* Room for one more entry, so that the next note cannot fail. */
+/* Reserves one more index entry, so that the next st_segment_note cannot fail. */
 sluice_status st_segment_reserve(st_segment *segment, sluice_error *err);
 sluice_status st_segment_note(st_segment *segment, const st_head *head, sluice_error *err);
-/* The same for a record whose `bytes` are known to be intact. */
+/* Adds the record at the tail to the index, like st_segment_note, when its `bytes` are known to be intact. */
 sluice_status st_segment_note_intact(st_segment *segment, const st_head *head, const uint8_t *bytes, sluice_error *err);
 uint64_t st_segment_end_number(const st_segment *segment);
 const pf_sha256 *st_segment_end_digest(const st_segment *segment);
-/* The first generation that is in it (or would be). */
+/* The segment's first generation, even if that has not been written yet. */
 uint64_t st_segment_first(const st_segment *segment);
 const st_entry *st_segment_find(const st_segment *segment, uint64_t number); /* NULL when not in it */
-/* The record, when it was followed a moment ago and nobody has asked for it since. */
+/* Hands over the record if it is still in `followed`. */
 bool st_segment_take_followed(st_segment *segment, const st_entry *entry, st_record *ret_record);
 sluice_status st_segment_read_entry(const st_segment *segment, const st_entry *entry, st_record *ret_record,
                                     sluice_error *err);
-/* `bytes` are the segment's records of [from, from + length), each whole (CORRUPT). They are changed meanwhile and
- * restored. */
+/* Checks that `bytes` are the segment's intact records in [from, from + length), and fails with CORRUPT otherwise. They
+ * are modified during the call and then restored. */
 sluice_status st_segment_check_bytes(const st_segment *segment, uint64_t from, uint8_t *bytes, uint64_t length,
                                      sluice_error *err);
 /* Reads the opening record; its manifest is the caller's part. */
 sluice_status st_segment_read_opening(const st_segment *segment, st_record *ret_record, sluice_error *err);
 void st_segment_close(st_segment *segment); /* safe on a zeroed one */
-/* What a record in this segment behind its last one has to be. */
+/* The header fields that the segment's next record must have. */
 st_expected st_segment_next(const st_segment *segment);
-/* The room behind the opening record of segment `number`. */
+/* The default number of bytes after the opening record of segment `number`. */
 uint64_t st_segment_room(uint64_t incarnation, uint64_t number);
 
 /* ---- sector.c ---- */
@@ -238,7 +242,7 @@ typedef struct st_sector {
 } st_sector;
 void st_sector_encode(const char magic[8], const st_sector *sector, uint8_t bytes[ST_SECTOR]);
 st_sector_state st_sector_decode(const char magic[8], const uint8_t bytes[ST_SECTOR], st_sector *ret_sector);
-/* Makes a file of zeros but for a sector at `at`; synced, its folder is not. */
+/* Creates a zero-filled file with one sector at offset `at`. Syncs the file, but not its directory. */
 sluice_status st_sector_file_make(pf_volume *volume, const char *path, uint64_t size, uint64_t at,
                                   const uint8_t bytes[ST_SECTOR], sluice_error *err);
 
@@ -257,7 +261,7 @@ sluice_status st_current_write(pf_file *file, const st_current *current, sluice_
 
 /* ---- mark.c ---- */
 
-typedef struct st_mark_place { /* where it stands, for who only reads; zeros: it is not said */
+typedef struct st_mark_place { /* where readers start; all zeros if unknown */
     uint64_t offset;           /* of the generation's record */
     uint64_t opening_check;    /* XXH3-64 of the manifest of the segment's opening record */
     uint8_t own[16];           /* the first half of the record's digest */
@@ -265,15 +269,15 @@ typedef struct st_mark_place { /* where it stands, for who only reads; zeros: it
 
 typedef struct st_mark {
     uint64_t number;  /* highest acknowledged generation */
-    uint64_t segment; /* the segment in which that was said: CURRENT named it durably */
+    uint64_t segment; /* the active segment at that time, which CURRENT named durably */
     st_mark_place place;
     bool damaged; /* it fails its checksum, and the rest is zero. No crash does that to a sector */
 } st_mark;
 sluice_status st_mark_make(pf_volume *volume, const char *folder, const st_mark *mark, sluice_error *err);
-/* A mark that is missing or torn reads as zero. *file is opened when it is not yet. */
+/* A missing or torn watermark reads as zero. Opens *file if it is NULL. */
 sluice_status st_mark_read(pf_volume *volume, const char *folder, pf_access access, pf_file **file, st_mark *ret_mark,
                            sluice_error *err);
-/* Writes it without a sync; a missing file is made. */
+/* Overwrites the watermark without a sync. If *file is NULL, it creates the file durably and opens it. */
 sluice_status st_mark_write(pf_volume *volume, const char *folder, pf_file **file, const st_mark *mark,
                             sluice_error *err);
 
@@ -286,22 +290,22 @@ sluice_status st_prefix_read(const st_log *log, st_prefix *ret_prefix, sluice_er
 
 /* ---- from_mark.c ---- */
 
-/* Where the newest record stands. */
+/* The position of the newest record, for the watermark. */
 st_mark_place st_segment_place(const st_segment *segment);
-/* Does the mark name a record of this segment by another digest than the index has? */
+/* Do the watermark and the index have different digests for the same record of this segment? */
 bool st_segment_contradicts(const st_segment *segment, const st_mark *mark);
-/* Is the head of generation `number` in the file still as it was indexed? True if it is not indexed. */
+/* Does the file still have the header that was indexed for generation `number`? True if it is not indexed. */
 sluice_status st_segment_still_has(const st_segment *segment, uint64_t number, bool *ret_has, sluice_error *err);
-/* Takes over what the opening record's manifest says, by the mark's check of it, without reading its attachments.
- * *ret_good false: something does not fit. */
+/* Initializes the segment from its opening manifest without verifying the attachments. *ret_good is false if the record
+ * does not match `opening` and `check`, the watermark's checksum of the manifest. */
 sluice_status st_segment_read_manifest(st_segment *segment, const pf_sha256 *opening, uint64_t check, bool *ret_good,
                                        sluice_error *err);
-/* Opens the mark's segment for reading, from the mark on; *ret_opened false: something does not fit, and it is to be
- * opened whole. */
+/* Opens the watermark's segment for reading, starting at the watermark. If *ret_opened is false, a check has failed and
+ * the caller must open the entire segment. */
 sluice_status st_segment_open_from(pf_volume *volume, const char *folder, const st_mark *mark, uint64_t incarnation,
                                    const pf_sha256 *opening, st_segment *ret_segment, bool *ret_opened,
                                    sluice_error *err);
-/* Is the generation in it, and not indexed yet? */
+/* Is the generation in this segment, but before the first index entry? */
 bool st_segment_lacks(const st_segment *segment, uint64_t number);
 /* Indexes backwards until generation `number`. */
 sluice_status st_segment_index_back(st_segment *segment, uint64_t number, sluice_error *err);
@@ -324,7 +328,7 @@ struct st_log {
     bool suspect;       /* found by this handle; the file may not have been made */
     bool overwritten;   /* its files no longer hold what this handle has read; every refresh fails */
     bool salvage;       /* records that the chain does not reach are searched for */
-    bool cut;           /* opened as of `until`: neither CURRENT nor the mark is read */
+    bool cut;           /* opened as of `until`: neither CURRENT nor the watermark is read */
     st_log_cut until;
     uint64_t made;    /* the last segment that this handle switched to; 0: none */
     pf_buffer record; /* that is being appended */
@@ -333,13 +337,13 @@ struct st_log {
     size_t old_count;
 };
 
-typedef struct st_stop { /* an earlier segment, on the way through all of them */
+typedef struct st_stop { /* an element of the list of all earlier segments */
     st_earlier at;
-    uint64_t last; /* the last generation that counts as its */
+    uint64_t last; /* the last generation that belongs to it */
 } st_stop;
-/* All earlier segments, oldest first: the lists of the opening records, followed back. Malloc'd. */
+/* Lists all earlier segments, oldest first, by following the opening records back. The caller frees the list. */
 sluice_status st_log_stops(st_log *log, st_stop **ret_stops, size_t *ret_count, sluice_error *err);
-/* The last generation of the i-th segment that `from` names; what stands behind it there was put aside. */
+/* The last generation of the i-th segment that `from` lists. Any record after it there was superseded by a repair. */
 uint64_t st_segment_last_of(const st_segment *from, uint32_t i);
 /* The index of an earlier segment up to generation `last`, or its lineage; one without either is CORRUPT. */
 sluice_status st_log_open_stop(const st_log *log, const st_earlier *earlier, uint64_t last, st_segment *ret_segment,
@@ -350,16 +354,18 @@ sluice_status st_log_open_earlier(const st_log *log, const st_segment *from, uin
 /* damaged.c: searches the segment files before the active one for a generation. The caller closes the segment, which
  * stays zeroed if none has it. */
 sluice_status st_log_search_damaged(const st_log *log, uint64_t number, st_segment *ret_segment, sluice_error *err);
-/* Reads the active segment whole, as who writes does, when it was opened from the mark on. */
+/* If the active segment was opened at the watermark, reads and checks all of it, as a writer does. */
 sluice_status st_log_read_whole(st_log *log, sluice_error *err);
-/* `segment` becomes the active one; the one before stays at hand as an earlier one. */
+/* Takes ownership of `segment` and makes it the active one. The previous one stays open if its index reaches the new
+ * one. */
 void st_log_adopt(st_log *log, st_segment *segment);
 bool st_log_is_settled(const st_log *log);
-/* After an I/O error: the log is suspect for every process. `record` (may be NULL): the newest one, perhaps seen. */
+/* Marks the log as suspect for every process after an I/O error. `record` is the newest record if readers may have seen
+ * it, and otherwise NULL. */
 void st_log_mark_suspect(st_log *log, const pf_buffer *record);
-/* Writes and, when it must, syncs the mark for the active segment and its end. */
+/* Sets the watermark to the tail of the active segment, and syncs it if `sync` is set. */
 sluice_status st_log_advance_mark(st_log *log, bool sync, sluice_error *err);
-/* Makes the segment of the plan, durably names it in CURRENT with `sequence`, makes it the active one. */
+/* Creates the planned segment, names it durably in CURRENT with `sequence`, and makes it the active one. */
 sluice_status st_log_switch_to(st_log *log, const st_segment_plan *plan, uint64_t sequence, sluice_error *err);
 /* The list of earlier segments for the next one: those of the active one and the active one itself. */
 sluice_status st_log_next_earlier(const st_log *log, st_earlier **ret_earlier, uint32_t *ret_count, sluice_error *err);

@@ -52,7 +52,7 @@ typedef struct st_log_position {
     uint64_t number;       /* generation; 0 before the first */
     pf_sha256 digest;      /* of its record; zero before the first; a new branch's: the fork commit's generation */
     uint64_t segment;      /* active segment */
-    uint64_t acknowledged; /* the mark as last read */
+    uint64_t acknowledged; /* the watermark as last read */
 } st_log_position;
 
 typedef struct st_record {
@@ -65,30 +65,30 @@ typedef struct st_record {
     const uint8_t *attachments;
     size_t attachments_length;
     uint8_t *storage; /* owned */
-    bool collected;   /* its segment is gone: the manifest is what its lineage kept, without attachments */
+    bool collected;   /* read from a lineage file: the manifest is reduced, and there are no attachments */
 } st_record;
 void st_record_free(st_record *record); /* safe on a zeroed one */
 
-/* Encodes the opening record of the next segment: all state pages and the receipt table as of the end of the log at the
- * moment of the call (which, when healing, may be another one than the handle knew before). */
+/* Encodes the opening record of the next segment: all state pages and the receipt table, as of the log's tail at the
+ * time of the call. During a repair, that tail may differ from the one that the handle knew before. */
 typedef struct st_opening_source {
     void *context;
     sluice_status (*encode)(void *context, pf_buffer *manifest, pf_buffer *attachments, sluice_error *err);
 } st_opening_source;
 
-/* Makes a log in the existing, empty folder: first segment with its opening record (which continues `number` and
- * `digest`), acknowledged (= number), locks, suspect absent, CURRENT; everything synced, the folder too. */
+/* Creates a durable log in an existing, empty directory. Its opening record continues the generation with `number` and
+ * `digest`, and its watermark starts at `number`. */
 sluice_status st_log_make(pf_volume *volume, const char *folder, unsigned version, uint64_t incarnation,
                           uint64_t number, const pf_sha256 *digest, const pf_buffer *opening_manifest,
                           const pf_buffer *opening_attachments, sluice_error *err);
-/* Reads CURRENT, checks the opening record, follows the chain to its end. Reads one segment at most. */
+/* Reads CURRENT, checks the opening record, and follows the chain to its tail. Reads only the active segment. */
 sluice_status st_log_open(pf_volume *volume, const char *folder, uint64_t incarnation, pf_access access,
                           st_log **ret_log, sluice_error *err);
 void st_log_close(st_log *log); /* NULL allowed */
-/* Follows the chain (and segment switches) from the last end known. */
+/* Follows the chain from the last known tail, across segment switches. */
 sluice_status st_log_refresh(st_log *log, sluice_error *err);
-/* Refreshes when something was acknowledged behind the end known; else it is one small read, and a record that is whole
- * but not acknowledged is left for the next refresh. */
+/* Refreshes only if the watermark is beyond the known tail or in another segment. Otherwise it costs one small read,
+ * and an intact but unacknowledged record is left for the next refresh. */
 sluice_status st_log_catch_up(st_log *log, sluice_error *err);
 /* The newest acknowledged generation, without following the log. NOT_FOUND if the watermark is missing or torn. */
 sluice_status st_log_read_watermark(st_log *log, uint64_t *ret_number, sluice_error *err);
@@ -96,86 +96,87 @@ st_log_position st_log_end(const st_log *log);
 uint64_t st_log_incarnation(const st_log *log);
 /* The format version of the active segment, as last refreshed. It never decreases. */
 unsigned st_log_version(const st_log *log);
-/* The record of generation `number` (in any segment that still exists); NOT_FOUND when it was never there or is
- * collected. */
+/* Reads generation `number` from any segment. NOT_FOUND if it never existed, or if gc has removed its segment. */
 sluice_status st_log_read(st_log *log, uint64_t number, st_record *ret_record, sluice_error *err);
-/* The same as it was read and found whole when the log was last refreshed; false: it was not, is large, or was asked
- * for since. */
+/* Hands over a record that a recent refresh has read and verified, without I/O. Returns false if the record is not
+ * cached, for example because it is large or has already been taken. */
 bool st_log_take_followed(st_log *log, uint64_t number, st_record *ret_record);
-/* The same, and when its segment is gone what its lineage kept of it (`collected`): for whom commits are enough. */
+/* Like st_log_read, but falls back to the lineage file if the segment is gone, and then sets `collected`. It suits
+ * callers that need only the commits' metadata. */
 sluice_status st_log_read_lineage(st_log *log, uint64_t number, st_record *ret_record, sluice_error *err);
 /* The active segment's opening record. */
 sluice_status st_log_read_opening(st_log *log, st_record *ret_record, sluice_error *err);
 /* The same without its attachments, which are up to a megabyte of receipts. */
 sluice_status st_log_read_opening_manifest(st_log *log, st_record *ret_record, sluice_error *err);
-/* The opening record of the segment that holds generation `number`; or, `behind`, of the one that continues it.
- * NOT_FOUND. */
+/* Reads the opening record of the segment that holds generation `number`. With `behind`, it reads that of the segment
+ * which starts after this generation. NOT_FOUND if there is no such segment. */
 sluice_status st_log_read_opening_of(st_log *log, uint64_t number, bool behind, st_record *ret_record,
                                      sluice_error *err);
 /* Walks back through opening records, from the active one. `each` sets *number to a generation that the next record
  * must still follow, or to 0 to stop. The walk also stops if there is no such record, or at a collected segment. */
 typedef sluice_status st_opening_fn(void *context, const st_record *opening, uint64_t *number, sluice_error *err);
 sluice_status st_log_walk_openings(st_log *log, st_opening_fn *each, void *context, sluice_error *err);
-/* The digest of a generation of the active segment, as last refreshed, or of the one before where that is open; NULL:
- * it is none of these. */
+/* The digest of a generation in the active segment as last refreshed, or in the previous segment if that is open. NULL
+ * for any other generation. */
 const pf_sha256 *st_log_recent_digest(st_log *log, uint64_t number);
 /* The first generation number that can still be read. */
 uint64_t st_log_first(const st_log *log);
 
-/* ---- a log as it stood (copy.c) ---- */
+/* ---- cuts, salvage and copies ---- */
 
-typedef struct st_log_cut { /* where it ended */
+typedef struct st_log_cut { /* the tail of a log at one moment */
     uint64_t incarnation;
     uint64_t segment; /* the active one, with the digest of its opening record */
     pf_sha256 opening;
     uint64_t number; /* the last generation, with the digest of its record */
     pf_sha256 digest;
 } st_log_cut;
-/* Where it ends, as this handle knows it; at the mark, when there is one and the end is above it. */
+/* The tail as this handle knows it. If the watermark is lower and in the same segment, the cut is at the watermark. */
 st_log_cut st_log_cut_of(const st_log *log);
-/* The log as it stood, for reading: neither CURRENT nor the mark is asked, and what stands behind is not there. CORRUPT
- * when it is not the log that it was. */
+/* Opens a log for reading as of a cut. It ignores CURRENT, the watermark and all later records. CORRUPT if the log does
+ * not match the cut's digests. */
 sluice_status st_log_open_at(pf_volume *volume, const char *folder, const st_log_cut *until, st_log **ret_log,
                              sluice_error *err);
 /* Opens a log for salvage: every intact record can be read, whatever damage surrounds it. If the active segment fails
- * its checks, CURRENT and the mark are ignored and the newest intact record is the tail.
- * *ret_seen: the newest generation of which such a segment has a trace, else 0. */
+ * its checks, CURRENT and the watermark are ignored and the newest intact record is the tail. *ret_seen is then the
+ * newest generation of which there is a trace, and otherwise 0. */
 sluice_status st_log_open_damaged(pf_volume *volume, const char *folder, uint64_t incarnation, st_log **ret_log,
                                   uint64_t *ret_seen, sluice_error *err);
-/* The newest generation that there may have been: its end, what the mark says, or one more when something stands behind
- * the end of which no mark says that it is nothing. */
+/* The newest generation that may have been acknowledged. This is the watermark, if it covers the tail. Otherwise it is
+ * the tail, plus one if anything but zeros follows the tail. */
 uint64_t st_log_trace(const st_log *log);
 /* The digest of generation `number` in its chain; *ret_known false when it is not retained. */
 sluice_status st_log_digest_at(st_log *log, uint64_t number, bool *ret_known, pf_sha256 *ret_digest, sluice_error *err);
 
 typedef struct st_copied {
     uint64_t files, bytes;               /* written */
-    uint64_t reused_files, reused_bytes; /* there already */
+    uint64_t reused_files, reused_bytes; /* already in the copy */
 } st_copied;
-/* Copies a log as of its cut into `folder` of another volume, synced, CURRENT and mark last. `have`: where the copy
- * that is there ends, which continues as this log does (st_log_digest_at) and under no eye that minds a log half
- * copied; NULL: nothing is there, the folder is made. */
+/* Durably copies a log, as of its cut, into `folder` on another volume. CURRENT and the watermark are written last.
+ * `have` is the tail of the existing copy, or NULL to create the directory. The caller checks that the existing copy is
+ * a prefix of this log (st_log_digest_at), and hides the unfinished copy from readers. */
 sluice_status st_log_copy(st_log *log, pf_volume *to, const char *folder, const st_log_cut *have, st_copied *copied,
                           sluice_error *err);
-/* Puts a log back to a cut of its own: what stands behind becomes zeros, CURRENT and mark are made anew; synced. May be
- * begun again any number of times. */
+/* Durably rolls a log back to one of its own cuts: zeroes the rest of that segment, and rewrites CURRENT and the
+ * watermark. It may be interrupted and repeated any number of times. */
 sluice_status st_log_put_back(pf_volume *volume, const char *folder, const st_log_cut *cut, sluice_error *err);
 
-/* Memory for appending a record of so many bytes, taken before the lock. */
+/* Allocates the memory for appending a record of this size, so that this need not happen under the publish lock. */
 sluice_status st_log_reserve(st_log *log, size_t bytes, sluice_error *err);
 
 /* ---- below: only under this log's publish lock ---- */
 
-/* Makes the end acknowledged when it is above the mark. */
+/* Refreshes the log. If the tail is above the watermark, makes it durable and advances the watermark. */
 sluice_status st_log_settle(st_log *log, sluice_error *err);
 typedef enum st_append_outcome {
-    ST_APPEND_ACKNOWLEDGED, /* flushed, mark written */
-    ST_APPEND_NOT,          /* surely not in the chain */
-    ST_APPEND_VISIBLE,      /* whole in the chain, but its flush failed: the log is now suspect */
+    ST_APPEND_ACKNOWLEDGED, /* flushed, and so durable */
+    ST_APPEND_NOT,          /* certainly not in the chain */
+    ST_APPEND_VISIBLE,      /* intact in the chain, but its flush failed: the log is now suspect */
     ST_APPEND_UNKNOWN       /* the log could not be read again */
 } st_append_outcome;
-/* Appends generation end+1: one write and one flush, preceded by a segment switch when it does not fit. The log must be
- * settled and refreshed. After any failure the outcome is found by reading again; *ret_outcome is always set. */
+/* Appends the next generation with one write and one flush. If the record does not fit, it switches segments first. The
+ * log must be settled and refreshed. After a failed write or flush, it reads the record back to determine the outcome.
+ * *ret_outcome is always set. */
 sluice_status st_log_append(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
                             const st_opening_source *opening, st_append_outcome *ret_outcome, pf_sha256 *ret_digest,
                             sluice_error *err);
@@ -185,8 +186,8 @@ typedef struct st_overlap {
     void (*work)(void *context);
     void *context;
 } st_overlap;
-/* The same for who, under this very hold of the lock, has checked the root's identity, found the log not suspect and
- * settled it: these are not looked at a second time. `overlap` may be NULL. */
+/* Like st_log_append, without repeating the caller's checks. Since taking the lock, the caller must have checked the
+ * root's identity, found the log not suspect, and settled it. `overlap` may be NULL. */
 sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, const pf_buffer *attachments,
                                     const st_opening_source *opening, const st_overlap *overlap,
                                     st_append_outcome *ret_outcome, pf_sha256 *ret_digest, sluice_error *err);
@@ -195,27 +196,25 @@ sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, cons
 sluice_status st_log_upgrade(st_log *log, unsigned version, const st_opening_source *opening, sluice_error *err);
 /* Switches to a new segment, so that no later record shares a file with an earlier one. The same conditions hold. */
 sluice_status st_log_rotate(st_log *log, const st_opening_source *opening, sluice_error *err);
-/* Syncs the mark when this handle wrote it since: on closing (st_log_close does it) and after a segment
- * switch. */
+/* Syncs the watermark if this handle has written it since its last sync. st_log_close and a segment switch call it. */
 sluice_status st_log_sync_mark(st_log *log, sluice_error *err);
-/* SLUICE_OK, or SUSPECT when a mark file is there or was set by this process. */
+/* Returns SUSPECT if the file `suspect` exists, or if this handle had an I/O error and could not create that file. */
 sluice_status st_log_check_suspect(st_log *log, sluice_error *err);
-/* Verifies the medium past the cache, opens a new segment that carries the newest record again, removes the mark last.
- */
+/* Repairs a suspect log by the steps in suspect.c. Any other log is only refreshed. */
 sluice_status st_log_heal(st_log *log, const st_opening_source *opening, sluice_error *err);
 
-/* ---- segments that go (collection, under its claim) ---- */
+/* ---- removing segments (gc, under its claim) ---- */
 
 typedef struct st_log_segment {
     uint64_t number;
-    uint64_t first, last; /* the generations that count as its; first > last: none */
+    uint64_t first, last; /* the generations that belong to it; none if first > last */
     bool active;
-    bool collected; /* its lineage stands; the segment's own file may, too, when collection was cut short */
+    bool collected; /* its lineage file exists; after an interrupted gc, the segment may exist too */
 } st_log_segment;
 /* Every segment, oldest first; malloc'd. */
 sluice_status st_log_segments(st_log *log, st_log_segment **ret_segments, size_t *ret_count, sluice_error *err);
-/* Makes F/lineage/<number>, whole and synced: what stays of a segment that is not the active one. `compact` gives of a
- * record's manifest what is to be kept. Done already is done. */
+/* Durably creates F/lineage/<number> for a segment other than the active one. `compact` returns the part of a record's
+ * manifest to keep. It succeeds if that file has already been written. */
 typedef sluice_status st_log_compact_fn(void *context, const st_record *record, pf_buffer *ret_manifest,
                                         sluice_error *err);
 sluice_status st_log_keep_lineage(st_log *log, uint64_t number, st_log_compact_fn *compact, void *context,
@@ -223,8 +222,8 @@ sluice_status st_log_keep_lineage(st_log *log, uint64_t number, st_log_compact_f
 /* "F/log/<number>.seg" */
 void st_log_segment_path(const st_log *log, uint64_t number, char ret_path[128]);
 
-/* Reads and checks every record of every segment (verify); calls `each` per record, not for those whose segment is
- * gone: of these the chain of digests is followed. */
+/* Reads and checks every record of every segment, and calls `each` for it. For a segment that gc has removed, it only
+ * follows the chain of digests, and does not call `each`. */
 typedef sluice_status st_log_record_fn(void *context, const st_record *record, sluice_error *err);
 sluice_status st_log_verify(st_log *log, st_log_record_fn *each, void *context, sluice_error *err);
 

@@ -6,7 +6,7 @@
 
 #include "store/log/log.h"
 
-/* Refreshes the log if gc has removed the segment that it takes for the active one. */
+/* Refreshes the log if gc has removed the segment that this handle last saw as active. */
 sluice_status st_log_unpark(st_log *log, sluice_error *err);
 
 #endif
