@@ -29,26 +29,26 @@ typedef struct co_append {
     const co_append_part *parts; /* in order; each was arbitrated against the ones before it, too */
     uint32_t count;
     uint32_t guests;    /* parts that their owners count in their own metrics */
-    const pf_id *epoch; /* must not be void; NULL: recovery, which publishes for somebody else */
-    bool settled;       /* what st_log_append_settled asks of its caller was done */
-    uint64_t row_block; /* a spare one, or 0 */
+    const pf_id *epoch; /* must still be valid; NULL in recovery, which publishes for a dead writer */
+    bool settled;       /* the preconditions of st_log_append_settled hold */
+    uint64_t row_block; /* a spare block of row ids, or 0 */
     pf_deadline deadline;
     /* With `settled`, for a writer that is likely to write again: its base. Once the record is written, the base is
      * closed and set to NULL, and its readers are prepared for the next write while the disk works. May be NULL. */
     st_snapshot **base;
-    /* filled: */
+    /* Results: */
     st_append_outcome outcome; /* ST_APPEND_NOT until the append was tried */
     uint64_t generation;       /* the number that the append was for */
-    bool tried;                /* the append was */
-    bool needs_block;          /* SLUICE_OK, and nothing done: take a row block outside and come again */
-    bool object_missing;       /* with CORRUPT: an object that a part names does not exist any more ... */
-    uint32_t missing;          /* ... which part */
+    bool tried;                /* the append was attempted */
+    bool needs_block;          /* with SLUICE_OK: not appended; unlock, take a row block and retry */
+    bool object_missing;       /* with CORRUPT: a file that a part references no longer exists */
+    uint32_t missing;          /* the index of that part */
 } co_append;
 
-/* Under the publish lock, with the log refreshed, settled, and arbitrated. */
+/* The caller holds the publish lock, has refreshed and settled the log, and has arbitrated every part. */
 sluice_status co_append_deltas(co_append *append, sluice_error *err);
 
-/* Under the publish lock: refreshes, heals a suspect log, and settles an end above the mark. */
+/* Refreshes the log, repairs it if it is suspect, and makes its tail durable. The caller holds the publish lock. */
 sluice_status co_make_reliable(st_graph *graph, st_log *log, sluice_error *err);
 /* After co_make_reliable: raises the log to the graph's format version. Every append does it first, so an interrupted
  * upgrade never leaves new layouts in a log that an older program would write. */

@@ -14,32 +14,32 @@
 #include "coord/commit/append.h"
 #include "coord/read_set/read_set.h"
 
-#define CO_HORIZON 1024u /* generations that G judges under the publish lock; D has no bound */
+#define CO_HORIZON 1024u /* the most generations that stage G checks under the publish lock; D has no limit */
 
 typedef struct co_claim { /* one prepared write, as arbitration sees it */
     st_graph *graph;
     st_log *log;
-    const co_read_set *reads; /* NULL: only identities are looked for */
+    const co_read_set *reads; /* NULL: search only for the commit id and the operation id */
     pf_id commit, operation;
     pf_sha256 delta, request;
-    bool request_matters; /* the operation id came from outside: the same id with other content is a misuse */
-    bool any_schema;      /* a change of schema is no finding by itself */
-    uint64_t verdict;     /* conflicts are judged up to this generation */
-    uint64_t seen;        /* identities are judged up to this one; not above verdict only by accident */
+    bool request_matters; /* the caller chose the operation id, so its use for another request is an error */
+    bool any_schema;      /* a schema change alone is not a conflict */
+    uint64_t verdict;     /* there is no conflict up to this generation */
+    uint64_t seen;        /* the ids were searched up to this generation, which can be above `verdict` */
 } co_claim;
 
 typedef enum co_finding {
-    CO_HOLDS,     /* nothing meets it; verdict = end */
-    CO_MET,       /* a read met somebody's write */
-    CO_MOVED,     /* schema or head are others now */
-    CO_PUBLISHED, /* my commit is there, with my delta */
-    CO_FOREIGN,   /* my commit id is there with another delta: damage */
-    CO_REPEATED,  /* my operation is there as another commit of the same request */
-    CO_MISUSED,   /* my operation id is there with other content */
-    CO_FAR        /* more than the horizon came since the verdict */
+    CO_HOLDS,     /* no conflict; `verdict` has advanced to the tail */
+    CO_MET,       /* another commit changed data that the write has read */
+    CO_MOVED,     /* the schema or a required head changed, or gc removed a generation to be checked */
+    CO_PUBLISHED, /* the log has this commit, with the same delta */
+    CO_FOREIGN,   /* the log has this commit id with another delta, which is corruption */
+    CO_REPEATED,  /* the log has this operation as another commit of the same request */
+    CO_MISUSED,   /* the log has this operation id with another request */
+    CO_FAR        /* more than `horizon` generations remain to be checked */
 } co_finding;
 
-typedef struct co_found { /* the commit that decided, and what met */
+typedef struct co_found { /* the commit that caused the finding, and the read that it conflicts with */
     uint64_t generation;
     uint32_t index;
     pf_id commit, epoch;
@@ -50,12 +50,13 @@ typedef struct co_found { /* the commit that decided, and what met */
     bool presumed; /* that commit does not say which rows of the table it changed */
 } co_found;
 
-/* Judges (verdict, end of the log as last refreshed]; `horizon` 0: no bound. */
+/* Checks the claim against the unchecked generations, up to the tail as last refreshed. A `horizon` of 0 is no
+ * limit. */
 sluice_status co_arbitrate(co_claim *claim, uint64_t horizon, co_finding *ret_finding, co_found *ret_found,
                            sluice_error *err);
-/* Does it hold behind these too, which go before it in one generation? Besides CO_HOLDS, CO_MET and CO_MOVED:
- * CO_REPEATED when one of them is of its operation; which one of the two it is will be found when that one is decided.
- */
+/* Checks the claim against the writes that precede it in the same generation. The finding is CO_HOLDS, CO_MET,
+ * CO_MOVED, or CO_REPEATED if one of them has the same commit id or operation id. Whether that is a retry or a misuse
+ * is determined once the earlier write has its outcome. */
 sluice_status co_arbitrate_behind(const co_claim *claim, const co_append_part *earlier, uint32_t count,
                                   co_finding *ret_finding, co_found *ret_found, sluice_error *err);
 

@@ -18,19 +18,20 @@
 #include "coord/read_set/read_set.h"
 
 sluice_status co_plan_encode(const co_read_set *reads, const st_delta *delta, pf_buffer *buffer, sluice_error *err);
-/* Such a plan goes to a side file, since a retired frame would keep the rows after a purge. */
+/* Does the plan have attached fragments? It then goes to a side file, since a retired frame would keep the rows after a
+ * purge. */
 bool co_plan_has_rows(const pf_buffer *plan);
 /* CORRUPT when the bytes are not exactly a plan. */
 sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_reads, st_delta *ret_delta,
                              sluice_error *err);
-/* Writes the side file of an intent, and syncs it and the attempt's folder. */
+/* Writes the side file of an intent, and syncs it and the attempt's directory. */
 sluice_status co_plan_write(pf_volume *volume, const co_intent *intent, const pf_buffer *plan, sluice_error *err);
-/* The plan of an intent, from its frame or its side file, with length, digest, commit and delta checked against the
- * frame. CORRUPT when it is not there or not the one. */
+/* Reads an intent's plan from its frame or its side file, and checks the length, digest, commit and delta against the
+ * frame. CORRUPT if the plan is missing or does not match. */
 sluice_status co_plan_read(pf_volume *volume, const co_intent *intent, co_read_set *ret_reads, st_delta *ret_delta,
                            sluice_error *err);
 
-/* A plan's bytes from a side file, as long as `length` and with this digest; CORRUPT when they are not. */
+/* Reads `length` bytes of a plan from a side file. CORRUPT if they are missing or do not have this digest. */
 sluice_status co_plan_fetch(pf_volume *volume, const char *path, uint64_t length, const pf_sha256 *digest,
                             pf_buffer *buffer, sluice_error *err);
 

@@ -10,11 +10,11 @@
 #define CO_BRANCH_CREATE "branch-create" /* kinds of receipts in control/ */
 #define CO_BRANCH_DELETE "branch-delete"
 
-/* What control/ durably knows of an operation on a name. *ret_found false: nothing. IDEMPOTENCY_CONFLICT: the id was used for
- * another request, or is older than the receipts kept. */
+/* Looks up the durable receipt of an operation on `name`. `given` means that the caller chose the operation id. Such an
+ * id fails with IDEMPOTENCY_CONFLICT if it was used for another request, or is older than the retained receipts. */
 sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool given, const pf_sha256 *request,
                                  const char *name, bool *ret_found, st_control_receipt *ret_receipt, sluice_error *err);
-/* Has it happened? Its effect is known to have, or stands now. */
+/* Has the operation taken effect? True if the receipt is marked as done, or if the ref shows the effect now. */
 sluice_status co_receipt_stands(st_graph *graph, const st_control_receipt *receipt, const char *name, bool *ret_stands,
                                 sluice_error *err);
 sluice_status co_receipt_put(st_graph *graph, const st_control_receipt *receipt, pf_deadline deadline,

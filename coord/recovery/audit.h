@@ -18,7 +18,7 @@
 typedef enum co_outcome {
     CO_OUTCOME_COMMITTED,  /* found published, or rolled forward */
     CO_OUTCOME_DISCARDED,  /* never published, and never will be */
-    CO_OUTCOME_QUARANTINED /* not understood: kept aside */
+    CO_OUTCOME_QUARANTINED /* not understood, and moved to the quarantine */
 } co_outcome;
 const char *co_outcome_name(co_outcome outcome); /* static storage */
 
@@ -26,16 +26,16 @@ typedef struct co_audit_row {
     pf_id operation, commit;
     co_outcome outcome;
     char kind[16];
-    char classification[24]; /* how the intent stood when it was first resolved: co_recovered.classification */
+    char classification[24]; /* co_recovered.classification, from the first time that it was resolved */
     int64_t time_us;
 } co_audit_row;
 
-/* Makes the row unless one stands; durable on return. */
+/* Creates the row unless it exists. Either way, the row is durable on return. */
 sluice_status co_audit_write(st_graph *graph, lk_lockfile *graph_locks, const co_audit_row *row, pf_deadline deadline,
                              sluice_error *err);
 sluice_status co_audit_exists(st_graph *graph, const pf_id *operation, co_outcome outcome, bool *ret_exists,
                               sluice_error *err);
-/* All rows, by operation id (so by time); what is not a whole row is passed over. */
+/* Lists all rows by operation id, which is the order of time only for UUIDv7 ids. Unreadable rows are skipped. */
 typedef sluice_status co_audit_fn(void *context, const co_audit_row *row, sluice_error *err);
 sluice_status co_audit_list(st_graph *graph, co_audit_fn *each, void *context, sluice_error *err);
 

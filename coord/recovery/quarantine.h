@@ -6,8 +6,8 @@
  * quarantine/slot-<n>-<hash>.intent if even the scope header, which names the branch and the tables, is damaged.
  *
  * Until an operator removes the file, writes that overlap its scope fail with RECOVERY_REQUIRED, and the error names
- * the file. An intent without a readable scope blocks only operations on the graph as a whole: gc, recovery of all
- * branches, and creating or deleting a branch. Reads are never blocked.
+ * the file. An intent without a readable scope blocks only gc, recovery of all branches, and operations that need the
+ * branch names to be settled, such as creating or deleting a branch (co_branch_settle). Reads are never blocked.
  */
 #ifndef COORD_RECOVERY_QUARANTINE_H
 #define COORD_RECOVERY_QUARANTINE_H
@@ -21,10 +21,11 @@ typedef struct co_quarantined {
     co_scope scope;
 } co_quarantined;
 
-/* Copies the held slot aside, durably, then frees it. Safe to do again after a death in between. */
+/* Durably copies the slot, which the caller holds, into the quarantine, and then frees it. It can be repeated after a
+ * crash. */
 sluice_status co_quarantine_put(st_graph *graph, lk_lockfile *graph_locks, co_slot *slot, bool scope_known,
                                 const co_scope *scope, pf_deadline deadline, sluice_error *err);
-/* All of them, by name. */
+/* Lists the quarantined intents in the order of their file names. */
 typedef sluice_status co_quarantine_fn(void *context, const co_quarantined *item, sluice_error *err);
 sluice_status co_quarantine_list(st_graph *graph, co_quarantine_fn *each, void *context, sluice_error *err);
 

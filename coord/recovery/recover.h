@@ -25,8 +25,9 @@ typedef struct co_recovered { /* one line of `sluice recover` */
 } co_recovered;
 typedef sluice_status co_recovered_fn(void *context, const co_recovered *line, sluice_error *err);
 
-/* Resolves every intent of a dead owner that overlaps (incarnation 0: all; tables NULL: all of the branch). PROBE
- * changes nothing. RECOVERY_REQUIRED when an overlapping one cannot be resolved. `each` may be NULL. */
+/* Resolves every intent of a dead owner that overlaps the given branch and tables. Incarnation 0 means all branches,
+ * and NULL `tables` means all tables. Fails with RECOVERY_REQUIRED if an overlapping intent cannot be resolved.
+ * CO_RECOVER_PROBE only reports, and changes nothing. `each` may be NULL. */
 sluice_status co_recover(st_graph *graph, co_recover_mode mode, uint64_t incarnation, const uint64_t *tables,
                          uint32_t table_count, co_recovered_fn *each, void *context, sluice_error *err);
 
