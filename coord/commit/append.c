@@ -1,7 +1,8 @@
 /*
  * Publishes deltas as one generation (coord/commit/append.h). The steps are:
  *   1. Check that the writer's epoch is still valid, upgrade the log's format if necessary, and check its features.
- *   2. Check that every file that the deltas reference exists. On an object store the write's target does this instead.
+ *   2. Check that every file that the deltas reference exists. An object store cannot check that at the instant of
+ *      the commit, and relies on the write's lease and pins instead (coord/targets/object_store.c).
  *   3. Build the record on the branch's head, and check that no delta has changed since it was prepared.
  *   4. Append and flush the record.
  *

@@ -2,8 +2,8 @@
  * Publishes writes: turns their deltas (the changes that they prepared) into one generation of a branch's log. The
  * caller has arbitrated them under the publish lock (OW-001, OW-011 and OW-077 in docs/internals/obligations.md).
  *
- * Every write is published here. The only callers are stage G, recovery's roll-forward, and a write that creates its
- * branch (invariant 1 in docs/internals/protocol.md).
+ * Every write is published here. The only callers are stage G (publish), recovery's roll-forward, and a write that
+ * creates its branch (invariant 1 in docs/internals/protocol.md).
  *
  * The other functions prepare a log for use. They repair a suspect log, make a tail above the watermark durable, and
  * switch to a new segment.

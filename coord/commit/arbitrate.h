@@ -2,11 +2,13 @@
  * Arbitration decides whether a prepared write is still valid after the commits that were published since its base
  * (docs/internals/protocol.md "Arbitration"; OW-027 and OW-053 in docs/internals/obligations.md).
  *
- * Stage D, stage G and recovery all use the same test. For each new commit, it first checks whether that commit has the
- * write's own commit id or operation id. Otherwise it compares the write's read set with the commit's change set.
+ * Stage D (revalidate), stage G (publish) and recovery all use the same test. For each new commit, it first checks
+ * whether that commit has the write's own commit id or operation id. Otherwise it compares the write's read set with
+ * the commit's change set.
  *
- * The claim remembers the last generation that was found free of conflicts, so each generation is checked only once.
- * Stage D does most of the work without the publish lock, and stage G checks only the generations that arrived since.
+ * The write's co_claim remembers the last generation that was found free of conflicts, so each generation is checked
+ * only once. Stage D does most of the work without the publish lock, and stage G checks only the generations that
+ * arrived since.
  */
 #ifndef COORD_COMMIT_ARBITRATE_H
 #define COORD_COMMIT_ARBITRATE_H

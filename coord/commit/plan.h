@@ -18,8 +18,8 @@
 #include "coord/read_set/read_set.h"
 
 sluice_status co_plan_encode(const co_read_set *reads, const st_delta *delta, pf_buffer *buffer, sluice_error *err);
-/* Does the plan have attached fragments? It then goes to a side file, since a retired frame would keep the rows after a
- * purge. */
+/* Does the plan have attached fragments? It then goes to a side file, because retiring an intent does not erase its
+ * frame, so the rows would stay in the slot until it is overwritten or scrubbed (co_slot_scrub). */
 bool co_plan_has_rows(const pf_buffer *plan);
 /* CORRUPT when the bytes are not exactly a plan. */
 sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_reads, st_delta *ret_delta,

@@ -7,7 +7,8 @@
  *
  * Crash rule: a row is written under a temporary name, synced, and renamed without replacing an existing file. So it is
  * either complete or absent, and a repeated recovery keeps the first row. Recovery writes the row while it holds the
- * intent's slot lock and before it retires the intent, so a crash cannot leave a recovered intent without a row.
+ * intent's slot lock and before it retires the intent, so a crash cannot leave a recovered intent without a row. An
+ * intent whose scope header is unreadable gets no row, because its operation id is unknown.
  */
 #ifndef COORD_RECOVERY_AUDIT_H
 #define COORD_RECOVERY_AUDIT_H

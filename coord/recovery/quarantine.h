@@ -6,8 +6,8 @@
  * quarantine/slot-<n>-<hash>.intent if even the scope header, which names the branch and the tables, is damaged.
  *
  * Until an operator removes the file, writes that overlap its scope fail with RECOVERY_REQUIRED, and the error names
- * the file. An intent without a readable scope blocks only gc, recovery of all branches, and operations that need the
- * branch names to be settled, such as creating or deleting a branch (co_branch_settle). Reads are never blocked.
+ * the file. An intent without a readable scope blocks only operations that recover all branches first. These include
+ * gc, purge, `sluice recover`, and creating or deleting a branch (co_branch_settle). Reads are never blocked.
  */
 #ifndef COORD_RECOVERY_QUARANTINE_H
 #define COORD_RECOVERY_QUARANTINE_H

@@ -3,7 +3,8 @@
  * (coord/recovery/recover.h). The steps are:
  *   1. List the slots that may be in use. If the listing fails, recovery fails.
  *   2. Take over each overlapping slot in turn, and read it again under its lock. Skip it if its owner is alive, or if
- *      it has become free since the listing.
+ *      it has become free since the listing. A slot whose scope is unreadable counts as overlapping, so that any
+ *      recovery frees it.
  *   3. Resolve the intent by the table in resolve.c. An intent that cannot be understood goes to the quarantine.
  *   4. In a full recovery, also make the tails of the branches, refs/ and control/ durable.
  *   5. Fail with RECOVERY_REQUIRED if a quarantined intent blocks the caller.

@@ -20,8 +20,9 @@ typedef struct co_overlap { /* the branch and tables that the caller is about to
 /* Like co_recover, with one deadline for all of its waits. */
 sluice_status co_recover_until(st_graph *graph, co_recover_mode mode, const co_overlap *overlap, co_recovered_fn *each,
                                void *context, pf_deadline deadline, sluice_error *err);
-/* Resolves every dead intent of the graph. Fails with RECOVERY_REQUIRED only if a quarantined intent may affect this
- * branch's name or records: it belongs to `incarnation` (0 for none), has visible effects, or has no readable scope. */
+/* Resolves the dead intents of all branches. Fails with RECOVERY_REQUIRED only if a quarantined intent may affect this
+ * branch's name or records: it belongs to `incarnation` (0 for none), has visible effects, or has no readable scope. If
+ * resolving an intent fails with CORRUPT, that error is ignored, and the intent and those in later slots remain. */
 sluice_status co_branch_settle(st_graph *graph, uint64_t incarnation, pf_deadline deadline, sluice_error *err);
 /* Sets *ret_due if an intent of a dead owner overlaps. Otherwise fails with RECOVERY_REQUIRED if a quarantined one
  * does. It changes nothing, and is called under the gates (OW-045). */

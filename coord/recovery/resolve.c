@@ -12,8 +12,8 @@
  *   4    confirmed; read set holds and all files exist    publish the exact delta   committed
  *   5    confirmed; a conflict, or a file or effect gone  undo effects              discarded
  *
- * The plan is read only when row 4 needs it, so a damaged plan does not affect the rows before that one. An intent that
- * creates its branch has a table of its own (resolve_new.c).
+ * A damaged plan is the exception to this order. The plan is read only to test row 4, so its damage leads to row 6 only
+ * if the write might otherwise be published. An intent that creates its branch has a table of its own (resolve_new.c).
  *
  * After the decision, recovery undoes the effects of a discarded write, or runs the follow-up effects of a committed
  * one. It then writes the audit row, and retires the intent last.
@@ -22,7 +22,7 @@
  * lock. Row 1 is tested first, so that a finished commit is never mistaken for a conflict.
  *
  * Crash rule: if recovery dies before it retires the intent, the next recovery decides again. It reaches row 1 if the
- * commit has been published by then.
+ * commit has been published by then, and otherwise the same row, unless the graph has changed in between.
  */
 #include "coord/commit/append.h"
 #include "coord/commit/arbitrate.h"

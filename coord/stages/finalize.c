@@ -22,7 +22,7 @@ static sluice_status retire(co_run *run, sluice_error *err)
     return PF_FAILPOINT(FINALIZE_AFTER_RETIRE, err);
 }
 
-/* What the commit said would come after it. Its failure changes nothing of the commit: it is told. */
+/* Runs the commit's follow-up effects. A failure is reported, but the commit remains valid. */
 void co_run_follow_up(co_run *run)
 {
     for (uint32_t i = 0; run->armed && i < run->intent.effect_count; i++) {

@@ -229,7 +229,8 @@ done:
 
 /* ---- appending ---- */
 
-/* Nothing is suspect, the chain ends where the caller thinks, and the root is still the one of its name. */
+/* Checks that the log is not suspect, that its tail has not advanced since the last refresh, and that the graph's
+ * directory has not been moved or replaced. */
 static sluice_status check_end(st_log *log, sluice_error *err)
 {
     uint64_t number = st_segment_end_number(&log->active);
@@ -243,7 +244,7 @@ static sluice_status check_end(st_log *log, sluice_error *err)
     return pf_volume_check_identity(log->volume, err);
 }
 
-/* Everything before the end is acknowledged, and segment and CURRENT are still the ones in the directory. */
+/* Checks that the tail is acknowledged, and that the open segment and CURRENT have not been removed or replaced. */
 static sluice_status check_ready(st_log *log, sluice_error *err)
 {
     if (log->suspect)

@@ -1,8 +1,9 @@
 /*
  * Opens a damaged log so that salvage can read its intact records. Nothing but salvage may use it.
  *
- * This is the only code that chooses a tail instead of reporting corruption. If the active segment fails its checks, it
- * takes the newest segment that has an intact record, and the newest intact record in that segment.
+ * This is the only code that chooses a tail instead of reporting corruption. If the log fails the checks of a normal
+ * open, or any record of its active segment is damaged, it takes the newest segment that has an intact record, and the
+ * newest intact record in that segment.
  */
 #include "store/log/internal.h"
 

@@ -62,7 +62,7 @@ sluice_status st_record_encode(const st_expected *place, const void *manifest, s
                                pf_sha256 *ret_own, sluice_error *err);
 /* Replaces the salt of an encoded record, so that it can go into another segment. Its digest does not change. */
 void st_record_resalt(uint8_t *bytes, const uint8_t salt[16]);
-/* Decodes ST_RECORD_HEAD bytes. Returns ST_HEAD_NONE if they are not a record header, or a damaged one. */
+/* Decodes ST_RECORD_HEAD bytes. Returns ST_HEAD_NONE unless they are an intact record header. */
 st_head_state st_head_decode(const uint8_t *bytes, st_head *ret_head);
 uint64_t st_head_record_size(const st_head *head);
 bool st_head_fits(const st_head *head, const st_expected *expected);
@@ -365,7 +365,8 @@ bool st_log_is_settled(const st_log *log);
 void st_log_mark_suspect(st_log *log, const pf_buffer *record);
 /* Sets the watermark to the tail of the active segment, and syncs it if `sync` is set. */
 sluice_status st_log_advance_mark(st_log *log, bool sync, sluice_error *err);
-/* Creates the planned segment, names it durably in CURRENT with `sequence`, and makes it the active one. */
+/* Creates the planned segment, names it durably in CURRENT with `sequence`, and makes it the active one. It then
+ * advances and syncs the watermark. */
 sluice_status st_log_switch_to(st_log *log, const st_segment_plan *plan, uint64_t sequence, sluice_error *err);
 /* The list of earlier segments for the next one: those of the active one and the active one itself. */
 sluice_status st_log_next_earlier(const st_log *log, st_earlier **ret_earlier, uint32_t *ret_count, sluice_error *err);

@@ -1,6 +1,11 @@
 /*
  * A log is the append-only sequence of records that decides what is committed. Each branch has one, and so has the
- * graph's control state. A generation is one numbered record, which holds a commit or a group of commits.
+ * graph's control state. A generation is one numbered record, which holds a commit, a group of commits, or a new
+ * control state. A generation is acknowledged once it has been flushed and may be reported as committed.
+ *
+ * A record consists of a header, a JSON manifest and optional binary attachments. The log is split into files called
+ * segments, and only the newest, the active segment, is appended to. A segment's opening record holds the state that
+ * the segment starts from. A segment's salt is a random value that appears in the header of each of its records.
  *
  * These files are in the log's directory F, which is "branches/<incarnation>" or "control". Their byte layouts are in
  * docs/internals/format.md "Log".
@@ -96,7 +101,7 @@ st_log_position st_log_end(const st_log *log);
 uint64_t st_log_incarnation(const st_log *log);
 /* The format version of the active segment, as last refreshed. It never decreases. */
 unsigned st_log_version(const st_log *log);
-/* Reads generation `number` from any segment. NOT_FOUND if it never existed, or if gc has removed its segment. */
+/* Reads generation `number` from any segment. NOT_FOUND if this log never held it, or if gc has removed its segment. */
 sluice_status st_log_read(st_log *log, uint64_t number, st_record *ret_record, sluice_error *err);
 /* Hands over a record that a recent refresh has read and verified, without I/O. Returns false if the record is not
  * cached, for example because it is large or has already been taken. */
@@ -137,13 +142,14 @@ st_log_cut st_log_cut_of(const st_log *log);
  * not match the cut's digests. */
 sluice_status st_log_open_at(pf_volume *volume, const char *folder, const st_log_cut *until, st_log **ret_log,
                              sluice_error *err);
-/* Opens a log for salvage: every intact record can be read, whatever damage surrounds it. If the active segment fails
- * its checks, CURRENT and the watermark are ignored and the newest intact record is the tail. *ret_seen is then the
- * newest generation of which there is a trace, and otherwise 0. */
+/* Opens a log for salvage: every intact record can be read, whatever damage surrounds it. If the log fails the checks
+ * of a normal open, or any record of its active segment is damaged, CURRENT and the watermark are ignored and the
+ * newest intact record is the tail. *ret_seen is then the newest generation of which there is a trace, and otherwise
+ * 0. */
 sluice_status st_log_open_damaged(pf_volume *volume, const char *folder, uint64_t incarnation, st_log **ret_log,
                                   uint64_t *ret_seen, sluice_error *err);
 /* The newest generation that may have been acknowledged. This is the watermark, if it covers the tail. Otherwise it is
- * the tail, plus one if anything but zeros follows the tail. */
+ * the tail, plus one unless the block after the tail reads as zeros. */
 uint64_t st_log_trace(const st_log *log);
 /* The digest of generation `number` in its chain; *ret_known false when it is not retained. */
 sluice_status st_log_digest_at(st_log *log, uint64_t number, bool *ret_known, pf_sha256 *ret_digest, sluice_error *err);
@@ -157,8 +163,8 @@ typedef struct st_copied {
  * a prefix of this log (st_log_digest_at), and hides the unfinished copy from readers. */
 sluice_status st_log_copy(st_log *log, pf_volume *to, const char *folder, const st_log_cut *have, st_copied *copied,
                           sluice_error *err);
-/* Durably rolls a log back to one of its own cuts: zeroes the rest of that segment, and rewrites CURRENT and the
- * watermark. It may be interrupted and repeated any number of times. */
+/* Durably rolls a log back to one of its own cuts: zeroes the rest of that segment, removes the lineage files from that
+ * segment on, and rewrites CURRENT and the watermark. It may be interrupted and repeated any number of times. */
 sluice_status st_log_put_back(pf_volume *volume, const char *folder, const st_log_cut *cut, sluice_error *err);
 
 /* Allocates the memory for appending a record of this size, so that this need not happen under the publish lock. */
@@ -200,7 +206,7 @@ sluice_status st_log_rotate(st_log *log, const st_opening_source *opening, sluic
 sluice_status st_log_sync_mark(st_log *log, sluice_error *err);
 /* Returns SUSPECT if the file `suspect` exists, or if this handle had an I/O error and could not create that file. */
 sluice_status st_log_check_suspect(st_log *log, sluice_error *err);
-/* Repairs a suspect log by the steps in suspect.c. Any other log is only refreshed. */
+/* Repairs a suspect log by the steps in suspect.c. A log that is not suspect is only refreshed. */
 sluice_status st_log_heal(st_log *log, const st_opening_source *opening, sluice_error *err);
 
 /* ---- removing segments (gc, under its claim) ---- */
@@ -214,7 +220,7 @@ typedef struct st_log_segment {
 /* Every segment, oldest first; malloc'd. */
 sluice_status st_log_segments(st_log *log, st_log_segment **ret_segments, size_t *ret_count, sluice_error *err);
 /* Durably creates F/lineage/<number> for a segment other than the active one. `compact` returns the part of a record's
- * manifest to keep. It succeeds if that file has already been written. */
+ * manifest to keep. The call also succeeds if an earlier one has already written the file. */
 typedef sluice_status st_log_compact_fn(void *context, const st_record *record, pf_buffer *ret_manifest,
                                         sluice_error *err);
 sluice_status st_log_keep_lineage(st_log *log, uint64_t number, st_log_compact_fn *compact, void *context,

@@ -3,9 +3,14 @@
  * generation records, and then zeros. Each record starts at a multiple of ST_RECORD_ALIGN.
  *
  * The chain stops at the first position that holds no intact next record. The bytes there are ignored as a torn write,
- * with two exceptions. A header of a newer format is UNSUPPORTED_FORMAT. And if a valid header of this segment with a
- * number above the tail's appears further on, the segment is CORRUPT: no writer appends after an unsynced record, so a
- * crash cannot leave such a gap.
+ * with these exceptions:
+ *   - A header of a newer format is UNSUPPORTED_FORMAT.
+ *   - If a valid header of this segment with a number above the tail's appears further on, the segment is CORRUPT. No
+ *     writer appends after an unsynced record, so a crash cannot leave such a gap. st_segment_follow skips this search
+ *     if the block after the tail is all zeros.
+ *   - A segment that a repair created is CORRUPT if the record that it repeats is damaged (suspect.c).
+ *
+ * log.c then checks the tail against the watermark.
  *
  * A writer may append during a long read, which then sees a mixture of old and new bytes. Damage is therefore reported
  * only if the position has been read again and the tail has not advanced.

@@ -1,7 +1,6 @@
 /*
  * Change sets (change.h, docs/internals/format.md "Change set"): what a commit did, per table and conflict space.
- * Small
- * sets list hashes, large ones name runs. Whoever cannot read one must take it for the whole table; that is
+ * Small sets list hashes, large ones name runs. Whoever cannot read one must take it for the whole table; that is
  * decided where it is read (generation.c), not here.
  */
 #include "store/state/change.h"

@@ -17,7 +17,8 @@
  *   give up, retire                           coord/stages/finalize.c
  *   delete                                    coord/branch/branch_delete.c
  *   collect                                   coord/gc/gc.c
- *   fenced                                    platform/volume/volume.h pf_volume_set_fence, coord/commit/append.c check_epoch
+ *   fenced                                    platform/volume/volume.h pf_volume_set_fence,
+ *                                             coord/base/epoch.c co_epoch_check
  *
  * There are no gates here: they order, and prove nothing (tests/coord/test_no_gates.sh). A slot is used by one attempt,
  * and its number is the attempt's commit id. The look at the fence and the call behind it are one step.

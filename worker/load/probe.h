@@ -1,5 +1,5 @@
 /*
- * Probes: the rules that look at more than one record (the plan step in docs/internals/protocol.md), each over one
+ * Probes: the rules that look at more than one record (part of stage B in docs/internals/protocol.md), each over one
  * range of key hashes, so that the ranges of one rule can be checked by different workers and together say the same
  * whatever their number.
  *
