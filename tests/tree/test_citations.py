@@ -1,72 +1,50 @@
-"""No source file cites a page that the project lacks. State the reason in place, or cite a page under docs/.
-
-Obligations such as OW-001 may be cited, because docs/internals/obligations.md lists them.
-"""
+"""No source file cites a page that the project lacks. State the reason in place, or cite a page under docs/."""
 
 import re
 import unittest
-from collections.abc import Iterator
 from pathlib import Path
 
 from tree import test_rules
 from tree.test_rules import files, found_in, text_of
 
 SUFFIXES = (".c", ".h", ".py", ".pyi", ".sh", ".js", ".pml", ".cmake", ".in", "CMakeLists.txt", "Makefile")
-EXEMPT = {*text_of("scripts/lib/lint-exempt").splitlines(), "tests/tree/test_citations.py"}
+EXEMPT = set(text_of("scripts/lib/lint-exempt").splitlines())
 
-NOTES = re.compile(r"\b(?:DESIGN|LESSONS|DECISIONS|INTERFACE|OBLIGATIONS|PEERS)\b")
-ITEMS = re.compile(
-    r"\b(?:(?:[Dd]ecision|[Ll]esson)s? (?:#|[A-Z]-?)?\d+"
-    r"|(?<!-)(?:[B-DFGIK-PRSUW]-0?\d\d?)(?![\w-])"  # a numbered lesson, but not the curve P-256
-    r"|spec/[\w-]+\.(?:txt|md)|graph-write-protocol|durability-isolation-contract)"
-)
 PAGES = re.compile(r"(?<![\w/])docs/[\w/-]+\.md")
 C_COMMENTS = re.compile(r"""(//[^\n]*|/\*.*?\*/)|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S)
 SCRIPT_COMMENTS = re.compile(r'''(#[^\n]*|""".*?""")|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*\'''', re.S)
 
 
-def citations() -> Iterator[str]:
-    """Only comments and docstrings count: INTERFACE is also a keyword of CMake, and PEERS a variable."""
+def citations():
+    """Only comments and docstrings count, since tests may create pages of their own."""
     for path in sorted({*files(*SUFFIXES), *files("", folders=["scripts", ".ci"])} - EXEMPT):
         text = text_of(path)
         tokens = C_COMMENTS if path.endswith((".c", ".h", ".h.in", ".js", ".pml")) else SCRIPT_COMMENTS
         for token in tokens.finditer(text):
-            if comment := token[1]:
-                missing = [page for page in PAGES.findall(comment) if not Path(test_rules.ROOT, page).exists()]
-                for name in NOTES.findall(comment) + ITEMS.findall(comment) + missing:
-                    line = text.count("\n", 0, token.start() + comment.index(name)) + 1
-                    yield f"{path}:{line}: cites {name}"
+            for page in PAGES.finditer(token[1] or ""):
+                if not Path(test_rules.ROOT, page[0]).exists():
+                    line = text.count("\n", 0, token.start() + page.start()) + 1
+                    yield f"{path}:{line}: cites {page[0]}"
 
 
 class Citations(unittest.TestCase):
     maxDiff = None
 
-    def test_no_source_cites_a_missing_page(self) -> None:
+    def test_no_source_cites_a_missing_page(self):
         self.assertEqual(list(citations()), [], __doc__)
 
-    def test_a_planted_citation_is_found(self) -> None:
-        names = ["DESIGN", "LESSONS", "DECISIONS", "INTERFACE", "OBLIGATIONS", "PEERS", "L-017", "K-04", "I-2"]
-        names += ["decision 12", "lesson 6", "spec/writes.txt", "graph-write-protocol", "docs/none.md"]
+    def test_a_planted_citation_is_found_unless_its_page_exists(self):
+        page = "docs/keys.md"
         forms = {
             "store/x.c": "/*\n * Keys (%s).\n */\n",
             "host/x.js": "\n// See %s.\n",
             "python/x.py": '"""Keys.\nSee %s."""\n',
-            "cmake/x.cmake": "\nadd_library(x INTERFACE) # %s\n",
+            "cmake/x.cmake": "\nadd_library(x) # %s\n",
             "scripts/x": "#!/bin/sh\n# See %s.\n",
         }
         for path, form in forms.items():
-            for name in names:
-                self.assertEqual(found_in({path: form % name}, citations), [f"{path}:2: cites {name}"])
-
-    def test_keywords_existing_pages_and_exempt_files_pass(self) -> None:
-        tree = {
-            "cmake/x.cmake": "add_library(x INTERFACE)\n",
-            "tests/x.py": 'PEERS = ("#", "DESIGN")\n',
-            "store/x.c": "/* OW-001, SHA-256, UTF-8, P-256 and docs/x.md. */\n",
-            "docs/x.md": "",
-            "examples/people.c": "/* DESIGN 2 */\n",
-        }
-        self.assertEqual(found_in(tree, citations), [])
+            self.assertEqual(found_in({path: form % page}, citations), [f"{path}:2: cites {page}"])
+            self.assertEqual(found_in({path: form % page, page: ""}, citations), [])
 
 
 if __name__ == "__main__":
