@@ -1,11 +1,13 @@
 /*
- * Quarantine: intents that this program cannot read or prove, kept aside so that slots do not run out (DESIGN 8, row
- * 6).
+ * The quarantine holds intents that this program cannot read or verify. Recovery moves them there so that they do not
+ * use up the intent slots (row 6 in docs/internals/protocol.md "Recovery").
  *
- * quarantine/<commit id>.intent, or slot-<n>-<hash>.intent when even the scope header is damaged: the 32 KiB of the
- * slot as they were. It blocks what its scope header says it overlaps, with its id, until somebody removes the file;
- * without a readable header it blocks only what concerns the graph as a whole (gc, and recovery's own report). Reading
- * is never blocked.
+ * Each file is an exact copy of the slot's 32 KiB. Its name is quarantine/<commit id>.intent, or
+ * quarantine/slot-<n>-<hash>.intent if even the scope header, which names the branch and the tables, is damaged.
+ *
+ * Until an operator removes the file, writes that overlap its scope fail with RECOVERY_REQUIRED, and the error names
+ * the file. An intent without a readable scope blocks only operations that recover all branches first. These include
+ * gc, purge, `sluice recover`, and creating or deleting a branch (co_branch_settle). Reads are never blocked.
  */
 #ifndef COORD_RECOVERY_QUARANTINE_H
 #define COORD_RECOVERY_QUARANTINE_H
@@ -19,10 +21,11 @@ typedef struct co_quarantined {
     co_scope scope;
 } co_quarantined;
 
-/* Copies the held slot aside, durably, then frees it. Safe to do again after a death in between. */
+/* Durably copies the slot, which the caller holds, into the quarantine, and then frees it. It can be repeated after a
+ * crash. */
 sluice_status co_quarantine_put(st_graph *graph, lk_lockfile *graph_locks, co_slot *slot, bool scope_known,
                                 const co_scope *scope, pf_deadline deadline, sluice_error *err);
-/* All of them, by name. */
+/* Lists the quarantined intents in the order of their file names. */
 typedef sluice_status co_quarantine_fn(void *context, const co_quarantined *item, sluice_error *err);
 sluice_status co_quarantine_list(st_graph *graph, co_quarantine_fn *each, void *context, sluice_error *err);
 

@@ -1,10 +1,18 @@
 /*
- * Recovery: every intent of a dead owner that overlaps is resolved, one slot after the other (coord/recovery/recover.h, DESIGN
- * 8).
+ * Finds the intents of dead owners that overlap the caller's branch and tables, and resolves them
+ * (coord/recovery/recover.h). The steps are:
+ *   1. List the slots that may be in use. If the listing fails, recovery fails.
+ *   2. Take over each overlapping slot in turn, and read it again under its lock. Skip it if its owner is alive, or if
+ *      it has become free since the listing. A slot whose scope is unreadable counts as overlapping, so that any
+ *      recovery frees it.
+ *   3. Resolve the intent by the table in resolve.c. An intent that cannot be understood goes to the quarantine.
+ *   4. In a full recovery, also make the tails of the branches, refs/ and control/ durable.
+ *   5. Fail with RECOVERY_REQUIRED if a quarantined intent blocks the caller.
  *
- * It is idempotent and may be killed anywhere: each slot is resolved under its own lock, by rows that look at what
- * stands (coord/recovery/resolve.c). A live owner's slot is never touched. What cannot be understood goes to quarantine and
- * blocks what it overlaps. A listing that fails is loud; a slot that became free between list and look is fine.
+ * A probe only reports the intents, and changes nothing.
+ *
+ * Crash rule: recovery is idempotent and may be killed at any point, because each decision is made under the slot's
+ * lock and depends only on the stored state.
  */
 #include "coord/base/events.h"
 #include "coord/base/kept_files.h"
@@ -36,8 +44,7 @@ static bool overlaps(const co_overlap *overlap, const co_scope *scope)
     return co_scope_overlaps(scope, overlap->incarnation, overlap->tables, overlap->table_count);
 }
 
-/* Does a quarantined intent stand in the way? One without a readable scope concerns the graph as a whole only (L-036).
- */
+/* Does a quarantined intent block the caller? One without a readable scope blocks only work on the entire graph. */
 static bool blocks(const co_overlap *overlap, const co_quarantined *item)
 {
     if (!item->scope_known)
@@ -136,7 +143,7 @@ static sluice_status take_and_resolve_once(recovery_state *recovery, uint32_t nu
     return status;
 }
 
-/* On a full disk the reserve is let go of, so that recovery can always finish (L-035). */
+/* On a full disk, releases the reserved space and tries again, so that recovery can finish. */
 static sluice_status take_and_resolve(recovery_state *recovery, uint32_t number, co_recovered *line, bool *ret_mine,
                                       sluice_error *err)
 {

@@ -1,6 +1,9 @@
 /*
- * Intents and recovery (DESIGN 4 and 8). Intents lie in 64 slots of 32 KiB of GRAPH/intents; a slot's lock is held from
- * arming to retiring; a lock that can be taken means a dead owner, a busy one a live owner, never touched.
+ * Recovery completes or discards the writes of processes that have died (docs/internals/protocol.md "Recovery").
+ *
+ * An intent is the durable record of a write in progress. The file GRAPH/intents has 64 slots of 32 KiB for them. A
+ * writer holds its slot's lock from arming the intent until retiring it. If recovery can take that lock, the owner has
+ * died or abandoned the write. Recovery never touches an intent whose owner still holds the lock.
  */
 #ifndef COORD_RECOVERY_RECOVER_H
 #define COORD_RECOVERY_RECOVER_H
@@ -22,8 +25,9 @@ typedef struct co_recovered { /* one line of `sluice recover` */
 } co_recovered;
 typedef sluice_status co_recovered_fn(void *context, const co_recovered *line, sluice_error *err);
 
-/* Resolves every intent of a dead owner that overlaps (incarnation 0: all; tables NULL: all of the branch). PROBE
- * changes nothing. RECOVERY_REQUIRED when an overlapping one cannot be resolved. `each` may be NULL. */
+/* Resolves every intent of a dead owner that overlaps the given branch and tables. Incarnation 0 means all branches,
+ * and NULL `tables` means all tables. Fails with RECOVERY_REQUIRED if an overlapping intent cannot be resolved.
+ * CO_RECOVER_PROBE only reports, and changes nothing. `each` may be NULL. */
 sluice_status co_recover(st_graph *graph, co_recover_mode mode, uint64_t incarnation, const uint64_t *tables,
                          uint32_t table_count, co_recovered_fn *each, void *context, sluice_error *err);
 

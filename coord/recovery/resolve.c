@@ -1,5 +1,6 @@
 /*
- * Resolving one intent of a dead owner, whose slot is held throughout. The first matching row applies:
+ * Decides whether the write of a dead owner is committed or discarded, and retires its intent. The first matching row
+ * applies. The rows are numbered as in docs/internals/protocol.md "Recovery".
  *
  *   row  finding                                          action                    audited as
  *   6    unknown kind, newer strategy, or damaged plan    quarantine by its scope   quarantined
@@ -11,9 +12,17 @@
  *   4    confirmed; read set holds and all files exist    publish the exact delta   committed
  *   5    confirmed; a conflict, or a file or effect gone  undo effects              discarded
  *
- * Rows 1, 3, 4 and 5 are decided under the branch's publish lock, row 1 first, so that a finished commit is never taken
- * for a conflict. An intent that creates its branch has rows of its own (resolve_new.c). Then come undo, audit and
- * retire, in this order. After a death in between, the next recoverer reaches the same row or row 1.
+ * A damaged plan is the exception to this order. The plan is read only to test row 4, so its damage leads to row 6 only
+ * if the write might otherwise be published. An intent that creates its branch has a table of its own (resolve_new.c).
+ *
+ * After the decision, recovery undoes the effects of a discarded write, or runs the follow-up effects of a committed
+ * one. It then writes the audit row, and retires the intent last.
+ *
+ * Lock rule: the caller holds the intent's slot throughout. Rows 1, 3, 4 and 5 are decided under the branch's publish
+ * lock. Row 1 is tested first, so that a finished commit is never mistaken for a conflict.
+ *
+ * Crash rule: if recovery dies before it retires the intent, the next recovery decides again. It reaches row 1 if the
+ * commit has been published by then, and otherwise the same row, unless the graph has changed in between.
  */
 #include "coord/commit/append.h"
 #include "coord/commit/arbitrate.h"
@@ -225,8 +234,8 @@ static sluice_status audit_and_retire(const co_resolution *how, co_slot *slot, c
     return PF_FAILPOINT(RECOVER_AFTER_RETIRE, err);
 }
 
-/* What the commit said would come after it, if what it meant is still as it was (L-042). Only what may end well the
- * next time leaves the intent. */
+/* Runs the commit's follow-up effects, each only if its target is unchanged. An error keeps the intent only if a later
+ * attempt may succeed. */
 static sluice_status follow_up(const co_resolution *how, const co_adapter *adapter, const co_intent *intent,
                                sluice_error *err)
 {
