@@ -21,6 +21,7 @@
 #include "store/schema/extra.h"
 #include "store/schema/families.h"
 #include "store/schema/grow.h"
+#include "store/schema/row_properties.h"
 
 #define BIND_NO_TYPE UINT16_MAX /* instead of a position in the schema */
 #define BIND_NO_RULE 0xFFFFFu   /* likewise; the largest that an entry holds */
@@ -31,6 +32,12 @@ typedef struct bind_request { /* made by the owner; workers inherit it and only 
     imp_job *job;
     const uint32_t *label_columns; /* per table, if an import overwrites the label sets in such a column; else NULL */
 } bind_request;
+
+typedef struct bind_texts { /* numbered byte strings, each once. Number 0 is null. Zeroed: only that */
+    pf_buffer bytes;
+    PF_ARRAY(size_t) ends;
+    pf_number_map numbers;
+} bind_texts;
 
 /* ---- inputs ---- */
 
@@ -106,6 +113,9 @@ typedef struct bind_matching { /* one way to group stored relationships */
     uint64_t table; /* the only one that counts; 0: any */
 } bind_matching;
 
+/* So many members of an input are examined one by one. A later one is never new, and a warning takes every row to lack it. */
+#define BIND_EXAMINED_MEMBERS 64u
+
 typedef struct bind_input {
     imp_table *table;
     const char *name;
@@ -123,6 +133,8 @@ typedef struct bind_input {
     uint32_t columns[BIND_PROPERTY]; /* the first with each role; IMP_NONE */
     PF_ARRAY(const st_rule *) rules; /* the constraints that it has the properties of; a key first, then by column */
     uint64_t columns_hash;           /* of its source and the names of its properties */
+    bind_texts members;              /* the names in its column `_extra`, if its rows are paired by their values */
+    uint64_t new_members;            /* bit n - 1: member n is new, as in bind_field.is_new */
     bind_matching matching;
     bool *spread; /* per rule of the base, in a skipping load: no single table enforces it (st_rule_is_spread) */
     uint64_t label_hash, label_term; /* of a relationship type; the second is st_pattern_term */
@@ -190,10 +202,12 @@ typedef enum bind_claim {
     BIND_CLAIMS_ONE_OF /* likewise, of several */
 } bind_claim;
 
-/* The last two kinds have these flags in `rule`. The `key` of a lookalike is its bind_hash_scanned, plus its directories. */
+/* The last two kinds have these flags in `rule`. The `key` of a lookalike is its bind_hash_scanned, plus its directories and
+ * members. */
 enum { BIND_HAS_UNIQUE_VALUE = 1, BIND_IS_LOOKALIKE = 2, BIND_HAS_NEW_PROPERTY = 4 };
 
-/* The other flags mark the fields that a JSON row lacks. Fields that share one can only make a warning name too many. */
+/* The other flags mark the fields that a JSON row lacks, and after those the members that any row lacks. Those that share a flag can
+ * only make a warning name too many. */
 static inline uint32_t bind_absent_flag(uint32_t column)
 {
     return 8u << column % 17;
@@ -222,12 +236,6 @@ typedef struct bind_summary { /* of a task, or of all so far */
     bind_id_range ids;    /* of the listed nodes, and those that rows give */
     uint64_t listed[BIND_LISTS];
 } bind_summary;
-
-typedef struct bind_texts { /* numbered byte strings, each once. Number 0 is null. Zeroed: only that */
-    pf_buffer bytes;
-    PF_ARRAY(size_t) ends;
-    pf_number_map numbers;
-} bind_texts;
 
 typedef struct bind_task {
     uint32_t number; /* the tasks of edges follow those of nodes */
@@ -397,6 +405,7 @@ sluice_status bind_refuse_taken(bind_state *binder, sluice_error *err);
 /* ---- texts.c ---- */
 
 sluice_status bind_texts_add(bind_texts *texts, st_datum text, uint32_t *ret_number, sluice_error *err);
+uint32_t bind_texts_find(const bind_texts *texts, st_datum text);  /* 0 unless it was added */
 st_datum bind_texts_get(const bind_texts *texts, uint32_t number); /* null for 0; valid until the next one is added */
 sluice_status bind_texts_put(const bind_texts *texts, pf_buffer *result, sluice_error *err);
 sluice_status bind_texts_take(co_result *result, bind_texts *texts,
@@ -548,13 +557,25 @@ uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uin
 
 /* ---- row_hash.c ---- */
 
+typedef struct bind_row_hash {
+    uint64_t all;
+    uint64_t indirect; /* the part of that sum for properties without a field: directories, and members of `_extra` */
+    uint32_t flags;    /* for its claim: BIND_HAS_NEW_PROPERTY, and the absent flags */
+    bool has_spilled_field; /* a member gives the value of an empty field */
+} bind_row_hash;
+
 /* Hashes of the properties that the current input gives, for telling parallel relationships apart. `type` has their defaults. */
-sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, uint64_t *ret_hash, sluice_error *err);
-sluice_status bind_hash_stored(bind_state *binder, st_element row, uint64_t *ret_hash, sluice_error *err);
-uint32_t bind_count_hashed(const bind_input *input); /* the number of those properties */
-/* These add the values of the input's COLUMN=VALUE directories to a hash. The two hashes above already have them. */
-sluice_status bind_add_row_directories(bind_state *binder, const st_type_def *type, uint64_t *hash, sluice_error *err);
-sluice_status bind_add_stored_directories(bind_state *binder, st_element row, uint64_t *hash, sluice_error *err);
+sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, bind_row_hash *ret_hash, sluice_error *err);
+typedef enum bind_hashed { BIND_HASH_GIVEN, BIND_HASH_INDIRECT, BIND_HASH_EVERY_PROPERTY } bind_hashed;
+sluice_status bind_hash_stored(bind_state *binder, st_element row, bind_hashed which, uint64_t *ret_hash,
+                               sluice_error *err);
+uint32_t bind_count_hashed(const bind_input *input); /* the number of the given properties */
+/* Adds the number of those that a stored relationship has. */
+sluice_status bind_count_given(bind_state *binder, st_element row, uint32_t *count, sluice_error *err);
+/* May a row of the input, whose claim has these flags, give no value for this stored property? */
+bool bind_row_lacks(const bind_input *input, uint32_t flags, const st_named *property);
+/* A cell of `_extra`, which may be NULL. An invalid one has no members; bind_put_row refuses it. The caller frees the tree. */
+sluice_status bind_parse_members(const wk_cell *cell, st_extra *ret_members, sluice_error *err);
 /* The default of a property. Its datum is null if there is none, and may point to `room`. */
 st_typed bind_find_default(const st_type_def *type, const char *name, float *room);
 

@@ -21,10 +21,11 @@ typedef struct edge_group {
     bind_state *binder;
     bind_entry sought;
     bind_entries stored;
-    unsigned readings; /* of the unique value that have a group */
-    bool has_value;    /* besides the endpoints */
-    uint64_t scanned;  /* from bind_keep_among */
-    int64_t id;        /* that the row gives */
+    unsigned readings;  /* of the unique value that have a group */
+    bool has_value;     /* besides the endpoints */
+    uint64_t scanned;   /* from bind_keep_among */
+    bind_row_hash hash; /* of the row, in a sync or overwrite */
+    int64_t id;         /* that the row gives */
 } edge_group;
 
 /* ---- a new relationship ---- */
@@ -169,18 +170,10 @@ static sluice_status take_stored(bind_state *binder, const bind_entry *entry, sl
 
 static sluice_status add_claim(const edge_group *group, bind_claim kind, uint32_t type, uint64_t key, sluice_error *err)
 {
-    const bind_input *input = group->binder->input;
-    const imp_table *table = input->table;
-    uint32_t flags = (group->has_value ? BIND_HAS_UNIQUE_VALUE : 0) | (group->scanned ? BIND_IS_LOOKALIKE : 0);
+    const uint32_t flags =
+        group->hash.flags | (group->has_value ? BIND_HAS_UNIQUE_VALUE : 0) | (group->scanned ? BIND_IS_LOOKALIKE : 0);
     bind_entry claim = group->sought;
 
-    for (uint32_t i = 0; i < table->count; i++) {
-        const bind_field *field = &input->fields.items[i];
-        if (table->json && table->cells[i].kind == WK_CELL_ABSENT)
-            flags |= bind_absent_flag(i);
-        if (field->is_new && field->role == BIND_PROPERTY && field->value.present)
-            flags |= BIND_HAS_NEW_PROPERTY;
-    }
     claim.kind = kind & 0xF;
     claim.rule = flags & BIND_NO_RULE;
     claim.type = (uint16_t)type;
@@ -238,7 +231,7 @@ static sluice_status choose_table(const edge_group *group, uint64_t hash, uint32
         uint64_t stored;
         st_element row;
         PF_TRY(bind_stored_row(binder, entry, &row, err));
-        PF_TRY(bind_hash_stored(binder, row, &stored, err));
+        PF_TRY(bind_hash_stored(binder, row, BIND_HASH_GIVEN, &stored, err));
         PF_TRY(
             pf_number_map_add(&binder->facts, bind_question(BIND_TABLE_OF_VALUES, question, stored), entry->type, err));
     }
@@ -252,27 +245,24 @@ static sluice_status choose_table(const edge_group *group, uint64_t hash, uint32
 static sluice_status put_one_of_several(edge_group *group, sluice_error *err)
 {
     bind_state *binder = group->binder;
-    uint64_t hash;
     uint32_t type;
 
     PF_TRY(bind_keep_among(binder, group->stored, &group->scanned, err));
-    PF_TRY(bind_hash_row(binder, &binder->base->types[group->stored.items->type], &hash, err));
-    PF_TRY(choose_table(group, hash, &type, err));
+    PF_TRY(bind_hash_row(binder, &binder->base->types[group->stored.items->type], &group->hash, err));
+    PF_TRY(choose_table(group, group->hash.all, &type, err));
     binder->element.type = find_stored_type(binder, type);
     binder->element.id = bind_new_edge_id(binder, binder->input, binder->row, group->has_value);
     PF_TRY(bind_put_row(binder, err));
-    if (group->scanned) {
-        hash = group->scanned;
-        PF_TRY(bind_add_row_directories(binder, &binder->base->types[type], &hash, err));
-    }
-    return add_claim(group, BIND_CLAIMS_ONE_OF, type, hash, err);
+    if (group->hash.has_spilled_field) /* the lookalike has no value there */
+        group->scanned = 0;
+    return add_claim(group, BIND_CLAIMS_ONE_OF, type,
+                     group->scanned ? group->scanned + group->hash.indirect : group->hash.all, err);
 }
 
 static sluice_status put_the_only(edge_group *group, sluice_error *err)
 {
     bind_state *binder = group->binder;
     const bind_entry *stored = group->stored.items;
-    uint64_t hash;
 
     PF_TRY(take_stored(binder, stored, err));
     PF_TRY(bind_put_row(binder, err));
@@ -280,8 +270,8 @@ static sluice_status put_the_only(edge_group *group, sluice_error *err)
         return binder->input->may_repeat ? add_claim(group, BIND_CLAIMS_EDGE, 0, stored->key, err) : SLUICE_OK;
     if (binder->input->matching.identity == BIND_BY_ID) /* the loader refuses a second row */
         return SLUICE_OK;
-    PF_TRY(bind_hash_row(binder, binder->element.type, &hash, err));
-    return add_claim(group, BIND_CLAIMS_THE_ONLY, stored->type, hash, err);
+    PF_TRY(bind_hash_row(binder, binder->element.type, &group->hash, err));
+    return add_claim(group, BIND_CLAIMS_THE_ONLY, stored->type, group->hash.all, err);
 }
 
 /* A later row with the same group deletes nothing more, so one relationship stands for it. */

@@ -374,6 +374,25 @@ static sluice_status read_options(bind_state *binder, bind_field *field, sluice_
     return SLUICE_OK;
 }
 
+static sluice_status open_members(bind_state *binder, sluice_error *err)
+{
+    bind_input *input = binder->input;
+
+    if (!input->edge || input->columns[BIND_EXTRA] == IMP_NONE)
+        bind_texts_free(&input->members);
+    for (uint32_t i = 0; i < input->members.ends.count; i++) {
+        const st_datum name = bind_texts_get(&input->members, i + 1);
+        st_first_value first = {.found = true};
+        if (i < BIND_EXAMINED_MEMBERS && !memchr(name.bytes, 0, name.length))
+            PF_TRY(find_any_value(binder, imp_format(binder->job, "%.*s", (int)name.length, (const char *)name.bytes),
+                                  &first, err));
+        if (!first.found)
+            input->new_members |= UINT64_C(1) << i;
+        input->columns_hash += st_mix(pf_xxh64_of(name.bytes, name.length) + 1 + first.found);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status check_second_pair(bind_state *binder, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -418,5 +437,6 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
     }
     IMP_EACH (const wk_partition, partition, bind_directories_of(input))
         input->columns_hash += st_mix(pf_xxh64_of(partition->name, strlen(partition->name)));
+    PF_TRY(open_members(binder, err));
     return input->edge && !input->from_scan && !input->only ? check_second_pair(binder, err) : SLUICE_OK;
 }

@@ -354,6 +354,7 @@ void bind_close_inputs(bind_state *binder)
         free(input->fields.items);
         free(input->rules.items);
         free(input->spread);
+        bind_texts_free(&input->members);
         st_labels_free(&input->labels);
         free(input->ends[BIND_FROM].rules);
         free(input->ends[BIND_TO].rules);

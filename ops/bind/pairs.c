@@ -9,6 +9,8 @@
  * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
  *
  * Inputs with more properties are paired first, since a row with fewer may also equal the relationship that one of theirs means.
+ * Of several relationships with its values, a row takes the one that the fewest inputs have a row for, and then the one with
+ * the fewest properties that other inputs give.
  *
  * The value of a new property is not hashed. A row that has one is paired last, and only if that leaves no choice, since a guess could
  * move a kept value to another relationship.
@@ -178,6 +180,10 @@ static sluice_status join_repeats(bind_state *binder, bind_entries claims, sluic
 typedef struct candidate {
     uint64_t hash; /* of its table and values */
     const bind_entry *entry;
+    /* Of a stored relationship: */
+    uint32_t demand;        /* the sets of rows, as pair_rows takes them, that have one with its values */
+    uint32_t given;         /* its properties that those sets give, whatever the values */
+    bool is_left_by_chance; /* a row with its values took another one, which differs in a property that the row lacks */
 } candidate;
 typedef PF_ARRAY(candidate) candidates;
 
@@ -190,6 +196,7 @@ typedef struct pairing {
     PF_ARRAY(bind_input *) inputs; /* one for each set of columns among the claims */
     candidates stored, rows;       /* the first has those that no row has taken */
     PF_ARRAY(unpaired_rows) unpaired;
+    bool has_new_property; /* some claim has that flag */
     load_emptied_lines emptied;
 } pairing;
 
@@ -199,6 +206,10 @@ static int compare_candidates(const void *left, const void *right)
 
     if (a->hash != b->hash)
         return a->hash < b->hash ? -1 : 1;
+    if (a->demand != b->demand)
+        return a->demand < b->demand ? -1 : 1;
+    if (a->given != b->given)
+        return a->given < b->given ? -1 : 1;
     return (a->entry > b->entry) - (a->entry < b->entry);
 }
 
@@ -238,36 +249,87 @@ static bool has_equal(const candidates *all, const candidate *one)
            (one + 1 < all->items + all->count && one[1].hash == one->hash);
 }
 
-/* For rows with the columns of the current input, which decide which values count. `flags` selects among them. */
-static sluice_status pair_rows(bind_state *binder, bind_entries claims, uint32_t flags, pairing *all, sluice_error *err)
+/* Lists the rows that have these flags and the columns of the current input, which decide which values count. If there are any, it
+ * sorts them and the stored relationships by those values. */
+static sluice_status sort_candidates(bind_state *binder, bind_entries claims, uint32_t flags, pairing *all,
+                                     sluice_error *err)
 {
     const bool of_lookalikes = flags & BIND_IS_LOOKALIKE;
-    candidate *stored = all->stored.items, *end = stored + all->stored.count, *left = stored;
 
     all->rows.count = 0;
     for (const bind_entry *claim = claims.items; claim < claims.items + claims.count; claim++)
         if ((claim->rule & (BIND_IS_LOOKALIKE | BIND_HAS_NEW_PROPERTY)) == flags &&
             (all->inputs.count == 1 || input_of(binder, claim)->columns_hash == binder->input->columns_hash))
-            PF_TRY(PF_ARRAY_PUSH(&all->rows, err, (candidate){claim->key + claim->type, claim}));
+            PF_TRY(PF_ARRAY_PUSH(&all->rows, err, (candidate){claim->key + claim->type, .entry = claim}));
     if (all->rows.count == 0)
         return SLUICE_OK;
 
-    for (candidate *each = stored; each < end; each++) {
+    for (candidate *each = all->stored.items; each < all->stored.items + all->stored.count; each++) {
+        uint64_t scanned = 0;
         st_element row;
         PF_TRY(bind_stored_row(binder, each->entry, &row, err));
-        PF_TRY((of_lookalikes ? bind_hash_scanned : bind_hash_stored)(binder, row, &each->hash, err));
+        PF_TRY(bind_hash_stored(binder, row, of_lookalikes ? BIND_HASH_INDIRECT : BIND_HASH_GIVEN, &each->hash, err));
         if (of_lookalikes)
-            PF_TRY(bind_add_stored_directories(binder, row, &each->hash, err));
-        each->hash += each->entry->type;
+            PF_TRY(bind_hash_scanned(binder, row, &scanned, err));
+        each->hash += scanned + each->entry->type;
     }
     PF_ARRAY_SORT(&all->stored, compare_candidates);
     PF_ARRAY_SORT(&all->rows, compare_candidates);
+    return SLUICE_OK;
+}
+
+/* A step for candidates that sort_candidates has prepared with these flags. */
+typedef sluice_status pairing_step(bind_state *binder, uint32_t flags, pairing *all, sluice_error *err);
+
+static sluice_status count_demand(bind_state *binder, uint32_t flags, pairing *all, sluice_error *err)
+{
+    candidate *stored = all->stored.items, *end = stored + all->stored.count;
+
+    (void)flags;
+    for (candidate *each = stored; each < end; each++) {
+        st_element element;
+        PF_TRY(bind_stored_row(binder, each->entry, &element, err));
+        PF_TRY(bind_count_given(binder, element, &each->given, err));
+    }
+    for (const candidate *row = all->rows.items; row < all->rows.items + all->rows.count; row++)
+        for (; stored < end && stored->hash <= row->hash; stored++)
+            stored->demand += stored->hash == row->hash;
+    return SLUICE_OK;
+}
+
+/* A row takes `taken`. If it might as well take the next one, that one inherits the doubt. */
+static sluice_status note_choice(bind_state *binder, candidate *taken, const candidate *end, sluice_error *err)
+{
+    uint64_t hashes[2];
+
+    if (taken + 1 == end || taken[1].hash != taken->hash || taken[1].demand != taken->demand ||
+        taken[1].given != taken->given)
+        return SLUICE_OK;
+    for (int i = 0; i < 2; i++) {
+        st_element row;
+        PF_TRY(bind_stored_row(binder, taken[i].entry, &row, err));
+        PF_TRY(bind_hash_stored(binder, row, BIND_HASH_EVERY_PROPERTY, &hashes[i], err));
+    }
+    taken[1].is_left_by_chance |= taken->is_left_by_chance || hashes[0] != hashes[1];
+    return SLUICE_OK;
+}
+
+static bool is_only_choice(const pairing *all, const candidate *row, const candidate *stored)
+{
+    return !has_equal(&all->rows, row) && !has_equal(&all->stored, stored) && !stored->is_left_by_chance;
+}
+
+static sluice_status pair_rows(bind_state *binder, uint32_t flags, pairing *all, sluice_error *err)
+{
+    candidate *stored = all->stored.items, *end = stored + all->stored.count, *left = stored;
+
     for (const candidate *row = all->rows.items; row < all->rows.items + all->rows.count; row++) {
         while (stored < end && stored->hash < row->hash)
             *left++ = *stored++;
-        const bool is_paired =
-            stored < end && stored->hash == row->hash &&
-            !(flags & BIND_HAS_NEW_PROPERTY && (has_equal(&all->rows, row) || has_equal(&all->stored, stored)));
+        const bool is_paired = stored < end && stored->hash == row->hash &&
+                               (!(flags & BIND_HAS_NEW_PROPERTY) || is_only_choice(all, row, stored));
+        if (is_paired && all->has_new_property)
+            PF_TRY(note_choice(binder, stored, end, err));
         if (!is_paired)
             PF_TRY(note_unpaired(binder, row->entry, all, err));
         PF_TRY(settle_row(binder, row->entry, is_paired ? stored++->entry : NULL, err));
@@ -283,10 +345,7 @@ static const bind_input *find_lacking(const pairing *all, const st_named *proper
 {
     for (size_t i = 0; i < all->unpaired.count; i++) {
         const unpaired_rows *rows = &all->unpaired.items[i];
-        const uint32_t column = bind_find_field(rows->input, property->name);
-        const bool is_filled =
-            property->column >= 0 && wk_partition_find(bind_directories_of(rows->input), property->name);
-        if (column == IMP_NONE ? !is_filled : (rows->flags & bind_absent_flag(column)) != 0)
+        if (bind_row_lacks(rows->input, rows->flags, property))
             return rows->input;
     }
     return NULL;
@@ -340,9 +399,11 @@ static int compare_inputs(const void *left, const void *right)
 static sluice_status list_inputs(const bind_state *binder, bind_entries claims, pairing *all, sluice_error *err)
 {
     all->inputs.count = 0;
+    all->has_new_property = false;
     for (const bind_entry *claim = claims.items; claim < claims.items + claims.count; claim++) {
         bind_input *input = input_of(binder, claim);
         size_t at = all->inputs.count;
+        all->has_new_property |= (claim->rule & BIND_HAS_NEW_PROPERTY) != 0;
         while (at > 0 && all->inputs.items[at - 1]->columns_hash != input->columns_hash)
             at--;
         if (at == 0)
@@ -352,14 +413,23 @@ static sluice_status list_inputs(const bind_state *binder, bind_entries claims, 
     return SLUICE_OK;
 }
 
-static sluice_status pair_inputs(bind_state *binder, bind_entries claims, uint32_t flags, pairing *all,
-                                 sluice_error *err)
+static sluice_status visit_rows(bind_state *binder, bind_entries claims, uint32_t flags, pairing_step *step,
+                                pairing *all, sluice_error *err)
 {
-    for (size_t i = 0; i < all->inputs.count; i++) {
-        binder->input = all->inputs.items[i];
-        PF_TRY(pair_rows(binder, claims, flags, all, err));
-        PF_TRY(pair_rows(binder, claims, flags | BIND_IS_LOOKALIKE, all, err));
-    }
+    PF_TRY(sort_candidates(binder, claims, flags, all, err));
+    return all->rows.count > 0 ? step(binder, flags, all, err) : SLUICE_OK;
+}
+
+/* Rows with a new property come last. */
+static sluice_status visit_inputs(bind_state *binder, bind_entries claims, pairing_step *step, pairing *all,
+                                  sluice_error *err)
+{
+    for (uint32_t flags = 0; flags <= BIND_HAS_NEW_PROPERTY; flags += BIND_HAS_NEW_PROPERTY)
+        for (size_t i = 0; i < all->inputs.count; i++) {
+            binder->input = all->inputs.items[i];
+            PF_TRY(visit_rows(binder, claims, flags, step, all, err));
+            PF_TRY(visit_rows(binder, claims, flags | BIND_IS_LOOKALIKE, step, all, err));
+        }
     return SLUICE_OK;
 }
 
@@ -371,10 +441,11 @@ static sluice_status pair_parallels(bind_state *binder, bind_entries claims, pai
     all->stored.count = 0;
     all->unpaired.count = 0;
     for (size_t i = 0; i < group.count; i++)
-        PF_TRY(PF_ARRAY_PUSH(&all->stored, err, (candidate){0, &group.items[i]}));
+        PF_TRY(PF_ARRAY_PUSH(&all->stored, err, (candidate){.entry = &group.items[i]}));
     PF_TRY(list_inputs(binder, claims, all, err));
-    PF_TRY(pair_inputs(binder, claims, 0, all, err));
-    PF_TRY(pair_inputs(binder, claims, BIND_HAS_NEW_PROPERTY, all, err));
+    if (all->inputs.count > 1)
+        PF_TRY(visit_inputs(binder, claims, count_demand, all, err));
+    PF_TRY(visit_inputs(binder, claims, pair_rows, all, err));
     for (size_t i = 0; binder->mode == CO_LOAD_SYNC && all->unpaired.count > 0 && i < all->stored.count; i++)
         PF_TRY(note_lost_properties(binder, all->stored.items[i].entry, all, err));
     return imp_check_in(binder->job, err);

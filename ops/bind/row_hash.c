@@ -2,12 +2,12 @@
  * Hashes by which a row of an input is paired with one of several parallel relationships (pairs.c).
  *
  * Invariant: a row and a stored relationship have the same hash if their values are equal in each property that the input gives,
- * whether a value lies in a column or in `_extra`. A directory named COLUMN=VALUE also gives a property.
+ * whether a value lies in a column or in `_extra`. A directory named COLUMN=VALUE also gives a property. So does each name that
+ * any row of the input has in its own column `_extra`.
  */
 #include "ops/bind/binder.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
-#include "store/schema/row_properties.h"
 
 /* Equal numbers get the same hash, whatever their types. `name` is the hash of the property's. */
 static sluice_status add_typed(bind_state *binder, uint64_t name, st_typed value, uint64_t *sum, sluice_error *err)
@@ -73,9 +73,14 @@ static bool is_hashed(const bind_field *field)
     return field->role == BIND_PROPERTY && !field->is_new;
 }
 
+static bool is_new_member(const bind_input *input, uint32_t number)
+{
+    return number > 0 && number <= BIND_EXAMINED_MEMBERS && (input->new_members >> (number - 1) & 1);
+}
+
 uint32_t bind_count_hashed(const bind_input *input)
 {
-    uint32_t count = 0;
+    uint32_t count = (uint32_t)input->members.ends.count - (uint32_t)__builtin_popcountll(input->new_members);
 
     for (size_t i = 0; i < input->fields.count; i++)
         count += is_hashed(&input->fields.items[i]);
@@ -93,79 +98,139 @@ st_typed bind_find_default(const st_type_def *type, const char *name, float *roo
     return (st_typed){type->properties[at].type, st_value_datum(&type->properties[at].default_value, room)};
 }
 
-/* The property of the type that the loader fills from this directory, or -1. */
-static int find_filled(const bind_input *input, const st_type_def *type, const wk_partition *partition)
+/* Does the loader fill a property of the type from this directory? */
+static bool fills_property(const bind_input *input, const st_type_def *type, const wk_partition *partition)
 {
-    if (wk_partition_find(partition->next, partition->name) || bind_find_field(input, partition->name) != IMP_NONE)
-        return -1;
-    return st_type_find_property(type, partition->name);
+    return !wk_partition_find(partition->next, partition->name) &&
+           bind_find_field(input, partition->name) == IMP_NONE && st_visible_property(type, partition->name) >= 0;
 }
 
-static sluice_status add_partition(bind_state *binder, const wk_partition *partition, st_typed value, uint64_t *sum,
-                                   sluice_error *err)
-{
-    const uint64_t name = pf_xxh64_of(partition->name, strlen(partition->name));
-    return value.datum.bytes ? add_value(binder, name, value, sum, err) : SLUICE_OK;
-}
+/* ---- a row of the input ---- */
 
 /* The loader reports a value that does not fit its column. */
-sluice_status bind_add_row_directories(bind_state *binder, const st_type_def *type, uint64_t *hash, sluice_error *err)
+static sluice_status add_row_directories(bind_state *binder, const st_type_def *type, uint64_t *sum, sluice_error *err)
 {
     const bind_input *input = binder->input;
     float room;
 
     IMP_EACH (const wk_partition, partition, bind_directories_of(input)) {
-        if (find_filled(input, type, partition) < 0)
+        if (!fills_property(input, type, partition))
             continue;
         st_typed value = bind_find_default(type, partition->name, &room);
-        if (!partition->value || wk_parse_spelled(&input->table->dialect.spelling, true, value.type, (st_text_style){0},
-                                                  (st_datum){partition->value, strlen(partition->value)},
-                                                  &binder->job->datum, &value.datum, NULL) == SLUICE_OK)
-            PF_TRY(add_partition(binder, partition, value, hash, err));
-    }
-    return SLUICE_OK;
-}
-
-sluice_status bind_add_stored_directories(bind_state *binder, st_element row, uint64_t *hash, sluice_error *err)
-{
-    const st_type_def *type = row.reader->type;
-
-    PF_ASSERT(type->edge);
-    IMP_EACH (const wk_partition, partition, bind_directories_of(binder->input)) {
-        const int at = find_filled(binder->input, type, partition);
-        if (at < 0)
+        if (partition->value && wk_parse_spelled(&input->table->dialect.spelling, true, value.type, (st_text_style){0},
+                                                 (st_datum){partition->value, strlen(partition->value)},
+                                                 &binder->job->datum, &value.datum, NULL) != SLUICE_OK)
             continue;
-        st_typed value = {.type = type->properties[at].type};
-        PF_TRY(st_element_cell(row, 2 + at, &value.datum, err));
-        PF_TRY(add_partition(binder, partition, value, hash, err));
+        if (value.datum.bytes)
+            PF_TRY(add_value(binder, pf_xxh64_of(partition->name, strlen(partition->name)), value, sum, err));
     }
     return SLUICE_OK;
 }
 
-sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, uint64_t *ret_hash, sluice_error *err)
+sluice_status bind_parse_members(const wk_cell *cell, st_extra *ret_members, sluice_error *err)
+{
+    uint64_t faulty_line = 0;
+
+    *ret_members = (st_extra){0};
+    if (!cell)
+        return SLUICE_OK;
+    const sluice_status status = st_tree_parse(cell->text, cell->length, ST_JSON_VALUE_NODES, &ret_members->tree,
+                                               &(const char *){0}, &faulty_line, err);
+    if (status == SLUICE_OK && st_tree_root(ret_members->tree)->kind == ST_NODE_OBJECT)
+        ret_members->first = st_tree_root(ret_members->tree)->first;
+    if (status != SLUICE_INPUT_SYNTAX && !(status == SLUICE_RESOURCE_LIMIT && faulty_line > 0))
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+static uint32_t absent_member_flag(const bind_input *input, uint32_t number)
+{
+    return bind_absent_flag((uint32_t)input->fields.count + number - 1);
+}
+
+/* The value of a field hides the member with its name. */
+static sluice_status add_row_members(bind_state *binder, const st_node *first, bind_row_hash *hash, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    bool is_given[BIND_EXAMINED_MEMBERS + 1] = {false};
+
+    IMP_EACH (const st_node, member, first) {
+        const uint32_t number = bind_texts_find(&input->members, (st_datum){member->name, member->name_length});
+        const uint32_t column = bind_find_field(input, member->name);
+        if (number <= BIND_EXAMINED_MEMBERS)
+            is_given[number] = true;
+        if (member->kind == ST_NODE_NULL || (column != IMP_NONE && input->fields.items[column].value.present))
+            continue;
+        if (is_new_member(input, number)) {
+            hash->flags |= BIND_HAS_NEW_PROPERTY;
+            continue;
+        }
+        hash->has_spilled_field |= column != IMP_NONE;
+        PF_TRY(add_member(binder, pf_xxh64_of(member->name, member->name_length), member,
+                          column == IMP_NONE ? &hash->indirect : &hash->all, err));
+    }
+    for (uint32_t number = 1; number <= input->members.ends.count && number <= BIND_EXAMINED_MEMBERS; number++)
+        hash->flags |= is_given[number] ? 0 : absent_member_flag(input, number);
+    return SLUICE_OK;
+}
+
+static sluice_status add_row_fields(bind_state *binder, const st_type_def *type, bind_row_hash *hash, sluice_error *err)
 {
     const bind_input *input = binder->input;
     float room;
 
-    *ret_hash = 0;
     for (uint32_t i = 0; i < input->fields.count; i++) {
         const bind_field *field = &input->fields.items[i];
+        if (input->table->json && input->table->cells[i].kind == WK_CELL_ABSENT)
+            hash->flags |= bind_absent_flag(i);
+        if (field->is_new && field->role == BIND_PROPERTY && field->value.present)
+            hash->flags |= BIND_HAS_NEW_PROPERTY;
         if (!is_hashed(field))
             continue;
         const bool gets_default = !field->value.present && !(field->options && field->options->empty_is_null);
         const st_typed value = gets_default ? bind_find_default(type, field->name, &room)
                                             : (st_typed){field->value.type, field->value.datum};
         if (value.datum.bytes)
-            PF_TRY(add_value(binder, field->name_hash, value, ret_hash, err));
+            PF_TRY(add_value(binder, field->name_hash, value, &hash->all, err));
     }
-    return bind_add_row_directories(binder, type, ret_hash, err);
+    return SLUICE_OK;
 }
 
-static sluice_status add_stored_value(bind_state *binder, const st_properties *row, uint32_t column, uint64_t *sum,
+sluice_status bind_hash_row(bind_state *binder, const st_type_def *type, bind_row_hash *ret_hash, sluice_error *err)
+{
+    *ret_hash = (bind_row_hash){0};
+    PF_TRY(add_row_fields(binder, type, ret_hash, err));
+    PF_TRY(add_row_directories(binder, type, &ret_hash->indirect, err));
+    if (binder->input->members.ends.count > 0) {
+        st_extra members;
+        PF_TRY(bind_parse_members(bind_cell(binder->input, BIND_EXTRA), &members, err));
+        const sluice_status status = add_row_members(binder, members.first, ret_hash, err);
+        st_tree_free(members.tree);
+        PF_TRY(status);
+    }
+    ret_hash->all += ret_hash->indirect;
+    return SLUICE_OK;
+}
+
+bool bind_row_lacks(const bind_input *input, uint32_t flags, const st_named *property)
+{
+    const uint32_t column = bind_find_field(input, property->name);
+    const uint32_t member = bind_texts_find(&input->members, (st_datum){property->name, property->length});
+
+    if (member > 0 && member <= BIND_EXAMINED_MEMBERS && !(flags & absent_member_flag(input, member)))
+        return false;
+    if (column != IMP_NONE)
+        return flags & bind_absent_flag(column);
+    return property->column < 0 || !wk_partition_find(bind_directories_of(input), property->name);
+}
+
+/* ---- a stored relationship ---- */
+
+static sluice_status add_stored_value(bind_state *binder, const st_properties *row, st_named property, uint64_t *sum,
                                       sluice_error *err)
 {
-    const uint64_t name = binder->input->fields.items[column].name_hash;
-    const st_named property = st_properties_find(row, binder->input->fields.items[column].name);
+    const uint64_t name = pf_xxh64_of(property.name, property.length);
     const st_node *member = st_named_member(&property);
 
     if (!st_named_in_column(row, &property))
@@ -174,19 +239,59 @@ static sluice_status add_stored_value(bind_state *binder, const st_properties *r
     return add_value(binder, name, (st_typed){values->type, st_column_datum(values, row->row)}, sum, err);
 }
 
-sluice_status bind_hash_stored(bind_state *binder, st_element element, uint64_t *ret_hash, sluice_error *err)
+static sluice_status add_stored_values(bind_state *binder, const st_properties *row, bind_hashed which, uint64_t *sum,
+                                       sluice_error *err)
+{
+    const bind_input *input = binder->input;
+
+    if (which == BIND_HASH_EVERY_PROPERTY) {
+        for (st_named property = {0}; st_properties_next(row, &property);)
+            PF_TRY(add_stored_value(binder, row, property, sum, err));
+        return SLUICE_OK;
+    }
+    for (uint32_t i = 0; which == BIND_HASH_GIVEN && i < input->fields.count; i++)
+        if (is_hashed(&input->fields.items[i]))
+            PF_TRY(add_stored_value(binder, row, st_properties_find(row, input->fields.items[i].name), sum, err));
+    IMP_EACH (const wk_partition, partition, bind_directories_of(input))
+        if (fills_property(input, row->type, partition))
+            PF_TRY(add_stored_value(binder, row, st_properties_find(row, partition->name), sum, err));
+    for (st_named property = {0}; input->members.ends.count > 0 && st_properties_next(row, &property);)
+        if (bind_texts_find(&input->members, (st_datum){property.name, property.length}) &&
+            bind_find_field(input, property.name) == IMP_NONE)
+            PF_TRY(add_stored_value(binder, row, property, sum, err));
+    return SLUICE_OK;
+}
+
+sluice_status bind_hash_stored(bind_state *binder, st_element element, bind_hashed which, uint64_t *ret_hash,
+                               sluice_error *err)
 {
     st_properties row = st_properties_of(element.reader->type);
     st_row_cursor cursor = {.reader = element.reader};
     sluice_status status;
 
     *ret_hash = 0;
+    if (which == BIND_HASH_INDIRECT && !bind_directories_of(binder->input) && binder->input->members.ends.count == 0)
+        return SLUICE_OK;
     PF_GOTO(status, done, st_row_cursor_load(&cursor, element.place, err));
     PF_GOTO(status, done, st_properties_read(&row, cursor.columns, cursor.row, err));
-    for (uint32_t i = 0; i < binder->input->fields.count; i++)
-        if (is_hashed(&binder->input->fields.items[i]))
-            PF_GOTO(status, done, add_stored_value(binder, &row, i, ret_hash, err));
-    PF_GOTO(status, done, bind_add_stored_directories(binder, element, ret_hash, err));
+    PF_GOTO(status, done, add_stored_values(binder, &row, which, ret_hash, err));
+    st_reader_limit_unpacked(element.reader, (uint32_t)(element.place >> 32), &binder->row_bytes);
+done:
+    st_properties_free(&row);
+    free(cursor.columns);
+    return status;
+}
+
+sluice_status bind_count_given(bind_state *binder, st_element element, uint32_t *count, sluice_error *err)
+{
+    st_properties row = st_properties_of(element.reader->type);
+    st_row_cursor cursor = {.reader = element.reader};
+    sluice_status status;
+
+    PF_GOTO(status, done, st_row_cursor_load(&cursor, element.place, err));
+    PF_GOTO(status, done, st_properties_read(&row, cursor.columns, cursor.row, err));
+    for (st_named property = {0}; st_properties_next(&row, &property);)
+        *count += !bind_row_lacks(binder->input, 0, &property);
     st_reader_limit_unpacked(element.reader, (uint32_t)(element.place >> 32), &binder->row_bytes);
 done:
     st_properties_free(&row);

@@ -99,6 +99,7 @@ typedef struct group {
     const char *labels; /* NULL: all rows */
     uint64_t rows;
     PF_ARRAY(imp_values) values;
+    bind_texts members; /* as in bind_input */
 } group;
 
 typedef struct chunk_survey {
@@ -106,6 +107,7 @@ typedef struct chunk_survey {
     imp_table table;
     expectation expected;
     PF_ARRAY(bool) unread;
+    uint32_t extra; /* from find_paired_extra */
     PF_ARRAY(group) groups;
     pf_number_map numbers; /* of the groups, by the hash of their labels */
 } chunk_survey;
@@ -126,8 +128,34 @@ static sluice_status find_group(chunk_survey *survey, group **ret_group, sluice_
     return SLUICE_OK;
 }
 
-static sluice_status mark_unread(chunk_survey *survey, sluice_error *err)
+/* The column `_extra` of a table whose rows may be paired with parallel relationships by their values; else IMP_NONE. */
+static uint32_t find_paired_extra(const bind_state *binder, const imp_table *table)
 {
+    if (!bind_replaces(binder) || imp_column_find(table, ST_PROPERTY_ID, 0) != IMP_NONE ||
+        !bind_find_ends(table, (uint32_t[2]){0}))
+        return IMP_NONE;
+    for (uint32_t i = 0; i < table->count; i++)
+        if (imp_equals(without_blanks(heading_of(table, i).name), ST_PROPERTY_EXTRA))
+            return i;
+    return IMP_NONE;
+}
+
+static sluice_status list_members(const wk_cell *cell, bind_texts *names, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    st_extra members;
+
+    PF_TRY(bind_parse_members(cell, &members, err));
+    for (const st_node *member = members.first; member && status == SLUICE_OK; member = member->next)
+        status = bind_texts_add(names, (st_datum){member->name, member->name_length}, &(uint32_t){0}, err);
+    st_tree_free(members.tree);
+    return status;
+}
+
+static sluice_status classify_new_columns(chunk_survey *survey, sluice_error *err)
+{
+    if (survey->unread.count < survey->table.count)
+        survey->extra = find_paired_extra(survey->binder, &survey->table);
     while (survey->unread.count < survey->table.count) {
         const bool unread = is_unread(&survey->expected, &survey->table, (uint32_t)survey->unread.count);
         PF_TRY(PF_ARRAY_PUSH(&survey->unread, err, unread));
@@ -140,7 +168,7 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
     chunk_survey *survey = context;
     group *own;
 
-    PF_TRY(mark_unread(survey, err));
+    PF_TRY(classify_new_columns(survey, err));
     PF_TRY(find_group(survey, &own, err));
     while (own->values.count < table->count)
         PF_TRY(PF_ARRAY_PUSH(&own->values, err, (imp_values){0}));
@@ -148,7 +176,8 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
     for (uint32_t i = 0; i < table->count; i++)
         if (!survey->unread.items[i])
             imp_values_add(survey->binder->job, &own->values.items[i], table, &table->cells[i]);
-    return SLUICE_OK;
+    return imp_has_value(table, survey->extra) ? list_members(&table->cells[survey->extra], &own->members, err)
+                                               : SLUICE_OK;
 }
 
 static bool must_be_read(const chunk_survey *survey)
@@ -158,7 +187,7 @@ static bool must_be_read(const chunk_survey *survey)
     for (uint32_t i = 0; i < table->count; i++)
         if (!survey->unread.items[i] && table->columns[i].stored == WK_UNTYPED)
             return true;
-    return table->json || survey->binder->request->label_columns;
+    return table->json || survey->extra != IMP_NONE || survey->binder->request->label_columns;
 }
 
 static sluice_status read_chunk(chunk_survey *survey, uint32_t chunk, sluice_error *err)
@@ -169,7 +198,7 @@ static sluice_status read_chunk(chunk_survey *survey, uint32_t chunk, sluice_err
     group *all;
 
     PF_TRY(find_expectation(survey->binder, table, &survey->expected, err));
-    PF_TRY(mark_unread(survey, err));
+    PF_TRY(classify_new_columns(survey, err));
     if (must_be_read(survey))
         PF_TRY(bind_scan_chunk(survey->binder, table, chunk, false, survey_row, survey, err));
     else
@@ -196,7 +225,7 @@ static sluice_status put_text(pf_buffer *result, const char *text, sluice_error 
 
 static sluice_status put_group(group *own, pf_buffer *result, sluice_error *err)
 {
-    const uint64_t counts[] = {own->rows, own->values.count};
+    const uint64_t counts[] = {own->rows, own->values.count, own->members.ends.count};
 
     PF_TRY(put_text(result, own->labels, err));
     PF_TRY(co_put(result, counts, sizeof counts, err));
@@ -207,6 +236,10 @@ static sluice_status put_group(group *own, pf_buffer *result, sluice_error *err)
         for (unsigned i = 0; i < EXAMPLES; i++)
             if (*examples[i])
                 PF_TRY(put_text(result, *examples[i], err));
+    }
+    for (uint32_t number = 1; number <= own->members.ends.count; number++) {
+        const st_datum name = bind_texts_get(&own->members, number);
+        PF_TRY(co_put(result, name.bytes, name.length, err));
     }
     return SLUICE_OK;
 }
@@ -225,15 +258,17 @@ static sluice_status put_survey(const chunk_survey *survey, pf_buffer *result, s
 
 static sluice_status survey_chunk(bind_state *binder, uint32_t number, uint32_t chunk, sluice_error *err)
 {
-    chunk_survey survey = {.binder = binder};
+    chunk_survey survey = {.binder = binder, .extra = IMP_NONE};
     sluice_status status;
 
     PF_TRY(bind_copy_table(binder, number, &survey.table, err));
     PF_GOTO(status, done, read_chunk(&survey, chunk, err));
     status = put_survey(&survey, &binder->task->result, err);
 done:
-    for (size_t i = 0; i < survey.groups.count; i++)
+    for (size_t i = 0; i < survey.groups.count; i++) {
         free(survey.groups.items[i].values.items);
+        bind_texts_free(&survey.groups.items[i].members);
+    }
     free(survey.groups.items);
     free(survey.unread.items);
     pf_number_map_free(&survey.numbers);
@@ -332,7 +367,7 @@ static sluice_status take_group(bind_state *binder, imp_table *table, uint32_t c
                                 co_result *result, sluice_error *err)
 {
     const co_result labels = co_take(result);
-    uint64_t counts[2];
+    uint64_t counts[3];
     uint32_t number;
 
     co_take_copy(result, counts, sizeof counts);
@@ -341,6 +376,10 @@ static sluice_status take_group(bind_state *binder, imp_table *table, uint32_t c
     PF_TRY(add_fields(input, err));
     for (uint32_t i = 0; i < counts[1]; i++)
         take_values(binder, table, result, &input->fields.items[columns ? columns[i] : i].values);
+    for (uint64_t i = 0; i < counts[2]; i++) {
+        const co_result name = co_take(result);
+        PF_TRY(bind_texts_add(&input->members, (st_datum){name.data, name.length}, &(uint32_t){0}, err));
+    }
     input->rows += counts[0];
     return counts[0] ? PF_ARRAY_PUSH(&binder->pieces, err, (bind_piece){number, chunk, .rows = counts[0]}) : SLUICE_OK;
 }
@@ -417,6 +456,28 @@ done:
     return status;
 }
 
+/* Likewise the members of `_extra`. The first part with a name collects them, and in a second pass the others copy them. */
+static sluice_status join_members(bind_state *binder, sluice_error *err)
+{
+    pf_number_map firsts = {0};
+    sluice_status status = SLUICE_OK;
+
+    for (int pass = 0; pass < 2; pass++)
+        for (uint32_t i = 0; i < binder->input_count; i++) {
+            const uint64_t name = pf_xxh64_of(binder->inputs[i].name, strlen(binder->inputs[i].name));
+            if (pf_number_map_find(&firsts, name) == PF_NO_POSITION)
+                PF_GOTO(status, done, pf_number_map_add(&firsts, name, i, err));
+            bind_texts *own = &binder->inputs[i].members,
+                       *first = &binder->inputs[pf_number_map_find(&firsts, name)].members;
+            bind_texts *from = pass ? first : own, *to = pass ? own : first;
+            for (uint32_t number = 1; from != to && number <= from->ends.count; number++)
+                PF_GOTO(status, done, bind_texts_add(to, bind_texts_get(from, number), &(uint32_t){0}, err));
+        }
+done:
+    pf_number_map_free(&firsts);
+    return status;
+}
+
 sluice_status bind_read_survey(bind_state *binder, sluice_error *err)
 {
     PF_TRY(co_phase_collect(&binder->load->runner, &bind_survey_phase, binder->load->given->scan_count, err));
@@ -428,5 +489,8 @@ sluice_status bind_read_survey(bind_state *binder, sluice_error *err)
             input->fields.items[i].unread =
                 input->table->columns[i].stored == WK_UNTYPED && is_unread(&expected, input->table, i);
     }
-    return binder->job->options.inputs_are_parts ? join_parts(binder, err) : SLUICE_OK;
+    if (!binder->job->options.inputs_are_parts)
+        return SLUICE_OK;
+    PF_TRY(join_parts(binder, err));
+    return join_members(binder, err);
 }

@@ -13,16 +13,28 @@ st_datum bind_texts_get(const bind_texts *texts, uint32_t number)
                       texts->ends.items[number - 1] - start};
 }
 
+/* If the text is absent, *ret_hash is free for it. */
+static uint32_t probe_text(const bind_texts *texts, st_datum text, uint64_t *ret_hash)
+{
+    *ret_hash = pf_xxh64_of(text.bytes, text.length);
+    for (size_t known; (known = pf_number_map_find(&texts->numbers, *ret_hash)) != PF_NO_POSITION; ++*ret_hash)
+        if (st_canonical_equal(bind_texts_get(texts, (uint32_t)known), text))
+            return (uint32_t)known;
+    return 0;
+}
+
+uint32_t bind_texts_find(const bind_texts *texts, st_datum text)
+{
+    return probe_text(texts, text, &(uint64_t){0});
+}
+
 sluice_status bind_texts_add(bind_texts *texts, st_datum text, uint32_t *ret_number, sluice_error *err)
 {
-    uint64_t hash = text.bytes ? pf_xxh64_of(text.bytes, text.length) : 0;
+    uint64_t hash = 0;
 
-    *ret_number = 0;
-    if (!text.bytes)
+    *ret_number = text.bytes ? probe_text(texts, text, &hash) : 0;
+    if (!text.bytes || *ret_number)
         return SLUICE_OK;
-    for (size_t known; (known = pf_number_map_find(&texts->numbers, hash)) != PF_NO_POSITION; hash++)
-        if (st_canonical_equal(bind_texts_get(texts, *ret_number = (uint32_t)known), text))
-            return SLUICE_OK;
     if (texts->ends.count == UINT32_MAX - 1)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a load by label has too many different labels or keys");
     PF_TRY(pf_buffer_append(&texts->bytes, text.bytes, text.length, err));
