@@ -51,6 +51,16 @@ sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted
 
 /* ---- load_sync_filter.c ---- */
 
+typedef struct load_filter_scope { /* the facts that decide which node a name in the filter means */
+    const load_job *job;
+    st_snapshot *base;
+    const st_schema *schema;
+    bool (*is_synced)(const load_job *job, const st_type_def *type);
+} load_filter_scope;
+
+/* Parses the filter for one type, also before the job has a plan. It appends to `ids`, as in load_sync_type.named_ids. */
+sluice_status load_sync_parse_filter(load_filter_scope scope, const st_type_def *type, pf_buffer *ids,
+                                     st_filter **ret_filter, sluice_error *err);
 /* Sets `filter` and `named_ids`. */
 sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, load_sync_type *sync,
                                     sluice_error *err);

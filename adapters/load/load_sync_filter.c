@@ -17,7 +17,7 @@
 /* ---- endpoints by unique value ---- */
 
 typedef struct endpoint_search {
-    const load_job *job;
+    load_filter_scope scope;
     const st_type_def *type;
     co_write *write; /* NULL: the reads are not declared */
     pf_buffer *ids;  /* as load_sync_type.named_ids */
@@ -26,7 +26,7 @@ typedef struct endpoint_search {
 static sluice_status read_value(void *context, const st_rule *rule, st_datum value, sluice_error *err)
 {
     const endpoint_search *search = context;
-    return search->write ? co_read_value(&search->write->reads, search->job->plan.base, rule, value, err) : SLUICE_OK;
+    return search->write ? co_read_value(&search->write->reads, search->scope.base, rule, value, err) : SLUICE_OK;
 }
 
 static sluice_status read_node(co_write *write, st_element node, sluice_error *err)
@@ -46,12 +46,12 @@ done:
     return status;
 }
 
-static bool is_given_by_type(const load_job *job)
+static bool is_given_by_type(const load_filter_scope *scope)
 {
-    const load_spec *given = job->given ? job->given->spec : job->spec;
+    const load_spec *given = scope->job->given ? scope->job->given->spec : scope->job->spec;
 
     for (uint32_t i = 0; i < given->input_count; i++) {
-        const st_type_def *type = st_schema_find(job->payload.schema, given->inputs[i].type);
+        const st_type_def *type = st_schema_find(scope->schema, given->inputs[i].type);
         if (type && type->edge)
             return true;
     }
@@ -60,33 +60,33 @@ static bool is_given_by_type(const load_job *job)
 
 /* Marks the types with generated keys at this end of any synced edge. An integer stays a key wherever it may be a declared one, and
  * under a type's name. */
-static bool may_be_unique_value(const load_job *job, uint32_t end, bool is_integer, bool *types)
+static bool may_be_unique_value(const load_filter_scope *scope, uint32_t end, bool is_integer, bool *types)
 {
-    const st_schema *schema = job->payload.schema;
+    const st_schema *schema = scope->schema;
     bool generated = false, declared = false;
 
     for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++) {
-        if (!edge->edge || !load_is_named(job, edge))
+        if (!edge->edge || !scope->is_synced(scope->job, edge))
             continue;
         const uint32_t node = end ? edge->to : edge->from;
         generated |= types[node] = st_has_generated_key(&schema->types[node]);
         declared |= !types[node];
     }
-    return generated && !(is_integer && (declared || is_given_by_type(job)));
+    return generated && !(is_integer && (declared || is_given_by_type(scope)));
 }
 
 static sluice_status find_endpoint(void *context, uint32_t end, st_datum name, bool *named, pf_buffer *id,
                                    sluice_error *err)
 {
     const endpoint_search *search = context;
-    const st_schema *schema = search->job->payload.schema;
+    const st_schema *schema = search->scope.schema;
     const bool is_integer = st_parse_i64(name.bytes, name.length, &(int64_t){0}) == ST_PARSE_OK;
     st_element node = {0};
     bool *types = NULL;
 
     PF_TRY(PF_NEW(types, schema->type_count, err));
-    const bool is_sought = may_be_unique_value(search->job, end, is_integer, types);
-    const st_naming naming = {search->job->plan.base, &(st_scope){0}, .sought = read_value, context, types};
+    const bool is_sought = may_be_unique_value(&search->scope, end, is_integer, types);
+    const st_naming naming = {search->scope.base, &(st_scope){0}, .sought = read_value, context, types};
     const sluice_status status = is_sought ? st_node_find(&naming, name.bytes, name.length, &node, err) : SLUICE_OK;
     free(types);
     if (status != SLUICE_OK || !is_sought)
@@ -103,7 +103,7 @@ static sluice_status find_endpoint(void *context, uint32_t end, st_datum name, b
 static sluice_status parse_filter(endpoint_search search, st_filter **ret_filter, sluice_error *err)
 {
     const sluice_status status =
-        st_row_filter_parse(search.job->spec->options->where, search.job->payload.schema, search.type,
+        st_row_filter_parse(search.scope.job->spec->options->where, search.scope.schema, search.type,
                             (st_endpoint_names){find_endpoint, &search}, ret_filter, err);
 
     if (status == SLUICE_USAGE && err && !err->hint[0])
@@ -111,10 +111,21 @@ static sluice_status parse_filter(endpoint_search search, st_filter **ret_filter
     return status;
 }
 
+sluice_status load_sync_parse_filter(load_filter_scope scope, const st_type_def *type, pf_buffer *ids,
+                                     st_filter **ret_filter, sluice_error *err)
+{
+    return parse_filter((endpoint_search){scope, type, .ids = ids}, ret_filter, err);
+}
+
+static load_filter_scope scope_of_plan(const load_job *job)
+{
+    return (load_filter_scope){job, job->plan.base, job->payload.schema, load_is_named};
+}
+
 sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, load_sync_type *sync,
                                     sluice_error *err)
 {
-    return parse_filter((endpoint_search){job, type, .ids = &sync->named_ids}, &sync->filter, err);
+    return parse_filter((endpoint_search){scope_of_plan(job), type, .ids = &sync->named_ids}, &sync->filter, err);
 }
 
 /* Seeks the nodes that the filter names again, in the plan's current base. `write` may be NULL. */
@@ -127,7 +138,8 @@ static sluice_status find_named(const load_job *job, const load_sync_type *sync,
     *ret_same = true;
     if (sync->named_ids.length == 0)
         return SLUICE_OK;
-    const sluice_status status = parse_filter((endpoint_search){job, sync->diff.type, write, &ids}, &filter, err);
+    const sluice_status status =
+        parse_filter((endpoint_search){scope_of_plan(job), sync->diff.type, write, &ids}, &filter, err);
     *ret_same = ids.length == sync->named_ids.length && memcmp(ids.data, sync->named_ids.data, ids.length) == 0;
     st_filter_free(filter);
     pf_buffer_free(&ids);

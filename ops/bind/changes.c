@@ -4,6 +4,7 @@
  * Its reads name whole columns, so any commit that might matter makes the load plan again. That plan then examines the rows that
  * the log shows as touched. Each has *names*: the hashes by which a search could find it. The binding holds unless a task has sought a
  * name that now belongs to another element, to none, or to one with other labels. Other commits thus cost no second binding.
+ * The endpoints that a sync's filter names are sought again instead.
  */
 #include "adapters/common/deletes.h"
 #include "ops/bind/leader.h"
@@ -117,7 +118,9 @@ static sluice_status compare_type(comparison *all, const bind_listed *listed, st
     st_snapshot *earlier = all->binder->snapshot;
     sluice_status status = SLUICE_OK;
 
-    if (st_table_is_untouched(earlier, later, listed->type->table))
+    if (listed->matchings.count > 0)
+        PF_TRY(bind_compare_filters(all->binder, listed->type, later, &all->is_void, err));
+    if (all->is_void || st_table_is_untouched(earlier, later, listed->type->table))
         return SLUICE_OK;
     st_row_set *ids = st_touched_rows(earlier, later, listed->type->table, UINT64_MAX);
     all->is_void = !ids || (all->touched += st_row_set_count(ids)) > TOUCHED_MAX;

@@ -5,6 +5,7 @@
  *
  * A relationship outside a sync's filter is not listed by its endpoints alone, since no row of the input can mean it.
  */
+#include "adapters/load/load_sync.h"
 #include "ops/bind/binder.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
@@ -75,17 +76,28 @@ typedef struct edge_filter {
     bool *needed;
     st_column *columns;
     const st_column **pointers;
+    pf_buffer named_ids;
 } edge_filter;
 
-/* The loader parses the filter for the grown schema, and reports its faults. */
-static sluice_status open_filter(const bind_state *binder, const st_type_def *type, edge_filter *filter,
-                                 sluice_error *err)
+static bool is_synced(const load_job *job, const st_type_def *type)
 {
-    const char *text = binder->job->options.where;
+    const bind_state *binder = job->binding;
 
-    if (!text)
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        if (input->starts_name && st_source_part(input->source, type->table))
+            return true;
+    return false;
+}
+
+/* Its endpoints are nodes of `base`. The loader parses the filter for the grown schema, and reports its faults. */
+static sluice_status open_filter(const bind_state *binder, st_snapshot *base, const st_type_def *type,
+                                 edge_filter *filter, sluice_error *err)
+{
+    const load_filter_scope scope = {binder->load, base, binder->base, is_synced};
+
+    if (!binder->job->options.where)
         return SLUICE_OK;
-    const sluice_status status = st_row_filter_parse_properties(text, binder->base, type, &filter->parsed, err);
+    const sluice_status status = load_sync_parse_filter(scope, type, &filter->named_ids, &filter->parsed, err);
     if (status == SLUICE_USAGE) {
         pf_error_clear(err);
         return SLUICE_OK;
@@ -107,6 +119,24 @@ static void close_filter(edge_filter *filter)
     free(filter->needed);
     free(filter->columns);
     free(filter->pointers);
+    pf_buffer_free(&filter->named_ids);
+}
+
+sluice_status bind_compare_filters(const bind_state *binder, const st_type_def *edge, st_snapshot *later,
+                                   bool *ret_differ, sluice_error *err)
+{
+    edge_filter before = {0}, after = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, open_filter(binder, binder->snapshot, edge, &before, err));
+    PF_GOTO(status, done, open_filter(binder, later, edge, &after, err));
+    const size_t length = before.named_ids.length;
+    *ret_differ = length != after.named_ids.length ||
+                  (length > 0 && memcmp(before.named_ids.data, after.named_ids.data, length) != 0);
+done:
+    close_filter(&before);
+    close_filter(&after);
+    return status;
 }
 
 typedef struct edge_walk {
@@ -199,7 +229,7 @@ sluice_status bind_list_edges(bind_state *binder, const bind_listed *listed, st_
     }
     if (st_type_label_count(type) > 0)
         walk.own_label = pf_xxh64_of(st_type_label(type, 0), strlen(st_type_label(type, 0)));
-    sluice_status status = open_filter(binder, type, &walk.filter, err);
+    sluice_status status = open_filter(binder, binder->snapshot, type, &walk.filter, err);
     if (status == SLUICE_OK)
         status = st_hash_rows(&(st_hash_walk){reader, places, .batch = list_edge_batch, .context = &walk}, err);
     close_filter(&walk.filter);

@@ -123,31 +123,6 @@ done:
     return status;
 }
 
-static sluice_status accept_any_name(void *context, uint32_t end, st_datum name, bool *named, pf_buffer *key,
-                                     sluice_error *err)
-{
-    (void)context, (void)end, (void)name, (void)key, (void)err;
-    *named = true;
-    return SLUICE_OK;
-}
-
-static void pass_endpoints(filter_node *node)
-{
-    if (node->kind < FILTER_ALL && node->column < 2 && !node->member)
-        node->kind = FILTER_ALL; /* of no terms */
-    for (filter_node *term = node->first; term; term = term->next)
-        pass_endpoints(term);
-}
-
-sluice_status st_row_filter_parse_properties(const char *text, const st_schema *schema, const st_type_def *edge,
-                                             st_filter **ret_filter, sluice_error *err)
-{
-    PF_ASSERT(edge->edge);
-    PF_TRY(st_row_filter_parse(text, schema, edge, (st_endpoint_names){.find = accept_any_name}, ret_filter, err));
-    pass_endpoints((*ret_filter)->root);
-    return SLUICE_OK;
-}
-
 const char *st_row_filter_member(const st_filter *filter, size_t number)
 {
     const row_layout *layout = filter->context;

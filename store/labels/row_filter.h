@@ -23,9 +23,6 @@ typedef struct st_endpoint_names {
  * The filter borrows the type. It serves st_filter_mark and the functions below. */
 sluice_status st_row_filter_parse(const char *text, const st_schema *schema, const st_type_def *type,
                                   st_endpoint_names endpoints, st_filter **ret_filter, sluice_error *err);
-/* The same filter, except that every comparison of an endpoint passes. So it needs no nodes, and may pass more rows. */
-sluice_status st_row_filter_parse_properties(const char *text, const st_schema *schema, const st_type_def *edge,
-                                             st_filter **ret_filter, sluice_error *err);
 /* The names that it took for properties without a column, by number from 0; then NULL. */
 const char *st_row_filter_member(const st_filter *filter, size_t number);
 /* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. `columns` has the address of each
