@@ -173,6 +173,22 @@ static sluice_status add_segment(bind_state *binder, sluice_error *err)
     return PF_NEW(writer->segments.items[writer->last].targets, binder->input->fields.count, err);
 }
 
+/* imp_check_partitions has warned of the directories that no type of the input's name has a column for. */
+static void warn_of_unused_directories(bind_state *binder)
+{
+    const bind_input *input = binder->input;
+    const st_type_def *type = binder->element.type;
+
+    IMP_EACH (const wk_partition, partition, bind_directories_of(input))
+        if ((!type || st_type_find_property(type, partition->name) < 0) &&
+            bind_find_field(input, partition->name) == IMP_NONE &&
+            imp_may_fill(binder->job, binder->base, input->name, partition->name))
+            BIND_WARN(binder, bind_subject(input, "directory", partition->name),
+                      "warning: %s: the COLUMN=VALUE directories of \"%s\" fill no property in rows of %s, which has "
+                      "no such column",
+                      input->table->given.path, partition->name, type ? type->name : "a new type");
+}
+
 static sluice_status find_segment(bind_state *binder, segment **ret_segment, sluice_error *err)
 {
     bind_writer *writer = binder->task->writer;
@@ -190,6 +206,8 @@ static sluice_status find_segment(bind_state *binder, segment **ret_segment, slu
             writer->last = known;
         else if (!has_only_rejects)
             PF_TRY(add_segment(binder, err));
+        if (known == PF_NO_POSITION)
+            warn_of_unused_directories(binder);
         PF_TRY(pf_number_map_add(&writer->numbers, hash, writer->last, err));
         bind_segment *head = &writer->segments.items[writer->last].head;
         head->table = table;

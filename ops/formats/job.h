@@ -267,7 +267,6 @@ wk_heading imp_split_heading(const imp_column *column, const char *text);
 
 /* Sets input->remap.partitions from the directories after `named` bytes of its path, or after its mark. */
 sluice_status imp_list_partitions(imp_job *job, co_load_input *input, size_t named, sluice_error *err);
-void imp_check_partitions(imp_job *job); /* of job->inputs; warns of the columns that are skipped */
 const char *imp_marked_path(imp_job *job, const co_load_input *input); /* gives a host the same partitions */
 sluice_status imp_find_partitions(imp_job *job, sluice_error *err);    /* once the tables have their own columns */
 sluice_status imp_fill_partitions(imp_job *job, imp_table *table, sluice_error *err); /* in the current row */

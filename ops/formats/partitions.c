@@ -84,47 +84,6 @@ const char *imp_marked_path(imp_job *job, const co_load_input *input)
     return imp_format(job, "%.*s" MARK "%s", at ? at - 1 : 1, at ? input->path : ".", input->path + at);
 }
 
-/* NULL if there is no graph yet, or if it cannot be read, which the load then reports. */
-static st_schema *read_schema(const imp_job *job)
-{
-    imp_job reader = {.call = job->call, .options = job->options};
-
-    reader.options.branch = job->options.branch ? job->options.branch : ST_MAIN_BRANCH; /* a part names none */
-    st_schema *schema = imp_read_base(&reader, NULL) == SLUICE_OK && reader.base ? st_schema_share(reader.base) : NULL;
-    imp_close(&reader);
-    return schema;
-}
-
-void imp_check_partitions(imp_job *job)
-{
-    co_load_input *inputs = (void *)job->inputs.data, previous = {0};
-    st_schema *schema = NULL;
-
-    if (!job->options.graph_path && !job->schema_only) /* an upload: the host has the schema */
-        return;
-    for (uint32_t i = 0; i < job->options.input_count; i++) {
-        co_load_input *input = &inputs[i];
-        if (!input->remap.partitions)
-            continue;
-        schema = previous.type ? schema : read_schema(job);
-        const st_type_def *type = schema ? st_schema_find(schema, input->type) : NULL;
-        const bool same_type = previous.type && strcmp(previous.type, input->type) == 0;
-        IMP_EACH (const wk_partition, partition, input->remap.partitions) {
-            const bool known = type && st_type_find_property(type, partition->name) >= 0;
-            if (same_type && wk_partition_find(previous.remap.partitions, partition->name))
-                continue;
-            if (job->options.ignore_unknown || !known)
-                op_note_input(job->call, input->path,
-                              imp_format(job, "the COLUMN=VALUE directories of \"%s\" %s", partition->name,
-                                         known ? "are skipped because of --ignore-unknown" : "fill no property"));
-        }
-        previous = *input;
-        if (job->options.ignore_unknown)
-            input->remap.partitions = NULL;
-    }
-    st_schema_free(schema);
-}
-
 /* ---- for a plan ---- */
 
 static sluice_status add_column(imp_job *job, imp_table *table, const char *name, sluice_error *err)

@@ -23,6 +23,13 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err);
 /* Only sets job->options.inputs. `expand`: directories and globs; `untyped`: as for op_read_inputs. */
 sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_error *err);
 bool imp_is_label_name(const char *name); /* :A or [:R], which no type can be called */
+
+/* ---- directories.c ---- */
+
+/* May rows with this name go to a type with a column for the property? If so, the binder warns of those that do not. */
+bool imp_may_fill(const imp_job *job, const st_schema *schema, const char *name, const char *property);
+void imp_check_partitions(imp_job *job); /* of job->inputs; warns of the columns that are skipped */
+
 /* ---- exported.c ---- */
 
 /* Adds the schema file of an export to job->inputs, which holds the files of `given`, the request's first input. */

@@ -156,8 +156,25 @@ class Binding(ProgramTest):
                 self.write(f"{directory}/e={e}/r.csv", f"from,to,w\n1,2,{cell}\n")
         for (graph, division), rows in zip(self.copies(), ("A_R_A=plain", ":R=scanned")):
             result = self.done("load", graph, rows, "--mode", "sync", "--keep", "f", env=division)
-            self.assertNotIn("lacks", result.err)
+            self.assertNotRegex(result.err, "lacks|fill no property")
             self.assertEqual(self.edges(graph), ["1,2,2,x", "1,2,3,y", "1,2,4,"])
+
+    def test_a_warning_names_only_directories_that_fill_nothing(self):
+        os.makedirs(self.path("rows/e=5/other=1"))
+        self.write("rows/e=5/other=1/r.csv", "from,to\n2,1\n")
+        for name in ":R", "R", "[:R]":
+            warnings = self.done("load", "G", f"{name}=rows").err
+            self.assertEqual(warnings.count('"other" fill no property'), 1)
+            self.assertNotIn('"e"', warnings)
+        self.assertEqual(self.edges(), ["1,2,1,"] + ["2,1,5,"] * 3)
+
+        self.ask("CREATE CONSTRAINT FOR (b:B) REQUIRE b.k IS UNIQUE")
+        self.ask("CREATE (:B {k: 3})")
+        self.write("rows/e=5/other=1/r.csv", "from,to\n2,1\n3,1\n3,2\n")
+        for graph, division in self.copies():
+            for lacking in "a new type", "B_R_A":
+                warnings = self.done("load", graph, ":R=rows", env=division).err
+                self.assertEqual(warnings.count(f'"e" fill no property in rows of {lacking}'), 1, warnings)
 
     def test_a_warning_names_an_edited_cell_that_keeps_the_quotes_of_a_scan(self):
         self.ask("MATCH (a:A {k: 2}) SET a.v = 'old'")
