@@ -357,11 +357,22 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     return infer_type(binder, column, field, err);
 }
 
-/* The loader reports options that are invalid. */
+bool bind_options_fit(const bind_field *field, st_type type)
+{
+    wk_target target = {0};
+    const bool fit = !wk_heading_style(field->parts, type, &target);
+
+    free(target.format);
+    return fit;
+}
+
+/* Options that do not fit the stored type describe values of the heading's own. The loader reports options that are invalid. */
 static sluice_status read_options(bind_state *binder, bind_field *field, sluice_error *err)
 {
     wk_target *options;
 
+    if (field->loose && !bind_options_fit(field, field->type))
+        (void)wk_heading_type(&field->parts, &field->type);
     IMP_NEW(binder->job, options, 1);
     if (!wk_heading_style(field->parts, field->type, options))
         field->options = options;

@@ -13,12 +13,17 @@ static const char *find_required_heading(const st_type_def *type, uint32_t field
     return type->properties[field - 2].nullable ? NULL : type->properties[field - 2].name;
 }
 
-static const char *find_own_heading(const bind_state *binder, const st_type_def *type, const bind_field *field)
+/* The loader must not see options that describe only values for `_extra`. */
+static const char *find_own_heading(const bind_state *binder, const bind_input *input, const st_schema *schema,
+                                    const st_type_def *type, const bind_field *field)
 {
     const int at = field->role == BIND_PROPERTY ? st_type_find_property(type, field->name) : -1;
     const bool stored = at >= 0 && (binder->mode != CO_LOAD_DELETE || st_type_key_has(type, (uint32_t)at));
 
     if (stored && field->parts.array && !st_type_has_items(type->properties[at].type))
+        return field->name;
+    if (stored && field->options && !bind_options_fit(field, type->properties[at].type) &&
+        st_fit_keeps_kinds(&input->policy, schema, type, at))
         return field->name;
     return stored || field->role == BIND_PASSED ? field->heading : NULL;
 }
@@ -61,8 +66,8 @@ static const char *find_added_heading(const bind_state *binder, const bind_input
     return find_hidden_heading(input, type, ST_PROPERTY_EXTRA, false);
 }
 
-sluice_status bind_list_headings(const bind_state *binder, const bind_layout_route *route, const st_type_def *type,
-                                 pf_arena *arena, wk_remap *ret_remap, sluice_error *err)
+sluice_status bind_list_headings(const bind_state *binder, const bind_layout_route *route, const st_schema *schema,
+                                 const st_type_def *type, pf_arena *arena, wk_remap *ret_remap, sluice_error *err)
 {
     const bind_input *input = &binder->inputs[route->input];
     const uint32_t own = (uint32_t)input->fields.count;
@@ -72,7 +77,7 @@ sluice_status bind_list_headings(const bind_state *binder, const bind_layout_rou
     PF_TRY(PF_ARENA_NEW(arena, headings, count, err));
     for (uint32_t i = 0; i < count; i++) {
         const char *heading = route->rows == 0 ? find_required_heading(type, i)
-                              : i < own        ? find_own_heading(binder, type, &input->fields.items[i])
+                              : i < own        ? find_own_heading(binder, input, schema, type, &input->fields.items[i])
                                                : find_added_heading(binder, input, type, (bind_added)(i - own));
         heading = heading ? heading : ":IGNORE";
         headings[i] = (wk_name){heading, strlen(heading)};

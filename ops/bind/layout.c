@@ -73,7 +73,7 @@ static sluice_status list_inputs(const bind_request *request, bind_state *binder
         inputs[i] = (co_load_input){type->name, owner->tables[own->file].given.path, .dialect = &dialects[own->file],
                                     .given_name = state->names[own->input], .route = &routes[i].route};
         if (binder)
-            PF_TRY(bind_list_headings(binder, own, type, &state->arena, &inputs[i].remap, err));
+            PF_TRY(bind_list_headings(binder, own, state->schema, type, &state->arena, &inputs[i].remap, err));
     }
     options->inputs = inputs;
     options->input_count = state->route_count;

@@ -67,8 +67,8 @@ sluice_status bind_report(const load_binder *binder, const load_layout *layout, 
                           sluice_error *err);
 
 /* headings.c: what the loader calls the fields of a route. */
-sluice_status bind_list_headings(const bind_state *binder, const bind_layout_route *route, const st_type_def *type,
-                                 pf_arena *arena, wk_remap *ret_remap, sluice_error *err);
+sluice_status bind_list_headings(const bind_state *binder, const bind_layout_route *route, const st_schema *schema,
+                                 const st_type_def *type, pf_arena *arena, wk_remap *ret_remap, sluice_error *err);
 
 /* changes.c */
 sluice_status bind_holds(load_job *job, st_snapshot *base, bool *ret_holds, sluice_error *err);
