@@ -124,6 +124,18 @@ class Binding(ProgramTest):
         self.assertEqual(self.finish(process).document["rejected"], 1)
         self.assertIn("2,2,6,", self.edges())
 
+    def test_a_sync_matches_again_if_another_commit_changes_the_node_that_its_filter_names(self):
+        self.ask("MATCH ()-[r]->() SET r.f = 'x'")
+        ids = self.done("scan", "G", ":R", "--columns", "from,to", "--format", "csv").out.split()[1]
+        rows = ":R=" + self.write("r.csv", f"from,to,e\n{ids},3\n")
+        words = ["load", "G", rows, "--mode", "sync", "--keep", "f", "--where", "from = 7 or e > 2"]
+        process = self.start(*words, env={"SLUICE_FAILPOINT": "load.after_edits=stop@1"})
+        stopped = self.stopped_process(process)
+        self.assertEqual(self.finish(self.start("query", "G", "MATCH (a:A {k: 1}) SET a.k = 7")).code, 0)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        self.assertEqual(self.edges(), ["7,2,3,x"])
+
     def test_an_import_means_the_label_if_no_type_of_that_name_takes_the_rows(self):
         self.done("import", "G", "R=" + self.write("r.csv", "from,to,e\n2,1,5\n"))
         self.done("load", "G", "R=" + self.write("r.csv", "from,to,f\n2,2,6\n"), "--evolve")
