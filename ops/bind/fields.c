@@ -357,11 +357,22 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     return infer_type(binder, column, field, err);
 }
 
-/* The loader reports options that are invalid. */
+bool bind_options_fit(const bind_field *field, st_type type)
+{
+    wk_target target = {0};
+    const bool fit = !wk_heading_style(field->parts, type, &target);
+
+    free(target.format);
+    return fit;
+}
+
+/* Options that do not fit the stored type describe values of the heading's own. The loader reports options that are invalid. */
 static sluice_status read_options(bind_state *binder, bind_field *field, sluice_error *err)
 {
     wk_target *options;
 
+    if (field->loose && !bind_options_fit(field, field->type))
+        (void)wk_heading_type(&field->parts, &field->type);
     IMP_NEW(binder->job, options, 1);
     if (!wk_heading_style(field->parts, field->type, options))
         field->options = options;
@@ -371,6 +382,25 @@ static sluice_status read_options(bind_state *binder, bind_field *field, sluice_
         options->spelling.date_format = imp_format(binder->job, "%s", options->format);
     free(options->format);
     options->format = NULL;
+    return SLUICE_OK;
+}
+
+static sluice_status open_members(bind_state *binder, sluice_error *err)
+{
+    bind_input *input = binder->input;
+
+    if (!input->edge || input->columns[BIND_EXTRA] == IMP_NONE)
+        bind_texts_free(&input->members);
+    for (uint32_t i = 0; i < input->members.ends.count; i++) {
+        const st_datum name = bind_texts_get(&input->members, i + 1);
+        st_first_value first = {.found = true};
+        if (i < BIND_EXAMINED_MEMBERS && !memchr(name.bytes, 0, name.length))
+            PF_TRY(find_any_value(binder, imp_format(binder->job, "%.*s", (int)name.length, (const char *)name.bytes),
+                                  &first, err));
+        if (!first.found)
+            input->new_members |= UINT64_C(1) << i;
+        input->columns_hash += st_mix(pf_xxh64_of(name.bytes, name.length) + 1 + first.found);
+    }
     return SLUICE_OK;
 }
 
@@ -418,5 +448,6 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
     }
     IMP_EACH (const wk_partition, partition, bind_directories_of(input))
         input->columns_hash += st_mix(pf_xxh64_of(partition->name, strlen(partition->name)));
+    PF_TRY(open_members(binder, err));
     return input->edge && !input->from_scan && !input->only ? check_second_pair(binder, err) : SLUICE_OK;
 }
