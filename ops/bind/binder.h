@@ -442,6 +442,7 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err); /* of the
 sluice_status bind_is_provisional(bind_state *binder, const bind_input *input, const st_type_def *type, int at,
                                   bool *ret_is, sluice_error *err);
 uint32_t bind_find_field(const bind_input *input, const char *property); /* IMP_NONE */
+bool bind_names_extra(wk_name column);
 bool bind_options_fit(const bind_field *field,
                       st_type type); /* does the loader accept its heading for such a column? */
 

@@ -118,6 +118,11 @@ static const char *property_of(const bind_state *binder, const bind_field *field
     return name;
 }
 
+bool bind_names_extra(wk_name column)
+{
+    return imp_equals(column, ST_PROPERTY_EXTRA);
+}
+
 static bind_role role_of(const bind_state *binder, uint32_t column, bind_field *field)
 {
     const bind_input *input = binder->input;
@@ -136,7 +141,7 @@ static bind_role role_of(const bind_state *binder, uint32_t column, bind_field *
         return BIND_PASSED;
     if (strcmp(name, ST_PROPERTY_ID) == 0)
         return BIND_ID;
-    if (strcmp(name, ST_PROPERTY_EXTRA) == 0)
+    if (bind_names_extra((wk_name){name, strlen(name)}))
         return BIND_EXTRA;
     return st_hidden_find(name) || strcmp(name, "_row_id") == 0 ? BIND_PASSED : BIND_PROPERTY;
 }

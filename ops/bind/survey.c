@@ -135,7 +135,7 @@ static uint32_t find_paired_extra(const bind_state *binder, const imp_table *tab
         !bind_find_ends(table, (uint32_t[2]){0}))
         return IMP_NONE;
     for (uint32_t i = 0; i < table->count; i++)
-        if (imp_equals(without_blanks(heading_of(table, i).name), ST_PROPERTY_EXTRA))
+        if (bind_names_extra(without_blanks(heading_of(table, i).name)))
             return i;
     return IMP_NONE;
 }
