@@ -113,12 +113,21 @@ done:
     return status;
 }
 
+/* A sync's filter hides no relationship that is sought by its `_id`. */
+static bool is_matched_without_id(const bind_listed *listed)
+{
+    for (size_t i = 0; i < listed->matchings.count; i++)
+        if (listed->matchings.items[i].identity != BIND_BY_ID)
+            return true;
+    return false;
+}
+
 static sluice_status compare_type(comparison *all, const bind_listed *listed, st_snapshot *later, sluice_error *err)
 {
     st_snapshot *earlier = all->binder->snapshot;
     sluice_status status = SLUICE_OK;
 
-    if (listed->matchings.count > 0)
+    if (is_matched_without_id(listed))
         PF_TRY(bind_compare_filters(all->binder, listed->type, later, &all->is_void, err));
     if (all->is_void || st_table_is_untouched(earlier, later, listed->type->table))
         return SLUICE_OK;
