@@ -1,5 +1,6 @@
 /* See schema_members.h. */
 #include "adapters/schema/schema_members.h"
+#include "platform/check.h"
 #include "store/labels/extra_scan.h"
 #include <inttypes.h>
 
@@ -97,6 +98,89 @@ static sluice_status judge_type(st_snapshot *base, co_schema_plan *plan, const s
     return concerned ? PF_ARRAY_PUSH(&plan->spilled, err, (co_schema_spilled){before->table, follows}) : SLUICE_OK;
 }
 
+static bool may_have_any(st_scope labels, const st_type_def *type)
+{
+    labels.any = true;
+    return labels.count > 0 && st_scope_extent(&labels, type) != ST_NO_ROWS;
+}
+
+static sluice_status count_batch(st_properties *view, const st_column *columns, uint64_t rows,
+                                 const st_label_change *change, uint64_t *count, sluice_error *err)
+{
+    for (uint64_t row = 0; row < rows; row++) {
+        PF_TRY(st_properties_read(view, columns, row, err));
+        const st_named property = st_properties_find(view, change->name);
+        if (st_named_in_column(view, &property) || st_named_member(&property))
+            *count += st_label_change_concerns_row(change, view);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status schema_count_remaining(st_snapshot *rows, const st_type_def *type, const st_label_change *change,
+                                     st_watch watch, uint64_t *ret_count, sluice_error *err)
+{
+    st_properties view = st_properties_of(type);
+    const int column = st_properties_find(&view, change->name).column;
+    const uint32_t width = type->property_count + (type->edge ? 2 : 0);
+    uint32_t scanned[3], count = 0; /* the property, the members and the labels */
+    st_column *layout = NULL;
+    const st_batch *batch = NULL;
+    st_scan *scan = NULL;
+    sluice_status status;
+
+    *ret_count = 0;
+    if ((column < 0 && !st_type_spills(type)) ||
+        !(may_have_any(change->own, type) || may_have_any(change->others, type)))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < width; i++)
+        if ((int)i == column || st_properties_needs(&view, i)) {
+            PF_ASSERT(count < sizeof scanned / sizeof *scanned);
+            scanned[count++] = i;
+        }
+    PF_TRY(PF_NEW(layout, width, err));
+    PF_GOTO(status, done, st_scan_open(rows, type, scanned, count, &scan, err));
+    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch) {
+        for (uint32_t i = 0; i < count; i++)
+            layout[scanned[i]] = batch->columns[i];
+        PF_GOTO(status, done, count_batch(&view, layout, batch->rows, change, ret_count, err));
+        PF_GOTO(status, done, st_watch_step(watch, batch->rows, err));
+    }
+done:
+    st_scan_close(scan);
+    st_properties_free(&view);
+    free(layout);
+    return status;
+}
+
+static bool keeps_column(const st_type_def *before, const st_type_def *after, const char *name)
+{
+    const int old = st_type_find_property(before, name), now = st_type_find_property(after, name);
+
+    return old >= 0 && now >= 0 && before->properties[old].id == after->properties[now].id;
+}
+
+/* The warning suggests changing the column only if that would touch no row of another label. */
+static sluice_status note_kept_columns(st_snapshot *base, co_schema_plan *plan, const st_type_def *before,
+                                       const st_type_def *after, sluice_error *err)
+{
+    for (size_t i = 0; i < plan->label_changes.list.count; i++) {
+        const st_label_change *change = &plan->label_changes.list.items[i];
+        uint64_t count = 0;
+        if (keeps_column(before, after, change->name))
+            PF_TRY(schema_count_remaining(base, before, change, (st_watch){0}, &count, err));
+        if (count == 0)
+            continue;
+        const bool covers_type = change->own.count > 0 && st_scope_extent(&change->own, before) == ST_ALL_ROWS;
+        PF_TRY(pf_buffer_append_format(&plan->notes, err,
+                                       "warning: %s, but %" PRIu64
+                                       " values of %s remain in %s, which shares a label with it and has its own "
+                                       "column; %s changes them\n",
+                                       plan->evolution.steps[change->step].text, count, change->name, after->name,
+                                       covers_type ? "the same step in that type" : "a statement with SET or REMOVE"));
+    }
+    return SLUICE_OK;
+}
+
 sluice_status schema_members_judge(st_snapshot *base, co_schema_plan *plan, sluice_error *err)
 {
     const st_schema *older = st_snapshot_view(base)->schema;
@@ -109,9 +193,11 @@ sluice_status schema_members_judge(st_snapshot *base, co_schema_plan *plan, slui
     PF_TRY(PF_NEW(counts, plan->label_changes.list.count, err));
     for (uint32_t i = 0; i < older->type_count && status == SLUICE_OK; i++) {
         const st_type_def *before = &older->types[i];
-        const st_type_def *after = st_type_spills(before) ? st_schema_find_table(plan->newer, before->table) : NULL;
-        if (after && st_type_spills(after))
+        const st_type_def *after = st_schema_find_table(plan->newer, before->table);
+        if (after && st_type_spills(before) && st_type_spills(after))
             status = judge_type(base, plan, before, after, counts, err);
+        if (after && status == SLUICE_OK)
+            status = note_kept_columns(base, plan, before, after, err);
     }
     free(counts);
     return status;

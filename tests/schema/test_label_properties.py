@@ -107,6 +107,24 @@ class LabelProperties(ProgramTest):
         self.assertIn("1 values of phone remain outside the columns of Other", said)
         self.assertEqual(self.values("phone"), {"o": "other", "p": "promoted"})
 
+    def test_a_column_of_another_type_is_named(self) -> None:
+        for type in "Admin", "Other":
+            self.graph.add_property(type, "phone", "string")
+        self.graph.load({"Admin": [{"name": "b", "phone": "in-column"}, {"name": "c"}]})
+        for verb, name, *words in ("plan", "line"), ("plan", None), ("apply", None, "--allow-data-loss"):
+            said = self.command(str(verb), self.changed(phone=name), *map(str, words)).err
+            self.assertRegex(said, "warning: .* 2 values of phone remain in Admin, .* the same step")
+            self.assertRegex(said, "warning: .* 1 values of phone remain in Other, .* a statement")
+            self.assertEqual(said.count("warning"), 2)
+        self.assertEqual(set(self.values("phone")), {"a", "b", "o", "p"})
+
+    def test_a_column_of_another_edge_type_is_named_unless_it_changes_too(self) -> None:
+        self.graph.query("CREATE (a:P)-[:R {w: 'a'}]->(a), (a)-[:R {w: 'b'}]->(:Q), (a)-[:S {w: 'c'}]->(a)")
+        schema = self.changed("P_R_P", w="u")
+        self.assertRegex(self.command("plan", schema).err, r"\A.*warning: .* 1 values of w remain in P_R_Q, .*\n\Z")
+        schema["edges"]["P_R_Q"] = self.changed("P_R_Q", w="u")["edges"]["P_R_Q"]
+        self.assertNotIn("warning", self.command("apply", schema).err)
+
     def test_a_constraint_covers_the_renamed_values(self) -> None:
         self.graph.query("CREATE CONSTRAINT FOR (o:Other) REQUIRE o.line IS UNIQUE")
         self.graph.query("CREATE (:Other {name: 'q', line: 'promoted'}), (:Other {name: 'r', line: 5})")
