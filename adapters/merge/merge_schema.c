@@ -239,6 +239,14 @@ static sluice_status judge_bases(const mrg_job *job, const st_step *step, bool *
     return SLUICE_OK;
 }
 
+/* NULL for a step of a whole type. */
+static const char *name_property(const st_step *step)
+{
+    if (step->kind == ST_STEP_DROP_PROPERTY)
+        return step->before->properties[step->property_before].name;
+    return step->property_after >= 0 ? step->after->properties[step->property_after].name : NULL;
+}
+
 /* What leads from a side's schema to that of the merge: whatever its rows make impossible. */
 static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolution *changes, sluice_error *err)
 {
@@ -255,7 +263,7 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
             step->kind != ST_STEP_ENDS && !co_schema_misses_extra(step))
             continue;
         PF_TRY(co_schema_judge(side, step, &judged, err));
-        const char *property = step->property_after >= 0 ? step->after->properties[step->property_after].name : NULL;
+        const char *property = name_property(step);
         bool refused = judged.cost == CO_COST_REFUSED;
         if (refused &&
             step->kind == ST_STEP_ADD_PROPERTY) /* the other side may have filled or deleted the older rows */
