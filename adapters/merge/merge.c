@@ -35,6 +35,7 @@ const char *co_merge_outcome_name(co_merge_outcome outcome)
 void co_merge_result_free(co_merge_result *result)
 {
     mrg_conflicts_drop(result);
+    pf_buffer_free(&result->remaining);
 }
 
 /* ---- the source ---- */
@@ -101,6 +102,7 @@ static void drop_plan(mrg_job *job)
     mrg_conflicts_drop(job->result);
     job->result->inserted = job->result->updated = job->result->deleted = 0;
     job->result->warning[0] = '\0';
+    pf_buffer_free(&job->result->remaining);
     job->large = job->stages = job->is_reusable = false;
     job->fragments = job->attached_bytes = 0;
 }
@@ -126,7 +128,8 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(mrg_adopt_rewritten(job, err));
     PF_TRY(mrg_check_rows(job, err));
-    return mrg_check_schema(job, err);
+    PF_TRY(mrg_check_schema(job, err));
+    return job->result->conflicts_found > 0 ? SLUICE_OK : mrg_warn_of_remaining(job, err);
 }
 
 static sluice_status add_lineage(mrg_job *job, co_write *write, sluice_error *err)

@@ -67,6 +67,7 @@ typedef struct co_merge_result {
     bool branch_deleted;
     char not_deleted[320]; /* when it was to be deleted: is the source there, and why */
     char warning[512];     /* about rows that may be twins but stay apart; or empty */
+    pf_buffer remaining;   /* warnings about values of dropped or renamed properties, each zero-terminated */
 } co_merge_result;
 void co_merge_result_free(co_merge_result *result); /* its insides; safe on a zeroed one */
 

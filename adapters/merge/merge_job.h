@@ -4,6 +4,7 @@
  *   merge.c           the job: source, histories, what kind of merge it is; the plan as a whole
  *   merge_base.c      the common ancestors, and the virtual base where there are several
  *   merge_dropped.c   data written to a type or property that the other side dropped
+ *   merge_remaining.c values that keep the name of a dropped or renamed property
  *   merge_adopt.c     tables that a fast-forward takes over as they are
  *   merge_restored.c  a type or property that one side restored by a revert
  *   merge_revived.c   the types and columns of an open graph that a revert dropped
@@ -240,6 +241,9 @@ sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *
 
 /* merge_restored.c: likewise for a step that adds one. */
 sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
+
+/* merge_remaining.c: fills result->remaining, once the rows are merged. */
+sluice_status mrg_warn_of_remaining(mrg_job *job, sluice_error *err);
 
 /* merge_revived.c */
 sluice_status mrg_revive(mrg_job *job, sluice_error *err); /* after mrg_merge_schema, which it may repeat */

@@ -107,6 +107,15 @@ static void fill_sink(op_merge_sink *sink, sluice_status status, const co_merge_
     }
 }
 
+static void print_warnings(op_call *call, const co_merge_result *result)
+{
+    const char *texts = (const char *)result->remaining.data;
+    if (result->warning[0])
+        op_note(call, "warning: %s", result->warning);
+    for (size_t at = 0; at < result->remaining.length; at += strlen(texts + at) + 1)
+        op_note(call, "warning: %s", texts + at);
+}
+
 static sluice_status run_merge(op_call *call, sluice_error *err)
 {
     const uint64_t choice = op_number(call, "on-conflict");
@@ -136,8 +145,7 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
     sluice_status status =
         op_hint_at_memory(co_merge(call->graph, &options, &executor, &result, err), PF_SPILL_HINT, err);
     if (status == SLUICE_OK) {
-        if (result.warning[0])
-            op_note(call, "warning: %s", result.warning);
+        print_warnings(call, &result);
         call->receipt = result.receipt;
         call->receipt.inserted = result.inserted;
         call->receipt.updated = result.updated;
