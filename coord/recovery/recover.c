@@ -193,6 +193,24 @@ static sluice_status recover_slot(recovery_state *recovery, uint32_t number, slu
     return mine ? emit(recovery, &line, err) : SLUICE_OK;
 }
 
+/* Damage concerns one intent's branch, so the later slots are still resolved before the first CORRUPT is returned. */
+static sluice_status recover_slots(recovery_state *recovery, const bool used[CO_SLOTS], sluice_error *err)
+{
+    sluice_status result = SLUICE_OK;
+    for (uint32_t i = 0; i < CO_SLOTS && (result == SLUICE_OK || result == SLUICE_CORRUPT); i++) {
+        if (!used[i])
+            continue;
+        sluice_error cause = {0};
+        const sluice_status status = recover_slot(recovery, i, &cause);
+        if (status == SLUICE_OK || status == result)
+            continue;
+        result = status;
+        if (err)
+            *err = cause;
+    }
+    return result;
+}
+
 static sluice_status on_quarantined(void *context, const co_quarantined *item, sluice_error *err)
 {
     recovery_state *recovery = context;
@@ -295,9 +313,7 @@ sluice_status co_recover_until(st_graph *graph, co_recover_mode mode, const co_o
     if (quiet)
         goto done;
     PF_GOTO(status, done, co_board_look(graph, recovery.intents, used, err));
-    for (uint32_t i = 0; i < CO_SLOTS; i++)
-        if (used[i])
-            PF_GOTO(status, done, recover_slot(&recovery, i, err));
+    PF_GOTO(status, done, recover_slots(&recovery, used, err));
     if (mode == CO_RECOVER_FULL) {
         PF_GOTO(status, done, st_ref_list(graph, on_ref, &recovery, err));
         PF_GOTO(status, done, settle_names(&recovery, err));

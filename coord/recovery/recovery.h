@@ -22,7 +22,7 @@ sluice_status co_recover_until(st_graph *graph, co_recover_mode mode, const co_o
                                void *context, pf_deadline deadline, sluice_error *err);
 /* Resolves the dead intents of all branches. Fails with RECOVERY_REQUIRED only if a quarantined intent may affect this
  * branch's name or records: it belongs to `incarnation` (0 for none), has visible effects, or has no readable scope. If
- * resolving an intent fails with CORRUPT, that error is ignored, and the intent and those in later slots remain. */
+ * resolving an intent fails with CORRUPT, that error is ignored, and only that intent remains. */
 sluice_status co_branch_settle(st_graph *graph, uint64_t incarnation, pf_deadline deadline, sluice_error *err);
 /* Sets *ret_due if an intent of a dead owner overlaps. Otherwise fails with RECOVERY_REQUIRED if a quarantined one
  * does. It changes nothing, and is called under the gates (OW-045). */
