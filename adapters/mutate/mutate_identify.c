@@ -174,6 +174,28 @@ static sluice_status allow_recreation(mut_binder *binder, mut_draft *draft, cons
     return SLUICE_OK;
 }
 
+/* In an open graph, a type's name means its label where the type would refuse the record. That is certain only for an update or
+ * a delete: an assertion has its answer, and a later record may free the unique value of an insert or upsert. */
+static bool may_mean_label(const mut_binder *binder, const mut_draft *draft)
+{
+    const st_type_def *type = draft->name->type;
+    return type && binder->schema->open && !creates(draft) && draft->given.op != MUT_ASSERT &&
+           st_type_has_label(type, type->name);
+}
+
+static sluice_status find_under_label(mut_binder *binder, mut_draft *draft, const st_node *name, mut_match *match,
+                                      sluice_error *err)
+{
+    const st_scope label = {.count = 1, .labels = &draft->name->text};
+    mut_match wider = {0};
+    PF_TRY(mut_find_by_name(binder, &label, name, &wider, err));
+    if (wider.element) {
+        *match = wider;
+        draft->binding.writer = ST_MUTATION_BY_LABEL;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_error *err)
 {
     const st_type_def *type = draft->name->type;
@@ -187,6 +209,8 @@ static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_
     if (draft->keys[MUT_OWN].bytes)
         return SLUICE_OK;
     PF_TRY(find_node(binder, draft, name, &match, err));
+    if (!match.element && name && match.by_value && may_mean_label(binder, draft))
+        PF_TRY(find_under_label(binder, draft, name, &match, err));
     if (match.element) {
         take_element(draft, match.element);
         if (creates(draft) && match.by_value && match.element->may_be_deleted)

@@ -152,6 +152,19 @@ static bool stands_for_label(const bind_state *binder, const bind_input *input)
     return false;
 }
 
+static void report_label(bind_state *binder, const char *name)
+{
+    if (bind_replaces(binder))
+        op_note(binder->job->call,
+                "warning: %s means the label here, since the input has nodes of that label in other types; so the load "
+                "also deletes the label's nodes in those types if the input lacks them; write :%s to cover the same "
+                "nodes in every run",
+                name, name);
+    else
+        op_note(binder->job->call, "%s means the label here, since the input has nodes of that label in other types",
+                name);
+}
+
 static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)
 {
     const uint64_t hash = hash_name(input->name, input->edge ? OF_EDGES : OF_NODES);
@@ -161,8 +174,7 @@ static sluice_status open_source(bind_state *binder, bind_input *input, bool *re
     if (stands_for_label(binder, input)) {
         PF_TRY(st_source_open_scope(binder->snapshot, &(st_scope){.count = 1, .labels = &input->name}, &input->source,
                                     err));
-        op_note(binder->job->call, "%s means the label here, since the input has nodes of that label in other types",
-                input->name);
+        report_label(binder, input->name);
     }
     if (input->edge && !input->source)
         PF_TRY(try_source(binder, input->name, ST_WANT_EDGES, &input->source, err));
