@@ -108,6 +108,8 @@ static bool takes_all_values(const bind_input *input, uint32_t column, st_type t
     const st_type typed = input->table->columns[column].stored;
     const unsigned kinds = field->values.kinds;
 
+    if (field->options && !bind_options_fit(field, type))
+        return false;
     if (typed != WK_UNTYPED)
         return typed == type;
     if (type == ST_STRING)
