@@ -98,12 +98,6 @@ static sluice_status judge_type(st_snapshot *base, co_schema_plan *plan, const s
     return concerned ? PF_ARRAY_PUSH(&plan->spilled, err, (co_schema_spilled){before->table, follows}) : SLUICE_OK;
 }
 
-static bool may_have_any(st_scope labels, const st_type_def *type)
-{
-    labels.any = true;
-    return labels.count > 0 && st_scope_extent(&labels, type) != ST_NO_ROWS;
-}
-
 static sluice_status count_batch(st_properties *view, const st_column *columns, uint64_t rows,
                                  const st_label_change *change, uint64_t *count, sluice_error *err)
 {
@@ -129,8 +123,7 @@ sluice_status schema_count_remaining(st_snapshot *rows, const st_type_def *type,
     sluice_status status;
 
     *ret_count = 0;
-    if ((column < 0 && !st_type_spills(type)) ||
-        !(may_have_any(change->own, type) || may_have_any(change->others, type)))
+    if ((column < 0 && !st_type_spills(type)) || !st_label_change_shares_label(change, type))
         return SLUICE_OK;
     for (uint32_t i = 0; i < width; i++)
         if ((int)i == column || st_properties_needs(&view, i)) {

@@ -81,10 +81,15 @@ static bool may_have_any(st_scope labels, const st_type_def *type)
     return labels.count > 0 && st_scope_extent(&labels, type) != ST_NO_ROWS;
 }
 
+bool st_label_change_shares_label(const st_label_change *change, const st_type_def *type)
+{
+    return may_have_any(change->own, type) || may_have_any(change->others, type);
+}
+
 bool st_label_change_concerns(const st_label_change *change, const st_type_def *type)
 {
     return st_type_spills(type) && st_type_find_property(type, change->name) < 0 &&
-           (may_have_any(change->own, type) || may_have_any(change->others, type));
+           st_label_change_shares_label(change, type);
 }
 
 static bool has_any(st_scope labels, const st_properties *row)

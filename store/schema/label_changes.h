@@ -38,6 +38,8 @@ sluice_status st_label_changes_find(const st_schema *older, const st_schema *new
                                     st_label_changes *changes, sluice_error *err);
 /* May rows of this older type share a label with the origin's, and have the property outside any column? */
 bool st_label_change_concerns(const st_label_change *change, const st_type_def *type);
+/* May a row of the type share a label with the type of the change, wherever its values lie? */
+bool st_label_change_shares_label(const st_label_change *change, const st_type_def *type);
 /* Does the row share a label with the origin's? */
 bool st_label_change_concerns_row(const st_label_change *change, const st_properties *row);
 
