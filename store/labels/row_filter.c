@@ -2,12 +2,11 @@
  * Filters for rows that no source describes (row_filter.h).
  *
  * The kinds of a property without a column are not known in advance, so the parser gets a facet (store/read/filter.c) for each
- * kind. So does a property whose column does not suit a comparison. A comparison with a facet then finds the value by its name.
+ * kind. A comparison with a facet then names its member, and no column.
  */
 #include "store/labels/row_filter.h"
 #include "store/read/filter_impl.h"
 #include "store/schema/families.h"
-#include "store/schema/grow.h"
 #include "store/schema/row_properties.h"
 #include <math.h>
 #include <string.h>
@@ -24,8 +23,7 @@ static const st_type member_types[] = {ST_JSON,
                                        ST_LIST_OF(ST_STRING),
                                        ST_LIST_OF(ST_INT64),
                                        ST_LIST_OF(ST_FLOAT64)};
-#define FIRST_TYPED_FACET 2
-#define SPECS_PER_MEMBER  (sizeof member_types / sizeof *member_types)
+#define SPECS_PER_MEMBER (sizeof member_types / sizeof *member_types)
 
 typedef struct row_layout { /* the context of a filter */
     st_properties view;     /* of no row */
@@ -41,7 +39,6 @@ typedef struct spec_list {
     uint32_t stored_count;
     pf_arena names;
     st_endpoint_names endpoints;
-    const st_type_def *type;
 } spec_list;
 
 static sluice_status find_endpoint(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *key,
@@ -66,26 +63,12 @@ static sluice_status add_member(void *context, const char *name, const st_column
     return SLUICE_OK;
 }
 
-static bool may_spill(void *context, uint32_t column)
-{
-    const spec_list *list = context;
-    const int at = st_visible_property(list->type, list->specs.items[column].name);
-
-    if (at < 0 || !st_type_spills(list->type) || !st_property_is_inferred(&list->type->properties[at]))
-        return false;
-    for (size_t i = FIRST_TYPED_FACET; i < SPECS_PER_MEMBER; i++)
-        if (member_types[i] == list->type->properties[at].type)
-            return true;
-    return false;
-}
-
 /* st_filter_mark needs some column of the layout in each comparison. */
 static void name_members(filter_node *node, const row_layout *layout, uint32_t stored_count)
 {
     if (node->kind < FILTER_ALL && node->column >= stored_count) {
         node->member = layout->members[(node->column - stored_count) / SPECS_PER_MEMBER];
-        const int own = st_properties_find(&layout->view, node->member).column;
-        node->column = (uint32_t)(own >= 0 ? own : layout->extra >= 0 ? layout->extra : 0);
+        node->column = layout->extra < 0 ? 0 : (uint32_t)layout->extra;
     }
     for (filter_node *term = node->first; term; term = term->next)
         name_members(term, layout, stored_count);
@@ -120,10 +103,9 @@ sluice_status st_row_filter_parse(const char *text, const st_schema *schema, con
 {
     st_column_spec *stored = NULL;
     st_filter *filter = NULL;
-    spec_list list = {.endpoints = endpoints, .type = type};
+    spec_list list = {.endpoints = endpoints};
     const st_filter_names names = {type->edge ? find_endpoint : NULL, &list,
-                                   .add_column = schema->open ? add_member : NULL,
-                                   .may_spill = schema->open ? may_spill : NULL, .shares_columns = type->shared};
+                                   .add_column = schema->open ? add_member : NULL};
     sluice_status status;
 
     PF_TRY(st_type_columns(schema, type, &stored, &list.stored_count, err));
@@ -196,10 +178,7 @@ static sluice_status test_facet(row_test *t, const filter_node *node, bool *ret_
     st_typed value = {0};
     st_datum in_facet = {0};
 
-    if (st_named_in_column(&t->view, &property))
-        value =
-            (st_typed){t->columns[property.column]->type, st_column_datum(t->columns[property.column], t->view.row)};
-    else if (member)
+    if (member)
         PF_TRY(st_member_value(&t->scratch, member, &value, err));
     if (value.datum.bytes &&
         (value.type == facet || value.type == ST_ANY_LIST || facet == ST_JSON ||

@@ -6,9 +6,6 @@
  * |--------------|-------------------------------------|------------------------------------------------------------|
  * | has a column | have the column's type              | meets only `!= null` if it is a list, or of another kind   |
  * | has none     | have each type that they can denote | is compared with those of its kind, as in a label's source |
- *
- * In an open type that has `_extra`, the second row also applies to an inferred column if it cannot hold the constant. In a shared
- * type both rows apply, since another label may have given the column its type. For `!=`, a column always follows the first row.
  */
 #ifndef STORE_LABELS_ROW_FILTER_H
 #define STORE_LABELS_ROW_FILTER_H
@@ -26,7 +23,7 @@ typedef struct st_endpoint_names {
  * The filter borrows the type. It serves st_filter_mark and the functions below. */
 sluice_status st_row_filter_parse(const char *text, const st_schema *schema, const st_type_def *type,
                                   st_endpoint_names endpoints, st_filter **ret_filter, sluice_error *err);
-/* The names of the properties that it tests by the table's second row, by number from 0; then NULL. */
+/* The names that it took for properties without a column, by number from 0; then NULL. */
 const char *st_row_filter_member(const st_filter *filter, size_t number);
 /* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. `columns` has the address of each
  * element of one array in the type's layout. */

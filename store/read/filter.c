@@ -458,26 +458,6 @@ static sluice_status take_mixed(parser *p, uint32_t whole, st_condition **ret_co
     return SLUICE_OK;
 }
 
-/* Facets take the constants that the column cannot hold, and every constant of a shared column. They never take `!=`, where a
- * mistyped constant would let every row pass. */
-static sluice_status take_spilling(parser *p, filter_node *node, st_condition **ret_condition, sluice_error *err)
-{
-    const char *start = p->at;
-    const uint32_t whole = p->spec_count + 1;
-    st_condition *by_facets = NULL;
-    const sluice_status status = take_test(p, node, ret_condition, err);
-    const bool needs_facets = status == SLUICE_OK ? p->names.shares_columns : status == SLUICE_USAGE;
-    if (!needs_facets || node->kind == FILTER_NOT_EQUAL)
-        return status;
-    pf_error_clear(err);
-    st_filter_drop_pushed(p->filter);
-    p->at = start;
-    PF_TRY(p->names.add_column(p->names.context, p->specs[node->column].name, &p->specs, &p->spec_count, err));
-    PF_TRY(take_mixed(p, whole, &by_facets, err));
-    *ret_condition = status == SLUICE_OK ? st_filter_or(*ret_condition, by_facets) : by_facets;
-    return SLUICE_OK;
-}
-
 static sluice_status take_comparison(parser *p, st_condition **ret_condition, sluice_error *err)
 {
     filter_node *node = &(filter_node){.kind = FILTER_EQUAL};
@@ -487,8 +467,6 @@ static sluice_status take_comparison(parser *p, st_condition **ret_condition, sl
         return SLUICE_USAGE;
     }
     PF_TRY(take_column(p, &node->column, err));
-    if (p->names.may_spill && p->names.may_spill(p->names.context, node->column))
-        return take_spilling(p, node, ret_condition, err);
     for (uint32_t i = node->column + 1; i < p->spec_count; i++)
         if (strcmp(p->specs[i].name, p->specs[node->column].name) == 0)
             return take_mixed(p, i, ret_condition, err);

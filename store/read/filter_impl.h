@@ -50,9 +50,6 @@ typedef struct st_filter_names {
     /* NULL, or takes a name that no column has: it replaces the specs by a longer list, which has that name. */
     sluice_status (*add_column)(void *context, const char *name, const st_column_spec **specs, uint32_t *count,
                                 sluice_error *err);
-    /* NULL, or reports whether the column's property may also have values of other kinds. It needs `add_column`. */
-    bool (*may_spill)(void *context, uint32_t column);
-    bool shares_columns; /* such a column may have got its type from rows that the filter is not meant for */
 } st_filter_names;
 sluice_status st_filter_parse_named(const char *text, const char *parameters, const st_column_spec *specs,
                                     uint32_t count, st_filter_names names, st_filter **ret_filter, sluice_error *err);
