@@ -6,7 +6,8 @@
 
 /* ---- macros ---- */
 
-/* Each calls only earlier ones. With `other`, a value of another kind becomes one that equals nothing, instead of null. */
+/* Each calls only earlier ones. With `other`, a value of another kind becomes one that equals nothing, instead of null.
+ * They use TRY_CAST because DuckDB may evaluate the cast of a struct's field before the CASE that guards it. */
 static const struct {
     const char *name, *definition;
 } macros[] = {
@@ -16,11 +17,11 @@ static const struct {
                    "WHEN x IS NOT NULL THEN CASE json_type(x) WHEN 'OBJECT' THEN 0 WHEN 'ARRAY' THEN 0 "
                    "WHEN 'VARCHAR' THEN 1 WHEN 'BOOLEAN' THEN 2 ELSE 3 END END"},
     /* An arbitrary subnormal number serves better than NaN, which real columns hold and which equals itself in SQL. */
-    {"as_number", "(x, other) AS CASE WHEN mixed_kind(x) = 3 THEN x::DOUBLE "
+    {"as_number", "(x, other) AS CASE WHEN mixed_kind(x) = 3 THEN TRY_CAST(x AS DOUBLE) "
                   "WHEN x IS NOT NULL AND other THEN -7.3019482657e-313 END"},
     {"as_string", "(x, other) AS CASE WHEN mixed_kind(x) = 1 THEN x->>'$' WHEN other THEN chr(0) || x END"},
-    {"as_bool",
-     "(x, other) AS CASE WHEN mixed_kind(x) = 2 THEN x::BOOLEAN::INT WHEN x IS NOT NULL AND other THEN 2 END"},
+    {"as_bool", "(x, other) AS CASE WHEN mixed_kind(x) = 2 THEN TRY_CAST(x AS BOOLEAN)::INT "
+                "WHEN x IS NOT NULL AND other THEN 2 END"},
     /* One of those three, by the type of y, which is not evaluated. JSON takes the overload for VARCHAR, so `name` is
      * typeof(y). No macro can call this one: DuckDB could choose no overload when it checks that definition. */
     {"as_kind_of",
@@ -75,7 +76,7 @@ static bool is_mixed_facet(const st_source *source, uint32_t facet)
 
 mx_value mx_property(const st_source *source, const char *name)
 {
-    mx_value value = {MX_MIXED, NULL};
+    mx_value value = {.kind = MX_MIXED};
     for (uint32_t i = source->count; i < source->tested_count; i++) {
         const st_column_spec *facet = &source->specs[i];
         if (strcmp(facet->name, name) != 0)
@@ -88,9 +89,18 @@ mx_value mx_property(const st_source *source, const char *name)
     return value.property ? value : (mx_value){0};
 }
 
+mx_value mx_any_row(const sql_session *session)
+{
+    for (const sql_table *table = session->tables; table; table = table->next)
+        for (uint32_t i = table->source->count; i < table->source->tested_count; i++)
+            if (is_mixed_facet(table->source, i))
+                return (mx_value){.contained = table->source->specs[i].name};
+    return (mx_value){0};
+}
+
 void mx_hint(mx_rewriter *r, mx_value value)
 {
-    const char *name = value.property;
+    const char *name = mx_origin(value);
     if (name && !r->result->warns)
         (void)snprintf(r->result->advice, SQL_ADVICE_BYTES,
                        "%.255s has values of several kinds, which this query may compare or sort as JSON text; use "
@@ -101,19 +111,20 @@ void mx_hint(mx_rewriter *r, mx_value value)
 void mx_warn(mx_rewriter *r, mx_value value)
 {
     mx_hint(r, value);
-    r->result->warns |= value.property != NULL;
+    r->result->warns |= mx_origin(value) != NULL;
 }
 
 /* ---- queries that need no tree; if in doubt, they do ---- */
 
-/* It may also be part of a longer name, as in "v#1". */
+/* It may also be part of a longer name, as in "v#1" and v_1. */
 static bool spells(sql_token token, const char *name)
 {
     const size_t length = strcspn(name, "\"'");
     if (*token.text != '"' && *token.text != '\'')
-        return token.length == length && strncasecmp(token.text, name, length) == 0;
+        return (token.length == length || (token.length > length && token.text[length] == '_')) &&
+               strncasecmp(token.text, name, length) == 0;
     return token.length > length + 1 && strncasecmp(token.text + 1, name, length) == 0 &&
-           strchr("\"'#", token.text[length + 1]);
+           strchr("\"'#_", token.text[length + 1]);
 }
 
 static bool mentions(const char *text, const char *name)

@@ -21,8 +21,12 @@
 #define OF_LIST_ITEMS "list_contains list_has array_contains array_has"
 #define OF_JSON                                                                                                        \
     "count typeof ->> json to_json json_type json_extract json_extract_string json_value json_array_length json_keys"
-#define SELECTING    "first last any_value arbitrary first_value last_value nth_value lag lead"
-#define SELECTING_BY "min_by max_by arg_min arg_max argmin argmax"
+#define SELECTING         "first last any_value arbitrary first_value last_value nth_value lag lead"
+#define SELECTING_BY      "min_by max_by arg_min arg_max argmin argmax"
+#define SELECTING_BY_TEXT "mode greatest least"
+#define MAKING_LISTS      "list array_agg list_value list_pack array_value"
+#define KEEPING_ITEMS     "list_filter array_filter filter list_slice list_reverse list_sort list_distinct"
+#define EXTRACTING        "struct_extract list_extract list_element array_extract"
 #define AGGREGATES                                                                                                     \
     "count min max sum avg mean product median quantile_cont stddev stddev_pop stddev_samp variance var_pop var_samp " \
     "corr covar_pop covar_samp first last any_value arbitrary list array_agg string_agg bool_and bool_or "             \
@@ -40,15 +44,23 @@ static operand visit_operand(mx_rewriter *r, mx_scope *scope, sql_node *node)
     return (operand){node, mx_visit(r, scope, node)};
 }
 
+static void add_operand(mx_rewriter *r, operands *all, operand x)
+{
+    if (PF_ARENA_RESERVE(&r->tree.arena, all, 1, NULL) == SLUICE_OK) /* the arena remembers a failure */
+        all->items[all->count++] = x;
+}
+
 /* `member`: of each element, if that is not the expression itself. */
 static operands visit_operands(mx_rewriter *r, mx_scope *scope, sql_node *first, const char *member)
 {
     operands all = {0};
     for (sql_node *each = first; each; each = each->next) {
         const operand visited = visit_operand(r, scope, member ? sql_member(each, member) : each);
-        if (PF_ARENA_RESERVE(&r->tree.arena, &all, 1, NULL) == SLUICE_OK) /* the arena remembers a failure */
-            all.items[all.count++] = visited;
+        add_operand(r, &all, visited);
+        if (each == first)
+            scope->lambda_item = mx_element(visited.value);
     }
+    scope->lambda_item = (mx_value){0};
     return all;
 }
 
@@ -56,6 +68,15 @@ static void warn_from(mx_rewriter *r, const operands *all, size_t first)
 {
     for (size_t i = first; i < all->count; i++)
         mx_warn(r, all->items[i].value);
+}
+
+/* For an operand of a use that has a meaning for mixed values, but none for containers. */
+static operand visit_scalar(mx_rewriter *r, mx_scope *scope, sql_node *node)
+{
+    const operand x = visit_operand(r, scope, node);
+    if (x.value.contained)
+        mx_warn(r, x.value);
+    return x;
 }
 
 /* ---- conversions ---- */
@@ -160,17 +181,17 @@ static const char *compare(mx_rewriter *r, const char *type, operand a, operand 
 
 static void visit_comparison(mx_rewriter *r, mx_scope *scope, sql_node *node)
 {
-    const operand a = visit_operand(r, scope, sql_member(node, "left"));
-    const operand b = visit_operand(r, scope, sql_member(node, "right"));
+    const operand a = visit_scalar(r, scope, sql_member(node, "left"));
+    const operand b = visit_scalar(r, scope, sql_member(node, "right"));
     if (a.value.property || b.value.property)
         sql_replace(node, compare(r, sql_string(&r->tree, sql_member(node, "type")), a, b));
 }
 
 static void visit_between(mx_rewriter *r, mx_scope *scope, sql_node *node)
 {
-    const operand x = visit_operand(r, scope, sql_member(node, "input"));
-    const operand lower = visit_operand(r, scope, sql_member(node, "lower"));
-    const operand upper = visit_operand(r, scope, sql_member(node, "upper"));
+    const operand x = visit_scalar(r, scope, sql_member(node, "input"));
+    const operand lower = visit_scalar(r, scope, sql_member(node, "lower"));
+    const operand upper = visit_scalar(r, scope, sql_member(node, "upper"));
     if (!x.value.property && !lower.value.property && !upper.value.property)
         return;
     const char *bounds = sql_format(&r->tree, "%s,%s", compare(r, "COMPARE_GREATERTHANOREQUALTO", x, lower),
@@ -229,12 +250,12 @@ static void rewrite_any(mx_rewriter *r, sql_node *node, operand x, mx_value item
 
 static mx_value visit_subquery(mx_rewriter *r, mx_scope *scope, sql_node *node)
 {
-    const operand x = visit_operand(r, scope, sql_member(node, "child"));
+    const operand x = visit_scalar(r, scope, sql_member(node, "child"));
     const mx_columns columns = mx_visit_query(r, scope, query_of(node));
     const mx_value item = columns.count == 1 ? columns.items[0].value : (mx_value){0};
     if (sql_member_in(node, "subquery_type", "EXISTS NOT_EXISTS"))
         return (mx_value){.kind = MX_BOOL};
-    if (columns.count != 1) { /* rows are compared */
+    if (columns.count != 1 || columns.items[0].is_gap || (x.node && item.contained)) { /* rows may be compared */
         mx_warn(r, mx_first_mixed(&columns));
         r->equates_texts |= mx_first_mixed(&columns).property != NULL;
     }
@@ -256,7 +277,7 @@ static void visit_orders(mx_rewriter *r, mx_scope *scope, const sql_node *call, 
     const operands keys = visit_operands(r, scope, first, "expression");
     for (size_t i = 0; i < keys.count; i++) {
         const operand key = keys.items[i];
-        if (is_fixed)
+        if (is_fixed || key.value.contained)
             mx_warn(r, key.value);
         else if (needs_numbers)
             convert_if_mixed(r, key, MX_NUMBER, false);
@@ -318,7 +339,7 @@ static mx_value either_from(mx_rewriter *r, const operands *all, size_t first)
     mx_value value = {.kind = MX_NULL};
     for (size_t i = first; i < all->count; i++)
         value = mx_either(r, value, all->items[i].value);
-    return value.property ? value : (mx_value){0};
+    return mx_origin(value) ? value : (mx_value){0};
 }
 
 /* The call has a mixed argument. */
@@ -356,6 +377,8 @@ static mx_value rewrite_call(mx_rewriter *r, sql_node *call, const operands *all
         return x.value;
     } else if (!calls(call, OF_JSON)) {
         warn_from(r, all, 0);
+        if (calls(call, "struct_insert struct_update map row json_object json_group_object union_value"))
+            return mx_any_row(r->session);
     }
     return (mx_value){0};
 }
@@ -363,9 +386,84 @@ static mx_value rewrite_call(mx_rewriter *r, sql_node *call, const operands *all
 static bool has_mixed(const operands *all)
 {
     for (size_t i = 0; i < all->count; i++)
-        if (all->items[i].value.property)
+        if (mx_origin(all->items[i].value))
             return true;
     return false;
+}
+
+/* ---- containers ---- */
+
+/* The result of a function that is left to DuckDB may contain whatever its arguments contain. */
+static mx_value any_container(const operands *all)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i].value.contained)
+            return (mx_value){.contained = all->items[i].value.contained};
+    return (mx_value){0};
+}
+
+static mx_value pack_struct(mx_rewriter *r, const operands *all)
+{
+    mx_columns fields = {0};
+    for (size_t i = 0; i < all->count; i++) {
+        const operand x = all->items[i];
+        const char *name = sql_string(&r->tree, sql_member(x.node->parent, "name"));
+        mx_add_column(r, &fields,
+                      (mx_column){.name = name[0] ? name : mx_last_name(r, x.node),
+                                  .value = x.value,
+                                  .is_gap = sql_member_in(x.node, "type", "OPERATOR_UNPACK")});
+    }
+    return mx_struct_of(r, fields);
+}
+
+/* container[key] */
+static mx_value extract(mx_rewriter *r, mx_value container, operand key)
+{
+    const sql_node *literal = sql_member(key.node, "literal");
+    if (sql_member_in(literal, "kind", "STRING"))
+        return mx_field(r, container, sql_string(&r->tree, sql_member(literal, "text")));
+    mx_warn(r, container);
+    mx_warn(r, key.value);
+    return mx_element(container);
+}
+
+/* The call has an argument that is mixed or a container. */
+static mx_value follow_call(mx_rewriter *r, sql_node *call, const operands *all)
+{
+    const mx_value first = all->items[0].value, container = any_container(all);
+    if (calls(call, "struct_pack"))
+        return pack_struct(r, all);
+    if (calls(call, EXTRACTING) && first.contained && all->count == 2)
+        return extract(r, first, all->items[1]);
+    if (calls(call, "unnest unlist") && first.contained && all->count == 1)
+        return first.fields ? first : mx_element(first);
+    if (calls(call, "json to_json") && first.contained)
+        return first;
+    if (calls(call, "json_extract") && first.contained)
+        return container;
+    if (calls(call, SELECTING_BY) && all->count == 2 && all->items[1].value.contained)
+        mx_warn(r, container);
+    if (container.contained ? calls(call, "if " SELECTING " " OF_JSON) || (calls(call, SELECTING_BY) && all->count == 2)
+                            : !calls(call, MAKING_LISTS " " SELECTING_BY_TEXT))
+        return rewrite_call(r, call, all);
+    warn_from(r, all, 0);
+    if (calls(call, MAKING_LISTS))
+        return mx_list_of(r, either_from(r, all, 0));
+    if (calls(call, SELECTING_BY_TEXT))
+        return either_from(r, all, 0);
+    return calls(call, "min max " KEEPING_ITEMS) ? first : container;
+}
+
+/* In `v.abs()`, the first argument is parsed as the function's schema. */
+static mx_value visit_receiver(mx_rewriter *r, const mx_scope *scope, const sql_node *call)
+{
+    const sql_node *first = sql_elements(sql_member(call, "qualified_name"), "path"), *last = first;
+    while (last && last->next)
+        last = last->next;
+    const mx_value receiver = mx_resolve(r, scope, first, last);
+    if (!calls(call, OF_JSON))
+        mx_warn(r, receiver);
+    return (mx_value){.contained = receiver.contained};
 }
 
 static mx_value visit_call(mx_rewriter *r, mx_scope *scope, sql_node *call)
@@ -375,9 +473,10 @@ static mx_value visit_call(mx_rewriter *r, mx_scope *scope, sql_node *call)
     const operands all = visit_operands(r, scope, sql_elements(call, "arguments"), "expression");
     visit_clauses(r, scope, call);
     scope->prefers_results = prefers_results;
-    const mx_value value = has_mixed(&all) ? rewrite_call(r, call, &all) : (mx_value){0};
+    const mx_value from_receiver = visit_receiver(r, scope, call);
+    mx_value value = has_mixed(&all) ? follow_call(r, call, &all) : from_receiver;
     if (calls(call, "json to_json json_extract"))
-        return (mx_value){.kind = MX_JSON};
+        value.kind = MX_JSON;
     return value;
 }
 
@@ -390,12 +489,17 @@ static mx_value visit_operator(mx_rewriter *r, mx_scope *scope, sql_node *node)
         return (mx_value){0};
     if (sql_member_in(node, "type", "OPERATOR_COALESCE OPERATOR_TRY"))
         return either_from(r, &all, 0);
-    if (sql_member_in(node, "type", "COMPARE_IN"))
+    const mx_value container = any_container(&all);
+    if (container.contained && all.count == 2 && sql_member_in(node, "type", "ARRAY_EXTRACT STRUCT_EXTRACT"))
+        return extract(r, all.items[0].value, all.items[1]);
+    if (sql_member_in(node, "type", "COMPARE_IN") && !container.contained)
         rewrite_in(r, node, &all);
     else if (!sql_member_in(node, "type",
                             "OPERATOR_IS_NULL OPERATOR_IS_NOT_NULL ARRAY_EXTRACT STRUCT_EXTRACT GROUPING_FUNCTION"))
         warn_from(r, &all, 0);
-    return (mx_value){0};
+    if (sql_member_in(node, "type", "ARRAY_CONSTRUCTOR"))
+        return mx_list_of(r, either_from(r, &all, 0));
+    return sql_member_in(node, "type", "ARRAY_SLICE OPERATOR_UNPACK") ? container : (mx_value){0};
 }
 
 /* DuckDB has already expressed `CASE x WHEN y` by comparisons. */
@@ -415,13 +519,17 @@ static mx_value visit_lambda(mx_rewriter *r, mx_scope *outer, sql_node *node)
     mx_scope scope = {.outer = outer};
     sql_node *left = sql_member(node, "lhs");
     const bool may_extract = sql_member_in(node, "syntax_type", "SINGLE_ARROW");
+    const mx_value item = outer->lambda_item;
     if (may_extract)
         (void)mx_visit(r, outer, left);
-    mx_add_column(r, &scope.inputs, (mx_column){.name = mx_last_name(r, left)});
+    mx_add_column(r, &scope.inputs, (mx_column){.name = mx_last_name(r, left), .value = item});
     for (const sql_node *each = sql_elements(left, "arguments"); each; each = each->next)
-        mx_add_column(r, &scope.inputs, (mx_column){.name = mx_last_name(r, sql_member(each, "expression"))});
-    mx_visit_other(r, &scope, sql_member(node, "expr"));
-    return (mx_value){.kind = may_extract ? MX_JSON : MX_UNKNOWN};
+        mx_add_column(r, &scope.inputs,
+                      (mx_column){.name = mx_last_name(r, sql_member(each, "expression")),
+                                  .value = each == each->parent->first ? item : (mx_value){0}});
+    const mx_value body = mx_visit(r, &scope, sql_member(node, "expr"));
+    mx_warn(r, body);
+    return (mx_value){.kind = may_extract ? MX_JSON : MX_UNKNOWN, .contained = body.contained};
 }
 
 static mx_kind kind_of_literal(const sql_node *literal)
@@ -451,7 +559,7 @@ static mx_value visit_column(mx_rewriter *r, const mx_scope *scope, const sql_no
 {
     mx_value value = {0};
     if (sql_member_in(node, "class", "COLUMN_REF")) {
-        value = mx_resolve(r, scope, node);
+        value = mx_resolve(r, scope, sql_elements(node, "column_names"), NULL);
     } else {
         const mx_column *column = mx_column_at(&scope->inputs, mx_key_position(node));
         if (column)
@@ -459,8 +567,29 @@ static mx_value visit_column(mx_rewriter *r, const mx_scope *scope, const sql_no
         else
             mx_warn(r, mx_first_mixed(&scope->inputs));
     }
-    r->mixed_reads += value.property != NULL;
+    r->mixed_reads += mx_origin(value) != NULL;
     return value;
+}
+
+static bool has_json_part(const sql_node *type)
+{
+    for (const sql_node *part = sql_elements(type, "children"); part; part = part->next)
+        if (has_json_part(part))
+            return true;
+    return sql_member_in(type, "type_name", "JSON");
+}
+
+static mx_value visit_cast(mx_rewriter *r, mx_scope *scope, const sql_node *cast)
+{
+    const sql_node *type = sql_member(cast, "type_expr");
+    const mx_value value = mx_visit(r, scope, sql_member(cast, "child"));
+    if (sql_member_in(type, "type_name", "JSON"))
+        return (mx_value){.kind = MX_JSON, .contained = value.contained, .fields = value.fields};
+    if (value.contained && has_json_part(type)) {
+        mx_warn(r, value);
+        return (mx_value){.contained = value.contained};
+    }
+    return (mx_value){0};
 }
 
 static void visit_members(mx_rewriter *r, mx_scope *scope, const sql_node *node)
@@ -489,11 +618,8 @@ mx_value mx_visit(mx_rewriter *r, mx_scope *scope, sql_node *expression)
         return visit_case(r, scope, expression);
     if (sql_member_in(expression, "class", "LAMBDA"))
         return visit_lambda(r, scope, expression);
-    if (sql_member_in(expression, "class", "CAST")) {
-        const bool is_json = sql_member_in(sql_member(expression, "type_expr"), "type_name", "JSON");
-        (void)mx_visit(r, scope, sql_member(expression, "child"));
-        return (mx_value){.kind = is_json ? MX_JSON : MX_UNKNOWN};
-    }
+    if (sql_member_in(expression, "class", "CAST"))
+        return visit_cast(r, scope, expression);
     if (sql_member_in(expression, "class", "COMPARISON")) {
         visit_comparison(r, scope, expression);
     } else if (sql_member_in(expression, "class", "BETWEEN")) {
@@ -503,6 +629,8 @@ mx_value mx_visit(mx_rewriter *r, mx_scope *scope, sql_node *expression)
         if (sql_member_in(expression, "columns", "true")) /* else it only selects, as in `* LIKE 'a%'` */
             mx_warn(r, mx_first_mixed(&scope->inputs));
         visit_members(r, scope, expression);
+        if (sql_member_in(expression->parent->parent, "type", "OPERATOR_UNPACK"))
+            return mx_struct_of(r, scope->inputs);
     } else {
         visit_members(r, scope, expression);
     }

@@ -8,6 +8,8 @@
  *   mixed_expression.c  operators and functions
  *
  * Each node is visited once, after its operands. A visit edits the node, and returns what is known of its value.
+ * A *container* is a value with a mixed value inside, such as a whole row. A visit passes a mixed value or a container on,
+ * or gives its use a meaning, or warns. It never drops one silently.
  * A query that DuckDB will refuse is visited like any other, so nothing here may assume that it is valid.
  */
 #ifndef OPS_QUERY_MIXED_IMPL_H
@@ -28,28 +30,32 @@ typedef enum mx_kind {
     MX_WIDE, /* mixed, with numbers that a DOUBLE would round */
 } mx_kind;
 
+typedef PF_ARRAY(struct mx_column) mx_columns; /* in the tree's arena */
+
 typedef struct mx_value {
     mx_kind kind;
-    const char *property; /* from which a mixed value comes; NULL for any other value */
+    const char *property;     /* from which a mixed value comes; NULL for any other value */
+    const char *contained;    /* of a container: the property of one mixed value in it; NULL for any other value */
+    const mx_columns *fields; /* of a container that is known to be a struct */
+    const struct mx_value *element; /* of a container that is known to be a list */
 } mx_value;
 
 typedef struct mx_column {
     const char *table, *name; /* either may be NULL */
-    mx_value value;
-    const sql_node *item;          /* of a result: the expression that it selects */
-    const struct mx_column *input; /* or else the column that a star selects */
-    bool is_gap;                   /* it stands for any number of columns, which only DuckDB knows */
-    bool is_merged;                /* by USING, so that only its qualified name means it */
-    bool is_grouped;               /* GROUP BY names it */
+    mx_value value;           /* of a gap: a container of the columns that it may stand for */
+    const sql_node *item;     /* of a result: the expression that it selects */
+    const char *input;        /* or else, as JSON, a reference to the mixed column that a star selects */
+    bool is_gap;              /* it stands for any number of columns, which only DuckDB knows */
+    bool is_merged;           /* by USING, so that only its qualified name means it */
+    bool is_grouped;          /* GROUP BY names it */
 } mx_column;
-
-typedef PF_ARRAY(mx_column) mx_columns; /* in the tree's arena */
 
 typedef struct mx_scope {
     const struct mx_scope *outer;
     const char *cte; /* not NULL: the scope only defines this table, with `results` as its columns */
     mx_columns inputs, results;
     bool prefers_results; /* as HAVING does */
+    mx_value lambda_item; /* an item of the list to which the current call applies a lambda */
     bool has_star;        /* in the current select item, which may therefore be several columns */
 } mx_scope;
 
@@ -68,7 +74,9 @@ typedef struct mx_rewriter {
 
 /* The value of a described table's column with this name, if that is mixed. */
 mx_value mx_property(const st_source *source, const char *name);
-/* For a use that is left to DuckDB. It does nothing unless the value is mixed. */
+/* A container for a row of any table that the query has opened. */
+mx_value mx_any_row(const sql_session *session);
+/* For a use that is left to DuckDB. It does nothing unless the value is mixed or a container. */
 void mx_warn(mx_rewriter *r, mx_value value);
 /* The same for a use that is right unless it fails. */
 void mx_hint(mx_rewriter *r, mx_value value);
@@ -81,11 +89,21 @@ bool mx_same_name(const char *a, const char *b); /* false if either is NULL */
 mx_column *mx_find_column(const mx_columns *columns, size_t first, const char *name);
 /* The first column is at position 1. NULL if there is none, or if a gap hides it. */
 const mx_column *mx_column_at(const mx_columns *columns, uint64_t position);
+/* The property of a mixed value or of a container; NULL for any other value. */
+const char *mx_origin(mx_value value);
+/* It may be within a container or a gap. */
 mx_value mx_first_mixed(const mx_columns *columns);
+/* These two return an unknown value unless the result is a container. */
+mx_value mx_struct_of(mx_rewriter *r, mx_columns fields);
+mx_value mx_list_of(mx_rewriter *r, mx_value element);
+mx_value mx_field(mx_rewriter *r, mx_value container, const char *name);
+mx_value mx_element(mx_value container);
 /* Of a value that may be either, as in UNION or CASE. DuckDB converts the other to JSON. */
 mx_value mx_either(mx_rewriter *r, mx_value a, mx_value b);
+bool mx_is_in_table(const mx_column *column, const char *table);
 const char *mx_last_name(mx_rewriter *r, const sql_node *reference);
-mx_value mx_resolve(mx_rewriter *r, const mx_scope *scope, const sql_node *reference);
+/* Resolves a dotted name, whose parts are the strings from `first` until `end`, which may be NULL. */
+mx_value mx_resolve(mx_rewriter *r, const mx_scope *scope, const sql_node *first, const sql_node *end);
 
 /* ---- mixed_query.c ---- */
 

@@ -185,14 +185,12 @@ static const char *rewrite_key(mx_rewriter *r, mx_scope *scope, const sql_node *
     const sql_node *source = column ? column->item : sql_member(key->order, "expression");
     const mx_value value =
         key->reference ? value_of(key, scope) : mx_visit(r, scope, sql_member(key->order, "expression"));
-    if (!value.property)
-        return NULL;
-    if (key->reference && !column) {
+    if (!value.property || (key->reference && !column)) {
         mx_warn(r, value);
         return NULL;
     }
-    const mx_column *input = column ? column->input : NULL;
-    const char *operand = input ? sql_column(&r->tree, input->table, input->name) : sql_json(&r->tree, source);
+    const char *input = column ? column->input : NULL;
+    const char *operand = input ? input : sql_json(&r->tree, source);
     const char *sorted = mx_sort_key(r, operand, value);
     /* After GROUP BY ALL, DuckDB sorts only by selected items and by aggregates. */
     const bool needs_aggregate = sql_member_in(select, "aggregate_handling", "FORCE_AGGREGATES") &&
@@ -226,6 +224,9 @@ void mx_visit_order(mx_rewriter *r, mx_scope *scope, sql_node *query, sql_node *
         read_key(r, &scope->results, query, each, &keys);
     if (keys.count == 0)
         return;
+    for (size_t i = 0; i < keys.count; i++)
+        if (keys.items[i].column && keys.items[i].column->value.contained)
+            mx_warn(r, keys.items[i].column->value);
     if (should_sort_around(scope, query, &keys)) {
         sort_around(r, scope, query, order, &keys);
     } else if (sql_member_in(query, "type", "SELECT_NODE")) {

@@ -10,9 +10,10 @@ static const char *text_of(mx_rewriter *r, const sql_node *object, const char *m
     return sql_string(&r->tree, sql_member(object, member));
 }
 
-static void add_gap(mx_rewriter *r, mx_columns *columns)
+/* `row` contains the mixed values that may be in the gap. */
+static void add_gap(mx_rewriter *r, mx_columns *columns, mx_value row)
 {
-    mx_add_column(r, columns, (mx_column){.is_gap = true});
+    mx_add_column(r, columns, (mx_column){.is_gap = true, .value = row});
 }
 
 /* Applies a list of names, as in `t(a, b)`. */
@@ -23,11 +24,12 @@ static void rename_columns(mx_rewriter *r, mx_columns *columns, const sql_node *
         columns->items[i++].name = sql_string(&r->tree, name);
     if (!name)
         return;
-    mx_warn(r, mx_first_mixed(columns));
+    const mx_value mixed = mx_first_mixed(columns);
+    mx_warn(r, mixed);
     columns->count = i; /* any of the others may have lost its name */
-    add_gap(r, columns);
-    for (; name; name = name->next)
-        mx_add_column(r, columns, (mx_column){.name = sql_string(&r->tree, name)});
+    add_gap(r, columns, (mx_value){.contained = mixed.property});
+    for (; name; name = name->next) /* each may be a container */
+        mx_add_column(r, columns, (mx_column){.name = sql_string(&r->tree, name), .value.contained = mixed.property});
 }
 
 /* ---- tables ---- */
@@ -50,7 +52,7 @@ static mx_columns read_stored_table(mx_rewriter *r, const char *name, bool is_id
     if (status != SLUICE_OK && status != SLUICE_USAGE && r->tree.failure.code == SLUICE_OK)
         r->tree.failure = error;
     if (status != SLUICE_OK || !table) { /* DuckDB reports an unknown name, if the query uses it */
-        add_gap(r, &columns);
+        add_gap(r, &columns, mx_any_row(r->session));
         return columns;
     }
     const st_source *source = table->source;
@@ -85,16 +87,43 @@ static mx_columns visit_table_function(mx_rewriter *r, mx_scope *scope, sql_node
 {
     mx_columns columns = {0};
     const sql_node *name = sql_member(sql_member(sql_elements(call, "arguments"), "expression"), "literal");
+    if (sql_member_in(call, "function_name", "unnest")) {
+        const mx_value item = mx_visit(r, scope, call);
+        const sql_node *list = sql_elements(call, "arguments");
+        if (mx_origin(item) && list && !list->next)
+            mx_add_column(r, &columns, (mx_column){.name = "unnest", .value = item});
+        add_gap(r, &columns, (mx_value){.contained = item.contained});
+        return columns;
+    }
     mx_visit_other(r, scope, sql_member(call, "arguments"));
-    if (name && sql_member_in(call, "function_name", "scan query_table"))
-        return read_stored_table(r, text_of(r, name, "text"), !sql_member_in(call, "function_name", "scan"));
-    add_gap(r, &columns);
+    if (name && sql_member_in(call, "function_name", "scan"))
+        return read_stored_table(r, text_of(r, name, "text"), false);
+    if (name && sql_member_in(call, "function_name", "query_table"))
+        return read_named_table(r, scope, text_of(r, name, "text"));
+    const bool is_generator = sql_member_in(call, "function_name", "range generate_series repeat json_each json_tree");
+    add_gap(r, &columns, is_generator ? (mx_value){0} : mx_any_row(r->session));
+    return columns;
+}
+
+static mx_columns visit_values(mx_rewriter *r, mx_scope *scope, const sql_node *table)
+{
+    mx_columns columns = {0};
+    for (const sql_node *row = sql_elements(table, "values"); row; row = row->next) {
+        size_t i = 0;
+        for (sql_node *item = row->first; item; item = item->next, i++) {
+            const mx_value value = mx_visit(r, scope, item);
+            if (i < columns.count)
+                columns.items[i].value = mx_either(r, columns.items[i].value, value);
+            else
+                mx_add_column(r, &columns, (mx_column){.name = sql_format(&r->tree, "col%zu", i), .value = value});
+        }
+    }
     return columns;
 }
 
 static void visit_table(mx_rewriter *r, mx_scope *scope, sql_node *table);
 
-/* PIVOT, UNPIVOT, VALUES, DESCRIBE and the like, whose columns are not followed. */
+/* PIVOT, UNPIVOT, DESCRIBE and the like, whose columns are followed only by name. */
 static mx_columns visit_other_table(mx_rewriter *r, const mx_scope *outer, sql_node *table)
 {
     mx_scope scope = {.outer = outer};
@@ -109,7 +138,15 @@ static mx_columns visit_other_table(mx_rewriter *r, const mx_scope *outer, sql_n
     for (sql_node *member = table->first; member; member = member->next)
         if (member != source && member != query)
             mx_visit_other(r, &scope, member);
-    add_gap(r, &columns);
+    r->equates_texts |= sql_elements(table, "aggregates") != NULL; /* PIVOT groups by its other columns */
+    add_gap(r, &columns, source ? mx_struct_of(r, scope.inputs) : (mx_value){0});
+    for (size_t i = 0; i < scope.inputs.count; i++) {
+        const mx_column *input = &scope.inputs.items[i];
+        const sql_node *name = input->value.contained && !input->is_gap ? sql_elements(table, "unpivot_names") : NULL;
+        for (; name; name = name->next) /* UNPIVOT may move the container there */
+            mx_add_column(r, &columns,
+                          (mx_column){.name = sql_string(&r->tree, name), .value.contained = input->value.contained});
+    }
     return columns;
 }
 
@@ -147,7 +184,7 @@ static const char *unique_name(mx_rewriter *r, const mx_columns *columns, size_t
 {
     const mx_column *column = &columns->items[index];
     size_t repeats = 0;
-    for (size_t i = 0; i < index && column->value.property; i++)
+    for (size_t i = 0; i < index && mx_origin(column->value); i++)
         repeats += mx_same_name(columns->items[i].name, column->name);
     return repeats ? sql_format(&r->tree, "%s_%zu", column->name, repeats) : column->name;
 }
@@ -165,7 +202,9 @@ static void visit_table(mx_rewriter *r, mx_scope *scope, sql_node *table)
     }
     if (sql_member_in(table, "type", "BASE_TABLE")) {
         name = text_of(r, table, "table_name");
-        columns = read_named_table(r, scope, name);
+        columns = read_named_table(r, text_of(r, table, "schema_name")[0] ? NULL : scope, name);
+    } else if (sql_member_in(table, "type", "EXPRESSION_LIST")) {
+        columns = visit_values(r, scope, table);
     } else if (sql_member_in(table, "type", "TABLE_FUNCTION")) {
         name = text_of(r, sql_member(table, "function"), "function_name");
         columns = visit_table_function(r, scope, sql_member(table, "function"));
@@ -204,6 +243,17 @@ static bool is_excluded(mx_rewriter *r, const sql_node *star, const mx_column *c
     return false;
 }
 
+/* The value of the struct that `name.*` expands; unknown if the name is a table's. */
+static mx_value struct_of_star(mx_rewriter *r, const mx_scope *scope, const sql_node *star)
+{
+    const sql_node *name = sql_member(star, "relation_name");
+    const char *text = sql_string(&r->tree, name);
+    for (size_t i = 0; i < scope->inputs.count; i++)
+        if (mx_is_in_table(&scope->inputs.items[i], text))
+            return (mx_value){0};
+    return text[0] ? mx_resolve(r, scope, name, name->next) : (mx_value){0};
+}
+
 static void visit_star(mx_rewriter *r, mx_scope *scope, sql_node *star)
 {
     const char *table = text_of(r, star, "relation_name");
@@ -214,9 +264,12 @@ static void visit_star(mx_rewriter *r, mx_scope *scope, sql_node *star)
         mx_add_column(r, &replaced,
                       (mx_column){.name = text_of(r, entry, "key"), .value = mx_visit(r, scope, item), .item = item});
     }
-    for (size_t i = 0; i < scope->inputs.count; i++) {
-        const mx_column *input = &scope->inputs.items[i];
-        if ((table[0] ? !mx_same_name(input->table, table) : input->is_merged) || is_excluded(r, star, input))
+    const mx_value expanded = struct_of_star(r, scope, star);
+    const mx_columns *inputs = expanded.fields ? expanded.fields : &scope->inputs;
+    for (size_t i = 0; i < inputs->count; i++) {
+        const mx_column *input = &inputs->items[i];
+        const bool is_selected = expanded.fields || (table[0] ? mx_is_in_table(input, table) : !input->is_merged);
+        if (!is_selected || is_excluded(r, star, input))
             continue;
         const mx_column *replacement = mx_find_column(&replaced, 0, input->name);
         mx_column column = replacement ? *replacement : *input;
@@ -224,11 +277,19 @@ static void visit_star(mx_rewriter *r, mx_scope *scope, sql_node *star)
         for (const sql_node *entry = sql_elements(star, "rename_list"); entry; entry = entry->next)
             if (names_column(r, sql_member(entry, "key"), input))
                 column.name = text_of(r, entry, "value");
-        column.input = replacement ? NULL : input;
+        if (input->is_gap) { /* its columns cannot be renamed or replaced here */
+            mx_warn(r, mx_first_mixed(&replaced));
+            if (sql_elements(star, "rename_list"))
+                mx_warn(r, input->value);
+        }
+        if (!replacement && column.value.property)
+            column.input = sql_column(&r->tree, expanded.fields ? table : input->table, input->name);
         mx_add_column(r, &scope->results, column);
     }
-    if (scope->results.count == first) /* the fields of a struct */
-        add_gap(r, &scope->results);
+    if (scope->results.count == first) { /* the fields of another struct */
+        mx_warn(r, mx_first_mixed(&replaced));
+        add_gap(r, &scope->results, expanded);
+    }
 }
 
 /* The name of an edited item must not show the macros. A call on a column alone keeps the column's spelling. */
@@ -256,11 +317,20 @@ static void visit_item(mx_rewriter *r, mx_scope *scope, sql_node *item)
     scope->has_star = false;
     mx_column column = {.name = sql_string(&r->tree, alias), .value = mx_visit(r, scope, item), .item = item};
     column.is_gap = scope->has_star || sql_member_in(item, "function_name", "unnest unlist");
+    if (scope->has_star)
+        column.value = mx_struct_of(r, scope->inputs);
+    else if (column.value.property) /* an item of a list is one column */
+        column.is_gap = false;
     if (!column.name[0] && item->is_edited && alias && !scope->has_star) {
         column.name = name_edited_item(r, item);
         sql_replace(alias, sql_quote(&r->tree, column.name));
+    } else if (!column.name[0] && sql_member_in(item, "class", "COLUMN_REF")) {
+        column.name = mx_last_name(r, item);
+    } else if (!column.name[0] && sql_member_in(item, "class", "POSITIONAL_REFERENCE")) {
+        const mx_column *input = mx_column_at(&scope->inputs, mx_key_position(item));
+        column.name = input ? input->name : NULL;
     } else if (!column.name[0]) {
-        column.name = sql_member_in(item, "class", "COLUMN_REF") ? mx_last_name(r, item) : NULL;
+        column.name = mx_origin(column.value) && !column.is_gap ? sql_default_name(&r->tree, item) : NULL;
     }
     mx_add_column(r, &scope->results, column);
 }
@@ -305,12 +375,19 @@ static void unite_columns(mx_rewriter *r, mx_columns *all, const mx_columns *ope
         if (same && !column->is_gap) {
             all->items[same - all->items].value = mx_either(r, same->value, column->value);
         } else if (by_name) {
+            if (column->is_gap || !mx_column_at(all, all->count)) { /* a gap may have the same name */
+                mx_warn(r, column->value);
+                mx_warn(r, mx_first_mixed(all));
+            }
             mx_add_column(r, all, *column);
         } else { /* the other columns cannot be paired */
             mx_warn(r, mx_first_mixed(all));
             mx_warn(r, mx_first_mixed(operand));
-            for (; i < all->count; i++)
-                all->items[i].value = mx_either(r, all->items[i].value, (mx_value){0});
+            const mx_value row = mx_struct_of(r, *operand);
+            for (; i < all->count; i++) { /* so their names are the best guess */
+                mx_column *each = &all->items[i];
+                each->value = mx_either(r, each->value, each->is_gap ? row : mx_field(r, row, each->name));
+            }
             return;
         }
     }
@@ -339,7 +416,7 @@ static void visit_recursion(mx_rewriter *r, mx_scope *scope, sql_node *query)
     const mx_columns step = mx_visit_query(r, &self, sql_member(query, "right"));
     for (size_t i = 0; i < step.count; i++) {
         const mx_column *start = mx_column_at(&self.results, i + 1);
-        if (!start || !start->value.property)
+        if (!start || !mx_origin(start->value))
             mx_warn(r, step.items[i].value);
     }
     r->equates_texts |= !sql_member_in(query, "union_all", "true");
@@ -373,7 +450,7 @@ mx_columns mx_visit_query(mx_rewriter *r, const mx_scope *outer, sql_node *query
     else if (sql_member_in(query, "type", "RECURSIVE_CTE_NODE"))
         visit_recursion(r, &scope, query);
     else
-        add_gap(r, &scope.results);
+        add_gap(r, &scope.results, mx_any_row(r->session));
     for (sql_node *modifier = sql_elements(query, "modifiers"); modifier; modifier = modifier->next) {
         if (sql_member_in(modifier, "type", "ORDER_MODIFIER")) {
             order = modifier;
