@@ -179,9 +179,20 @@ static const char *compare(mx_rewriter *r, const char *type, operand a, operand 
     return sql_comparison(tree, type, left, right);
 }
 
+/* DuckDB parses `x IS TRUE` as `x::BOOLEAN IS NOT DISTINCT FROM true`, with a constant that is not in the query's text. */
+static bool is_truth_test(const sql_node *comparison)
+{
+    const sql_node *right = sql_member(comparison, "right");
+    return sql_member_in(comparison, "type", "COMPARE_DISTINCT_FROM COMPARE_NOT_DISTINCT_FROM") &&
+           sql_member_in(sql_member(comparison, "left"), "class", "CAST") &&
+           sql_member_in(sql_member(right, "literal"), "kind", "BOOLEAN") &&
+           sql_number(sql_member(right, "query_location_length")) == 0;
+}
+
 static void visit_comparison(mx_rewriter *r, mx_scope *scope, sql_node *node)
 {
-    const operand a = visit_scalar(r, scope, sql_member(node, "left"));
+    sql_node *left = sql_member(node, "left");
+    const operand a = visit_scalar(r, scope, is_truth_test(node) ? sql_member(left, "child") : left);
     const operand b = visit_scalar(r, scope, sql_member(node, "right"));
     if (a.value.property || b.value.property)
         sql_replace(node, compare(r, sql_string(&r->tree, sql_member(node, "type")), a, b));
@@ -334,12 +345,32 @@ static void rewrite_list_test(mx_rewriter *r, operand list, operand x)
     sql_replace(x.node, convert(r, x, MX_UNKNOWN, item, true));
 }
 
-static mx_value either_from(mx_rewriter *r, const operands *all, size_t first)
+static mx_value either_of(mx_rewriter *r, const operands *all)
 {
     mx_value value = {.kind = MX_NULL};
-    for (size_t i = first; i < all->count; i++)
+    for (size_t i = 0; i < all->count; i++)
         value = mx_either(r, value, all->items[i].value);
     return mx_origin(value) ? value : (mx_value){0};
+}
+
+/* The value of an expression that returns one of these operands. If one is mixed, DuckDB would parse a string among the
+ * others as JSON, so they are converted. */
+static mx_value unite_branches(mx_rewriter *r, operand *branches, size_t count)
+{
+    bool is_mixed = false;
+    mx_value value = {.kind = MX_NULL};
+    for (size_t i = 0; i < count; i++)
+        is_mixed |= branches[i].value.property != NULL;
+    for (size_t i = 0; i < count; i++) {
+        operand *x = &branches[i];
+        if (is_mixed && x->node && (x->value.kind == MX_STRING || x->value.kind == MX_UNKNOWN) &&
+            !sql_member_in(x->node, "type", "OPERATOR_UNPACK")) {
+            sql_replace(x->node, SQL_CALL(&r->tree, "to_json", sql_json(&r->tree, x->node)));
+            x->value.kind = MX_JSON;
+        }
+        value = mx_either(r, value, x->value);
+    }
+    return value;
 }
 
 /* The call has a mixed argument. */
@@ -371,7 +402,10 @@ static mx_value rewrite_call(mx_rewriter *r, sql_node *call, const operands *all
         return x.value;
     } else if (calls(call, "if")) {
         mx_warn(r, x.value);
-        return either_from(r, all, 1);
+        return unite_branches(r, all->items + 1, all->count - 1);
+    } else if (calls(call, "lag lead") && all->count == 3 && x.value.property) {
+        mx_warn(r, all->items[1].value);
+        return unite_branches(r, (operand[]){x, all->items[2]}, 2);
     } else if (calls(call, SELECTING)) {
         warn_from(r, all, 1);
         return x.value;
@@ -448,9 +482,9 @@ static mx_value follow_call(mx_rewriter *r, sql_node *call, const operands *all)
         return rewrite_call(r, call, all);
     warn_from(r, all, 0);
     if (calls(call, MAKING_LISTS))
-        return mx_list_of(r, either_from(r, all, 0));
+        return mx_list_of(r, either_of(r, all));
     if (calls(call, SELECTING_BY_TEXT))
-        return either_from(r, all, 0);
+        return either_of(r, all);
     return calls(call, "min max " KEEPING_ITEMS) ? first : container;
 }
 
@@ -488,7 +522,7 @@ static mx_value visit_operator(mx_rewriter *r, mx_scope *scope, sql_node *node)
     if (!has_mixed(&all))
         return (mx_value){0};
     if (sql_member_in(node, "type", "OPERATOR_COALESCE OPERATOR_TRY"))
-        return either_from(r, &all, 0);
+        return unite_branches(r, all.items, all.count);
     const mx_value container = any_container(&all);
     if (container.contained && all.count == 2 && sql_member_in(node, "type", "ARRAY_EXTRACT STRUCT_EXTRACT"))
         return extract(r, all.items[0].value, all.items[1]);
@@ -498,19 +532,20 @@ static mx_value visit_operator(mx_rewriter *r, mx_scope *scope, sql_node *node)
                             "OPERATOR_IS_NULL OPERATOR_IS_NOT_NULL ARRAY_EXTRACT STRUCT_EXTRACT GROUPING_FUNCTION"))
         warn_from(r, &all, 0);
     if (sql_member_in(node, "type", "ARRAY_CONSTRUCTOR"))
-        return mx_list_of(r, either_from(r, &all, 0));
+        return mx_list_of(r, either_of(r, &all));
     return sql_member_in(node, "type", "ARRAY_SLICE OPERATOR_UNPACK") ? container : (mx_value){0};
 }
 
 /* DuckDB has already expressed `CASE x WHEN y` by comparisons. */
 static mx_value visit_case(mx_rewriter *r, mx_scope *scope, sql_node *node)
 {
-    mx_value value = mx_visit(r, scope, sql_member(node, "else_expr"));
+    operands branches = {0};
+    add_operand(r, &branches, visit_operand(r, scope, sql_member(node, "else_expr")));
     for (sql_node *check = sql_elements(node, "case_checks"); check; check = check->next) {
         mx_visit_other(r, scope, sql_member(check, "when_expr"));
-        value = mx_either(r, value, mx_visit(r, scope, sql_member(check, "then_expr")));
+        add_operand(r, &branches, visit_operand(r, scope, sql_member(check, "then_expr")));
     }
-    return value;
+    return unite_branches(r, branches.items, branches.count);
 }
 
 /* `v -> 'name'` is parsed as a lambda too. */
