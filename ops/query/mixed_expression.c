@@ -624,7 +624,8 @@ static mx_value visit_cast(mx_rewriter *r, mx_scope *scope, const sql_node *cast
         mx_warn(r, value);
         return (mx_value){.contained = value.contained};
     }
-    return (mx_value){0};
+    const char *name = sql_string(&r->tree, sql_member(type, "type_name"));
+    return (mx_value){.is_temporal = sql_token_in(sql_first_token(name), "DATE DATETIME TIMESTAMP TIMESTAMPTZ")};
 }
 
 static void visit_members(mx_rewriter *r, mx_scope *scope, const sql_node *node)

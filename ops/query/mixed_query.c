@@ -60,6 +60,7 @@ static mx_columns read_stored_table(mx_rewriter *r, const char *name, bool is_id
         mx_add_column(r, &columns, (mx_column){.name = "_row_id"});
     for (uint32_t i = 0; i < table->width; i++) {
         mx_column column = {.name = source->specs[i].name};
+        column.value.is_temporal = source->specs[i].type == ST_DATE || source->specs[i].type == ST_TIMESTAMP;
         if (source->specs[i].type == ST_JSON) {
             char room[SQL_NAME_BYTES];
             column.value = mx_property(source, column.name);
@@ -150,15 +151,49 @@ static mx_columns visit_other_table(mx_rewriter *r, const mx_scope *outer, sql_n
     return columns;
 }
 
-/* A column of USING or of a natural join. */
-static void merge_columns(mx_rewriter *r, mx_column *left, mx_column *right)
+static void convert_input(mx_rewriter *r, const mx_column *column)
 {
-    if (!left || !right || left == right)
+    sql_tree *tree = &r->tree;
+    const char *value = sql_column(tree, NULL, column->name);
+    sql_replace_column(tree, column->source, column->table, column->name, SQL_CALL(tree, "as_mixed", value, value));
+}
+
+/* A column of USING or of a natural join. It has no expression to edit, so a plain column is made mixed in its table. */
+static void merge_columns(mx_rewriter *r, const sql_node *join, mx_column *left, mx_column *right)
+{
+    mx_column *mixed = mx_origin(left->value) ? left : right, *other = mixed == left ? right : left;
+    r->equates_texts |= mx_origin(mixed->value) != NULL;
+    const bool can_convert = mixed->value.property && !other->is_read && !other->value.is_temporal;
+    if (sql_member_in(join, "ref_type", "ASOF") || (!mx_origin(other->value) && !can_convert)) {
+        mx_warn(r, mixed->value);
+    } else if (mixed->value.property && !other->value.property) {
+        convert_input(r, other);
+        if (mixed->value.kind != MX_WIDE && !mixed->is_read) /* DuckDB spells some exponents differently */
+            convert_input(r, mixed);
+        other->value = mixed->value;
+    }
+    right->is_merged = left->is_read = true;
+}
+
+/* The inputs from index `left` on are those of the join's left side, and from `right` on those of its right side. */
+static void merge_by_name(mx_rewriter *r, const sql_node *join, const mx_columns *inputs, size_t left, size_t right,
+                          const char *name)
+{
+    mx_column *a = mx_find_column(inputs, left, name), *b = mx_find_column(inputs, right, name);
+    if (a && b && a != b) {
+        merge_columns(r, join, a, b);
         return;
-    right->is_merged = true;
-    r->equates_texts |= left->value.property || right->value.property;
-    if (!left->value.property != !right->value.property)
-        mx_warn(r, left->value.property ? left->value : right->value);
+    }
+    for (size_t i = left; i < inputs->count; i++) {
+        const mx_column *gap = &inputs->items[i];
+        if (!gap->is_gap)
+            continue;
+        const mx_value value = a && mx_origin(a->value) ? a->value
+                               : name                   ? mx_field(r, gap->value, name)
+                                                        : mx_first_mixed(inputs);
+        r->equates_texts |= mx_origin(value) != NULL;
+        mx_warn(r, value);
+    }
 }
 
 static void visit_join(mx_rewriter *r, mx_scope *scope, sql_node *join)
@@ -169,12 +204,10 @@ static void visit_join(mx_rewriter *r, mx_scope *scope, sql_node *join)
     const size_t right = inputs->count;
     visit_table(r, scope, sql_member(join, "right"));
     mx_visit_other(r, scope, sql_member(join, "condition"));
-    for (const sql_node *each = sql_elements(join, "using_columns"); each; each = each->next) {
-        const char *name = sql_string(&r->tree, each);
-        merge_columns(r, mx_find_column(inputs, left, name), mx_find_column(inputs, right, name));
-    }
+    for (const sql_node *each = sql_elements(join, "using_columns"); each; each = each->next)
+        merge_by_name(r, join, inputs, left, right, sql_string(&r->tree, each));
     for (size_t i = right; i < inputs->count && sql_member_in(join, "ref_type", "NATURAL"); i++)
-        merge_columns(r, mx_find_column(inputs, left, inputs->items[i].name), &inputs->items[i]);
+        merge_by_name(r, join, inputs, left, right, inputs->items[i].name);
     if (sql_member_in(join, "join_type", "SEMI ANTI"))
         inputs->count = right;
 }
@@ -219,6 +252,7 @@ static void visit_table(mx_rewriter *r, mx_scope *scope, sql_node *table)
                       (mx_column){.table = alias[0] ? alias : name,
                                   .name = unique_name(r, &columns, i),
                                   .value = columns.items[i].value,
+                                  .source = table,
                                   .is_gap = columns.items[i].is_gap});
 }
 

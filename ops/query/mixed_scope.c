@@ -159,8 +159,10 @@ static const mx_column *find_input(mx_rewriter *r, const mx_scope *scope, const 
         mx_column *column = &scope->inputs.items[i];
         if (!(table ? mx_is_in_table(column, table) : !column->is_merged))
             continue;
-        if (mx_same_name(column->name, name))
+        if (mx_same_name(column->name, name)) {
+            column->is_read = true;
             return column;
+        }
     }
     for (size_t i = 0; i < scope->inputs.count && !mx_origin(*guess); i++) {
         const mx_column *column = &scope->inputs.items[i];
@@ -176,6 +178,7 @@ static bool find_row(mx_rewriter *r, const mx_scope *scope, const char *table, m
     for (size_t i = 0; i < scope->inputs.count; i++) {
         mx_column *column = &scope->inputs.items[i];
         if (mx_is_in_table(column, table)) {
+            column->is_read = true;
             mx_add_column(r, &fields,
                           (mx_column){.name = column->name, .value = column->value, .is_gap = column->is_gap});
         }
