@@ -157,6 +157,7 @@ static bool may_use_unnamed_columns(const char *text)
          before = at, at = sql_next_token(at)) {
         const bool is_position = *at.text >= '0' && *at.text <= '9' && sql_token_in(before, "BY , (");
         if (sql_token_in(at, "COLUMNS # NATURAL SUMMARIZE UNPIVOT DISTINCT UNION EXCEPT INTERSECT") ||
+            (*at.text == '(' && sql_token_in(before, "query")) ||
             (has_keys && (is_position || sql_token_in(at, "ALL *"))) ||
             (has_tables && *at.text == '(' && !sql_token_in(before, "IN scan") && may_rename_columns(at)))
             return true;

@@ -101,8 +101,12 @@ static mx_columns visit_table_function(mx_rewriter *r, mx_scope *scope, sql_node
         return read_stored_table(r, text_of(r, name, "text"), false);
     if (name && sql_member_in(call, "function_name", "query_table"))
         return read_named_table(r, scope, text_of(r, name, "text"));
-    const bool is_generator = sql_member_in(call, "function_name", "range generate_series repeat json_each json_tree");
-    add_gap(r, &columns, is_generator ? (mx_value){0} : mx_any_row(r->session));
+    mx_value row = {0};
+    if (!sql_member_in(call, "function_name", "range generate_series repeat json_each json_tree"))
+        row = mx_any_row(r->session);
+    if (sql_member_in(call, "function_name", "query")) /* its text is not rewritten */
+        mx_warn(r, row);
+    add_gap(r, &columns, row);
     return columns;
 }
 
