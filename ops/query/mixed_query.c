@@ -355,7 +355,7 @@ static void visit_item(mx_rewriter *r, mx_scope *scope, sql_node *item)
     scope->has_star = false;
     mx_column column = {.name = sql_string(&r->tree, alias), .value = mx_visit(r, scope, item), .item = item};
     column.is_gap = scope->has_star || sql_member_in(item, "function_name", "unnest unlist");
-    if (scope->has_star)
+    if (scope->has_star && !sql_member_in(item, "class", "CAST"))
         column.value = mx_struct_of(r, scope->inputs);
     else if (column.value.property) /* an item of a list is one column */
         column.is_gap = false;
