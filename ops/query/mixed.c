@@ -29,13 +29,7 @@ static const struct {
      "(x, other, y VARCHAR, name) AS CASE WHEN name = 'JSON' THEN x::VARCHAR ELSE as_string(x, other) END, "
      "(x, other, y BOOLEAN, name) AS as_bool(x, other), (x, other, y, name) AS x"},
     {"as_text", "(x) AS CASE WHEN mixed_kind(x) IS NOT NULL THEN x->>'$' END"},
-    /* JSON in which equal numbers have equal texts, whatever their types. */
-    {"as_uniform_json",
-     "(x) AS CASE WHEN json_type(to_json(x)) = 'DOUBLE' THEN "
-     "regexp_replace(to_json(to_json(x)::DOUBLE + 0)::VARCHAR, '[.]0$', '')::JSON ELSE to_json(x) END"},
-    /* y is x again, since an overload casts its typed argument. DuckDB compares other types by itself. */
-    {"as_mixed", "(x, y DOUBLE) AS as_uniform_json(x), (x, y VARCHAR) AS as_uniform_json(x), "
-                 "(x, y BOOLEAN) AS to_json(x), (x, y) AS x"},
+    {"as_json_or_string", "(x) AS coalesce(TRY_CAST(x AS JSON), to_json(x))"},
     /* Keys for sorting, and for comparing two mixed values. */
     {"by_kind", "(x) AS CASE WHEN x IS NOT NULL THEN row(mixed_kind(x), as_number(x, false), "
                 "CASE WHEN mixed_kind(x) < 3 THEN x->>'$' END) END"},

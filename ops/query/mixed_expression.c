@@ -57,7 +57,8 @@ static operands visit_operands(mx_rewriter *r, mx_scope *scope, sql_node *first,
     for (sql_node *each = first; each; each = each->next) {
         const operand visited = visit_operand(r, scope, member ? sql_member(each, member) : each);
         add_operand(r, &all, visited);
-        if (each == first)
+        /* The first parameter of a reduction's lambda is its accumulator, which may have any type. */
+        if (each == first && !sql_member_in(first->parent->parent, "function_name", "list_reduce array_reduce reduce"))
             scope->lambda_item = mx_element(visited.value);
     }
     scope->lambda_item = (mx_value){0};
@@ -192,7 +193,12 @@ static bool is_truth_test(const sql_node *comparison)
 static void visit_comparison(mx_rewriter *r, mx_scope *scope, sql_node *node)
 {
     sql_node *left = sql_member(node, "left");
-    const operand a = visit_scalar(r, scope, is_truth_test(node) ? sql_member(left, "child") : left);
+    if (is_truth_test(node)) { /* a value that cannot be cast is neither true nor false */
+        if (mx_visit(r, scope, sql_member(left, "child")).property)
+            sql_replace(sql_member(left, "try_cast"), "true");
+        return;
+    }
+    const operand a = visit_scalar(r, scope, left);
     const operand b = visit_scalar(r, scope, sql_member(node, "right"));
     if (a.value.property || b.value.property)
         sql_replace(node, compare(r, sql_string(&r->tree, sql_member(node, "type")), a, b));
@@ -353,8 +359,8 @@ static mx_value either_of(mx_rewriter *r, const operands *all)
     return mx_origin(value) ? value : (mx_value){0};
 }
 
-/* The value of an expression that returns one of these operands. If one is mixed, DuckDB would parse a string among the
- * others as JSON, so they are converted. */
+/* The value of an expression that returns one of these operands. If one is mixed, DuckDB parses a string among the
+ * others as JSON. Queries rely on that, so only a literal or parameter that is not valid JSON becomes a string. */
 static mx_value unite_branches(mx_rewriter *r, operand *branches, size_t count)
 {
     bool is_mixed = false;
@@ -363,10 +369,10 @@ static mx_value unite_branches(mx_rewriter *r, operand *branches, size_t count)
         is_mixed |= branches[i].value.property != NULL;
     for (size_t i = 0; i < count; i++) {
         operand *x = &branches[i];
-        if (is_mixed && x->node && (x->value.kind == MX_STRING || x->value.kind == MX_UNKNOWN) &&
-            !sql_member_in(x->node, "type", "OPERATOR_UNPACK")) {
-            sql_replace(x->node, SQL_CALL(&r->tree, "to_json", sql_json(&r->tree, x->node)));
-            x->value.kind = MX_JSON;
+        if (is_mixed && x->value.kind == MX_STRING && sql_member_in(x->node, "class", "CONSTANT PARAMETER")) {
+            if (sql_member_in(x->node, "class", "CONSTANT")) /* a parameter keeps the warning */
+                x->value.kind = MX_JSON;
+            sql_replace(x->node, SQL_CALL(&r->tree, "as_json_or_string", sql_json(&r->tree, x->node)));
         }
         value = mx_either(r, value, x->value);
     }
@@ -411,7 +417,7 @@ static mx_value rewrite_call(mx_rewriter *r, sql_node *call, const operands *all
         return x.value;
     } else if (!calls(call, OF_JSON)) {
         warn_from(r, all, 0);
-        if (calls(call, "struct_insert struct_update map row json_object json_group_object union_value"))
+        if (calls(call, "map row json_object json_group_object union_value"))
             return mx_any_row(r->session);
     }
     return (mx_value){0};
@@ -436,10 +442,10 @@ static mx_value any_container(const operands *all)
     return (mx_value){0};
 }
 
-static mx_value pack_struct(mx_rewriter *r, const operands *all)
+/* `fields` already has an entry for each of the first arguments. */
+static mx_value pack_struct(mx_rewriter *r, mx_columns fields, const operands *all)
 {
-    mx_columns fields = {0};
-    for (size_t i = 0; i < all->count; i++) {
+    for (size_t i = fields.count; i < all->count; i++) {
         const operand x = all->items[i];
         const char *name = sql_string(&r->tree, sql_member(x.node->parent, "name"));
         mx_add_column(r, &fields,
@@ -450,11 +456,22 @@ static mx_value pack_struct(mx_rewriter *r, const operands *all)
     return mx_struct_of(r, fields);
 }
 
-/* container[key] */
+/* struct_insert and struct_update. The first argument's fields are a gap, which the named arguments hide. */
+static mx_value extend_struct(mx_rewriter *r, const operands *all)
+{
+    mx_columns fields = {0};
+    mx_add_column(r, &fields, (mx_column){.is_gap = true, .value = all->items[0].value});
+    warn_from(r, all, 0);
+    return pack_struct(r, fields, all);
+}
+
+/* container[key]. It does not guess a field by its name, since a wrong guess fails the query. */
 static mx_value extract(mx_rewriter *r, mx_value container, operand key)
 {
     const sql_node *literal = sql_member(key.node, "literal");
-    if (sql_member_in(literal, "kind", "STRING"))
+    if (container.kind == MX_JSON)
+        return (mx_value){0};
+    if (container.fields && sql_member_in(literal, "kind", "STRING"))
         return mx_field(r, container, sql_string(&r->tree, sql_member(literal, "text")));
     mx_warn(r, container);
     mx_warn(r, key.value);
@@ -466,7 +483,9 @@ static mx_value follow_call(mx_rewriter *r, sql_node *call, const operands *all)
 {
     const mx_value first = all->items[0].value, container = any_container(all);
     if (calls(call, "struct_pack"))
-        return pack_struct(r, all);
+        return pack_struct(r, (mx_columns){0}, all);
+    if (calls(call, "struct_insert struct_update"))
+        return extend_struct(r, all);
     if (calls(call, EXTRACTING) && first.contained && all->count == 2)
         return extract(r, first, all->items[1]);
     if (calls(call, "unnest unlist") && first.contained && all->count == 1)
@@ -619,13 +638,13 @@ static mx_value visit_cast(mx_rewriter *r, mx_scope *scope, const sql_node *cast
     const sql_node *type = sql_member(cast, "type_expr");
     const mx_value value = mx_visit(r, scope, sql_member(cast, "child"));
     if (sql_member_in(type, "type_name", "JSON"))
-        return (mx_value){.kind = MX_JSON, .contained = value.contained, .fields = value.fields};
+        return (mx_value){
+            .kind = MX_JSON, .nested_count = value.nested_count, .contained = value.contained, .fields = value.fields};
     if (value.contained && has_json_part(type)) {
         mx_warn(r, value);
         return (mx_value){.contained = value.contained};
     }
-    const char *name = sql_string(&r->tree, sql_member(type, "type_name"));
-    return (mx_value){.is_temporal = sql_token_in(sql_first_token(name), "DATE DATETIME TIMESTAMP TIMESTAMPTZ")};
+    return (mx_value){0};
 }
 
 static void visit_members(mx_rewriter *r, mx_scope *scope, const sql_node *node)

@@ -34,7 +34,7 @@ typedef PF_ARRAY(struct mx_column) mx_columns; /* in the tree's arena */
 
 typedef struct mx_value {
     mx_kind kind;
-    bool is_temporal;         /* it is known to be a date or a timestamp */
+    uint32_t nested_count;    /* of a container: the containers in it, at any depth */
     const char *property;     /* from which a mixed value comes; NULL for any other value */
     const char *contained;    /* of a container: the property of one mixed value in it; NULL for any other value */
     const mx_columns *fields; /* of a container that is known to be a struct */
@@ -46,8 +46,6 @@ typedef struct mx_column {
     mx_value value;           /* of a gap: a container of the columns that it may stand for */
     const sql_node *item;     /* of a result: the expression that it selects */
     const char *input;        /* or else, as JSON, a reference to the mixed column that a star selects */
-    sql_node *source;         /* of an input: its table */
-    bool is_read;             /* a visited part of the query relies on its type */
     bool is_gap;              /* it stands for any number of columns, which only DuckDB knows */
     bool is_merged;           /* by USING, so that only its qualified name means it */
     bool is_grouped;          /* GROUP BY names it */

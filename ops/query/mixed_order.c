@@ -134,6 +134,12 @@ static bool has_distinct_on(const sql_node *query)
     return false;
 }
 
+/* False for an unknown column, and for one without a name that a star selects. */
+static bool has_expression(const mx_column *column)
+{
+    return column && (column->item || column->input);
+}
+
 static bool should_sort_around(const mx_scope *scope, const sql_node *query, const sort_keys *keys)
 {
     const bool takes_expressions = sql_member_in(query, "aggregate_handling", "STANDARD_HANDLING");
@@ -141,7 +147,7 @@ static bool should_sort_around(const mx_scope *scope, const sql_node *query, con
     for (const sort_key *key = keys->items; key < keys->items + keys->count; key++) {
         if (!key->reference)
             return false;
-        is_needed |= value_of(key, scope).property && (!key->column || !takes_expressions);
+        is_needed |= value_of(key, scope).property && (!has_expression(key->column) || !takes_expressions);
     }
     return is_needed && !has_distinct_on(query); /* there, the order also chooses the rows */
 }
@@ -185,7 +191,7 @@ static const char *rewrite_key(mx_rewriter *r, mx_scope *scope, const sql_node *
     const sql_node *source = column ? column->item : sql_member(key->order, "expression");
     const mx_value value =
         key->reference ? value_of(key, scope) : mx_visit(r, scope, sql_member(key->order, "expression"));
-    if (!value.property || (key->reference && !column)) {
+    if (!value.property || (key->reference && !has_expression(column))) {
         mx_warn(r, value);
         return NULL;
     }

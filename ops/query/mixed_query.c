@@ -60,7 +60,6 @@ static mx_columns read_stored_table(mx_rewriter *r, const char *name, bool is_id
         mx_add_column(r, &columns, (mx_column){.name = "_row_id"});
     for (uint32_t i = 0; i < table->width; i++) {
         mx_column column = {.name = source->specs[i].name};
-        column.value.is_temporal = source->specs[i].type == ST_DATE || source->specs[i].type == ST_TIMESTAMP;
         if (source->specs[i].type == ST_JSON) {
             char room[SQL_NAME_BYTES];
             column.value = mx_property(source, column.name);
@@ -84,6 +83,21 @@ static mx_columns read_named_table(mx_rewriter *r, const mx_scope *scope, const 
     return columns;
 }
 
+/* Adds the aliases in the text of query() that would otherwise be taken for mixed properties of `row`. */
+static void add_aliases(mx_rewriter *r, mx_columns *columns, mx_value row, const char *text)
+{
+    const char *previous = NULL;
+    bool follows_as = false;
+    for (sql_token at = sql_first_token(text); at.length > 0; at = sql_next_token(at)) {
+        const int quote = at.length > 2 && *at.text == '"';
+        const char *name = sql_format(&r->tree, "%.*s", (int)at.length - (2 * quote), at.text + quote);
+        if (follows_as && !mx_same_name(previous, name) && mx_field(r, row, name).property)
+            mx_add_column(r, columns, (mx_column){.name = name});
+        follows_as = sql_token_in(at, "AS");
+        previous = follows_as ? previous : name;
+    }
+}
+
 static mx_columns visit_table_function(mx_rewriter *r, mx_scope *scope, sql_node *call)
 {
     mx_columns columns = {0};
@@ -104,9 +118,11 @@ static mx_columns visit_table_function(mx_rewriter *r, mx_scope *scope, sql_node
     mx_value row = {0};
     if (!sql_member_in(call, "function_name", "range generate_series repeat json_each json_tree"))
         row = mx_any_row(r->session);
-    if (sql_member_in(call, "function_name", "query")) /* its text is not rewritten */
-        mx_warn(r, row);
     add_gap(r, &columns, row);
+    if (sql_member_in(call, "function_name", "query")) { /* its text is not rewritten */
+        mx_warn(r, row);
+        add_aliases(r, &columns, row, text_of(r, name, "text"));
+    }
     return columns;
 }
 
@@ -155,28 +171,15 @@ static mx_columns visit_other_table(mx_rewriter *r, const mx_scope *outer, sql_n
     return columns;
 }
 
-static void convert_input(mx_rewriter *r, const mx_column *column)
+/* A column of USING or of a natural join. It has no expression to edit, and converting a plain column in its table would
+ * change that column's type in the result. */
+static void merge_columns(mx_rewriter *r, const sql_node *join, const mx_column *left, mx_column *right)
 {
-    sql_tree *tree = &r->tree;
-    const char *value = sql_column(tree, NULL, column->name);
-    sql_replace_column(tree, column->source, column->table, column->name, SQL_CALL(tree, "as_mixed", value, value));
-}
-
-/* A column of USING or of a natural join. It has no expression to edit, so a plain column is made mixed in its table. */
-static void merge_columns(mx_rewriter *r, const sql_node *join, mx_column *left, mx_column *right)
-{
-    mx_column *mixed = mx_origin(left->value) ? left : right, *other = mixed == left ? right : left;
-    r->equates_texts |= mx_origin(mixed->value) != NULL;
-    const bool can_convert = mixed->value.property && !other->is_read && !other->value.is_temporal;
-    if (sql_member_in(join, "ref_type", "ASOF") || (!mx_origin(other->value) && !can_convert)) {
-        mx_warn(r, mixed->value);
-    } else if (mixed->value.property && !other->value.property) {
-        convert_input(r, other);
-        if (mixed->value.kind != MX_WIDE && !mixed->is_read) /* DuckDB spells some exponents differently */
-            convert_input(r, mixed);
-        other->value = mixed->value;
-    }
-    right->is_merged = left->is_read = true;
+    const mx_value mixed = mx_origin(left->value) ? left->value : right->value;
+    right->is_merged = true;
+    r->equates_texts |= mx_origin(mixed) != NULL;
+    if (sql_member_in(join, "ref_type", "ASOF") || !mx_origin(left->value) || !mx_origin(right->value))
+        mx_warn(r, mixed);
 }
 
 /* The inputs from index `left` on are those of the join's left side, and from `right` on those of its right side. */
@@ -256,7 +259,6 @@ static void visit_table(mx_rewriter *r, mx_scope *scope, sql_node *table)
                       (mx_column){.table = alias[0] ? alias : name,
                                   .name = unique_name(r, &columns, i),
                                   .value = columns.items[i].value,
-                                  .source = table,
                                   .is_gap = columns.items[i].is_gap});
 }
 
@@ -292,6 +294,14 @@ static mx_value struct_of_star(mx_rewriter *r, const mx_scope *scope, const sql_
     return text[0] ? mx_resolve(r, scope, name, name->next) : (mx_value){0};
 }
 
+/* Adds the names that a star's RENAME gives to columns of a gap, so that they are not taken for properties. */
+static void add_renamed(mx_rewriter *r, mx_columns *results, size_t first, const sql_node *star)
+{
+    for (const sql_node *entry = sql_elements(star, "rename_list"); entry; entry = entry->next)
+        if (!mx_find_column(results, first, text_of(r, entry, "value")))
+            mx_add_column(r, results, (mx_column){.name = text_of(r, entry, "value")});
+}
+
 static void visit_star(mx_rewriter *r, mx_scope *scope, sql_node *star)
 {
     const char *table = text_of(r, star, "relation_name");
@@ -320,7 +330,7 @@ static void visit_star(mx_rewriter *r, mx_scope *scope, sql_node *star)
             if (sql_elements(star, "rename_list"))
                 mx_warn(r, input->value);
         }
-        if (!replacement && column.value.property)
+        if (!replacement && column.value.property && input->name)
             column.input = sql_column(&r->tree, expanded.fields ? table : input->table, input->name);
         mx_add_column(r, &scope->results, column);
     }
@@ -328,6 +338,12 @@ static void visit_star(mx_rewriter *r, mx_scope *scope, sql_node *star)
         mx_warn(r, mx_first_mixed(&replaced));
         add_gap(r, &scope->results, expanded);
     }
+    if (mx_column_at(&scope->results, scope->results.count)) /* there is no gap */
+        return;
+    add_renamed(r, &scope->results, first, star);
+    for (size_t i = 0; i < replaced.count; i++)
+        if (!mx_find_column(&scope->results, first, replaced.items[i].name)) /* it hides a column of a gap */
+            mx_add_column(r, &scope->results, replaced.items[i]);
 }
 
 /* The name of an edited item must not show the macros. A call on a column alone keeps the column's spelling. */
@@ -345,6 +361,16 @@ static const char *name_edited_item(mx_rewriter *r, const sql_node *item)
     return sql_format(&r->tree, "%s(%.*s)", text_of(r, item, "function_name"), (int)length, r->text + start);
 }
 
+/* May an item that applies to COLUMNS() return their values unchanged? */
+static bool may_pass_columns_on(const sql_node *item)
+{
+    return sql_member_in(item, "type", "STAR CASE_EXPR OPERATOR_COALESCE OPERATOR_TRY OPERATOR_UNPACK") ||
+           sql_member_in(sql_member(item, "type_expr"), "type_name", "JSON") ||
+           (sql_member_in(item, "class", "FUNCTION WINDOW") &&
+            !sql_member_in(item, "function_name",
+                           "count approx_count_distinct sum avg round length typeof json_type + - * / ->>"));
+}
+
 static void visit_item(mx_rewriter *r, mx_scope *scope, sql_node *item)
 {
     if (sql_member_in(item, "class", "STAR") && !sql_member_in(item, "columns", "true")) {
@@ -355,7 +381,7 @@ static void visit_item(mx_rewriter *r, mx_scope *scope, sql_node *item)
     scope->has_star = false;
     mx_column column = {.name = sql_string(&r->tree, alias), .value = mx_visit(r, scope, item), .item = item};
     column.is_gap = scope->has_star || sql_member_in(item, "function_name", "unnest unlist");
-    if (scope->has_star && !sql_member_in(item, "class", "CAST"))
+    if (scope->has_star && may_pass_columns_on(item))
         column.value = mx_struct_of(r, scope->inputs);
     else if (column.value.property) /* an item of a list is one column */
         column.is_gap = false;

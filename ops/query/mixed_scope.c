@@ -51,13 +51,33 @@ mx_value mx_first_mixed(const mx_columns *columns)
 
 /* ---- containers ---- */
 
+/* A container with more containers in it loses its shape. That bounds the depth and the work of mx_either and mx_field,
+ * although each alias in a query can double a shape. */
+#define MAX_NESTED 128
+
+static mx_value limit_shape(mx_rewriter *r, mx_value container)
+{
+    if (container.nested_count <= MAX_NESTED)
+        return container;
+    mx_warn(r, container);
+    return (mx_value){.contained = container.contained};
+}
+
+static uint32_t count_containers(mx_value value)
+{
+    return value.contained ? value.nested_count + 1 : 0;
+}
+
 mx_value mx_struct_of(mx_rewriter *r, mx_columns fields)
 {
     const char *property = mx_first_mixed(&fields).property;
     mx_columns *kept = property ? pf_arena_alloc(&r->tree.arena, 1, sizeof *kept) : NULL;
     if (kept)
         *kept = fields;
-    return (mx_value){.contained = property, .fields = kept};
+    mx_value value = {.contained = property, .fields = kept};
+    for (size_t i = 0; i < fields.count && value.nested_count <= MAX_NESTED; i++)
+        value.nested_count += count_containers(fields.items[i].value);
+    return limit_shape(r, value);
 }
 
 mx_value mx_list_of(mx_rewriter *r, mx_value element)
@@ -65,7 +85,8 @@ mx_value mx_list_of(mx_rewriter *r, mx_value element)
     mx_value *kept = mx_origin(element) ? pf_arena_alloc(&r->tree.arena, 1, sizeof *kept) : NULL;
     if (kept)
         *kept = element;
-    return (mx_value){.contained = mx_origin(element), .element = kept};
+    return limit_shape(
+        r, (mx_value){.nested_count = count_containers(element), .contained = mx_origin(element), .element = kept});
 }
 
 /* A container of unknown shape usually keeps the names of properties. The macros fail if that guess is wrong. */
@@ -91,6 +112,8 @@ mx_value mx_field(mx_rewriter *r, mx_value container, const char *name)
         if (field->is_gap && field->value.contained)
             return mx_field(r, field->value, name);
     }
+    if (container.fields)
+        return (mx_value){0};
     return guess_by_name(r->session, name);
 }
 
@@ -159,10 +182,8 @@ static const mx_column *find_input(mx_rewriter *r, const mx_scope *scope, const 
         mx_column *column = &scope->inputs.items[i];
         if (!(table ? mx_is_in_table(column, table) : !column->is_merged))
             continue;
-        if (mx_same_name(column->name, name)) {
-            column->is_read = true;
+        if (mx_same_name(column->name, name))
             return column;
-        }
     }
     for (size_t i = 0; i < scope->inputs.count && !mx_origin(*guess); i++) {
         const mx_column *column = &scope->inputs.items[i];
@@ -178,7 +199,6 @@ static bool find_row(mx_rewriter *r, const mx_scope *scope, const char *table, m
     for (size_t i = 0; i < scope->inputs.count; i++) {
         mx_column *column = &scope->inputs.items[i];
         if (mx_is_in_table(column, table)) {
-            column->is_read = true;
             mx_add_column(r, &fields,
                           (mx_column){.name = column->name, .value = column->value, .is_gap = column->is_gap});
         }

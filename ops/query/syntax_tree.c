@@ -318,18 +318,3 @@ const char *sql_select_from(sql_tree *tree, const char *item, const char *query,
                       "\"aggregate_handling\":\"STANDARD_HANDLING\"}",
                       clauses ? clauses : "\"cte_map\":{}", item, query, column ? sql_quote(tree, column) : "");
 }
-
-void sql_replace_column(sql_tree *tree, sql_node *table, const char *name, const char *column, const char *expression)
-{
-    if (has_failed(tree))
-        return;
-    const char *source = keep_scratch(tree, write_node(table, true, &tree->scratch, &tree->failure));
-    if (name)
-        sql_replace(sql_member(table, "alias"), sql_quote(tree, name));
-    sql_replace(table,
-                sql_format(tree,
-                           "{\"type\":\"SUBQUERY\",\"subquery\":{\"node\":{\"type\":\"SELECT_NODE\",\"cte_map\":{},"
-                           "\"select_list\":[{\"class\":\"STAR\",\"type\":\"STAR\",\"replace_list\":[{\"key\":%s,"
-                           "\"value\":%s}]}],\"from_table\":%s,\"aggregate_handling\":\"STANDARD_HANDLING\"}}}",
-                           sql_quote(tree, column), expression, source));
-}

@@ -77,9 +77,6 @@ const char *sql_subquery(sql_tree *tree, const char *query);
 const char *sql_select_from(sql_tree *tree, const char *item, const char *query, const char *column,
                             const char *clauses);
 
-/* Replaces a table by (SELECT * REPLACE (expression AS column) FROM table) AS name. `name` may be NULL. */
-void sql_replace_column(sql_tree *tree, sql_node *table, const char *name, const char *column, const char *expression);
-
 /* Collects texts with commas between. Zero it first. */
 typedef struct sql_list {
     char *items;

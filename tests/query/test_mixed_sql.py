@@ -110,6 +110,13 @@ class MixedSql(ProgramTest):
     def test_a_deep_expression(self) -> None:
         self.assertEqual(self.answer('SELECT n FROM ":P" WHERE v' + " + 1" * 400 + " = 500", {})[1], [(2,)])
 
+    def test_structs_that_double_in_size(self) -> None:
+        steps = "".join(
+            f", t{i + 1} AS (SELECT {{'x': a, 'y': a}} a, {{'x': b, 'y': b}} b FROM t{i})" for i in range(40)
+        )
+        unused = f'WITH t0 AS (SELECT v a, w b FROM ":P"){steps}, u AS (SELECT coalesce(a, b) FROM t40)'
+        self.assertEqual(self.answer(unused + ' SELECT n FROM ":P" WHERE v > 50', {})[1], [(2,)])
+
     def test_an_error_quotes_the_line_as_it_was_written(self) -> None:
         self.check('SELECT k\nFROM ":P"\nWHERE v>9 AND  nope', {"error": ["LINE 3: WHERE v>9 AND  nope"]})
 
