@@ -204,6 +204,12 @@ static sluice_status add_named(parser *p, filter_node *node, st_datum name, bool
     return status == SLUICE_OK && *ret_named ? add_value(p, node, value, err) : status;
 }
 
+/* An added column may have both strings and numbers. Its `!=` excludes both readings, so that in doubt no row passes. */
+static bool is_only_text(const parser *p, const filter_node *node)
+{
+    return p->quoted && (p->exact || (p->mixed && p->names.add_column && node->kind == FILTER_EQUAL));
+}
+
 static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err)
 {
     const char *text = (const char *)p->word.data;
@@ -219,7 +225,7 @@ static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err
     if (named)
         return SLUICE_OK;
     sluice_status status =
-        p->exact && p->quoted && st_type_is_number(node->type)
+        is_only_text(p, node) && st_type_is_number(node->type)
             ? SLUICE_CONSTRAINT_TYPE
             : st_datum_parse(node->type, (st_text_style){0}, text, p->word.length - 1, &p->room, &value, err);
     if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
