@@ -175,7 +175,8 @@ static sluice_status allow_recreation(mut_binder *binder, mut_draft *draft, cons
 }
 
 /* In an open graph, a type's name means its label where the type would refuse the record. That is certain only for an update or
- * a delete: an assertion has its answer, and a later record may free the unique value of an insert or upsert. */
+ * a delete: an assertion about the type is valid even if the node is absent, and a later record may free
+ * the unique value of an insert or upsert. */
 static bool may_mean_label(const mut_binder *binder, const mut_draft *draft)
 {
     const st_type_def *type = draft->name->type;

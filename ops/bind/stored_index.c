@@ -89,7 +89,7 @@ static bool is_synced(const load_job *job, const st_type_def *type)
     return false;
 }
 
-/* Its endpoints are nodes of `base`. The loader parses the filter for the grown schema, and reports its faults. */
+/* The filter's endpoints are nodes of `base`. The loader parses the filter for the grown schema, and reports its faults. */
 static sluice_status open_filter(const bind_state *binder, st_snapshot *base, const st_type_def *type,
                                  edge_filter *filter, sluice_error *err)
 {

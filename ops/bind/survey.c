@@ -456,7 +456,8 @@ done:
     return status;
 }
 
-/* Likewise the members of `_extra`. The first part with a name collects them, and in a second pass the others copy them. */
+/* Gives all parts of one input the same members of `_extra`, so that they pair their rows alike. The first part collects them,
+ * and in a second pass the others copy them. */
 static sluice_status join_members(bind_state *binder, sluice_error *err)
 {
     pf_number_map firsts = {0};
