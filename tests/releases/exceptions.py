@@ -397,6 +397,14 @@ def the_outcome_under_an_expired_id_is_unknown(difference):
     return any(step.kind.endswith("gc") and "keep" in str(step) for step in between)
 
 
+@exception("0.3.0")
+def a_failed_statement_denies_no_earlier_commit(difference):
+    """A transaction that fails in a statement cannot know whether the commit under its operation id was its own. Its
+    error therefore has committed: null, where 0.3.0 gave false."""
+    return (earlier_uses(difference) and is_in_statement(difference)
+            and (difference.path[-1], difference.old, difference.new) == ("committed", False, None))
+
+
 @exception("0.4.0")
 def a_retry_succeeds(difference):
     """0.4.0 failed a retry that returned the clock, or whose lost rows were not read. 0.3.0 succeeded."""
