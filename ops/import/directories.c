@@ -1,6 +1,6 @@
 /*
  * Warns of directories named COLUMN=VALUE (ops/formats/partitions.c) whose values a load does not store. With
- * --ignore-unknown, it also removes the directories from the inputs.
+ * --ignore-unknown, it also drops the values of all such directories.
  */
 #include "ops/import/import.h"
 #include "store/labels/source.h"

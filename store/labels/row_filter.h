@@ -5,7 +5,7 @@
  * | the property | its constants                       | a value in `_extra`                                        |
  * |--------------|-------------------------------------|------------------------------------------------------------|
  * | has a column | have the column's type              | meets only `!= null` if it is a list, or of another kind   |
- * | has none     | have each type that they can denote | is compared with those of its kind, as in a label's source |
+ * | has none     | have each type that they can denote | is compared with those of its kind, if there is one        |
  */
 #ifndef STORE_LABELS_ROW_FILTER_H
 #define STORE_LABELS_ROW_FILTER_H

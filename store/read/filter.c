@@ -204,7 +204,8 @@ static sluice_status add_named(parser *p, filter_node *node, st_datum name, bool
     return status == SLUICE_OK && *ret_named ? add_value(p, node, value, err) : status;
 }
 
-/* An added column may have both strings and numbers. Its `!=` excludes both readings, so that in doubt no row passes. */
+/* A property without a column may have both strings and numbers. Its `!=` excludes both readings, so that in doubt no row
+ * passes. */
 static bool is_only_text(const parser *p, const filter_node *node)
 {
     return p->quoted && (p->exact || (p->mixed && p->names.add_column && node->kind == FILTER_EQUAL));
@@ -413,7 +414,8 @@ static st_condition *compare_with_null(parser *p, uint32_t column, filter_kind k
 typedef struct mixed_test {
     uint32_t whole; /* the first facet */
     st_condition *condition;
-    unsigned rank; /* of the facets in it; 0: none yet */
+    unsigned rank;            /* of the facets in it; 0: none yet */
+    st_condition *comparable; /* NULL, or true for the values of a kind that the constant can have */
 } mixed_test;
 
 /* Any literal is a valid string. So a bound applies to strings only if it is nothing else, or is a number in quotes. */
@@ -429,6 +431,16 @@ static void add_facet(parser *p, mixed_test *test, const filter_node *node, st_c
     else if (rank >= test->rank)
         test->condition = rank > test->rank ? own : st_filter_or(test->condition, own);
     test->rank = rank > test->rank ? rank : test->rank;
+}
+
+/* The kinds of a property without a column are unknown, so a mistyped number is taken for a string. Every number would differ
+ * from that. As in a column, `!=` therefore passes only values that its constant can be compared with. */
+static void note_comparable(parser *p, mixed_test *test, const filter_node *node)
+{
+    if (!p->names.add_column || node->kind != FILTER_NOT_EQUAL || node->count == 0)
+        return;
+    st_condition *has_kind = compare_with_null(p, node->column, FILTER_NOT_EQUAL);
+    test->comparable = test->comparable ? st_filter_or(test->comparable, has_kind) : has_kind;
 }
 
 /* Reads the comparison once for each typed facet, and fails only if it suits none. */
@@ -451,6 +463,7 @@ static sluice_status take_mixed(parser *p, uint32_t whole, st_condition **ret_co
         st_filter_drop_pushed(p->filter);
         if (status == SLUICE_OK) {
             add_facet(p, &test, &node, own);
+            note_comparable(p, &test, &node);
             end = p->at;
         }
         p->at = start;
@@ -459,6 +472,8 @@ static sluice_status take_mixed(parser *p, uint32_t whole, st_condition **ret_co
         return take_test(p, &(filter_node){.kind = FILTER_EQUAL, .column = whole + 1}, ret_condition, err);
     p->at = end;
     p->mixed = p->exact = false;
+    if (test.comparable)
+        test.condition = st_filter_and(p->filter, test.condition, test.comparable);
     *ret_condition =
         p->wants_null ? st_filter_or(test.condition, compare_with_null(p, whole, FILTER_EQUAL)) : test.condition;
     return SLUICE_OK;

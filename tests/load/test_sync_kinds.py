@@ -1,4 +1,4 @@
-"""A sync's --where deletes no value of another kind than its constant means."""
+"""Which values a sync's --where covers if its constant is quoted or mistyped."""
 
 import json
 
@@ -30,6 +30,12 @@ class SyncKinds(ProgramTest):
     def test_an_inequality_spares_both_readings(self):
         self.done(*self.sync("code != '007'"))
         self.assertEqual(self.keys(), ["1", "2"])
+
+    def test_a_mistyped_number_covers_no_number(self):
+        self.done(*self.sync("code != 1O"))
+        self.assertEqual(self.keys(), ["2"])
+        self.done(*self.sync("code != 10"))
+        self.assertEqual(self.keys(), [])
 
     def test_a_mistyped_constant_is_refused(self):
         for where in "n != 1O", "n > 1O":
