@@ -10,7 +10,7 @@ import signal
 import time
 from typing import Any
 
-from support.program import SANITIZED, ProgramTest, descendants, main, seed_of_run
+from support.program import SANITIZED, TIMEOUT, ProgramTest, descendants, main, process_state, seed_of_run
 
 LABELS, NODES = 6, 240
 CONTENT = ("MATCH (a) OPTIONAL MATCH (a)-[r]->(b) "
@@ -204,11 +204,14 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         self.clean()
 
     def resume(self, writer: Any) -> Any:
-        """Each new process of the load stops again."""
-        while writer.poll() is None:
+        """Each new process of the load stops again. Only stopped processes are continued: SIGCONT would discard the
+        SIGSTOP with which LeakSanitizer suspends an exiting process, and that process would never exit."""
+        deadline = time.monotonic() + TIMEOUT
+        while writer.poll() is None and time.monotonic() < deadline:
             for pid in [writer.pid, *descendants(writer.pid)]:
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(pid, signal.SIGCONT)
+                if process_state(pid) == "T":
+                    with contextlib.suppress(ProcessLookupError):
+                        os.kill(pid, signal.SIGCONT)
             time.sleep(0.01)
         return self.finish(writer)
 
