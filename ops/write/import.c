@@ -420,16 +420,29 @@ static sluice_status repeat_load(imp_job *job, const pf_sha256 *first, load_fn *
     return by_type(job, result, err);
 }
 
+/* The one choice that follows a refusal, because released programs rely on both of its outcomes (BIND_IF_REFUSED). */
+static sluice_status load_as_type_or_label(imp_job *job, load_fn *by_type, co_load_result *result, sluice_error *err)
+{
+    const sluice_status status = by_type(job, result, err);
+
+    if (!blames_input(status))
+        return status;
+    const char *refusal = imp_format(job, "%s", err ? err->text : sluice_status_name(status));
+    forget_failure(job, result, err);
+    PF_TRY(bind_load(job, BIND_IF_REFUSED, result, err));
+    op_note(job->call,
+            "warning: the rows were loaded by label, since no new type could take them (%s); write a colon before the "
+            "label, as in :NAME=FILE, to get the same meaning in every run and to skip that attempt",
+            refusal);
+    return SLUICE_OK;
+}
+
 static sluice_status bind_and_load(imp_job *job, bind_need need, load_fn *by_type, co_load_result *result,
                                    sluice_error *err)
 {
     PF_TRY(open_tables(job, err));
-    if (need == BIND_IF_REFUSED) {
-        const sluice_status status = by_type(job, result, err);
-        if (!blames_input(status))
-            return status;
-        forget_failure(job, result, err);
-    }
+    if (need == BIND_IF_REFUSED)
+        return load_as_type_or_label(job, by_type, result, err);
     PF_TRY(bind_load(job, need, result, err));
     if (!result->declined)
         return SLUICE_OK;

@@ -137,9 +137,12 @@ class Binding(ProgramTest):
         self.assertEqual(self.edges(), ["7,2,3,x"])
 
     def test_an_import_means_the_label_if_no_type_of_that_name_takes_the_rows(self):
-        self.done("import", "G", "R=" + self.write("r.csv", "from,to,e\n2,1,5\n"))
-        self.done("load", "G", "R=" + self.write("r.csv", "from,to,f\n2,2,6\n"), "--evolve")
+        imported = self.done("import", "G", "R=" + self.write("r.csv", "from,to,e\n2,1,5\n"))
+        evolved = self.done("load", "G", "R=" + self.write("r.csv", "from,to,f\n2,2,6\n"), "--evolve")
         self.assertEqual(self.edges(), ["1,2,1,", "2,1,5,", "2,2,,6"])
+        with_colon = self.done("import", "G", ":R=r.csv")
+        warnings = [result.err.count("were loaded by label") for result in (imported, evolved, with_colon)]
+        self.assertEqual(warnings, [1, 1, 0])
 
     def test_the_name_of_a_type_means_its_label_if_a_row_is_in_another_type(self):
         self.ask("CREATE (z:Z {k: 3, v: 3}) SET z:A CREATE (y:Z {k: 4, v: 4}) SET y:A")
