@@ -343,6 +343,12 @@ static bool needs_binder(bind_state *binder, const target *place, uint32_t colum
 
 /* ---- properties ---- */
 
+/* For a value of another kind. A string's usual hint is about invalid UTF-8, the only way in which text can fail to be one. */
+static const char *kind_hint(st_type column)
+{
+    return column == ST_STRING ? "give the value as a string, which in JSON is in double quotes" : st_type_hint(column);
+}
+
 /* The value goes to this column, whose type it need not have. */
 static sluice_status put_converted(bind_state *binder, pf_buffer *out, uint32_t column, st_type of, sluice_error *err)
 {
@@ -357,7 +363,7 @@ static sluice_status put_converted(bind_state *binder, pf_buffer *out, uint32_t 
         return put_text(out, BIND_TAG_QUOTED, st_bytes_of(&binder->text), err);
     }
     if (!bind_kind_fits(table, column, of) && !field->parts.options.length)
-        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, st_type_hint(of), "column %s: %s is not of type %s",
+        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, kind_hint(of), "column %s: %s is not of type %s",
                            field->name, wk_shown(cell->text, cell->length, shown), st_type_name(of));
     if (binder->job->options.skip_bad_rows && of != ST_JSON && !field->parts.options.length && !field->parts.array &&
         !imp_is_null_word(cell))

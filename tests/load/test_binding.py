@@ -144,6 +144,13 @@ class Binding(ProgramTest):
         warnings = [result.err.count("were loaded by label") for result in (imported, evolved, with_colon)]
         self.assertEqual(warnings, [1, 1, 0])
 
+    def test_a_number_for_a_declared_string_gets_a_hint_that_works(self):
+        self.init({"open": True, "nodes": {"P": {"key": "k", "properties": {"k": "int64", "v": "string"}}}}, "H")
+        refused = self.refused(4, "load", "H", ":P=" + self.write("p.jsonl", {"k": 1, "v": 12}))
+        self.assertIn("in double quotes", refused.err)
+        self.done("load", "H", ":P=" + self.write("p.jsonl", {"k": 1, "v": "12"}))
+        self.assertEqual(self.nodes("H"), ["1,12,1"])
+
     def test_the_name_of_a_type_means_its_label_if_a_row_is_in_another_type(self):
         self.ask("CREATE (z:Z {k: 3, v: 3}) SET z:A CREATE (y:Z {k: 4, v: 4}) SET y:A")
         self.done("load", "G", "A=" + self.write("a.csv", "k,v\n1,1\n2,5\n"), "--mode", "sync")
