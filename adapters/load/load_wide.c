@@ -174,6 +174,8 @@ static sluice_status plan(load_job *job, co_write *write, sluice_error *err)
     return load_outcome_put(spec, &job->runner.spool, &job->outcome, job->wide->outcomes.items, err);
 }
 
+/* Neither cause is known before the plan. It finds violations in another order than a load reports them, and cannot skip a row.
+ * It also copies the stored rows that it touches, endpoints included, whose sizes are unknown until they are read. */
 static bool calls_for_staging(sluice_status status)
 {
     return sluice_status_exit(status) == sluice_status_exit(SLUICE_INPUT_SYNTAX) || status == SLUICE_KEY_CONFLICT ||

@@ -122,9 +122,18 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
                       [f":R0={self.write('empty.csv', 'from,to')}"]):
             ended = self.run_program("load", "G", *words, "--mode", "sync", "--json", env=WIDE)
             self.assertIn(ended.error["code"], ("CONSTRAINT_ENDPOINT", "CONSTRAINT_CHECK"), words)
+            staged = self.run_program("load", "G", *words, "--mode", "sync", "--json", env=STAGED)
+            self.assertEqual({**ended.error, "operation_id": ""}, {**staged.error, "operation_id": ""})
         self.done("load", "G", nodes, *self.dense()[1:], "--mode", "sync", "--detach", env=WIDE)
         self.assertEqual(self.edges(), NODES - 1)
         self.clean()
+
+    def test_endpoints_that_exceed_the_memory_limit(self) -> None:
+        keys = range(1000, 1400)
+        self.load(self.source("L0", [{"k": k, "s": "x" * 200_000} for k in keys]), "--compress")
+        edges = self.source("S", [{"from.k": k, "to.k": 1} for k in keys])
+        loaded = self.done("load", "G", edges, "--memory", "128M", "--json", env=WIDE)
+        self.assertEqual(loaded.document["inserted"], len(keys))
 
     def test_a_share_of_deleted_rows_is_that_of_the_name(self) -> None:
         rows: list[dict[str, object]] = [{"from.k": k, "to.k": k} for k in range(5)]
