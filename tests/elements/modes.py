@@ -76,7 +76,8 @@ MODES = [mode for mode in itertools.starmap(Mode, itertools.product(*AXES.values
 DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     # schema.md: a closed schema gains no labels or properties, and a column there has values of one kind.
     "an open graph": lambda mode: mode.is_open,
-    # loading.md: a label covers several types, and the input decides a value's type. A type's name converts values.
+    # loading-by-label.md: a label covers several types, and the input decides a value's type.
+    # A type's name converts values.
     "labels": lambda mode: mode.naming == "label",
     "a type's name": lambda mode: mode.naming in ("type", "declared"),
     "typed columns": lambda mode: mode.values == "columns",
@@ -86,7 +87,7 @@ DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     "a closed schema": lambda mode: not mode.is_open,
     # open-graphs.md: a schema lists, and so can drop or rename, only the properties that have a column.
     "columns": lambda mode: mode.values in ("columns", "extra"),
-    # loading.md: a sync's filter takes constants of the column's type, if there is a column.
+    # sync.md: a sync's filter takes constants of the column's type, if there is a column.
     "a filter": lambda mode: mode.values != "extra",
     # search.md: embed takes a label only if its keys are generated.
     "embed": lambda mode: mode.naming != "declared-label",
