@@ -125,18 +125,18 @@ done:
 
 /* ---- all tables ---- */
 
-static sluice_status open_source(scope_search *search, uint32_t number, sluice_error *err)
+sluice_status load_scope_open(const co_load_scope *scope, st_snapshot *base, st_source **ret_source, sluice_error *err)
 {
-    const co_load_scope *scope = &search->options->scopes[number];
     const st_wanted wanted = scope->labels.edges ? ST_WANT_EDGES : ST_WANT_NODES;
     st_source *known = NULL;
 
+    *ret_source = NULL;
     if (!scope->name)
-        return st_source_open_scope(search->base, &scope->labels, &search->sources[number], err);
-    PF_TRY(st_source_find(st_snapshot_view(search->base)->schema, scope->name, wanted, &known, err));
+        return st_source_open_scope(base, &scope->labels, ret_source, err);
+    PF_TRY(st_source_find(st_snapshot_view(base)->schema, scope->name, wanted, &known, err));
     const bool exists = known != NULL;
     st_source_close(known);
-    return exists ? st_source_open(search->base, scope->name, wanted, &search->sources[number], err) : SLUICE_OK;
+    return exists ? st_source_open(base, scope->name, wanted, ret_source, err) : SLUICE_OK;
 }
 
 static sluice_status search_tables(scope_search *search, pf_number_map *seen, load_scoped *scoped, sluice_error *err)
@@ -144,7 +144,7 @@ static sluice_status search_tables(scope_search *search, pf_number_map *seen, lo
     const co_load_options *options = search->options;
 
     for (uint32_t i = 0; i < options->scope_count; i++)
-        PF_TRY(open_source(search, i, err));
+        PF_TRY(load_scope_open(&options->scopes[i], search->base, &search->sources[i], err));
     for (const co_load_input *input = options->inputs; input < options->inputs + options->input_count; input++) {
         const st_type_def *type = st_schema_find(st_snapshot_view(search->base)->schema, input->type);
         if (!type || pf_number_map_find(seen, type->table) != PF_NO_POSITION)

@@ -17,6 +17,10 @@ typedef struct load_scoped_table {
 } load_scoped_table;
 typedef PF_ARRAY(load_scoped_table) load_scoped; /* the tables that have rows outside the scopes */
 
+struct st_source;
+/* *ret_source is NULL if the scope's name means nothing in this base. */
+sluice_status load_scope_open(const co_load_scope *scope, st_snapshot *base, struct st_source **ret_source,
+                              sluice_error *err);
 /* Among the stored types that the inputs name. It replaces the content of `scoped`. */
 sluice_status load_scoped_find(const co_load_options *options, st_snapshot *base, load_scoped *scoped,
                                sluice_error *err);

@@ -360,7 +360,7 @@ static void drop(load_job *job)
         wk_diff_close(&state->types[i].diff);
         wk_tally_free(&state->types[i].members);
         st_filter_free(state->types[i].filter);
-        pf_buffer_free(&state->types[i].named_ids);
+        pf_buffer_free(&state->types[i].premises);
         st_row_set_free(state->types[i].vanished);
         st_row_set_free(state->types[i].removed);
     }

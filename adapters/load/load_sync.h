@@ -11,8 +11,8 @@
 typedef struct load_sync_type {
     wk_diff diff; /* zeroed if no input names the type */
     st_filter *filter;
-    pf_buffer named_ids;              /* for each name of an endpoint in the filter: its `_id`, if any, and a comma */
-    wk_member_tally members;          /* of its records; empty unless it has stored rows */
+    pf_buffer premises;      /* of the filter: the `_id` of each endpoint that it names, and the kinds of properties */
+    wk_member_tally members; /* of its records; empty unless it has stored rows */
     uint32_t first_slice, first_join; /* the numbers of its first tasks */
     uint64_t covered;                 /* stored rows that meet the filter */
     /* Places in the base: */
@@ -51,22 +51,25 @@ sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted
 
 /* ---- load_sync_filter.c ---- */
 
-typedef struct load_filter_scope { /* the facts that decide which node a name in the filter means */
+typedef struct load_filter_scope { /* the facts that decide the meaning of the filter */
     const load_job *job;
     st_snapshot *base;
     const st_schema *schema;
     bool (*is_synced)(const load_job *job, const st_type_def *type);
+    st_snapshot *stored;            /* `base` before the load changed its schema */
+    const co_load_options *options; /* with the scopes */
 } load_filter_scope;
 
-/* Parses the filter for one type, also before the job has a plan. It appends to `ids`, as in load_sync_type.named_ids. */
-sluice_status load_sync_parse_filter(load_filter_scope scope, const st_type_def *type, pf_buffer *ids,
+/* Parses the filter for one type, also before the job has a plan. It appends to `premises`, as in load_sync_type. */
+sluice_status load_sync_parse_filter(load_filter_scope scope, const st_type_def *type, pf_buffer *premises,
                                      st_filter **ret_filter, sluice_error *err);
-/* Sets `filter` and `named_ids`. */
+/* Sets `filter` and `premises`. */
 sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, load_sync_type *sync,
                                     sluice_error *err);
-/* After the plan has moved to a later base: does the filter still name the same nodes? */
-sluice_status load_sync_names_same(const load_job *job, const load_sync_type *sync, bool *ret_same, sluice_error *err);
-/* Adds those nodes, and the unique values that were sought, to the read set. */
+/* After the plan has moved to a later base: does the filter still have the same premises? */
+sluice_status load_sync_premises_hold(const load_job *job, const load_sync_type *sync, bool *ret_same,
+                                      sluice_error *err);
+/* Adds the nodes that it names, and the unique values that were sought, to the read set. */
 sluice_status load_sync_read_named(const load_job *job, const load_sync_type *sync, co_write *write, sluice_error *err);
 /* USAGE if --where names a property that no synced type has. `members` must be complete. */
 sluice_status load_sync_check_filter(load_job *job, sluice_error *err);

@@ -3,7 +3,8 @@
  * name would be null in every row, so it must be one that some synced type has.
  *
  * As in a scan, a unique value stands for the generated key of an endpoint. It names a node of the plan's base, so every process
- * finds the same one, and the commit relies on that.
+ * finds the same one, and the commit relies on that. The same holds for the kinds of a property (store/labels/row_filter.h).
+ * Both are the filter's *premises*. If another commit changes them, the sync compares all rows again.
  */
 #include "adapters/common/commit.h"
 #include "adapters/load/load_sync.h"
@@ -16,16 +17,16 @@
 
 /* ---- endpoints by unique value ---- */
 
-typedef struct endpoint_search {
+typedef struct filter_search {
     load_filter_scope scope;
     const st_type_def *type;
-    co_write *write; /* NULL: the reads are not declared */
-    pf_buffer *ids;  /* as load_sync_type.named_ids */
-} endpoint_search;
+    co_write *write;     /* NULL: the reads are not declared */
+    pf_buffer *premises; /* as load_sync_type.premises */
+} filter_search;
 
 static sluice_status read_value(void *context, const st_rule *rule, st_datum value, sluice_error *err)
 {
-    const endpoint_search *search = context;
+    const filter_search *search = context;
     return search->write ? co_read_value(&search->write->reads, search->scope.base, rule, value, err) : SLUICE_OK;
 }
 
@@ -78,7 +79,7 @@ static bool may_be_unique_value(const load_filter_scope *scope, uint32_t end, bo
 static sluice_status find_endpoint(void *context, uint32_t end, st_datum name, bool *named, pf_buffer *id,
                                    sluice_error *err)
 {
-    const endpoint_search *search = context;
+    const filter_search *search = context;
     const st_schema *schema = search->scope.schema;
     const bool is_integer = st_parse_i64(name.bytes, name.length, &(int64_t){0}) == ST_PARSE_OK;
     st_element node = {0};
@@ -96,66 +97,112 @@ static sluice_status find_endpoint(void *context, uint32_t end, st_datum name, b
         PF_TRY(st_node_id_text(node, id, err));
     if (node.reader && search->write)
         PF_TRY(read_node(search->write, node, err));
-    PF_TRY(pf_buffer_append(search->ids, id->data, id->length, err));
-    return pf_buffer_append_text(search->ids, ",", err);
+    PF_TRY(pf_buffer_append(search->premises, id->data, id->length, err));
+    return pf_buffer_append_text(search->premises, ",", err);
 }
 
-static sluice_status parse_filter(endpoint_search search, st_filter **ret_filter, sluice_error *err)
-{
-    const sluice_status status =
-        st_row_filter_parse(search.scope.job->spec->options->where, search.scope.schema, search.type,
-                            (st_endpoint_names){find_endpoint, &search}, ret_filter, err);
+/* ---- parsing ---- */
 
+typedef PF_ARRAY(st_source *) source_list;
+
+static sluice_status add_source(const filter_search *search, const co_load_scope *scope, source_list *sources,
+                                sluice_error *err)
+{
+    st_source *source = NULL;
+
+    if (!scope->name && st_scope_extent(&scope->labels, search->type) == ST_NO_ROWS)
+        return SLUICE_OK;
+    PF_TRY(PF_ARRAY_RESERVE(sources, 1, err));
+    PF_TRY(load_scope_open(scope, search->scope.stored, &source, err));
+    if (source && (!scope->name || st_source_part(source, search->type->table)))
+        sources->items[sources->count++] = source;
+    else
+        st_source_close(source);
+    return SLUICE_OK;
+}
+
+/* The names under which the type is synced. A new type may have none. */
+static sluice_status list_sources(const filter_search *search, source_list *sources, sluice_error *err)
+{
+    const co_load_options *options = search->scope.options;
+    const co_load_scope whole = {search->type->name, .labels.edges = search->type->edge};
+
+    for (uint32_t i = 0; i < options->scope_count; i++)
+        PF_TRY(add_source(search, &options->scopes[i], sources, err));
+    return options->scopes ? SLUICE_OK : add_source(search, &whole, sources, err);
+}
+
+static bool is_synced(void *context, const st_type_def *type)
+{
+    const filter_search *search = context;
+    return search->scope.is_synced(search->scope.job, type);
+}
+
+static sluice_status parse_filter(filter_search search, st_filter **ret_filter, sluice_error *err)
+{
+    source_list sources = {0};
+    sluice_status status = search.scope.schema->open ? list_sources(&search, &sources, err) : SLUICE_OK;
+    const st_synced_rows rows = {search.scope.schema, search.type,   sources.items, sources.count,
+                                 is_synced,           find_endpoint, &search};
+
+    if (status == SLUICE_OK)
+        status = st_row_filter_parse(search.scope.options->where, &rows, search.premises, ret_filter, err);
+    for (size_t i = 0; i < sources.count; i++)
+        st_source_close(sources.items[i]);
+    free(sources.items);
     if (status == SLUICE_USAGE && err && !err->hint[0])
         pf_hint(err, "--where applies to every type of the load; this is %.200s", search.type->name);
     return status;
 }
 
-sluice_status load_sync_parse_filter(load_filter_scope scope, const st_type_def *type, pf_buffer *ids,
+sluice_status load_sync_parse_filter(load_filter_scope scope, const st_type_def *type, pf_buffer *premises,
                                      st_filter **ret_filter, sluice_error *err)
 {
-    return parse_filter((endpoint_search){scope, type, .ids = ids}, ret_filter, err);
+    return parse_filter((filter_search){scope, type, .premises = premises}, ret_filter, err);
 }
 
 static load_filter_scope scope_of_plan(const load_job *job)
 {
-    return (load_filter_scope){job, job->plan.base, job->payload.schema, load_is_named};
+    return (load_filter_scope){job,           job->plan.base,   job->payload.schema,
+                               load_is_named, job->plan.stored, job->spec->options};
 }
 
 sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, load_sync_type *sync,
                                     sluice_error *err)
 {
-    return parse_filter((endpoint_search){scope_of_plan(job), type, .ids = &sync->named_ids}, &sync->filter, err);
+    return parse_filter((filter_search){scope_of_plan(job), type, .premises = &sync->premises}, &sync->filter, err);
 }
 
-/* Seeks the nodes that the filter names again, in the plan's current base. `write` may be NULL. */
-static sluice_status find_named(const load_job *job, const load_sync_type *sync, co_write *write, bool *ret_same,
-                                sluice_error *err)
+/* Finds the filter's premises again, in the plan's current base. `write` may be NULL. */
+static sluice_status compare_premises(const load_job *job, const load_sync_type *sync, co_write *write, bool *ret_same,
+                                      sluice_error *err)
 {
     st_filter *filter = NULL;
-    pf_buffer ids = {0};
+    pf_buffer premises = {0};
 
     *ret_same = true;
-    if (sync->named_ids.length == 0)
+    if (sync->premises.length == 0)
         return SLUICE_OK;
     const sluice_status status =
-        parse_filter((endpoint_search){scope_of_plan(job), sync->diff.type, write, &ids}, &filter, err);
-    *ret_same = ids.length == sync->named_ids.length && memcmp(ids.data, sync->named_ids.data, ids.length) == 0;
+        parse_filter((filter_search){scope_of_plan(job), sync->diff.type, write, &premises}, &filter, err);
+    *ret_same =
+        premises.length == sync->premises.length && memcmp(premises.data, sync->premises.data, premises.length) == 0;
     st_filter_free(filter);
-    pf_buffer_free(&ids);
+    pf_buffer_free(&premises);
     return status;
 }
 
-sluice_status load_sync_names_same(const load_job *job, const load_sync_type *sync, bool *ret_same, sluice_error *err)
+sluice_status load_sync_premises_hold(const load_job *job, const load_sync_type *sync, bool *ret_same,
+                                      sluice_error *err)
 {
-    return find_named(job, sync, NULL, ret_same, err);
+    return compare_premises(job, sync, NULL, ret_same, err);
 }
 
 sluice_status load_sync_read_named(const load_job *job, const load_sync_type *sync, co_write *write, sluice_error *err)
 {
     bool is_same = false;
 
-    PF_TRY(find_named(job, sync, write, &is_same, err));
+    PF_TRY(compare_premises(job, sync, write, &is_same, err));
     PF_ALWAYS(is_same);
     return SLUICE_OK;
 }

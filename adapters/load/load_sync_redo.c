@@ -203,10 +203,10 @@ static sluice_status balance(deciding *d, sluice_error *err)
 static sluice_status open_type(load_redo *redo, load_redo_type *of, sluice_error *err)
 {
     load_sync_type *sync = load_sync_of(redo->job, of->type);
-    bool names_same = false;
+    bool premises_hold = false;
 
-    PF_TRY(load_sync_names_same(redo->job, sync, &names_same, err));
-    if (!names_same)
+    PF_TRY(load_sync_premises_hold(redo->job, sync, &premises_hold, err));
+    if (!premises_hold)
         return ad_redo_give_up(err);
     of->vanished = &sync->vanished;
     of->removed = &sync->removed;

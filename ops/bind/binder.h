@@ -494,7 +494,7 @@ typedef sluice_status bind_entry_fn(void *context, bind_entry entry, sluice_erro
 /* Calls `each` with the entries of the stored relationships among `places`, once for each way to group them. */
 sluice_status bind_list_edges(bind_state *binder, const bind_listed *listed, st_table_reader *reader,
                               const st_row_set *places, bind_entry_fn *each, void *context, sluice_error *err);
-/* Does a sync's filter name other endpoints in a later base, which has the same schema? */
+/* Has a sync's filter other premises (load_sync.h) in a later base, which has the same schema? */
 sluice_status bind_compare_filters(const bind_state *binder, const st_type_def *edge, st_snapshot *later,
                                    bool *ret_differ, sluice_error *err);
 

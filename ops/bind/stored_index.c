@@ -6,7 +6,7 @@
  * A relationship outside a sync's filter is not listed by its endpoints alone, since no row of the input can mean it.
  */
 #include "adapters/load/load_sync.h"
-#include "ops/bind/binder.h"
+#include "ops/bind/leader.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
 #include "store/labels/row_filter.h"
@@ -76,7 +76,7 @@ typedef struct edge_filter {
     bool *needed;
     st_column *columns;
     const st_column **pointers;
-    pf_buffer named_ids;
+    pf_buffer premises;
 } edge_filter;
 
 static bool is_synced(const load_job *job, const st_type_def *type)
@@ -89,15 +89,20 @@ static bool is_synced(const load_job *job, const st_type_def *type)
     return false;
 }
 
-/* The filter's endpoints are nodes of `base`. The loader parses the filter for the grown schema, and reports its faults. */
+/* The filter's premises are those of `base`. The loader parses the filter for the grown schema, and reports its faults. */
 static sluice_status open_filter(const bind_state *binder, st_snapshot *base, const st_type_def *type,
                                  edge_filter *filter, sluice_error *err)
 {
-    const load_filter_scope scope = {binder->load, base, binder->base, is_synced};
+    co_load_options options = {.where = binder->job->options.where};
+    const load_filter_scope scope = {binder->load, base, binder->base, is_synced, base, &options};
+    pf_arena arena = {0};
 
-    if (!binder->job->options.where)
+    if (!options.where)
         return SLUICE_OK;
-    const sluice_status status = load_sync_parse_filter(scope, type, &filter->named_ids, &filter->parsed, err);
+    sluice_status status = bind_list_scopes(binder, &arena, &options, err);
+    if (status == SLUICE_OK)
+        status = load_sync_parse_filter(scope, type, &filter->premises, &filter->parsed, err);
+    pf_arena_free(&arena);
     if (status == SLUICE_USAGE) {
         pf_error_clear(err);
         return SLUICE_OK;
@@ -119,7 +124,7 @@ static void close_filter(edge_filter *filter)
     free(filter->needed);
     free(filter->columns);
     free(filter->pointers);
-    pf_buffer_free(&filter->named_ids);
+    pf_buffer_free(&filter->premises);
 }
 
 sluice_status bind_compare_filters(const bind_state *binder, const st_type_def *edge, st_snapshot *later,
@@ -130,9 +135,9 @@ sluice_status bind_compare_filters(const bind_state *binder, const st_type_def *
 
     PF_GOTO(status, done, open_filter(binder, binder->snapshot, edge, &before, err));
     PF_GOTO(status, done, open_filter(binder, later, edge, &after, err));
-    const size_t length = before.named_ids.length;
-    *ret_differ = length != after.named_ids.length ||
-                  (length > 0 && memcmp(before.named_ids.data, after.named_ids.data, length) != 0);
+    const size_t length = before.premises.length;
+    *ret_differ = length != after.premises.length ||
+                  (length > 0 && memcmp(before.premises.data, after.premises.data, length) != 0);
 done:
     close_filter(&before);
     close_filter(&after);

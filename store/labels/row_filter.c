@@ -1,125 +1,343 @@
 /*
- * Filters for rows that no source describes (row_filter.h).
+ * The filter of a sync (row_filter.h).
  *
- * The kinds of a property without a column are not known in advance, so the parser gets a facet (store/read/filter.c) for each
- * kind. A comparison with a facet then names its member, and no column.
+ * The `column` of a comparison is the number of an *operand*. The first operands are the type's columns, and each reading by
+ * kinds or by value adds its own. Rows are not projected as in a scan, since a staged value may fit none of the source's types.
  */
 #include "store/labels/row_filter.h"
+#include "store/labels/extra_scan.h"
+#include "store/labels/source_impl.h"
 #include "store/read/filter_impl.h"
-#include "store/schema/families.h"
 #include "store/schema/row_properties.h"
-#include <math.h>
 #include <string.h>
 
-/* The property itself, and then its facets. */
-static const st_type member_types[] = {ST_JSON,
-                                       ST_JSON,
-                                       ST_STRING,
-                                       ST_INT64,
-                                       ST_FLOAT64,
-                                       ST_BOOL,
-                                       ST_DATE,
-                                       ST_TIMESTAMP,
-                                       ST_LIST_OF(ST_STRING),
-                                       ST_LIST_OF(ST_INT64),
-                                       ST_LIST_OF(ST_FLOAT64)};
-#define SPECS_PER_MEMBER (sizeof member_types / sizeof *member_types)
+typedef enum operand_role {
+    OPERAND_COLUMN,
+    OPERAND_PROPERTY, /* a value of another kind meets only `!= null` */
+    OPERAND_FACET,    /* a value of another kind is null (store/read/filter.c) */
+    OPERAND_OUTSIDE   /* the comparison holds for the rows outside `scope` */
+} operand_role;
+
+typedef struct operand {
+    operand_role role;
+    char *name; /* that of a column is valid only during parsing */
+    st_type type;
+    st_scope scope;
+} operand;
 
 typedef struct row_layout { /* the context of a filter */
     st_properties view;     /* of no row */
-    int extra;              /* the column, or -1 */
+    filter_node *root;      /* the filter's own root is empty, since st_filter_mark knows only columns */
+    operand *operands;
+    bool has_only_columns; /* every tested value lies in a column of its comparison's type */
     const char **members;
     size_t member_count;
 } row_layout;
 
+typedef struct parsing {
+    const st_synced_rows *rows;
+    pf_buffer *premises;
+    PF_ARRAY(operand) operands;
+    PF_ARRAY(st_column_spec) specs; /* of each operand */
+    PF_ARRAY(const char *) members;
+} parsing;
+
+static sluice_status add_operand(parsing *p, operand added, sluice_error *err)
+{
+    PF_TRY(PF_ARRAY_PUSH(&p->specs, err, (st_column_spec){added.name, added.type, .nullable = true}));
+    return PF_ARRAY_PUSH(&p->operands, err, added);
+}
+
+/* Are the operator and the constants valid for this type? A lack of memory fails the whole filter. */
+static bool suits_type(st_comparison *comparison, st_type type)
+{
+    const st_column_spec specs[] = {[2] = {comparison->name, type}}; /* after the endpoints */
+    const sluice_status status = st_comparison_read(comparison, specs, 2, 3, false, &(st_condition *){0}, NULL);
+
+    comparison->filter->arena.failed |= status == SLUICE_RESOURCE_LIMIT;
+    return status == SLUICE_OK;
+}
+
+/* ---- reading by column ---- */
+
+/* ST_KINDS if there is no such column. */
+static st_type column_type(const st_type_def *type, const char *name)
+{
+    const int property = st_type_find_property(type, name);
+    return property < 0 ? ST_KINDS : type->properties[property].type;
+}
+
+static bool suits_all_columns(const st_synced_rows *rows, st_comparison *comparison)
+{
+    const st_type own = column_type(rows->type, comparison->name);
+
+    if (own == ST_KINDS || !suits_type(comparison, own))
+        return false;
+    for (size_t i = 0; i < rows->source_count; i++) {
+        for (uint32_t k = 0; k < rows->sources[i]->part_count; k++) {
+            const st_type_def *part = st_schema_find_table(rows->schema, rows->sources[i]->parts[k].type->table);
+            const st_type other = part ? column_type(part, comparison->name) : own;
+            if (other != own && (other == ST_KINDS || !suits_type(comparison, other)) &&
+                rows->is_synced(rows->context, part))
+                return false;
+        }
+    }
+    return true;
+}
+
+static sluice_status read_by_column(const parsing *p, st_comparison *comparison, st_condition **ret_condition,
+                                    sluice_error *err)
+{
+    const int column = st_stored_column(p->rows->type, comparison->name);
+
+    PF_ASSERT(column >= 0);
+    return st_comparison_read(comparison, p->specs.items, (uint32_t)column, (uint32_t)column + 1, false, ret_condition,
+                              err);
+}
+
+/* ---- reading by value ---- */
+
+static sluice_status read_by_value(parsing *p, st_comparison *comparison, st_condition **ret_condition,
+                                   sluice_error *err)
+{
+    static const st_type types[] = {ST_INT64,
+                                    ST_FLOAT64,
+                                    ST_BOOL,
+                                    ST_DATE,
+                                    ST_TIMESTAMP,
+                                    ST_LIST_OF(ST_INT64),
+                                    ST_LIST_OF(ST_FLOAT64),
+                                    ST_LIST_OF(ST_STRING),
+                                    ST_STRING};
+    const size_t start = p->specs.count;
+
+    *ret_condition = st_filter_never(comparison->filter);
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        const uint32_t at = (uint32_t)p->specs.count;
+        const bool is_last_resort = types[i] == ST_STRING && at == start;
+        st_condition *own = NULL;
+        if (!is_last_resort && !suits_type(comparison, types[i]))
+            continue;
+        PF_TRY(add_operand(p, (operand){OPERAND_PROPERTY, comparison->name, .type = types[i]}, err));
+        PF_TRY(st_comparison_read(comparison, p->specs.items, at, at + 1, false, &own, err));
+        *ret_condition = st_filter_or(*ret_condition, own);
+    }
+    return SLUICE_OK;
+}
+
+/* ---- reading by kinds ---- */
+
+typedef struct kind_list { /* the column of a source, or its facets; empty if the property has no values */
+    const st_column_spec *specs;
+    uint32_t count;
+} kind_list;
+
+static sluice_status find_kinds(st_source *source, const char *name, kind_list *ret_kinds, sluice_error *err)
+{
+    uint64_t rows = 1;
+
+    *ret_kinds = (kind_list){0};
+    PF_TRY(st_source_describe(source, err));
+    for (uint32_t i = source->count; i < source->tested_count; i++)
+        if (strcmp(source->specs[i].name, name) == 0 && ret_kinds->count++ == 0)
+            ret_kinds->specs = &source->specs[i];
+    for (uint32_t i = 0; i < source->shown_count && ret_kinds->count == 0; i++)
+        if (strcmp(source->specs[i].name, name) == 0)
+            *ret_kinds = (kind_list){&source->specs[i], 1};
+    if (ret_kinds->count == 0 && source->omitted) /* it may have values all the same */
+        return st_source_column(source, name, strlen(name), &(uint32_t){0}, err);
+    if (ret_kinds->count == 1 && !source->type) /* a label without rows shows its empty columns */
+        PF_TRY(st_source_count(source, &rows, err));
+    ret_kinds->count = rows > 0 ? ret_kinds->count : 0;
+    return SLUICE_OK;
+}
+
+/* Any constant is a valid string. So one stray string in a column of numbers would let `n != 1O` cover every row. */
+static bool is_mistyped(const st_type_def *type, st_comparison *comparison, kind_list kinds)
+{
+    const st_type own = column_type(type, comparison->name);
+    bool has_own_kind = false;
+
+    if (own == ST_KINDS || comparison->kind < FILTER_NOT_EQUAL || comparison->kind > FILTER_GREATER_EQUAL ||
+        suits_type(comparison, own))
+        return false;
+    for (uint32_t i = 1; i < kinds.count; i++) {
+        const st_type kind = kinds.specs[i].type;
+        if (kind != ST_STRING && kind != ST_LIST_OF(ST_STRING) && suits_type(comparison, kind))
+            return false;
+        has_own_kind |= st_family_of(kind) == st_family_of(own);
+    }
+    return has_own_kind;
+}
+
+static sluice_status read_by_kinds(parsing *p, st_comparison *comparison, st_source *source,
+                                   st_condition **ret_condition, sluice_error *err)
+{
+    const uint32_t first = (uint32_t)p->specs.count;
+    kind_list kinds;
+
+    PF_TRY(find_kinds(source, comparison->name, &kinds, err));
+    PF_TRY(pf_buffer_append(p->premises, &kinds.count, sizeof kinds.count, err));
+    if (kinds.count == 0)
+        return read_by_value(p, comparison, ret_condition, err);
+    for (const st_column_spec *spec = kinds.specs; spec < kinds.specs + kinds.count; spec++) {
+        PF_TRY(pf_buffer_append(p->premises, &spec->type, sizeof spec->type, err));
+        PF_TRY(add_operand(
+            p, (operand){kinds.count > 1 ? OPERAND_FACET : OPERAND_PROPERTY, comparison->name, .type = spec->type},
+            err));
+    }
+    PF_TRY(
+        st_comparison_read(comparison, p->specs.items, first, first + kinds.count, !source->type, ret_condition, err));
+    return is_mistyped(p->rows->type, comparison, kinds)
+               ? read_by_column(p, comparison, ret_condition, err) /* for its error */
+               : SLUICE_OK;
+}
+
+/* A source that names a type knows only the properties with a column. As in a scan, the type's labels describe the others. */
+static sluice_status read_by_labels(parsing *p, st_comparison *comparison, const st_source *source,
+                                    st_condition **ret_condition, sluice_error *err)
+{
+    const st_type_def *type = source->type;
+    const char **labels = NULL, *found = NULL;
+    st_source *labelled = NULL;
+    kind_list kinds;
+    sluice_status status;
+
+    PF_TRY(PF_ARENA_NEW(&comparison->filter->arena, labels, st_type_label_count(type) + 1, err));
+    for (uint32_t i = 0; i < st_type_label_count(type); i++)
+        labels[i] = st_type_label(type, i);
+    const st_scope scope = {type->edge, .count = st_type_label_count(type), .labels = labels};
+    PF_TRY(st_source_open_scope(source->snapshot, &scope, &labelled, err));
+    PF_GOTO(status, done, find_kinds(labelled, comparison->name, &kinds, err));
+    if (kinds.count == 0)
+        PF_GOTO(status, done, st_extra_search(source->snapshot, type, comparison->name, &found, NULL, err));
+    if (found) /* only in rows that have lost those labels */
+        status =
+            pf_fail_private(err, SLUICE_USAGE, "the filter names an unknown column", "filter: no column \"%s\"", found);
+    else
+        status = read_by_kinds(p, comparison, labelled, ret_condition, err);
+done:
+    st_source_close(labelled);
+    return status;
+}
+
+/* Makes the condition hold for all rows outside the scope. */
+static sluice_status limit_to_scope(parsing *p, const st_comparison *comparison, st_scope scope,
+                                    st_condition **condition, sluice_error *err)
+{
+    st_filter *filter = comparison->filter;
+    const char **labels = NULL;
+
+    PF_TRY(PF_ARENA_NEW(&filter->arena, labels, scope.count + 1, err));
+    for (uint32_t i = 0; i < scope.count; i++)
+        labels[i] = pf_arena_copy(&filter->arena, scope.labels[i], strlen(scope.labels[i]));
+    scope.labels = labels;
+    st_filter_push(filter, (st_datum){0});
+    *condition = st_filter_or(st_filter_compare(filter, (uint32_t)p->specs.count, ST_BOOL, FILTER_EQUAL), *condition);
+    return add_operand(p, (operand){OPERAND_OUTSIDE, comparison->name, ST_BOOL, scope}, err);
+}
+
 /* ---- parsing ---- */
 
-typedef struct spec_list {
-    PF_ARRAY(st_column_spec) specs; /* the type's columns, and then those of each member */
-    uint32_t stored_count;
-    pf_arena names;
-    st_endpoint_names endpoints;
-} spec_list;
+static sluice_status read_comparison(void *context, st_comparison *comparison, st_condition **ret_condition,
+                                     sluice_error *err)
+{
+    parsing *p = context;
+    const st_synced_rows *rows = p->rows;
+    const int column = st_stored_column(rows->type, comparison->name);
+
+    if (column < 0)
+        PF_TRY(PF_ARRAY_PUSH(&p->members, err, comparison->name));
+    else if ((rows->type->edge && column < 2) || suits_all_columns(rows, comparison))
+        return read_by_column(p, comparison, ret_condition, err);
+    if (rows->source_count == 0)
+        return read_by_value(p, comparison, ret_condition, err);
+    *ret_condition = NULL;
+    for (size_t i = 0; i < rows->source_count; i++) {
+        st_source *source = rows->sources[i];
+        st_condition *own = NULL;
+        if (source->type && st_stored_column(source->type, comparison->name) < 0)
+            PF_TRY(read_by_labels(p, comparison, source, &own, err));
+        else
+            PF_TRY(read_by_kinds(p, comparison, source, &own, err));
+        if (rows->source_count > 1 && st_scope_extent(&source->scope, rows->type) == ST_SOME_ROWS)
+            PF_TRY(limit_to_scope(p, comparison, source->scope, &own, err));
+        *ret_condition = st_filter_and(comparison->filter, *ret_condition, own);
+    }
+    return SLUICE_OK;
+}
 
 static sluice_status find_endpoint(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *key,
                                    sluice_error *err)
 {
-    const spec_list *list = context;
-    return column < 2 ? list->endpoints.find(list->endpoints.context, column, name, named, key, err) : SLUICE_OK;
+    const st_synced_rows *rows = ((const parsing *)context)->rows;
+    return column < 2 ? rows->find_endpoint(rows->context, column, name, named, key, err) : SLUICE_OK;
 }
 
-static sluice_status add_member(void *context, const char *name, const st_column_spec **specs, uint32_t *count,
-                                sluice_error *err)
+static void mark_column(st_filter *filter, int column)
 {
-    spec_list *list = context;
-    char *copy = pf_arena_copy(&list->names, name, strlen(name));
+    if (column >= 0)
+        filter->reads[column] = true;
+}
 
-    if (!copy)
-        return pf_fail_memory(err);
-    for (size_t i = 0; i < SPECS_PER_MEMBER; i++)
-        PF_TRY(PF_ARRAY_PUSH(&list->specs, err, (st_column_spec){copy, member_types[i], .nullable = true}));
-    *specs = list->specs.items;
-    *count = (uint32_t)list->specs.count;
+/* The kinds of a source depend on the labels of its rows too, and a sync's read set follows from these marks. */
+static sluice_status mark_reads(st_filter *filter, const parsing *p, const st_properties *view, sluice_error *err)
+{
+    PF_TRY(PF_ARENA_NEW(&filter->arena, filter->reads, p->operands.count + 1, err));
+    st_filter_mark(filter, filter->reads);
+    filter->width = st_layout_width(view->type);
+    mark_column(filter, st_properties_holder(view).column);
+    for (size_t i = filter->width; i < p->operands.count; i++) {
+        mark_column(filter, st_stored_column(view->type, p->operands.items[i].name));
+        mark_column(filter, view->label_column);
+    }
     return SLUICE_OK;
 }
 
-/* st_filter_mark needs some column of the layout in each comparison. */
-static void name_members(filter_node *node, const row_layout *layout, uint32_t stored_count)
-{
-    if (node->kind < FILTER_ALL && node->column >= stored_count) {
-        node->member = layout->members[(node->column - stored_count) / SPECS_PER_MEMBER];
-        node->column = layout->extra < 0 ? 0 : (uint32_t)layout->extra;
-    }
-    for (filter_node *term = node->first; term; term = term->next)
-        name_members(term, layout, stored_count);
-}
-
-static sluice_status attach_layout(st_filter *filter, const st_type_def *type, const spec_list *list, sluice_error *err)
+static sluice_status attach_layout(st_filter *filter, const parsing *p, sluice_error *err)
 {
     row_layout *layout;
 
     PF_TRY(PF_ARENA_NEW(&filter->arena, layout, 1, err));
-    layout->view = st_properties_of(type);
-    layout->extra = st_properties_holder(&layout->view).column;
-    layout->member_count = (list->specs.count - list->stored_count) / SPECS_PER_MEMBER;
-    PF_TRY(PF_ARENA_NEW(&filter->arena, layout->members, layout->member_count + 1, err));
-    for (size_t i = 0; i < layout->member_count; i++) {
-        const char *name = list->specs.items[list->stored_count + i * SPECS_PER_MEMBER].name;
-        if (!(layout->members[i] = pf_arena_copy(&filter->arena, name, strlen(name))))
-            return pf_fail_memory(err);
-    }
-    name_members(filter->root, layout, list->stored_count);
+    layout->view = st_properties_of(p->rows->type);
+    PF_TRY(mark_reads(filter, p, &layout->view, err));
+    layout->has_only_columns = !st_type_spills(p->rows->type) && p->operands.count == filter->width;
+    PF_TRY(PF_ARENA_NEW(&filter->arena, layout->operands, p->operands.count + 1, err));
+    for (size_t i = 0; i < p->operands.count; i++)
+        layout->operands[i] = p->operands.items[i];
+    PF_TRY(PF_ARENA_NEW(&filter->arena, layout->members, p->members.count + 1, err));
+    for (; layout->member_count < p->members.count; layout->member_count++)
+        layout->members[layout->member_count] = p->members.items[layout->member_count];
+    layout->root = filter->root;
     filter->context = layout;
-    if (layout->extra < 0)
-        return SLUICE_OK;
-    PF_TRY(PF_ARENA_NEW(&filter->arena, filter->reads, (size_t)layout->extra + 1, err));
-    filter->width = (uint32_t)layout->extra + 1;
-    filter->reads[layout->extra] = true;
-    return SLUICE_OK;
+    filter->root = st_filter_never(filter);
+    return filter->root ? SLUICE_OK : pf_fail_memory(err);
 }
 
-sluice_status st_row_filter_parse(const char *text, const st_schema *schema, const st_type_def *type,
-                                  st_endpoint_names endpoints, st_filter **ret_filter, sluice_error *err)
+sluice_status st_row_filter_parse(const char *text, const st_synced_rows *rows, pf_buffer *premises,
+                                  st_filter **ret_filter, sluice_error *err)
 {
     st_column_spec *stored = NULL;
+    uint32_t count = 0;
     st_filter *filter = NULL;
-    spec_list list = {.endpoints = endpoints};
-    const st_filter_names names = {type->edge ? find_endpoint : NULL, &list,
-                                   .add_column = schema->open ? add_member : NULL};
+    parsing p = {rows, .premises = premises};
+    const st_filter_names names = {rows->type->edge ? find_endpoint : NULL, &p,
+                                   .compare = rows->schema->open ? read_comparison : NULL};
     sluice_status status;
 
-    PF_TRY(st_type_columns(schema, type, &stored, &list.stored_count, err));
-    for (uint32_t i = 0; i < list.stored_count; i++)
-        PF_GOTO(status, done, PF_ARRAY_PUSH(&list.specs, err, stored[i]));
-    PF_GOTO(status, done, st_filter_parse_named(text, NULL, stored, list.stored_count, names, &filter, err));
-    PF_GOTO(status, done, attach_layout(filter, type, &list, err));
+    PF_TRY(st_type_columns(rows->schema, rows->type, &stored, &count, err));
+    for (uint32_t i = 0; i < count; i++)
+        PF_GOTO(status, done, add_operand(&p, (operand){OPERAND_COLUMN, stored[i].name, .type = stored[i].type}, err));
+    PF_GOTO(status, done, st_filter_parse_named(text, NULL, stored, count, names, &filter, err));
+    PF_GOTO(status, done, attach_layout(filter, &p, err));
     *ret_filter = filter;
     filter = NULL;
 done:
     st_filter_free(filter);
-    free(list.specs.items);
-    pf_arena_free(&list.names);
-    st_type_columns_free(stored, list.stored_count);
+    free(p.operands.items);
+    free(p.specs.items);
+    free(p.members.items);
+    st_type_columns_free(stored, count);
     return status;
 }
 
@@ -133,6 +351,7 @@ const char *st_row_filter_member(const st_filter *filter, size_t number)
 
 typedef struct row_test {
     st_properties view;
+    const operand *operands;
     const st_column *const *columns;
     st_converter scratch;
 } row_test;
@@ -152,6 +371,7 @@ static long double number_of(st_type type, st_datum datum)
     return type == ST_FLOAT64 ? (long double)as.real : (long double)as.integer;
 }
 
+/* For a value that the comparison's type does not hold. */
 static bool spilled_meets(const filter_node *node, st_typed value)
 {
     const bool numbers = is_wide_number(node->type) && is_wide_number(value.type);
@@ -169,22 +389,45 @@ static bool spilled_meets(const filter_node *node, st_typed value)
     return meets;
 }
 
-/* An integer also belongs to the facet of floats, as long as a float tells it from its neighbours. */
-static sluice_status test_facet(row_test *t, const filter_node *node, bool *ret_meets, sluice_error *err)
+static bool cell_meets(const row_test *t, filter_node node, uint32_t column)
 {
-    const st_named property = st_properties_find(&t->view, node->member);
-    const st_node *member = st_named_member(&property);
-    const st_type facet = node->kind == FILTER_CONTAINS ? ST_LIST_OF(node->type) : node->type;
-    st_typed value = {0};
-    st_datum in_facet = {0};
+    node.column = column;
+    return st_filter_meets(&(st_filter){.root = &node}, t->columns, t->view.row);
+}
 
-    if (member)
-        PF_TRY(st_member_value(&t->scratch, member, &value, err));
-    if (value.datum.bytes &&
-        (value.type == facet || value.type == ST_ANY_LIST || facet == ST_JSON ||
-         (value.type == ST_INT64 && facet == ST_FLOAT64 && fabsl(number_of(value.type, value.datum)) < 0x1p53L)))
-        PF_TRY(st_family_cast(&t->scratch, value, facet, &in_facet, err));
-    *ret_meets = st_filter_value_meets(node, facet, in_facet);
+static sluice_status read_member(st_converter *scratch, const st_node *member, bool as_json, st_typed *ret_value,
+                                 sluice_error *err)
+{
+    if (!as_json)
+        return st_member_value(scratch, member, ret_value, err);
+    scratch->items.length = 0;
+    PF_TRY(st_member_json(member, &scratch->items, err));
+    *ret_value = (st_typed){ST_JSON, {scratch->items.data, scratch->items.length}};
+    return SLUICE_OK;
+}
+
+static sluice_status test_property(row_test *t, const filter_node *node, bool *ret_meets, sluice_error *err)
+{
+    const operand *tested = &t->operands[node->column];
+    const st_named property = st_properties_find(&t->view, tested->name);
+    st_typed value = {.type = tested->type};
+    st_datum cast = {0};
+
+    if (st_named_in_column(&t->view, &property)) {
+        if (t->operands[property.column].type == tested->type) {
+            *ret_meets = cell_meets(t, *node, (uint32_t)property.column);
+            return SLUICE_OK;
+        }
+        value = (st_typed){t->columns[property.column]->type, st_cell(t->columns[property.column], t->view.row)};
+    } else if (st_named_member(&property)) {
+        PF_TRY(read_member(&t->scratch, property.member, tested->type == ST_JSON, &value, err));
+    }
+    /* The cast fails only for a value that the source has not seen, such as a staged 1.5 among integers. */
+    const sluice_status status = st_family_cast(&t->scratch, value, tested->type, &cast, NULL);
+    if (status == SLUICE_RESOURCE_LIMIT)
+        return pf_fail_memory(err);
+    const bool fits = status == SLUICE_OK && (cast.bytes || !value.datum.bytes || tested->role == OPERAND_FACET);
+    *ret_meets = fits ? st_filter_value_meets(node, tested->type, cast) : spilled_meets(node, value);
     return SLUICE_OK;
 }
 
@@ -204,13 +447,17 @@ static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, s
         PF_TRY(test_row(t, term, ret_meets, err));
     if (node->kind >= FILTER_ALL)
         return SLUICE_OK;
-    if (node->member)
-        return test_facet(t, node, ret_meets, err);
+    const operand *tested = &t->operands[node->column];
+    if (tested->role == OPERAND_OUTSIDE) {
+        *ret_meets = !st_scope_has_row(&tested->scope, t->view.type, st_properties_labels(&t->view));
+        return SLUICE_OK;
+    }
+    if (tested->role != OPERAND_COLUMN)
+        return test_property(t, node, ret_meets, err);
     const st_node *member = find_spilled(&t->view, node->column);
     st_typed value = {0};
     PF_TRY(member ? st_member_value(&t->scratch, member, &value, err) : SLUICE_OK);
-    *ret_meets =
-        member ? spilled_meets(node, value) : st_filter_meets(&(st_filter){.root = node}, t->columns, t->view.row);
+    *ret_meets = member ? spilled_meets(node, value) : cell_meets(t, *node, node->column);
     return SLUICE_OK;
 }
 
@@ -218,22 +465,23 @@ sluice_status st_row_filter_decide(const st_filter *filter, const st_column *con
                                    uint64_t rows, uint8_t *keep, sluice_error *err)
 {
     const row_layout *layout = filter->context;
-    row_test t = {layout->view, .columns = columns};
+    row_test t = {layout->view, layout->operands, .columns = columns};
     sluice_status status = SLUICE_OK;
 
     PF_ASSERT(!filter->decide && (first == 0 || rows == 1));
-    PF_ASSERT(layout->extra < 0 || columns[layout->extra] == &columns[0][layout->extra]);
-    if (layout->extra < 0 && layout->member_count == 0) {
+    PF_ASSERT(filter->width == 0 || columns[filter->width - 1] == &columns[0][filter->width - 1]);
+    if (layout->has_only_columns) {
+        const st_filter plain = {.root = layout->root};
         if (first == 0)
-            st_filter_apply(filter, columns, rows, keep);
+            st_filter_apply(&plain, columns, rows, keep);
         else
-            *keep &= st_filter_meets(filter, columns, first);
+            *keep &= st_filter_meets(&plain, columns, first);
         return SLUICE_OK;
     }
     for (uint64_t i = 0; i < rows && status == SLUICE_OK; i++) {
         bool meets = false;
-        if ((status = st_properties_read(&t.view, columns[0], first + i, err)) == SLUICE_OK)
-            status = test_row(&t, filter->root, &meets, err);
+        if (keep[i] && (status = st_properties_read(&t.view, columns[0], first + i, err)) == SLUICE_OK)
+            status = test_row(&t, layout->root, &meets, err);
         keep[i] &= meets;
     }
     st_properties_free(&t.view);

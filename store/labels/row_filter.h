@@ -1,28 +1,42 @@
 /*
- * Filters for rows of one type that no source (source.h) describes, such as those that a load has staged. They test a property
- * wherever its value lies.
+ * The filter of a sync for one type. It tests both stored and staged rows, and finds a property wherever its value lies.
  *
- * | the property | its constants                       | a value in `_extra`                                        |
- * |--------------|-------------------------------------|------------------------------------------------------------|
- * | has a column | have the column's type              | meets only `!= null` if it is a list, or of another kind   |
- * | has none     | have each type that they can denote | is compared with those of its kind, if there is one        |
+ * Each comparison is read in the first of these ways that applies:
+ *
+ * | reading   | applies if                                            | meaning                                            |
+ * |-----------|-------------------------------------------------------|----------------------------------------------------|
+ * | by column | it suits the column in each synced type of the source | values of other kinds meet only `!= null`          |
+ * | by kinds  | the source has values of the property                 | that of a scan of the source                       |
+ * | by value  | it has none, so only staged rows have a value         | each value is tested as if its kind were the only one |
+ *
+ * The first reading differs from a scan only if values have another kind than their column. Released versions promise it,
+ * and a scan's would delete rows that they spare.
  */
 #ifndef STORE_LABELS_ROW_FILTER_H
 #define STORE_LABELS_ROW_FILTER_H
 
+#include "store/labels/source.h"
 #include "store/read/filter.h"
 
-/* Lets `=`, `!=` and `in` take a name for the key of an endpoint, where that is a number. `end` is 0 for `from` and 1 for `to`.
- * `find` may set *named, and then appends the key's text, or nothing if no node has the name. */
-typedef struct st_endpoint_names {
-    sluice_status (*find)(void *context, uint32_t end, st_datum name, bool *named, pf_buffer *key, sluice_error *err);
+typedef struct st_synced_rows {
+    const st_schema *schema; /* it may have grown from that of the sources */
+    const st_type_def *type;
+    st_source *const
+        *sources; /* the synced names that may have rows of the type; a row must pass for each that has it */
+    size_t source_count;
+    bool (*is_synced)(void *context, const st_type_def *type);
+    /* Lets `=`, `!=` and `in` take a name for the key of an endpoint, where that is a number. `end` is 0 for `from` and 1 for `to`.
+     * It may set *named, and then appends the key's text, or nothing if no node has the name. */
+    sluice_status (*find_endpoint)(void *context, uint32_t end, st_datum name, bool *named, pf_buffer *key,
+                                   sluice_error *err);
     void *context;
-} st_endpoint_names;
+} st_synced_rows;
 
 /* As st_filter_parse, for the type's layout. In an open schema, it takes any other name for that of a property without a column.
- * The filter borrows the type. It serves st_filter_mark and the functions below. */
-sluice_status st_row_filter_parse(const char *text, const st_schema *schema, const st_type_def *type,
-                                  st_endpoint_names endpoints, st_filter **ret_filter, sluice_error *err);
+ * It appends the kinds that it found in stored rows to `premises`: another snapshot with the same ones gives the same filter.
+ * The filter borrows only the type. It serves st_filter_mark and the functions below. */
+sluice_status st_row_filter_parse(const char *text, const st_synced_rows *rows, pf_buffer *premises,
+                                  st_filter **ret_filter, sluice_error *err);
 /* The names that it took for properties without a column, by number from 0; then NULL. */
 const char *st_row_filter_member(const st_filter *filter, size_t number);
 /* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. `columns` has the address of each

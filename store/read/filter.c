@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-typedef struct parser {
+typedef struct st_filter_parser {
     const char *at;
     const st_column_spec *specs;
     uint32_t spec_count, comparisons, depth;
@@ -23,6 +23,7 @@ typedef struct parser {
     bool mixed, wants_null; /* the column is a facet; it was to equal null */
     bool lenient;           /* values of another type are skipped */
     bool exact;             /* as in `names`, and the facets have both kinds */
+    filter_kind kind;       /* of the last comparison */
     st_datum_room room;
     st_filter_names names;
 } parser;
@@ -204,13 +205,6 @@ static sluice_status add_named(parser *p, filter_node *node, st_datum name, bool
     return status == SLUICE_OK && *ret_named ? add_value(p, node, value, err) : status;
 }
 
-/* A property without a column may have both strings and numbers. Its `!=` excludes both readings, so that in doubt no row
- * passes. */
-static bool is_only_text(const parser *p, const filter_node *node)
-{
-    return p->quoted && (p->exact || (p->mixed && p->names.add_column && node->kind == FILTER_EQUAL));
-}
-
 static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err)
 {
     const char *text = (const char *)p->word.data;
@@ -226,7 +220,7 @@ static sluice_status add_literal(parser *p, filter_node *node, sluice_error *err
     if (named)
         return SLUICE_OK;
     sluice_status status =
-        is_only_text(p, node) && st_type_is_number(node->type)
+        p->quoted && p->exact && st_type_is_number(node->type)
             ? SLUICE_CONSTRAINT_TYPE
             : st_datum_parse(node->type, (st_text_style){0}, text, p->word.length - 1, &p->room, &value, err);
     if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
@@ -327,13 +321,9 @@ static sluice_status take_list(parser *p, filter_node *node, sluice_error *err)
 
 /* ---- conditions ---- */
 
-static sluice_status take_column(parser *p, uint32_t *ret_column, sluice_error *err)
+static sluice_status find_column(const parser *p, const char *name, uint32_t *ret_column, sluice_error *err)
 {
     st_nearest nearest;
-    PF_TRY(take_word(p, '"', name_length(p->at), err));
-    const char *name = (const char *)p->word.data;
-    if (!name[0])
-        return fail_at(p->at, "a column", err);
     st_nearest_begin(&nearest, name);
     for (uint32_t i = 0; i < p->spec_count; i++) {
         if (strcmp(p->specs[i].name, name) == 0) {
@@ -341,10 +331,6 @@ static sluice_status take_column(parser *p, uint32_t *ret_column, sluice_error *
             return SLUICE_OK;
         }
         st_nearest_offer(&nearest, p->specs[i].name);
-    }
-    if (p->names.add_column && name[0] != '_' && !is_word(name, "not")) {
-        *ret_column = p->spec_count;
-        return p->names.add_column(p->names.context, name, &p->specs, &p->spec_count, err);
     }
     pf_fail_private(err, SLUICE_USAGE, "the filter names an unknown column", "filter: no column \"%s\"", name);
     if (is_word(name, "not"))
@@ -402,6 +388,7 @@ static sluice_status take_test(parser *p, filter_node *node, st_condition **ret_
         node->type = ST_DECIMAL_OF(ST_DECIMAL_DIGITS_MAX, st_decimal_scale(node->type));
     PF_TRY(listed ? take_list(p, node, err) : take_value(p, node, false, err));
     *ret_condition = st_filter_compare(p->filter, node->column, node->type, node->kind);
+    p->kind = node->kind;
     return SLUICE_OK;
 }
 
@@ -414,8 +401,7 @@ static st_condition *compare_with_null(parser *p, uint32_t column, filter_kind k
 typedef struct mixed_test {
     uint32_t whole; /* the first facet */
     st_condition *condition;
-    unsigned rank;            /* of the facets in it; 0: none yet */
-    st_condition *comparable; /* NULL, or true for the values of a kind that the constant can have */
+    unsigned rank; /* of the facets in it; 0: none yet */
 } mixed_test;
 
 /* Any literal is a valid string. So a bound applies to strings only if it is nothing else, or is a number in quotes. */
@@ -431,16 +417,6 @@ static void add_facet(parser *p, mixed_test *test, const filter_node *node, st_c
     else if (rank >= test->rank)
         test->condition = rank > test->rank ? own : st_filter_or(test->condition, own);
     test->rank = rank > test->rank ? rank : test->rank;
-}
-
-/* The kinds of a property without a column are unknown, so a mistyped number is taken for a string. Every number would differ
- * from that. As in a column, `!=` therefore passes only values that its constant can be compared with. */
-static void note_comparable(parser *p, mixed_test *test, const filter_node *node)
-{
-    if (!p->names.add_column || node->kind != FILTER_NOT_EQUAL || node->count == 0)
-        return;
-    st_condition *has_kind = compare_with_null(p, node->column, FILTER_NOT_EQUAL);
-    test->comparable = test->comparable ? st_filter_or(test->comparable, has_kind) : has_kind;
 }
 
 /* Reads the comparison once for each typed facet, and fails only if it suits none. */
@@ -463,7 +439,6 @@ static sluice_status take_mixed(parser *p, uint32_t whole, st_condition **ret_co
         st_filter_drop_pushed(p->filter);
         if (status == SLUICE_OK) {
             add_facet(p, &test, &node, own);
-            note_comparable(p, &test, &node);
             end = p->at;
         }
         p->at = start;
@@ -472,10 +447,48 @@ static sluice_status take_mixed(parser *p, uint32_t whole, st_condition **ret_co
         return take_test(p, &(filter_node){.kind = FILTER_EQUAL, .column = whole + 1}, ret_condition, err);
     p->at = end;
     p->mixed = p->exact = false;
-    if (test.comparable)
-        test.condition = st_filter_and(p->filter, test.condition, test.comparable);
     *ret_condition =
         p->wants_null ? st_filter_or(test.condition, compare_with_null(p, whole, FILTER_EQUAL)) : test.condition;
+    return SLUICE_OK;
+}
+
+sluice_status st_comparison_read(st_comparison *comparison, const st_column_spec *specs, uint32_t first, uint32_t end,
+                                 bool exact, st_condition **ret_condition, sluice_error *err)
+{
+    const parser *outer = comparison->parser;
+    parser p = {comparison->start,
+                specs,
+                end,
+                .depth = outer->depth,
+                .parameters = outer->parameters,
+                .filter = outer->filter,
+                .names = outer->names};
+
+    PF_ASSERT(first < end);
+    p.names.exact = exact;
+    const sluice_status status =
+        end - first > 1 ? take_mixed(&p, first, ret_condition, err)
+                        : take_test(&p, &(filter_node){.kind = FILTER_EQUAL, .column = first}, ret_condition, err);
+    if (status == SLUICE_OK) {
+        comparison->kind = p.kind;
+        comparison->end = p.at;
+    }
+    st_filter_drop_pushed(p.filter);
+    pf_buffer_free(&p.word);
+    pf_buffer_free(&p.room.buffer);
+    return status;
+}
+
+static sluice_status delegate_comparison(parser *p, const char *name, st_condition **ret_condition, sluice_error *err)
+{
+    st_comparison comparison = {pf_arena_copy(&p->filter->arena, name, strlen(name)), p->filter, .parser = p,
+                                .start = p->at};
+
+    if (!comparison.name)
+        return pf_fail_memory(err);
+    PF_TRY(p->names.compare(p->names.context, &comparison, ret_condition, err));
+    PF_ALWAYS(comparison.end);
+    p->at = comparison.end;
     return SLUICE_OK;
 }
 
@@ -487,7 +500,13 @@ static sluice_status take_comparison(parser *p, st_condition **ret_condition, sl
         pf_hint(err, "a list counts as one: id in (1, 2, 3)");
         return SLUICE_USAGE;
     }
-    PF_TRY(take_column(p, &node->column, err));
+    PF_TRY(take_word(p, '"', name_length(p->at), err));
+    const char *name = (const char *)p->word.data;
+    if (!name[0])
+        return fail_at(p->at, "a column", err);
+    if (p->names.compare && name[0] != '_' && !is_word(name, "not"))
+        return delegate_comparison(p, name, ret_condition, err);
+    PF_TRY(find_column(p, name, &node->column, err));
     for (uint32_t i = node->column + 1; i < p->spec_count; i++)
         if (strcmp(p->specs[i].name, p->specs[node->column].name) == 0)
             return take_mixed(p, i, ret_condition, err);

@@ -18,8 +18,7 @@ typedef struct filter_node {
     st_type type;     /* of the values */
     st_datum *values; /* EQUAL: any number, ascending and not NaN. `!= null`: none. Otherwise one. */
     size_t count;
-    bool null;          /* a null passes; only in EQUAL */
-    const char *member; /* NULL, or tested instead of the column (store/labels/row_filter.h) */
+    bool null; /* a null passes; only in EQUAL */
     struct filter_node *first, *last, *next;
 } filter_node;
 
@@ -40,6 +39,20 @@ struct st_filter {
 /* One comparison for one value of this type, which is null without bytes. */
 bool st_filter_value_meets(const filter_node *node, st_type type, st_datum value);
 
+/* A comparison of which the parser has read only the name. */
+typedef struct st_comparison {
+    char *name; /* the filter owns it */
+    st_filter *filter;
+    filter_kind kind; /* set by a successful st_comparison_read */
+    struct st_filter_parser *parser;
+    const char *start, *end; /* of its operator and constants */
+} st_comparison;
+
+/* Reads the operator and constants for specs[first], or for the facets (filter.c) from there to `end`. USAGE if they do not
+ * suit. It may be called any number of times. `exact` is as in st_filter_names. */
+sluice_status st_comparison_read(st_comparison *comparison, const st_column_spec *specs, uint32_t first, uint32_t end,
+                                 bool exact, st_condition **ret_condition, sluice_error *err);
+
 /* Lets `=`, `!=` and `in` take names for the numbers in a column. `find` may set *named, and then appends the number's
  * text, or nothing if the name has none. */
 typedef struct st_filter_names {
@@ -47,9 +60,8 @@ typedef struct st_filter_names {
                           sluice_error *err);
     void *context;
     bool exact; /* among numbers and strings, a parameter or a quoted text equals only its own kind */
-    /* NULL, or takes a name that no column has: it replaces the specs by a longer list, which has that name. */
-    sluice_status (*add_column)(void *context, const char *name, const st_column_spec **specs, uint32_t *count,
-                                sluice_error *err);
+    /* NULL, or builds each comparison with st_comparison_read, also for a name that no column has. Hidden names are excepted. */
+    sluice_status (*compare)(void *context, st_comparison *comparison, st_condition **ret_condition, sluice_error *err);
 } st_filter_names;
 sluice_status st_filter_parse_named(const char *text, const char *parameters, const st_column_spec *specs,
                                     uint32_t count, st_filter_names names, st_filter **ret_filter, sluice_error *err);

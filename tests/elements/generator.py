@@ -230,7 +230,6 @@ class History:
         needs = {"labels": self.by_label, "a closed schema": self.is_closed}
         kinds = ("insert", "insert", "upsert", "upsert", "overwrite", "delete", "sync", "sync", "sync", "mutate")
         steps = [self.step(kinds if number > 1 else ("insert", "upsert")) for number in range(STEPS)]
-        needs["a filter"] = any("where" in step[0] for step in steps)
         needs["types of their own"] = any(step[0].startswith("load overwrite") and "skip" in step[0] for step in steps)
         return [f"needs {need}" for need in needs if needs[need]] + [line for step in steps for line in ["", *step]]
 

@@ -87,8 +87,6 @@ DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     "a closed schema": lambda mode: not mode.is_open,
     # open-graphs.md: a schema lists, and so can drop or rename, only the properties that have a column.
     "columns": lambda mode: mode.values in ("columns", "extra"),
-    # sync.md: a sync's filter takes constants of the column's type, if there is a column.
-    "a filter": lambda mode: mode.values != "extra",
     # search.md: embed takes a label only if its keys are generated.
     "embed": lambda mode: mode.naming != "declared-label",
 }

@@ -1,6 +1,8 @@
-"""Which values a sync's --where covers if its constant is quoted or mistyped."""
+"""Which values a sync's --where covers if a property has several kinds, or lies outside its column."""
 
 import json
+import os
+import signal
 
 from support.program import ProgramTest, main
 
@@ -27,15 +29,56 @@ class SyncKinds(ProgramTest):
         self.done(*self.sync("code = '007' or code in ('7')"))
         self.assertEqual(self.keys(), ["2", "3"])
 
-    def test_an_inequality_spares_both_readings(self):
-        self.done(*self.sync("code != '007'"))
-        self.assertEqual(self.keys(), ["1", "2"])
+    def assert_covers_as_a_scan(self, where, count):
+        shown = self.done("scan", "G", ":P", "--where", where, "--columns", "k", "--format", "csv").out.split()[1:]
+        self.assertEqual(len(shown), count, where)
+        self.assertIn(f"removed: {count}", self.done(*self.sync(where), "--dry-run").out, where)
 
-    def test_a_mistyped_number_covers_no_number(self):
-        self.done(*self.sync("code != 1O"))
-        self.assertEqual(self.keys(), ["2"])
-        self.done(*self.sync("code != 10"))
-        self.assertEqual(self.keys(), [])
+    def update(self, key, **values):
+        record = {"op": "update", "node": ":P", "key": {"k": key}, "set": values}
+        self.assertEqual(self.finish(self.start("mutate", "G", self.write("m.jsonl", json.dumps(record)))).code, 0)
+
+    def test_a_property_without_a_column_is_read_as_in_a_scan(self):
+        self.update(1, day="2026-04-01", size=5)
+        for where, count in ("code != '007'", 2), ("code != x", 3), ("code > 5", 1), ("day > '2026-03-01'", 1):
+            self.assert_covers_as_a_scan(where, count)
+        self.assertIn("not a valid int64", self.refused(2, *self.sync("size != 1O")).err)
+
+    def test_a_constant_of_another_kind_than_the_column(self):
+        for where, count in ("n = x", 1), ("n in (10, x)", 2), ("n < 10.5", 1):
+            self.assert_covers_as_a_scan(where, count)
+
+    def test_a_constant_of_the_columns_type_spares_other_kinds(self):
+        self.done(*self.sync("n != 5"))
+        self.assertEqual(self.keys(), ["2", "3"])
+
+    def test_each_label_of_a_shared_type_has_its_own_kinds(self):
+        self.environment["SLUICE_TEST_OWN_TYPES"] = "0"
+        self.done("query", "G", "CREATE (:Other {v: true})")
+        self.done(
+            "query", "G", "CREATE (:A {k: 1, v: 10}), (:A {k: 2, v: 4}), (:B {k: 3, v: '10'}), (:B {k: 4, v: '6'})"
+        )
+        for label in "AB":
+            self.done("query", "G", f"CREATE CONSTRAINT FOR (n:{label}) REQUIRE n.k IS UNIQUE")
+        words = "load", "G", ":A=a.csv", ":B=" + self.write("b.csv", "k\n"), "--mode", "sync", "--max-deleted", "100%"
+        for row in "1,3", "5,3":
+            self.write("a.csv", f"k,v\n{row}\n")
+            self.assertIn("does not match", self.run_program(*words, "--where", "v > 5").err)
+        self.write("a.csv", "k,v\n5,11\n")
+        self.done(*words, "--where", "v > 5")
+        left = self.done("query", "G", "MATCH (n) WHERE n:A OR n:B RETURN n.k ORDER BY n.k", "--format", "csv")
+        self.assertEqual(left.out.split()[1:], ["2", "3", "5"])
+
+    def test_the_kinds_are_those_at_the_commit(self):
+        """The bound covers a string only as long as there is no number."""
+        self.update(1, size="7")
+        switches = {"SLUICE_FAILPOINT": "load.after_edits=stop@1", "SLUICE_TEST_BULK": "1"}
+        process = self.start(*self.sync("size > 5 or k = 3"), env=switches)
+        stopped = self.stopped_process(process)
+        self.update(2, size=1)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        self.assertEqual(self.keys(), ["1", "2"])
 
     def test_a_mistyped_constant_is_refused(self):
         for where in "n != 1O", "n > 1O":
