@@ -440,6 +440,33 @@ static const st_node *find_spilled(const st_properties *view, uint32_t column)
     return property.name[0] == '_' || st_named_in_column(view, &property) ? NULL : st_named_member(&property);
 }
 
+/* Times and durations are read as strings, but are of other kinds. */
+static bool is_plain_text(const st_node *member)
+{
+    for (const st_node *item = member->first; item; item = item->next)
+        if (item->kind == ST_NODE_OBJECT)
+            return false;
+    return member->kind == ST_NODE_STRING || member->kind == ST_NODE_ARRAY;
+}
+
+/* A value of the column's own type lies in `_extra` if it is older than the column. */
+static sluice_status test_column(row_test *t, const filter_node *node, bool *ret_meets, sluice_error *err)
+{
+    const st_node *member = find_spilled(&t->view, node->column);
+    const st_type type = t->operands[node->column].type;
+    const bool is_text = type == ST_STRING || type == ST_LIST_OF(ST_STRING);
+    st_typed value = {0};
+
+    PF_TRY(member ? st_member_value(&t->scratch, member, &value, err) : SLUICE_OK);
+    if (!member)
+        *ret_meets = cell_meets(t, *node, node->column);
+    else if (value.type == type && (!is_text || is_plain_text(member)))
+        *ret_meets = st_filter_value_meets(node, type, value.datum);
+    else
+        *ret_meets = spilled_meets(node, value);
+    return SLUICE_OK;
+}
+
 static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, sluice_error *err)
 {
     *ret_meets = node->kind == FILTER_ALL;
@@ -452,13 +479,7 @@ static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, s
         *ret_meets = !st_scope_has_row(&tested->scope, t->view.type, st_properties_labels(&t->view));
         return SLUICE_OK;
     }
-    if (tested->role != OPERAND_COLUMN)
-        return test_property(t, node, ret_meets, err);
-    const st_node *member = find_spilled(&t->view, node->column);
-    st_typed value = {0};
-    PF_TRY(member ? st_member_value(&t->scratch, member, &value, err) : SLUICE_OK);
-    *ret_meets = member ? spilled_meets(node, value) : cell_meets(t, *node, node->column);
-    return SLUICE_OK;
+    return (tested->role == OPERAND_COLUMN ? test_column : test_property)(t, node, ret_meets, err);
 }
 
 sluice_status st_row_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first,

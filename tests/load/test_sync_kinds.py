@@ -52,6 +52,17 @@ class SyncKinds(ProgramTest):
         self.done(*self.sync("n != 5"))
         self.assertEqual(self.keys(), ["2", "3"])
 
+    def test_values_that_are_older_than_their_column(self):
+        rows = ":P=" + self.write("p.jsonl", '{"k": 4, "code": "8"}')
+        self.done("load", "G", rows, "--mode", "sync", "--where", "code = '8'")
+        self.assertEqual(self.keys(), ["1", "2", "4"])
+
+    def test_a_duration_is_no_string(self):
+        self.done("query", "G", "MATCH (p:P {k: 1}) SET p.s = 'a'")
+        self.done("query", "G", "MATCH (p:P {k: 2}) SET p.s = duration('P1D')")
+        self.done(*self.sync("s != b"))
+        self.assertEqual(self.keys(), ["2", "3"])
+
     def test_each_label_of_a_shared_type_has_its_own_kinds(self):
         self.environment["SLUICE_TEST_OWN_TYPES"] = "0"
         self.done("query", "G", "CREATE (:Other {v: true})")
