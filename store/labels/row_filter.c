@@ -193,7 +193,19 @@ static sluice_status read_by_kinds(parsing *p, st_comparison *comparison, st_sou
                : SLUICE_OK;
 }
 
-/* A source that names a type knows only the properties with a column. As in a scan, the type's labels describe the others. */
+/* As in a scan, a type's name stands for its labels if the type has no such column, or only one kind that does not suit. */
+static sluice_status needs_labels(st_source *source, st_comparison *comparison, bool *ret_needs, sluice_error *err)
+{
+    kind_list kinds;
+
+    *ret_needs = source->type != NULL;
+    if (!source->type || st_stored_column(source->type, comparison->name) < 0)
+        return SLUICE_OK;
+    PF_TRY(find_kinds(source, comparison->name, &kinds, err));
+    *ret_needs = kinds.count == 1 && !suits_type(comparison, kinds.specs->type);
+    return SLUICE_OK;
+}
+
 static sluice_status read_by_labels(parsing *p, st_comparison *comparison, const st_source *source,
                                     st_condition **ret_condition, sluice_error *err)
 {
@@ -256,7 +268,9 @@ static sluice_status read_comparison(void *context, st_comparison *comparison, s
     for (size_t i = 0; i < rows->source_count; i++) {
         st_source *source = rows->sources[i];
         st_condition *own = NULL;
-        if (source->type && st_stored_column(source->type, comparison->name) < 0)
+        bool by_labels = false;
+        PF_TRY(needs_labels(source, comparison, &by_labels, err));
+        if (by_labels)
             PF_TRY(read_by_labels(p, comparison, source, &own, err));
         else
             PF_TRY(read_by_kinds(p, comparison, source, &own, err));
