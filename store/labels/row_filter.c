@@ -15,6 +15,7 @@ typedef enum operand_role {
     OPERAND_COLUMN,
     OPERAND_PROPERTY, /* a value of another kind meets only `!= null` */
     OPERAND_FACET,    /* a value of another kind is null (store/read/filter.c) */
+    OPERAND_CELL,     /* the comparison holds unless the value lies in `_extra` */
     OPERAND_OUTSIDE   /* the comparison holds for the rows outside `scope` */
 } operand_role;
 
@@ -40,12 +41,28 @@ typedef struct parsing {
     PF_ARRAY(operand) operands;
     PF_ARRAY(st_column_spec) specs; /* of each operand */
     PF_ARRAY(const char *) members;
+    bool is_mistyped; /* the reason why the current comparison was refused */
 } parsing;
 
 static sluice_status add_operand(parsing *p, operand added, sluice_error *err)
 {
     PF_TRY(PF_ARRAY_PUSH(&p->specs, err, (st_column_spec){added.name, added.type, .nullable = true}));
     return PF_ARRAY_PUSH(&p->operands, err, added);
+}
+
+/* Makes the condition hold also for the rows that an operand without a value selects. */
+static sluice_status exempt_rows(parsing *p, st_filter *filter, operand selector, st_condition **condition,
+                                 sluice_error *err)
+{
+    st_filter_push(filter, (st_datum){0});
+    *condition =
+        st_filter_or(st_filter_compare(filter, (uint32_t)p->specs.count, selector.type, FILTER_EQUAL), *condition);
+    return add_operand(p, selector, err);
+}
+
+static bool is_bound(filter_kind kind)
+{
+    return kind >= FILTER_LESS && kind <= FILTER_GREATER_EQUAL;
 }
 
 /* Are the operator and the constants valid for this type? A lack of memory fails the whole filter. */
@@ -152,22 +169,35 @@ static sluice_status find_kinds(st_source *source, const char *name, kind_list *
     return SLUICE_OK;
 }
 
-/* Any constant is a valid string. So one stray string in a column of numbers would let `n != 1O` cover every row. */
-static bool is_mistyped(const st_type_def *type, st_comparison *comparison, kind_list kinds)
+/* Any constant is a valid string. So one stray string among numbers would let `n != 1O` cover every row. Quotes show that a
+ * string is meant, except among dates and timestamps, which are often quoted too. */
+static sluice_status check_constant(parsing *p, st_comparison *comparison, kind_list kinds, sluice_error *err)
 {
-    const st_type own = column_type(type, comparison->name);
-    bool has_own_kind = false;
+    const bool quoted = comparison->quoted;
+    st_type expected = ST_KINDS;
+    bool has_dates = false;
 
-    if (own == ST_KINDS || comparison->kind < FILTER_NOT_EQUAL || comparison->kind > FILTER_GREATER_EQUAL ||
-        suits_type(comparison, own))
-        return false;
+    if (comparison->kind != FILTER_NOT_EQUAL && !is_bound(comparison->kind))
+        return SLUICE_OK;
     for (uint32_t i = 1; i < kinds.count; i++) {
         const st_type kind = kinds.specs[i].type;
-        if (kind != ST_STRING && kind != ST_LIST_OF(ST_STRING) && suits_type(comparison, kind))
-            return false;
-        has_own_kind |= st_family_of(kind) == st_family_of(own);
+        if (kind == ST_STRING || kind == ST_LIST_OF(ST_STRING))
+            continue;
+        if (suits_type(comparison, kind))
+            return SLUICE_OK;
+        if (!has_dates)
+            expected = kind;
+        has_dates |= kind == ST_DATE || kind == ST_TIMESTAMP;
     }
-    return has_own_kind;
+    if (expected == ST_KINDS || (quoted && !has_dates))
+        return SLUICE_OK;
+    p->is_mistyped = true;
+    (void)pf_fail_private(err, SLUICE_USAGE, "a literal of the filter has the wrong type",
+                          "filter: %s has values of several kinds, and its constant is not a valid %s",
+                          comparison->name, expected == ST_FLOAT64 ? "number" : st_type_name(expected));
+    pf_hint(err, "correct the constant; if you mean a string, %s",
+            has_dates ? "use =, in or starts_with" : "put it in single quotes");
+    return SLUICE_USAGE;
 }
 
 static sluice_status read_by_kinds(parsing *p, st_comparison *comparison, st_source *source,
@@ -188,9 +218,7 @@ static sluice_status read_by_kinds(parsing *p, st_comparison *comparison, st_sou
     }
     PF_TRY(
         st_comparison_read(comparison, p->specs.items, first, first + kinds.count, !source->type, ret_condition, err));
-    return is_mistyped(p->rows->type, comparison, kinds)
-               ? read_by_column(p, comparison, ret_condition, err) /* for its error */
-               : SLUICE_OK;
+    return check_constant(p, comparison, kinds, err);
 }
 
 /* As in a scan, a type's name stands for its labels if the type has no such column, or only one kind that does not suit. */
@@ -244,24 +272,15 @@ static sluice_status limit_to_scope(parsing *p, const st_comparison *comparison,
     for (uint32_t i = 0; i < scope.count; i++)
         labels[i] = pf_arena_copy(&filter->arena, scope.labels[i], strlen(scope.labels[i]));
     scope.labels = labels;
-    st_filter_push(filter, (st_datum){0});
-    *condition = st_filter_or(st_filter_compare(filter, (uint32_t)p->specs.count, ST_BOOL, FILTER_EQUAL), *condition);
-    return add_operand(p, (operand){OPERAND_OUTSIDE, comparison->name, ST_BOOL, scope}, err);
+    return exempt_rows(p, filter, (operand){OPERAND_OUTSIDE, comparison->name, ST_BOOL, scope}, condition, err);
 }
 
-/* ---- parsing ---- */
-
-static sluice_status read_comparison(void *context, st_comparison *comparison, st_condition **ret_condition,
+static sluice_status read_by_sources(parsing *p, st_comparison *comparison, st_condition **ret_condition,
                                      sluice_error *err)
 {
-    parsing *p = context;
     const st_synced_rows *rows = p->rows;
-    const int column = st_stored_column(rows->type, comparison->name);
 
-    if (column < 0)
-        PF_TRY(PF_ARRAY_PUSH(&p->members, err, comparison->name));
-    else if ((rows->type->edge && column < 2) || suits_all_columns(rows, comparison))
-        return read_by_column(p, comparison, ret_condition, err);
+    p->is_mistyped = false;
     if (rows->source_count == 0)
         return read_by_value(p, comparison, ret_condition, err);
     *ret_condition = NULL;
@@ -279,6 +298,63 @@ static sluice_status read_comparison(void *context, st_comparison *comparison, s
         *ret_condition = st_filter_and(comparison->filter, *ret_condition, own);
     }
     return SLUICE_OK;
+}
+
+/* ---- values that are older than their column ---- */
+
+/* Would a scan apply this bound to values of another kind instead of strings, if there are any? */
+static bool is_ambiguous_bound(st_comparison *comparison, st_type column)
+{
+    return column == ST_STRING && is_bound(comparison->kind) &&
+           (suits_type(comparison, ST_FLOAT64) || suits_type(comparison, ST_BOOL) || suits_type(comparison, ST_DATE) ||
+            suits_type(comparison, ST_TIMESTAMP));
+}
+
+/* Narrows a reading by column, so that it covers such a value only if a scan shows it. The binder relies on that: it reads the
+ * filter before the load adds columns, and a relationship that only the loader covers would be replaced instead of updated. */
+static sluice_status narrow_to_scan(parsing *p, st_comparison *comparison, st_condition **condition, sluice_error *err)
+{
+    const st_synced_rows *rows = p->rows;
+    const st_type_def *stored =
+        rows->source_count > 0 ? st_schema_find_table(rows->sources[0]->schema, rows->type->table) : NULL;
+    const bool adds_column = stored && st_stored_column(stored, comparison->name) < 0;
+    st_condition *shown = NULL;
+    const char *spilled = NULL;
+
+    if (!stored || !st_type_spills(stored) ||
+        !(adds_column || is_ambiguous_bound(comparison, column_type(stored, comparison->name))))
+        return SLUICE_OK;
+    PF_TRY(st_extra_search(rows->sources[0]->snapshot, stored, comparison->name, &spilled, NULL, err));
+    PF_TRY(pf_buffer_append(p->premises, &(bool){spilled != NULL}, sizeof(bool), err));
+    if (!spilled)
+        return SLUICE_OK;
+    const sluice_status status = read_by_sources(p, comparison, &shown, err);
+    if (status == SLUICE_USAGE && !(adds_column && p->is_mistyped)) { /* as for `v < 2.5` when floats join integers */
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    PF_TRY(exempt_rows(p, comparison->filter, (operand){OPERAND_CELL, comparison->name, .type = ST_BOOL}, &shown, err));
+    *condition = st_filter_and(comparison->filter, *condition, shown);
+    return SLUICE_OK;
+}
+
+/* ---- parsing ---- */
+
+static sluice_status read_comparison(void *context, st_comparison *comparison, st_condition **ret_condition,
+                                     sluice_error *err)
+{
+    parsing *p = context;
+    const int column = st_stored_column(p->rows->type, comparison->name);
+
+    if (column < 0)
+        PF_TRY(PF_ARRAY_PUSH(&p->members, err, comparison->name));
+    else if (p->rows->type->edge && column < 2)
+        return read_by_column(p, comparison, ret_condition, err);
+    if (!suits_all_columns(p->rows, comparison))
+        return read_by_sources(p, comparison, ret_condition, err);
+    PF_TRY(read_by_column(p, comparison, ret_condition, err));
+    return narrow_to_scan(p, comparison, ret_condition, err);
 }
 
 static sluice_status find_endpoint(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *key,
@@ -491,6 +567,10 @@ static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, s
     const operand *tested = &t->operands[node->column];
     if (tested->role == OPERAND_OUTSIDE) {
         *ret_meets = !st_scope_has_row(&tested->scope, t->view.type, st_properties_labels(&t->view));
+        return SLUICE_OK;
+    }
+    if (tested->role == OPERAND_CELL) {
+        *ret_meets = !find_spilled(&t->view, (uint32_t)st_stored_column(t->view.type, tested->name));
         return SLUICE_OK;
     }
     return (tested->role == OPERAND_COLUMN ? test_column : test_property)(t, node, ret_meets, err);

@@ -10,7 +10,7 @@
  * | by value  | it has none, so only staged rows have a value         | each value is tested as if its kind were the only one |
  *
  * The first reading differs from a scan only if values have another kind than their column. Released versions promise it,
- * and a scan's would delete rows that they spare.
+ * and a scan's would delete rows that they spare. A value that is older than its column must also meet the second reading.
  */
 #ifndef STORE_LABELS_ROW_FILTER_H
 #define STORE_LABELS_ROW_FILTER_H

@@ -471,6 +471,7 @@ sluice_status st_comparison_read(st_comparison *comparison, const st_column_spec
                         : take_test(&p, &(filter_node){.kind = FILTER_EQUAL, .column = first}, ret_condition, err);
     if (status == SLUICE_OK) {
         comparison->kind = p.kind;
+        comparison->quoted = p.quoted;
         comparison->end = p.at;
     }
     st_filter_drop_pushed(p.filter);

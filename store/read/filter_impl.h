@@ -44,6 +44,7 @@ typedef struct st_comparison {
     char *name; /* the filter owns it */
     st_filter *filter;
     filter_kind kind; /* set by a successful st_comparison_read */
+    bool quoted;      /* likewise, for its last constant */
     struct st_filter_parser *parser;
     const char *start, *end; /* of its operator and constants */
 } st_comparison;

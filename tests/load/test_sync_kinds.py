@@ -40,7 +40,7 @@ class SyncKinds(ProgramTest):
 
     def test_a_property_without_a_column_is_read_as_in_a_scan(self):
         self.update(1, day="2026-04-01", size=5)
-        for where, count in ("code != '007'", 2), ("code != x", 3), ("code > 5", 1), ("day > '2026-03-01'", 1):
+        for where, count in ("code != '007'", 2), ("code != 'x'", 3), ("code > 5", 1), ("day > '2026-03-01'", 1):
             self.assert_covers_as_a_scan(where, count)
         self.assertIn("not a valid int64", self.refused(2, *self.sync("size != 1O")).err)
 
@@ -92,9 +92,31 @@ class SyncKinds(ProgramTest):
         self.assertEqual(self.keys(), ["1", "2"])
 
     def test_a_mistyped_constant_is_refused(self):
-        for where in "n != 1O", "n > 1O":
-            self.assertIn("not a valid int64", self.refused(2, *self.sync(where)).err)
+        for where in "n != 1O", "n > 1O", "code != 1O", "code > 1O":
+            self.assertIn("not a valid number", self.refused(2, *self.sync(where)).err)
+        adds_column = ":P=" + self.write("p.jsonl", '{"k": 4, "code": "8"}')
+        self.refused(2, "load", "G", adds_column, "--mode", "sync", "--where", "code != 1O")
         self.assertEqual(self.keys(), ["1", "2", "3"])
+
+    def test_quotes_mark_a_string_except_among_dates(self):
+        self.assert_covers_as_a_scan("n != 'y'", 2)
+        self.done("query", "G", "MATCH (p:P {k: 3}) SET p.n = date('2026-01-01')")
+        self.assertIn("not a valid date", self.refused(2, *self.sync("n != '2026-13-01'")).err)
+
+    def test_an_older_value_is_covered_only_if_a_scan_shows_it(self):
+        rows = ":P=" + self.write("p.jsonl", '{"k": 4, "code": "1"}')
+        for _ in "adds the column", "finds it":
+            self.done("load", "G", rows, "--mode", "sync", "--where", "code < 5")
+            self.assertEqual(self.keys(), ["1", "2", "3", "4"])
+
+    def test_a_new_column_replaces_no_relationship(self):
+        self.done("query", "G", "MATCH (p:P) CREATE (p)-[:R {note: p.k}]->(p)")
+        records = [{"op": "update", "edge": ":R", "from": k, "to": k, "set": {"v": v}} for k, v in ((1, 7), (2, "007"))]
+        self.done("mutate", "G", self.write("m.jsonl", "\n".join(map(json.dumps, records))))
+        for where, k, v in ("v = '007'", 1, 7), ("v < 5", 2, "1"):
+            rows = ":R=" + self.write("r.jsonl", json.dumps({"from": k, "to": k, "v": v}))
+            result = self.done("load", "G", rows, "--mode", "sync", "--keep", "note", "--where", where, "--dry-run")
+            self.assertNotIn("removed: 1", result.out)
 
 
 if __name__ == "__main__":
