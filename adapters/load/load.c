@@ -478,6 +478,8 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
         status = find_steps(graph, spec->options, answer, ret_result, err);
     if (status == SLUICE_OK && spec->options->mode == CO_LOAD_SYNC && !spec->options->overwrites)
         status = load_sync_read_emptied(&spec->job.spool, &answer->outcome, &ret_result->emptied, err);
+    if (status == SLUICE_OK && spec->options->where)
+        status = load_sync_read_mixed(&spec->job.spool, &answer->outcome, ret_result, err);
     if (status != SLUICE_OK)
         pf_output_discard(rejects);
     else if (spec->options->skip_bad_rows)

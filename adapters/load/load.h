@@ -114,6 +114,7 @@ typedef struct co_load_result {
     bool declined; /* by the binder; nothing was loaded */
     bool unlisted; /* repeated: what the first run left out is counted, and not named again */
     char *emptied; /* sync: each NAME.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
+    char mixed[320];          /* sync: why --where passed over stored values of another kind; or empty */
     st_evolution steps;       /* of the schema, unless it is repeated */
     st_schema *older, *newer; /* which the steps point into */
 } co_load_result;

@@ -73,6 +73,12 @@ sluice_status load_sync_premises_hold(const load_job *job, const load_sync_type 
 sluice_status load_sync_read_named(const load_job *job, const load_sync_type *sync, co_write *write, sluice_error *err);
 /* USAGE if --where names a property that no synced type has. `members` must be complete. */
 sluice_status load_sync_check_filter(load_job *job, sluice_error *err);
+/* For a slice whose `mixed` is set. */
+void load_sync_explain_mixed(const wk_diff *diff, uint32_t slice, char *ret_text, size_t size);
+/* The leader notes co_load_result.mixed under job->outcome, and the owner reads it. */
+sluice_status load_sync_note_mixed(load_job *job, sluice_error *err);
+sluice_status load_sync_read_mixed(const wk_spool *spool, const pf_id *commit, co_load_result *result,
+                                   sluice_error *err);
 
 /* ---- load_sync_keep.c ---- */
 

@@ -175,7 +175,7 @@ static sluice_status list_edge(edge_walk *walk, uint64_t place, uint64_t row, sl
     uint8_t passes = 1;
 
     if (walk->filter.parsed)
-        PF_TRY(st_row_filter_decide(walk->filter.parsed, walk->filter.pointers, row, 1, &passes, err));
+        PF_TRY(st_row_filter_decide(walk->filter.parsed, walk->filter.pointers, row, 1, &passes, NULL, err));
     for (int end = 0; end < 2; end++) {
         walk->ends[end].key.length = 0;
         if (walk->has_ids[end])

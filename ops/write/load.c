@@ -120,6 +120,8 @@ static void warn(op_call *call, const co_load_result *result)
             op_note(call, "--ignore-unknown skipped further columns");
     for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
         warn_of_emptied(call, line, result->receipt.committed);
+    if (result->mixed[0])
+        op_note(call, "warning: %s; `scan --where` may show other rows than the sync covers", result->mixed);
     if (result->older && result->newer && st_schema_is_multiplied(result->newer) &&
         !st_schema_is_multiplied(result->older))
         op_note_with(call, "option", "shared_types", "warning: " ST_MULTIPLIED_WARNING);

@@ -444,6 +444,8 @@ typedef struct row_test {
     const operand *operands;
     const st_column *const *columns;
     st_converter scratch;
+    st_datum_room room;
+    const st_property *mixed; /* as in st_row_filter_decide, for the current row */
 } row_test;
 
 static bool is_wide_number(st_type type)
@@ -539,6 +541,29 @@ static bool is_plain_text(const st_node *member)
     return member->kind == ST_NODE_STRING || member->kind == ST_NODE_ARRAY;
 }
 
+static bool text_denotes(row_test *t, st_datum text, st_typed value)
+{
+    st_datum parsed = {0};
+
+    return st_datum_parse(value.type, (st_text_style){0}, text.bytes, text.length, &t->room, &parsed, NULL) ==
+               SLUICE_OK &&
+           parsed.bytes && parsed.length == value.datum.length &&
+           memcmp(parsed.bytes, value.datum.bytes, parsed.length) == 0;
+}
+
+/* Is the value of another kind than the constants, and could a scan decide otherwise because of it? */
+static bool may_differ_in_scan(row_test *t, const filter_node *node, st_type column, st_typed value)
+{
+    if (node->count == 0 || !value.datum.bytes || st_family_of(value.type) == st_family_of(column))
+        return false;
+    for (size_t i = 0; i < node->count && node->kind == FILTER_EQUAL; i++)
+        if (column == ST_STRING
+                ? !st_type_is_nested(value.type) && text_denotes(t, node->values[i], value)
+                : value.type == ST_STRING && text_denotes(t, value.datum, (st_typed){node->type, node->values[i]}))
+            return true;
+    return node->kind == FILTER_NOT_EQUAL || is_bound(node->kind);
+}
+
 /* A value of the column's own type lies in `_extra` if it is older than the column. */
 static sluice_status test_column(row_test *t, const filter_node *node, bool *ret_meets, sluice_error *err)
 {
@@ -554,6 +579,8 @@ static sluice_status test_column(row_test *t, const filter_node *node, bool *ret
         *ret_meets = st_filter_value_meets(node, type, value.datum);
     else
         *ret_meets = spilled_meets(node, value);
+    if (member && may_differ_in_scan(t, node, type, value))
+        t->mixed = &t->view.type->properties[node->column - (t->view.type->edge ? 2 : 0)];
     return SLUICE_OK;
 }
 
@@ -577,7 +604,7 @@ static sluice_status test_row(row_test *t, filter_node *node, bool *ret_meets, s
 }
 
 sluice_status st_row_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first,
-                                   uint64_t rows, uint8_t *keep, sluice_error *err)
+                                   uint64_t rows, uint8_t *keep, const st_property **mixed, sluice_error *err)
 {
     const row_layout *layout = filter->context;
     row_test t = {layout->view, layout->operands, .columns = columns};
@@ -598,8 +625,12 @@ sluice_status st_row_filter_decide(const st_filter *filter, const st_column *con
         if (keep[i] && (status = st_properties_read(&t.view, columns[0], first + i, err)) == SLUICE_OK)
             status = test_row(&t, layout->root, &meets, err);
         keep[i] &= meets;
+        if (mixed && t.mixed && !meets)
+            *mixed = t.mixed;
+        t.mixed = NULL;
     }
     st_properties_free(&t.view);
     st_converter_free(&t.scratch);
+    pf_buffer_free(&t.room.buffer);
     return status;
 }

@@ -40,8 +40,9 @@ sluice_status st_row_filter_parse(const char *text, const st_synced_rows *rows, 
 /* The names that it took for properties without a column, by number from 0; then NULL. */
 const char *st_row_filter_member(const st_filter *filter, size_t number);
 /* Clears keep[i] unless row first + i passes. `first` is 0 unless `rows` is 1. `columns` has the address of each
- * element of one array in the type's layout. */
+ * element of one array in the type's layout. If a row fails with a value that a reading by column cannot compare, although a
+ * scan may, *mixed becomes that column's property. `mixed` may be NULL. */
 sluice_status st_row_filter_decide(const st_filter *filter, const st_column *const *columns, uint64_t first,
-                                   uint64_t rows, uint8_t *keep, sluice_error *err);
+                                   uint64_t rows, uint8_t *keep, const st_property **mixed, sluice_error *err);
 
 #endif

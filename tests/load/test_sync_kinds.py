@@ -49,7 +49,8 @@ class SyncKinds(ProgramTest):
             self.assert_covers_as_a_scan(where, count)
 
     def test_a_constant_of_the_columns_type_spares_other_kinds(self):
-        self.done(*self.sync("n != 5"))
+        self.assertNotIn("warning", self.done(*self.sync("n = 5")).err)
+        self.assertIn("warning: --where compares n as int64", self.done(*self.sync("n != 5")).err)
         self.assertEqual(self.keys(), ["2", "3"])
 
     def test_values_that_are_older_than_their_column(self):
@@ -79,6 +80,17 @@ class SyncKinds(ProgramTest):
         self.done(*words, "--where", "v > 5")
         left = self.done("query", "G", "MATCH (n) WHERE n:A OR n:B RETURN n.k ORDER BY n.k", "--format", "csv")
         self.assertEqual(left.out.split()[1:], ["2", "3", "5"])
+
+    def test_another_labels_column_is_reported(self):
+        self.environment["SLUICE_TEST_OWN_TYPES"] = "0"
+        self.done("query", "G", "CREATE (:Other {v: 's'})")
+        self.done("query", "G", "CREATE (:A {k: 1, v: 7})")
+        self.done("query", "G", "CREATE CONSTRAINT FOR (n:A) REQUIRE n.k IS UNIQUE")
+        words = "load", "G", ":A=" + self.write("a.csv", "k\n"), "--mode", "sync", "--where", "v = 7"
+        for options in ["--dry-run"], []:
+            self.assertIn("warning: --where compares v as string", self.done(*words, *options).err)
+        self.write("a.csv", "k,v\n1,7\n")
+        self.assertIn("hint: --where compares v as string", self.run_program(*words).err)
 
     def test_the_kinds_are_those_at_the_commit(self):
         """The bound covers a string only as long as there is no number."""
