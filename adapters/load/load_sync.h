@@ -58,6 +58,7 @@ typedef struct load_filter_scope { /* the facts that decide the meaning of the f
     bool (*is_synced)(const load_job *job, const st_type_def *type);
     st_snapshot *stored;            /* `base` before the load changed its schema */
     const co_load_options *options; /* with the scopes */
+    bool may_add_columns;           /* as in st_synced_rows */
 } load_filter_scope;
 
 /* Parses the filter for one type, also before the job has a plan. It appends to `premises`, as in load_sync_type. */

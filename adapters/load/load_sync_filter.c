@@ -144,7 +144,7 @@ static sluice_status parse_filter(filter_search search, st_filter **ret_filter, 
     source_list sources = {0};
     sluice_status status = search.scope.schema->open ? list_sources(&search, &sources, err) : SLUICE_OK;
     const st_synced_rows rows = {search.scope.schema, search.type,   sources.items, sources.count,
-                                 is_synced,           find_endpoint, &search};
+                                 is_synced,           find_endpoint, &search,       search.scope.may_add_columns};
 
     if (status == SLUICE_OK)
         status = st_row_filter_parse(search.scope.options->where, &rows, search.premises, ret_filter, err);
@@ -164,8 +164,13 @@ sluice_status load_sync_parse_filter(load_filter_scope scope, const st_type_def 
 
 static load_filter_scope scope_of_plan(const load_job *job)
 {
-    return (load_filter_scope){job,           job->plan.base,   job->payload.schema,
-                               load_is_named, job->plan.stored, job->spec->options};
+    return (load_filter_scope){job,
+                               job->plan.base,
+                               job->payload.schema,
+                               load_is_named,
+                               job->plan.stored,
+                               job->spec->options,
+                               .may_add_columns = false};
 }
 
 sluice_status load_sync_open_filter(const load_job *job, const st_type_def *type, load_sync_type *sync,

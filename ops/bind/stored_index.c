@@ -94,7 +94,8 @@ static sluice_status open_filter(const bind_state *binder, st_snapshot *base, co
                                  edge_filter *filter, sluice_error *err)
 {
     co_load_options options = {.where = binder->job->options.where};
-    const load_filter_scope scope = {binder->load, base, binder->base, is_synced, base, &options};
+    const load_filter_scope scope = {binder->load, base,     binder->base,           is_synced,
+                                     base,         &options, .may_add_columns = true};
     pf_arena arena = {0};
 
     if (!options.where)

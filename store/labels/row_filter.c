@@ -84,7 +84,8 @@ static st_type column_type(const st_type_def *type, const char *name)
     return property < 0 ? ST_KINDS : type->properties[property].type;
 }
 
-static bool suits_all_columns(const st_synced_rows *rows, st_comparison *comparison)
+/* `if_added`: another type that lacks the column is taken to get a suitable one. */
+static bool suits_all_columns(const st_synced_rows *rows, st_comparison *comparison, bool if_added)
 {
     const st_type own = column_type(rows->type, comparison->name);
 
@@ -94,7 +95,7 @@ static bool suits_all_columns(const st_synced_rows *rows, st_comparison *compari
         for (uint32_t k = 0; k < rows->sources[i]->part_count; k++) {
             const st_type_def *part = st_schema_find_table(rows->schema, rows->sources[i]->parts[k].type->table);
             const st_type other = part ? column_type(part, comparison->name) : own;
-            if (other != own && (other == ST_KINDS || !suits_type(comparison, other)) &&
+            if (other != own && (other == ST_KINDS ? !if_added : !suits_type(comparison, other)) &&
                 rows->is_synced(rows->context, part))
                 return false;
         }
@@ -345,16 +346,23 @@ static sluice_status read_comparison(void *context, st_comparison *comparison, s
                                      sluice_error *err)
 {
     parsing *p = context;
+    st_condition *by_column = NULL;
     const int column = st_stored_column(p->rows->type, comparison->name);
 
     if (column < 0)
         PF_TRY(PF_ARRAY_PUSH(&p->members, err, comparison->name));
     else if (p->rows->type->edge && column < 2)
         return read_by_column(p, comparison, ret_condition, err);
-    if (!suits_all_columns(p->rows, comparison))
-        return read_by_sources(p, comparison, ret_condition, err);
-    PF_TRY(read_by_column(p, comparison, ret_condition, err));
-    return narrow_to_scan(p, comparison, ret_condition, err);
+    if (suits_all_columns(p->rows, comparison, false)) {
+        PF_TRY(read_by_column(p, comparison, ret_condition, err));
+        return narrow_to_scan(p, comparison, ret_condition, err);
+    }
+    PF_TRY(read_by_sources(p, comparison, ret_condition, err));
+    if (p->rows->may_add_columns && suits_all_columns(p->rows, comparison, true)) {
+        PF_TRY(read_by_column(p, comparison, &by_column, err));
+        *ret_condition = st_filter_or(*ret_condition, by_column);
+    }
+    return SLUICE_OK;
 }
 
 static sluice_status find_endpoint(void *context, uint32_t column, st_datum name, bool *named, pf_buffer *key,

@@ -30,6 +30,7 @@ typedef struct st_synced_rows {
     sluice_status (*find_endpoint)(void *context, uint32_t end, st_datum name, bool *named, pf_buffer *key,
                                    sluice_error *err);
     void *context;
+    bool may_add_columns; /* the filter must then pass every row that it may cover once the schema has grown */
 } st_synced_rows;
 
 /* As st_filter_parse, for the type's layout. In an open schema, it takes any other name for that of a property without a column.

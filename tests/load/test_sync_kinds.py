@@ -130,6 +130,16 @@ class SyncKinds(ProgramTest):
             result = self.done("load", "G", rows, "--mode", "sync", "--keep", "note", "--where", where, "--dry-run")
             self.assertNotIn("removed: 1", result.out)
 
+    def test_a_new_column_of_another_type_replaces_no_relationship(self):
+        self.done("query", "G", "MATCH (p:P {k: 1}) CREATE (p)-[:R {note: 'kept', v: '007'}]->(p)")
+        self.done("query", "G", "MATCH (p:P {k: 2}) CREATE (p)-[:R {v: 9}]->(p)")
+        self.done("query", "G", "CREATE (b:B {k: 5})-[:R]->(b), (:B {k: 6})")
+        self.done("query", "G", "CREATE CONSTRAINT FOR (b:B) REQUIRE b.k IS UNIQUE")
+        rows = self.write("r.jsonl", "\n".join(json.dumps({"from": k, "to": k, "v": "1"}) for k in (1, 6)))
+        self.done("load", "G", f":R={rows}", "--mode", "sync", "--keep", "note", "--where", "v < 8")
+        found = self.done("query", "G", "MATCH (:P {k: 1})-[r]->() RETURN r.note, r.v", "--format", "csv")
+        self.assertEqual(found.out.split()[1:], ["kept,1"])
+
 
 if __name__ == "__main__":
     main()
