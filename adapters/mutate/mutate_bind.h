@@ -26,6 +26,7 @@
 #include "adapters/mutate/mutate_job.h"
 #include "platform/number_map.h"
 #include "store/element/fit.h"
+#include "store/element/identify.h"
 #include "store/labels/rule_values.h"
 #include "store/labels/source.h"
 

@@ -14,7 +14,6 @@
 #include "adapters/mutate/mutate_bind.h"
 #include "store/format/tokens.h"
 #include "store/fragment/fragment_format.h"
-#include "store/schema/pattern_ids.h"
 #include "store/schema/placement.h"
 #include "store/value/scalar.h"
 
@@ -32,6 +31,12 @@ static bool is_upsert(const mut_draft *draft)
 static bool must_be_key(const mut_binder *binder, const mut_draft *draft, const st_node *name)
 {
     return draft->name->type && !binder->schema->open && (!name || name->kind != ST_NODE_OBJECT);
+}
+
+static st_outsider_rule outsider_rule(const mut_binder *binder, const mut_name *name, bool upserts)
+{
+    return st_outsider_decide(&st_policies[name->writer], binder->schema, name->type,
+                              name->source && name->source->alias, upserts);
 }
 
 static st_node text_node(const char *text)
@@ -107,14 +112,14 @@ static sluice_status find_among(mut_binder *binder, const mut_draft *draft, cons
     return is_upsert(draft) ? mut_find_by_values(binder, scope, draft->given.set, match, err) : SLUICE_OK;
 }
 
-/* As in a load, an upsert of several labels also takes a node that has only some, and adds the others. */
+/* An upsert of several labels also takes a node that has only some, and adds the others. */
 static sluice_status find_node(mut_binder *binder, mut_draft *draft, const st_node *name, mut_match *match,
                                sluice_error *err)
 {
     st_scope scope = draft->name->scope;
     PF_TRY(find_among(binder, draft, &scope, name, match, err));
-    if (match->element || !is_upsert(draft) || scope.count < 2 || draft->name->writer != ST_MUTATION_BY_LABEL ||
-        !binder->schema->open)
+    if (match->element || scope.count < 2 ||
+        outsider_rule(binder, draft->name, is_upsert(draft)) != ST_OUTSIDER_GAINS_LABELS)
         return SLUICE_OK;
     scope.any = true;
     PF_TRY(find_among(binder, draft, &scope, name, match, err));
@@ -179,9 +184,8 @@ static sluice_status allow_recreation(mut_binder *binder, mut_draft *draft, cons
  * the unique value of an insert or upsert. */
 static bool may_mean_label(const mut_binder *binder, const mut_draft *draft)
 {
-    const st_type_def *type = draft->name->type;
-    return type && binder->schema->open && !creates(draft) && draft->given.op != MUT_ASSERT &&
-           st_type_has_label(type, type->name);
+    return !creates(draft) && draft->given.op != MUT_ASSERT &&
+           outsider_rule(binder, draft->name, false) == ST_OUTSIDER_TAKEN_IF_REFUSED;
 }
 
 static sluice_status find_under_label(mut_binder *binder, mut_draft *draft, const st_node *name, mut_match *match,
@@ -320,12 +324,10 @@ static sluice_status find_edge(mut_binder *binder, const mut_draft *draft, st_da
                                                       : SLUICE_OK;
 }
 
-/* An upsert by endpoints gives the `_id` that MERGE would. */
 static sluice_status create_edge(mut_binder *binder, mut_draft *draft, st_datum id, const mut_match *match,
                                  sluice_error *err)
 {
     const mut_name *name = draft->name;
-    uint64_t number = (uint64_t)mut_generated_id(binder->job);
     draft->binding.op = MUT_INSERT; /* an edge of another label may have the key, and must not be updated */
     if (draft->given.key && match->by_value)
         keep_name(binder->job, draft, match->rule);
@@ -333,10 +335,9 @@ static sluice_status create_edge(mut_binder *binder, mut_draft *draft, st_datum 
         draft->keys[MUT_OWN] = id;
         return SLUICE_OK;
     }
-    if (!match->by_value && is_upsert(draft)) {
-        const char *label = name->type ? st_type_label(name->type, 0) : name->scope.labels[0];
-        number = st_pattern_id(st_pattern_term(label, strlen(label), NULL, 0), number);
-    }
+    const char *label = !name->type ? name->scope.labels[0] : name->type->shared ? NULL : st_type_label(name->type, 0);
+    const st_edge_ids ids = st_edge_ids_decide(&st_policies[name->writer], binder->schema, label, !is_upsert(draft));
+    const uint64_t number = st_edge_id(ids, (uint64_t)mut_generated_id(binder->job), match->by_value);
     return mut_key_of_id(binder, (int64_t)number, &draft->keys[MUT_OWN], err);
 }
 

@@ -13,6 +13,7 @@
 #include "ops/import/survey.h"
 #include "platform/number_map.h"
 #include "store/element/fit.h"
+#include "store/element/identify.h"
 #include "store/element/route.h"
 #include "store/format/mix.h"
 #include "store/labels/rule_values.h"
@@ -137,7 +138,9 @@ typedef struct bind_input {
     uint64_t new_members;            /* bit n - 1: member n is new, as in bind_field.is_new */
     bind_matching matching;
     bool *spread; /* per rule of the base, in a skipping load: no single table enforces it (st_rule_is_spread) */
-    uint64_t label_hash, label_term; /* of a relationship type; the second is st_pattern_term */
+    st_outsider_rule outsiders;
+    st_edge_ids edge_ids;
+    uint64_t label_hash; /* of a relationship type */
     size_t label_length;
     bool is_spelled;  /* its dates or fractions have a declared spelling */
     bool starts_name; /* the input before it has another name */

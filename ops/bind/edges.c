@@ -14,7 +14,6 @@
 #include "ops/bind/bound_rows.h"
 #include "ops/bind/verdicts.h"
 #include "store/format/mix.h"
-#include "store/schema/pattern_ids.h"
 #include "store/value/scalar.h"
 
 typedef struct edge_group {
@@ -41,14 +40,9 @@ sluice_status bind_check_edge_type(const bind_state *binder, const bind_input *i
                     input->labels.names[0]);
 }
 
-/* A relationship that only its endpoints identify gets the `_id` that MERGE would give it. */
 uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool has_value)
 {
-    const uint64_t id = binder->first_id + row;
-
-    if (binder->mode == CO_LOAD_INSERT || !binder->base->open || has_value || input->labels.count != 1)
-        return id;
-    return st_pattern_id(input->label_term, id);
+    return st_edge_id(input->edge_ids, binder->first_id + row, has_value);
 }
 
 /* The type stays NULL if an open schema must grow first. */

@@ -6,7 +6,6 @@
 #include "store/format/mix.h"
 #include "store/labels/source_impl.h"
 #include "store/schema/nearest.h"
-#include "store/schema/pattern_ids.h"
 #include <ctype.h>
 
 /* ---- names ---- */
@@ -201,16 +200,16 @@ uint32_t bind_rank_of(const bind_input *input, const st_rule *rule)
     return rule->kind == ST_RULE_KEY ? 0 : first + 1;
 }
 
+/* A constraint of a single type applies to any input that may have rows there. */
 static bool covers_input(const bind_state *binder, const bind_input *input, const st_rule *rule)
 {
-    const st_scope own = {.count = input->labels.count, .labels = (const char *const *)input->labels.names};
+    const st_source *source = input->source;
 
-    if (!st_rule_is_constraint(rule) || rule->scope.edges != input->edge || bind_rank_of(input, rule) == IMP_NONE)
+    if (!st_rule_is_constraint(rule) || bind_rank_of(input, rule) == IMP_NONE)
         return false;
     if (rule->scope.type)
-        return st_source_part(input->source, st_schema_find(binder->base, rule->scope.type)->table) != NULL;
-    return st_scopes_shared(&rule->scope, &own) == rule->scope.count &&
-           (!input->source->type || st_rule_extent(rule, input->source->type) != ST_NO_ROWS);
+        return st_source_part(source, st_schema_find(binder->base, rule->scope.type)->table) != NULL;
+    return st_rule_coverage(rule, &source->scope, source->type) == ST_COVERS_ALL;
 }
 
 static sluice_status list_rules(const bind_state *binder, bind_input *input, sluice_error *err)
@@ -235,7 +234,7 @@ static sluice_status list_rules(const bind_state *binder, bind_input *input, slu
 
 /* ---- one input ---- */
 
-static void choose_matching(bind_input *input)
+static void choose_matching(const bind_state *binder, bind_input *input)
 {
     const st_source *source = input->source;
 
@@ -249,7 +248,8 @@ static void choose_matching(bind_input *input)
         return;
     input->label_length = strlen(input->labels.names[0]);
     input->label_hash = pf_xxh64_of(input->labels.names[0], input->label_length);
-    input->label_term = st_pattern_term(input->labels.names[0], input->label_length, NULL, 0);
+    input->edge_ids =
+        st_edge_ids_decide(&input->policy, binder->base, input->labels.names[0], binder->mode == CO_LOAD_INSERT);
 }
 
 static sluice_status open_input(bind_state *binder, bind_input *input, sluice_error *err)
@@ -272,6 +272,8 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     input->policy = st_policies[source->type ? ST_LOAD_BY_TYPE : ST_LOAD_BY_LABEL];
     input->policy.evolves = imp_evolves(binder->job);
     input->policy.spills_vectors &= imp_is_label_name(input->name);
+    input->outsiders =
+        st_outsider_decide(&input->policy, binder->base, source->type, source->alias, binder->mode == CO_LOAD_UPSERT);
     for (uint32_t i = 0; i < (source->type ? st_type_label_count(source->type) : source->scope.count); i++)
         PF_TRY(st_labels_add(&input->labels, source->type ? st_type_label(source->type, i) : source->scope.labels[i],
                              err));
@@ -284,7 +286,7 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
         PF_TRY(bind_open_end(binder, end, err));
     PF_TRY(list_rules(binder, input, err));
     if (input->edge)
-        choose_matching(input);
+        choose_matching(binder, input);
     return SLUICE_OK;
 }
 

@@ -31,11 +31,6 @@ bool bind_needs_claims(const bind_state *binder, const bind_input *input)
     return !input->edge && (binder->mode != CO_LOAD_INSERT || input->columns[BIND_LABELS] != IMP_NONE);
 }
 
-bool bind_adds_labels(const bind_state *binder, const bind_input *input)
-{
-    return binder->mode == CO_LOAD_UPSERT && !input->source->type && !input->source->alias;
-}
-
 /* ---- refusals: a text is the code, the hint and the message ---- */
 
 sluice_status bind_refuse_several_nodes(bind_state *binder, sluice_error *err)
@@ -113,22 +108,19 @@ static sluice_status add_given_values(bind_state *binder, sluice_error *err)
 static st_source *find_searched(const bind_state *binder, const st_rule *rule)
 {
     const bind_input *input = binder->input;
-    const st_type_def *named = input->source->type;
 
-    if (bind_adds_labels(binder, input))
+    if (input->outsiders == ST_OUTSIDER_GAINS_LABELS)
         return rule->scope.type ? input->source : NULL;
-    const bool stands_for_label = named && input->labels.count == 1 && st_has_generated_key(named);
-    return binder->mode == CO_LOAD_UPSERT && stands_for_label ? NULL : input->source;
+    return input->outsiders == ST_OUTSIDER_TAKEN ? NULL : input->source;
 }
 
-/* A type refuses a row whose node is in another type of the label with its name. The name then means that label. An upsert finds
- * such a node anyway, and a skipping load skips the row. */
+/* Would an outsider under this rule make the type refuse the load? A skipping load only skips the row. */
 static bool may_want_label(const bind_state *binder, const st_rule *rule)
 {
     const bind_input *input = binder->input;
 
-    return input->source->type && binder->mode != CO_LOAD_UPSERT && !binder->job->options.skip_bad_rows &&
-           binder->base->open && !binder->task->summary.wants_label && !rule->scope.type && rule->scope.count == 1 &&
+    return input->outsiders == ST_OUTSIDER_TAKEN_IF_REFUSED && !binder->job->options.skip_bad_rows &&
+           !binder->task->summary.wants_label && !rule->scope.type && rule->scope.count == 1 &&
            strcmp(rule->scope.labels[0], input->name) == 0;
 }
 

@@ -125,7 +125,8 @@ sluice_status bind_place_node(bind_state *binder, st_schema *schema, st_datum li
                               sluice_error *err)
 {
     const bind_input *input = binder->input;
-    const bool gains = node->table && bind_adds_labels(binder, input) && (!node->exists || input->labels.count > 1);
+    const bool gains =
+        node->table && input->outsiders == ST_OUTSIDER_GAINS_LABELS && (!node->exists || input->labels.count > 1);
     st_labels labels = {0};
     sluice_status status;
 

@@ -52,8 +52,6 @@ typedef struct bind_verdicts {
 /* ---- node_claims.c ---- */
 
 bool bind_needs_claims(const bind_state *binder, const bind_input *input);
-/* An upsert of :A:B gives B to the node of A that has the row's unique value. */
-bool bind_adds_labels(const bind_state *binder, const bind_input *input);
 sluice_status bind_refuse_several_nodes(bind_state *binder, sluice_error *err);
 /* Moves the current row's refusal into the texts, and clears the error. */
 sluice_status bind_keep_refusal(bind_state *binder, bind_texts *texts, uint32_t *ret_number, sluice_error *err);

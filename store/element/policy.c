@@ -1,9 +1,10 @@
 /*
- * The table of the writers' policies (policy.h). Two of the differences keep answers that programs rely on:
+ * The table of the writers' policies (policy.h). Three of the differences keep answers that programs rely on:
  *
  * - Only statements inherit indexes. An inherited vector column would round or refuse lists that loads and mutations store as given.
  * - A mutation adds and retypes no column. The property would leave `_extra` in a scan of the type, and a later record that names
  *   the type would convert its value to that column.
+ * - A mutation's upsert of a type inserts a node if a later record takes the unique value from the node of another type.
  */
 #include "store/element/policy.h"
 
@@ -12,12 +13,12 @@
 
 /* clang-format off */
 const st_policy st_policies[ST_WRITER_COUNT] = {
-    /*                        inherits adds                       retypes            spills    spills     spills   spills
-     *                        indexes  columns  retypes           vectors  converts  declared  defaulted  vectors  closed */
-    [ST_STATEMENT]         = {YES,     YES,     ST_RETYPES_RULED, YES,     NO,       YES,      YES,       YES,     YES},
-    [ST_LOAD_BY_LABEL]     = {NO,      YES,     ST_RETYPES_ANY,   YES,     NO,       NO,       NO,        YES,     NO},
-    [ST_LOAD_BY_TYPE]      = {NO,      YES,     ST_RETYPES_ANY,   NO,      NO,       NO,       NO,        NO,      NO},
-    [ST_MUTATION_BY_LABEL] = {NO,      NO,      ST_RETYPES_NONE,  NO,      NO,       NO,       YES,       YES,     NO},
-    [ST_MUTATION_BY_TYPE]  = {NO,      NO,      ST_RETYPES_NONE,  NO,      YES,      NO,       YES,       YES,     NO},
+    /*                        inherits adds                       retypes            spills    spills     spills   spills  upserts  relabels  twins
+     *                        indexes  columns  retypes           vectors  converts  declared  defaulted  vectors  closed  across   closed    closed */
+    [ST_STATEMENT]         = {YES,     YES,     ST_RETYPES_RULED, YES,     NO,       YES,      YES,       YES,     YES,    NO,      NO,       YES},
+    [ST_LOAD_BY_LABEL]     = {NO,      YES,     ST_RETYPES_ANY,   YES,     NO,       NO,       NO,        YES,     NO,     YES,     YES,      NO},
+    [ST_LOAD_BY_TYPE]      = {NO,      YES,     ST_RETYPES_ANY,   NO,      NO,       NO,       NO,        NO,      NO,     YES,     YES,      NO},
+    [ST_MUTATION_BY_LABEL] = {NO,      NO,      ST_RETYPES_NONE,  NO,      NO,       NO,       YES,       YES,     NO,     NO,      NO,       YES},
+    [ST_MUTATION_BY_TYPE]  = {NO,      NO,      ST_RETYPES_NONE,  NO,      YES,      NO,       YES,       YES,     NO,     NO,      NO,       YES},
 };
 /* clang-format on */

@@ -2,8 +2,9 @@
  * The differences between the writers of elements.
  *
  * An *element* is a node or a relationship as a user writes it: labels and named values. A *row* is the form in which a table
- * stores it. Statements, mutations and loads turn one into the other by the same rules: route.h chooses the table, and fit.h the
- * column of each value. Wherever the manual promises that writers differ, the rule asks the writer's policy.
+ * stores it. Statements, mutations and loads turn one into the other by the same rules: route.h chooses the table, fit.h the
+ * column of each value, and identify.h the stored row. Wherever the manual promises that writers differ, the rule asks the writer's
+ * policy.
  */
 #ifndef STORE_ELEMENT_POLICY_H
 #define STORE_ELEMENT_POLICY_H
@@ -39,6 +40,10 @@ typedef struct st_policy {
         spills_defaulted; /* an inferred column that has a default spills like any other; otherwise it counts as declared */
     bool spills_vectors; /* an inferred vector column spills a value that it cannot hold */
     bool spills_closed;  /* a column spills in a closed schema too, if its type has `_extra` */
+    bool
+        upserts_across; /* an upsert of a type takes its label's node in another type, even if the write frees the value */
+    bool relabels_closed; /* an upsert adds the labels that a node lacks in a closed schema too */
+    bool twins_closed; /* a relationship that its endpoints identify gets the `_id` of MERGE in a closed schema too */
     bool evolves; /* a new property gets a column in a closed schema too. A load with --evolve sets it in its copy */
 } st_policy;
 

@@ -1,6 +1,7 @@
 /*
  * The names of nodes (rule_values.h): finding a node by its key or a unique value, and the caption of a row.
  */
+#include "store/element/identify.h"
 #include "store/labels/rule_values.h"
 #include "store/schema/extra.h"
 
@@ -59,31 +60,12 @@ static sluice_status read_as(reading *name, const st_rule *rule, sluice_error *e
     return name->each(name->context, rule, st_bytes_of(&values[1]), &name->found, err);
 }
 
-uint32_t st_scopes_shared(const st_scope *a, const st_scope *b)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < a->count; i++)
-        for (uint32_t k = 0; k < b->count; k++)
-            count += strcmp(a->labels[i], b->labels[k]) == 0;
-    return count;
-}
-
 static bool may_overlap(const st_schema *schema, const st_rule *rule, const st_scope *scope)
 {
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
         if (st_scope_extent(scope, type) != ST_NO_ROWS && st_rule_reaches(rule, type))
             return true;
     return false;
-}
-
-/* `type` is the scope's, if it has one. A constraint of another label names only some of its nodes. */
-static bool names_nodes(const st_rule *rule, const st_scope *scope, const st_type_def *type, bool of_others)
-{
-    if (!st_rule_is_constraint(rule) || rule->scope.edges != scope->edges)
-        return false;
-    if (!type)
-        return !of_others && (scope->count == 0 || st_scopes_shared(&rule->scope, scope) > 0);
-    return st_rule_extent(rule, type) != ST_NO_ROWS && st_scope_has_row(&rule->scope, type, (st_datum){0}) != of_others;
 }
 
 sluice_status st_name_values(const st_schema *schema, const st_scope *scope, const st_node *name, st_name_form form,
@@ -95,7 +77,8 @@ sluice_status st_name_values(const st_schema *schema, const st_scope *scope, con
     for (int of_others = 0; of_others <= 1 && !state.fits; of_others++)
         for (uint32_t i = 0; i < schema->rule_count && status == SLUICE_OK; i++) {
             const st_rule *rule = &schema->rules[i];
-            if (names_nodes(rule, scope, type, of_others) &&
+            const st_coverage coverage = st_rule_coverage(rule, scope, type);
+            if ((of_others ? coverage == ST_COVERS_OTHER_LABELS : coverage >= ST_COVERS_SOME) &&
                 (rule->kind != ST_RULE_KEY || name->kind == ST_NODE_OBJECT || st_rule_is_spread(schema, rule)))
                 status = read_as(&state, rule, err);
         }

@@ -79,7 +79,6 @@ typedef sluice_status st_name_value_fn(void *context, const st_rule *rule, st_da
                                        sluice_error *err);
 sluice_status st_name_values(const st_schema *schema, const st_scope *scope, const st_node *name, st_name_form form,
                              st_name_value_fn *each, void *context, sluice_error *err);
-uint32_t st_scopes_shared(const st_scope *a, const st_scope *b); /* the number of labels that both have */
 /* Appends a JSON object by which a person would know the row, such as {"name":"Ada"}: its declared key, or else a unique
  * value, for which *ret_unique (optional) is true; or else its `name`, `title`, `id` or first property; or else {}. */
 sluice_status st_row_caption(st_element row, pf_buffer *json, bool *ret_unique, sluice_error *err);
