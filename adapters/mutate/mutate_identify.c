@@ -39,6 +39,13 @@ static st_outsider_rule outsider_rule(const mut_binder *binder, const mut_name *
                               name->source && name->source->alias, upserts);
 }
 
+/* May this name of the record mean its label? An assertion about a type has an answer even if the element is in another. */
+static bool may_mean_label(const mut_binder *binder, const mut_draft *draft, const mut_name *name)
+{
+    return draft->given.op != MUT_ASSERT &&
+           outsider_rule(binder, name, is_upsert(draft)) == ST_OUTSIDER_TAKEN_IF_REFUSED;
+}
+
 static st_node text_node(const char *text)
 {
     return (st_node){ST_NODE_STRING, .text = text, .length = strlen(text)};
@@ -179,26 +186,19 @@ static sluice_status allow_recreation(mut_binder *binder, mut_draft *draft, cons
     return SLUICE_OK;
 }
 
-/* In an open graph, a type's name means its label where the type would refuse the record. That is certain only for an update or
- * a delete: an assertion about the type is valid even if the node is absent, and a later record may free
- * the unique value of an insert or upsert. */
-static bool may_mean_label(const mut_binder *binder, const mut_draft *draft)
-{
-    return !creates(draft) && draft->given.op != MUT_ASSERT &&
-           outsider_rule(binder, draft->name, false) == ST_OUTSIDER_TAKEN_IF_REFUSED;
-}
-
+/* For a record whose search of the type by a unique value has found nothing. An insert is refused under the label too. */
 static sluice_status find_under_label(mut_binder *binder, mut_draft *draft, const st_node *name, mut_match *match,
                                       sluice_error *err)
 {
     const st_scope label = {.count = 1, .labels = &draft->name->text};
     mut_match wider = {0};
-    PF_TRY(mut_find_by_name(binder, &label, name, &wider, err));
-    if (wider.element) {
-        *match = wider;
-        draft->binding.writer = ST_MUTATION_BY_LABEL;
-    }
-    return SLUICE_OK;
+    if (creates(draft) && !(is_upsert(draft) && match->outsider && mut_upsert_means_label(binder, draft, match)))
+        return SLUICE_OK;
+    PF_TRY(find_among(binder, draft, &label, name, &wider, err));
+    if (!wider.element)
+        return SLUICE_OK;
+    *match = wider;
+    return mut_take_label(binder, draft, err);
 }
 
 static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_error *err)
@@ -214,7 +214,7 @@ static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_
     if (draft->keys[MUT_OWN].bytes)
         return SLUICE_OK;
     PF_TRY(find_node(binder, draft, name, &match, err));
-    if (!match.element && name && match.by_value && may_mean_label(binder, draft))
+    if (!match.element && match.by_value && may_mean_label(binder, draft, draft->name))
         PF_TRY(find_under_label(binder, draft, name, &match, err));
     if (match.element) {
         take_element(draft, match.element);
@@ -232,24 +232,21 @@ static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_
 /* ---- relationships ---- */
 
 /* An endpoint under a label may give its own, as in {"node": ":City", "key": "Paris"}. */
-static sluice_status narrow_end(mut_binder *binder, const st_node **name, const st_scope **scope, const char **kind,
-                                sluice_error *err)
+static sluice_status narrow_end(mut_binder *binder, const st_node **name, mut_name **ret_among, sluice_error *err)
 {
     const bool is_pair = (*name)->kind == ST_NODE_OBJECT && (*name)->count == 2;
     const st_node *key = is_pair ? st_node_member(*name, "key") : NULL;
     const st_node *text = key ? st_node_member(*name, "node") : NULL;
-    mut_name *among = NULL;
+    *ret_among = NULL;
     if (text && text->kind == ST_NODE_STRING)
-        PF_TRY(mut_find_name(binder, text, false, false, &among, err));
-    if (among) {
+        PF_TRY(mut_find_name(binder, text, false, false, ret_among, err));
+    if (*ret_among)
         *name = key;
-        *scope = &among->scope;
-        *kind = among->text;
-    }
     return SLUICE_OK;
 }
 
-/* Sets the endpoint's key and *ret_table, unless the record lacks it or it is invalid. */
+/* Sets the endpoint's key and *ret_table, unless the record lacks it or it is invalid. If the relationship's type cannot
+ * have that node but its label can, the draft takes the label instead. */
 static sluice_status identify_end(mut_binder *binder, mut_draft *draft, unsigned end, uint64_t *ret_table,
                                   sluice_error *err)
 {
@@ -273,11 +270,16 @@ static sluice_status identify_end(mut_binder *binder, mut_draft *draft, unsigned
     const st_scope *scope = alias ? &alias->scope : &(st_scope){.type = type ? type->name : NULL};
     const char *kind = alias ? alias->name : type ? type->name : "node";
     mut_match match;
+    mut_name *among = NULL;
     if (!type)
-        PF_TRY(narrow_end(binder, &name, &scope, &kind, err));
-    PF_TRY(mut_find_by_name(binder, scope, name, &match, err));
+        PF_TRY(narrow_end(binder, &name, &among, err));
+    PF_TRY(mut_find_by_name(binder, among ? &among->scope : scope, name, &match, err));
+    if (!match.element && match.outsider && may_mean_label(binder, draft, draft->name))
+        return mut_take_label(binder, draft, err);
+    if (!match.element && match.outsider && among && may_mean_label(binder, draft, among))
+        PF_TRY(mut_find_by_name(binder, &(st_scope){.count = 1, .labels = &among->text}, name, &match, err));
     if (!match.element)
-        return match.by_value || !edge ? miss(binder, draft, kind, name, err) : SLUICE_OK;
+        return match.by_value || !edge ? miss(binder, draft, among ? among->text : kind, name, err) : SLUICE_OK;
     *ret_table = match.element->table;
     draft->keys[end] = match.element->keys[MUT_OWN];
     return SLUICE_OK;
@@ -370,6 +372,9 @@ static sluice_status search_edge(mut_binder *binder, mut_draft *draft, sluice_er
             mut_refuse_doubt(binder->job);
         return SLUICE_OK;
     }
+    if (match.outsider && !has_ends(draft) && draft->given.op != MUT_INSERT &&
+        may_mean_label(binder, draft, draft->name))
+        return mut_take_label(binder, draft, err);
     const bool was_named =
         has_ends(draft) ? !draft->given.key || has_id || match.by_value : match.by_value && !creates(draft);
     if (!was_named)
@@ -379,13 +384,14 @@ static sluice_status search_edge(mut_binder *binder, mut_draft *draft, sluice_er
                : miss(binder, draft, "such relationship of the type", (st_node[]){text_node(draft->name->text)}, err);
 }
 
-static sluice_status identify_edge(mut_binder *binder, mut_draft *draft, sluice_error *err)
+/* It stops if the draft takes its label. */
+static sluice_status identify_under_name(mut_binder *binder, mut_draft *draft, sluice_error *err)
 {
     const mut_name *name = draft->name;
     uint64_t ends[2] = {0};
-    for (unsigned end = MUT_FROM; end <= MUT_TO; end++)
+    for (unsigned end = MUT_FROM; end <= MUT_TO && draft->name == name; end++)
         PF_TRY(identify_end(binder, draft, end, &ends[end], err));
-    if (draft->is_void || mut_failed(binder->job))
+    if (draft->name != name || draft->is_void || mut_failed(binder->job))
         return SLUICE_OK;
     if (!name->type && ends[MUT_FROM] && ends[MUT_TO]) {
         PF_TRY(mut_route(binder, draft, ends, err));
@@ -397,6 +403,13 @@ static sluice_status identify_edge(mut_binder *binder, mut_draft *draft, sluice_
     }
     const bool lacks_ends = !draft->given.from && !draft->given.to && !(name->source && name->source->alias);
     return has_ends(draft) || lacks_ends ? search_edge(binder, draft, err) : SLUICE_OK;
+}
+
+static sluice_status identify_edge(mut_binder *binder, mut_draft *draft, sluice_error *err)
+{
+    const mut_name *written = draft->name;
+    PF_TRY(identify_under_name(binder, draft, err));
+    return draft->name == written ? SLUICE_OK : identify_under_name(binder, draft, err);
 }
 
 /* ---- what no search has found ---- */

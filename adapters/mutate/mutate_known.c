@@ -203,8 +203,8 @@ static sluice_status list_edges(mut_binder *binder, uint64_t table, st_datum fro
 
 /* ---- following records ---- */
 
-static sluice_status is_in_scope(const mut_binder *binder, const mut_element *element, const st_scope *scope,
-                                 bool *ret_in, sluice_error *err)
+sluice_status mut_is_in_scope(const mut_binder *binder, const mut_element *element, const st_scope *scope, bool *ret_in,
+                              sluice_error *err)
 {
     const st_type_def *type = mut_type_of(binder, element->table);
     *ret_in = element->exists && st_scope_extent(scope, type) != ST_NO_ROWS;
@@ -276,7 +276,7 @@ static sluice_status follow_values(mut_binder *binder, mut_element *element, con
     for (uint32_t i = 0; (i = next_rule(binder, element, i)) < schema->rule_count; i++) {
         bool is_in = false;
         if (st_rule_is_constraint(&schema->rules[i]))
-            PF_TRY(is_in_scope(binder, element, &schema->rules[i].scope, &is_in, err));
+            PF_TRY(mut_is_in_scope(binder, element, &schema->rules[i].scope, &is_in, err));
         if (is_in)
             PF_TRY(follow_value(&binder->known, element, &schema->rules[i], values, is_conditional, err));
     }
@@ -304,8 +304,8 @@ static sluice_status follow_labels(mut_binder *binder, mut_element *node, const 
     return SLUICE_OK;
 }
 
-/* *ret_element is NULL for a row that no search can find. The base is not asked about an insert: if it has the key, the plan fails. */
-static sluice_status get_target(mut_binder *binder, uint32_t record, mut_element **ret_element, sluice_error *err)
+/* The base is not asked about an insert: if it has the key, the plan fails. */
+sluice_status mut_target_of(mut_binder *binder, uint32_t record, mut_element **ret_element, sluice_error *err)
 {
     const mut_binding *binding = &binder->bound->records[record];
     const st_type_def *type = mut_type_of(binder, binding->table);
@@ -326,13 +326,15 @@ static sluice_status get_target(mut_binder *binder, uint32_t record, mut_element
 sluice_status mut_follow(mut_binder *binder, uint32_t record, const mut_written *given, const st_node *values,
                          sluice_error *err)
 {
-    const mut_binding *binding = &binder->bound->records[record];
+    mut_binding *binding = &binder->bound->records[record];
     const bool is_conditional = given->condition && given->op != MUT_ASSERT;
     const st_node *labels = given->is_edge ? NULL : mut_given_labels(values);
     mut_element *element = NULL;
-    PF_TRY(get_target(binder, record, &element, err));
+    PF_TRY(mut_target_of(binder, record, &element, err));
     if (!element)
         return SLUICE_OK;
+    binding->previous = element->last;
+    element->last = record;
     if (mut_op_creates(given->op) && !element->exists) {
         element->exists = true;
         element->may_be_deleted = element->may_be_new = element->in_doubt = false;
@@ -407,7 +409,7 @@ static sluice_status consider(const search *sought, mut_element *element, sluice
     mut_job *job = sought->binder->job;
     const bool edges = sought->scope->edges;
     bool is_in = false;
-    PF_TRY(is_in_scope(sought->binder, element, sought->scope, &is_in, err));
+    PF_TRY(mut_is_in_scope(sought->binder, element, sought->scope, &is_in, err));
     if (is_in && sought->match->element && sought->match->element != element) {
         mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the name matches several %s",
                   edges ? "relationships" : "nodes");
@@ -418,6 +420,8 @@ static sluice_status consider(const search *sought, mut_element *element, sluice
     }
     if (is_in)
         sought->match->element = element;
+    else if (element->exists)
+        sought->match->outsider = element;
     return SLUICE_OK;
 }
 

@@ -7,6 +7,7 @@
 #include "store/labels/source_impl.h"
 #include "store/schema/copy.h"
 #include "store/schema/nearest.h"
+#include <stdio.h>
 
 /* ---- names ---- */
 
@@ -134,6 +135,20 @@ sluice_status mut_find_own_name(mut_binder *binder, mut_draft *draft, sluice_err
               wk_shown(given->name->text, given->name->length, shown));
     if (nearest)
         mut_hint(job, "did you mean %s?", nearest);
+    return SLUICE_OK;
+}
+
+sluice_status mut_take_label(mut_binder *binder, mut_draft *draft, sluice_error *err)
+{
+    char label[ST_LABEL_NAME_BYTES];
+    const int length = snprintf(label, sizeof label, ":%s", draft->name->type->name);
+    PF_ALWAYS(length < ST_LABEL_NAME_BYTES);
+    PF_TRY(mut_find_name(binder, &(st_node){ST_NODE_STRING, .text = label, .length = (size_t)length},
+                         draft->given.is_edge, false, &draft->name, err));
+    PF_ALWAYS(draft->name && !draft->name->type);
+    draft->binding.table = 0;
+    draft->binding.writer = (uint8_t)draft->name->writer;
+    memset(draft->keys, 0, sizeof draft->keys);
     return SLUICE_OK;
 }
 

@@ -80,6 +80,8 @@ DIFFERENCES: dict[str, Callable[[Mode], bool]] = {
     # A type's name converts values.
     "labels": lambda mode: mode.naming == "label",
     "a type's name": lambda mode: mode.naming in ("type", "declared"),
+    # mutations.md: the name of a type covers only some nodes of its label if the constraints come last.
+    "a type for each set of labels": lambda mode: mode.is_open and mode.layout in ("apart", "wide"),
     "typed columns": lambda mode: mode.values == "columns",
     # open-graphs.md: an alias converts no JSON string. loading.md: an overwrite of part of a type skips no row.
     "types of their own": lambda mode: mode.layout != "shared",

@@ -25,6 +25,40 @@ class BareNames(ProgramTest):
         self.refused(8, *self.mutation("delete", "d"))
         self.assertEqual(self.nodes(), ["a,1", "b,007", "d,"])
 
+    def test_a_relationship_type_means_its_label(self):
+        schema = json.loads(self.done("schema", "show", "G").out)
+        schema["edges"] = {"R": {"from": "P", "to": "P", "key": ["_id"], "properties": {"_id": "int64"}}}
+        self.done("schema", "apply", "G", self.write("s.json", json.dumps(schema)))
+        self.done("query", "G", "CREATE CONSTRAINT FOR ()-[r:R]-() REQUIRE r.ref IS UNIQUE")
+        for record in (
+            {"op": "insert", "from": "a", "to": "b", "set": {"ref": "x"}},
+            {"op": "upsert", "from": "b", "to": "c", "set": {"ref": "y"}},
+            {"op": "update", "key": "x", "set": {"v": 1}},
+            {"op": "upsert", "key": "x", "set": {"w": 2}},
+            {"op": "assert", "key": "x", "absent": True},
+            {"op": "delete", "from": "b", "to": "c"},
+        ):
+            self.done("mutate", "G", self.write("m.jsonl", json.dumps({"edge": "R", **record})))
+        found = self.done("query", "G", "MATCH (a)-[r:R]->(b) RETURN a.k, b.k, r.v, r.w", "--format", "csv")
+        self.assertEqual(found.out.split()[1:], ["a,b,1,2"])
+
+    def test_an_upsert_inserts_a_value_that_its_type_converts(self):
+        self.done("query", "G", "CREATE (:Q {k: 1}), (:Q:X {k: '7'})")
+        self.done("query", "G", "CREATE CONSTRAINT FOR (q:Q) REQUIRE q.k IS UNIQUE")
+        self.done(*self.mutation("upsert", {"k": "7"}, node="Q", set={"v": 5}))
+        self.assertLessEqual({"7,", "7,5"}, set(self.nodes()))
+
+    def test_a_large_mutation_decides_for_each_upsert(self):
+        self.done("query", "G", "CREATE (:Q {k: 0}) WITH 1 AS one UNWIND range(1, 12000) AS k CREATE (:Q:X {k: k})")
+        self.done("query", "G", "CREATE CONSTRAINT FOR (q:Q) REQUIRE q.k IS UNIQUE")
+        records = [{"op": "upsert", "node": "Q", "set": {"k": k, "v": 1}} for k in range(1, 12001)]
+        records += [{"op": "delete", "node": "Q_X", "key": {"k": k}} for k in range(1, 5001)]
+        self.done("mutate", "G", self.write("m.jsonl", "\n".join(map(json.dumps, records))))
+        found = self.done(
+            "query", "G", "MATCH (q:Q {v: 1}) RETURN q:X AS x, count(*) AS n ORDER BY n", "--format", "csv"
+        )
+        self.assertEqual(found.out.split()[1:], ["false,5000", "true,7000"])
+
     def test_an_assertion_keeps_the_type(self):
         self.done(*self.mutation("assert", "b", absent=True))
 
