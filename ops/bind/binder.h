@@ -235,7 +235,7 @@ typedef struct bind_summary { /* of a task, or of all so far */
     bool names_by_value;      /* an endpoint was sought by something other than its `_id` */
     bool checks_values;       /* a skipping load has sought duplicates */
     bool has_log;             /* of a task: it has logged sought values */
-    uint32_t wants_label; /* the first input, plus 1, that names a type but has a row of its label in another; else 0 */
+    uint32_t wants_label; /* the first input, plus 1, that names a type but has a row that needs its label; else 0 */
     bind_id_range ids;    /* of the listed nodes, and those that rows give */
     uint64_t listed[BIND_LISTS];
 } bind_summary;
@@ -509,6 +509,7 @@ typedef struct bind_search {
     bind_element *result;
     bool among_loaded; /* also among the nodes of this load */
     bool by_value, ambiguous;
+    bool has_outsider; /* a node outside `among` matches */
 } bind_search;
 
 sluice_status bind_set_text(pf_buffer *buffer, const void *text, size_t length, sluice_error *err);

@@ -350,6 +350,20 @@ static sluice_status refuse_end(const bind_search *search, bind_role end, const 
                        scope->type || scope->count ? search->among->name : "node", shown);
 }
 
+/* Is the load certain to fail if the input's type cannot have an endpoint? A skipping load only skips the row. An import, or a load
+ * with --evolve, goes on without the binder if the name may be an id rather than a unique value. */
+static bool is_refusal_final(const bind_state *binder, bool is_value)
+{
+    return !binder->job->options.skip_bad_rows && (is_value || !binder->request->binder.declines);
+}
+
+/* Under a type's name, a declared key always refers to the endpoint's type. */
+static bool wants_label(const bind_search *search, bool is_value)
+{
+    return search->has_outsider && search->binder->input->outsiders == ST_OUTSIDER_TAKEN_IF_REFUSED &&
+           st_has_generated_key(search->among->type) && is_refusal_final(search->binder, is_value);
+}
+
 static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error *err)
 {
     bind_element *node = &binder->ends[end];
@@ -369,6 +383,8 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
     const bool needed = search.by_value &&
                         (node->type || st_parse_i64(name.cell->text, name.cell->length, &(int64_t){0}) != ST_PARSE_OK);
     summary->needed |= needed;
+    if (!node->type && wants_label(&search, needed))
+        summary->wants_label = (uint32_t)(binder->input - binder->inputs) + 1;
     if (search.ambiguous || !node->type)
         return refuse_end(&search, end, name.cell, err);
     node->type = st_schema_find_table(binder->verdicts->schema, node->type->table);

@@ -151,7 +151,19 @@ static bool stands_for_label(const bind_state *binder, const bind_input *input)
     return false;
 }
 
-static void report_label(bind_state *binder, const char *name)
+static void report_edge_label(bind_state *binder, const char *name)
+{
+    if (bind_replaces(binder))
+        op_note(binder->job->call,
+                "warning: %s means [:%s] here, since the input has endpoints in other types; so the load also deletes "
+                "such relationships between nodes of any type if the input lacks them; write [:%s] to cover the same "
+                "relationships in every run",
+                name, name, name);
+    else
+        op_note(binder->job->call, "%s means [:%s] here, since the input has endpoints in other types", name, name);
+}
+
+static void report_node_label(bind_state *binder, const char *name)
 {
     if (bind_replaces(binder))
         op_note(binder->job->call,
@@ -171,9 +183,9 @@ static sluice_status open_source(bind_state *binder, bind_input *input, bool *re
     if ((input->source = recall_source(binder, hash)))
         return SLUICE_OK;
     if (stands_for_label(binder, input)) {
-        PF_TRY(st_source_open_scope(binder->snapshot, &(st_scope){.count = 1, .labels = &input->name}, &input->source,
-                                    err));
-        report_label(binder, input->name);
+        const st_scope label = {st_schema_find(binder->base, input->name)->edge, .count = 1, .labels = &input->name};
+        PF_TRY(st_source_open_scope(binder->snapshot, &label, &input->source, err));
+        (label.edges ? report_edge_label : report_node_label)(binder, input->name);
     }
     if (input->edge && !input->source)
         PF_TRY(try_source(binder, input->name, ST_WANT_EDGES, &input->source, err));
@@ -272,8 +284,8 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     input->policy = st_policies[source->type ? ST_LOAD_BY_TYPE : ST_LOAD_BY_LABEL];
     input->policy.evolves = imp_evolves(binder->job);
     input->policy.spills_vectors &= imp_is_label_name(input->name);
-    input->outsiders =
-        st_outsider_decide(&input->policy, binder->base, source->type, source->alias, binder->mode == CO_LOAD_UPSERT);
+    const bool upserts_nodes = binder->mode == CO_LOAD_UPSERT && !input->edge;
+    input->outsiders = st_outsider_decide(&input->policy, binder->base, source->type, source->alias, upserts_nodes);
     for (uint32_t i = 0; i < (source->type ? st_type_label_count(source->type) : source->scope.count); i++)
         PF_TRY(st_labels_add(&input->labels, source->type ? st_type_label(source->type, i) : source->scope.labels[i],
                              err));

@@ -181,6 +181,21 @@ static sluice_status open_binding(bind_state *binder, const st_view *base, const
     return take_own_notes(binder, err);
 }
 
+/* It stops early if an input wants its label. A task of relationships ends at that row, since the type has no place for it. */
+static sluice_status run_phases(bind_state *binder, sluice_error *err)
+{
+    const bind_summary *total = &binder->leader->total;
+
+    PF_TRY(identify_nodes(binder, err));
+    if (total->wants_label)
+        return SLUICE_OK;
+    const sluice_status status = bind_rows(binder, err);
+    if (status != SLUICE_CONSTRAINT_ENDPOINT || !total->wants_label)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buffer *as_labels, pf_buffer *layout,
                                  sluice_error *err)
 {
@@ -191,14 +206,13 @@ static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buf
     PF_TRY(takes_inputs_as_given(binder, &as_given, err));
     if (as_given)
         return SLUICE_OK;
-    PF_TRY(identify_nodes(binder, err));
+    PF_TRY(run_phases(binder, err));
     while (binder->leader->total.wants_label) { /* each round turns one name into its label */
         const uint32_t input = binder->leader->total.wants_label - 1;
         PF_TRY(pf_buffer_append(as_labels, &input, sizeof input, err));
         PF_TRY(open_binding(binder, base, as_labels, err));
-        PF_TRY(identify_nodes(binder, err));
+        PF_TRY(run_phases(binder, err));
     }
-    PF_TRY(bind_rows(binder, err));
     binder->leader->total.needed = binder->leader->total.needed || has_empty_input(binder);
     return binder->leader->total.needed ? bind_write_layout(binder, layout, err) : SLUICE_OK;
 }

@@ -192,6 +192,7 @@ static sluice_status offer_stored(bind_search *search, st_element row, const bin
 
     if (search->among)
         PF_TRY(bind_has_row(binder, search->among, row, &belongs, err));
+    search->has_outsider |= !belongs;
     if (!belongs)
         return SLUICE_OK;
     if (listed && bind_has_id(row.reader->type)) {
@@ -238,8 +239,10 @@ static sluice_status offer_loaded(bind_search *search, const bind_entry *sought,
         const st_type_def *type = &binder->verdicts->schema->types[entry->type];
         if (entry->rule != sought->rule || entry->kind != sought->kind || (only && only->table != type->table))
             continue;
-        if (among && (among->type || among->alias) && !st_source_part(among, type->table))
+        if (among && (among->type || among->alias) && !st_source_part(among, type->table)) {
+            search->has_outsider = true;
             return SLUICE_OK;
+        }
         binder->candidate = (bind_element){type, entry->key, .key = binder->candidate.key};
         binder->candidate.key.length = 0;
         if (!bind_has_id(type))

@@ -25,10 +25,47 @@ class BareNames(ProgramTest):
         self.refused(8, *self.mutation("delete", "d"))
         self.assertEqual(self.nodes(), ["a,1", "b,007", "d,"])
 
-    def test_a_relationship_type_means_its_label(self):
+    def declare_relationship(self):
         schema = json.loads(self.done("schema", "show", "G").out)
         schema["edges"] = {"R": {"from": "P", "to": "P", "key": ["_id"], "properties": {"_id": "int64"}}}
         self.done("schema", "apply", "G", self.write("s.json", json.dumps(schema)))
+
+    def load_relationships(self, text, *options):
+        return "load", "G", "R=" + self.write("r.csv", text), *options
+
+    def relationships(self):
+        found = self.done("query", "G", "MATCH (a)-[r:R]->(b) RETURN a.k, b.k, r.v", "--format", "csv")
+        return sorted(found.out.split()[1:])
+
+    def test_a_load_of_a_relationship_type_means_its_label(self):
+        self.declare_relationship()
+        for mode, rows, expected in (
+            ("insert", "a,a,1 a,b,2 b,c,3", "a,a,1 a,b,2 b,c,3"),
+            ("upsert", "a,b,4 c,a,5", "a,a,1 a,b,4 b,c,3 c,a,5"),
+            ("delete", "c,a,", "a,a,1 a,b,4 b,c,3"),
+            ("sync", "a,a,1 a,b,6", "a,a,1 a,b,6"),
+            ("overwrite", "c,b,7", "c,b,7"),
+        ):
+            done = self.done(*self.load_relationships("\n".join(["from,to,v", *rows.split()]), "--mode", mode))
+            self.assertEqual(done.err.count("R means [:R]"), 1)
+            self.assertEqual("warning: R means" in done.err, mode in ("sync", "overwrite"))
+            self.assertEqual(self.relationships(), expected.split())
+
+    def test_an_endpoint_of_another_type_may_be_in_the_same_load(self):
+        self.declare_relationship()
+        self.done(*self.load_relationships("from,to\na,e\n", "P_X=" + self.write("p.csv", "k\ne\n")))
+        self.assertEqual(self.relationships(), ["a,e,"])
+
+    def test_a_load_that_the_relationship_type_takes_keeps_the_type(self):
+        self.declare_relationship()
+        self.done("query", "G", "MATCH (n {k: 'c'}) SET n.k = 7")
+        self.done(*self.load_relationships("from,to,_id\n7,7,1\n"))
+        self.done(*self.load_relationships("from,to\na,a\n", "--mode", "sync"))
+        self.done(*self.load_relationships("from,to\na,a\na,b\n", "--on-error", "skip"))
+        self.assertEqual(self.relationships(), ["7,7,", "a,a,", "a,a,"])
+
+    def test_a_relationship_type_means_its_label(self):
+        self.declare_relationship()
         self.done("query", "G", "CREATE CONSTRAINT FOR ()-[r:R]-() REQUIRE r.ref IS UNIQUE")
         for record in (
             {"op": "insert", "from": "a", "to": "b", "set": {"ref": "x"}},
