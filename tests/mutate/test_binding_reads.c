@@ -73,8 +73,39 @@ static void a_commit_that_changes_what_was_read_restarts_the_plan(void **state)
     }
 }
 
+static const char two_types[] =
+    "{\"open\":true,"
+    "\"nodes\":{\"P\":{\"key\":\"_id\",\"properties\":{\"_id\":\"int64\",\"k\":\"string?\"},\"unique\":[[\"k\"]]},"
+    "\"P_X\":{\"labels\":[\"P\",\"X\"],\"key\":\"_id\",\"properties\":{\"_id\":\"int64\",\"k\":\"string?\"}}}}";
+
+#define RECORD(op, name, members) "{\"op\":\"" op "\",\"node\":\"" name "\"," members "}\n"
+
+/* The new label grows the schema in both passes. */
+static void a_bare_upsert_follows_a_value_that_moves_to_its_type(void **state)
+{
+    (void)state;
+    static const char move[] =
+        RECORD("delete", "P_X", "\"key\":1") RECORD("insert", "P", "\"key\":2,\"set\":{\"k\":\"b\"}");
+    static const char upsert[] =
+        RECORD("insert", ":N", "\"set\":{\"v\":1}") RECORD("upsert", "P", "\"key\":\"b\",\"set\":{\"v\":1}");
+    pf_sim_disk *disk = mutate_disk_with(1, two_types);
+    st_graph *graph = mutate_open(disk), *theirs = mutate_open(disk);
+    (void)mutate_text(graph, RECORD("insert", "P_X", "\"key\":1,\"set\":{\"k\":\"b\"}"));
+    mutate_try mine = {.text = upsert, .after_plan = commit_once, .context = &(rival){theirs, move}};
+    mutate_run(graph, &mine);
+    assert_int_equal(mine.status, SLUICE_OK);
+    assert_int_equal(mine.plans, 2);
+    mutate_expect(graph, "P", "[2,\"b\",{\"v\":1}]\n");
+    mutate_expect(graph, "P_X", "");
+    st_graph_close(theirs);
+    st_graph_close(graph);
+    pf_sim_disk_free(disk);
+    pf_sim_world_remove();
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_commit_that_changes_what_was_read_restarts_the_plan)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_commit_that_changes_what_was_read_restarts_the_plan),
+                                       cmocka_unit_test(a_bare_upsert_follows_a_value_that_moves_to_its_type)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
