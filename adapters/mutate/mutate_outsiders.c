@@ -67,6 +67,14 @@ static sluice_status append_from_base(mut_binder *binder, const mut_element *nod
                               : st_canonical_node(NULL, value, err);
 }
 
+static bool replaces_spilled_values(const st_node *values)
+{
+    for (const st_node *member = values ? values->first : NULL; member; member = member->next)
+        if (mut_gives_all_spilled(member))
+            return true;
+    return false;
+}
+
 /* Appends the value of the last record that sets the property, or else the base's. It is null if that is not certain. */
 static sluice_status append_final(mut_binder *binder, const mut_element *node, const char *property, pf_buffer *value,
                                   sluice_error *err)
@@ -82,7 +90,7 @@ static sluice_status append_final(mut_binder *binder, const mut_element *node, c
         const st_node *member = values ? st_node_member(values, property) : NULL;
         if (member && !given.condition)
             return append_as_stored(binder, &records[record], member, value, err);
-        if (member || (values && st_node_member(values, ST_PROPERTY_EXTRA)))
+        if (member || replaces_spilled_values(values))
             return st_canonical_node(NULL, value, err);
     }
     return node->life == 0 ? append_from_base(binder, node, property, value, err) : st_canonical_node(NULL, value, err);
