@@ -51,6 +51,8 @@ function(sluice_test area name) # COMMAND...
   set(timeout 900)
   if(DEFINED ENV{SLUICE_LONG})
     set(timeout 7200)
+  elseif(SLUICE_SANITIZE AND ${area}.${name} IN_LIST unsampled)
+    set(timeout 2400) # a whole sweep under ASan, on a third of a processor
   endif()
   add_test(NAME ${area}.${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/lib/timed ${ARGN})
   set_property(GLOBAL PROPERTY command_of_${area}.${name} ${ARGN})
@@ -192,7 +194,7 @@ foreach(long cases.test_cases sabotage.test_sabotage log.test_log_crash sim.test
         cli.test_modes cli.test_backup cli.test_salvage arrow.test_input read.test_many_fragments compat.test_stored compat.test_manuals
         interop.test_arrow_input cypher.test_tck matrix.test_retries matrix.test_admission matrix.test_privacy serve.test_mcp
         serve.test_pure_client serve.test_sights serve.test_sharing sim.test_bucket statements.test_statement_processes tree.test_rules
-        statements.test_admission explorer.test_browser)
+        statements.test_admission explorer.test_browser elements.test_case_files elements.test_generated interop.test_round_trip)
   if(TEST ${long})
     set_tests_properties(${long} PROPERTIES COST 100)
   endif()

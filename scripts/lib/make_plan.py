@@ -1,7 +1,7 @@
 """Chooses the tests of tests/plan.txt from the lines that each one runs (line_coverage.py).
 
-Under ASan, CI runs the cheapest tests that reach nearly every line that any test reaches. `scripts/test` runs the
-cheapest that reach a fixed share of the product. Both choices are a weighted set cover, which is solved greedily.
+Under ASan, CI runs the cheapest tests that reach every line that any test reaches. `scripts/test` runs the cheapest
+that reach a fixed share of the product. Both choices are a weighted set cover, which is solved greedily.
 """
 
 import fnmatch
@@ -12,46 +12,38 @@ from ctest_results import SKIPS, read_rules
 from line_coverage import ROOT, Run, union
 from test_plan import SAMPLES, SENSES_SANITIZER, Row, checksum, mentions
 
-# A run that adds fewer lines than this is left to the ordinary build and to --long. The last half percent of the lines
-# would double the time under ASan, and CI must end within an hour on a slow machine.
-MIN_LINES_PER_SECOND = 5.0
 ORDINARY_SHARE = 0.96  # of the product's lines
 # Line coverage of C says nothing about tests of other things, so scripts/test runs those that take less than this.
 UNMEASURED_AREAS, UNMEASURED_SECONDS = ("compat", "docs", "python"), 4.0
 NOT_BUILT_WITH_SANITIZERS = re.compile(r"(tree|contracts|model|sabotage)\.")  # see tests/CMakeLists.txt
 
 
-def lines_per_second(run: Run, reached: int) -> float:
-    """Of the lines that it adds to those reached."""
-    return ((run.lines | reached) ^ reached).bit_count() / (run.seconds + 0.01)
-
-
 def add_cheapest(chosen: list[Run], candidates: list[Run], count: int) -> list[Run]:
-    """Adds the candidate with the most new lines per second, until `count` lines are reached or none is worth it."""
+    """Adds the candidate with the most new lines per second, until `count` lines are reached or none adds one."""
     chosen, reached = list(chosen), union(chosen)
     while reached.bit_count() < count:
-        rates = {run: rate for run in candidates if (rate := lines_per_second(run, reached)) >= MIN_LINES_PER_SECOND}
-        if not rates:
+        gains = {run: gain for run in candidates if (gain := (run.lines | reached).bit_count() - reached.bit_count())}
+        if not gains:
             break
-        chosen.append(max(rates, key=rates.__getitem__))
-        reached |= chosen[-1].lines
-        candidates = list(rates)
+        best = max(gains, key=lambda run: gains[run] / (run.seconds + 0.01))
+        chosen.append(best)
+        reached |= best.lines
+        candidates = list(gains)
     return chosen
 
 
 def cover(wanted: int, candidates: list[Run]) -> list[Run]:
-    """Runs that reach the wanted lines, as far as the candidates do, and each of which is worth its time."""
+    """Runs that reach the wanted lines, as far as the candidates do. None of them is redundant."""
     candidates = [run._replace(lines=run.lines & wanted) for run in candidates]
-    chosen = add_cheapest([], candidates, wanted.bit_count())
-    while chosen:
-        once = twice = 0
-        for run in chosen:
-            twice |= once & run.lines
-            once |= run.lines
-        worst = min(chosen, key=lambda run: (lines_per_second(run, twice), -run.seconds))
-        if lines_per_second(worst, twice) >= MIN_LINES_PER_SECOND:
-            break
-        chosen.remove(worst)
+    once = twice = 0
+    for run in candidates:
+        twice |= once & run.lines
+        once |= run.lines
+    chosen = add_cheapest([run for run in candidates if run.lines & ~twice], candidates, once.bit_count())
+    for run in sorted(chosen, key=lambda run: -run.seconds):
+        others = [other for other in chosen if other is not run]
+        if union(others) == once:
+            chosen = others
     return chosen
 
 
@@ -67,11 +59,11 @@ def skipped_cases(test: str) -> list[str]:
 
 
 def choose_sanitized(runs: list[Run]) -> list[Run]:
-    """A test that does less under ASan may miss some of its lines there, so it counts only for those of no other."""
+    """A test that does less under ASan may miss some of its lines there, so it counts only if no other has them."""
     able = [run for run in runs if not NOT_BUILT_WITH_SANITIZERS.match(run.test) and "*" not in skipped_cases(run.test)]
     sure = [run for run in able if not skipped_cases(run.test) and not mentions(run.test, SENSES_SANITIZER)]
-    chosen = cover(union(sure), sure)
-    return chosen + cover(union(able) & ~union(chosen), able)
+    last_resort = cover(union(able) & ~union(sure), able)
+    return cover(union(sure), sure) + last_resort
 
 
 def choose_ordinary(runs: list[Run], line_count: int) -> list[Run]:

@@ -24,29 +24,24 @@ class Cover(unittest.TestCase):
     def test_it_reaches_every_line_and_has_no_redundant_run(self):
         dice = random.Random(1)
         for _ in range(50):
-            sets = [dice.getrandbits(40) & dice.getrandbits(40) for _ in range(15)]
-            runs = [Run(str(n), "full", dice.random() / 10, lines) for n, lines in enumerate(sets)]
+            runs = [Run(str(n), "full", dice.random(), dice.getrandbits(40) & dice.getrandbits(40)) for n in range(15)]
             chosen = cover(union(runs), runs)
             self.assertEqual(union(chosen), union(runs))
             for run in chosen:
                 self.assertNotEqual(union([other for other in chosen if other is not run]), union(runs))
 
     def test_cheap_runs_replace_a_costly_one(self):
-        runs = [Run("all", "full", 0.7, 0b1111), Run("low", "full", 0.1, 0b0011), Run("high", "full", 0.2, 0b1100)]
+        runs = [Run("all", "full", 9, 0b1111), Run("low", "full", 1, 0b0011), Run("high", "full", 2, 0b1100)]
         self.assertEqual(names(cover(0b1111, runs)), [("high", "full"), ("low", "full")])
         self.assertEqual(names(add_cheapest([], runs, 2)), [("low", "full")])
-
-    def test_a_run_must_add_enough_lines_for_its_time(self):
-        runs = [Run("many", "full", 1, 0xFF), Run("one more", "full", 1, 0x17F), Run("quick", "full", 0.1, 0x200)]
-        self.assertEqual(names(cover(0x3FF, runs)), [("many", "full"), ("quick", "full")])
 
     def test_only_what_runs_under_asan_counts_for_it(self):
         runs = [
             Run("load.test_memory", "full", 0, 0b1111),  # skipped there
             Run("tree.test_rules", "full", 0, 0b1111),  # not built there
             Run("cli.test_batch_jobs", "sampled", 0, 0b0110),  # does less there
-            Run("log.test_log_crash", "sampled", 0.1, 0b0001),
-            Run("log.test_log_crash", "full", 0.15, 0b0011),
+            Run("log.test_log_crash", "sampled", 1, 0b0001),
+            Run("log.test_log_crash", "full", 5, 0b0011),
         ]
         expected = [("cli.test_batch_jobs", "sampled"), ("log.test_log_crash", "full")]
         self.assertEqual(names(choose_sanitized(runs)), expected)
