@@ -288,6 +288,8 @@ static sluice_status list_scopes(imp_job *job, co_load_options *options, sluice_
     IMP_NEW(job, scopes, options->input_count + 2);
     for (uint32_t i = 0; i < options->input_count; i++) {
         const st_type_def *type = st_schema_find(job->schema, options->inputs[i].type);
+        if (!type) /* --evolve has added none for this name, which the loader reports */
+            continue;
         if (type->shared && replaces_labels_of(job, type))
             is_limited[type->edge] = true;
         else

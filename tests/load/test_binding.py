@@ -144,6 +144,13 @@ class Binding(ProgramTest):
         warnings = [result.err.count("were loaded by label") for result in (imported, evolved, with_colon)]
         self.assertEqual(warnings, [1, 1, 0])
 
+    def test_evolve_replaces_relationships_whose_bare_name_gets_no_type(self):
+        self.done("import", "H", "N=" + self.write("n.csv", "k,v\na,1\nb,2\n"), "--key", "N=k", "--open")
+        self.done("load", "H", ":R=" + self.write("r.csv", "from,to,e\na,b,1\n"))
+        for mode, row in ("sync", "b,a,2"), ("overwrite", "a,a,3"):
+            self.done("load", "H", "R=" + self.write("r.csv", f"from,to,e\n{row}\n"), "--mode", mode, "--evolve")
+            self.assertEqual(self.edges("H"), [row + ","])
+
     def test_a_number_for_a_declared_string_gets_a_hint_that_works(self):
         self.init({"open": True, "nodes": {"P": {"key": "k", "properties": {"k": "int64", "v": "string"}}}}, "H")
         refused = self.refused(4, "load", "H", ":P=" + self.write("p.jsonl", {"k": 1, "v": 12}))
