@@ -245,6 +245,13 @@ static sluice_status narrow_end(mut_binder *binder, const st_node **name, mut_na
     return SLUICE_OK;
 }
 
+/* Only a label takes such an endpoint. For a type with a property `node`, the object may be a key instead. */
+static bool gives_own_name(const st_type_def *end_type, const st_node *name)
+{
+    return end_type && name->kind == ST_NODE_OBJECT && st_node_member(name, "node") && st_node_member(name, "key") &&
+           st_type_find_property(end_type, "node") < 0;
+}
+
 /* Sets the endpoint's key and *ret_table, unless the record lacks it or it is invalid. If the relationship's type cannot
  * have that node but its label can, the draft takes the label instead. */
 static sluice_status identify_end(mut_binder *binder, mut_draft *draft, unsigned end, uint64_t *ret_table,
@@ -274,7 +281,7 @@ static sluice_status identify_end(mut_binder *binder, mut_draft *draft, unsigned
     if (!type)
         PF_TRY(narrow_end(binder, &name, &among, err));
     PF_TRY(mut_find_by_name(binder, among ? &among->scope : scope, name, &match, err));
-    if (!match.element && match.outsider && may_mean_label(binder, draft, draft->name))
+    if (!match.element && may_mean_label(binder, draft, draft->name) && (match.outsider || gives_own_name(type, name)))
         return mut_take_label(binder, draft, err);
     if (!match.element && match.outsider && among && may_mean_label(binder, draft, among))
         PF_TRY(mut_find_by_name(binder, &(st_scope){.count = 1, .labels = &among->text}, name, &match, err));

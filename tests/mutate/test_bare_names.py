@@ -79,6 +79,13 @@ class BareNames(ProgramTest):
         found = self.done("query", "G", "MATCH (a)-[r:R]->(b) RETURN a.k, b.k, r.v, r.w", "--format", "csv")
         self.assertEqual(found.out.split()[1:], ["a,b,1,2"])
 
+    def test_an_endpoint_of_a_relationship_type_may_give_its_own_name(self):
+        self.declare_relationship()
+        for op, value in ("insert", 1), ("update", 2), ("upsert", 3):
+            record = {"op": op, "edge": "R", "from": "a", "to": {"node": "P", "key": "a"}, "set": {"v": value}}
+            self.done("mutate", "G", self.write("m.jsonl", record))
+            self.assertEqual(self.relationships(), [f"a,a,{value}"])
+
     def test_an_upsert_inserts_a_value_that_its_type_converts(self):
         self.done("query", "G", "CREATE (:Q {k: 1}), (:Q:X {k: '7'})")
         self.done("query", "G", "CREATE CONSTRAINT FOR (q:Q) REQUIRE q.k IS UNIQUE")
