@@ -16,6 +16,8 @@ MAINTENANCE = ("optimize G", "index G", "gc G", "recover G")
 
 
 class Histories(ProgramTest):
+    leaks = False  # a storm's SIGCONT could cancel the stop that the leak check of an exiting process waits for
+
     def weather(self, mode, embedded, transactions, commands, kills):
         for number in range(ROUNDS):
             with self.subTest(round=number):
@@ -40,6 +42,8 @@ class Histories(ProgramTest):
 
 
 class Hosted(ServeTest):
+    leaks = False  # as above
+
     def test_a_hosted_graph_with_embedded_writers_beside_it(self):
         """Commands go through the supervisor and are published in groups; embedded programs write beside them."""
         storm = Storm(self, seed_of_run(), hosted=True)

@@ -31,8 +31,8 @@ class Bounds(StatementTest):
         self.end()
 
     def test_an_idle_client_loses_a_long_turn(self):
-        retry, rival = self.lose(0.02, 30)
-        time.sleep(1.2)  # less than its turn
+        retry, rival = self.lose(0.02, 80)
+        time.sleep(2.5)  # less than its turn, but more than any client may idle
         self.assertEqual([retry.run("COMMIT"), rival.wait()], ["WRITE_CONFLICT", [["xx"]]])
         self.end()
 
