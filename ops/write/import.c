@@ -431,7 +431,7 @@ static sluice_status load_as_type_or_label(imp_job *job, load_fn *by_type, co_lo
     forget_failure(job, result, err);
     PF_TRY(bind_load(job, BIND_IF_REFUSED, result, err));
     op_note(job->call,
-            "warning: the rows were loaded by label, since no new type could take them (%s); write a colon before the "
+            "warning: the name means the label, since no new type could take the rows (%s); write a colon before the "
             "label, as in :NAME=FILE, to get the same meaning in every run and to skip that attempt",
             refusal);
     return SLUICE_OK;

@@ -141,7 +141,7 @@ class Binding(ProgramTest):
         evolved = self.done("load", "G", "R=" + self.write("r.csv", "from,to,f\n2,2,6\n"), "--evolve")
         self.assertEqual(self.edges(), ["1,2,1,", "2,1,5,", "2,2,,6"])
         with_colon = self.done("import", "G", ":R=r.csv")
-        warnings = [result.err.count("were loaded by label") for result in (imported, evolved, with_colon)]
+        warnings = [result.err.count("no new type could take") for result in (imported, evolved, with_colon)]
         self.assertEqual(warnings, [1, 1, 0])
 
     def test_evolve_replaces_relationships_whose_bare_name_gets_no_type(self):

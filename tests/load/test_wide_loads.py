@@ -132,8 +132,10 @@ class WideLoads(ProgramTest):  # type: ignore[misc]
         keys = range(1000, 1400)
         self.load(self.source("L0", [{"k": k, "s": "x" * 200_000} for k in keys]), "--compress")
         edges = self.source("S", [{"from.k": k, "to.k": 1} for k in keys])
-        loaded = self.done("load", "G", edges, "--memory", "128M", "--json", env=WIDE)
+        traced = {**WIDE, "SLUICE_FAILPOINT_TRACE": self.path(self.write("trace", ""))}
+        loaded = self.done("load", "G", edges, "--memory", "128M", "--json", env=traced)
         self.assertEqual(loaded.document["inserted"], len(keys))
+        self.assertTrue(SANITIZED or "load.before_key_check" in self.read("trace"), "the rows were not staged")
 
     def test_a_share_of_deleted_rows_is_that_of_the_name(self) -> None:
         rows: list[dict[str, object]] = [{"from.k": k, "to.k": k} for k in range(5)]
