@@ -11,19 +11,17 @@ A page that links to the "example host" first runs the first block of the hostin
 free ones, waits for the host to answer, and stops it at the end.
 """
 
-import contextlib
 import glob
 import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import unittest
 
-from support import s3
+from support import ports, s3
 
 SOURCE, BUILD, PROGRAM = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"], os.environ["SLUICE"]
 with open(os.path.join(SOURCE, "cmake/layers.txt"), encoding="utf-8") as _file:
@@ -116,10 +114,8 @@ def blocks_of(document):
 
 
 def with_free_ports(script: str) -> str:
-    """All ports stay bound until the last is chosen, so they differ."""
-    with contextlib.ExitStack() as stack:
-        free = {fixed: stack.enter_context(socket.create_server(("127.0.0.1", 0))) for fixed in set(ADDRESS.findall(script))}
-        return ADDRESS.sub(lambda match: "%s:%d" % free[match[0]].getsockname(), script)
+    free = {fixed: ports.free_port() for fixed in set(ADDRESS.findall(script))}
+    return ADDRESS.sub(lambda match: f"127.0.0.1:{free[match[0]]}", script)
 
 
 def script_of(document):

@@ -6,11 +6,11 @@ import json
 import os
 import re
 import signal
-import socket
 import subprocess
 import urllib.parse
 
 from serving import ServeTest
+from support.ports import free_port
 from support.program import TIMEOUT, process_state
 
 ROLES = ("read", "write", "admin")
@@ -24,12 +24,6 @@ def entry(secret, role):
 
 def rows(first, count):
     return "id,v\n" + "".join("%d,value %d\n" % (key, key) for key in range(first, first + count))
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Reply:

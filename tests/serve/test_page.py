@@ -17,6 +17,7 @@ import unittest
 import zlib
 
 from serve.serving import ServeTest, insert
+from support.ports import free_port
 from support.program import main
 
 HOSTILE = '<img src=x onerror="document.title=1">\'&amp;"</td><script>1</script>\u202e'
@@ -222,8 +223,7 @@ class PageTest(ServeTest):
         self.end()
 
     def test_on_loopback_only_loopback_is_answered(self):
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            port = probe.getsockname()[1]
+        port = free_port()
         self.configure("G", http="127.0.0.1:%d" % port)
         self.serve()
         for host, code in (("127.0.0.1:%d" % port, 200), ("localhost", 200), ("[::1]:1", 200), ("evil.example", 403), ("127.0.0.1.evil.example", 403)):

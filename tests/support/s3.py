@@ -17,7 +17,6 @@ import hmac
 import http.client
 import os
 import shutil
-import socket
 import subprocess
 import tempfile
 import time
@@ -26,6 +25,7 @@ import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 from urllib.parse import quote
 
+from support.ports import free_port
 from support.program import PR_SET_CHILD_SUBREAPER, TIMEOUT, ProgramTest
 
 KEY_ID, SECRET, REGION = "sluicetestkey", "sluicetestsecret", "us-east-1"
@@ -84,11 +84,6 @@ def send(port, method, target, headers, body):
         return response.status, response.getheaders(), response.read()
     finally:
         connection.close()
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
 
 
 class Daemon:

@@ -11,7 +11,7 @@ import types
 from installed import PROGRAM, SOURCE, TIMEOUT, Case
 
 sys.path.append(str(SOURCE / "tests/docs"))
-sys.modules["support"] = types.SimpleNamespace(s3=None)  # its servers need Linux
+sys.modules["support"] = types.SimpleNamespace(ports=None, s3=None)  # its servers need Linux
 os.environ.update(SLUICE_SOURCE_DIR=str(SOURCE), SLUICE_BUILD_DIR="", SLUICE=PROGRAM)
 import test_transcripts as manual  # noqa: E402
 
