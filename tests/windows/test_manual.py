@@ -11,7 +11,8 @@ import types
 from installed import PROGRAM, SOURCE, TIMEOUT, Case
 
 sys.path.append(str(SOURCE / "tests/docs"))
-sys.modules["support"] = types.SimpleNamespace(ports=None, s3=None)  # its servers need Linux
+sys.path.append(str(SOURCE / "tests"))
+sys.modules["support.s3"] = types.ModuleType("support.s3")  # its servers need Linux
 os.environ.update(SLUICE_SOURCE_DIR=str(SOURCE), SLUICE_BUILD_DIR="", SLUICE=PROGRAM)
 import test_transcripts as manual  # noqa: E402
 
