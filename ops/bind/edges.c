@@ -308,9 +308,12 @@ static sluice_status take_edge(bind_state *binder, sluice_error *err)
         return BIND_REFUSE(binder, SLUICE_CONSTRAINT_CHECK, "give each relationship type its own input",
                            "%s is not the relationship type %s", wk_shown(label->text, label->length, shown),
                            input->labels.names[0]);
-    for (bind_role end = BIND_FROM; end <= BIND_TO; end++)
+    for (bind_role end = BIND_FROM; end <= BIND_TO; end++) {
         if (input->ends[end].source)
             PF_TRY(bind_find_end(binder, end, err));
+        if (binder->task->summary.wants_label) /* the type has no place for this row */
+            return SLUICE_OK;
+    }
     if (binder->mode == CO_LOAD_INSERT || (named && !st_has_generated_key(named))) {
         PF_TRY(make_new_edge(binder, false, err));
         return bind_put_row(binder, err);

@@ -383,8 +383,10 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
     const bool needed = search.by_value &&
                         (node->type || st_parse_i64(name.cell->text, name.cell->length, &(int64_t){0}) != ST_PARSE_OK);
     summary->needed |= needed;
-    if (!node->type && wants_label(&search, needed))
+    if (!node->type && wants_label(&search, needed)) {
         summary->wants_label = (uint32_t)(binder->input - binder->inputs) + 1;
+        return SLUICE_OK;
+    }
     if (search.ambiguous || !node->type)
         return refuse_end(&search, end, name.cell, err);
     node->type = st_schema_find_table(binder->verdicts->schema, node->type->table);

@@ -74,7 +74,7 @@ static sluice_status take_result(bind_state *binder, bind_log task, co_result *r
     return take_notes(leader, notes, err);
 }
 
-/* `first` is the number of its first task. */
+/* `first` is the number of its first task. The results after one that wants a label are void, since the inputs are bound again. */
 static sluice_status run_phase(bind_state *binder, const co_task_phase *phase, uint32_t first, uint32_t count,
                                sluice_error *err)
 {
@@ -82,7 +82,7 @@ static sluice_status run_phase(bind_state *binder, const co_task_phase *phase, u
     pf_buffer buffer = {0};
 
     sluice_status status = co_phase_run(runner, phase, count, err);
-    for (uint32_t i = 0; status == SLUICE_OK && i < count; i++) {
+    for (uint32_t i = 0; status == SLUICE_OK && i < count && !binder->leader->total.wants_label; i++) {
         co_result result;
         buffer.length = 0;
         status = co_result_read(runner, phase, i, &buffer, &result, err);
@@ -116,6 +116,8 @@ static sluice_status bind_rows(bind_state *binder, sluice_error *err)
     PF_TRY(run_phase(binder, &bind_nodes_phase, 0, nodes, err));
     PF_TRY(bind_index_build(binder, BIND_LOADED_NODES, &leader->total, err));
     PF_TRY(run_phase(binder, &bind_edges_phase, nodes, edges, err));
+    if (leader->total.wants_label)
+        return SLUICE_OK;
     if (leader->total.listed[BIND_CLAIMS] > 0) {
         const bind_exchange claims = bind_lists_of(binder, BIND_CLAIMS);
         PF_TRY(run_phase(binder, &bind_pair_phase, 0, binder->partitions[BIND_CLAIMS], err));
@@ -181,19 +183,11 @@ static sluice_status open_binding(bind_state *binder, const st_view *base, const
     return take_own_notes(binder, err);
 }
 
-/* It stops early if an input wants its label. A task of relationships ends at that row, since the type has no place for it. */
+/* It stops after the phase in which an input wants its label. */
 static sluice_status run_phases(bind_state *binder, sluice_error *err)
 {
-    const bind_summary *total = &binder->leader->total;
-
     PF_TRY(identify_nodes(binder, err));
-    if (total->wants_label)
-        return SLUICE_OK;
-    const sluice_status status = bind_rows(binder, err);
-    if (status != SLUICE_CONSTRAINT_ENDPOINT || !total->wants_label)
-        return status;
-    pf_error_clear(err);
-    return SLUICE_OK;
+    return binder->leader->total.wants_label ? SLUICE_OK : bind_rows(binder, err);
 }
 
 static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buffer *as_labels, pf_buffer *layout,

@@ -32,7 +32,8 @@ static sluice_status take_row(const window *own, const bind_held_row *held, slui
     binder->labels = (st_datum){0};
     binder->exists = binder->is_doomed = binder->gives_id = binder->fault.present = false;
     binder->group = 0;
-    PF_TRY(own->walk.each(binder, err));
+    if (!binder->task->summary.wants_label) /* else the inputs will be bound again */
+        PF_TRY(own->walk.each(binder, err));
     binder->row++;
     return SLUICE_OK;
 }
