@@ -222,13 +222,16 @@ static bool is_key_member(const bind_state *binder, const char *name)
     return false;
 }
 
-/* In an open graph, a type's name also stands for its label if the type lacks a property. */
-static bool adds_properties(const bind_state *binder, const bind_input *input)
+/* In an open graph, a type's name also stands for its label if the type lacks a property. An import may know the column by another
+ * name, such as `price_kg` for "price/kg". */
+static bool adds_property(const bind_state *binder, const bind_input *input, uint32_t column)
 {
     const st_type_def *type = input->source->type;
 
-    return imp_evolves(binder->job) ||
-           (binder->base->open && (!type || (binder->job->as_loaded && st_type_has_label(type, type->name))));
+    if (imp_evolves(binder->job) || (binder->base->open && !type))
+        return true;
+    return binder->base->open && st_type_has_label(type, type->name) &&
+           (binder->job->as_loaded || imp_is_new_column(binder->job, input->table, type, column));
 }
 
 /* A type's own source shows only its columns, so this asks that of its labels. */
@@ -351,7 +354,7 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     if (input->table->columns[column].stored == WK_UNREADABLE)
         return imp_fail(input->table, 1, SLUICE_CONSTRAINT_TYPE, "cast or remove it", err,
                         "column \"%s\" has a type that no property can hold", field->name);
-    if (!known && !adds_properties(binder, input))
+    if (!known && !adds_property(binder, input, column))
         field->role = BIND_PASSED;
     else if (!known && !input->source->type)
         warn_of_similar_rule(binder, field);

@@ -103,6 +103,23 @@ class BareNames(ProgramTest):
         )
         self.assertEqual(found.out.split()[1:], ["false,5000", "true,7000"])
 
+    def test_an_import_adds_a_column_as_the_label_would(self):
+        operation = "--op-id", "01890000-0000-7000-8000-000000000001"
+        for _ in range(2):
+            self.done("import", "G", "P=" + self.write("p.csv", "k,w\na,7\ne,8\n"), "--mode", "upsert", *operation)
+        self.done("import", "G", "P=" + self.write("p.jsonl", '{"k": "f"}\n{"k": "g", "x": 9}\n'))
+        found = self.done("query", "G", "MATCH (n:P) WHERE NOT n:X RETURN n.k, n.v, n.w, n.x", "--format", "csv")
+        self.assertEqual(sorted(found.out.split()[1:]), ["a,1,7,", "e,,8,", "f,,,", "g,,,9"])
+        self.declare_relationship()
+        self.done("import", "G", "R=" + self.write("r.csv", "from,to,v\na,e,1\n"))
+        self.assertEqual(self.relationships(), ["a,e,1"])
+
+    def test_an_import_still_finds_the_columns_that_it_renamed(self):
+        for row in "1,2,3", "4,5,6":
+            self.done("import", "G", "T=" + self.write("t.csv", f"id,price/kg,\n{row}\n"))
+        found = self.done("query", "G", "MATCH (t:T) RETURN t.price_kg, size(keys(t))", "--format", "csv")
+        self.assertEqual(sorted(found.out.split()[1:]), ["2,3", "5,3"])
+
     def test_an_assertion_keeps_the_type(self):
         self.done(*self.mutation("assert", "b", absent=True))
 
