@@ -20,7 +20,7 @@
 
 /* ---- a part ---- */
 
-sluice_status load_put_heading(void *context, wk_name name, st_type type, sluice_error *err)
+static sluice_status put_heading(void *context, wk_name name, st_type type, sluice_error *err)
 {
     pf_buffer *text = context;
 
@@ -39,8 +39,7 @@ sluice_status load_list_headings(const load_job *job, uint32_t input, pf_buffer 
     PF_ASSERT(text->length == 0);
     if (!owner->format->columns || (owner->dialect->no_header && !owner->dialect->columns))
         return SLUICE_OK;
-    return owner->format->columns(owner, load_put_heading, text, &(wk_fault){0},
-                                  err); /* the load reports a faulty header */
+    return owner->format->columns(owner, put_heading, text, &(wk_fault){0}, err); /* the load reports a faulty header */
 }
 
 static sluice_status put_text(pf_buffer *bytes, const char *text, sluice_error *err)

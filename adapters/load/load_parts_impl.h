@@ -104,7 +104,6 @@ co_plan_name load_commit_name_plan(const void *job);
 
 /* Staging, after the boundaries: writes the members "digest" and, if asked, "rows" of the result. */
 sluice_status load_digests_put(load_job *job, bool of_rows, st_json *json, sluice_error *err);
-wk_column_fn load_put_heading; /* appends a field to the CSV record in a pf_buffer */
 /* Appends the names of an input's columns as a CSV record; nothing if it has no names, or each record has its own. */
 sluice_status load_list_headings(const load_job *job, uint32_t input, pf_buffer *text, sluice_error *err);
 sluice_status load_request_make(const load_spec *spec, load_request *ret_request, sluice_error *err);

@@ -147,6 +147,12 @@ typedef struct bind_input {
     bool may_repeat;  /* in an upsert: another input can name the same elements */
 } bind_input;
 
+/* May some of its rows lack a column that others have? */
+static inline bool bind_may_lack_cells(const bind_input *input)
+{
+    return input->table->json || input->table->dialect.annotated;
+}
+
 static inline const wk_partition *bind_directories_of(const bind_input *input) /* those named COLUMN=VALUE above it */
 {
     return input->table->given.remap.partitions;
@@ -544,7 +550,8 @@ sluice_status bind_try_readings(bind_state *binder, const st_rule *rule, bind_re
 /* A process logs a name only when it first seeks it. So it must forget them all if a log is discarded. */
 void bind_forget_searches(bind_state *binder);
 sluice_status bind_open_end(bind_state *binder, bind_role end, sluice_error *err); /* once the fields are open */
-sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err); /* sets binder->ends[end] */
+/* Sets binder->ends[end], or else `wants_label` in the task's summary. */
+sluice_status bind_find_end(bind_state *binder, bind_role end, sluice_error *err);
 
 /* ---- nodes.c, edges.c, pairs.c ---- */
 

@@ -22,8 +22,7 @@ typedef struct bound_field {
 typedef struct bound_reader {
     wk_record record; /* first */
     const bind_route *route;
-    wk_mapping mapping; /* it borrows the targets */
-    uint32_t count;     /* of the input's fields */
+    uint32_t count; /* of the input's fields */
     bool writes_null_members;
     uint64_t next, end; /* numbers of records */
     const bind_extent *extent;
@@ -48,37 +47,16 @@ static const bind_route *route_of(const wk_input *input)
     return *input->state;
 }
 
-/* In an upsert, a JSON record may lack a required property. Its column must then count as missing, so that it can hold a null. */
 static sluice_status map_columns(const wk_input *input, const wk_input *owner, wk_columns *columns, wk_fault *ret_fault,
                                  sluice_error *err)
 {
     const st_type_def *type = columns->type;
-    const uint32_t ends = type->edge ? 2 : 0;
     wk_mapping *mapping = &columns->mapping;
 
     (void)owner;
     PF_TRY(wk_mapping_make(columns->schema, type, input->remap.headings, input->remap.count, input->remap.partitions,
                            wk_columns_allow(columns), mapping, ret_fault, err));
-    if (ret_fault->present || !columns->partial || !route_of(input)->input->table->json)
-        return SLUICE_OK;
-    for (const wk_target *target = mapping->targets; target < mapping->targets + mapping->field_count; target++)
-        if (target->kind == WK_TARGET_COLUMN && target->column >= ends && !st_type_key_has(type, target->column - ends))
-            mapping->present[target->column] = false;
-    return SLUICE_OK;
-}
-
-static sluice_status copy_mapping(bound_reader *reader, const wk_columns *columns, sluice_error *err)
-{
-    const uint32_t count = (columns->type->edge ? 2 : 0) + columns->type->property_count;
-    wk_mapping *mapping = &reader->mapping;
-
-    *mapping = columns->mapping;
-    mapping->present = NULL;
-    PF_TRY(PF_NEW(mapping->present, count, err));
-    memcpy(mapping->present, columns->mapping.present, count * sizeof *mapping->present);
-    for (const wk_target *target = mapping->targets; target < mapping->targets + mapping->field_count; target++)
-        if (target->kind == WK_TARGET_COLUMN)
-            mapping->present[target->column] = true;
+    mapping->sparse = bind_may_lack_cells(route_of(input)->input);
     return SLUICE_OK;
 }
 
@@ -97,7 +75,6 @@ static void close_reader(void *context)
     pf_buffer_free(&reader->text);
     pf_buffer_free(&reader->twins);
     pf_buffer_free(&reader->values);
-    free(reader->mapping.present);
     free(reader->fields);
     free(reader);
 }
@@ -117,10 +94,9 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     reader->next = view->place->first_record;
     reader->end = reader->next + view->place->records;
     reader->extent = route->extents + view->place->first;
-    reader->record = (wk_record){.kept = view->columns->mapping.field_count, .mapping = &reader->mapping};
+    reader->record = (wk_record){.kept = view->columns->mapping.field_count, .mapping = &view->columns->mapping};
     reader->record.count = reader->record.kept;
     PF_GOTO(status, failed, PF_NEW(reader->fields, reader->count + BIND_ADDED_FIELDS, err));
-    PF_GOTO(status, failed, copy_mapping(reader, view->columns, err));
     PF_GOTO(status, failed, bind_index_get(route->binder, BIND_CORRECTIONS, err));
     *ret_reader = reader;
     return SLUICE_OK;
@@ -460,12 +436,12 @@ static sluice_status add_text(wk_rows *rows, bound_reader *reader, uint32_t i, w
 
     PF_TRY(format_field(reader, field, &text, err));
     const wk_cell cell = {field->tag == BIND_TAG_BARE ? WK_CELL_BARE : WK_CELL_QUOTED, text.bytes, text.length};
-    return wk_rows_cell(rows, &reader->mapping.targets[i], i, &cell, fault, err);
+    return wk_rows_cell(rows, &reader->record.mapping->targets[i], i, &cell, fault, err);
 }
 
 static sluice_status add_nothing(wk_rows *rows, bound_reader *reader, uint32_t i, wk_fault *fault, sluice_error *err)
 {
-    const wk_target *target = &reader->mapping.targets[i];
+    const wk_target *target = &reader->record.mapping->targets[i];
     const bool is_absent = reader->fields[i].tag == BIND_TAG_ABSENT;
 
     if (target->kind == WK_TARGET_IGNORE) { /* a null removes the stored member */
@@ -484,7 +460,7 @@ static sluice_status add_nothing(wk_rows *rows, bound_reader *reader, uint32_t i
 static inline sluice_status add_value(wk_rows *rows, bound_reader *reader, uint32_t i, wk_fault *fault,
                                       sluice_error *err)
 {
-    const wk_target *target = &reader->mapping.targets[i];
+    const wk_target *target = &reader->record.mapping->targets[i];
     const st_typed value = value_of(&reader->fields[i]);
     int64_t integer;
     double real;
@@ -509,7 +485,7 @@ static sluice_status add_offer(wk_rows *rows, bound_reader *reader, uint32_t i, 
     const bind_field *given = &route->input->fields.items[i];
     const bind_offered *offer = &reader->fields[i].content;
     const bound_field *extra = &reader->fields[reader->count + BIND_ADDED_EXTRA];
-    const wk_target *target = &reader->mapping.targets[i];
+    const wk_target *target = &reader->record.mapping->targets[i];
     const st_type_def *type = rows->columns->type;
     const int at = target->kind == WK_TARGET_COLUMN ? (int)(target->column - rows->ends) : -1;
     const bool may_fit = at >= 0 && !(offer->flags & BIND_MUST_SPILL);
@@ -555,7 +531,7 @@ static inline sluice_status add_field(wk_rows *rows, bound_reader *reader, uint3
 
 static sluice_status add_extra(wk_rows *rows, bound_reader *reader, wk_fault *fault, sluice_error *err)
 {
-    const wk_target *target = &reader->mapping.targets[fault->column = reader->count + BIND_ADDED_EXTRA];
+    const wk_target *target = &reader->record.mapping->targets[fault->column = reader->count + BIND_ADDED_EXTRA];
 
     if (target->kind == WK_TARGET_IGNORE)
         return SLUICE_OK;
@@ -580,7 +556,7 @@ static sluice_status add_record(wk_rows *rows, wk_record *record, wk_fault *faul
     if (extra->tag != BIND_TAG_NULL)
         PF_TRY(pf_buffer_append(&reader->extra, extra->content.text.bytes, extra->content.text.length, err));
     for (uint32_t i = 0; i < reader->count + BIND_ADDED_EXTRA && !fault->present; i++)
-        if (reader->mapping.targets[i].kind != WK_TARGET_IGNORE ||
+        if (reader->record.mapping->targets[i].kind != WK_TARGET_IGNORE ||
             (i < reader->count && input->fields.items[i].role == BIND_PROPERTY))
             PF_TRY(add_field(rows, reader, i, fault, err));
     return fault->present ? SLUICE_OK : add_extra(rows, reader, fault, err);
@@ -590,7 +566,7 @@ static sluice_status add_record(wk_rows *rows, wk_record *record, wk_fault *faul
 static void mark_absent(const wk_record *record, uint8_t *bits)
 {
     const bound_reader *reader = (const bound_reader *)record;
-    const wk_target *targets = reader->mapping.targets, *extra = &targets[reader->count + BIND_ADDED_EXTRA];
+    const wk_target *targets = reader->record.mapping->targets, *extra = &targets[reader->count + BIND_ADDED_EXTRA];
 
     for (uint32_t i = 0; i < reader->count + BIND_ADDED_EXTRA; i++)
         if (reader->fields[i].tag == BIND_TAG_ABSENT && targets[i].kind == WK_TARGET_COLUMN)

@@ -412,7 +412,7 @@ static sluice_status make_claim(bind_state *binder, sluice_error *err)
         PF_TRY(check_values(binder, err));
     if (labels)
         PF_TRY(list_labels(binder, labels, err));
-    if (input->may_repeat && input->table->json)
+    if (input->may_repeat && bind_may_lack_cells(input))
         PF_TRY(list_absent(binder, err));
     return binder->mode == CO_LOAD_INSERT ? SLUICE_OK : add_given_values(binder, err);
 }

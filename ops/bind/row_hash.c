@@ -182,7 +182,7 @@ static sluice_status add_row_fields(bind_state *binder, const st_type_def *type,
 
     for (uint32_t i = 0; i < input->fields.count; i++) {
         const bind_field *field = &input->fields.items[i];
-        if (input->table->json && input->table->cells[i].kind == WK_CELL_ABSENT)
+        if (bind_may_lack_cells(input) && input->table->cells[i].kind == WK_CELL_ABSENT)
             hash->flags |= bind_absent_flag(i);
         if (field->is_new && field->role == BIND_PROPERTY && field->value.present)
             hash->flags |= BIND_HAS_NEW_PROPERTY;

@@ -123,6 +123,29 @@ class Labels:
         self.graph.gc()
         self.assertEqual(self.graph.verify()["problems"], [])
 
+    def test_a_staged_part_keeps_absent_values_apart_from_nulls(self):
+        """Beside `:Q` the rows are bound. Beside `Q`, which only might need that, the loader takes them as they are."""
+        r = random.Random(seed_of_run())
+        values = {"n": "int64", "s": "string?", "j": "json?", "d": {"type": "int64?", "default": 7}}
+        self.create({
+            "nodes": {"V": {"key": ["id", "b"], "properties": {"id": "int64", "b": "string", **values}},
+                      "Q": {"key": "id", "properties": {"id": "int64", "_extra": "json?"}}},
+            "edges": {"E": {"from": "V", "to": "V", "key": [], "properties": values}},
+        })
+        self.graph.create_branch("parts")
+
+        def draw(mode):
+            row = {"n": r.randrange(99), "s": r.choice(("", "x", None)), "j": r.choice(([1], "1", None))}
+            row["d"] = r.choice((1, None))
+            return {k: v for k, v in row.items() if r.random() < 0.5 or (k == "n" and mode != "upsert")}
+
+        for name in "Q", ":Q":
+            for options in {"mode": "overwrite"}, {"mode": "upsert"}, {"mode": "sync", "keep": "s"}:
+                nodes = [{"id": i, "b": "x", **draw(options["mode"])} for i in range(12)]
+                edges = [{"from": [i, "x"], "to": [0, "x"], **draw(options["mode"])} for i in range(12)]
+                parts = [{"V": nodes[:6], "E": edges}, {name: [{"id": 1}]}, {"V": nodes[6:]}]
+                self.assertGreater(sum(self.equals_one_load(parts, **options)[:2]), 6)
+
     def test_tries_that_are_not_committed_change_nothing_and_are_removed(self):
         self.create()
         with sluice.DistributedLoad(self.graph, 2) as load:

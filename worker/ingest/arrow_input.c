@@ -85,13 +85,13 @@ static sluice_status add_range(wk_arrow_state *state, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status find_columns(wk_arrow_state *state, sluice_error *err)
+static sluice_status find_columns(wk_arrow_state *state, uint32_t annotations, sluice_error *err)
 {
     const st_arrow_input *input = state->input;
 
     if (!(state->columns = calloc((size_t)input->leaf_count + 1, sizeof *state->columns)))
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < input->leaf_count; i++)
+    for (uint32_t i = 0; i + annotations < input->leaf_count; i++)
         if (!is_unnamed_index(input->leaves[i].name))
             state->columns[state->column_count++] = (wk_arrow_column){input->leaves[i].name, input->leaves[i].field, i};
     return add_range(state, err);
@@ -173,7 +173,7 @@ sluice_status wk_arrow_state_get(const wk_input *input, wk_arrow_state **ret_sta
                      ? wk_parquet_open(&state->source, &state->parquet, &state->input, &error)
                      : open_arrow(input, &source, magic, &state->input, &error);
     if (status == SLUICE_OK)
-        status = find_columns(state, &error);
+        status = find_columns(state, input->dialect->annotated ? WK_ANNOTATIONS : 0, &error);
     if (status != SLUICE_OK && (state->input || !wk_arrow_is_content(status, &error))) {
         free_state(state);
         if (err)

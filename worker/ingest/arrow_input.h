@@ -14,6 +14,13 @@
 
 #define WK_ARROW_RANGE UINT32_MAX
 
+/* The last columns of an annotated input. They keep what Arrow cannot say about rows that were read from another input. */
+typedef enum wk_annotation {
+    WK_ANNOTATION_LINE,   /* int64: the row's line in that input */
+    WK_ANNOTATION_ABSENT, /* bytes: a bit for each other leaf, set if the row lacked it; null: it lacked none */
+    WK_ANNOTATIONS
+} wk_annotation;
+
 typedef struct wk_arrow_column {
     const char *name;
     const st_arrow_field *field;

@@ -20,6 +20,7 @@ typedef struct wk_dialect {
     const char *format;     /* NULL: by extension; "csv", "tsv", "csv.gz" ... */
     bool no_quote;
     bool allow_nul; /* strings may hold U+0000, as those of an export may. Elsewhere it is a sign of another encoding */
+    bool annotated; /* Arrow that Sluice wrote, with the columns of wk_annotation. No option sets it */
     wk_spelling spelling;
     /* See tidy.h: */
     const char *encoding; /* NULL: UTF-8 */

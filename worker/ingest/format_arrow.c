@@ -4,6 +4,7 @@
  */
 #include "platform/check.h"
 #include "platform/reason.h"
+#include "store/arrow/bits.h"
 #include "store/format/json.h"
 #include "worker/ingest/arrow_input.h"
 #include "worker/ingest/arrow_value.h"
@@ -33,17 +34,14 @@ typedef struct arrow_reader {
     uint64_t first, count; /* of the arrays' rows in the input */
     uint64_t row;          /* of the record in the arrays */
     pf_buffer text;
-    wk_native *native; /* per column of the input */
-    bool native_known; /* for these arrays */
+    wk_native *native;     /* per column of the input */
+    bool native_known;     /* for these arrays */
+    uint32_t annotations;  /* the slot of the first, or NO_SLOT */
+    st_arrow_value absent; /* that annotation of the record */
 } arrow_reader;
 
 #define NO_SLOT    UINT32_MAX
 #define RANGE_SLOT (UINT32_MAX - 1)
-
-static void prepare(wk_input *input)
-{
-    (void)input;
-}
 
 /* ---- columns ---- */
 
@@ -139,6 +137,7 @@ static sluice_status map(const wk_input *input, const wk_input *owner, wk_column
                             wk_columns_allow(columns), &columns->mapping, ret_fault, err));
     if (ret_fault->present)
         goto done;
+    columns->mapping.sparse = input->dialect->annotated;
     PF_GOTO(status, done, st_type_columns(columns->schema, columns->type, &specs, &count, err));
     check_types(state, columns, specs, ret_fault);
     if (ret_fault->present)
@@ -221,10 +220,10 @@ static uint32_t find_batch(const st_arrow_input *input, uint64_t row)
 }
 
 /* Arrays for the columns that something is made of. */
-static sluice_status open_rows(arrow_reader *r, sluice_error *err)
+static sluice_status open_rows(arrow_reader *r, bool is_annotated, sluice_error *err)
 {
     uint32_t fields = r->mapping->field_count, count = 0;
-    uint32_t *leaves = calloc((size_t)fields + 1, sizeof *leaves);
+    uint32_t *leaves = calloc((size_t)fields + WK_ANNOTATIONS, sizeof *leaves);
 
     r->slots = calloc((size_t)fields + 1, sizeof *r->slots);
     r->native = calloc((size_t)fields + 1, sizeof *r->native);
@@ -241,6 +240,9 @@ static sluice_status open_rows(arrow_reader *r, sluice_error *err)
         if (r->slots[i] < RANGE_SLOT)
             r->wanted[leaves[count++] = leaf] = true;
     }
+    r->annotations = is_annotated ? count : NO_SLOT;
+    for (uint32_t left = is_annotated ? WK_ANNOTATIONS : 0; left > 0; left--)
+        r->wanted[leaves[count++] = r->input->leaf_count - left] = true;
     r->rows = take_kept(r);
     sluice_status status =
         r->parquet || r->rows ? SLUICE_OK : st_arrow_reader_new(r->input, leaves, count, &r->rows, err);
@@ -305,7 +307,7 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     r->next = view->place->first_record;
     r->end = r->next + view->place->records;
     r->batch = find_batch(r->input, r->next);
-    PF_GOTO(status, failed, open_rows(r, err));
+    PF_GOTO(status, failed, open_rows(r, view->input->dialect->annotated, err));
     if (r->parquet)
         open_parquet(r, view->input);
     if (view->columns->type) /* inference has none */
@@ -400,6 +402,21 @@ static sluice_status check_nulls(const arrow_reader *r, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status read_annotations(arrow_reader *r, sluice_error *err)
+{
+    const st_arrow_array *arrays = &r->arrays[r->annotations];
+    st_arrow_value line;
+
+    PF_TRY(st_arrow_get(&arrays[WK_ANNOTATION_LINE], r->row, &line, err));
+    r->record.line = (uint64_t)line.i64;
+    return st_arrow_get(&arrays[WK_ANNOTATION_ABSENT], r->row, &r->absent, err);
+}
+
+static bool is_absent(const arrow_reader *r, uint32_t column)
+{
+    return r->annotations != NO_SLOT && r->absent.class != ST_CLASS_NOTHING && st_bit(r->absent.bytes, column);
+}
+
 static sluice_status next(void *reader, wk_record **ret_record, sluice_error *err)
 {
     arrow_reader *r = reader;
@@ -418,7 +435,7 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
     r->record.line = r->next;
     r->record.length = 1;
     *ret_record = &r->record;
-    return SLUICE_OK;
+    return r->annotations == NO_SLOT ? SLUICE_OK : read_annotations(r, err);
 }
 
 static void place(const void *reader, uint64_t *ret_number, uint64_t *ret_line)
@@ -475,7 +492,7 @@ static sluice_status show(wk_record *record, pf_buffer *buffer, sluice_error *er
     st_json_object(&json);
     for (uint32_t i = 0; i < record->kept; i++) {
         const char *name = r->mapping->targets[i].name;
-        if (r->slots[i] == NO_SLOT || !st_utf8_is_valid(name, strlen(name)))
+        if (r->slots[i] == NO_SLOT || is_absent(r, i) || !st_utf8_is_valid(name, strlen(name)))
             continue;
         st_json_name(&json, name);
         show_value(&json, r, i);
@@ -541,6 +558,8 @@ static sluice_status add_field(wk_rows *rows, arrow_reader *r, uint32_t i, uint6
     fault->column = i;
     if (get(r, i, &value, NULL) != SLUICE_OK)
         return refuse_field(r, i, fault, err);
+    if (value.class == ST_CLASS_NOTHING && is_absent(r, i) && wk_rows_may_be_null(rows, target))
+        return st_append_null(rows->builders[target->column], err);
     if (is_value(target)) {
         PF_TRY(wk_arrow_put(rows, target, &value, bytes, fault, err));
         if (fault->present && value.class != ST_CLASS_NOTHING)
@@ -586,6 +605,25 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
     return SLUICE_OK;
 }
 
+static void mark_absent(const wk_record *record, uint8_t *bits)
+{
+    const arrow_reader *r = (const arrow_reader *)record;
+
+    for (uint32_t i = 0; i < record->kept; i++)
+        if (r->mapping->targets[i].kind == WK_TARGET_COLUMN && is_absent(r, i))
+            st_bit_set(bits, r->mapping->targets[i].column);
+}
+
+/* A sync lists the absent values of every row if the format can mark some, so other inputs go without. */
+static void prepare(wk_input *input)
+{
+    if (!input->dialect->annotated)
+        return;
+    input->derived = wk_arrow_ops;
+    input->derived.mark_absent = mark_absent;
+    input->format = &input->derived;
+}
+
 /* ---- inference ---- */
 
 static sluice_status list_columns(const wk_input *input, wk_column_fn *each, void *context, wk_fault *ret_fault,
@@ -614,6 +652,10 @@ static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_
     st_arrow_value value = {.class = ST_CLASS_NOTHING};
 
     (void)input;
+    if (is_absent(r, i)) {
+        *ret_cell = (wk_cell){WK_CELL_ABSENT, "", 0};
+        return SLUICE_OK;
+    }
     r->text.length = 0;
     if (r->slots[i] != NO_SLOT &&
         (get(r, i, &value, NULL) != SLUICE_OK || wk_arrow_text(&value, &r->text, NULL) != SLUICE_OK))

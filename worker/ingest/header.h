@@ -60,6 +60,7 @@ typedef struct wk_mapping {
     bool direct;                     /* all are filled, none by members, and there is no load-local name */
     bool loose;                      /* a name matches only without regard to case and punctuation */
     uint64_t unknown;                /* a hash of the names of the unknown targets; 0: there are none */
+    bool sparse; /* a record may lack a present column that is not in the key; see mark_absent in format.h */
 } wk_mapping;
 
 /* A name of a header. */

@@ -119,7 +119,9 @@ static sluice_status make_names(wk_rows *rows, sluice_error *err)
 /* Where a value may be missing although the type asks for one, a null stands for it until rows are completed. */
 static bool may_be_missing(const wk_rows *rows, const wk_columns *columns, uint32_t column)
 {
-    return columns->partial && column >= rows->ends && (!columns->mapping.present || !columns->mapping.present[column]);
+    return columns->partial && column >= rows->ends &&
+           (!columns->mapping.present || !columns->mapping.present[column] ||
+            (columns->mapping.sparse && !st_type_key_has(columns->type, column - rows->ends)));
 }
 
 sluice_status wk_rows_make(const wk_input *input, const wk_columns *columns, wk_rows **ret_rows, sluice_error *err)
