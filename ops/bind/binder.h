@@ -88,6 +88,7 @@ typedef struct bind_field { /* a column of an input */
     imp_values values;
     bind_value value; /* in the current row */
     st_datum_room room;
+    bool needs_label; /* its input names a type, whose loader would refuse it as unknown */
 } bind_field;
 
 static inline bool bind_has_options(const bind_field *field) /* for its values, such as {format:%d.%m.%Y} */

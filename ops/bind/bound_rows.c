@@ -316,6 +316,15 @@ static sluice_status put_offer(const bind_state *binder, segment *own, uint32_t 
     return has_text ? put_bytes(out, (st_datum){cell->text, cell->length}, err) : SLUICE_OK;
 }
 
+/* For a type with a declared key. An import gives an invalid name a valid one. */
+static bool evolving_adds_column(const bind_state *binder, const st_type_def *type, uint32_t column)
+{
+    const char *name = binder->input->fields.items[column].name;
+
+    return type->property_count < ST_SCHEMA_PROPERTIES_MAX &&
+           (!binder->job->as_loaded || st_name_is_valid(name, strlen(name), type->edge));
+}
+
 /* Would a load of the type's rows fail for this offer, or store it otherwise? With --evolve it adds columns, and also widens and retypes
  * those of a type with a declared key. An empty string column without an index takes any value as its text. */
 static bool needs_binder(bind_state *binder, const target *place, uint32_t column)
@@ -328,7 +337,7 @@ static bool needs_binder(bind_state *binder, const target *place, uint32_t colum
     if (value->tagged && value->type == ST_JSON)
         return true;
     if (!type || place->at < 0)
-        return !evolves || !type || place->has_no_room;
+        return !evolves || !type || (place->has_no_room && !(loosens && evolving_adds_column(binder, type, column)));
     const st_type of = type->properties[place->at].type;
     if (place->is_provisional)
         return value->type != of && !loosens && (evolves || st_property_has_index_or_tuple(type, (uint32_t)place->at));

@@ -92,6 +92,26 @@ uint32_t bind_find_field(const bind_input *input, const char *property)
     return IMP_NONE;
 }
 
+static const char *trim_name(const bind_state *binder, const char *name)
+{
+    if (binder->input->table->format != WK_FORMAT_CSV || binder->input->from_scan) /* `scan` writes names exactly */
+        return name;
+    size_t length = strlen(name += strspn(name, " \t"));
+    while (length > 0 && strchr(" \t", name[length - 1]))
+        length--;
+    return imp_format(binder->job, "%.*s", (int)length, name);
+}
+
+/* The property that an earlier import made of a column whose name is invalid; NULL. */
+static const char *find_renamed(const bind_state *binder, const st_type_def *type, const bind_field *field)
+{
+    if (binder->job->as_loaded || st_has_generated_key(type))
+        return NULL;
+    const char *name = imp_valid_name(binder->job, field->parts.name);
+    return st_type_find_property(type, name) >= 0 && imp_column_find(binder->input->table, name, 0) == IMP_NONE ? name
+                                                                                                                : NULL;
+}
+
 /* With a type's name, a heading means what it does to the loader (worker/ingest/header.c). */
 static const char *property_of(const bind_state *binder, const bind_field *field)
 {
@@ -99,13 +119,8 @@ static const char *property_of(const bind_state *binder, const bind_field *field
     const char *name = imp_format(binder->job, "%.*s", (int)field->parts.name.length, field->parts.name.text);
     const bool is_id = imp_has_word(&field->parts, "ID");
 
-    if (!type && binder->input->table->format == WK_FORMAT_CSV &&
-        !binder->input->from_scan) { /* `scan` writes names exactly */
-        size_t length = strlen(name += strspn(name, " \t"));
-        while (length > 0 && strchr(" \t", name[length - 1]))
-            length--;
-        name = imp_format(binder->job, "%.*s", (int)length, name);
-    }
+    if (!type)
+        name = trim_name(binder, name);
     if (!type || st_type_find_property(type, name) >= 0)
         return is_id && !name[0] ? "id" : name;
     if (is_id)
@@ -115,7 +130,10 @@ static const char *property_of(const bind_state *binder, const bind_field *field
             wk_is_loosely(&field->parts.name, type->properties[i].name) &&
             imp_column_find(binder->input->table, type->properties[i].name, 0) == IMP_NONE)
             return type->properties[i].name;
-    return name;
+    const char *renamed = find_renamed(binder, type, field);
+    if (renamed)
+        return renamed;
+    return imp_evolves(binder->job) || binder->job->options.ignore_unknown ? name : trim_name(binder, name);
 }
 
 bool bind_names_extra(wk_name column)
@@ -222,8 +240,16 @@ static bool is_key_member(const bind_state *binder, const char *name)
     return false;
 }
 
-/* In an open graph, a type's name also stands for its label if the type lacks a property. An import may know the column by another
- * name, such as `price_kg` for "price/kg". */
+/* Only an import's own route can infer the columns of the endpoints. If it skips bad rows, it refuses no JSON input for a new member. */
+static bool import_refuses_column(const bind_state *binder, const bind_input *input, uint32_t column)
+{
+    if ((input->edge && !bind_find_ends(input->table, (uint32_t[2]){0})) ||
+        (input->table->json && binder->job->options.skip_bad_rows))
+        return false;
+    return imp_is_new_column(binder->job, input->table, input->source->type, column, input->fields.items[column].name);
+}
+
+/* In an open graph, a type's name also stands for its label if the type lacks a property. */
 static bool adds_property(const bind_state *binder, const bind_input *input, uint32_t column)
 {
     const st_type_def *type = input->source->type;
@@ -231,7 +257,7 @@ static bool adds_property(const bind_state *binder, const bind_input *input, uin
     if (imp_evolves(binder->job) || (binder->base->open && !type))
         return true;
     return binder->base->open && st_type_has_label(type, type->name) &&
-           (binder->job->as_loaded || imp_is_new_column(binder->job, input->table, type, column));
+           (binder->job->as_loaded || import_refuses_column(binder, input, column));
 }
 
 /* A type's own source shows only its columns, so this asks that of its labels. */
@@ -332,7 +358,8 @@ static sluice_status infer_type(bind_state *binder, uint32_t column, bind_field 
                                       (field->literal || mixed || field->values.kinds < 1u << WK_CELL_OBJECT)))
         field->type = ST_STRING;
     field->by_cell = reads_by_cell(binder, field) || (mixed && field->loose && is_csv);
-    if (binder->names_labels && !mixed && !input->only && is_csv && binder->mode != CO_LOAD_DELETE)
+    if ((binder->names_labels || field->needs_label) && !mixed && !input->only && is_csv &&
+        binder->mode != CO_LOAD_DELETE)
         report_column(binder, field);
     return SLUICE_OK;
 }
@@ -358,6 +385,8 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
         field->role = BIND_PASSED;
     else if (!known && !input->source->type)
         warn_of_similar_rule(binder, field);
+    else
+        field->needs_label = !known && !imp_evolves(binder->job) && binder->mode != CO_LOAD_DELETE;
     field->identifies = has_rule(binder, field->name) || (!input->edge && is_key_member(binder, field->name));
     field->heading = imp_format(binder->job, "%s%s", field->name, field->heading + field->parts.name.length);
     if (field->type != WK_UNTYPED || wk_heading_type(&field->parts, &field->type))

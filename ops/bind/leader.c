@@ -146,6 +146,16 @@ static bool has_empty_input(const bind_state *binder)
     return false;
 }
 
+/* Even if no row has a value in it. */
+static bool has_unknown_column(const bind_state *binder)
+{
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        for (size_t i = 0; i < input->fields.count; i++)
+            if (input->fields.items[i].needs_label)
+                return true;
+    return false;
+}
+
 static sluice_status add_binding(const bind_state *binder, const st_view *base, const pf_buffer *as_labels,
                                  uint32_t *ret_number, sluice_error *err)
 {
@@ -207,7 +217,8 @@ static sluice_status bind_inputs(bind_state *binder, const st_view *base, pf_buf
         PF_TRY(open_binding(binder, base, as_labels, err));
         PF_TRY(run_phases(binder, err));
     }
-    binder->leader->total.needed = binder->leader->total.needed || has_empty_input(binder);
+    binder->leader->total.needed =
+        binder->leader->total.needed || has_empty_input(binder) || has_unknown_column(binder);
     return binder->leader->total.needed ? bind_write_layout(binder, layout, err) : SLUICE_OK;
 }
 

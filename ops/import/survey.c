@@ -507,32 +507,19 @@ static bool has_role(const imp_layout *layout, uint32_t column)
     return column == layout->id || column == layout->labels[0] || column == layout->labels[1];
 }
 
-/* Could property_name have given the property to a column whose valid name this is? */
-static bool is_derived_name(const char *property, const char *name)
-{
-    const size_t length = strlen(name), prefix = strlen("node_");
-    const bool has_prefix = strncmp(property, "node_", prefix) == 0 || strncmp(property, "edge_", prefix) == 0;
-
-    return st_ascii_is(name, length, property) || (has_prefix && st_ascii_is(name, length, property + prefix)) ||
-           is_numbered(property, name, "_");
-}
-
-bool imp_is_new_column(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t column)
+bool imp_is_new_column(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t column, const char *name)
 {
     imp_layout layout = {.labels = {IMP_NONE, IMP_NONE}, .kind = IMP_NONE};
-    const wk_heading heading = imp_heading_of(table, column);
-    const char *name = imp_valid_name(job, heading.name);
-    const bool may_be_renamed = !imp_equals(heading.name, name) || !st_name_is_valid(name, strlen(name), type->edge);
 
-    if (!table->given.type[0] || !name[0] || (table->dialect.no_header && !table->dialect.columns))
-        return false;
-    imp_find_layout(job, table, &layout);
-    if (layout.mixed || has_role(&layout, column) || (type->edge && layout.pairs.count == 0))
+    if (!table->given.type[0] || (table->dialect.no_header && !table->dialect.columns) ||
+        !st_name_is_valid(name, strlen(name), type->edge) ||
+        strcmp(name, imp_valid_name(job, imp_heading_of(table, column).name)) != 0)
         return false;
     for (const st_property *each = type->properties; each < type->properties + type->property_count; each++)
-        if (may_be_renamed ? is_derived_name(each->name, name) : st_ascii_is(name, strlen(name), each->name))
+        if (st_ascii_is(name, strlen(name), each->name))
             return false;
-    return true;
+    imp_find_layout(job, table, &layout);
+    return !layout.mixed && !has_role(&layout, column);
 }
 
 static sluice_status refuse_column(const imp_group *group, uint32_t column, sluice_status code, const char *cause,

@@ -120,6 +120,19 @@ class BareNames(ProgramTest):
         found = self.done("query", "G", "MATCH (t:T) RETURN t.price_kg, size(keys(t))", "--format", "csv")
         self.assertEqual(sorted(found.out.split()[1:]), ["2,3", "5,3"])
 
+    def test_a_renamed_column_stays_one_property_beside_a_new_column(self):
+        self.done("import", "G", "T=" + self.write("t.csv", "id,a/b\n1,1\n"))
+        self.done("import", "G", "T=" + self.write("t.csv", "id,a/b,c/d\n1,2,3\n"), "--mode", "upsert", "--evolve")
+        self.done("import", "G", "T=" + self.write("t.csv", "id,a/b,n\n1,4,5\n"), "--mode", "upsert")
+        found = self.done("query", "G", "MATCH (t:T) RETURN properties(t) AS p", "--format", "jsonl")
+        self.assertEqual(json.loads(found.out)["p"], {"id": 1, "a_b": 4, "c_d": 3, "n": 5})
+
+    def test_a_new_column_is_read_as_under_the_label(self):
+        for command, name in ("load", "x"), ("import", "y"):
+            self.done(command, "G", "P=" + self.write("p.csv", f"k,empty\n{name}0,\n"))
+            done = self.done(command, "G", "P=" + self.write("p.csv", f'k,{name} \n{name}1,"1,5"\n'))
+            self.assertIn(f'P.{name} is a string because of "1,5"', done.err)
+
     def test_an_assertion_keeps_the_type(self):
         self.done(*self.mutation("assert", "b", absent=True))
 
