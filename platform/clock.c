@@ -5,6 +5,7 @@
 #include "platform/clock.h"
 #include "platform/check.h"
 #include "platform/linux/kernel.h"
+#include "platform/test_clock.h"
 #include <errno.h>
 #include <sys/random.h>
 #include <time.h>
@@ -20,7 +21,7 @@ static int64_t machine_wall_us(void *context)
     (void)context;
     struct timespec now;
     PF_ALWAYS(clock_gettime(CLOCK_REALTIME, &now) == 0);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+    return pf_test_clock_from_real((int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000);
 }
 
 static int64_t machine_monotonic_ns(void *context)

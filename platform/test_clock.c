@@ -1,0 +1,52 @@
+/* See platform/test_clock.h. */
+#include "platform/test_clock.h"
+#include "platform/check.h"
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define SKIPS_MAX 4096u
+
+/* The test writes `length_us` first. The list ends at the first skip whose `real_us` is 0. */
+typedef struct clock_skip {
+    _Atomic int64_t real_us;
+    int64_t length_us;
+} clock_skip;
+
+static clock_skip *get_skips(void)
+{
+    static clock_skip none[1];
+    static clock_skip *_Atomic known;
+    clock_skip *skips = SLUICE_FAILPOINTS ? known : none;
+    if (skips)
+        return skips;
+    const char *path = getenv("SLUICE_TEST_CLOCK");
+    skips = none;
+    if (path) { /* threads that race here each map the same file */
+        const int fd = open(path, O_RDONLY | O_CLOEXEC);
+        PF_ALWAYS(fd >= 0);
+        skips = mmap(NULL, SKIPS_MAX * sizeof *skips, PROT_READ, MAP_SHARED, fd, 0);
+        PF_ALWAYS(skips != MAP_FAILED);
+        (void)close(fd);
+    }
+    known = skips;
+    return skips;
+}
+
+int64_t pf_test_clock_from_real(int64_t real_us)
+{
+    int64_t wall_us = real_us;
+    for (clock_skip *skip = get_skips(); skip->real_us != 0 && skip->real_us <= real_us; skip++)
+        wall_us += skip->length_us;
+    return wall_us;
+}
+
+int64_t pf_test_clock_to_real(int64_t wall_us)
+{
+    int64_t real_us = wall_us;
+    for (clock_skip *skip = get_skips(); skip->real_us != 0 && skip->real_us <= real_us; skip++)
+        real_us = real_us - skip->length_us > skip->real_us ? real_us - skip->length_us : skip->real_us;
+    return real_us;
+}
