@@ -4,6 +4,7 @@
  */
 #include "platform/files/user_file.h"
 #include "platform/s3/s3_credentials.h"
+#include "platform/test_clock.h"
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -358,6 +359,6 @@ bool pf_s3_parse_time(const char *text, int64_t *ret_us)
         for (int64_t unit = 100000; *++rest >= '0' && *rest <= '9'; unit /= 10)
             fraction += (*rest - '0') * unit;
     rest = rest ? strptime(rest, "%z", &zone) : NULL;
-    *ret_us = ((int64_t)timegm(&date) - zone.tm_gmtoff) * 1000000 + fraction;
+    *ret_us = pf_test_clock_from_real(((int64_t)timegm(&date) - zone.tm_gmtoff) * 1000000 + fraction);
     return rest && *rest == '\0';
 }

@@ -10,6 +10,7 @@
 #include "platform/clock.h"
 #include "platform/digest.h"
 #include "platform/s3/s3_impl.h"
+#include "platform/test_clock.h"
 #include <stdio.h>
 #include <time.h>
 
@@ -81,7 +82,8 @@ sluice_status pf_s3_sign(const pf_s3 *s3, const char *method, const char *url, p
     struct tm parts;
     if (!s3->credentials.key_id[0])
         return SLUICE_OK;
-    if (!gmtime_r(&(time_t){pf_wall_us() / 1000000}, &parts) || !strftime(now, sizeof now, "%Y%m%dT%H%M%SZ", &parts))
+    const time_t seconds = pf_test_clock_to_real(pf_wall_us()) / 1000000;
+    if (!gmtime_r(&seconds, &parts) || !strftime(now, sizeof now, "%Y%m%dT%H%M%SZ", &parts))
         return pf_fail(err, SLUICE_IO, "this machine's clock is out of range");
 
     PF_TRY(pf_s3_header_add(headers, "host", host_of(arena, url, &path), err));
