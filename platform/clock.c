@@ -29,7 +29,7 @@ static int64_t machine_monotonic_ns(void *context)
     (void)context;
     struct timespec now;
     PF_ALWAYS(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (int64_t)now.tv_sec * NS_PER_S + now.tv_nsec;
+    return (int64_t)now.tv_sec * NS_PER_S + now.tv_nsec + pf_test_clock_skipped_ns();
 }
 
 static void machine_sleep_until(void *context, int64_t monotonic_ns)
@@ -37,6 +37,7 @@ static void machine_sleep_until(void *context, int64_t monotonic_ns)
     (void)context;
     if (monotonic_ns <= 0)
         return;
+    monotonic_ns = pf_test_clock_to_kernel(monotonic_ns);
     struct timespec until = {.tv_sec = (time_t)(monotonic_ns / NS_PER_S), .tv_nsec = (long)(monotonic_ns % NS_PER_S)};
     int status;
     do {

@@ -50,3 +50,17 @@ int64_t pf_test_clock_to_real(int64_t wall_us)
         real_us = real_us - skip->length_us > skip->real_us ? real_us - skip->length_us : skip->real_us;
     return real_us;
 }
+
+int64_t pf_test_clock_skipped_ns(void)
+{
+    int64_t skipped_us = 0;
+    for (clock_skip *skip = get_skips(); skip->real_us != 0; skip++)
+        skipped_us += skip->length_us;
+    return skipped_us * 1000;
+}
+
+int64_t pf_test_clock_to_kernel(int64_t monotonic_ns)
+{
+    const int64_t skipped_ns = pf_test_clock_skipped_ns();
+    return monotonic_ns > skipped_ns ? monotonic_ns - skipped_ns : 0;
+}

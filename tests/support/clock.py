@@ -1,4 +1,6 @@
-"""The test clock (platform/test_clock.h): skips wall-clock time in all processes that have its environment.
+"""The test clock (platform/test_clock.h): skips time in all processes that have its environment.
+
+Skip between requests, because a running one may time out.
 
 clock = Clock(self.path("clock"))
 self.environment.update(clock.environment)
