@@ -7,6 +7,7 @@
  */
 #include "locks/latch.h"
 #include "platform/check.h"
+#include "platform/test_clock.h"
 #include <errno.h>
 #include <linux/futex.h>
 #include <string.h>
@@ -29,7 +30,7 @@ static int lock_until(pthread_mutex_t *mutex, pf_deadline deadline)
 {
     if (deadline.monotonic_ns == INT64_MAX)
         return pthread_mutex_lock(mutex);
-    int64_t at = deadline.monotonic_ns;
+    int64_t at = pf_test_clock_to_kernel(deadline.monotonic_ns);
 #if !__GLIBC_PREREQ(2, 30) /* only the wall clock can bound the wait */
     if (__builtin_add_overflow(at - pf_monotonic_ns(), pf_wall_us() * 1000, &at))
         return pthread_mutex_lock(mutex);

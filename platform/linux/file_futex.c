@@ -1,5 +1,6 @@
 /* See platform/linux/file_futex.h. */
 #include "platform/linux/file_futex.h"
+#include "platform/test_clock.h"
 #include "platform/volume/volume_posix.h"
 #include <errno.h>
 #include <linux/futex.h>
@@ -36,8 +37,8 @@ void pf_file_futex_close(pf_file_futex *futex)
 
 void pf_file_futex_wait(const pf_file_futex *futex, size_t offset, uint32_t value, uint32_t bits, pf_deadline deadline)
 {
-    struct timespec until = {.tv_sec = deadline.monotonic_ns / 1000000000,
-                             .tv_nsec = deadline.monotonic_ns % 1000000000};
+    const int64_t until_ns = pf_test_clock_to_kernel(deadline.monotonic_ns);
+    struct timespec until = {.tv_sec = until_ns / 1000000000, .tv_nsec = until_ns % 1000000000};
     if (futex->page && (syscall(SYS_futex, futex->page + offset, FUTEX_WAIT_BITSET, value, &until, NULL, bits) == 0 ||
                         errno == EAGAIN || errno == EINTR || errno == ETIMEDOUT))
         return;

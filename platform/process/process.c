@@ -13,6 +13,7 @@
 #include "platform/linux/cgroup.h"
 #include "platform/linux/kernel.h"
 #include "platform/process/thread.h"
+#include "platform/test_clock.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/futex.h>
@@ -219,8 +220,9 @@ void pf_futex_wait(const uint32_t *word, uint32_t value, pf_deadline deadline)
     if (deadline.monotonic_ns != INT64_MAX) {
         if (deadline.monotonic_ns <= 0)
             return;
-        until.tv_sec = (time_t)(deadline.monotonic_ns / 1000000000);
-        until.tv_nsec = (long)(deadline.monotonic_ns % 1000000000);
+        const int64_t until_ns = pf_test_clock_to_kernel(deadline.monotonic_ns);
+        until.tv_sec = (time_t)(until_ns / 1000000000);
+        until.tv_nsec = (long)(until_ns % 1000000000);
         limit = &until;
     }
     long result = syscall(SYS_futex, word, FUTEX_WAIT_BITSET, value, limit, NULL, FUTEX_BITSET_MATCH_ANY);
