@@ -108,6 +108,9 @@
     X(GC_AFTER_LINEAGE, "gc.after_lineage")                                                                            \
     X(GC_AFTER_SEGMENT, "gc.after_segment")                                                                            \
     X(GC_AFTER_SCHEMAS, "gc.after_schemas")                                                                            \
+    X(DROP_AFTER_CONTROL, "drop.after_control")                                                                        \
+    X(DROP_AFTER_HORIZON, "drop.after_horizon")                                                                        \
+    X(DROP_AFTER_FILE, "drop.after_file")                                                                              \
     X(PURGE_AFTER_REWRITE, "purge.after_rewrite")                                                                      \
     X(PURGE_AFTER_FRAME, "purge.after_frame")                                                                          \
     X(PURGE_AFTER_SEGMENT, "purge.after_segment")                                                                      \
