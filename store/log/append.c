@@ -30,6 +30,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define IDLE_ROOM (UINT64_C(4) * ST_RECORD_ALIGN)
+
 bool st_log_is_settled(const st_log *log)
 {
     return log->mark.segment == log->active.number && log->mark.number == st_segment_end_number(&log->active);
@@ -133,7 +135,8 @@ sluice_status st_log_settle(st_log *log, sluice_error *err)
 
 /* ---- switching ---- */
 
-sluice_status st_log_next_earlier(const st_log *log, st_earlier **ret_earlier, uint32_t *ret_count, sluice_error *err)
+sluice_status st_log_next_line(const st_log *log, st_opening_line *ret_line, st_earlier **ret_earlier,
+                               sluice_error *err)
 {
     const st_segment *segment = &log->active;
     uint32_t skip = segment->earlier_count >= ST_EARLIER_MAX ? segment->earlier_count - ST_EARLIER_MAX + 1 : 0;
@@ -146,7 +149,8 @@ sluice_status st_log_next_earlier(const st_log *log, st_earlier **ret_earlier, u
     list[count] =
         (st_earlier){.number = segment->number, .first = st_segment_first(segment), .opening = segment->opening};
     *ret_earlier = list;
-    *ret_count = count + 1;
+    *ret_line = (st_opening_line){
+        .oldest = segment->oldest, .earlier = list, .earlier_count = count + 1, .horizon = segment->horizon};
     return SLUICE_OK;
 }
 
@@ -190,40 +194,51 @@ static void uncache_old_segment(const st_log *log)
 }
 
 /* A segment that continues the end, with room for a record of `size` bytes. */
-static sluice_status switch_segment(st_log *log, unsigned version, const st_opening_source *opening, uint64_t size,
-                                    sluice_error *err)
+static sluice_status switch_with(st_log *log, unsigned version, const st_opening_line *line,
+                                 const st_opening_source *opening, uint64_t size, sluice_error *err)
 {
     pf_buffer manifest = {0}, attachments = {0};
-    st_earlier *earlier = NULL;
-    uint32_t earlier_count;
     sluice_status status;
 
     PF_GOTO(status, done, st_log_encode_opening(opening, &manifest, &attachments, err));
-    PF_GOTO(status, done, st_log_next_earlier(log, &earlier, &earlier_count, err));
     uncache_old_segment(log);
-    st_segment_plan plan = {
-        .version = version,
-        .number = log->active.number + 1,
-        .incarnation = log->incarnation,
-        .base = st_segment_end_number(&log->active),
-        .base_digest = *st_segment_end_digest(&log->active),
-        .line = {.repeats = false, .oldest = log->active.oldest, .earlier = earlier, .earlier_count = earlier_count},
-        .manifest = &manifest,
-        .attachments = &attachments,
-        .room = size};
+    st_segment_plan plan = {.version = version,
+                            .number = log->active.number + 1,
+                            .incarnation = log->incarnation,
+                            .base = st_segment_end_number(&log->active),
+                            .base_digest = *st_segment_end_digest(&log->active),
+                            .line = *line,
+                            .manifest = &manifest,
+                            .attachments = &attachments,
+                            .room = size};
     /* The opening record costs as much as the zeros of a full segment, so a handle that fills segments gets larger ones. */
     if (version >= 2 && log->made == log->active.number &&
-        st_segment_room(log->incarnation, log->made) == ST_SEGMENT_MAX && size < ST_SEGMENT_STREAM)
+        st_segment_room(log->incarnation, line->earlier_count) == ST_SEGMENT_MAX && size < ST_SEGMENT_STREAM)
         plan.room = ST_SEGMENT_STREAM;
     if (log->incarnation == 0 && size < ST_SEGMENT_MAX) /* the opening record of control/ is as large as any other */
         plan.room = 4 * size;
+    /* A switch that no record has caused says nothing about the rate of writes. A new feature even switches every branch
+     * at once, and most of them may never be written again. */
+    plan.is_exact = size == 0;
+    if (plan.is_exact)
+        plan.room = version >= ST_FORMAT_FEATURES && log->incarnation > 1 ? IDLE_ROOM : (uint64_t)ST_SEGMENT_FIRST;
     PF_GOTO(status, done, st_log_switch_to(log, &plan, log->current.sequence + 1, err));
-    log->made = plan.number;
+    log->made = plan.is_exact ? 0 : plan.number;
 done:
     note_failure(log, status);
-    free(earlier);
     pf_buffer_free(&manifest);
     pf_buffer_free(&attachments);
+    return status;
+}
+
+static sluice_status switch_segment(st_log *log, unsigned version, const st_opening_source *opening, uint64_t size,
+                                    sluice_error *err)
+{
+    st_opening_line line;
+    st_earlier *earlier = NULL;
+    PF_TRY(st_log_next_line(log, &line, &earlier, err));
+    const sluice_status status = switch_with(log, version, &line, opening, size, err);
+    free(earlier);
     return status;
 }
 
@@ -268,6 +283,13 @@ sluice_status st_log_rotate(st_log *log, const st_opening_source *opening, sluic
 {
     PF_TRY(check_ready(log, err));
     return switch_segment(log, log->active.version, opening, 0, err);
+}
+
+sluice_status st_log_rotate_with(st_log *log, const st_opening_line *line, const st_opening_source *opening,
+                                 sluice_error *err)
+{
+    PF_TRY(check_ready(log, err));
+    return switch_with(log, log->active.version, line, opening, 0, err);
 }
 
 static sluice_status note_written(st_log *log, const pf_buffer *bytes, sluice_error *err)

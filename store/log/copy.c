@@ -351,7 +351,8 @@ sluice_status st_log_copy_new(st_log *log, pf_volume *to, const st_log_cut *have
     char path[128];
 
     PF_ASSERT(log->cut);
-    if (switched && (active->earlier_count == 0 || active->earlier[0].number > have->segment))
+    const bool lists_all = active->earlier_count < ST_EARLIER_MAX && active->horizon.spared_count == 0;
+    if (switched && !lists_all && (active->earlier_count == 0 || active->earlier[0].number > have->segment))
         return pf_fail(err, SLUICE_NOT_FOUND, "the copy is too many segments behind");
     for (uint32_t i = 0; i < active->earlier_count; i++) {
         const st_stop stop = {active->earlier[i], st_segment_last_of(active, i)};

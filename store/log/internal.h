@@ -12,6 +12,7 @@
  *   prefix.c      the checksum of the active segment's verified prefix, in the same file
  *   suspect.c     the file `suspect`, and the repair after an I/O error
  *   lineage.c     the history that remains of a segment after gc
+ *   horizon.c     drops segments together with their lineage
  *   make.c        creates a log
  *   log.c         opens and refreshes a log, and reads generations by number
  *   append.c      settles the tail, switches segments and appends
@@ -88,6 +89,17 @@ typedef struct st_earlier { /* an earlier segment, as an opening record names it
     pf_sha256 opening;
 } st_earlier;
 
+typedef struct st_stop { /* an element of the list of all earlier segments */
+    st_earlier at;
+    uint64_t last; /* the last generation that belongs to it */
+} st_stop;
+
+typedef struct st_horizon { /* horizon.h; zeroed: nothing was dropped */
+    uint64_t segment, generation;
+    st_stop *spared; /* ascending */
+    uint32_t spared_count;
+} st_horizon;
+
 typedef struct st_prefix { /* intact records from the start of a segment (prefix.c) */
     uint64_t end, sum;
 } st_prefix;
@@ -112,7 +124,8 @@ typedef struct st_segment {
     uint64_t oldest;        /* the first generation of the log that could still be read when this segment was opened */
     st_earlier *earlier;    /* ascending */
     uint32_t earlier_count;
-    st_entry *entries; /* consecutive up to the tail; with `from_mark`, the oldest may be missing */
+    st_horizon horizon; /* only that of the active segment is in effect */
+    st_entry *entries;  /* consecutive up to the tail; with `from_mark`, the oldest may be missing */
     size_t entry_count, entry_capacity;
     pf_sha256 before; /* with `from_mark`: the parent of the first entry */
     bool from_mark;   /* opened at the watermark, without checking the records before it */
@@ -135,6 +148,7 @@ typedef struct st_opening_line {
     uint64_t oldest;
     const st_earlier *earlier;
     uint32_t earlier_count;
+    st_horizon horizon;
 } st_opening_line;
 
 /* ---- opening.c ---- */
@@ -145,6 +159,8 @@ sluice_status st_opening_line_encode(uint64_t segment, const st_opening_line *li
  * *ret_line receives the line's length. */
 sluice_status st_opening_line_decode(const char *manifest, size_t length, st_segment *segment, size_t *ret_line,
                                      sluice_error *err);
+/* Copies the line's members into the segment. */
+sluice_status st_opening_line_adopt(const st_opening_line *line, st_segment *segment, sluice_error *err);
 /* Skips the first line of a verified opening record's manifest, which leaves the caller's part. */
 void st_opening_line_skip(st_record *record);
 
@@ -158,6 +174,7 @@ typedef struct st_segment_plan { /* a segment to be made */
     const uint8_t *behind; /* a record to write right after the opening record, or NULL; its salt is replaced */
     uint64_t behind_size;
     uint64_t room; /* the minimum number of bytes after the opening record */
+    bool is_exact; /* it gets no more room than that */
 } st_segment_plan;
 
 typedef enum st_source { ST_FROM_CACHE, ST_FROM_MEDIUM } st_source;
@@ -229,7 +246,7 @@ sluice_status st_segment_read_opening(const st_segment *segment, st_record *ret_
 void st_segment_close(st_segment *segment); /* safe on a zeroed one */
 /* The header fields that the segment's next record must have. */
 st_expected st_segment_next(const st_segment *segment);
-/* The default number of bytes after the opening record of segment `number`. */
+/* The default number of bytes after the opening record of the `number`-th segment since the horizon. */
 uint64_t st_segment_room(uint64_t incarnation, uint64_t number);
 
 /* ---- sector.c ---- */
@@ -337,10 +354,6 @@ struct st_log {
     size_t old_count;
 };
 
-typedef struct st_stop { /* an element of the list of all earlier segments */
-    st_earlier at;
-    uint64_t last; /* the last generation that belongs to it */
-} st_stop;
 /* Lists all earlier segments, oldest first, by following the opening records back. The caller frees the list. */
 sluice_status st_log_stops(st_log *log, st_stop **ret_stops, size_t *ret_count, sluice_error *err);
 /* The last generation of the i-th segment that `from` lists. Any record after it there was superseded by a repair. */
@@ -368,8 +381,17 @@ sluice_status st_log_advance_mark(st_log *log, bool sync, sluice_error *err);
 /* Creates the planned segment, names it durably in CURRENT with `sequence`, and makes it the active one. It then
  * advances and syncs the watermark. */
 sluice_status st_log_switch_to(st_log *log, const st_segment_plan *plan, uint64_t sequence, sluice_error *err);
-/* The list of earlier segments for the next one: those of the active one and the active one itself. */
-sluice_status st_log_next_earlier(const st_log *log, st_earlier **ret_earlier, uint32_t *ret_count, sluice_error *err);
+/* The opening line of the next segment. It borrows the active segment's horizon, and *ret_earlier, which the caller
+ * frees. */
+sluice_status st_log_next_line(const st_log *log, st_opening_line *ret_line, st_earlier **ret_earlier,
+                               sluice_error *err);
+/* st_log_rotate with another opening line. */
+sluice_status st_log_rotate_with(st_log *log, const st_opening_line *line, const st_opening_source *opening,
+                                 sluice_error *err);
+/* horizon.c: the newest spared segment that has a generation up to `number`; NULL if there is none. */
+const st_stop *st_horizon_seek(const st_horizon *horizon, uint64_t number);
+bool st_horizon_has_dropped(const st_horizon *horizon, uint64_t segment);
+sluice_status st_log_fail_dropped(const st_log *log, uint64_t number, sluice_error *err);
 /* Runs the caller's encoder. */
 sluice_status st_log_encode_opening(const st_opening_source *opening, pf_buffer *manifest, pf_buffer *attachments,
                                     sluice_error *err);

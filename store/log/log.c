@@ -133,6 +133,10 @@ void st_log_adopt(st_log *log, st_segment *segment)
     st_segment_close(&log->active);
     log->active = *segment;
     *segment = (st_segment){0};
+    for (size_t i = 0; i < log->old_count; i++) /* an open file would keep its space after gc */
+        if (log->old[i].base + 1 < log->active.oldest ||
+            st_horizon_has_dropped(&log->active.horizon, log->old[i].number))
+            st_segment_close(&log->old[i]);
 }
 
 /* A writer that others overtook at the end of a segment will want its last records: they are followed, so that it need
@@ -406,6 +410,8 @@ sluice_status st_log_open_stop(const st_log *log, const st_earlier *earlier, uin
                                sluice_error *err)
 {
     sluice_error local = {0};
+    if (st_horizon_has_dropped(&log->active.horizon, earlier->number))
+        return st_log_fail_dropped(log, last, err);
     sluice_status status = st_segment_index(log->volume, log->folder, earlier->number, log->incarnation,
                                             &earlier->opening, last, ret_segment, &local);
     /* In a backup, the lineage may have arrived beside a segment that was copied while it was still active. */
@@ -430,13 +436,12 @@ sluice_status st_log_open_earlier(const st_log *log, const st_segment *from, uin
     return st_log_open_stop(log, &from->earlier[i], st_segment_last_of(from, i), ret_segment, err);
 }
 
-/* The same from what is open, or from disk; it stays open. `from` may be one of those that are. */
-static sluice_status open_earlier(st_log *log, const st_segment *from, uint32_t i, const st_segment **ret_segment,
-                                  sluice_error *err)
+/* The same from what is open, or from disk; it stays open. */
+static sluice_status open_cached(st_log *log, st_stop stop, const st_segment **ret_segment, sluice_error *err)
 {
     st_segment segment = {0};
     for (size_t k = 0; k < log->old_count; k++) {
-        if (log->old[k].number != from->earlier[i].number)
+        if (log->old[k].number != stop.at.number)
             continue;
         if (is_gone(&log->old[k])) {
             st_segment_close(&log->old[k]);
@@ -449,10 +454,16 @@ static sluice_status open_earlier(st_log *log, const st_segment *from, uint32_t 
         *ret_segment = &log->old[0];
         return SLUICE_OK;
     }
-    PF_TRY(st_log_open_earlier(log, from, i, &segment, err));
+    PF_TRY(st_log_open_stop(log, &stop.at, stop.last, &segment, err));
     PF_TRY(keep_old(log, &segment, log->active.version >= 3 ? ST_LOG_OLD_MAX : ST_LOG_OLD_OPEN, err));
     *ret_segment = &log->old[0];
     return SLUICE_OK;
+}
+
+static sluice_status open_earlier(st_log *log, const st_segment *from, uint32_t i, const st_segment **ret_segment,
+                                  sluice_error *err)
+{
+    return open_cached(log, (st_stop){from->earlier[i], st_segment_last_of(from, i)}, ret_segment, err);
 }
 
 /* Of the segments that `segment` names, the newest one that begins at or below `number`; else the oldest. */
@@ -485,6 +496,14 @@ static sluice_status find_in_chain(st_log *log, uint64_t number, const st_segmen
 
     if (!entry && (number > segment->base || number < segment->oldest))
         return not_retained(log, number, err);
+    if (!entry && number < segment->horizon.generation) {
+        const st_stop *spared = st_horizon_seek(&segment->horizon, number);
+        if (!spared || spared->last < number)
+            return st_log_fail_dropped(log, number, err);
+        PF_TRY(open_cached(log, *spared, &segment, err));
+        if (!(entry = st_segment_find(segment, number)))
+            return log_corrupt(log, "an earlier segment lacks its last records", err);
+    }
     while (!entry) {
         if (segment->earlier_count == 0)
             return not_retained(log, number, err);
@@ -500,11 +519,31 @@ static sluice_status find_in_chain(st_log *log, uint64_t number, const st_segmen
     return SLUICE_OK;
 }
 
+static bool has_switched(const st_log *log)
+{
+    st_current now;
+    return !log->cut && st_current_read(log->current_file, ST_FROM_CACHE, &now, NULL) == SLUICE_OK &&
+           now.segment != log->active.number;
+}
+
+/* A missing segment is damage only if the newest opening record has not dropped it. */
+static sluice_status find_current(st_log *log, uint64_t number, const st_segment **ret_segment,
+                                  const st_entry **ret_entry, sluice_error *err)
+{
+    for (;;) {
+        const sluice_status status = find_in_chain(log, number, ret_segment, ret_entry, err);
+        if (status != SLUICE_CORRUPT || !has_switched(log))
+            return status;
+        pf_error_clear(err);
+        PF_TRY(st_log_refresh(log, err));
+    }
+}
+
 static sluice_status find_entry(st_log *log, uint64_t number, const st_segment **ret_segment,
                                 const st_entry **ret_entry, sluice_error *err)
 {
     if (!log->salvage)
-        return find_in_chain(log, number, ret_segment, ret_entry, err);
+        return find_current(log, number, ret_segment, ret_entry, err);
     sluice_error cause = {0};
     st_segment found = {0};
     sluice_status status = find_in_chain(log, number, ret_segment, ret_entry, &cause);
@@ -584,7 +623,8 @@ sluice_status st_log_walk_openings(st_log *log, st_opening_fn *each, void *conte
         st_record_free(&record);
         while (i < at->earlier_count && at->earlier[i].first <= number)
             i++;
-        if (status != SLUICE_OK || number == 0 || i == at->earlier_count)
+        if (status != SLUICE_OK || number == 0 || i == at->earlier_count ||
+            at->earlier[i].number < log->active.horizon.segment)
             break;
         status = st_log_open_earlier(log, at, i, &next, err);
         st_segment_close(&held);

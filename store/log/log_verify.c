@@ -4,10 +4,28 @@
  */
 #include "store/log/internal.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* Replaces the stops before the horizon, which older opening records still list, by the spared ones. */
+static sluice_status apply_horizon(const st_horizon *horizon, st_stop **stops, size_t *count, sluice_error *err)
+{
+    st_stop *known = NULL;
+    size_t length = 0;
+    PF_TRY(PF_NEW(known, *count + horizon->spared_count + 1, err));
+    for (uint32_t i = 0; i < horizon->spared_count; i++)
+        known[length++] = horizon->spared[i];
+    for (size_t i = 0; i < *count; i++)
+        if ((*stops)[i].at.number >= horizon->segment)
+            known[length++] = (*stops)[i];
+    free(*stops);
+    *stops = known;
+    *count = length;
+    return SLUICE_OK;
+}
 
 sluice_status st_log_stops(st_log *log, st_stop **ret_stops, size_t *ret_count, sluice_error *err)
 {
@@ -31,7 +49,10 @@ sluice_status st_log_stops(st_log *log, st_stop **ret_stops, size_t *ret_count, 
         free(stops);
         stops = grown;
         count += more;
-        if (stops[0].at.first <= log->active.oldest)
+        /* The opening record of a restart matters even if its segment has no generation. */
+        const bool is_restarted = log->incarnation == 0 && log->active.oldest > 1;
+        if (log->active.horizon.segment ? stops[0].at.number <= log->active.horizon.segment
+                                        : stops[0].at.first <= log->active.oldest && !is_restarted)
             break;
         st_segment next = {0};
         PF_GOTO(status, done, st_log_open_earlier(log, from, 0, &next, err));
@@ -39,6 +60,8 @@ sluice_status st_log_stops(st_log *log, st_stop **ret_stops, size_t *ret_count, 
         oldest = next;
         from = &oldest;
     }
+    if (log->active.horizon.segment)
+        PF_GOTO(status, done, apply_horizon(&log->active.horizon, &stops, &count, err));
     *ret_stops = stops;
     *ret_count = count;
     stops = NULL;
@@ -137,6 +160,8 @@ sluice_status st_log_verify(st_log *log, st_log_record_fn *each, void *context, 
         PF_GOTO(status, done, st_log_open_stop(log, &stops[i].at, stops[i].last, &segment, err));
         PF_GOTO(status, done, walk_segment(&segment, stops[i].last, &walk, each, context, err));
         st_segment_close(&segment);
+        if (st_horizon_has_dropped(&log->active.horizon, stops[i].at.number + 1))
+            walk.begun = false;
     }
     PF_GOTO(status, done, walk_segment(&log->active, UINT64_MAX, &walk, each, context, err));
 done:

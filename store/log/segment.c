@@ -50,6 +50,7 @@ void st_segment_close(st_segment *segment)
 {
     (void)pf_close(segment->file, NULL); /* what had to be durable was synced; nothing rides on close */
     free(segment->earlier);
+    free(segment->horizon.spared);
     free(segment->entries);
     for (uint32_t i = 0; i < ST_FOLLOWED; i++)
         free(segment->followed[i].bytes);
@@ -842,9 +843,7 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
                           .version = plan->version,
                           .incarnation = plan->incarnation,
                           .base = plan->base,
-                          .base_digest = plan->base_digest,
-                          .repeats = plan->line.repeats,
-                          .oldest = plan->line.oldest};
+                          .base_digest = plan->base_digest};
     char path[128], log_folder[128];
     pf_buffer bytes = {0};
     st_head head;
@@ -853,20 +852,13 @@ sluice_status st_segment_make(pf_volume *volume, const char *folder, const st_se
     pf_random_bytes(segment.salt, sizeof(segment.salt));
     st_segment_path(folder, plan->number, path);
     (void)snprintf(log_folder, sizeof(log_folder), "%s/log", folder);
+    PF_GOTO(status, done, st_opening_line_adopt(&plan->line, &segment, err));
     PF_GOTO(status, done, encode_start(plan, &segment, &bytes, err));
-    uint64_t room = st_segment_room(plan->incarnation, plan->number);
-    if (room < plan->room)
+    uint64_t room = st_segment_room(plan->incarnation, plan->line.earlier_count + 1);
+    if (room < plan->room || plan->is_exact)
         room = plan->room;
     segment.size = segment.opening_size + room;
     segment.end = segment.opening_size;
-    segment.earlier = calloc(plan->line.earlier_count ? plan->line.earlier_count : 1, sizeof(*segment.earlier));
-    if (!segment.earlier) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
-    if (plan->line.earlier_count > 0)
-        memcpy(segment.earlier, plan->line.earlier, plan->line.earlier_count * sizeof(*segment.earlier));
-    segment.earlier_count = plan->line.earlier_count;
     if (plan->behind) {
         st_head_state state = st_head_decode(bytes.data + segment.opening_size, &head);
         PF_ALWAYS(state == ST_HEAD_VALID);

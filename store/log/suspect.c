@@ -190,7 +190,7 @@ static sluice_status open_healed_segment(st_log *log, const st_opening_source *o
 {
     pf_buffer manifest = {0}, attachments = {0}, newest = {0}, copy = {0};
     st_earlier *earlier = NULL;
-    uint32_t earlier_count;
+    st_opening_line line;
     sluice_status status;
 
     PF_GOTO(status, done, read_newest(log, &newest, err));
@@ -198,17 +198,15 @@ static sluice_status open_healed_segment(st_log *log, const st_opening_source *o
     PF_GOTO(status, done, st_log_encode_opening(opening, &manifest, &attachments, err));
     PF_GOTO(status, done, verify_medium(log, err));
     PF_GOTO(status, done, make_current_durable(log, err));
-    PF_GOTO(status, done, st_log_next_earlier(log, &earlier, &earlier_count, err));
+    PF_GOTO(status, done, st_log_next_line(log, &line, &earlier, err));
+    line.repeats = !lost && newest.length > 0;
     const pf_buffer *behind = lost ? &copy : &newest;
     st_segment_plan plan = {.version = log->active.version,
                             .number = log->active.number + 1,
                             .incarnation = log->incarnation,
                             .base = st_segment_end_number(&log->active),
                             .base_digest = *st_segment_end_digest(&log->active),
-                            .line = {.repeats = !lost && newest.length > 0,
-                                     .oldest = log->active.oldest,
-                                     .earlier = earlier,
-                                     .earlier_count = earlier_count},
+                            .line = line,
                             .manifest = &manifest,
                             .attachments = &attachments,
                             .behind = behind->length > 0 ? behind->data : NULL,
