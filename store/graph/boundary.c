@@ -86,23 +86,6 @@ bool st_boundary_dropped(const st_boundary *boundary, uint64_t generation)
     return at == boundary->kept_count || generation < boundary->kept[at].first;
 }
 
-/* Control/ as it stands, read anew only when it has moved. */
-sluice_status st_control_refresh(st_graph *graph, sluice_error *err)
-{
-    st_log *log;
-    st_control control = {0};
-    PF_TRY(st_control_log(graph, &log, err));
-    PF_TRY(st_log_refresh(log, err));
-    if (graph->now_at == st_log_end(log).number)
-        return SLUICE_OK;
-    PF_TRY(st_control_read(graph, &control, err));
-    st_control_free(&graph->now);
-    graph->now = control;
-    graph->now_at = st_log_end(log).number;
-    graph->now_digest = st_log_end(log).digest;
-    return SLUICE_OK;
-}
-
 sluice_status st_control_read_boundary(st_graph *graph, uint64_t incarnation, st_control *ret_control,
                                        sluice_error *err)
 {
@@ -144,9 +127,8 @@ sluice_status st_graph_is_voided(st_graph *graph, const pf_id *epoch, bool *ret_
 
 sluice_status st_fail_collected(uint64_t incarnation, uint64_t generation, sluice_error *err)
 {
-    sluice_status status =
-        pf_fail(err, SLUICE_NOT_FOUND, "generation %llu was collected: its commits are still known, its rows are not",
-                (unsigned long long)generation);
+    sluice_status status = pf_fail(err, SLUICE_NOT_FOUND, "generation %llu was collected: its rows have expired",
+                                   (unsigned long long)generation);
     pf_details(err, "{\"collected\":true,\"incarnation\":\"%llu\",\"generation\":\"%llu\"}",
                (unsigned long long)incarnation, (unsigned long long)generation);
     pf_hint(err, "gc expired it; use a checkpoint or a larger --keep to retain history");

@@ -1,20 +1,27 @@
 /*
- * The control state: read from, and changed through, the log in control/ (incarnation 0), the same mechanism as a
- * branch.
+ * Reads and changes the control state, through the log in control/ (incarnation 0).
  *
- * A change is authority-first: one record, appended under control's publish lock, is all of it. Killed before the
- * record is whole it did not happen; after that it did, and numbers that it handed out are a gap at worst. Nothing is
- * ever handed out from an end that is not acknowledged: a change settles the end before it reads it, and answers only
- * what was flushed.
+ * A change is one record, appended under control's publish lock. It holds the complete state or a delta
+ * (control_delta.c). The handle caches the state, and reads only the records that have followed it.
+ *
+ * Invariants:
+ *   1. Counters and the list of features only grow.
+ *   2. Each opening record is a complete state, so reading needs only the active segment.
+ *   3. So is each generation at a multiple of ST_CONTROL_RECEIPTS_MAX, where ref_check.c finds old receipts.
+ *
+ * Crash rule: a change settles the tail before it reads it, and returns after its flush. So no number is handed out
+ * twice, and a crash leaves at worst a gap.
  */
 #include "store/graph/internal.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/format/json.h"
 #include "store/graph/features.h"
 #include "store/graph/term.h"
 #include "store/graph/transaction.h"
+#include "store/log/horizon.h"
 #include <string.h>
 
 #define CONTROL_INCARNATION UINT64_C(0)
@@ -22,8 +29,7 @@
 sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err)
 {
     static const pf_sha256 nothing;
-    const pf_buffer none = {0};
-    pf_buffer manifest = {0};
+    pf_buffer manifest = {0}, notes = {0};
     st_log *log = NULL;
     st_append_outcome outcome;
     pf_sha256 digest;
@@ -31,7 +37,9 @@ sluice_status st_control_make(pf_volume *volume, unsigned format, const st_contr
 
     PF_GOTO(status, done, st_control_encode(first, &manifest, err));
     PF_GOTO(status, done,
-            st_log_make(volume, ST_CONTROL_FOLDER, format, CONTROL_INCARNATION, 0, &nothing, &manifest, &none, err));
+            st_control_notes_encode(&(st_control_notes){.permits_deltas = format >= ST_FORMAT}, &notes, err));
+    PF_GOTO(status, done,
+            st_log_make(volume, ST_CONTROL_FOLDER, format, CONTROL_INCARNATION, 0, &nothing, &manifest, &notes, err));
     PF_GOTO(status, done, st_log_open(volume, ST_CONTROL_FOLDER, CONTROL_INCARNATION, PF_WRITE, &log, err));
     PF_GOTO(status, done, st_log_append(log, &manifest, NULL, NULL, &outcome, &digest, err));
     PF_GOTO(status, done, st_log_sync_mark(log, err));
@@ -39,6 +47,7 @@ sluice_status st_control_make(pf_volume *volume, unsigned format, const st_contr
 done:
     st_log_close(log);
     pf_buffer_free(&manifest);
+    pf_buffer_free(&notes);
     return status;
 }
 
@@ -50,39 +59,115 @@ sluice_status st_control_log(st_graph *graph, st_log **ret_log, sluice_error *er
     return SLUICE_OK;
 }
 
-/* The record that holds the state at the log's end, as this handle knows it. */
-static sluice_status read_newest(st_log *log, st_record *ret_record, sluice_error *err)
-{
-    uint64_t number = st_log_end(log).number;
+typedef PF_ARRAY(st_record) record_list;
 
-    /* Right behind a segment switch the newest state stands in the opening record. */
-    PF_TRY(st_log_read_opening_manifest(log, ret_record, err));
-    if (ret_record->number == number)
-        return SLUICE_OK;
-    st_record_free(ret_record);
-    return st_log_read(log, number, ret_record, err);
+static bool is_cached(const st_graph *graph, uint64_t number, const pf_sha256 *digest)
+{
+    return graph->now_at != 0 && graph->now_at == number && pf_sha256_equal(&graph->now_digest, digest);
 }
 
-static sluice_status read_state(st_log *log, st_control *ret_control, sluice_error *err)
+/* The records from the tail back to a complete state or to the cached one, newest first. */
+static sluice_status read_back(st_graph *graph, st_log_position at, record_list *records, sluice_error *err)
 {
-    st_record record = {0};
-    PF_TRY(read_newest(log, &record, err));
-    sluice_status status = st_control_decode(record.manifest, record.manifest_length, ret_control, err);
-    st_record_free(&record);
-    return status;
+    for (bool is_delta = true; is_delta && !is_cached(graph, at.number, &at.digest); at.number--) {
+        PF_TRY(PF_ARRAY_PUSH(records, err, (st_record){0}));
+        st_record *record = &records->items[records->count - 1];
+        PF_TRY(at.number == st_log_base(graph->control) ? st_log_read_opening_manifest(graph->control, record, err)
+                                                        : st_log_read(graph->control, at.number, record, err));
+        is_delta = st_control_is_delta(record);
+        at.digest = record->parent;
+    }
+    return SLUICE_OK;
 }
 
-sluice_status st_control_read(st_graph *graph, st_control *ret_control, sluice_error *err)
+static sluice_status replay(st_graph *graph, const record_list *records, sluice_error *err)
+{
+    graph->now_at = 0;
+    for (size_t i = records->count; i-- > 0;) {
+        const st_record *record = &records->items[i];
+        if (st_control_is_delta(record)) {
+            PF_TRY(st_control_apply_delta(record, &graph->now, err));
+        } else {
+            st_control_free(&graph->now);
+            PF_TRY(st_control_decode(record->manifest, record->manifest_length, &graph->now, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+/* Makes graph->now the state at the known tail. A read moves that tail if gc has removed its segment. */
+static sluice_status load_state(st_graph *graph, sluice_error *err)
+{
+    for (;; pf_error_clear(err)) {
+        const st_log_position tail = st_log_end(graph->control);
+        record_list records = {0};
+        sluice_status status = read_back(graph, tail, &records, err);
+        const bool has_moved = st_log_end(graph->control).segment != tail.segment;
+        if (status == SLUICE_OK && !has_moved && (status = replay(graph, &records, err)) == SLUICE_OK) {
+            graph->now_at = tail.number;
+            graph->now_digest = tail.digest;
+        }
+        for (size_t i = 0; i < records.count; i++)
+            st_record_free(&records.items[i]);
+        PF_ARRAY_FREE(&records);
+        if (!has_moved)
+            return status;
+    }
+}
+
+sluice_status st_control_refresh(st_graph *graph, sluice_error *err)
 {
     st_log *log;
     PF_TRY(st_control_log(graph, &log, err));
     PF_TRY(st_log_refresh(log, err));
-    return read_state(log, ret_control, err);
+    return load_state(graph, err);
+}
+
+sluice_status st_control_read(st_graph *graph, st_control *ret_control, sluice_error *err)
+{
+    PF_TRY(st_control_refresh(graph, err));
+    return st_control_copy(&graph->now, ret_control, err);
+}
+
+static sluice_status read_permission(st_log *log, bool *ret_permits, sluice_error *err)
+{
+    st_record opening = {0};
+    st_control_notes notes = {0};
+    PF_TRY(st_log_read_opening(log, &opening, err));
+    const sluice_status status = st_control_notes_decode(&opening, &notes, err);
+    *ret_permits = notes.permits_deltas;
+    free(notes.carried);
+    st_record_free(&opening);
+    return status;
+}
+
+static bool uses_deltas(const st_control *control)
+{
+    return st_features_enforced(control) & ST_FEATURE_BIT(ST_FEATURE_CONTROL_DELTAS);
+}
+
+sluice_status st_control_wants_deltas(st_graph *graph, bool repeats, bool *ret_wants, sluice_error *err)
+{
+    *ret_wants = false;
+    PF_TRY(st_control_refresh(graph, err));
+    const bool was_tried = st_features_listed(&graph->now) & ST_FEATURE_BIT(ST_FEATURE_CONTROL_DELTAS);
+    if (graph->now.receipt_count < ST_DELTAS_FROM || uses_deltas(&graph->now) ||
+        (was_tried && !repeats && graph->now_at % ST_DELTAS_FROM > 1)) /* every other record may be a deletion */
+        return SLUICE_OK;
+    return read_permission(graph->control, ret_wants, err);
 }
 
 static sluice_status check_record(void *context, const st_record *record, sluice_error *err)
 {
-    return st_control_check_next(context, record->manifest, record->manifest_length, err);
+    st_control_check *check = context;
+    st_control_notes notes = {0};
+    if (st_control_is_delta(record)) {
+        check->documents++;
+        return st_control_apply_delta(record, NULL, err);
+    }
+    PF_TRY(st_control_notes_decode(record, &notes, err));
+    free(notes.carried);
+    return st_control_check_next(check, record->manifest, record->manifest_length, err);
 }
 
 sluice_status st_control_verify(st_graph *graph, uint64_t *ret_records, sluice_error *err)
@@ -91,7 +176,12 @@ sluice_status st_control_verify(st_graph *graph, uint64_t *ret_records, sluice_e
     st_control_check check = {0};
     *ret_records = 0;
     PF_TRY(st_control_log(graph, &log, err));
-    const sluice_status status = st_log_verify(log, check_record, &check, err);
+    pf_file *pins = NULL;
+    (void)st_branch_hold(graph, ST_MAIN_INCARNATION, &pins, NULL); /* without it, what gc deletes is reported */
+    sluice_status status = st_log_verify(log, check_record, &check, err);
+    if (status == SLUICE_OK)
+        status = load_state(graph, err);
+    (void)pf_close(pins, NULL); /* only locked */
     *ret_records = check.documents;
     pf_buffer_free(&check.receipts);
     return status;
@@ -99,16 +189,34 @@ sluice_status st_control_verify(st_graph *graph, uint64_t *ret_records, sluice_e
 
 /* ---- changing ---- */
 
-/* An opening record of control/ carries the state that stands at the end that it continues. */
+typedef struct next_opening {
+    st_graph *graph;
+    st_control_notes notes; /* a permission is also inherited from the active segment */
+} next_opening;
+
 static sluice_status encode_opening(void *context, pf_buffer *manifest, pf_buffer *attachments, sluice_error *err)
 {
-    st_control control = {0};
-    (void)attachments;
-    PF_TRY(read_state(context, &control, err));
+    next_opening *next = context;
+    PF_TRY(load_state(next->graph, err));
+    if (!next->notes.permits_deltas)
+        PF_TRY(read_permission(next->graph->control, &next->notes.permits_deltas, err));
     manifest->length = 0;
-    sluice_status status = st_control_encode(&control, manifest, err);
-    st_control_free(&control);
-    return status;
+    PF_TRY(st_control_encode(&next->graph->now, manifest, err));
+    return st_control_notes_encode(&next->notes, attachments, err);
+}
+
+/* Under control's publish lock. */
+static sluice_status settle(st_graph *graph, sluice_error *err)
+{
+    PF_TRY(st_log_heal(graph->control, &(st_opening_source){&(next_opening){.graph = graph}, encode_opening}, err));
+    return st_log_settle(graph->control, err);
+}
+
+static sluice_status prepare_change(st_graph *graph, sluice_error *err)
+{
+    PF_TRY(settle(graph, err));
+    PF_TRY(load_state(graph, err));
+    return st_features_check(&graph->now, PF_WRITE, err);
 }
 
 static void check_never_lowered(const st_control *before, const st_control *after)
@@ -118,56 +226,40 @@ static void check_never_lowered(const st_control *before, const st_control *afte
     PF_ALWAYS(after->feature_count >= before->feature_count);
 }
 
-/* The state in `record`. The handle gives up its own copy if that is the same, which saves decoding it. */
-static sluice_status take_state(st_graph *graph, const st_record *record, st_control *ret_control, sluice_error *err)
-{
-    if (graph->now_at != record->number || !pf_sha256_equal(&graph->now_digest, &record->own))
-        return st_control_decode(record->manifest, record->manifest_length, ret_control, err);
-    *ret_control = graph->now;
-    graph->now = (st_control){0};
-    graph->now_at = 0;
-    return SLUICE_OK;
-}
-
 /* Under control's publish lock. After success the handle has the new state. */
 static sluice_status update_locked(st_graph *graph, st_log *log, st_control_change_fn *change, void *context,
                                    sluice_error *err)
 {
-    st_record before = {0};
-    pf_buffer after = {0};
+    const st_opening_source opening = {&(next_opening){.graph = graph}, encode_opening};
+    pf_buffer manifest = {0}, attachment = {0};
     st_control control = {0};
-    st_opening_source opening = {.context = log, .encode = encode_opening};
     st_append_outcome outcome;
     pf_sha256 digest;
     sluice_status status;
 
-    PF_GOTO(status, done, st_log_heal(log, &opening, err));
-    PF_GOTO(status, done, st_log_settle(log, err));
-    PF_GOTO(status, done, read_newest(log, &before, err));
-    PF_GOTO(status, done, take_state(graph, &before, &control, err));
-    PF_GOTO(status, done, st_features_check(&control, PF_WRITE, err));
-    const st_control counters = control; /* its lists are not used */
+    PF_TRY(prepare_change(graph, err));
+    PF_TRY(st_control_copy(&graph->now, &control, err));
     PF_GOTO(status, done, change(context, &control, err));
-    check_never_lowered(&counters, &control);
-    PF_GOTO(status, done, pf_buffer_reserve(&after, before.manifest_length + ST_RECORD_ALIGN, err));
-    PF_GOTO(status, done, st_control_encode(&control, &after, err));
-    const bool changed =
-        after.length != before.manifest_length || memcmp(after.data, before.manifest, after.length) != 0;
-    if (changed) {
-        PF_GOTO(status, done, st_fence_check(graph->volume, err));
-        PF_GOTO(status, done, st_log_append(log, &after, NULL, &opening, &outcome, &digest, err));
-    }
+    PF_ALWAYS(graph->now_at == st_log_end(log).number);
+    check_never_lowered(&graph->now, &control);
+    if (st_control_equal(&graph->now, &control))
+        goto done;
+    if (uses_deltas(&graph->now) && (graph->now_at + 1) % ST_CONTROL_RECEIPTS_MAX != 0)
+        PF_GOTO(status, done, st_control_encode_delta(&graph->now, &control, &manifest, &attachment, err));
+    if (manifest.length == 0)
+        PF_GOTO(status, done, st_control_encode(&control, &manifest, err));
+    PF_GOTO(status, done, st_fence_check(graph->volume, err));
+    PF_GOTO(status, done, st_log_append(log, &manifest, &attachment, &opening, &outcome, &digest, err));
     st_control_free(&graph->now);
     graph->now = control;
     graph->now_at = st_log_end(log).number;
-    graph->now_digest = st_log_end(log).digest;
+    graph->now_digest = digest;
     control = (st_control){0};
-    if (changed)
-        (void)st_receipt_index_extend(graph, NULL); /* without it, refs are checked against the log */
+    (void)st_receipt_index_extend(graph, NULL); /* without it, refs are checked against the log */
 done:
     st_control_free(&control);
-    st_record_free(&before);
-    pf_buffer_free(&after);
+    pf_buffer_free(&manifest);
+    pf_buffer_free(&attachment);
     return status;
 }
 
@@ -189,12 +281,12 @@ sluice_status st_graph_upgrade(st_graph *graph, unsigned version, pf_deadline de
     PF_TRY(lock_log(graph, deadline, &log, err));
     if (version < st_log_version(log)) /* FORMAT was repaired by hand */
         version = st_log_version(log);
-    st_opening_source opening = {.context = log, .encode = encode_opening};
+    next_opening next = {.graph = graph, .notes.permits_deltas = version == ST_FORMAT}; /* only `upgrade` asks for it */
+    const st_opening_source opening = {&next, encode_opening};
     PF_GOTO(status, done, st_format_raise(graph->volume, version, err));
     graph->format = version;
     PF_GOTO(status, done, PF_FAILPOINT(UPGRADE_AFTER_FORMAT, err));
-    PF_GOTO(status, done, st_log_heal(log, &opening, err));
-    PF_GOTO(status, done, st_log_settle(log, err));
+    PF_GOTO(status, done, settle(graph, err));
     status = st_log_upgrade(log, version, &opening, err);
 done:
     lk_release(graph->control_locks, LK_BYTE_PUBLISH);
@@ -232,15 +324,55 @@ sluice_status st_control_read_durable(st_graph *graph, pf_deadline deadline, st_
     PF_TRY(st_control_log(graph, &log, err));
     PF_TRY(st_log_refresh(log, err));
     if (graph->access == PF_WRITE && st_log_end(log).number > st_log_end(log).acknowledged) {
-        st_opening_source opening = {.context = log, .encode = encode_opening};
         PF_TRY(lock_log(graph, deadline, &log, err));
-        status = st_log_heal(log, &opening, err);
-        if (status == SLUICE_OK)
-            status = st_log_settle(log, err);
+        status = settle(graph, err);
         lk_release(graph->control_locks, LK_BYTE_PUBLISH);
     }
     PF_TRY(status);
-    return read_state(log, ret_control, err);
+    PF_TRY(load_state(graph, err));
+    return st_control_copy(&graph->now, ret_control, err);
+}
+
+static sluice_status lock_and_permit(void *context, sluice_error *err)
+{
+    const control_update *update = context;
+    next_opening next = {.graph = update->graph, .notes.permits_deltas = true};
+    st_log *log = NULL;
+    bool permits = false;
+    sluice_status status;
+    PF_TRY(lock_log(next.graph, update->deadline, &log, err));
+    PF_GOTO(status, done, prepare_change(next.graph, err));
+    PF_GOTO(status, done, read_permission(log, &permits, err));
+    if (!permits) {
+        PF_GOTO(status, done, st_fence_check(next.graph->volume, err));
+        status = st_log_rotate(log, &(st_opening_source){&next, encode_opening}, err);
+    }
+done:
+    lk_release(next.graph->control_locks, LK_BYTE_PUBLISH);
+    return status;
+}
+
+sluice_status st_control_permit_deltas(st_graph *graph, pf_deadline deadline, sluice_error *err)
+{
+    control_update update = {.graph = graph, .deadline = deadline};
+    return st_graph_transact(graph, lock_and_permit, &update, deadline, err);
+}
+
+sluice_status st_control_restart(st_graph *graph, pf_deadline deadline, sluice_error *err)
+{
+    next_opening next = {.graph = graph};
+    st_log *log = NULL;
+    sluice_status status;
+    PF_TRY(lock_log(graph, deadline, &log, err));
+    PF_GOTO(status, done, prepare_change(graph, err));
+    PF_GOTO(status, done, st_receipts_to_carry(graph, &next.notes.carried, &next.notes.carried_count, err));
+    PF_GOTO(status, done, st_fence_check(graph->volume, err));
+    PF_GOTO(status, done, st_receipt_index_remove(graph, err));
+    status = st_log_restart(log, &(st_opening_source){&next, encode_opening}, err);
+done:
+    lk_release(graph->control_locks, LK_BYTE_PUBLISH);
+    free(next.notes.carried);
+    return status;
 }
 
 static sluice_status take_row_block(void *context, st_control *control, sluice_error *err)

@@ -1,6 +1,6 @@
 /*
- * The control state as a document: the manifest of each generation of control/'s log, and what its opening records
- * carry. Small and bounded, so that every record can hold all of it.
+ * The control state as a document: the manifest of a record in control/. An opening record may also have notes, which
+ * describe the log itself (control_log.h).
  */
 #include "store/graph/internal.h"
 
@@ -119,6 +119,37 @@ void st_control_free(st_control *control)
 {
     st_fields_free(control_fields, control);
     *control = (st_control){0};
+}
+
+/* ---- notes ---- */
+
+static const st_field carried_fields[] = {
+    ST_FIELD_TEXT(st_control_receipt, kind, "kind"),
+    ST_FIELD_SHA256(st_control_receipt, ref, "ref"),
+    ST_FIELD_U64(st_control_receipt, incarnation, "incarnation"),
+    ST_FIELD_U64(st_control_receipt, generation, "generation"),
+    {0},
+};
+
+static const st_field notes_fields[] = {
+    ST_FIELD_FORMAT("sluice-control-notes/1"),
+    ST_FIELD_BOOL(st_control_notes, permits_deltas, "deltas"),
+    ST_FIELD_LIST(st_control_notes, carried, carried_count, "receipts", .fields = carried_fields),
+    {0},
+};
+
+sluice_status st_control_notes_encode(const st_control_notes *notes, pf_buffer *buffer, sluice_error *err)
+{
+    return notes->permits_deltas || notes->carried_count > 0 ? st_fields_encode(notes_fields, notes, buffer, err)
+                                                             : SLUICE_OK;
+}
+
+sluice_status st_control_notes_decode(const st_record *opening, st_control_notes *ret_notes, sluice_error *err)
+{
+    *ret_notes = (st_control_notes){0};
+    return opening->attachments_length > 0
+               ? st_fields_decode(notes_fields, opening->attachments, opening->attachments_length, ret_notes, err)
+               : SLUICE_OK;
 }
 
 /* ---- checking successive states ---- */

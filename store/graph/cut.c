@@ -303,6 +303,18 @@ sluice_status st_cut_check_continues(st_graph *later, const st_cut *before, slui
     return SLUICE_OK;
 }
 
+sluice_status st_control_check_continues(st_graph *later, st_graph *copy, sluice_error *err)
+{
+    PF_TRY(st_control_refresh(later, err));
+    PF_TRY(st_control_refresh(copy, err));
+    const bool may_be_evicted =
+        later->now.receipt_count == ST_CONTROL_RECEIPTS_MAX && later->now_at - copy->now_at >= ST_CONTROL_RECEIPTS_MAX;
+    if (copy->now.receipt_count == 0 || may_be_evicted)
+        return SLUICE_OK;
+    const st_control_receipt *newest = &copy->now.receipts[copy->now.receipt_count - 1];
+    return st_control_find_receipt(&later->now, &newest->operation, &newest->ref) ? SLUICE_OK : diverged(err);
+}
+
 sluice_status st_cut_check_untouched(st_graph *graph, const st_cut *stamp, sluice_error *err)
 {
     for (uint32_t i = 0; i < stamp->log_count; i++) {

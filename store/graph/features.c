@@ -63,6 +63,8 @@ const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_DERIVED_IDS] = {"derived-ids", .mark = MARK(0), .used_by = has_derived_ids},
     [ST_FEATURE_REWRITTEN_TYPES] = {"rewritten-types", .readers = true, .mark = MARK(1), .used_by = rewrites_types},
     [ST_FEATURE_LARGE_SCHEMAS] = {"large-schemas", .readers = true, .used_by = is_large},
+    [ST_FEATURE_CONTROL_DELTAS] = {"control-deltas", .readers = true},
+    [ST_FEATURE_DROPPED_METADATA] = {"dropped-metadata", .readers = true},
 };
 _Static_assert(ST_FEATURE_COUNT <= 8 * sizeof(st_feature_set), "a set has a bit for each feature");
 
@@ -103,6 +105,14 @@ static st_feature_set bit_of(const st_listed_feature *entry) /* 0: unknown */
         if (strcmp(st_features[id].name, entry->name) == 0)
             return ST_FEATURE_BIT(id);
     return 0;
+}
+
+st_feature_set st_features_listed(const st_control *control)
+{
+    st_feature_set listed = 0;
+    for (uint32_t i = 0; i < control->feature_count; i++)
+        listed |= bit_of(&control->features[i]);
+    return listed;
 }
 
 st_feature_set st_features_enforced(const st_control *control)

@@ -20,6 +20,8 @@ typedef enum st_feature_id {
     ST_FEATURE_DERIVED_IDS,
     ST_FEATURE_REWRITTEN_TYPES,
     ST_FEATURE_LARGE_SCHEMAS,
+    ST_FEATURE_CONTROL_DELTAS,
+    ST_FEATURE_DROPPED_METADATA,
     ST_FEATURE_COUNT
 } st_feature_id;
 typedef uint32_t st_feature_set; /* never stored */
@@ -45,6 +47,7 @@ st_feature_set st_features_marked(const st_schema *schema);
 /* Adds the marks of those features that have one. */
 sluice_status st_features_mark(st_schema *schema, st_feature_set features, sluice_error *err);
 
+st_feature_set st_features_listed(const st_control *control);
 st_feature_set st_features_enforced(const st_control *control);
 /* Adds features to this state's list. An entry that is enforced stays so. */
 sluice_status st_features_list(st_control *control, st_feature_set features, bool enforced, sluice_error *err);

@@ -7,6 +7,7 @@
  * refs.c     branch names; ref_check.c their check against the receipts in control/; receipt_index.c a
  *            shortcut for that check
  * control.c  the control state and its log; control_document.c its encoding; boundary.c what collection let go of
+ * control_delta.c  records that hold only a change
  * reserve.c  the reserve file
  * cut.c      a graph as it stood; cut_files.c the files that a backup keeps of it
  */
@@ -16,18 +17,18 @@
 #include "locks/oslock.h"
 #include "platform/number_map.h"
 #include "store/format/json.h"
+#include "store/graph/control_log.h"
 #include "store/graph/cut.h"
 #include "store/graph/format.h"
 #include "store/graph/graph.h"
 #include "store/schema/files.h"
 
-#define ST_FORMAT_NEW     "FORMAT.new" /* a graph in the making: becomes FORMAT by its last step */
-#define ST_INFO_FILE      "graph.json"
-#define ST_RESERVE_FILE   "reserve"
-#define ST_GRAPH_LOCKS    "locks/graph"
-#define ST_CONTROL_FOLDER "control"
-#define ST_RESERVE_SIZE   (1024u * 1024u)
-#define ST_GRAPH_INIT     62u /* byte of locks/graph: whoever makes the graph */
+#define ST_FORMAT_NEW   "FORMAT.new" /* a graph in the making: becomes FORMAT by its last step */
+#define ST_INFO_FILE    "graph.json"
+#define ST_RESERVE_FILE "reserve"
+#define ST_GRAPH_LOCKS  "locks/graph"
+#define ST_RESERVE_SIZE (1024u * 1024u)
+#define ST_GRAPH_INIT   62u /* byte of locks/graph: whoever makes the graph */
 
 typedef struct st_open_log {
     uint64_t incarnation;
@@ -57,7 +58,8 @@ struct st_graph {
         uint64_t newest, next;                 /* the first generation read, and the next to read; 0: none */
         pf_number_map by_incarnation, by_name; /* the newest item that mentions it */
         uint64_t searches;
-        bool has_gaps; /* generations were skipped, so the items serve no other search */
+        uint64_t first; /* of the log, when they were read */
+        bool has_gaps;  /* generations were skipped, so the items serve no other search */
     } old_receipts;
     struct st_receipt_index { /* receipt_index.c */
         uint64_t wanted;      /* the generation for which it was read; 0: it was not */
@@ -108,6 +110,14 @@ bool st_receipt_is_of_branch(const st_control_receipt *receipt); /* it creates o
 /* True if the newest receipt up to this generation of control/ that mentions the name or the incarnation has both.
  * False also if the index is missing or is for another generation. */
 bool st_receipt_index_confirms(st_graph *graph, uint64_t generation, const pf_sha256 *name, uint64_t incarnation);
+/* The receipts from before the last restart of control/, oldest first: the carried ones, then those of its state. The
+ * caller frees them, also after an error. */
+sluice_status st_receipts_before_restart(st_graph *graph, st_control_receipt **ret_receipts, uint32_t *ret_count,
+                                         sluice_error *err);
+/* The receipts that a restart must carry, in the same way. Under control's publish lock. */
+sluice_status st_receipts_to_carry(st_graph *graph, st_control_receipt **ret_receipts, uint32_t *ret_count,
+                                   sluice_error *err);
+sluice_status st_receipt_index_remove(st_graph *graph, sluice_error *err);
 /* Brings the index up to graph->now if that is due. Under control's publish lock, with its log acknowledged. */
 sluice_status st_receipt_index_extend(st_graph *graph, sluice_error *err);
 
@@ -148,8 +158,26 @@ sluice_status st_control_check_next(st_control_check *check, const char *text, s
 /* Makes control/'s log with generation 1, this state. */
 sluice_status st_control_make(pf_volume *volume, unsigned format, const st_control *first, sluice_error *err);
 sluice_status st_control_refresh(st_graph *graph, sluice_error *err); /* graph->now */
-/* Opens the log of control/ if it is not open yet. */
-sluice_status st_control_log(st_graph *graph, st_log **ret_log, sluice_error *err);
+
+typedef struct st_control_notes { /* the attachment of an opening record, which releases up to 0.4.0 ignore */
+    bool permits_deltas;
+    st_control_receipt *carried; /* by a restart, oldest first; only `kind`, `ref`, `incarnation` and `generation` */
+    uint32_t carried_count;
+} st_control_notes;
+sluice_status st_control_notes_encode(const st_control_notes *notes, pf_buffer *buffer, sluice_error *err);
+/* The caller frees `carried`. */
+sluice_status st_control_notes_decode(const st_record *opening, st_control_notes *ret_notes, sluice_error *err);
+
+/* ---- control_delta.c ---- */
+
+sluice_status st_control_copy(const st_control *control, st_control *ret_copy, sluice_error *err);
+bool st_control_equal(const st_control *a, const st_control *b);
+bool st_control_is_delta(const st_record *record);
+/* Without `control`, it only checks the record's form. After an error the state is undefined. */
+sluice_status st_control_apply_delta(const st_record *record, st_control *control, sluice_error *err);
+/* Leaves the buffers empty if a delta cannot express the change. */
+sluice_status st_control_encode_delta(const st_control *before, const st_control *after, pf_buffer *manifest,
+                                      pf_buffer *attachment, sluice_error *err);
 
 /* ---- cut.c, cut_files.c ---- */
 

@@ -63,6 +63,28 @@ bool st_receipt_index_confirms(st_graph *graph, uint64_t generation, const pf_sh
     return false;
 }
 
+static sluice_status add_receipts(const st_control *control, pf_buffer *entries, sluice_error *err)
+{
+    for (uint32_t i = 0; i < control->receipt_count; i++) {
+        uint8_t entry[ENTRY];
+        memcpy(entry, control->receipts[i].ref.bytes, 8);
+        pf_put_u64(entry + 8, control->receipts[i].incarnation);
+        if (st_receipt_is_of_branch(&control->receipts[i]))
+            PF_TRY(pf_buffer_append(entries, entry, sizeof entry, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_restart(st_graph *graph, pf_buffer *entries, sluice_error *err)
+{
+    st_control control = {0};
+    sluice_status status = st_receipts_before_restart(graph, &control.receipts, &control.receipt_count, err);
+    if (status == SLUICE_OK)
+        status = add_receipts(&control, entries, err);
+    st_control_free(&control);
+    return status;
+}
+
 static sluice_status add_generation(st_graph *graph, uint64_t number, pf_buffer *entries, pf_sha256 *ret_digest,
                                     sluice_error *err)
 {
@@ -72,13 +94,7 @@ static sluice_status add_generation(st_graph *graph, uint64_t number, pf_buffer 
     PF_TRY(st_log_read(graph->control, number, &record, err));
     *ret_digest = record.own;
     PF_GOTO(status, done, st_control_decode(record.manifest, record.manifest_length, &control, err));
-    for (uint32_t i = 0; i < control.receipt_count; i++) {
-        uint8_t entry[ENTRY];
-        memcpy(entry, control.receipts[i].ref.bytes, 8);
-        pf_put_u64(entry + 8, control.receipts[i].incarnation);
-        if (st_receipt_is_of_branch(&control.receipts[i]))
-            PF_GOTO(status, done, pf_buffer_append(entries, entry, sizeof entry, err));
-    }
+    status = add_receipts(&control, entries, err);
 done:
     st_control_free(&control);
     st_record_free(&record);
@@ -99,6 +115,10 @@ sluice_status st_receipt_index_extend(st_graph *graph, sluice_error *err)
     uint64_t number = load(graph, &bytes);
     if (number == newest)
         goto done;
+    if (number == 0 && st_log_first(graph->control) > STRIDE) {
+        PF_GOTO(status, done, add_restart(graph, &bytes, err));
+        number = (st_log_first(graph->control) - 1) / STRIDE * STRIDE;
+    }
     while (number < newest)
         PF_GOTO(status, done, add_generation(graph, number += STRIDE, &bytes, &digest, err));
     pf_put_u64(footer, newest);
@@ -113,4 +133,9 @@ done:
     (void)pf_close(file, NULL); /* a file that is not complete fails its checksum */
     pf_buffer_free(&bytes);
     return status;
+}
+
+sluice_status st_receipt_index_remove(st_graph *graph, sluice_error *err)
+{
+    return st_is_bucket(graph->volume) ? SLUICE_OK : pf_remove_if_there(graph->volume, PATH, err);
 }

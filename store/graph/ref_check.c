@@ -2,6 +2,7 @@
  * See store/graph/ref_check.h. A generation of control/ adds at most one receipt and holds the newest
  * ST_CONTROL_RECEIPTS_MAX, so the current state and every generation at a multiple of that number hold all of them.
  * Those generations are read newest first, only as far as a search needs, and their receipts stay with the handle.
+ * If gc has restarted the log, the search ends in the opening record of that restart.
  * A command for one branch asks the receipt index first. Without it, it searches once or twice; those searches decode
  * only generations whose text can match.
  */
@@ -12,6 +13,7 @@
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/join.h"
+#include "store/log/horizon.h"
 #include <inttypes.h>
 
 #define STRIDE       ST_CONTROL_RECEIPTS_MAX
@@ -66,12 +68,39 @@ static bool may_mention(const st_record *record, const pf_sha256 *name, uint64_t
     return name && memmem(record->manifest, record->manifest_length, text, strlen(text));
 }
 
+sluice_status st_receipts_before_restart(st_graph *graph, st_control_receipt **ret_receipts, uint32_t *ret_count,
+                                         sluice_error *err)
+{
+    st_record opening = {0};
+    st_control_notes notes = {0};
+    st_control control = {0};
+    sluice_status status;
+    PF_GOTO(status, done, st_log_read_first_opening(graph->control, &opening, err));
+    PF_GOTO(status, done, st_control_notes_decode(&opening, &notes, err));
+    PF_GOTO(status, done, st_control_decode(opening.manifest, opening.manifest_length, &control, err));
+    PF_GOTO(status, done, PF_RESIZE(notes.carried, (size_t)notes.carried_count + control.receipt_count + 1, err));
+    for (uint32_t i = 0; i < control.receipt_count; i++)
+        notes.carried[notes.carried_count++] = control.receipts[i];
+done:
+    *ret_receipts = notes.carried;
+    *ret_count = notes.carried_count;
+    st_control_free(&control);
+    st_record_free(&opening);
+    return status;
+}
+
 static sluice_status read_older(st_graph *graph, const pf_sha256 *name, uint64_t incarnation, sluice_error *err)
 {
     struct st_old_receipts *old = &graph->old_receipts;
     st_record record = {0};
     st_control control = {0};
     sluice_status status;
+    if (old->next < st_log_first(graph->control)) {
+        PF_GOTO(status, done, st_receipts_before_restart(graph, &control.receipts, &control.receipt_count, err));
+        PF_GOTO(status, done, keep_older(old, &control, err));
+        old->next = 0;
+        goto done;
+    }
     PF_GOTO(status, done, st_log_read(graph->control, old->next, &record, err));
     if (old->searches > FEW_SEARCHES || may_mention(&record, name, incarnation)) {
         PF_GOTO(status, done, st_control_decode(record.manifest, record.manifest_length, &control, err));
@@ -98,14 +127,66 @@ static const st_control_receipt *find_older(const struct st_old_receipts *old, c
     return NULL;
 }
 
+/* Forgets the old receipts unless this search can continue from them. */
+static void begin_search(st_graph *graph)
+{
+    struct st_old_receipts *old = &graph->old_receipts;
+    const uint64_t newest = graph->now_at / STRIDE * STRIDE;
+    if (newest > 0 && old->newest == newest && old->first == st_log_first(graph->control) && !old->has_gaps)
+        return;
+    old->newest = old->next = newest;
+    old->first = st_log_first(graph->control);
+    old->count = 0;
+    old->has_gaps = false;
+    pf_number_map_clear(&old->by_incarnation);
+    pf_number_map_clear(&old->by_name);
+}
+
+static sluice_status note_directory(void *directories, uint64_t incarnation, sluice_error *err)
+{
+    return pf_number_map_add(directories, incarnation, 0, err);
+}
+
+static const st_control_receipt *find_recent(const st_control *control, const pf_sha256 *name, uint64_t incarnation)
+{
+    for (uint32_t i = control->receipt_count; i-- > 0;)
+        if (mentions(&control->receipts[i], name, incarnation))
+            return &control->receipts[i];
+    return NULL;
+}
+
+sluice_status st_receipts_to_carry(st_graph *graph, st_control_receipt **ret_receipts, uint32_t *ret_count,
+                                   sluice_error *err)
+{
+    struct st_old_receipts *old = &graph->old_receipts;
+    pf_number_map directories = {0};
+    *ret_receipts = NULL;
+    *ret_count = 0;
+    if (graph->now.receipt_count < STRIDE)
+        return SLUICE_OK;
+    begin_search(graph);
+    old->searches += FEW_SEARCHES + 1;
+    while (old->next > 0)
+        PF_TRY(read_older(graph, NULL, 0, err));
+    PF_ALWAYS(!old->has_gaps);
+    PF_TRY(PF_NEW(*ret_receipts, old->count + 1, err));
+    const sluice_status status = st_branch_list(graph, note_directory, &directories, err);
+    for (size_t i = old->count; i-- > 0;) {
+        const uint64_t incarnation = old->items[i].incarnation;
+        if (pf_number_map_find(&directories, incarnation) != PF_NO_POSITION &&
+            pf_number_map_find(&old->by_incarnation, incarnation) == i && !find_recent(&graph->now, NULL, incarnation))
+            (*ret_receipts)[(*ret_count)++] = old->items[i];
+    }
+    pf_number_map_free(&directories);
+    return status;
+}
+
 static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t incarnation, st_ref_evidence evidence,
                             const st_control_receipt **ret_receipt, sluice_error *err)
 {
     struct st_old_receipts *old = &graph->old_receipts;
     PF_TRY(st_control_refresh(graph, err));
-    for (uint32_t i = graph->now.receipt_count; !*ret_receipt && i-- > 0;)
-        if (mentions(&graph->now.receipts[i], name, incarnation))
-            *ret_receipt = &graph->now.receipts[i];
+    *ret_receipt = find_recent(&graph->now, name, incarnation);
     if (*ret_receipt || graph->now.receipt_count < STRIDE)
         return SLUICE_OK;
     uint64_t newest = graph->now_at / STRIDE * STRIDE;
@@ -113,13 +194,7 @@ static sluice_status search(st_graph *graph, const pf_sha256 *name, uint64_t inc
     const bool has_all = old->newest == newest && old->next == 0 && !old->has_gaps;
     if (evidence == ST_REF_BY_INDEX && !has_all && st_receipt_index_confirms(graph, newest, name, incarnation))
         return SLUICE_OK;
-    if (old->newest != newest || old->has_gaps) {
-        old->newest = old->next = newest;
-        old->count = 0;
-        old->has_gaps = false;
-        pf_number_map_clear(&old->by_incarnation);
-        pf_number_map_clear(&old->by_name);
-    }
+    begin_search(graph);
     old->searches++;
     while (!(*ret_receipt = find_older(old, name, incarnation)) && old->next > 0)
         PF_TRY(read_older(graph, name, incarnation, err));

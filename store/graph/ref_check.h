@@ -4,7 +4,8 @@
  * A ref has no checksum. Its file name protects the branch name, and receipts protect the incarnation: creating or
  * deleting a branch first appends a receipt with both, under the refs lock, and creation only while the name is free.
  * So while a ref exists, the newest receipt that mentions its name or its incarnation agrees with it. The records of
- * control/ are checksummed and never collected. If they cannot be read, they contradict nothing; verify reports them.
+ * control/ are checksummed, and gc keeps that receipt for as long as the branch has a directory. If they cannot be read,
+ * they contradict nothing; verify reports them.
  */
 #ifndef STORE_GRAPH_REF_CHECK_H
 #define STORE_GRAPH_REF_CHECK_H
