@@ -4,6 +4,7 @@
  */
 #include "coord/backup/follower.h"
 #include "store/graph/format.h"
+#include "store/log/horizon.h"
 #include "store/state/state.h"
 
 typedef struct comparison {
@@ -47,7 +48,7 @@ static sluice_status compare_branch(void *context, const char *name, uint64_t in
         PF_TRY(st_graph_log(walk->copy, incarnation, &copied, err));
     PF_TRY(st_graph_log(walk->graph, incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
-    for (uint64_t number = st_log_end(log).number; !done && number >= st_log_first(log); number--)
+    for (uint64_t number = st_log_end(log).number; !done && number >= st_log_horizon(log); number--)
         PF_TRY(report_generation(walk, name, log, copied, number, &done, err));
     return SLUICE_OK;
 }

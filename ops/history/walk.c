@@ -1,4 +1,5 @@
 #include "ops/history/walk.h"
+#include "store/log/horizon.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +19,9 @@ static sluice_status load_generation(log_cursor *cursor, uint32_t last, sluice_e
     st_generation_free(&cursor->generation);
     cursor->generation = (st_generation){0};
     cursor->left = 0;
+    const uint64_t known = st_log_known_until(cursor->log, cursor->number);
+    last = known == cursor->number ? last : ST_INDEX_LAST;
+    cursor->number = known;
     if (cursor->number == 0 || cursor->number < st_log_first(cursor->log)) {
         cursor->log = NULL;
         return SLUICE_OK;

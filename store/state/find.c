@@ -7,6 +7,7 @@
  */
 #include "platform/check.h"
 #include "platform/reason.h"
+#include "store/log/horizon.h"
 #include "store/state/manifest.h"
 
 /* Between the clock's two readings for a commit's id and its minted time lies at most this much. */
@@ -26,6 +27,8 @@ static sluice_status look_in(search *search_, uint64_t number, sluice_error *err
 {
     st_record record = {0};
     st_generation generation = {0};
+    if (st_log_known_until(search_->log, number) != number)
+        return SLUICE_OK;
     sluice_status status = st_log_read_lineage(search_->log, number, &record, err);
     if (status == SLUICE_OK && st_manifest_mentions(&record, search_->commit)) {
         status = st_generation_decode(&record, &generation, err);
@@ -46,7 +49,7 @@ static sluice_status look_in(search *search_, uint64_t number, sluice_error *err
 static sluice_status look_through(search *search_, sluice_error *err)
 {
     uint64_t from = search_->last + 1;
-    if (pf_id_has_time(search_->commit)) {
+    if (pf_id_has_time(search_->commit) && search_->first <= search_->last) {
         uint64_t up;
         int64_t us = pf_id_time_ms(search_->commit) * 1000;
         PF_TRY(st_generation_since(search_->log, search_->first, search_->last, us, &up, err));
@@ -62,8 +65,9 @@ static sluice_status look_through(search *search_, sluice_error *err)
                 PF_TRY(look_in(search_, up++, err));
         }
     }
-    for (uint64_t number = from; number > search_->first && !search_->found; number--)
-        PF_TRY(look_in(search_, number - 1, err));
+    for (uint64_t number = from - 1; number >= st_log_first(search_->log) && !search_->found;
+         number = st_log_known_until(search_->log, number - 1))
+        PF_TRY(look_in(search_, number, err));
     return SLUICE_OK;
 }
 
@@ -73,10 +77,11 @@ sluice_status st_commit_find(st_graph *graph, st_log *log, const pf_id *commit, 
     char text[PF_ID_TEXT];
     uint64_t last = st_log_end(log).number;
     uint32_t last_index = ST_INDEX_LAST;
+    bool may_be_dropped = false;
     pf_id_text(commit, text);
     for (unsigned forks = 0; forks < ST_FORKS_MAX; forks++) {
         search search_ = {
-            .log = log, .commit = commit, .first = st_log_first(log), .last = last, .last_index = last_index};
+            .log = log, .commit = commit, .first = st_log_horizon(log), .last = last, .last_index = last_index};
         st_opening opening = {0};
         PF_TRY(look_through(&search_, err));
         if (search_.found) {
@@ -87,9 +92,10 @@ sluice_status st_commit_find(st_graph *graph, st_log *log, const pf_id *commit, 
         PF_TRY(st_opening_read(log, &opening, NULL, err));
         st_fork fork = opening.fork;
         st_opening_free(&opening);
+        may_be_dropped |= st_log_dropped_count(log) > 0;
         if (fork.incarnation == 0)
-            return pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "there is no commit %s on this branch",
-                               text);
+            return pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "there is no commit %s on this branch%s",
+                               text, may_be_dropped ? ", or it has expired and gc has dropped its metadata" : "");
         PF_TRY(st_graph_log(graph, fork.incarnation, &log, err));
         last = fork.generation;
         last_index = fork.index;

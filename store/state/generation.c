@@ -2,6 +2,7 @@
  * Generation manifests (manifest.h, docs/internals/format.md "Manifest"): what one record of a branch's log publishes.
  */
 #include "platform/check.h"
+#include "store/log/horizon.h"
 #include "store/state/change.h"
 #include "store/state/manifest.h"
 #include "store/state/manifest_parts.h"
@@ -270,8 +271,10 @@ sluice_status st_generation_since(st_log *log, uint64_t first, uint64_t last, in
     uint64_t low = first, high = last + 1;
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
-        int64_t time = 0;
-        PF_TRY(time_of(log, middle, &time, err));
+        const uint64_t known = st_log_known_until(log, middle); /* a dropped one counts as old as the one before it */
+        int64_t time = INT64_MIN;
+        if (known == middle || known >= st_log_first(log))
+            PF_TRY(time_of(log, known, &time, err));
         if (time < us)
             low = middle + 1;
         else

@@ -3,6 +3,7 @@
  */
 #include "store/state/lineage.h"
 #include "platform/check.h"
+#include "store/log/horizon.h"
 
 sluice_status st_log_fork(st_log *log, st_fork *ret_fork, sluice_error *err)
 {
@@ -72,7 +73,8 @@ sluice_status st_lineage_each(st_graph *graph, st_log *log, st_lineage_fn *each,
         st_log *parent = NULL;
         uint64_t fork = 0;
         uint32_t fork_last = ST_INDEX_LAST;
-        for (uint64_t number = end; number >= st_log_first(log) && number > 0 && !stop; number--)
+        for (uint64_t number = end; number >= st_log_first(log) && number > 0 && !stop;
+             number = st_log_known_until(log, number - 1))
             PF_TRY(each_of_generation(log, number, number == end ? last : ST_INDEX_LAST, each, context, &stop, err));
         if (stop)
             return SLUICE_OK;
