@@ -23,6 +23,7 @@
 #include "store/graph/format.h"
 #include "store/graph/schemas.h"
 #include "store/graph/transaction.h"
+#include "store/log/horizon.h"
 #include "store/state/head.h"
 #include "store/state/workspace.h"
 #include <stdio.h>
@@ -84,6 +85,16 @@ sluice_status co_rotate_log(st_graph *graph, st_log *log, sluice_error *err)
 {
     opening_context context = {graph, log, NULL};
     return st_log_rotate(log, &(st_opening_source){.context = &context, .encode = encode_healed}, err);
+}
+
+sluice_status co_drop_segments(st_graph *graph, st_log *log, uint64_t horizon, const uint64_t *spared, size_t count,
+                               sluice_error *err)
+{
+    opening_context context = {graph, log, NULL};
+    const st_opening_source opening = {.context = &context, .encode = encode_healed};
+    PF_TRY(
+        st_log_upgrade(log, ST_FORMAT_FEATURES, &opening, err)); /* the feature skips a branch that was just deleted */
+    return st_log_drop(log, horizon, spared, count, &opening, err);
 }
 
 static sluice_status check_object(void *context, const char *path, sluice_error *err)

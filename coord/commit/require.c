@@ -4,6 +4,7 @@
 #include "coord/commit/append.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "store/graph/control_log.h"
 #include "store/graph/transaction.h"
 #include <stdio.h>
 
@@ -92,4 +93,19 @@ sluice_status co_features_require(st_graph *graph, st_feature_set features, slui
     if (!wanted.features)
         return SLUICE_OK;
     return st_graph_transact(graph, run_steps, &wanted, pf_deadline_in_ms(CO_WAIT_MS), err);
+}
+
+sluice_status co_adopt_deltas(st_graph *graph, sluice_error *err)
+{
+    bool wanted = false;
+    PF_TRY(st_control_wants_deltas(graph, false, &wanted, err));
+    const sluice_status status =
+        wanted ? co_features_require(graph, ST_FEATURE_BIT(ST_FEATURE_CONTROL_DELTAS), err) : SLUICE_OK;
+    if (status == SLUICE_CORRUPT || status == SLUICE_LIVE_WRITER_CONTENTION) {
+        pf_error_clear(err); /* complete states still work, and another branch's trouble must not fail the caller */
+        return SLUICE_OK;
+    }
+    if (status != SLUICE_OK && err) /* the outcome of a record here is not that of the caller's operation */
+        err->committed = err->acknowledged = SLUICE_FALSE;
+    return status;
 }

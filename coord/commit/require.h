@@ -25,5 +25,8 @@ sluice_status co_format_require(st_graph *graph, sluice_error *err);
 /* Call it before anything that depends on the features is durable, an intent included. Once they are enforced, it only
  * reads control/. After an error they may be listed, but must not be used. */
 sluice_status co_features_require(st_graph *graph, st_feature_set features, sluice_error *err);
+/* Requires control-deltas if that is due (store/graph/control_log.h). Call it without locks, before creating a branch or
+ * a checkpoint. */
+sluice_status co_adopt_deltas(st_graph *graph, sluice_error *err);
 
 #endif
