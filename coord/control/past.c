@@ -13,6 +13,7 @@
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
 #include "store/format/json.h"
+#include "store/log/horizon.h"
 #include "store/state/state.h"
 #include "store/value/scalar.h"
 #include <inttypes.h>
@@ -119,6 +120,32 @@ static bool same_retention(const st_control *a, const st_control *b)
     return same;
 }
 
+static sluice_status count_dropped(pf_volume *copy, const st_log_cut *tail, uint64_t *ret_count, sluice_error *err)
+{
+    char folder[64];
+    st_log *log = NULL;
+    st_branch_folder(tail->incarnation, folder);
+    PF_TRY(st_log_open_at(copy, folder, tail, &log, err));
+    *ret_count = st_log_dropped_count(log);
+    st_log_close(log);
+    return SLUICE_OK;
+}
+
+/* A log is never rewound across a drop, since its earlier opening records list the dropped segments. */
+static sluice_status compare_horizons(pf_volume *copy, const st_cut *older, const st_cut *newer, bool *same,
+                                      sluice_error *err)
+{
+    for (uint32_t i = 0; *same && i < newer->log_count; i++) {
+        uint64_t before = 0, after = 0;
+        if (newer->logs[i].incarnation && newer->logs[i].segment != older->logs[i].segment)
+            PF_TRY(count_dropped(copy, &newer->logs[i], &after, err));
+        if (after > 0)
+            PF_TRY(count_dropped(copy, &older->logs[i], &before, err));
+        *same = before == after;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status compare_shapes(pf_volume *copy, const st_cut *older, const st_cut *newer, bool *ret_same,
                                     sluice_error *err)
 {
@@ -126,6 +153,7 @@ static sluice_status compare_shapes(pf_volume *copy, const st_cut *older, const 
     st_control controls[2] = {0};
     sluice_status status = SLUICE_OK;
     *ret_same = same_branches(older, newer);
+    PF_TRY(compare_horizons(copy, older, newer, ret_same, err));
     if (!*ret_same || st_cut_find_log(older, 0)->number == st_cut_find_log(newer, 0)->number)
         return SLUICE_OK;
     for (size_t i = 0; i < 2 && status == SLUICE_OK; i++) {
@@ -279,7 +307,8 @@ static sluice_status rewind_log(st_log *log, const st_cut *cut, const st_log_cut
     PF_TRY(exclude_merges(log, cut, floor->number, &number, err));
     if (number == end->number)
         return SLUICE_OK;
-    if (number < st_log_first(log)) { /* the fork has no record here */
+    /* The fork has no record here, and the floor's record may precede a drop. */
+    if (number < st_log_first(log) || (number == floor->number && st_log_dropped_count(log) > 0)) {
         *end = *floor;
         return SLUICE_OK;
     }

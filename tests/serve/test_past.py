@@ -10,9 +10,11 @@ import random
 import signal
 import tarfile
 import time
+from unittest import mock
 
 from machines import MachinesTest
 from serving import SCHEMA, insert
+from support.clock import Clock
 from support.program import main
 
 SECRET = "q7Zx-erase-4Kw"
@@ -90,6 +92,23 @@ class InDirectory(MachinesTest):
         config = json.loads(self.host.read("c.json"))
         config["backup"]["keep_seconds"] = seconds
         self.host.write("c.json", json.dumps(config))
+
+    def test_states_outlive_dropped_metadata(self) -> None:
+        clock = Clock(self.path("clock"))
+        with mock.patch.dict(os.environ, clock.environment):
+            self.begin(keep_seconds=3600)
+        self.erase(1)
+        clock.skip(31 * 86400)
+        moments = []
+        for key in (2, 3):
+            self.add(key)
+            self.host.run_host("backup")
+            moments.append(clock.now())
+            self.act("gc G --drop-metadata")
+            self.host.run_host("backup")
+            moments.append(clock.now())
+        self.assertIn("dropped-metadata", self.act("status G").out)
+        self.assertEqual([self.state_at(moment) for moment in moments[:2]], [{"main": [2]}] * 2)
 
     def test_states_outlive_what_the_graph_destroys_until_they_expire(self):
         self.begin(keep_seconds=3600)
