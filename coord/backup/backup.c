@@ -30,6 +30,7 @@
 #include "platform/sabotage.h"
 #include "platform/volume/parking.h"
 #include "store/bucket/bucket.h"
+#include "store/graph/control_log.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/graph/increment.h"
@@ -317,6 +318,7 @@ static sluice_status begin_first(co_backup_job *job, sluice_error *err)
     PF_TRY(pf_is_there(job->to, "FORMAT", &there, err));
     if (there)
         return pf_fail(err, SLUICE_WRITER_BUSY, "another backup into this directory has just finished");
+    PF_ALWAYS(job->report->first && !job->there); /* it removes the logs of an earlier attempt */
     return st_backup_make_layout(st_graph_volume(job->source), job->to, job->hooks.compact, err);
 }
 
@@ -349,7 +351,9 @@ static sluice_status check_continues(co_backup_job *job, sluice_error *err)
     else
         status = status == SLUICE_NOT_FOUND ? SLUICE_OK : hand_on(&local, err);
     st_cut_free(&stamp);
-    return status == SLUICE_OK ? st_cut_check_continues(job->view, &job->before, err) : status;
+    PF_TRY(status);
+    PF_TRY(st_cut_check_continues(job->view, &job->before, err));
+    return st_control_check_continues(job->view, job->there, err);
 }
 
 static sluice_status contention_is_busy(sluice_status status, sluice_error *err)
@@ -392,6 +396,7 @@ static sluice_status begin_again(co_backup_job *job, sluice_error *err)
 sluice_status co_backup_copy_logs(co_backup_job *job, sluice_error *err)
 {
     st_copied copied = {0};
+    PF_ALWAYS(job->begun || job->report->first || st_is_bucket(job->to)); /* readers do not see these writes */
     for (uint32_t i = 0; i < job->cut.log_count; i++) {
         uint64_t incarnation = job->cut.logs[i].incarnation;
         const st_log_cut *have = st_cut_find_log(&job->before, incarnation);
@@ -408,6 +413,8 @@ sluice_status co_backup_copy_logs(co_backup_job *job, sluice_error *err)
 
 sluice_status co_backup_commit(co_backup_job *job, unsigned format, sluice_error *err)
 {
+    PF_ALWAYS(job->held_count > 0 || st_is_bucket(job->to));
+    PF_ALWAYS(pf_id_equal(&job->cut.graph, st_graph_id(job->source)) && st_cut_find_log(&job->cut, 0));
     PF_TRY(co_past_note(job->to, &job->cut, job->cut_us, job->report->first, job->hooks.keep_seconds > 0, err));
     PF_TRY(st_cut_write(job->to, ST_BACKUP_FILE, &job->cut, err));
     if (job->report->first)
@@ -441,6 +448,7 @@ static sluice_status run(co_backup_job *job, sluice_error *err)
 void co_backup_end(co_backup_job *job)
 {
     bool guarded = false;
+    PF_ALWAYS(!job->begun || (job->claim && job->held_count > 0)); /* a rollback excludes gc and writers */
     if (job->begun && pf_is_there(job->to, ST_BACKUP_BEFORE, &guarded, NULL) == SLUICE_OK && guarded)
         (void)st_cut_put_back(job->to, &job->before, NULL); /* what this cannot do now, the next writer does */
     for (uint32_t i = job->held_count; i-- > 0;)

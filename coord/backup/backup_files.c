@@ -9,10 +9,14 @@
  * file once, whichever try of a share copied it.
  */
 #include "coord/backup/backup_job.h"
+#include "coord/recovery/audit.h"
 #include "platform/check.h"
+#include "platform/failpoint.h"
+#include "platform/join.h"
 #include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/upload.h"
+#include "store/graph/features.h"
 #include "store/read/snapshot.h"
 #include "store/schema/files.h"
 #include <stdio.h>
@@ -99,6 +103,7 @@ static sluice_status compare_file(co_backup_job *job, const char *path, uint64_t
     if (status == SLUICE_OK && there.size != here.size)
         PF_TRY(co_backup_is_lost(job, path, &lost, err));
     *ret_missing = !lost && (status != SLUICE_OK || there.kind != PF_KIND_FILE || there.size != here.size);
+    PF_ALWAYS(job->to != st_graph_volume(job->source) && (job->held_count > 0 || st_is_bucket(job->to)));
     if (*ret_missing)
         return status == SLUICE_OK          ? pf_remove(job->to, path, err)
                : status == SLUICE_NOT_FOUND ? SLUICE_OK
@@ -236,10 +241,43 @@ static sluice_status copy_documents(co_backup_job *job, const char *folder, pf_l
     return pf_sync_dir(job->to, folder, err);
 }
 
-/* On an object store every commit would carry them. */
+/* No pin protects a row, so gc may drop it after the listing. */
+static sluice_status on_audit_row(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    pf_volume *source = st_graph_volume(((const folder_copy *)context)->job->source);
+    char path[320];
+    const sluice_status status = on_document(context, name, kind, err);
+    if (status != SLUICE_NOT_FOUND || !PF_JOIN(path, sizeof path, "audit/", name) ||
+        pf_stat_path(source, path, &(pf_stat){0}, NULL) != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+static sluice_status remove_if_dropped(void *context, const char *path, sluice_error *err)
+{
+    co_backup_job *job = context;
+    bool exists = false;
+    PF_TRY(pf_is_there(st_graph_volume(job->source), path, &exists, err));
+    if (exists)
+        return SLUICE_OK;
+    PF_ALWAYS(job->held_count > 0 && strncmp(path, "audit/", strlen("audit/")) == 0);
+    PF_TRY(pf_remove(job->to, path, err));
+    job->report->removed_files++;
+    return PF_FAILPOINT(DROP_AFTER_FILE, err);
+}
+
 sluice_status co_backup_copy_audit(co_backup_job *job, sluice_error *err)
 {
-    return st_is_bucket(job->to) ? SLUICE_OK : copy_documents(job, "audit", on_document, err);
+    st_control control = {0};
+    if (st_is_bucket(job->to)) /* every commit would carry the rows */
+        return SLUICE_OK;
+    PF_TRY(st_control_read(job->view, &control, err));
+    const bool drops = st_features_listed(&control) & ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA);
+    st_control_free(&control);
+    if (drops)
+        PF_TRY(co_audit_list_expired(job->to, 0, remove_if_dropped, job, err));
+    return copy_documents(job, "audit", on_audit_row, err);
 }
 
 /* ---- objects ---- */
@@ -484,6 +522,7 @@ static sluice_status on_problem(void *context, const char *object, const char *t
     /* No term fences a deletion, and an old owner that wakes may take a failed request for damage. */
     if (check->job->hooks.term > 0 && st_is_bucket(check->job->to) && was_verified(check->job, object))
         return SLUICE_OK;
+    PF_ALWAYS(check->job->verifying && !check->job->is_increment);
     if (check->job->shares == 1 && strncmp(object, "tables/", strlen("tables/")) == 0 && !strchr(object, ' '))
         (void)pf_remove(check->job->to, object, NULL); /* the next backup copies it anew */
     return SLUICE_OK;

@@ -13,9 +13,11 @@
 #include "coord/files/lease.h"
 #include "platform/array.h"
 #include "platform/bytes.h"
+#include "platform/check.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/graph/increment.h"
+#include "store/log/horizon.h"
 #include "store/state/commit_edit.h"
 #include "store/state/expired.h"
 #include <stdio.h>
@@ -205,9 +207,10 @@ static sluice_status plan_branch(increment *step, st_verify *verify, const st_lo
     st_graph *view = step->job.view;
     const st_log_cut *have = st_cut_find_log(&step->job.before, until->incarnation);
     st_log *log = NULL;
-    if (have && have->number == until->number)
+    if (have && have->number == until->number && have->segment == until->segment)
         return SLUICE_OK;
     PF_TRY(st_graph_log(view, until->incarnation, &log, err));
+    step->memory->has_garbage |= have && have->segment != until->segment && st_log_dropped_count(log) > 0;
     const uint64_t last_copied = have ? have->number : st_log_first(log) - 1;
     if (!have) /* its parent retains the fork, and has come first */
         PF_TRY(remember_state(step, view, until->incarnation, last_copied, err));
@@ -267,6 +270,8 @@ static sluice_status write_copy(void *context, sluice_error *err)
     increment *step = context;
     co_backup_job *job = &step->job;
     PF_TRY(check_unchanged(step, err));
+    PF_ALWAYS(pf_id_equal(&job->before.graph, &job->cut.graph) && (job->claim || st_is_bucket(job->to)));
+    PF_ASSERT(step->objects.count <= step->memory->objects.count);
     PF_TRY(co_backup_copy_listed(job, step->schemas.items, step->schemas.count, &step->objects, err));
     if (st_is_bucket(job->to)) {
         PF_TRY(pf_remove_if_there(job->to, CO_BACKUP_LEASE, err));
@@ -324,6 +329,7 @@ static sluice_status run(increment *step, sluice_error *err)
     PF_TRY(plan(step, err));
     const st_log_cut *control = st_cut_find_log(&job->before, 0); /* records each expiry and deletion */
     step->memory->has_garbage |= !control || control->number != st_cut_find_log(&job->cut, 0)->number ||
+                                 control->segment != st_cut_find_log(&job->cut, 0)->segment ||
                                  job->before.log_count != job->cut.log_count;
     PF_TRY(lease_if_needed(step, err));
     PF_TRY(transact(step, write_copy, err));

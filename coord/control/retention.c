@@ -1,5 +1,10 @@
 /*
- * The decision what is kept (coord/control/retention.h). Reads only.
+ * Decides which generations are retained (coord/control/retention.h). It writes nothing.
+ *
+ * Invariants of a new boundary:
+ *   1. An expired generation stays expired.
+ *   2. No generation that the plan or a checkpoint needs expires.
+ *   3. Its ranges ascend, do not overlap, and lie below its limit.
  */
 #include "coord/control/retention.h"
 #include "coord/files/lease.h"
@@ -125,6 +130,11 @@ static sluice_status find_floor(st_graph *graph, uint64_t incarnation, bool plan
 sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t *ret_floor, sluice_error *err)
 {
     return find_floor(graph, incarnation, false, ret_floor, err);
+}
+
+sluice_status co_retention_planning_floor(st_graph *graph, uint64_t incarnation, uint64_t *ret_floor, sluice_error *err)
+{
+    return find_floor(graph, incarnation, true, ret_floor, err);
 }
 
 /* ---- the limits ---- */
@@ -365,6 +375,21 @@ static sluice_status add_standing(co_kept *result, const st_boundary *old, uint6
     return from <= last ? keep(result, from, last, err) : SLUICE_OK;
 }
 
+static void check_boundary(const st_boundary *old, const st_boundary *boundary, const co_kept *wanted)
+{
+    for (uint32_t i = 0; i < boundary->kept_count; i++) {
+        const st_range *range = &boundary->kept[i];
+        PF_ALWAYS(range->first <= range->last && range->last < boundary->below);
+        PF_ALWAYS(i == 0 || range->first > range[-1].last);
+        PF_ALWAYS(!st_boundary_dropped(old, range->first) && !st_boundary_dropped(old, range->last));
+    }
+    for (uint32_t i = 0; i < wanted->count; i++) {
+        const st_range *range = &wanted->ranges[i];
+        PF_ALWAYS(!st_boundary_dropped(boundary, range->first) || st_boundary_dropped(old, range->first));
+        PF_ALWAYS(!st_boundary_dropped(boundary, range->last) || st_boundary_dropped(old, range->last));
+    }
+}
+
 static sluice_status apply_log(const co_kept *log, st_control *control, uint64_t *dropped, sluice_error *err)
 {
     const st_boundary *old = st_control_find_boundary(control, log->incarnation);
@@ -397,6 +422,7 @@ static sluice_status apply_log(const co_kept *log, st_control *control, uint64_t
     }
     uint64_t after = count_dropped(&boundary, log->first);
     PF_ASSERT(after >= before);
+    check_boundary(old, &boundary, &wanted);
     if (after > before || (old && boundary.kept_count < old->kept_count))
         status = st_control_set_boundary(control, &boundary, err);
     *dropped += after - before;

@@ -43,6 +43,9 @@ sluice_status co_retention_apply(st_graph *graph, const co_retention *plan, st_c
                                  sluice_error *err);
 /* From which generation of a log on everything stays, by its pins and by intents; UINT64_MAX: nothing holds. */
 sluice_status co_retention_floor(st_graph *graph, uint64_t incarnation, uint64_t *ret_floor, sluice_error *err);
+/* The same, but 0 also while CO_PIN_BOUNDARY is held. */
+sluice_status co_retention_planning_floor(st_graph *graph, uint64_t incarnation, uint64_t *ret_floor,
+                                          sluice_error *err);
 /* The oldest generation that is pinned in a branch's pin file; UINT64_MAX: none. */
 sluice_status co_lowest_pin(pf_file *pins, uint64_t *ret_lowest, sluice_error *err);
 

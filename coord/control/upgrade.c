@@ -3,10 +3,13 @@
  * most once. Lineages keep the identities of schemas, so gc does not interfere.
  */
 #include "coord/control/upgrade.h"
+#include "coord/base/request.h"
 #include "coord/commit/require.h"
 #include "platform/check.h"
 #include "platform/number_map.h"
+#include "store/graph/control_log.h"
 #include "store/graph/schemas.h"
+#include "store/log/horizon.h"
 #include "store/state/manifest.h"
 
 typedef struct feature_search {
@@ -54,7 +57,7 @@ static sluice_status search_log(feature_search *search, st_log **log, sluice_err
     const uint64_t fork = st_log_first(*log) - 1;
     st_schema_free(search->schema);
     search->schema = NULL;
-    for (uint64_t number = st_log_end(*log).number; number > fork; number--)
+    for (uint64_t number = st_log_end(*log).number; number > fork; number = st_log_known_until(*log, number - 1))
         PF_TRY(visit(search, *log, number, err));
     PF_TRY(pf_number_map_add(&search->searched, st_log_incarnation(*log), 0, err));
     do { /* the parent may have inherited the fork's commit too */
@@ -106,5 +109,9 @@ sluice_status co_upgrade(st_graph *graph, sluice_error *err)
     pf_number_map_free(&search.searched);
     PF_TRY(status);
     PF_TRY(co_features_require(graph, search.used, err));
-    return co_format_require(graph, err);
+    PF_TRY(co_format_require(graph, err));
+    bool wanted = false;
+    PF_TRY(st_control_permit_deltas(graph, pf_deadline_in_ms(CO_WAIT_MS), err));
+    PF_TRY(st_control_wants_deltas(graph, true, &wanted, err));
+    return wanted ? co_features_require(graph, ST_FEATURE_BIT(ST_FEATURE_CONTROL_DELTAS), err) : SLUICE_OK;
 }

@@ -1,26 +1,24 @@
 /*
- * Collecting what nothing needs (docs/internals/protocol.md "Garbage collection").
+ * Removes the files that nothing needs (docs/internals/protocol.md "Garbage collection"). The order of its steps makes it
+ * safe while others read and write:
  *
- * The order is the proof:
- *   1 the retention claim: one collection at a time, checked before every step; recovery, so that what can be finished
- *     is; then the folders of branches that nothing leads to (gc_branch.c), so that what only they named is unnamed;
- *     then the decision what history goes, and its boundary in control/ (gc_history.c)
- *   2 the candidates are frozen: objects below tables/, then the folders below attempts/. What is made later is not
- *     among them
- *   3 the lock of each attempt with a folder is taken alone, by a try, and kept: a busy one's objects are kept. An
- *     object whose attempt has no folder is of an attempt that is over
- *   4 intents are read (what an intent names is kept), and only then refs and logs (what a kept generation names is
- *     kept): an intent that was retired in between was published, and is found there
- *   5 in batches, under the reclaim lock alone: what was published since is marked too, the rest moves to trash/, both
- *     folders are synced. A publisher holds that lock shared from its look at its objects to its append
- *   6 only then are files deleted; then index files (gc_indexes.c), schemas (gc_schemas.c) and log segments that nothing kept points into; at
- *     the end the attempts' folders, and those of unused tables (gc_tables.c)
- * Killed anywhere it leaves more than it should, never less; the next run empties trash/ and goes on. A root that
- * cannot be read stops it with nothing removed. A dry run is the same up to 4, and publishes nothing.
+ *   1. Take the retention claim, which admits one gc at a time and is checked before each deletion. Run recovery, remove
+ *      unreachable branches (gc_branch.c), and publish the boundaries of history (gc_history.c).
+ *   2. List the candidates: the files in tables/, and then the directories in attempts/. Later files are not candidates.
+ *   3. Try the lock of each attempt, and keep it. The files of a live attempt stay. An attempt without a directory is over.
+ *   4. Read the intents, and only then the refs and logs. An intent that was retired in between is found in a log.
+ *   5. In batches, under the exclusive reclaim lock, mark what was published since, move the unmarked files to trash/, and
+ *      sync both directories. A publisher holds that lock shared from the check of its files until its append.
+ *   6. Delete those files. Then remove index files (gc_indexes.c), schemas (gc_schemas.c), dead attempts, log segments,
+ *      metadata (gc_metadata.c), old control records (gc_dropped.c) and unused directories (gc_tables.c).
+ *
+ * Crash rule: an interrupted run leaves too much, never too little. The next one empties trash/ and continues.
+ * An unreadable root stops a run before it removes any table's file. A dry run publishes and removes nothing.
  */
 #include "coord/gc/gc.h"
 #include "coord/base/events.h"
 #include "coord/gc/gc_job.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
@@ -60,6 +58,7 @@ static sluice_status on_temporary(void *context, const char *name, pf_kind kind,
     int length = snprintf(path, sizeof path, "%s/%s", walk->folder, name);
     if (kind != PF_KIND_FILE || !st_document_is_temporary(name) || length < 0 || (size_t)length >= sizeof path)
         return SLUICE_OK;
+    PF_ALWAYS(lk_holds(walk->gc->graph_locks, LK_GRAPH_RECLAIM));
     return gc_delete(walk->gc, path, err);
 }
 
@@ -350,6 +349,8 @@ static sluice_status move_batch(gc_job *gc, size_t *from, sluice_error *err)
             continue;
         if (moved == 0)
             status = lk_claim_check(gc->claim, &move_error);
+        PF_ALWAYS(!gc->options->dry_run && lk_holds(gc->graph_locks, LK_GRAPH_RECLAIM));
+        PF_ALWAYS(!has_folder(gc, &object->attempt) || find_dead(gc, &object->attempt));
         trash_path(object->path, target);
         if (status == SLUICE_OK)
             status = pf_publish(gc->volume, object->path, target, &move_error);
@@ -415,6 +416,7 @@ static sluice_status on_attempt_file(void *context, const char *name, pf_kind ki
 static sluice_status remove_attempt(gc_job *gc, const gc_dead *dead, folder_walk *walk, sluice_error *err)
 {
     char lock[80];
+    PF_ALWAYS(!dead->named && has_folder(gc, &dead->id));
     PF_TRY(pf_list(gc->volume, walk->folder, on_attempt_file, walk, err));
     lock_path(&dead->id, lock);
     if (dead->lock)
@@ -476,8 +478,8 @@ static sluice_status pass(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, remove_objects(gc, err));
     PF_GOTO(status, done, gc_indexes(gc, err));
     PF_GOTO(status, done, gc_schemas(gc, mark_all, err));
-    PF_GOTO(status, done, gc_segments(gc, err));
     PF_GOTO(status, done, remove_attempts(gc, err));
+    PF_GOTO(status, done, gc_segments(gc, err)); /* it writes, so it follows the steps that only free space */
     status = gc_tables(gc, err);
 done:
     end_pass(gc);

@@ -26,6 +26,7 @@ typedef struct co_gc_options {
     uint64_t keep;  /* the newest generations of each branch that stay; 0: not given */
     bool age_given; /* what stood within this time stays */
     int64_t age_us;
+    bool drop_metadata;    /* of expired commits that nothing needs (gc_metadata.c) */
     bool files_only;       /* expire no history, so that no log is written to */
     uint64_t keep_seconds; /* for which a backup keeps earlier states (coord/control/past.h) */
     /* Each file that goes, or in a dry run would; NULL allowed. */

@@ -7,6 +7,7 @@
  * in it is deleted. Killed anywhere, what is in trash/ is deleted by the next run.
  */
 #include "coord/gc/gc_job.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,6 +107,8 @@ static sluice_status move_dead(sweeping *gc, sluice_error *err)
         return SLUICE_OK;
     for (uint32_t i = 0; i < gc->dead_count; i++) {
         bool left = false;
+        PF_ALWAYS(lk_holds(gc->job->graph_locks, LK_GRAPH_REFS));
+        PF_ALWAYS(!co_roots_have(&gc->roots, gc->dead[i]) && !gc_is_past(gc->job, gc->dead[i]));
         st_branch_folder(gc->dead[i], folder);
         (void)snprintf(target, sizeof target, GC_TRASH "/branch-%llu", (unsigned long long)gc->dead[i]);
         if (gc->job->options->dry_run)

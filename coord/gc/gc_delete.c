@@ -1,5 +1,6 @@
 /* Removing files, for all steps of gc (coord/gc/gc_job.h). */
 #include "coord/gc/gc_job.h"
+#include "platform/check.h"
 #include "platform/join.h"
 #include "platform/volume/discarded.h"
 
@@ -8,6 +9,7 @@ sluice_status gc_delete(gc_job *gc, const char *path, sluice_error *err)
     pf_stat stat = {0};
     (void)pf_stat_path(gc->volume, path, &stat, NULL);
     if (!gc->options->dry_run) {
+        PF_ALWAYS(gc->claim && st_graph_access(gc->graph) == PF_WRITE);
         PF_TRY(lk_claim_check(gc->claim, err));
         PF_TRY(pf_remove(gc->volume, path, err));
     }

@@ -1,17 +1,19 @@
 /*
- * Expires history (coord/gc/gc_job.h).
+ * Expires history, and replaces the log segments that nothing needs by their lineage (coord/gc/gc_job.h).
  *
- * Order, and what stands when it is cut short behind each step:
- *   1 the plan, under the refs lock                                             nothing happened
- *   2 the boundary, one record of control/, under it too                        more is kept than it says
- *   3 staged objects that nothing kept names, to trash/ (coord/gc/gc.c)            likewise; the next run goes on
- *   4 per segment: its lineage, whole and synced with its name                  the segment still answers
- *   5 the segment to trash/, both folders synced, then deleted                  its lineage answers
- * A reader that pins a generation behind 2 looks at the boundary and pins again; one that pinned before is seen by the
- * look at the pins that comes after 2 (mark_all), and everything from its generation on stays in this run. Segments go
- * without the reclaim lock: nothing new points into what nothing kept points into.
+ *   step                                                       after a crash
+ *   1 plan, under the refs lock                                nothing has changed
+ *   2 publish the boundaries in control/, under the same lock  expired files remain until the next run
+ *   3 remove the files of expired generations (gc.c)           likewise
+ *   4 write and sync a segment's lineage                       readers still use the segment
+ *   5 move the segment to trash/, sync, and delete it          readers use the lineage
+ *
+ * A reader that pins a generation after step 2 sees the boundary. An earlier pin is seen by the marking that follows
+ * step 2, and keeps everything from its generation on. Segments are removed without the reclaim lock, because a new
+ * record refers only to what a retained one refers to.
  */
 #include "coord/gc/gc_job.h"
+#include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
@@ -30,6 +32,7 @@ typedef struct publishing {
 static sluice_status apply(void *context, st_control *control, sluice_error *err)
 {
     publishing *publishing_ = context;
+    PF_ALWAYS(!publishing_->gc->options->files_only && lk_holds(publishing_->gc->graph_locks, LK_GRAPH_REFS));
     PF_TRY(lk_claim_check(publishing_->gc->claim, err));
     return co_retention_apply(publishing_->gc->graph, publishing_->plan, control, &publishing_->dropped, err);
 }
@@ -121,6 +124,8 @@ static sluice_status move_segment(gc_job *gc, st_log *log, const st_log_segment 
     (void)snprintf(folder, sizeof folder, "%s/log", branch);
     (void)snprintf(target, sizeof target, GC_TRASH "/segment-%llu-%llu", (unsigned long long)st_log_incarnation(log),
                    (unsigned long long)segment->number);
+    PF_ALWAYS(!gc->options->dry_run && segment->number < st_log_end(log).segment);
+    PF_ALWAYS(!co_records_have(&gc->records, st_log_incarnation(log), segment->first, segment->last));
     PF_TRY(pf_publish(gc->volume, path, target, err));
     PF_TRY(pf_sync_dir(gc->volume, GC_TRASH, err));
     PF_TRY(pf_sync_dir(gc->volume, folder, err));
@@ -169,5 +174,9 @@ sluice_status gc_segments(gc_job *gc, sluice_error *err)
         PF_TRY(segments_of(gc, &gc->logs[i], err));
     for (size_t i = 0; i < gc->past_logs.count; i++)
         PF_TRY(segments_of(gc, &gc->past_logs.items[i], err));
-    return SLUICE_OK;
+    if (gc->options->drop_metadata && !gc->options->files_only)
+        PF_TRY(gc_drop_metadata(gc, err));
+    for (uint32_t i = 0; i < gc->log_count; i++)
+        PF_TRY(gc_delete_dropped(gc, gc->logs[i].incarnation, err));
+    return gc_control(gc, err);
 }

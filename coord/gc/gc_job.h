@@ -4,8 +4,10 @@
  *   gc.c          one run: claim, recovery, trash, passes over staged objects and attempts
  *   gc_branch.c   folders of branches that nothing leads to
  *   gc_bucket.c   one run on an object store
+ *   gc_dropped.c  old records of control/, and the files of dropped segments
  *   gc_history.c  letting go of generations (the boundary), and of log segments that nothing kept points into
  *   gc_indexes.c  index files
+ *   gc_metadata.c the decision which commits lose their metadata
  *   gc_past.c     the earlier states of a backup
  *   gc_schemas.c  files of open schemas
  *   gc_tables.c   directories of tables that no schema has
@@ -85,12 +87,19 @@ sluice_status gc_schemas(gc_job *gc, sluice_status (*mark_newer)(gc_job *, sluic
 /* gc_tables.c: after objects, schemas and attempts have been removed. */
 sluice_status gc_tables(gc_job *gc, sluice_error *err);
 
+/* gc_metadata.c: after unneeded segments have been replaced by their lineage. */
+sluice_status gc_drop_metadata(gc_job *gc, sluice_error *err);
+
+/* gc_dropped.c; incarnation 0 is control/. */
+sluice_status gc_delete_dropped(gc_job *gc, uint64_t incarnation, sluice_error *err);
+sluice_status gc_control(gc_job *gc, sluice_error *err);
+
 /* gc_history.c */
 
 /* Decides what history is let go of and publishes that; gc->control says it from here on. */
 sluice_status gc_let_go(gc_job *gc, sluice_error *err);
 /* Segments of the logs gone through (gc->logs) that no record in gc->records lies in: their lineage is kept, they go.
- */
+ * Then metadata and old control records follow. */
 sluice_status gc_segments(gc_job *gc, sluice_error *err);
 
 #endif

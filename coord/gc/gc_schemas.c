@@ -14,12 +14,15 @@
  * schemas that were published.
  */
 #include "coord/gc/gc_job.h"
+#include "locks/held.h"
 #include "platform/array.h"
 #include "platform/bytes.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/format.h"
+#include "store/log/horizon.h"
 #include "store/schema/files.h"
 #include "store/state/manifest.h"
 
@@ -47,7 +50,7 @@ static sluice_status find_published(sweep *all, const gc_log *of, sluice_error *
 {
     st_log *log = NULL;
     PF_TRY(st_graph_log(all->gc->graph, of->incarnation, &log, err));
-    for (uint64_t at = st_log_first(log) - 1, step = 1, identity = 0, next = 0; at < of->recorded;) {
+    for (uint64_t at = st_log_horizon(log) - 1, step = 1, identity = 0, next = 0; at < of->recorded;) {
         step = step < of->recorded - at ? step : of->recorded - at;
         PF_TRY(note_published(all, log, at + step, &next, err));
         const bool same = next == identity;
@@ -109,9 +112,15 @@ static sluice_status find_garbage(sweep *all, sluice_error *err)
 
 static sluice_status remove_files(const sweep *all, bool bases, sluice_error *err)
 {
-    for (size_t i = 0; i < all->files.count; i++)
-        if ((all->files.items[i].kind == ST_SCHEMA_BASE) == bases && !is_spared(all, &all->files.items[i]))
-            PF_TRY(gc_delete(all->gc, all->files.items[i].path, err));
+    PF_ALWAYS(lk_holds(all->gc->graph_locks, LK_GRAPH_RECLAIM));
+    for (size_t i = 0; i < all->files.count; i++) {
+        const st_schema_file *file = &all->files.items[i];
+        if ((file->kind == ST_SCHEMA_BASE) != bases || is_spared(all, file))
+            continue;
+        PF_ALWAYS(bases ? pf_number_map_find(&all->bases, pf_get_u64(file->digest.bytes)) == PF_NO_POSITION
+                        : file->kind != ST_SCHEMA_CLOSED && !co_objects_name_schema(&all->gc->objects, &file->digest));
+        PF_TRY(gc_delete(all->gc, file->path, err));
+    }
     if (all->gc->options->dry_run)
         return SLUICE_OK;
     PF_TRY(pf_sync_dir(all->gc->volume, ST_SCHEMA_FOLDER, err));

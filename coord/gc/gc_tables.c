@@ -12,7 +12,9 @@
  * Crash rule: nothing is synced. Any subset of a table's directories is one that a dead writer could have left.
  */
 #include "coord/gc/gc_job.h"
+#include "locks/held.h"
 #include "platform/array.h"
+#include "platform/check.h"
 #include "platform/sabotage.h"
 #include "store/fragment/table_files.h"
 #include "store/graph/format.h"
@@ -115,8 +117,11 @@ static sluice_status remove_unused(sweep *all, sluice_error *err)
         const size_t end = all->tables.count, first = end > BATCH ? end - BATCH : 0;
         all->tables.count = first;
         PF_TRY(lk_claim_check(gc->claim, err));
-        for (size_t i = first; i < end; i++)
+        PF_ALWAYS(!gc->options->dry_run && lk_holds(gc->graph_locks, LK_GRAPH_RECLAIM));
+        for (size_t i = first; i < end; i++) {
+            PF_ALWAYS(pf_number_map_find(&all->with_files, all->tables.items[i]) == PF_NO_POSITION);
             PF_TRY(st_table_directories_remove(gc->volume, all->tables.items[i], err));
+        }
         PF_TRY(st_ref_list(gc->graph, note_pins, all, err));
         for (size_t i = first; i < end && all->is_busy && !PF_SABOTAGE(writer_loses_directories); i++)
             PF_TRY(st_table_directories_make(gc->volume, all->tables.items[i], err));

@@ -10,6 +10,7 @@
 #define FOLDER  "audit"
 #define FORMAT  "sluice-audit/1"
 #define ROW_MAX 1024u
+#define AGE_US  (INT64_C(30) * 24 * 3600 * 1000000)
 
 static const char *const outcomes[] = {[CO_OUTCOME_COMMITTED] = "committed",
                                        [CO_OUTCOME_DISCARDED] = "discarded",
@@ -129,9 +130,11 @@ done:
 }
 
 typedef struct row_listing {
-    st_graph *graph;
+    pf_volume *volume;
     co_audit_fn *each;
     void *context;
+    co_audit_path_fn *expired; /* instead of `each`, for the rows before this time */
+    int64_t before_us;
 } row_listing;
 
 static sluice_status list_one(void *context, const char *name, pf_kind kind, sluice_error *err)
@@ -145,15 +148,17 @@ static sluice_status list_one(void *context, const char *name, pf_kind kind, slu
         return SLUICE_OK;
     (void)snprintf(path, sizeof path, FOLDER "/%s", name);
     /* The audit is only informative, so an unreadable row is skipped. */
-    bool good = st_document_read(st_graph_volume(listing->graph), path, ROW_MAX, &bytes, NULL) == SLUICE_OK &&
+    bool good = st_document_read(listing->volume, path, ROW_MAX, &bytes, NULL) == SLUICE_OK &&
                 decode(bytes.data, bytes.length, &row, NULL) == SLUICE_OK;
     pf_buffer_free(&bytes);
+    if (listing->expired)
+        return good && row.time_us < listing->before_us ? listing->expired(listing->context, path, err) : SLUICE_OK;
     return good ? listing->each(listing->context, &row, err) : SLUICE_OK;
 }
 
 sluice_status co_audit_list(st_graph *graph, co_audit_fn *each, void *context, sluice_error *err)
 {
-    row_listing listing = {graph, each, context};
+    row_listing listing = {.volume = st_graph_volume(graph), .each = each, .context = context};
     sluice_error list_error = {0};
     sluice_status status = pf_list(st_graph_volume(graph), FOLDER, list_one, &listing, &list_error);
     if (status == SLUICE_NOT_FOUND)
@@ -161,4 +166,14 @@ sluice_status co_audit_list(st_graph *graph, co_audit_fn *each, void *context, s
     if (status != SLUICE_OK && err)
         *err = list_error;
     return status;
+}
+
+sluice_status co_audit_list_expired(pf_volume *volume, int64_t age_us, co_audit_path_fn *each, void *context,
+                                    sluice_error *err)
+{
+    row_listing listing = {.volume = volume,
+                           .context = context,
+                           .expired = each,
+                           .before_us = pf_wall_us() - (age_us > AGE_US ? age_us : AGE_US)};
+    return pf_list_if_there(volume, FOLDER, list_one, &listing, err);
 }

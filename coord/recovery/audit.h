@@ -39,5 +39,9 @@ sluice_status co_audit_exists(st_graph *graph, const pf_id *operation, co_outcom
 /* Lists all rows by operation id, which is the order of time only for UUIDv7 ids. Unreadable rows are skipped. */
 typedef sluice_status co_audit_fn(void *context, const co_audit_row *row, sluice_error *err);
 sluice_status co_audit_list(st_graph *graph, co_audit_fn *each, void *context, sluice_error *err);
+/* Lists the files of the rows that are older than both 30 days and `age_us`. */
+typedef sluice_status co_audit_path_fn(void *context, const char *path, sluice_error *err);
+sluice_status co_audit_list_expired(pf_volume *volume, int64_t age_us, co_audit_path_fn *each, void *context,
+                                    sluice_error *err);
 
 #endif

@@ -9,6 +9,8 @@ static const op_field fields[] = {
     {"keep", 0, OP_NUMBER, "N", "expire history older than each branch's last N generations", OP_POSITIVE},
     {"older-than", 0, OP_TEXT, "DURATION",
      "expire history older than this: 30d, 12h, 90m, 45s, 2w (with --keep: only beyond both)", 0},
+    {"drop-metadata", 0, OP_FLAG, NULL,
+     "also remove expired commits from the log, unless a merge or a retry needs them", 0},
     {"dry-run", 0, OP_FLAG, NULL, "list the files that would be removed, and change nothing", 0},
     {"if-frees", 0, OP_SIZE, "SIZE", "do nothing unless at least SIZE would be freed", 0},
     {0},
@@ -90,6 +92,7 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
     co_gc_options options = {.dry_run = dry,
                              .keep = op_number(call, "keep"),
                              .age_given = age != NULL,
+                             .drop_metadata = op_given(call, "drop-metadata"),
                              .each = dry ? list_file : count_file,
                              .context = &listing};
     co_gc_report report = {0};

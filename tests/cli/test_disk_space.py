@@ -1,0 +1,137 @@
+#!/usr/bin/env python3
+"""gc frees old control records and, on request, the metadata of commits: in a graph and in its backup."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import shutil
+import signal
+
+from compat.recording import RELEASES, Session
+from support.clock import Clock
+from support.program import main
+
+SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int64?"}}}}
+DROP = ("--keep", "1", "--drop-metadata")
+MONTH = 31 * 86400
+
+
+class DiskSpace(Session):  # type: ignore[misc]
+    def setUp(self) -> None:
+        super().setUp()
+        self.clock = Clock(self.path("clock"))
+        self.environment: dict[str, str] = {**self.environment, **self.clock.environment}
+        self.value = 0
+
+    def update(self, *words: str) -> str:
+        self.value += 1
+        self.write("p.csv", f"id,n\n1,{self.value}\n")
+        return str(self.done("load", "G", "P=p.csv", "--mode", "upsert", "--json", *words).document["commit"]["id"])
+
+    def work(self) -> None:
+        self.update("--branch", "job", "--create-branch")
+        self.done("merge", "G", "job", "--delete-source")
+        self.done("optimize", "G", "--purge")  # which starts a segment
+
+    def age(self) -> str:
+        """Returns a commit that nothing needs."""
+        self.init(SCHEMA)
+        first = self.update()
+        large = "UNWIND range(2, 5000) AS i CREATE (:P {id: i})"
+        killed = self.run_program("query", "G", large, env={"SLUICE_FAILPOINT": "arm.after=kill"})  # for the audit
+        self.assertEqual(killed.code, -signal.SIGKILL)
+        self.work()
+        self.work()
+        self.clock.skip(MONTH)
+        return first
+
+    def sizes(self, directory: str) -> list[int]:
+        return [path.stat().st_size for path in pathlib.Path(self.path(directory)).rglob("*") if path.is_file()]
+
+    def features(self, graph: str) -> list[str]:
+        return [entry["feature"] for entry in self.done("status", graph, "--json").document["features"]]
+
+    def test_a_graph_and_its_backup_stop_growing(self) -> None:
+        self.age()
+        self.done("backup", "G", "copy")
+        self.assertEqual(len(self.sizes("copy/audit")), 1)
+        measured = []
+        for rounds in (1, 1, 10):
+            for _ in range(rounds):
+                self.work()
+            self.clock.skip(MONTH)
+            self.work()
+            self.done("gc", "G", *DROP)
+            self.done("backup", "G", "copy")
+            measured.append([figure(self.sizes(graph)) for graph in ("G", "copy") for figure in (len, sum)])
+        for early, late in zip(*measured[1:]):
+            self.assertLessEqual(late, 1.05 * early, measured)
+        self.assertEqual(self.sizes("G/audit") + self.sizes("copy/audit"), [])
+        self.assertEqual(self.rows("P", "copy"), self.rows("P"))
+        self.clean("copy")
+
+    def test_a_dropped_commit_has_expired_and_a_retry_keeps_its_answer(self) -> None:
+        first = self.age()
+        cursor = self.done("changes", "G", "--json").lines[0]["cursor"]
+        self.update("--branch", "once", "--create-branch")
+        merge = ("merge", "G", "once", "--delete-source", "--op-id", "once", "--json")
+        merged = self.done(*merge).document
+        self.work()
+        self.clock.skip(86400)
+        self.done("gc", "G", "--keep", "1")
+        planned = self.done("gc", "G", *DROP, "--dry-run", "--json").document["paths"]
+        self.assertIn("branches/1/lineage/1", planned)
+        self.assertEqual(self.features("G"), [])
+        log = self.done("log", "G", "--json").out
+        self.assertIn(first, log)
+        self.done("gc", "G", *DROP)
+        self.assertEqual([path for path in planned if os.path.exists(self.path("G/" + path))], [])
+        self.assertNotIn(first, self.done("log", "G", "--json").out)
+        again = self.done(*merge).document
+        for member in ("commit", "outcome", "updated"):
+            self.assertEqual(again[member], merged[member])
+        for words in (("show", "G", first), ("show", "G", "2"), ("count", "G", "--at", "2")):
+            error = self.run_program(*words, "--json").error
+            self.assertEqual(error["code"], "NOT_FOUND")
+            self.assertIn("expired", error["message"])
+        self.assertTrue(self.run_program("changes", "G", "--since", cursor, "--json").error["details"]["gap"])
+        self.done("upgrade", "G")
+        self.done("salvage", "G", "P", "--into", "saved")
+        self.assertEqual(self.rows("P", "saved"), self.rows("P"))
+
+    def test_a_killed_gc_is_completed_by_the_next(self) -> None:
+        self.age()
+        self.work()
+        rows = self.rows("P")
+        for point in ("drop.after_horizon", "drop.after_file", "drop.after_control"):
+            shutil.copytree(self.path("G"), self.path(point))
+            killed = self.run_program("gc", point, *DROP, env={"SLUICE_FAILPOINT": point + "=kill"})
+            self.assertEqual(killed.code, -signal.SIGKILL)
+            self.done("verify", point)
+            self.done("gc", point, *DROP)
+            self.assertEqual(len(self.sizes(point + "/control/log")), 1)
+            self.assertNotIn("1", os.listdir(self.path(point + "/branches/1/lineage")))
+            self.assertEqual(self.rows("P", point), rows)
+
+    def test_an_older_graph_is_freed_at_once_and_gets_deltas_by_upgrade(self) -> None:
+        self.unpack(RELEASES / "0.3.0", "open")
+        self.done("backup", "open", "fork")
+        self.done("checkpoint", "create", "fork", "own")
+        self.done("backup", "fork", "copy-of-fork")
+        for number in range(66):
+            self.done("checkpoint", "create", "open", f"c{number}")
+        self.done("backup", "open", "copy")
+        self.done("gc", "copy")  # it must remain a backup
+        self.assertGreater(len(self.sizes("copy/control/log")), 2)
+        self.done("gc", "open")
+        self.done("backup", "open", "copy")
+        for graph in ("open", "copy"):
+            self.assertEqual((len(self.sizes(graph + "/control/log")), self.features(graph)), (1, []))
+        self.assertEqual(self.run_program("backup", "open", "copy-of-fork", "--json").error["code"], "ALREADY_EXISTS")
+        self.done("upgrade", "open")
+        self.assertEqual(self.features("open"), ["control-deltas"])
+
+
+if __name__ == "__main__":
+    main()
