@@ -653,10 +653,14 @@ class Graph:
         return self._run("index", types=types, branch=branch, workers=workers, memory=memory, progress=progress,
                          op_id=operation, **flags).document
 
-    def gc(self, *, keep: int = 0, keep_seconds: int = 0, dry_run: bool = False) -> Collected:
-        """Removes orphaned files; with limits, also expires the history beyond them."""
+    def gc(self, *, keep: int = 0, keep_seconds: int = 0, dry_run: bool = False,
+           drop_metadata: bool = False) -> Collected:
+        """Removes orphaned files; with limits, also expires the history beyond them.
+
+        drop_metadata=True also removes expired commits from the log, unless a merge or a retry needs them.
+        """
         removed = self._run("gc", keep=keep or None, older_than=f"{keep_seconds}s" if keep_seconds else None,
-                            dry_run=bool(dry_run)).document
+                            dry_run=bool(dry_run), drop_metadata=bool(drop_metadata) or None).document
         return Collected(removed["files"], removed["bytes"], removed["generations"])
 
     def status(self) -> Document:
