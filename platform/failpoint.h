@@ -151,6 +151,7 @@
     X(CACHE_BEFORE_ADMIT, "cache.before_admit")                                                                        \
     X(LEASE_AFTER_TAKE, "lease.after_take")                                                                            \
     X(SUMMARY_BEFORE_PUBLISH, "summary.before_publish")                                                                \
+    X(BUCKET_AFTER_VERSIONS, "bucket.after_versions")                                                                  \
     X(GC_AFTER_EXPIRY, "gc.after_expiry")                                                                              \
     X(GC_AFTER_DELETE, "gc.after_delete")                                                                              \
     X(PARTS_AFTER_BEGIN, "parts.after_begin")                                                                          \

@@ -31,6 +31,9 @@ typedef struct co_gc_options {
     /* Each file that goes, or in a dry run would; NULL allowed. */
     sluice_status (*each)(void *context, const char *path, uint64_t bytes, sluice_error *err);
     void *context;
+    /* On an object store: the keys of unneeded table files are appended here, each with its terminating zero. Neither
+     * they nor images and old versions are deleted. NULL allowed. */
+    pf_buffer *deferred;
 } co_gc_options;
 sluice_status co_gc_with(st_graph *graph, const co_gc_options *options, co_gc_report *ret_report, sluice_error *err);
 

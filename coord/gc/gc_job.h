@@ -68,8 +68,6 @@ sluice_status gc_branches(gc_job *gc, sluice_error *err);
 
 /* gc_bucket.c: all of a run but taking the claim. */
 sluice_status gc_bucket(gc_job *gc, sluice_error *err);
-/* Only replaced images and old versions, for which it reads no log. */
-sluice_status gc_bucket_images(st_graph *graph, sluice_error *err);
 
 /* gc_indexes.c: after the unneeded ones of gc->objects have been removed. */
 sluice_status gc_indexes(gc_job *gc, sluice_error *err);

@@ -1,6 +1,7 @@
 /*
  * What only Linux has. Object stores and the HTTP client are refused; the rest has nothing to do or to report.
  */
+#include "platform/check.h"
 #include "platform/linux/cgroup.h"
 #include "platform/linux/file_futex.h"
 #include "platform/linux/lock_holder.h"
@@ -65,8 +66,7 @@ REFUSED(pf_s3_output_open, pf_s3_files *files, const char *url, pf_output_mode m
 REFUSED(pf_s3_output_close, pf_s3_files *files, pf_output *output)
 REFUSED(pf_cache_directory_open, pf_volume **ret_volume)
 REFUSED(pf_cache_directory_renew, pf_volume *cache)
-REFUSED(pf_objects_delete_versions, pf_objects *objects, pf_key_kind (*kind_of)(const char *key), bool dry_run,
-        pf_versions_report *ret_report)
+REFUSED(pf_objects_delete_versions, pf_objects *objects, const pf_versions_options *options, pf_versions_report *report)
 
 sluice_status pf_http_require(sluice_error *err)
 {
@@ -90,6 +90,24 @@ sluice_status pf_shared_memory_make(size_t length, pf_shared_memory *ret_memory,
 void pf_shared_memory_free(pf_shared_memory *memory)
 {
 }
+
+sluice_status pf_fork(pf_child *ret_child, bool *ret_in_child, sluice_error *err)
+{
+    return pf_fail(err, SLUICE_USAGE, "child processes are available only on Linux");
+}
+
+#define NEEDS_CHILD(declaration)                                                                                       \
+    declaration                                                                                                        \
+    {                                                                                                                  \
+        PF_NEVER("a child process");                                                                                   \
+    }
+NEEDS_CHILD(sluice_status pf_child_wait(pf_child *child, pf_deadline deadline, bool *ret_ended, int *ret_wait_status,
+                                        sluice_error *err))
+NEEDS_CHILD(void pf_child_kill(const pf_child *child))
+NEEDS_CHILD(pid_t pf_parent_pid(void))
+NEEDS_CHILD(void pf_close_other_descriptors(const int *keep, uint32_t count))
+NEEDS_CHILD(void pf_forbid_core(void))
+NEEDS_CHILD(_Noreturn void pf_leave(int status))
 
 void pf_volume_leave_to_parent(pf_volume *volume)
 {
