@@ -51,6 +51,8 @@ typedef struct co_backup_hooks { /* either may be NULL */
     uint64_t keep_seconds; /* for which the copy keeps earlier states */
     bool drops_past;       /* if that is 0, they are deleted; else they are left as they are */
     bool fetches;          /* the caller is the standby to which the destination belongs, so its fence does not apply */
+    int64_t tidy_ms;       /* from a follower's change to its tidying; 0: co_tidy_interval_ms of `keep_seconds` */
+    struct co_garbage *garbage; /* co_backup leaves the sweep of an object store to the caller; may be NULL */
     co_owner_check owner;
     int64_t at_us; /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
 } co_backup_hooks;

@@ -1,7 +1,7 @@
 /*
  * Backups to a path or an address, once (coord/backup/backup.h) or in rounds (coord/backup/follower.h).
  *
- * A deletion on an object store cannot be fenced, and need not be: tidying deletes only what one ROOT without a lease did
+ * A deletion on an object store cannot be fenced, and need not be: a sweep deletes only what one ROOT without a lease did
  * not name, and a later owner starts from that ROOT or a successor. Backups of one term must not overlap each other.
  *
  * Once ROOT has its term, an owner may upload without a lease. A collector with a lower term or none that has listed such
@@ -11,8 +11,9 @@
 #include "coord/backup/backup_job.h"
 #include "coord/backup/follower.h"
 #include "coord/control/past.h"
-#include "coord/gc/gc_job.h"
+#include "coord/gc/gc.h"
 #include "coord/targets/summary.h"
+#include "platform/check.h"
 #include "platform/files/user_file.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
@@ -35,6 +36,7 @@ struct co_follower {
     pf_deadline tidy_due;
     pf_deadline collect_due; /* a tidy before it reads no history, unless the memory says that there is garbage */
     pf_deadline expiry;      /* of the next earlier state */
+    pf_deadline recheck;     /* of the garbage that was spared because the source still had it */
     char destination[];
 };
 
@@ -69,7 +71,10 @@ sluice_status co_follower_open(st_graph *source, const char *source_path, const 
                               .bucket = bucket,
                               .tidy_due = PF_FOREVER,
                               .collect_due = PF_AT_ONCE,
-                              .expiry = PF_FOREVER};
+                              .expiry = PF_FOREVER,
+                              .recheck = PF_FOREVER};
+    if (!hooks.tidy_ms)
+        follower->hooks.tidy_ms = co_tidy_interval_ms(hooks.keep_seconds);
     memcpy(follower->destination, destination, strlen(destination) + 1);
     *ret_follower = follower;
     return SLUICE_OK;
@@ -109,10 +114,21 @@ static pf_deadline earlier(pf_deadline a, pf_deadline b)
     return a.monotonic_ns < b.monotonic_ns ? a : b;
 }
 
+static int64_t limit_by_keep(int64_t most_ms, uint64_t keep_seconds)
+{
+    const int64_t keep_ms = (int64_t)keep_seconds * 1000;
+    return keep_ms > 0 && keep_ms < most_ms ? keep_ms : most_ms;
+}
+
+int64_t co_tidy_interval_ms(uint64_t keep_seconds)
+{
+    return limit_by_keep(TIDY_MS, keep_seconds);
+}
+
 /* While an earlier state awaits its expiry, newer garbage belongs to states that expire later still. */
 static bool is_collection_due(const co_follower *follower)
 {
-    return pf_deadline_passed(follower->collect_due) ||
+    return pf_deadline_passed(earlier(follower->collect_due, follower->recheck)) ||
            (follower->memory.has_garbage && follower->expiry.monotonic_ns == PF_FOREVER.monotonic_ns);
 }
 
@@ -124,15 +140,18 @@ static pf_deadline batch_expiry(const co_follower *follower, int64_t first_us)
     return pf_deadline_in_ms((left_ms > 0 ? left_ms + 1 : 1) + (wait_ms < COLLECT_MS ? wait_ms : COLLECT_MS));
 }
 
-static sluice_status collect(co_follower *follower, st_graph *copy, co_backup_report *report, sluice_error *err)
+static sluice_status collect(co_follower *follower, st_graph *copy, co_backup_report *report, co_garbage *garbage,
+                             sluice_error *err)
 {
     const bool expires = follower->hooks.keep_seconds > 0 || follower->hooks.drops_past;
     const co_gc_options options = {.files_only = true,
-                                   .keep_seconds = expires ? follower->hooks.keep_seconds : UINT32_MAX};
+                                   .keep_seconds = expires ? follower->hooks.keep_seconds : UINT32_MAX,
+                                   .deferred = garbage ? &garbage->keys : NULL};
     co_gc_report gone = {0};
     if (!is_collection_due(follower))
-        return follower->bucket ? gc_bucket_images(copy, err) : SLUICE_OK;
+        return SLUICE_OK;
     PF_TRY(co_gc_with(copy, &options, &gone, err));
+    follower->recheck = PF_FOREVER;
     report->removed_files += gone.files;
     follower->memory.has_garbage = false;
     follower->expiry = gone.next_expiry_us ? batch_expiry(follower, gone.next_expiry_us) : PF_FOREVER;
@@ -140,8 +159,9 @@ static sluice_status collect(co_follower *follower, st_graph *copy, co_backup_re
     return SLUICE_OK;
 }
 
-/* Step 7 of backup.c. The copy's logs must stay prefixes of the graph's, or the next backup is refused. */
-static sluice_status tidy(co_follower *follower, co_backup_report *report, sluice_error *err)
+/* Step 7 of backup.c. The copy's logs must stay prefixes of the graph's, or the next backup is refused.
+ * Without `garbage` it also sweeps. */
+static sluice_status tidy(co_follower *follower, co_backup_report *report, co_garbage *garbage, sluice_error *err)
 {
     const st_term term = co_backup_term(&follower->hooks);
     const co_registry *registry;
@@ -149,6 +169,8 @@ static sluice_status tidy(co_follower *follower, co_backup_report *report, sluic
     st_graph *graph = NULL;
     sluice_status status;
 
+    /* The swap of a failed round might still land, and name uploads that have no lease. */
+    PF_ALWAYS(!garbage || !follower->bucket || term.number == 0 || !follower->has_failed);
     follower->is_stale = true;
     co_backup_forget(&follower->memory);
     PF_TRY(co_graph_registry(follower->source, &registry, err));
@@ -158,9 +180,27 @@ static sluice_status tidy(co_follower *follower, co_backup_report *report, sluic
     if (st_graph_in_bucket(graph))
         co_summaries_update_all(graph);
     if (!report->first)
-        status = collect(follower, graph, report, err);
+        status = collect(follower, graph, report, garbage, err);
+    if (garbage && status == SLUICE_OK && follower->bucket && !report->first) {
+        garbage->marking.origin = st_bucket_origin(volume);
+        garbage->marking.sequence = st_bucket_sequence(volume);
+    } else if (garbage) {
+        co_garbage_free(garbage);
+    }
 done:
     st_graph_close(graph);
+    return status;
+}
+
+/* Makes the garbage safe to delete concurrently with rounds. No round shows when the source deletes the rest. */
+static sluice_status spare_source_files(co_follower *follower, co_garbage *garbage, sluice_error *err)
+{
+    bool spared = true;
+    if (garbage->keys.length == 0)
+        return SLUICE_OK;
+    const sluice_status status = co_garbage_spare(garbage, st_graph_volume(follower->source), &spared, err);
+    follower->recheck =
+        spared ? pf_deadline_in_ms(limit_by_keep(COLLECT_MS, follower->hooks.keep_seconds)) : PF_FOREVER;
     return status;
 }
 
@@ -177,7 +217,7 @@ static sluice_status copy_all(co_follower *follower, co_backup_report *ret_repor
     if (ret_report->first)
         PF_TRY(co_past_since(st_graph_volume(follower->source), &since_us, err));
     /* The log segments that the source keeps for earlier states have come along, and may hold erased rows. */
-    return since_us ? tidy(follower, &(co_backup_report){0}, err) : SLUICE_OK;
+    return since_us ? tidy(follower, &(co_backup_report){0}, NULL, err) : SLUICE_OK;
 }
 
 static sluice_status copy_new(co_follower *follower, co_backup_report *ret_report, sluice_error *err)
@@ -202,14 +242,12 @@ sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_rep
         if (follower->bucket)
             st_bucket_forget_objects(follower->bucket);
     }
-    const int64_t keep_ms = (int64_t)follower->hooks.keep_seconds * 1000;
     /* A round whose reply was lost may have changed the copy. */
     ret_report->changed = status == SLUICE_OK && (ret_report->changed || follower->has_failed);
     follower->is_stale = follower->has_failed = status != SLUICE_OK;
     if (status == SLUICE_OK &&
         (follower->memory.has_garbage || (ret_report->first ? ret_report->all_files > 0 : ret_report->changed)))
-        follower->tidy_due =
-            earlier(follower->tidy_due, pf_deadline_in_ms(keep_ms > 0 && keep_ms < TIDY_MS ? keep_ms : TIDY_MS));
+        follower->tidy_due = earlier(follower->tidy_due, pf_deadline_in_ms(follower->hooks.tidy_ms));
     st_graph_trim(follower->source); /* an open file would keep its space and content after gc */
     return status;
 }
@@ -219,15 +257,22 @@ pf_deadline co_follower_tidy_due(const co_follower *follower)
     return follower->tidy_due;
 }
 
-sluice_status co_follower_tidy(co_follower *follower, sluice_error *err)
+sluice_status co_follower_tidy(co_follower *follower, co_garbage *ret_garbage, sluice_error *err)
 {
+    pf_volume *source = st_graph_volume(follower->source);
+    *ret_garbage = (co_garbage){0};
     st_graph_close_idle_logs(follower->source); /* else it would keep that of every deleted branch */
     sluice_status status = SLUICE_OK;
     if (follower->bucket && follower->hooks.term > 0) /* there may be uploads without a lease */
         status = co_follower_round(follower, &(co_backup_report){0}, err);
+    if (status == SLUICE_OK && st_is_bucket(source)) /* the copy has these files now */
+        status = st_bucket_evict_graph(source, err);
     if (status == SLUICE_OK)
-        status = tidy(follower, &(co_backup_report){0}, err);
-    follower->tidy_due = status == SLUICE_OK ? follower->expiry : pf_deadline_in_ms(TIDY_MS);
+        status = tidy(follower, &(co_backup_report){0}, ret_garbage, err);
+    if (status == SLUICE_OK)
+        status = spare_source_files(follower, ret_garbage, err);
+    follower->tidy_due =
+        status == SLUICE_OK ? earlier(follower->expiry, follower->recheck) : pf_deadline_in_ms(TIDY_MS);
     return status;
 }
 
@@ -241,6 +286,8 @@ sluice_status co_follower_tidy_source(co_follower *follower, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(co_gc_with(follower->source, &(co_gc_options){.files_only = true}, &(co_gc_report){0}, err));
     st_graph_trim(follower->source);
+    if (follower->bucket) /* its downloads may include files that the previous owner has deleted */
+        PF_TRY(st_bucket_evict_graph(follower->bucket, err));
     return st_cut_remove(volume, ST_BACKUP_FILE, err);
 }
 
@@ -252,7 +299,9 @@ sluice_status co_backup(st_graph *graph, const char *graph_path, const char *des
     PF_TRY(co_follower_open(graph, graph_path, destination, hooks, &follower, err));
     const sluice_status status = copy_all(follower, ret_report, err);
     if (status == SLUICE_OK && (follower->bucket ? !hooks.shares_term : !ret_report->first))
-        (void)tidy(follower, ret_report, NULL); /* the backup is complete without it */
+        (void)tidy(follower, ret_report, hooks.garbage, NULL);   /* the backup is complete without it */
+    if (hooks.garbage && hooks.term > 0)                         /* only an owner has concurrent rounds */
+        (void)spare_source_files(follower, hooks.garbage, NULL); /* an error spares all */
     co_follower_close(follower);
     return status;
 }

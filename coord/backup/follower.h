@@ -8,6 +8,7 @@
 #define COORD_BACKUP_FOLLOWER_H
 
 #include "coord/backup/backup.h"
+#include "coord/backup/garbage.h"
 
 typedef struct co_follower co_follower;
 
@@ -18,10 +19,12 @@ sluice_status co_follower_open(st_graph *source, const char *source_path, const 
  * may follow any of them. If nothing has moved since its last round, it does not touch the copy, and so does not detect
  * a higher term. */
 sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_report, sluice_error *err);
-/* When to tidy: a minute after the first change since the last time, or when an earlier state expires; else PF_FOREVER. */
+int64_t co_tidy_interval_ms(uint64_t keep_seconds); /* a minute, unless earlier states expire sooner */
+/* When to tidy: that long after the first change since the last time, or when an earlier state expires; else PF_FOREVER. */
 pf_deadline co_follower_tidy_due(const co_follower *follower);
-/* Collects the copy's garbage and updates its summaries, due or not. It reads the history only if something may have expired. */
-sluice_status co_follower_tidy(co_follower *follower, sluice_error *err);
+/* Collects the copy's garbage and updates its summaries, due or not. It reads the history only if something may have
+ * expired. On an object store it deletes nothing: the caller sweeps and frees *ret_garbage, which is empty after an error. */
+sluice_status co_follower_tidy(co_follower *follower, co_garbage *ret_garbage, sluice_error *err);
 /* For a source that was a standby's copy, and may have been promoted before its last tidy: removes its expired files, once. */
 sluice_status co_follower_tidy_source(co_follower *follower, sluice_error *err);
 void co_follower_close(co_follower *follower); /* NULL allowed */

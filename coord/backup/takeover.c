@@ -2,6 +2,7 @@
 #include "coord/backup/follower.h"
 #include "coord/base/request.h"
 #include "locks/oslock.h"
+#include "platform/check.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/format.h"
@@ -57,6 +58,7 @@ static sluice_status raise_term(pf_volume *volume, st_term term, uint64_t min_te
     PF_TRY(st_bucket_require_term(volume, min_term, err));
     if (!term.guarded)
         return SLUICE_OK;
+    PF_ALWAYS(term.number > 0);
     if (st_is_bucket(volume)) {
         st_bucket_own(volume, term);
         return st_bucket_store_term(volume, pf_deadline_in_ms(CO_WAIT_MS), err);

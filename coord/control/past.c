@@ -196,6 +196,8 @@ sluice_status co_past_expire(pf_volume *copy, uint64_t keep_seconds, int64_t *re
             *ret_next_us = due_us;
             break;
         }
+        PF_ALWAYS(keep_seconds == 0 || i + 1 < times.count);       /* the current period stays */
+        PF_ALWAYS(i == 0 || times.items[i - 1] <= times.items[i]); /* no gap opens */
         PF_GOTO(status, done, pf_remove(copy, path_of(times.items[i], path), err));
         PF_GOTO(status, done, pf_sync_dir(copy, FOLDER, err));
         PF_GOTO(status, done, PF_FAILPOINT(PAST_AFTER_EXPIRY, err));

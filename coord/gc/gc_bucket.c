@@ -12,12 +12,14 @@
  * A commit names only what the ROOT it replaces retains, or uploads under a lease in it. So garbage stays garbage, and
  * a collector may stall or die anywhere, or a DELETE arrive late. An error in marking stops it before any deletion.
  * Only the owner of a copy uploads without a lease (backup_path.c), so step 3 stops every other collector there.
+ * That owner defers the deletions of steps 4, 6 and 7 to a sweep (coord/backup/garbage.h).
  */
+#include "coord/gc/gc_bucket.h"
 #include "coord/files/lease.h"
 #include "coord/gc/gc_job.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
-#include "platform/s3/versions.h"
 #include "platform/sabotage.h"
 #include "store/bucket/owner.h"
 #include "store/format/json.h"
@@ -39,6 +41,7 @@ typedef struct collection {
     const co_gc_options *options; /* the caller's: gc->options reports no metadata files */
     listed *listed;
     int64_t silent_before_us;
+    uint64_t refreshed;  /* the sequence of the first ROOT that was read after step 1 */
     uint64_t marked;     /* the sequence of the ROOT of step 3 */
     co_gc_report before; /* the current transaction */
 } collection;
@@ -74,6 +77,13 @@ static sluice_status add_object(void *context, const pf_object_entry *entry, slu
     all->listed[objects->count] = (listed){entry->size, entry->modified_us};
     objects->items[objects->count++] = object;
     return SLUICE_OK;
+}
+
+static sluice_status list_images(collection *all, sluice_error *err)
+{
+    if (all->options->deferred) /* the sweep lists them */
+        return SLUICE_OK;
+    return pf_objects_list(st_bucket_objects(all->gc->volume), ST_BUCKET_IMAGES, add_object, all, err);
 }
 
 static bool is_image(const co_object *object)
@@ -188,32 +198,54 @@ static bool is_garbage(const gc_job *gc, const co_object *object)
     return is_image(object) ? st_bucket_image_is_garbage(gc->volume, object->path) : !object->named && !object->kept;
 }
 
-static sluice_status delete_garbage(const collection *all, bool images, sluice_error *err)
+sluice_status gc_bucket_delete(pf_volume *volume, const pf_buffer *keys, sluice_error *err)
 {
-    gc_job *gc = all->gc;
-    pf_object_request batch[BATCH];
-
-    for (size_t i = 0; i < gc->objects.count;) {
+    PF_ALWAYS(keys->length == 0 || keys->data[keys->length - 1] == '\0');
+    for (size_t at = 0; at < keys->length;) {
+        pf_object_request batch[BATCH];
         size_t count = 0;
-        for (; i < gc->objects.count && count < BATCH; i++) {
-            const co_object *object = &gc->objects.items[i];
-            if (is_image(object) != images || !is_garbage(gc, object))
-                continue;
-            gc->report.files++;
-            gc->report.bytes += all->listed[i].size;
-            if (all->options->each)
-                PF_TRY(all->options->each(all->options->context, object->path, all->listed[i].size, err));
-            if (all->options->dry_run)
-                continue;
-            (void)st_bucket_evict(gc->volume, object->path);
-            batch[count++] = (pf_object_request){.verb = PF_OBJECT_DELETE, .key = object->path};
+        while (at < keys->length && count < BATCH) {
+            const char *key = (const char *)keys->data + at;
+            at += strlen(key) + 1;
+            PF_ALWAYS(gc_bucket_classify_key(key) == PF_KEY_IMMUTABLE);
+            (void)st_bucket_evict(volume, key);
+            batch[count++] = (pf_object_request){.verb = PF_OBJECT_DELETE, .key = key};
         }
-        if (count == 0)
-            break;
-        PF_TRY(pf_objects_run(st_bucket_objects(gc->volume), batch, count, err));
+        PF_TRY(pf_objects_run(st_bucket_objects(volume), batch, count, err));
         PF_TRY(PF_FAILPOINT(GC_AFTER_DELETE, err));
     }
     return SLUICE_OK;
+}
+
+static sluice_status list_garbage(const collection *all, bool images, pf_buffer *keys, sluice_error *err)
+{
+    gc_job *gc = all->gc;
+    PF_ALWAYS(!st_bucket_has_changes(gc->volume)); /* only a committed ROOT makes garbage */
+    PF_ALWAYS(images || (all->refreshed > 0 && all->marked >= all->refreshed));
+    for (size_t i = 0; i < gc->objects.count; i++) {
+        const co_object *object = &gc->objects.items[i];
+        if (is_image(object) != images || !is_garbage(gc, object))
+            continue;
+        gc->report.files++;
+        gc->report.bytes += all->listed[i].size;
+        if (all->options->each)
+            PF_TRY(all->options->each(all->options->context, object->path, all->listed[i].size, err));
+        if (!all->options->dry_run)
+            PF_TRY(pf_buffer_append(keys, object->path, strlen(object->path) + 1, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status delete_garbage(const collection *all, bool images, sluice_error *err)
+{
+    if (all->options->deferred)
+        return list_garbage(all, images, all->options->deferred, err);
+    pf_buffer keys = {0};
+    sluice_status status = list_garbage(all, images, &keys, err);
+    if (status == SLUICE_OK)
+        status = gc_bucket_delete(all->gc->volume, &keys, err);
+    pf_buffer_free(&keys);
+    return status;
 }
 
 static sluice_status mark_newer_of(void *context, uint64_t incarnation, sluice_error *err)
@@ -240,6 +272,7 @@ static sluice_status retire_segments(void *context, sluice_error *err)
 {
     const collection *all = context;
     bool receives_backup = false;
+    PF_ALWAYS(all->marked > 0 && st_bucket_sequence(all->gc->volume) >= all->marked);
     all->gc->report = all->before;
     PF_TRY(pf_is_there(all->gc->volume, CO_BACKUP_LEASE, &receives_backup, err));
     if (st_bucket_sequence(all->gc->volume) != all->marked)
@@ -265,7 +298,7 @@ static sluice_status transact(collection *all, st_transaction_fn *run, sluice_er
 
 /* ---- 7 ---- */
 
-static pf_key_kind kind_of_key(const char *key)
+pf_key_kind gc_bucket_classify_key(const char *key)
 {
     pf_id attempt;
     if (strcmp(key, ST_BUCKET_ROOT) == 0)
@@ -279,24 +312,30 @@ static pf_key_kind kind_of_key(const char *key)
 static sluice_status delete_versions(const collection *all, sluice_error *err)
 {
     gc_job *gc = all->gc;
-    pf_versions_report versions;
+    const pf_versions_options options = {.prefix = "",
+                                         .classify = gc_bucket_classify_key,
+                                         .dry_run = all->options->dry_run,
+                                         .infers_locks = all->options->files_only};
+    pf_versions_report versions = {0};
 
-    PF_TRY(
-        pf_objects_delete_versions(st_bucket_objects(gc->volume), kind_of_key, all->options->dry_run, &versions, err));
+    if (all->options->deferred)
+        return SLUICE_OK;
+    PF_TRY(pf_objects_delete_versions(st_bucket_objects(gc->volume), &options, &versions, err));
     gc->report.versions = versions.deleted;
     gc->report.versions_kept = versions.kept;
     gc->report.versions_unlisted = versions.unlisted;
     return SLUICE_OK;
 }
 
-sluice_status gc_bucket_images(st_graph *graph, sluice_error *err)
+sluice_status gc_bucket_images(pf_volume *volume, sluice_error *err)
 {
-    gc_job gc = {.graph = graph, .volume = st_graph_volume(graph), .options = &(co_gc_options){0}};
+    gc_job gc = {.volume = volume, .options = &(co_gc_options){0}};
     collection all = {.gc = &gc, .options = gc.options};
     sluice_status status;
-    PF_GOTO(status, done, pf_objects_list(st_bucket_objects(gc.volume), ST_BUCKET_IMAGES, add_object, &all, err));
-    PF_GOTO(status, done, delete_garbage(&all, true, err));
-    status = delete_versions(&all, err);
+    PF_GOTO(status, done, list_images(&all, err));
+    if (gc.objects.count > 0) /* they may belong to a graph that has replaced this one */
+        PF_GOTO(status, done, st_bucket_refresh(volume, err));
+    status = delete_garbage(&all, true, err);
 done:
     co_objects_free(&gc.objects);
     free(all.listed);
@@ -316,10 +355,11 @@ sluice_status gc_bucket(gc_job *gc, sluice_error *err)
     all.silent_before_us = seconds ? pf_wall_us() - (int64_t)seconds * 1000000 : INT64_MAX;
     quiet.each = NULL;
     gc->options = &quiet;
-    PF_GOTO(status, done, pf_objects_list(st_bucket_objects(gc->volume), ST_BUCKET_IMAGES, add_object, &all, err));
+    PF_GOTO(status, done, list_images(&all, err));
     PF_GOTO(status, done, pf_objects_list(st_bucket_objects(gc->volume), "tables/", add_object, &all, err));
     st_bucket_set_fresh(gc->volume, false);
     PF_GOTO(status, done, st_bucket_refresh(gc->volume, err));
+    all.refreshed = st_bucket_sequence(gc->volume);
     PF_GOTO(status, done, transact(&all, expire, err));
     PF_GOTO(status, done, PF_FAILPOINT(GC_AFTER_EXPIRY, err));
     PF_GOTO(status, done, transact(&all, mark, err));
@@ -327,7 +367,7 @@ sluice_status gc_bucket(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, transact(&all, retire_segments, err));
     if (gc->report.segments > 0 && !all.options->dry_run) { /* step 2 may have made an image of such a segment */
         gc->objects.count = 0;
-        PF_GOTO(status, done, pf_objects_list(st_bucket_objects(gc->volume), ST_BUCKET_IMAGES, add_object, &all, err));
+        PF_GOTO(status, done, list_images(&all, err));
     }
     PF_GOTO(status, done, delete_garbage(&all, true, err));
     gc->options = all.options;

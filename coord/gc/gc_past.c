@@ -7,6 +7,7 @@
 #include "coord/control/past.h"
 #include "coord/gc/gc_job.h"
 #include "platform/array.h"
+#include "platform/check.h"
 
 typedef struct marked_log {
     uint64_t below; /* the generations from here on are marked */
@@ -41,6 +42,7 @@ static sluice_status mark_log(marking *all, st_graph *view, const st_log_cut *en
                               sluice_error *err)
 {
     gc_job *gc = all->gc;
+    PF_ALWAYS(end->incarnation != 0 && boundary->incarnation == end->incarnation);
     marked_log now = {.below = boundary->below};
     for (uint32_t i = 0; i < boundary->kept_count; i++)
         now.kept += boundary->kept[i].last - boundary->kept[i].first + 1;
@@ -102,6 +104,7 @@ static sluice_status note_branches(void *context, const st_cut *cut, st_graph *v
 
 sluice_status gc_expire_past(gc_job *gc, const co_roots *roots, sluice_error *err)
 {
+    PF_ALWAYS(gc->claim); /* which excludes backups */
     gc->past_logs.count = 0;
     pf_number_map_clear(&gc->past_positions);
     if (!gc->options->dry_run)

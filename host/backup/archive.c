@@ -1,6 +1,7 @@
 /* See host/backup/archive.h. */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
@@ -18,6 +19,7 @@
 #define HEAD         "host"
 #define RECORDS      "records"
 #define GRAPHS       "graphs"
+#define DELETE_BATCH 64u
 #define DOCUMENT_MAX (UINT32_C(64) << 20)
 
 static const char *const states[] = {
@@ -99,6 +101,7 @@ static sluice_status next_version(const host_archive *archive, const pf_buffer *
     st_json_object(&json);
     PF_GOTO(status, done,
             term > archive->writer.term ? host_fail_taken_over(term, err) : edit(archive, old, context, &json, err));
+    PF_ALWAYS(archive->writer.term >= term);
     if (archive->writer.term)
         put_u64(&json, "term", archive->writer.term);
     st_json_object_end(&json);
@@ -587,16 +590,46 @@ sluice_status host_record_raise(host_archive *archive, const char *key, host_rec
     return status;
 }
 
-static sluice_status delete_object(void *context, const pf_object_entry *entry, sluice_error *err)
+typedef struct deletion {
+    pf_objects *objects;
+    const char *prefix;
+    pf_buffer keys; /* of the next batch, each with its terminating zero */
+    size_t count;
+} deletion;
+
+static sluice_status delete_batch(deletion *batch, sluice_error *err)
 {
-    return pf_objects_delete(context, entry->key, err);
+    pf_object_request requests[DELETE_BATCH];
+    const size_t count = batch->count;
+    const char *key = (const char *)batch->keys.data;
+    for (size_t i = 0; i < count; i++, key += strlen(key) + 1)
+        requests[i] = (pf_object_request){.verb = PF_OBJECT_DELETE, .key = key};
+    batch->count = batch->keys.length = 0;
+    return count > 0 ? pf_objects_run(batch->objects, requests, count, err) : SLUICE_OK;
 }
 
-sluice_status host_record_delete(host_archive *archive, host_record *record, sluice_error *err)
+static sluice_status delete_object(void *context, const pf_object_entry *entry, sluice_error *err)
 {
-    host_entry_name copy, prefix, id, file;
-    (void)host_entry_file(GRAPHS "/", record->key, copy);
-    (void)host_entry_file(host_entry_file(RECORDS "/", record->key, id), HOST_LIVE, file);
+    deletion *batch = context;
+    if (strncmp(entry->key, batch->prefix, strlen(batch->prefix)) != 0)
+        return pf_fail(err, SLUICE_IO, "the object store lists objects outside the requested prefix");
+    PF_TRY(pf_buffer_append(&batch->keys, entry->key, strlen(entry->key) + 1, err));
+    return ++batch->count == DELETE_BATCH ? delete_batch(batch, err) : SLUICE_OK;
+}
+
+static sluice_status delete_objects(pf_objects *objects, const char *prefix, sluice_error *err)
+{
+    deletion batch = {.objects = objects, .prefix = prefix};
+    sluice_status status = pf_objects_list(objects, prefix, delete_object, &batch, err);
+    if (status == SLUICE_OK)
+        status = delete_batch(&batch, err);
+    pf_buffer_free(&batch.keys);
+    return status;
+}
+
+sluice_status host_record_condemn(host_archive *archive, host_record *record, sluice_error *err)
+{
+    PF_ALWAYS(record->state != HOST_COPIED); /* its removal is recorded first */
     if (record->revision.term && archive->writer.term) {
         host_archive head = *archive;
         head.deleted = record->revision.number;
@@ -604,14 +637,23 @@ sluice_status host_record_delete(host_archive *archive, host_record *record, slu
         PF_TRY(update(&head, HEAD, edit_head, &(host_saving){HOST_SAVE_DELETED}, err));
     }
     record->state = HOST_DELETING;
-    PF_TRY(host_record_write(archive, record, err));
+    return host_record_write(archive, record, err);
+}
+
+sluice_status host_record_delete(host_archive *archive, host_record *record, sluice_error *err)
+{
+    host_entry_name copy, prefix, id, file;
+    (void)host_entry_file(GRAPHS "/", record->key, copy);
+    (void)host_entry_file(host_entry_file(RECORDS "/", record->key, id), HOST_LIVE, file);
+    PF_TRY(host_record_condemn(archive, record, err)); /* which also checks the term */
+    PF_ALWAYS(record->state == HOST_DELETING && pf_id_parse(record->key, &(pf_id){0}));
     PF_TRY(PF_FAILPOINT(HOST_BACKUP_BEFORE_DELETE, err));
     if (archive->volume) {
         PF_TRY(st_remove_tree(archive->volume, copy, err));
         PF_TRY(pf_sync_dir(archive->volume, GRAPHS, err));
     } else {
-        PF_TRY(pf_objects_list(archive->objects, host_entry_file(copy, "/", prefix), delete_object, archive->objects,
-                               err));
+        PF_TRY(delete_objects(archive->objects, host_entry_file(copy, "/", prefix), err));
+        PF_TRY(host_sweep_cache(archive, record->key, err));
     }
     PF_TRY(PF_FAILPOINT(HOST_BACKUP_AFTER_DELETE, err));
     return archive->volume ? pf_remove(archive->volume, file, err) : pf_objects_delete(archive->objects, file, err);

@@ -114,6 +114,8 @@ sluice_status host_record_load(host_archive *archive, const char *key, host_reco
 sluice_status host_record_write(host_archive *archive, const host_record *record, sluice_error *err);
 /* Gives an existing record the writer's term, and reads it. */
 sluice_status host_record_raise(host_archive *archive, const char *key, host_record *ret_record, sluice_error *err);
+/* Gives it the state "deleting", which is also the first step of host_record_delete. */
+sluice_status host_record_condemn(host_archive *archive, host_record *record, sluice_error *err);
 sluice_status host_record_delete(host_archive *archive, host_record *record, sluice_error *err); /* with its copy */
 
 /* ---- transfer.c ---- */
@@ -150,6 +152,8 @@ typedef struct host_transfer { /* a backup or a restore */
     bool lost_head;     /* the directory has owned the archive, whose host.json is gone */
     bool shares_term;   /* see co_backup_hooks */
     bool relists;       /* a graph of the directory has appeared, gone or been replaced, or its entry has */
+    bool condemned;     /* a round has left the deletion of its copy to a sweep */
+    co_garbage garbage; /* of the current graph's copy, to be swept without the key's lock */
 } host_transfer;
 
 /* `given`, or else the configured destination. */
@@ -200,6 +204,18 @@ sluice_status host_copy_verify(const host_archive *archive, const host_record *r
 
 /* Makes the next backup a first one if the copy has lost objects. The caller owns the archive, and holds the key's lock. */
 sluice_status host_copy_repair(host_transfer *transfer, const host_record *record, sluice_error *err);
+
+/* ---- sweep.c; all of these do nothing for an archive in a directory ---- */
+
+sluice_status host_sweep_garbage(const host_archive *archive, const char *key, const co_garbage *garbage,
+                                 sluice_error *err);
+/* Delete the old versions of the entire archive, of host.json, or of one record and its copy. They add to the report. */
+sluice_status host_sweep_all_versions(const host_archive *archive, pf_versions_report *report, sluice_error *err);
+sluice_status host_sweep_head_versions(const host_archive *archive, pf_versions_report *report, sluice_error *err);
+sluice_status host_sweep_key_versions(const host_archive *archive, const char *key, pf_versions_report *report,
+                                      sluice_error *err);
+sluice_status host_sweep_cache(const host_archive *archive, const char *key,
+                               sluice_error *err); /* evicts the copy's files */
 
 /* ---- term.c ---- */
 

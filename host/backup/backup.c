@@ -2,9 +2,11 @@
  * The backup of a host (host/backup/backup.h): copies each graph, then expires the copies of removed graphs.
  * A graph that is gone without a recorded removal is lost: its copy stays, and the backup fails.
  */
+#include "coord/backup/sweeper.h"
 #include "host/backup/archive.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/s3/s3.h"
 #include <stdio.h>
@@ -103,12 +105,37 @@ done:
     return status;
 }
 
+/* The backup is complete without its sweep, which the next one repeats. */
+static void warn_of_sweep(const host_transfer *transfer, const char *key, const sluice_error *cause)
+{
+    sluice_error warning = {0};
+    pf_fail(&warning, cause->code, "unneeded objects remain: %.200s", cause->message);
+    if (transfer->call->supervised)
+        host_log("warn", "copy-not-tidied", "key=%s code=%s", key, sluice_status_name(cause->code));
+    else
+        transfer->call->failed(key, transfer->archive.path, &warning);
+}
+
+static void sweep_versions(const host_transfer *transfer)
+{
+    pf_versions_report versions = {0};
+    sluice_error error = {0};
+    if (host_sweep_all_versions(&transfer->archive, &versions, &error) == SLUICE_OK && versions.refused)
+        pf_fail(&error, SLUICE_PERMISSION, CO_VERSIONS_KEPT);
+    if (error.code != SLUICE_OK)
+        warn_of_sweep(transfer, "-", &error);
+}
+
 static sluice_status lock_and_back_up(host_transfer *transfer, const char *key, const char *path,
                                       const host_graph_config *listed, sluice_error *err)
 {
     PF_TRY(host_transfer_lock(transfer, key, err));
     sluice_status status = back_up(transfer, key, path, listed, err);
     host_transfer_unlock(transfer, key);
+    sluice_error error = {0};
+    if (host_sweep_garbage(&transfer->archive, key, &transfer->garbage, &error) != SLUICE_OK)
+        warn_of_sweep(transfer, key, &error);
+    co_garbage_free(&transfer->garbage);
     return status;
 }
 
@@ -178,11 +205,16 @@ static sluice_status expire(host_transfer *transfer, host_record *record, sluice
         record->state = HOST_REMOVED;
         record->time_us = now;
         PF_TRY(write_record(transfer, record, err));
+        PF_TRY(host_sweep_cache(&transfer->archive, record->key, err));
     }
     if (record->state == HOST_REMOVED &&
         now - record->time_us < (int64_t)transfer->config.backup.keep_removed * 1000000)
         return SLUICE_OK;
     PF_TRY(host_revision_note_deleted(transfer, record->revision.number, err));
+    PF_ALWAYS(removed && !record->listed && !transfer->restores);
+    transfer->condemned = transfer->link != NULL;
+    if (transfer->condemned) /* a new graph of this name waits for the round */
+        return host_record_condemn(&transfer->archive, record, err);
     PF_TRY(host_record_delete(&transfer->archive, record, err));
     transfer->call->report.deleted++;
     return SLUICE_OK;
@@ -323,6 +355,9 @@ sluice_status host_backup(host_backup_call *call, sluice_error *err)
     call->report.time_us = transfer.archive.time_us;
     if (!call->supervised && (transfer.lock_held || !transfer.config.directory))
         host_outcome_publish(&transfer.config, call, status == SLUICE_OK ? &none : err);
+    /* A supervisor has a sweeper, which remembers refusals. */
+    if (!call->supervised && (status == SLUICE_OK || (status != SLUICE_FENCED && call->report.graphs > 0)))
+        sweep_versions(&transfer);
     host_transfer_end(&transfer);
     return status;
 }

@@ -12,6 +12,7 @@
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/owner.h"
@@ -37,6 +38,7 @@ static sluice_status repair(host_transfer *transfer, const host_record *record, 
     transfer->repaired = recorded;
     if (status == SLUICE_OK)
         return st_bucket_prepare(copy, err);
+    PF_ALWAYS(archive->writer.term > 0 && (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND));
     PF_TRY(st_bucket_clear(copy, err));
     return PF_FAILPOINT(HOST_BACKUP_AFTER_DELETE, err);
 }

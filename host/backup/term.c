@@ -16,6 +16,7 @@
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/sabotage.h"
 
@@ -110,6 +111,8 @@ sluice_status host_term_fence(const host_transfer *transfer, sluice_error *err)
 /* The graphs come first, because a running host admits writes as soon as it reads the role. */
 sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err)
 {
+    PF_ALWAYS(transfer->lock_held && transfer->archive.writer.term > 0);
+    PF_ALWAYS(transfer->call->report.failed == 0); /* every key is raised and fetched */
     PF_TRY(PF_FAILPOINT(HOST_PROMOTE_BEFORE_ADMIT, err));
     bool has_notes = false;
     PF_TRY(host_revision_note_deleted(transfer, transfer->archive.deleted, err));
@@ -185,6 +188,8 @@ sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sl
     PF_TRY(standing.owner.previous ? pf_sync_dir(transfer->catalog, "", err) /* that term may not be durable yet */
                                    : host_standing_write(transfer, &standing, err));
     PF_TRY(PF_FAILPOINT(HOST_TERM_BEFORE_SWAP, err));
+    PF_ALWAYS(standing.owner.term > archive->owner.term && !pf_id_is_nil(&standing.owner.id));
+    PF_ALWAYS(transfer->lock_held && role != HOST_FENCED);
     archive->writer = standing.owner;
     archive->nonce = pf_id_new();
     PF_TRY(host_archive_save(archive, HOST_SAVE_OWNER, err));

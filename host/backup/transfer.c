@@ -225,6 +225,7 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
     if (!copy)
         return pf_fail_memory(err);
     watch.hooks.owner = owner_check(transfer);
+    watch.hooks.garbage = restores ? NULL : &transfer->garbage;
     watch.hooks.at_us = transfer->call->at_us;
     watch.hooks.drops_past = !restores && transfer->config.backup.destination &&
                              !host_backup_is_elsewhere(&transfer->config, transfer->call);
@@ -242,6 +243,8 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
         status = st_bucket_require_term(st_graph_volume(call.graph), record->min_term, err);
     if (status == SLUICE_OK)
         status = op_run(&call, err);
+    if (status == SLUICE_OK && restores && transfer->archive.objects) /* no later call needs these downloads */
+        status = st_bucket_evict_graph(st_graph_volume(call.graph), err);
     pf_s3_use_profile(NULL);
     st_graph_close(call.graph);
     free(copy);
@@ -263,6 +266,7 @@ static sluice_status open_link(host_transfer *transfer, const host_record *recor
                                    .owner = owner_check(transfer),
                                    .drops_past = !restores,
                                    .fetches = restores,
+                                   .tidy_ms = co_tidy_interval_ms(transfer->config.backup.keep_seconds),
                                    .term = restores ? 0 : transfer->archive.writer.term,
                                    .keep_seconds = restores ? 0 : transfer->config.backup.keep_seconds};
     host_link *link = transfer->link;

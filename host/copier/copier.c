@@ -117,15 +117,20 @@ static sluice_status copy_key(copier_state *state, const char *key, const char *
                                                            : SLUICE_OK;
 }
 
-/* Tidies if the task asks for it, and reports the next time. The round counts even if this fails. */
+/* Tidies if the task asks for it, and reports the garbage and the next time. The round counts even if this fails. */
 static void tidy(copier_state *state, const char *key)
 {
     sluice_error error = {0};
+    co_garbage garbage = {0};
     co_follower *follower = state->transfer.link->follower;
     const bool promoted = state->role == HOST_PRIMARY && state->task.view.owner.term > 1;
-    if (state->task.tidies && (co_follower_tidy(follower, &error) != SLUICE_OK ||
+    if (state->task.tidies && (co_follower_tidy(follower, &garbage, &error) != SLUICE_OK ||
                                (promoted && co_follower_tidy_source(follower, &error) != SLUICE_OK)))
         host_log("warn", "copy-not-tidied", "key=%s code=%s", key, sluice_status_name(error.code));
+    PF_ALWAYS(garbage.keys.length == 0 || state->role == HOST_PRIMARY);
+    pf_buffer_free(&state->keys);
+    state->keys = garbage.keys;
+    state->result.marking = garbage.marking;
     const int64_t due_ns = co_follower_tidy_due(follower).monotonic_ns;
     if (due_ns != PF_FOREVER.monotonic_ns)
         state->result.tidy_us = pf_wall_us() + (due_ns - pf_monotonic_ns()) / 1000;
@@ -136,7 +141,7 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     host_transfer *transfer = &state->transfer;
     char key[PF_ID_TEXT];
     pf_id_text(&state->task.key, key);
-    transfer->changed = transfer->relists = transfer->repaired = false;
+    transfer->changed = transfer->relists = transfer->repaired = transfer->condemned = false;
     PF_TRY(host_transfer_lock(transfer, key, err));
     char *path = host_transfer_path(transfer, key);
     sluice_status status = path ? copy_key(state, key, path, err) : pf_fail_memory(err);
@@ -148,6 +153,7 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     state->result.changed = transfer->changed && !state->task.tidies;
     state->result.relists = transfer->relists;
     state->result.repaired = transfer->repaired;
+    state->result.condemned = transfer->condemned;
     free(path);
     return status;
 }
@@ -325,6 +331,7 @@ static _Noreturn void become_copier(host_server *host, int channel)
     while (receive_all(channel, &state->task, sizeof state->task) &&
            receive_all(channel, state->changes, state->task.changes * sizeof *state->changes)) {
         run_task(state);
+        PF_ASSERT(!state->transfer.lock_held);
         if (send_all(channel, &state->result, sizeof state->result, NULL) != SLUICE_OK ||
             send_all(channel, state->keys.data, state->keys.length, NULL) != SLUICE_OK)
             break;

@@ -39,12 +39,15 @@ typedef struct host_copy_task {
 typedef struct host_copy_result {
     sluice_error error;
     host_view view;
-    size_t key_bytes;     /* that follow, as host_record_keys gives them: these need a task */
+    /* The bytes that follow. After a task without a key they are the keys that need a task, as host_record_keys gives
+     * them. After any other they are the keys of its copy's garbage. */
+    size_t key_bytes;
+    co_marking marking;   /* of that garbage */
     uint64_t fingerprint; /* from before the round */
     uint64_t uncopied;
     int64_t tidy_us; /* when the key must be tidied even if it is idle; 0: never, or unknown */
     bool listed;     /* the keys are all that there are */
-    bool changed, relists, repaired, fenced;
+    bool changed, relists, repaired, fenced, condemned;
 } host_copy_result;
 
 typedef struct host_copier { /* in the supervisor */

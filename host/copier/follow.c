@@ -8,27 +8,30 @@
  *   - A key returns to the copier that has it open, unless a long task occupies that. Checks of graphs that are probably
  *     unchanged have copiers of their own.
  *   - The scheduler counts the host's own writes. Those of direct writers show in fingerprints, which are polled.
+ *   - No task deletes objects or versions. It leaves them to a sweep (host/copier/sweeps.h), for which no item waits.
  */
 #include "host/copier/follow.h"
 #include "host/catalog/catalog.h"
 #include "host/copier/copier.h"
+#include "host/copier/sweeps.h"
 #include "host/disk/entry.h"
 #include "host/failover/failover.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 #include "platform/s3/s3.h"
 
-#define MS         INT64_C(1000000)
-#define NEVER      INT64_MAX
-#define CONTACT_MS 5000           /* a start waits so long for the archive */
-#define DRAIN_NS   (30000 * MS)   /* and an exit */
-#define LONG_NS    (500 * MS)     /* no other key waits for a task that has run so long */
-#define SURVEY_NS  (3600000 * MS) /* after a start, each copy is tidied once within this time */
-#define RELIST_NS  (600000 * MS)  /* between full checks of an archive that publishes no changes */
-#define OWNER_NS   (60000 * MS)   /* an idle primary checks so often that it is still the owner */
-#define IDLE_NS    (90000 * MS)   /* then a copier exits */
-#define POLL_SHARE 40             /* fingerprints take at most 1/40 of the supervisor's time */
-#define CHANGES_MS 60000u         /* a change stays published so long, plus the lag */
+#define MS          INT64_C(1000000)
+#define NEVER       INT64_MAX
+#define CONTACT_MS  5000           /* a start waits so long for the archive */
+#define DRAIN_NS    (30000 * MS)   /* and an exit */
+#define LONG_NS     (500 * MS)     /* no other key waits for a task that has run so long */
+#define SURVEY_NS   (3600000 * MS) /* after a start, each copy is tidied once within this time */
+#define RELIST_NS   (600000 * MS)  /* between full checks of an archive that publishes no changes */
+#define OWNER_NS    (60000 * MS)   /* an idle primary checks so often that it is still the owner */
+#define IDLE_NS     (90000 * MS)   /* then a copier exits */
+#define QUIET_POLLS 30u            /* after so many without a change, a standby polls only once per lag */
+#define POLL_SHARE  40             /* fingerprints take at most 1/40 of the supervisor's time */
+#define CHANGES_MS  60000u         /* a change stays published so long, plus the lag */
 
 enum { HEAD_SLOT, FIRST_REGULAR, FIRST_CHECKER = FIRST_REGULAR + 8, FIRST_SPARE = FIRST_CHECKER + 8, SLOTS = 32 };
 
@@ -52,7 +55,7 @@ typedef struct copier_slot {
     int64_t began_ns;
     uint32_t number;  /* of the item's graph when the task began, */
     uint64_t changes; /* and its changes */
-    bool checks, tidies, removes;
+    bool checks, tidies, removes, was_wanted;
     bool outdated; /* it has an old configuration */
 } copier_slot;
 
@@ -73,7 +76,8 @@ typedef struct host_follow {
     bool doubted;                      /* that this owner is the primary, though term.json may say so */
     uint32_t graphs_ever, graph_count; /* when items were last linked to graphs */
     bool relinks, relists, drained;
-    size_t polled; /* the next item */
+    unsigned quiet_polls; /* of a standby, in a row */
+    size_t polled;        /* the next item */
     int64_t pass_ns, poll_ns, relist_ns, list_ns, drain_ns;
     int64_t behind_ns; /* see host_follow_behind_since */
 } host_follow;
@@ -214,6 +218,7 @@ static void poll_fingerprints(host_server *host, int64_t now, int64_t until_ns)
 static void reset(host_server *host)
 {
     host_follow *follow = host->follow;
+    host_sweeps_stop(host);
     for (size_t i = 0; i < SLOTS; i++)
         host_copier_stop(host, &follow->slots[i].copier);
     for (size_t i = 0; i < follow->items.count; i++)
@@ -263,6 +268,9 @@ static void change_role(host_server *host, host_server_role role)
     if (role == host->role)
         return;
     reset(host);
+    for (size_t i = 0; i < SLOTS; i++)
+        PF_ALWAYS(host->follow->slots[i].copier.child.pid == 0);
+    PF_ALWAYS(!host->sweeps);
     host_set_role(host, role);
     host->follow->promoted = role == HOST_PRIMARY && host->listener >= 0;
     if (host->follow->promoted)
@@ -324,6 +332,7 @@ static void take_view(host_server *host, const host_copy_result *result, const c
     follow->connected = true;
     follow->doubted = false;
     follow->view = result->view;
+    follow->quiet_polls = result->key_bytes > 0 ? 0 : follow->quiet_polls + (follow->quiet_polls < QUIET_POLLS);
     follow->relists |=
         result->listed && host->role == HOST_STANDBY; /* a promotion that lost may have fetched entries */
     if (result->listed)
@@ -404,11 +413,27 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
     }
 }
 
+/* After a task that has succeeded. Each write to the archive may have left an old version. */
+static void request_sweeps(host_server *host, const host_followed *item, const copier_slot *slot,
+                           const host_copy_result *result, const char *keys)
+{
+    const bool is_head = item == &host->follow->head, at_once = slot->tidies || result->condemned;
+    if (is_head ? slot->was_wanted : result->condemned)
+        host_sweeps_request(host, &(co_sweep){.key = HOST_SWEEP_HEAD}, NULL, 0, false);
+    /* A tidying that is about to follow requests the sweep itself. */
+    const bool tidies_soon = result->tidy_us && result->tidy_us - pf_wall_us() <=
+                                                    co_tidy_interval_ms(host->config.backup.keep_seconds) * 1000;
+    const co_sweep sweep = {.key = item->key, .garbage.marking = result->marking, .deletes_copy = result->condemned};
+    if (!is_head && (at_once || (!tidies_soon && (result->changed || !slot->checks))))
+        host_sweeps_request(host, &sweep, keys, result->key_bytes, at_once);
+}
+
 static void task_ended(host_server *host, copier_slot *slot, const host_copy_result *result, const char *keys)
 {
     host_followed *item = slot->item;
     const bool failed = result->error.code != SLUICE_OK;
     char key[PF_ID_TEXT] = "-";
+    PF_ALWAYS(item->running);
     slot->item = NULL;
     item->running = false;
     item->wanted |= failed;
@@ -422,6 +447,8 @@ static void task_ended(host_server *host, copier_slot *slot, const host_copy_res
     if (item->failures == 1)
         host_log("error", "copy-failed", "key=%s code=%s message=\"%s\"", key, sluice_status_name(result->error.code),
                  result->error.message);
+    if (!failed)
+        request_sweeps(host, item, slot, result, keys);
     if (item == &host->follow->head)
         head_ended(host, result, keys);
     else
@@ -470,7 +497,7 @@ static int64_t due_at(const host_server *host, const host_followed *item)
         return item->began_ns + lag_ns(host) -
                earlier(item->ended_ns - item->began_ns + lag_ns(host) / 20, lag_ns(host) / 5);
     if (host->role == HOST_STANDBY)
-        return item->ended_ns + lag_ns(host) / 3;
+        return item->ended_ns + lag_ns(host) / (host->follow->quiet_polls < QUIET_POLLS ? 3 : 1);
     /* A promotion needs a gap for its own swap. But this task is also what stops a busy host that was taken over. */
     const int64_t gap_ns = 2 * (item->ended_ns - item->began_ns);
     return item->ended_ns + earlier(gap_ns > lag_ns(host) / 3 ? gap_ns : lag_ns(host) / 3, 1000 * MS);
@@ -509,6 +536,7 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
     if (!slot || (host->role == HOST_PRIMARY && !item->fingerprint && awaits_removal(follow, item)))
         return;
     PF_ALWAYS(!item->running && !slot->item);
+    PF_ALWAYS(item == &follow->head || follow->connected || host->role == HOST_FENCED);
     const uint32_t number = (uint32_t)(slot - follow->slots);
     host_copy_task task = {.key = item->key,
                            .view = follow->view,
@@ -533,6 +561,7 @@ static void try_start(host_server *host, host_followed *item, int64_t now)
                           .changes = item->graph ? item->graph->copy.changes : 0,
                           .checks = task.tidies ? !is_behind(item) : is_check(item),
                           .tidies = task.tidies,
+                          .was_wanted = item->wanted,
                           .removes = !item->graph || item->graph->leaving};
     item->running = true;
     item->wanted = false;

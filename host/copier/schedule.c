@@ -8,6 +8,7 @@
 #include "host/copier/schedule.h"
 #include "host/backup/backup.h"
 #include "host/copier/follow.h"
+#include "host/copier/sweeps.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/failpoint.h"
 #include <string.h>
@@ -60,6 +61,8 @@ static void finish(host_server *host, const backup_result *result, int64_t now)
     host_outcome_write(&host->config, own);
     host_follow_refresh(host);
     host->backup_failed = own->error.code != SLUICE_OK;
+    if (!host->backup_failed || report->graphs > 0)
+        host_sweeps_request(host, &(co_sweep){0}, NULL, 0, true);
     if (host->backup_failed) {
         pause_ns = (int64_t)(RETRY_SECONDS << (own->failures < 16 ? own->failures : 16)) * SECOND_NS;
         own->failures++;
@@ -130,11 +133,13 @@ void host_backups_tick(host_server *host, int64_t now)
     if (own->child.pid == 0 && !host->draining && host_follow_allows_backup(host) &&
         (own->requested || (host->config.backup.every_seconds != 0 && now >= own->due_ns)))
         start(host, now);
+    host_sweeps_tick(host);
 }
 
 void host_backups_stop(host_server *host)
 {
     backup_result result;
+    host_sweeps_stop(host);
     if (host->backups.child.pid == 0)
         return;
     pf_child_kill(&host->backups.child);

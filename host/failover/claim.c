@@ -16,6 +16,7 @@
  * this one outdated. So a failed claim does not leave both fenced.
  */
 #include "host/failover/failover.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/s3/s3.h"
 
@@ -95,6 +96,7 @@ sluice_status host_claim(host_transfer *transfer, bool *ret_outdated, sluice_err
     PF_TRY(compare_keys(transfer, RAISE_ALL, ret_outdated, err));
     if (*ret_outdated)
         return SLUICE_OK;
+    PF_ALWAYS(transfer->lock_held && transfer->archive.writer.term == transfer->archive.owner.term);
     PF_TRY(
         host_standing_write(transfer, &(host_standing){.role = HOST_PRIMARY, .owner = transfer->archive.writer}, err));
     return PF_FAILPOINT(HOST_PROMOTE_BEFORE_ADMIT, err);

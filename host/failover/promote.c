@@ -11,6 +11,7 @@
  * the next term. A running standby goes on fetching meanwhile, under the same locks of keys.
  */
 #include "host/failover/failover.h"
+#include "platform/check.h"
 
 static sluice_status admit_candidate(const host_transfer *transfer, bool restores, sluice_error *err)
 {
@@ -43,6 +44,7 @@ static sluice_status take_over(host_transfer *transfer, host_standing *standing,
 {
     host_archive *archive = &transfer->archive;
     bool outdated = true;
+    PF_ALWAYS(transfer->lock_held && standing->role == HOST_STANDBY);
     if (standing->held && !host_standing_owns(standing, &archive->owner))
         PF_TRY(host_standby_hold(transfer, standing, false, err));
     PF_TRY(host_backup_describe(transfer, err));

@@ -8,6 +8,7 @@
  */
 #include "host/disk/entry.h"
 #include "host/failover/failover.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
@@ -298,7 +299,9 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     const char *key = record->key;
     local_state state = LOCAL_ABSENT;
     bool removed = false;
+    PF_ALWAYS(record->state != HOST_COPIED && !record->listed && pf_id_parse(key, &(pf_id){0}));
     host_link_close(transfer->link);
+    PF_TRY(host_sweep_cache(&transfer->archive, key, err));
     if (!has_entry && pf_folder_is_missing(path))
         return SLUICE_OK;
     if (!has_entry)
@@ -312,6 +315,7 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     if (has_entry && (state == LOCAL_FETCHED || state == LOCAL_WRITTEN) && record->state == HOST_NEW &&
         transfer->config.backup.keep_removed > 0)
         return keep_removed(transfer, key, err);
+    PF_ALWAYS(state != LOCAL_AHEAD || transfer->call->set_aside > 0); /* no uncopied commit is destroyed */
     return has_entry ? host_entry_remove(transfer->catalog, key, err) : st_remove_tree(transfer->catalog, key, err);
 }
 

@@ -12,16 +12,25 @@ typedef enum pf_key_kind {
     PF_KEY_MUTABLE /* it may be replaced at any time */
 } pf_key_kind;
 
+typedef struct pf_versions_options {
+    const char *prefix; /* below the handle's */
+    pf_key_kind (*classify)(const char *key);
+    bool dry_run;      /* counts as if nothing were refused */
+    bool infers_locks; /* after a series of refusals, versions of a similar or lower age are not tried */
+} pf_versions_options;
+
 typedef struct pf_versions_report {
     uint64_t deleted; /* old versions, without delete markers */
     uint64_t kept;    /* those that could not be deleted */
     bool unlisted;    /* the bucket has versions, but refuses to list them */
+    bool refused;     /* it has refused that or a deletion */
+    bool unversioned; /* it never had versions */
 } pf_versions_report;
 
-/* Deletes the noncurrent versions and the delete markers below the handle's prefix. No current object changes, wherever
- * this stops and however late a request arrives. A refusal is reported, not an error. A dry run counts as if nothing
- * were refused. Costs one request in a bucket that never had versions. */
-sluice_status pf_objects_delete_versions(pf_objects *objects, pf_key_kind (*kind_of)(const char *key), bool dry_run,
-                                         pf_versions_report *ret_report, sluice_error *err);
+/* Deletes noncurrent versions and delete markers, and adds to the report. No current object changes, wherever this
+ * stops and however late a request arrives. A refusal is reported, not an error. Costs one request in a bucket that
+ * never had versions. */
+sluice_status pf_objects_delete_versions(pf_objects *objects, const pf_versions_options *options,
+                                         pf_versions_report *report, sluice_error *err);
 
 #endif

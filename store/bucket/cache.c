@@ -8,6 +8,8 @@
  *   attempts/<id>/  a job's scratch files
  *   index           the bytes in objects/, then a table of last uses by hash. Byte 0 locks admission, others fetches
  *
+ * The first digits of a hash depend only on the graph's location, so that all files of one graph can be found.
+ *
  * Nothing here is authority. An eviction only unlinks, so open files and mappings stay valid; their space is freed when
  * they are closed. The total may be too high after a crash or a removal by hand, and each eviction counts again.
  */
@@ -18,6 +20,7 @@
 #include "platform/ids.h"
 #include "platform/reason.h"
 #include "platform/s3/cache_directory.h"
+#include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
@@ -30,6 +33,7 @@
 #define USES_AT       4096u
 #define USE_SLOTS     65536u
 #define HASH_DIGITS   32u
+#define GRAPH_DIGITS  8u
 #define LOCK_WAIT_MS  2000
 #define FETCH_WAIT_MS 10000
 #define CREATES_MAX   8u /* of an incoming file that other processes take for an orphan */
@@ -110,9 +114,11 @@ void bk_cache_path(const bk_volume *bucket, const char *folder, const char *key,
 {
     const pf_xxh128 parts[2] = {pf_xxh128_of(bucket->location, strlen(bucket->location)),
                                 pf_xxh128_of(key, strlen(key))};
-    char hash[PF_XXH128_TEXT];
+    char graph[PF_XXH128_TEXT], hash[PF_XXH128_TEXT];
 
     pf_xxh128_text(pf_xxh128_of(parts, sizeof parts), hash);
+    pf_xxh128_text(parts[0], graph);
+    memcpy(hash, graph, GRAPH_DIGITS);
     (void)snprintf(ret_path, 2 * (size_t)BK_NAME_BYTES, "%s/%s", folder, hash);
 }
 
@@ -208,6 +214,47 @@ static sluice_status evict(bk_volume *bucket, uint64_t size, uint64_t *ret_total
     *ret_total = all.total;
 done:
     pf_buffer_free(&all.copies);
+    return status;
+}
+
+typedef struct graph_files {
+    pf_volume *local;
+    char hash[PF_XXH128_TEXT]; /* of the location */
+} graph_files;
+
+static sluice_status evict_if_of_graph(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    const graph_files *files = context;
+    char path[2 * BK_NAME_BYTES];
+    if (kind != PF_KIND_FILE || strlen(name) != HASH_DIGITS || strncmp(name, files->hash, GRAPH_DIGITS) != 0)
+        return SLUICE_OK;
+    (void)snprintf(path, sizeof path, "objects/%s", name);
+    return pf_remove_if_there(files->local, path, err);
+}
+
+static sluice_status evict_graph(pf_volume *local, const char *location, sluice_error *err)
+{
+    graph_files files = {.local = local};
+    pf_xxh128_text(pf_xxh128_of(location, strlen(location)), files.hash);
+    return bk_cache_failure(pf_list_if_there(local, "objects", evict_if_of_graph, &files, err), err);
+}
+
+sluice_status st_bucket_evict_graph(pf_volume *volume, sluice_error *err)
+{
+    st_bucket_release_copies(volume);
+    return evict_graph(volume->local, bk_of(volume)->location, err);
+}
+
+sluice_status st_bucket_evict_graph_at(const char *url, sluice_error *err)
+{
+    pf_objects *objects = NULL;
+    pf_volume *local = NULL;
+    PF_TRY(pf_s3_open(url, &objects, err));
+    sluice_status status = pf_cache_directory_open(&local, err);
+    if (status == SLUICE_OK)
+        status = evict_graph(local, pf_s3_location(objects), err);
+    pf_volume_close(local);
+    pf_objects_close(objects);
     return status;
 }
 

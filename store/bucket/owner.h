@@ -1,4 +1,4 @@
-/* The term in ROOT (store/graph/term.h). All of these require a bucket. */
+/* For the owner of a copy and its standbys: the term in ROOT (store/graph/term.h), and clearing up. All of these require a bucket. */
 #ifndef STORE_BUCKET_OWNER_H
 #define STORE_BUCKET_OWNER_H
 
@@ -26,6 +26,10 @@ sluice_status st_bucket_require_term(pf_volume *volume, uint64_t min_term, sluic
  * caller can then only close this one. */
 sluice_status st_bucket_clear(pf_volume *volume, sluice_error *err);
 
-void st_bucket_forget_objects(pf_volume *volume); /* the listing of st_bucket_list_objects */
+void st_bucket_forget_objects(pf_volume *volume);   /* the listing of st_bucket_list_objects */
+uint64_t st_bucket_origin(const pf_volume *volume); /* of ROOT as last read; it changes when the graph is replaced */
+/* Both remove all of one graph's files from the cache. They send no request. */
+sluice_status st_bucket_evict_graph(pf_volume *volume, sluice_error *err);
+sluice_status st_bucket_evict_graph_at(const char *url, sluice_error *err);
 
 #endif

@@ -246,6 +246,7 @@ static sluice_status swap(bk_volume *bucket, uint64_t turn_ms, swap_result *ret_
     PF_TRY(st_bucket_check_term(&bucket->base, err));
     if (bucket->term.guarded)
         next.header.fence = bucket->term.number + 1;
+    PF_ALWAYS(next.header.fence >= bucket->root.header.fence); /* a term never falls */
     if (next.header.sequence++ == 0)
         next.header.origin = pf_random_u64();
     next.header.nonces[next.header.sequence % BK_NONCES] = pf_random_u64();
@@ -338,7 +339,7 @@ sluice_status st_bucket_fence(pf_volume *volume, sluice_error *err)
 sluice_status st_bucket_store_term(pf_volume *volume, pf_deadline deadline, sluice_error *err)
 {
     bk_volume *bucket = bk_of(volume);
-    PF_ASSERT(bucket->term.guarded && !bucket->in_transaction);
+    PF_ALWAYS(bucket->term.guarded && !bucket->in_transaction);
     for (unsigned losses = 0; bucket->root.header.fence <= bucket->term.number; losses++) {
         if (pf_deadline_passed(deadline))
             return fail_contended(err);
@@ -358,7 +359,7 @@ sluice_status st_bucket_clear(pf_volume *volume, sluice_error *err)
     bk_volume *bucket = bk_of(volume);
     bk_root newer = {0};
     swap_result result;
-    PF_ASSERT(bucket->term.guarded && !bucket->in_transaction && !bucket->files);
+    PF_ALWAYS(bucket->term.guarded && !bucket->in_transaction && !bucket->files);
     bk_tree_replace(&bucket->tree, &(bk_tree){0});
     bucket->changed = true;
     bucket->root.header.origin = pf_random_u64();
@@ -452,6 +453,11 @@ sluice_status st_bucket_transact(pf_volume *volume, const st_transaction *transa
 uint64_t st_bucket_sequence(const pf_volume *volume)
 {
     return ((const bk_volume *)volume)->root.header.sequence;
+}
+
+uint64_t st_bucket_origin(const pf_volume *volume)
+{
+    return ((const bk_volume *)volume)->root.header.origin;
 }
 
 bool st_bucket_has_changes(const pf_volume *volume)

@@ -176,6 +176,49 @@ class Following(GraphTest):
         self.assertFalse([r for r in self.proxy.requests if "tables" in r.target and not r.key])
         self.same(self.copy)
 
+    def test_a_sweep_spares_the_files_that_the_source_could_commit_again(self) -> None:
+        follower = Follower(self, "G", self.copy, 1)
+        self.done("branch", "create", "G", "side")
+        self.load_files("--branch", "side")
+        follower()
+        files = self.server.sizes(self.bucket, "c/tables/")
+        self.done("branch", "delete", "G", "side")
+        follower("tidy")
+        self.assertEqual(self.server.sizes(self.bucket, "c/tables/"), files)
+        self.done("gc", "G")
+        follower = Follower(self, "G", self.copy, 1, SLUICE_FAILPOINT="gc.after_delete=kill")
+        self.assertNotIn("DELETE", dict(follower.requests("mark")))
+        self.load_files()
+        follower()
+        follower.send("sweep")
+        self.assertEqual(follower.process.wait(TIMEOUT), -signal.SIGKILL)
+        self.assertFalse(files.keys() & self.server.sizes(self.bucket).keys())
+        self.same(self.copy)
+
+    def test_the_command_copies_during_its_sweep(self) -> None:
+        self.done("backup", "G", self.copy)
+        self.server.put(self.bucket, "c/log/1-0000000000000001", b"a replaced image")
+        held, released = threading.Event(), threading.Event()
+        self.addCleanup(released.set)
+
+        def hold_deletions(request: Request) -> None:
+            if request.method == "DELETE":
+                held.set()
+                released.wait(TIMEOUT)
+
+        self.proxy.rule = hold_deletions
+        process = self.start("backup", "G", self.copy, "--follow", "--lag", "0.1", "--json", env=self.proxy.environment)
+        self.addCleanup(process.kill)
+        process.stdout.readline()
+        self.assertTrue(held.wait(TIMEOUT))
+        self.commit()
+        process.stdout.readline()
+        self.assertTrue(self.server.sizes(self.bucket, "c/log/1-"))
+        self.same(self.copy)
+        released.set()
+        process.send_signal(signal.SIGTERM)
+        self.assertEqual(self.finish(process).code, 0)
+
     def test_a_slow_round_holds_only_what_it_has_yet_to_read(self):
         for point, remembers in (("bucket.after_upload", True), ("bucket.before_swap", False)):
             self.commit(), self.commit()

@@ -5,7 +5,9 @@
  *   round      whether it changed the copy
  *   calls      that the last round made on the source's volume
  *   flushes    among those
- *   tidy       0
+ *   mark       0; it tidies, and keeps the garbage
+ *   sweep      0; it deletes that garbage
+ *   tidy       0; both
  *   raise      the co_copy_state, with SOURCE as the local copy
  *   uncopied   the number of commits
  */
@@ -22,6 +24,7 @@ typedef struct driver {
     uint64_t term, keep_seconds, calls, flushes;
     st_graph *graph;
     co_follower *follower;
+    co_garbage garbage;
 } driver;
 
 static sluice_status count_commit(void *count, const co_uncopied *commit, sluice_error *err)
@@ -49,8 +52,15 @@ static sluice_status run(driver *own, const char *command, uint64_t *ret_number,
         PF_TRY(co_follower_open(own->graph, own->source, own->copy,
                                 (co_backup_hooks){.term = own->term, .keep_seconds = own->keep_seconds}, &own->follower,
                                 err));
-    if (strcmp(command, "tidy\n") == 0)
-        return co_follower_tidy(own->follower, err);
+    const bool marks = strcmp(command, "mark\n") == 0, tidies = strcmp(command, "tidy\n") == 0;
+    if (marks || tidies) {
+        co_garbage_free(&own->garbage);
+        PF_TRY(co_follower_tidy(own->follower, &own->garbage, err));
+    }
+    if (marks)
+        return SLUICE_OK;
+    if (tidies || strcmp(command, "sweep\n") == 0)
+        return co_garbage_delete(&own->garbage, own->copy, err);
     const pf_counters *counters = pf_volume_counters(st_graph_volume(own->graph));
     const uint64_t calls = counters->calls, flushes = counters->file_syncs + counters->directory_syncs;
     if (strcmp(command, "flushes\n") == 0) {
@@ -84,6 +94,7 @@ int main(int argc, char **argv)
         printf("%s %llu %s\n", sluice_status_name(status), (unsigned long long)number, err.message);
         (void)fflush(stdout);
     }
+    co_garbage_free(&own.garbage);
     co_follower_close(own.follower);
     st_graph_close(own.graph);
     return 0;

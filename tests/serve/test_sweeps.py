@@ -1,0 +1,166 @@
+#!/usr/bin/env python3
+"""Sweeps keep a host's copy and its caches small, and no round waits for them."""
+
+import base64
+import collections
+import hashlib
+import os
+import threading
+from pathlib import Path
+
+from copy_work import CopyTest
+from support.program import TIMEOUT, main
+from support.s3 import ON_CEPH, send, sign
+from support.s3_proxy import Request
+
+
+class Plain(CopyTest):
+    def table_files(self) -> set[str]:
+        return {key for key in self.server.sizes(self.bucket) if "/tables/" in key}
+
+    def make_garbage(self) -> set[str]:
+        self.load()
+        replaced = self.table_files()
+        self.load()
+        files = [Path(self.host.path(key.replace("backup/graphs", "tenants"))) for key in replaced]
+        self.wait(
+            "a gc that no round holds back", lambda: self.act("gc t --keep 1") or not any(map(Path.exists, files))
+        )
+        return replaced
+
+    def test_rounds_and_a_promotion_do_not_wait_for_deletions(self) -> None:
+        self.begin()
+        held, released = threading.Event(), threading.Event()
+        self.addCleanup(released.set)
+
+        def hold_deletions(request: Request) -> None:
+            if request.method == "DELETE" and "/tables/" in request.key:
+                held.set()
+                released.wait(2 * TIMEOUT)
+
+        self.host.proxy.rule = hold_deletions
+        garbage = self.make_garbage()
+        self.assertTrue(held.wait(TIMEOUT))
+        self.commit()
+        self.host.tenant("u")
+        self.load("u")
+        self.host.operator.remove("u")
+        self.host.tenant("u", 1)
+        successor = self.machine(**self.backup)
+        successor.run_host("restore", "--take-over")
+        self.assertLessEqual(garbage, self.table_files())
+        released.set()
+        self.wait("the deletions", lambda: not garbage & self.table_files())
+        successor.boot()
+        self.assertEqual(successor.ids("t", self.token), [*range(-2000, 0), 1])
+        successor.run_host("verify")
+
+    def test_a_refused_sweep_is_reported_once_and_repeated(self) -> None:
+        self.begin()
+        refusals: collections.Counter[str] = collections.Counter()
+
+        def refuse_twice(request: Request) -> tuple[int, str] | None:
+            if request.method != "DELETE" or "/fragments/" not in request.key:
+                return None
+            refusals[request.key] += 1
+            return (403, "AccessDenied") if max(refusals.values()) <= 2 else None
+
+        self.host.proxy.rule = refuse_twice
+        garbage = self.make_garbage()
+        self.wait("the deletions", lambda: not garbage & self.table_files())
+        self.assertEqual(self.host.read("log").count("copy-not-tidied"), 1)
+
+    def test_a_killed_sweep_of_a_directory_is_repeated(self) -> None:
+        self.begin("host_backup.before_delete=kill", destination=self.path("backup"))
+        self.host.operator.remove("t")
+        self.wait("the kill", lambda: "copy-not-tidied" in self.host.read("log"))
+        self.host.kill()
+        self.host.boot()
+        self.wait("the deletion", lambda: not list(Path(self.folder).glob("backup/*/*")))
+
+
+class Versioned(CopyTest):
+    def version_deletions(self) -> list[str]:
+        return [request.target for request in self.host.proxy.requests if "versionId=" in request.target]
+
+    def test_removed_tenants_leave_nothing_in_the_bucket_or_the_caches(self) -> None:
+        self.enable_versioning()
+        self.begin()
+        foreign = ["backup/records/notes", "backup2/host.json"]
+        for key in foreign * 2:
+            self.server.put(self.bucket, key, b"x")
+        standby = self.start_standby()
+        self.load()
+        self.wait("the rows", lambda: list(Path(standby.folder).glob("tenants/*/tables/*/fragments/*")))
+        self.wait("an empty cache", lambda: not self.cached(standby))
+        self.wait("the sweep", lambda: self.old_versions() == foreign)
+        self.host.operator.grant("t", "other")  # changes only the record
+        self.wait("the sweep of the record", lambda: self.old_versions() == foreign)
+        for _ in range(10 if os.environ.get("SLUICE_LONG") else 1):
+            self.merge_branch()
+            self.load()
+        self.host.operator.remove("t")
+        self.wait("the deletion", lambda: sorted(self.server.sizes(self.bucket)) == ["backup/host.json", *foreign])
+        self.wait("the last sweep", lambda: self.old_versions() == foreign)
+        self.wait("empty caches", lambda: not self.cached(self.host) + self.cached(standby))
+
+    def test_a_killed_sweep_brings_no_deleted_object_back(self) -> None:
+        self.enable_versioning()
+        self.begin(lag_seconds=None, acknowledge=None)
+        self.host.run_host("backup")
+        self.host.operator.remove("t")
+        self.host.run_host("backup", env={"SLUICE_FAILPOINT": "bucket.after_versions=kill"}, code=-9)
+        self.assertEqual(list(self.server.sizes(self.bucket)), ["backup/host.json"])
+        self.assertTrue(self.old_versions())
+        self.host.run_host("backup")
+        self.assertEqual((list(self.server.sizes(self.bucket)), self.old_versions()), (["backup/host.json"], []))
+
+    def test_refusals_pause_the_sweeps_until_they_end(self) -> None:
+        self.enable_versioning()
+        self.begin()
+        self.host.proxy.rule = lambda request: (403, "AccessDenied") if "versionId=" in request.target else None
+        self.commit()
+        self.wait("the warning", lambda: "copy-versions-kept" in self.host.read("log"))
+        self.host.proxy.rule = None
+        self.host.proxy.requests.clear()
+        self.commit()
+        self.wait("the next sweep", lambda: not self.old_versions())
+        listings = [request.target for request in self.host.proxy.requests if "&versions=" in request.target]
+        self.assertIn("prefix=backup%2F&", listings[0])  # no tenant's sweep has tried meanwhile
+        self.assertEqual(self.host.read("log").count("copy-versions-kept"), 1)
+
+    def lock_objects(self) -> None:
+        """Replaces the test's bucket with one that retains each version for a day."""
+        self.bucket += "-locked"
+        body = (
+            b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"
+            b"<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"
+        )
+        for query, content in ("", b""), ("?object-lock=", body):
+            headers = {
+                "host": f"127.0.0.1:{self.server.port}",
+                "x-amz-bucket-object-lock-enabled": "true",
+                "content-md5": base64.b64encode(hashlib.md5(content).digest()).decode(),
+            }
+            target = f"/{self.bucket}{query}"
+            self.assertEqual(send(self.server.port, "PUT", target, sign("PUT", target, headers), content)[0], 200)
+
+    def test_most_locked_versions_are_not_tried(self) -> None:
+        self.lock_objects()
+        self.begin(lag_seconds=None, acknowledge=None)
+        self.host.run_host("backup")
+        (claim,) = (key for key in self.server.sizes(self.bucket) if key.endswith("/CLAIM"))
+        for number in range(50):
+            for _ in range(2):
+                self.server.put(self.bucket, claim.replace("CLAIM", f"log/1-{number:016x}"), b"x")
+        self.host.operator.remove("t")
+        self.host.proxy.requests.clear()
+        self.assertIn("lifecycle rule", self.host.run_host("backup").err)
+        self.assertIn(len(self.version_deletions()), range(32, 65))
+        self.assertEqual(list(self.server.sizes(self.bucket)), ["backup/host.json"])
+
+
+if __name__ == "__main__":
+    if ON_CEPH:  # which cannot commit in a versioned bucket
+        del Versioned
+    main()
