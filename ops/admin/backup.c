@@ -3,11 +3,13 @@
  */
 #include "ops/admin/backup.h"
 #include "coord/backup/follower.h"
+#include "coord/backup/sweeper.h"
 #include "ops/output/outlet.h"
 #include "ops/pool.h"
 #include "platform/event.h"
 #include "platform/process/interruption.h"
 #include "platform/process/watch.h"
+#include "platform/s3/s3.h"
 #include <stdlib.h>
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* that are worth a worker */
@@ -130,8 +132,39 @@ static bool is_transient(sluice_status status)
            status == SLUICE_LIVE_WRITER_CONTENTION || status == SLUICE_READ_SET_CHANGED;
 }
 
+static sluice_status sweep_copy(void *call, const co_sweep *sweep, pf_versions_report *versions, sluice_error *err)
+{
+    const char *copy = op_text(call, "destination");
+    PF_TRY(co_garbage_delete(&sweep->garbage, copy, err));
+    return versions ? co_copy_delete_versions(copy, versions, err) : SLUICE_OK;
+}
+
+static void note_failed_sweep(void *call, const pf_id *key, sluice_status status)
+{
+    (void)key;
+    op_note(call, "unneeded objects of the copy were not deleted (%s), which will be retried",
+            sluice_status_name(status));
+}
+
+static void note_kept_versions(void *call)
+{
+    op_note(call, "%s", CO_VERSIONS_KEPT);
+}
+
+/* `sweeper` is NULL for a copy in a directory. */
+static sluice_status tidy_copy(co_follower *follower, co_sweeper *sweeper, sluice_error *err)
+{
+    co_sweep sweep = {0};
+    sluice_status status = co_follower_tidy(follower, &sweep.garbage, err);
+    if (status == SLUICE_OK && sweeper)
+        status = co_sweeper_request(sweeper, &sweep, true, err);
+    co_garbage_free(&sweep.garbage);
+    return status;
+}
+
 /* An interrupt between rounds starts a last one, so that success means that the copy is current. */
-static sluice_status run_rounds(op_outlet *outlet, co_follower *follower, int64_t lag_ns, sluice_error *err)
+static sluice_status run_rounds(op_outlet *outlet, co_follower *follower, co_sweeper *sweeper, int64_t lag_ns,
+                                sluice_error *err)
 {
     op_call *call = outlet->call;
     for (bool first = true, failing = false;; first = false) {
@@ -147,7 +180,9 @@ static sluice_status run_rounds(op_outlet *outlet, co_follower *follower, int64_
             return status;
         /* An earlier run may have ended before it removed expired files. */
         if (status == SLUICE_OK && ((first && !report.first) || pf_deadline_passed(co_follower_tidy_due(follower))))
-            status = co_follower_tidy(follower, err);
+            status = tidy_copy(follower, sweeper, err);
+        if (sweeper)
+            co_sweeper_advance(sweeper, PF_AT_ONCE);
         if (status != SLUICE_OK && !is_transient(status))
             return status;
         if (status != SLUICE_OK && !failing)
@@ -176,6 +211,8 @@ static bool is_within_grace(void *context, const co_backup_report *so_far)
 static sluice_status follow(op_call *call, sluice_error *err)
 {
     co_follower *follower = NULL;
+    co_sweeper *sweeper = NULL;
+    const co_sweeper_hooks sweeps = {call, NULL, sweep_copy, note_failed_sweep, note_kept_versions};
     grace watch = {0};
     const co_backup_hooks hooks = {.progress = is_within_grace, .context = &watch};
     char *end = NULL;
@@ -184,8 +221,13 @@ static sluice_status follow(op_call *call, sluice_error *err)
         return pf_fail(err, SLUICE_USAGE, "--lag must be a number of seconds from 0.001 to 86400");
     PF_TRY(co_follower_open(call->graph, call->path, op_text(call, "destination"), hooks, &follower, err));
     sluice_status status = op_outlet_open(call, &watch.outlet, err);
+    if (status == SLUICE_OK && pf_is_s3_url(op_text(call, "destination")))
+        status = co_sweeper_open(sweeps, co_tidy_interval_ms(0), &sweeper, err);
     if (status == SLUICE_OK)
-        status = run_rounds(&watch.outlet, follower, (int64_t)(lag * 1e9), err);
+        status = run_rounds(&watch.outlet, follower, sweeper, (int64_t)(lag * 1e9), err);
+    if (status == SLUICE_OK && sweeper) /* the next run completes a longer sweep */
+        co_sweeper_advance(sweeper, pf_deadline_in_ms(GRACE_NS / 1000000));
+    co_sweeper_close(sweeper);
     op_outlet_close(&watch.outlet);
     co_follower_close(follower);
     return status;
