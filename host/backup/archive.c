@@ -463,6 +463,16 @@ char *host_archive_copy(const host_archive *archive, const char *key)
     return asprintf(&path, "%s/" GRAPHS "/%s", archive->path, key) < 0 ? NULL : path;
 }
 
+sluice_status host_archive_evict(const host_archive *archive, const char *key, sluice_error *err)
+{
+    if (!archive->objects)
+        return SLUICE_OK;
+    char *copy = host_archive_copy(archive, key);
+    const sluice_status status = copy ? st_bucket_evict_graph_at(copy, err) : pf_fail_memory(err);
+    free(copy);
+    return status;
+}
+
 /* ---- records ---- */
 
 static sluice_status add_key(void *context, const char *name, pf_kind kind, sluice_error *err)
@@ -653,7 +663,7 @@ sluice_status host_record_delete(host_archive *archive, host_record *record, slu
         PF_TRY(pf_sync_dir(archive->volume, GRAPHS, err));
     } else {
         PF_TRY(delete_objects(archive->objects, host_entry_file(copy, "/", prefix), err));
-        PF_TRY(host_sweep_cache(archive, record->key, err));
+        PF_TRY(host_archive_evict(archive, record->key, err));
     }
     PF_TRY(PF_FAILPOINT(HOST_BACKUP_AFTER_DELETE, err));
     return archive->volume ? pf_remove(archive->volume, file, err) : pf_objects_delete(archive->objects, file, err);

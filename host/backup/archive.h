@@ -88,6 +88,8 @@ sluice_status host_lock_open(pf_volume *volume, const char *name, pf_file **ret_
 uint64_t host_lock_byte(const char *name); /* never 0 */
 void host_archive_close(host_archive *archive);
 char *host_archive_copy(const host_archive *archive, const char *key); /* its path, malloc'd; NULL: no memory */
+/* Removes the files of that copy from this machine's cache. */
+sluice_status host_archive_evict(const host_archive *archive, const char *key, sluice_error *err);
 
 typedef enum host_record_state { HOST_NEW, HOST_COPIED, HOST_REMOVED, HOST_DELETING } host_record_state;
 
@@ -214,8 +216,6 @@ sluice_status host_sweep_all_versions(const host_archive *archive, pf_versions_r
 sluice_status host_sweep_head_versions(const host_archive *archive, pf_versions_report *report, sluice_error *err);
 sluice_status host_sweep_key_versions(const host_archive *archive, const char *key, pf_versions_report *report,
                                       sluice_error *err);
-sluice_status host_sweep_cache(const host_archive *archive, const char *key,
-                               sluice_error *err); /* evicts the copy's files */
 
 /* ---- term.c ---- */
 

@@ -205,7 +205,7 @@ static sluice_status expire(host_transfer *transfer, host_record *record, sluice
         record->state = HOST_REMOVED;
         record->time_us = now;
         PF_TRY(write_record(transfer, record, err));
-        PF_TRY(host_sweep_cache(&transfer->archive, record->key, err));
+        PF_TRY(host_archive_evict(&transfer->archive, record->key, err));
     }
     if (record->state == HOST_REMOVED &&
         now - record->time_us < (int64_t)transfer->config.backup.keep_removed * 1000000)
@@ -220,6 +220,16 @@ static sluice_status expire(host_transfer *transfer, host_record *record, sluice
     return SLUICE_OK;
 }
 
+static sluice_status read_and_expire(host_transfer *transfer, const char *key, host_record *ret_record,
+                                     sluice_error *err)
+{
+    const sluice_status status = host_record_read(&transfer->archive, key, ret_record, err);
+    if (status != SLUICE_NOT_FOUND)
+        return status == SLUICE_OK ? expire(transfer, ret_record, err) : status;
+    pf_error_clear(err); /* a sweep has deleted it since the listing */
+    return SLUICE_OK;
+}
+
 static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
 {
     pf_buffer keys = {0};
@@ -231,9 +241,7 @@ static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
         status = host_transfer_lock(transfer, key, err);
         if (status != SLUICE_OK)
             break;
-        if (is_gone(transfer->catalog, key) &&
-            (host_record_read(&transfer->archive, key, &record, &error) != SLUICE_OK ||
-             expire(transfer, &record, &error) != SLUICE_OK)) {
+        if (is_gone(transfer->catalog, key) && read_and_expire(transfer, key, &record, &error) != SLUICE_OK) {
             host_document document = {0};
             if (record.entry.length > 0)
                 (void)host_document_parse(key, &record.entry, &document, NULL); /* only for its name */

@@ -1,11 +1,10 @@
 /*
- * Deletes what an archive on an object store no longer needs (host/backup/archive.h): the garbage of its copies, old
- * versions, and files in this machine's cache. None of that changes what a reader finds, so it needs no lock.
+ * Deletes what an archive on an object store no longer needs (host/backup/archive.h): the garbage of its copies, and
+ * old versions. Neither changes what a reader finds, so it needs no lock.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
 #include "platform/check.h"
-#include "store/bucket/owner.h"
 #include <stdio.h>
 
 #define HEAD    "host.json"
@@ -63,16 +62,6 @@ sluice_status host_sweep_garbage(const host_archive *archive, const char *key, c
 {
     char *copy = host_archive_copy(archive, key);
     const sluice_status status = copy ? co_garbage_delete(garbage, copy, err) : pf_fail_memory(err);
-    free(copy);
-    return status;
-}
-
-sluice_status host_sweep_cache(const host_archive *archive, const char *key, sluice_error *err)
-{
-    if (!archive->objects)
-        return SLUICE_OK;
-    char *copy = host_archive_copy(archive, key);
-    const sluice_status status = copy ? st_bucket_evict_graph_at(copy, err) : pf_fail_memory(err);
     free(copy);
     return status;
 }

@@ -301,7 +301,7 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     bool removed = false;
     PF_ALWAYS(record->state != HOST_COPIED && !record->listed && pf_id_parse(key, &(pf_id){0}));
     host_link_close(transfer->link);
-    PF_TRY(host_sweep_cache(&transfer->archive, key, err));
+    PF_TRY(host_archive_evict(&transfer->archive, key, err));
     if (!has_entry && pf_folder_is_missing(path))
         return SLUICE_OK;
     if (!has_entry)

@@ -15,7 +15,7 @@ MANUAL = Path(__file__).resolve().parents[2] / "docs/reference/copies.md"
 
 class Costs(CopyTest):
     def measure(self, work: Callable[[], None]) -> tuple[int, int, int, int]:
-        """Returns the swaps, the other PUTs, the reads and the bytes sent. Publishing host.json goes by time instead."""
+        """Returns the swaps, the other PUTs, the reads and the bytes sent. host.json is published by time."""
         requests: list[Request] = []
         self.host.proxy.rule = requests.append
         work()
