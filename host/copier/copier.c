@@ -147,6 +147,10 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     sluice_status status = path ? copy_key(state, key, path, err) : pf_fail_memory(err);
     if (status == SLUICE_OK && transfer->link->follower)
         tidy(state, key);
+    /* No tidying follows a fetch that found nothing new, though it has downloaded the logs. */
+    if (status == SLUICE_OK && state->role == HOST_STANDBY && transfer->link->follower && !state->result.tidy_us &&
+        !state->task.tidies)
+        status = host_archive_evict(&transfer->archive, key, err);
     if (status != SLUICE_OK || state->task.closes || !transfer->link->follower)
         host_link_close(transfer->link);
     host_transfer_unlock(transfer, key);

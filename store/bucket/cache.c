@@ -151,11 +151,19 @@ static uint64_t use_slot(const char *path)
     return USES_AT + pf_xxh64_of(path, strlen(path)) % USE_SLOTS * sizeof(uint64_t);
 }
 
+/* Below this total no uses are recorded, so that a small cache has a small index. A copy that has not been used since
+ * then is among the least recently used anyway. */
+static uint64_t tracking_threshold(const bk_volume *bucket)
+{
+    return bucket->cache_bytes / 16;
+}
+
 /* A use that is not recorded only makes the eviction earlier. */
 static void note_use(bk_volume *bucket, const char *path)
 {
     int64_t now = pf_wall_us();
-    (void)pf_write(bucket->cache_index, use_slot(path), &now, sizeof now, NULL);
+    if (read_number(bucket, 0) >= tracking_threshold(bucket))
+        (void)pf_write(bucket->cache_index, use_slot(path), &now, sizeof now, NULL);
 }
 
 /* ---- eviction ---- */
@@ -429,10 +437,14 @@ void bk_cache_end(bk_volume *bucket, bk_incoming *incoming)
 static sluice_status make_room(bk_volume *bucket, uint64_t size, sluice_error *err)
 {
     uint64_t total = read_number(bucket, 0);
+    const uint64_t threshold = tracking_threshold(bucket);
+    const bool reaches_threshold = total < threshold && size >= threshold - total; /* it may count removed copies */
 
-    if (total == 0 || total > bucket->cache_bytes - size)
+    if (total == 0 || reaches_threshold || total > bucket->cache_bytes - size)
         PF_TRY(evict(bucket, size, &total, err));
     total += size;
+    if (reaches_threshold && total > threshold / 2 && total < threshold) /* else it would soon count again */
+        total = threshold;
     return pf_write(bucket->cache_index, 0, &total, sizeof total, err);
 }
 
