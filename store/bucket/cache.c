@@ -8,6 +8,8 @@
  *   attempts/<id>/  a job's scratch files
  *   index           the bytes in objects/, then a table of last uses by hash. Byte 0 locks admission, others fetches
  *
+ * The first digits of a hash depend only on the graph's location, so that all files of one graph can be found.
+ *
  * Nothing here is authority. An eviction only unlinks, so open files and mappings stay valid; their space is freed when
  * they are closed. The total may be too high after a crash or a removal by hand, and each eviction counts again.
  */
@@ -18,6 +20,7 @@
 #include "platform/ids.h"
 #include "platform/reason.h"
 #include "platform/s3/cache_directory.h"
+#include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
 #include "store/bucket/internal.h"
 #include <inttypes.h>
@@ -30,6 +33,7 @@
 #define USES_AT       4096u
 #define USE_SLOTS     65536u
 #define HASH_DIGITS   32u
+#define GRAPH_DIGITS  8u
 #define LOCK_WAIT_MS  2000
 #define FETCH_WAIT_MS 10000
 #define CREATES_MAX   8u /* of an incoming file that other processes take for an orphan */
@@ -110,9 +114,11 @@ void bk_cache_path(const bk_volume *bucket, const char *folder, const char *key,
 {
     const pf_xxh128 parts[2] = {pf_xxh128_of(bucket->location, strlen(bucket->location)),
                                 pf_xxh128_of(key, strlen(key))};
-    char hash[PF_XXH128_TEXT];
+    char graph[PF_XXH128_TEXT], hash[PF_XXH128_TEXT];
 
     pf_xxh128_text(pf_xxh128_of(parts, sizeof parts), hash);
+    pf_xxh128_text(parts[0], graph);
+    memcpy(hash, graph, GRAPH_DIGITS);
     (void)snprintf(ret_path, 2 * (size_t)BK_NAME_BYTES, "%s/%s", folder, hash);
 }
 
@@ -145,11 +151,19 @@ static uint64_t use_slot(const char *path)
     return USES_AT + pf_xxh64_of(path, strlen(path)) % USE_SLOTS * sizeof(uint64_t);
 }
 
+/* Below this total no uses are recorded, so that a small cache has a small index. A copy that has not been used since
+ * then is among the least recently used anyway. */
+static uint64_t tracking_threshold(const bk_volume *bucket)
+{
+    return bucket->cache_bytes / 16;
+}
+
 /* A use that is not recorded only makes the eviction earlier. */
 static void note_use(bk_volume *bucket, const char *path)
 {
     int64_t now = pf_wall_us();
-    (void)pf_write(bucket->cache_index, use_slot(path), &now, sizeof now, NULL);
+    if (read_number(bucket, 0) >= tracking_threshold(bucket))
+        (void)pf_write(bucket->cache_index, use_slot(path), &now, sizeof now, NULL);
 }
 
 /* ---- eviction ---- */
@@ -208,6 +222,47 @@ static sluice_status evict(bk_volume *bucket, uint64_t size, uint64_t *ret_total
     *ret_total = all.total;
 done:
     pf_buffer_free(&all.copies);
+    return status;
+}
+
+typedef struct graph_files {
+    pf_volume *local;
+    char hash[PF_XXH128_TEXT]; /* of the location */
+} graph_files;
+
+static sluice_status evict_if_of_graph(void *context, const char *name, pf_kind kind, sluice_error *err)
+{
+    const graph_files *files = context;
+    char path[2 * BK_NAME_BYTES];
+    if (kind != PF_KIND_FILE || strlen(name) != HASH_DIGITS || strncmp(name, files->hash, GRAPH_DIGITS) != 0)
+        return SLUICE_OK;
+    (void)snprintf(path, sizeof path, "objects/%s", name);
+    return pf_remove_if_there(files->local, path, err);
+}
+
+static sluice_status evict_graph(pf_volume *local, const char *location, sluice_error *err)
+{
+    graph_files files = {.local = local};
+    pf_xxh128_text(pf_xxh128_of(location, strlen(location)), files.hash);
+    return bk_cache_failure(pf_list_if_there(local, "objects", evict_if_of_graph, &files, err), err);
+}
+
+sluice_status st_bucket_evict_graph(pf_volume *volume, sluice_error *err)
+{
+    st_bucket_release_copies(volume);
+    return evict_graph(volume->local, bk_of(volume)->location, err);
+}
+
+sluice_status st_bucket_evict_graph_at(const char *url, sluice_error *err)
+{
+    pf_objects *objects = NULL;
+    pf_volume *local = NULL;
+    PF_TRY(pf_s3_open(url, &objects, err));
+    sluice_status status = pf_cache_directory_open(&local, err);
+    if (status == SLUICE_OK)
+        status = evict_graph(local, pf_s3_location(objects), err);
+    pf_volume_close(local);
+    pf_objects_close(objects);
     return status;
 }
 
@@ -382,10 +437,14 @@ void bk_cache_end(bk_volume *bucket, bk_incoming *incoming)
 static sluice_status make_room(bk_volume *bucket, uint64_t size, sluice_error *err)
 {
     uint64_t total = read_number(bucket, 0);
+    const uint64_t threshold = tracking_threshold(bucket);
+    const bool reaches_threshold = total < threshold && size >= threshold - total; /* it may count removed copies */
 
-    if (total == 0 || total > bucket->cache_bytes - size)
+    if (total == 0 || reaches_threshold || total > bucket->cache_bytes - size)
         PF_TRY(evict(bucket, size, &total, err));
     total += size;
+    if (reaches_threshold && total > threshold / 2 && total < threshold) /* else it would soon count again */
+        total = threshold;
     return pf_write(bucket->cache_index, 0, &total, sizeof total, err);
 }
 
