@@ -24,7 +24,7 @@ sluice_status co_maintain_digest(const co_maintain_options *options, pf_sha256 *
     sluice_status status;
     PF_GOTO(status, done,
             pf_buffer_append_format(&text, err, "%s %d %llu\n", options->kind == CO_OPTIMIZE ? "optimize" : "index",
-                                    options->compress, (unsigned long long)options->fragment_bytes));
+                                    (int)options->compression, (unsigned long long)options->fragment_bytes));
     for (uint32_t i = 0; i < options->type_count; i++)
         PF_GOTO(status, done, pf_buffer_append_format(&text, err, "%s\n", options->types[i]));
     if (options->if_fragments + options->if_edits + options->if_dead > 0)

@@ -19,9 +19,10 @@ typedef struct co_maintain_options {
     const char *branch;       /* NULL: main */
     const char *const *types; /* none: all */
     uint32_t type_count;
-    bool compress;           /* optimize: what it writes; fragments that are not compressed are written anew */
-    bool purge;              /* optimize: rewrites every fragment that stores more than live values (purge.h) */
-    uint64_t fragment_bytes; /* 0: CO_FRAGMENT_BYTES */
+    st_compression compression; /* optimize: ON or OFF converts the types; UNSET compresses those for which it pays */
+    bool keeps_compression;     /* optimize, with UNSET: converts nothing */
+    bool purge;                 /* optimize: rewrites every fragment that stores more than live values (purge.h) */
+    uint64_t fragment_bytes;    /* 0: CO_FRAGMENT_BYTES */
     /* optimize: types of which none of those that are given (not 0) is reached are passed by */
     uint64_t if_fragments; /* that are small */
     uint64_t if_edits;     /* behind the folded list */

@@ -292,6 +292,8 @@ sluice_status maintain_payload(void *context, co_write *write, sluice_error *err
     st_snapshot_close_readers(write->base); /* tasks have a snapshot of their own, and deleted rows take memory */
     PF_TRY(run_work(job, err));
     write->attempt->litter = true; /* a task that was tried twice, a list that was given up */
+    if (job->spec->options->kind == CO_OPTIMIZE)
+        PF_TRY(optimize_drop_growth(&job->work, err));
     PF_TRY(optimize_check_disk(job, err));
     return sync_folders(job, err);
 }
@@ -425,18 +427,24 @@ static sluice_status fold_others(const maintain_job *job, co_write *write, sluic
     return SLUICE_OK;
 }
 
+static bool has_results(const maintain_job *job)
+{
+    for (uint32_t i = 0; i < job->work.list.count; i++)
+        if (job->spec->options->kind == CO_INDEX || job->work.results[i].edit.out_count > 0)
+            return true;
+    return false;
+}
+
 sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
 {
     maintain_job *job = context;
     for (uint32_t first = 0, end; first < job->work.list.count; first = end) {
-        for (end = first;
-             end < job->work.list.count && job->work.list.items[end].table == job->work.list.items[first].table;)
-            end++;
+        end = maintain_table_end(&job->work, first);
         PF_TRY(add_edit(job, write, first, end, err));
     }
     if (job->spec->options->kind == CO_OPTIMIZE)
         PF_TRY(fold_others(job, write, err));
-    if (job->work.list.count == 0 && write->delta.fold_count == 0)
+    if (!has_results(job) && write->delta.fold_count == 0)
         return SLUICE_OK;
     if (write->delta.edit_count + write->delta.fold_count == 0) {
         pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit removed all the fragments to be rewritten");

@@ -39,6 +39,8 @@ typedef struct maintain_item {
     uint32_t run;          /* MAINTAIN_COMPACT_RUN: among wk_run_plans */
     uint16_t task;         /* maintain_task */
     bool no_ends, no_runs; /* MAINTAIN_COMPACT: as in wk_sink_setup */
+    uint8_t compression;   /* likewise: st_compression */
+    bool may_grow;         /* MAINTAIN_COMPACT: the user wants this rewrite even if the table grows */
 } maintain_item;
 
 typedef struct maintain_result { /* of an item */
@@ -90,6 +92,8 @@ sluice_status maintain_item_reader(const maintain_work *work, const maintain_ite
                                    sluice_error *err);
 /* Writes the list that was chosen by this commit, and opens it. */
 sluice_status maintain_work_begin(maintain_job *job, const pf_id *commit, sluice_error *err);
+/* The end of the items that have the table of item `first`. */
+uint32_t maintain_table_end(const maintain_work *work, uint32_t first);
 void maintain_work_drop(maintain_work *work);
 /* The prefix and the first number of the files that an item stages. */
 void maintain_names(const maintain_job *job, uint32_t item, char ret_prefix[48], uint64_t *ret_number);
@@ -110,6 +114,22 @@ sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *resul
  * *ret_edit but what does not. */
 sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
                             sluice_error *err);
+
+/* optimize_size.c */
+bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two);
+uint64_t optimize_dead_bytes(const st_table_list *list, uint32_t fragment); /* about */
+/* For a table without a setting. The items from `first` on are what optimize would do to it without compression. */
+sluice_status optimize_compression_pays(const maintain_job *job, uint64_t table, const st_table_list *list,
+                                        size_t first, bool *ret_pays, sluice_error *err);
+/* Would these compressed fragments clearly grow as one? Then it is not worth trying. */
+bool optimize_will_grow(const st_table_list *list, const uint32_t *group, uint32_t count);
+typedef struct optimize_sizes {
+    double before, after; /* bytes */
+} optimize_sizes;
+/* Once the tasks have run: adds the files that an item replaces, and those that it has written. */
+sluice_status optimize_measure(const maintain_work *work, uint32_t number, optimize_sizes *sizes, sluice_error *err);
+/* Once the tasks have run: empties the edits that would make a table larger. */
+sluice_status optimize_drop_growth(maintain_work *work, sluice_error *err);
 
 /* optimize_purge.c: sets stale[i] for each fragment of the list. */
 sluice_status optimize_find_stale(pf_volume *volume, const st_type_def *type, const st_table_list *list, bool *stale,

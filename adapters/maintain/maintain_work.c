@@ -35,6 +35,14 @@ sluice_status maintain_work_add(maintain_work *work, maintain_item item, const u
     return PF_ARRAY_EXTEND(&work->fragments, fragments, item.count, err);
 }
 
+uint32_t maintain_table_end(const maintain_work *work, uint32_t first)
+{
+    uint32_t end = first;
+    while (end < work->list.count && work->list.items[end].table == work->list.items[first].table)
+        end++;
+    return end;
+}
+
 sluice_status maintain_item_reader(const maintain_work *work, const maintain_item *item, st_table_reader **ret_reader,
                                    sluice_error *err)
 {

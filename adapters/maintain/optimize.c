@@ -2,9 +2,11 @@
  * What optimize does to a table: which fragments go together, how they are rewritten, and which of it still holds.
  *
  * Candidates are fragments that are small (less than half of what is aimed at, in bytes and in rows), or of whose rows
- * many are deleted, or that shall be compressed and are not. Candidates that follow each other in the list are put
+ * many are deleted, or that lack their table's compression. Candidates that follow each other in the list are put
  * together until the aim is reached, so that rows keep their order, and only where it changes something: two fragments
  * or more, or one of those rewritten for its own sake. So what optimize has made is nothing for the next one to do.
+ *
+ * Bytes are counted without compression, so that compressing a fragment does not make it a candidate again.
  *
  * Size classes: a fragment that is not due joins a group only if the others have at least as many rows
  * (maintain_outweighs). A row's fragment thus doubles with each rewrite, of which there is a logarithmic number.
@@ -14,6 +16,8 @@
 #include "platform/failpoint.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
+#include "store/read/read_ahead.h"
+#include "store/read/table_compression.h"
 #include "store/state/codec.h" /* st_add_copy */
 #include "store/state/places.h"
 #include "worker/maintain/compact.h"
@@ -23,6 +27,8 @@
 #define ROWS_AIMED_AT (UINT64_C(2) << 20)   /* of a fragment: bounds the memory that its runs take */
 #define SPLIT_ROWS    (UINT64_C(256) << 10) /* of a group whose runs are worth tasks of their own */
 #define DEAD_SHARE    10u                   /* a tenth of the rows deleted is many */
+
+#define SMALL_FRAGMENTS_MAX 32u /* every lookup searches each of them */
 
 typedef struct choosing {
     maintain_job *job;
@@ -34,30 +40,28 @@ typedef struct choosing {
     uint64_t rows_each; /* at which a group ends: from half of rows_aim to all of it */
     uint32_t *group;    /* fragments that go together so far */
     uint32_t count;
-    uint64_t bytes, rows; /* that live in them, about */
-    bool *due;            /* per fragment: it is rewritten for its own sake */
+    uint64_t bytes, rows;       /* that live in them, about */
+    bool *due;                  /* per fragment: it is rewritten for its own sake */
+    st_fragment_form *forms;    /* per fragment */
+    st_compression compression; /* of the new files */
+    bool converts;              /* a fragment with another compression is due */
+    bool may_grow;
 } choosing;
 
-static sluice_status is_compressed(pf_volume *volume, uint64_t table, const st_fragment_info *info,
-                                   bool *ret_compressed, sluice_error *err)
+static bool needs_conversion(const choosing *c, const st_fragment_form *form)
 {
-    st_fragment *fragment = NULL;
-    PF_TRY(st_fragment_open(volume, table, info, &fragment, err));
-    sluice_status status = st_fragment_is_compressed(fragment, ret_compressed, err);
-    st_fragment_close(fragment);
-    return status;
+    const st_compression asked = c->job->spec->options->compression;
+    if (c->compression ==
+        ST_COMPRESSION_OFF) /* the flag records itself in every file, so that it outlasts any of them */
+        return asked == ST_COMPRESSION_OFF ? form->compression != asked : form->compression == ST_COMPRESSION_ON;
+    return form->compression != ST_COMPRESSION_ON || (form->has_large_batches && asked == ST_COMPRESSION_ON);
 }
 
-static sluice_status find_due(choosing *c, uint32_t i, sluice_error *err)
+static bool is_due(const choosing *c, uint32_t i)
 {
-    const st_fragment_info *info = &c->list->fragments[i].fragment;
-    bool compressed = false;
-    c->due[i] |= c->list->dead_count[i] > 0 && c->list->dead_count[i] >= info->rows / DEAD_SHARE;
-    if (c->due[i] || !c->job->spec->options->compress)
-        return SLUICE_OK;
-    PF_TRY(is_compressed(c->job->runner.spool.volume, c->type->table, info, &compressed, err));
-    c->due[i] = !compressed;
-    return SLUICE_OK;
+    const uint64_t dead = c->list->dead_count[i];
+    return (dead > 0 && dead >= c->list->fragments[i].fragment.rows / DEAD_SHARE) ||
+           (c->converts && needs_conversion(c, &c->forms[i]));
 }
 
 static uint64_t live_rows(const st_table_list *list, uint32_t fragment)
@@ -73,15 +77,31 @@ static uint64_t live_rows_of(const st_table_list *list, const uint32_t *group, u
     return rows;
 }
 
+static bool is_futile(const choosing *c, const uint32_t *group, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (c->forms[group[i]].compression != ST_COMPRESSION_ON)
+            return false;
+    return !c->may_grow && optimize_will_grow(c->list, group, count);
+}
+
 /* What had adjacency gets it again. */
 static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t count, sluice_error *err)
 {
-    maintain_item item = {.table = c->type->table, .task = MAINTAIN_COMPACT, .count = count};
-    bool indexed = false;
+    maintain_item item = {.table = c->type->table, .task = MAINTAIN_COMPACT, .count = count, .may_grow = c->may_grow};
+    bool indexed = false, compresses = c->compression == ST_COMPRESSION_ON;
     if (count == 0 || (count == 1 && !c->due[group[0]]))
         return SLUICE_OK;
-    for (uint32_t i = 0; i < count; i++)
+    if (is_futile(c, group, count)) { /* a member with many deleted rows may still shrink alone */
+        for (uint32_t i = 0; i < count && count > 1; i++)
+            PF_TRY(add_group(c, &group[i], 1, err));
+        return SLUICE_OK;
+    }
+    for (uint32_t i = 0; i < count; i++) {
         indexed |= c->list->fragments[group[i]].index.present;
+        compresses |= c->compression != ST_COMPRESSION_OFF && c->forms[group[i]].compression == ST_COMPRESSION_ON;
+    }
+    item.compression = (uint8_t)(compresses ? ST_COMPRESSION_ON : c->compression);
     const uint64_t rows = live_rows_of(c->list, group, count);
     if (indexed && rows <= c->rows_aim + c->rows_aim / 2) /* more do not fit into a worker's part of the memory */
         item.covered = rows;
@@ -89,18 +109,14 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
     return maintain_work_add(&c->job->work, item, group, err);
 }
 
-static bool are_of_one_load(const st_edit_add *one, const st_edit_add *two)
-{
-    return !one->fragment.explicit_ids && !two->fragment.explicit_ids && pf_id_equal(&one->commit, &two->commit);
-}
-
 /* The fragments of one load are combined whatever their sizes, which happens to a row only once. */
 static bool stays_apart(const choosing *c, const uint32_t *group, uint32_t count, uint32_t i, uint64_t rows)
 {
     const st_edit_add *all = c->list->fragments, *own = &all[group[i]];
-    return !c->due[group[i]] && maintain_outweighs(live_rows(c->list, group[i]), rows, own->fragment.bytes) &&
-           !(i > 0 && are_of_one_load(&all[group[i - 1]], own)) &&
-           !(i + 1 < count && are_of_one_load(own, &all[group[i + 1]]));
+    return !c->due[group[i]] &&
+           maintain_outweighs(live_rows(c->list, group[i]), rows, c->forms[group[i]].plain_bytes) &&
+           !(i > 0 && optimize_are_of_one_load(&all[group[i - 1]], own)) &&
+           !(i + 1 < count && optimize_are_of_one_load(own, &all[group[i + 1]]));
 }
 
 /* Splits the group at a fragment that has most of its rows. Each level of recursion halves the rows. */
@@ -124,9 +140,9 @@ static sluice_status end_group(choosing *c, sluice_error *err)
     return add_by_size_class(c, c->group, count, err);
 }
 
-static bool is_small(const choosing *c, const st_fragment_info *info)
+static bool is_small(const choosing *c, uint32_t i)
 {
-    return info->bytes < c->aim / 2 && info->rows < c->rows_aim / 2;
+    return c->forms[i].plain_bytes < c->aim / 2 && c->list->fragments[i].fragment.rows < c->rows_aim / 2;
 }
 
 /* More rows than two fragments take go into an even number of equal ones, so that workers end together. */
@@ -134,7 +150,7 @@ static uint64_t rows_of_each(const choosing *c)
 {
     uint64_t rows = 0;
     for (uint32_t i = 0; i < c->list->count; i++)
-        if (is_small(c, &c->list->fragments[i].fragment))
+        if (is_small(c, i))
             rows += c->list->fragments[i].fragment.rows - c->list->dead_count[i];
     if (rows <= 2 * c->rows_aim)
         return c->rows_aim;
@@ -148,26 +164,20 @@ static sluice_status choose_fragment(choosing *c, uint32_t i, sluice_error *err)
     uint64_t live = live_rows(c->list, i);
     if (info->attached) /* a fold moves its rows: it may go without an edit */
         return end_group(c, err);
-    PF_TRY(find_due(c, i, err));
-    if (!c->due[i] && !is_small(c, info))
+    c->due[i] |= is_due(c, i);
+    if (!c->due[i] && !is_small(c, i))
         return end_group(c, err);
     if (c->rows >= c->rows_aim / 2 && c->rows + live / 2 > c->rows_each) /* it is nearer to its aim without this one */
         PF_TRY(end_group(c, err));
     c->group[c->count++] = i;
     c->rows += live;
-    c->bytes += (uint64_t)((double)info->bytes * ((double)live / (double)info->rows));
+    c->bytes += (uint64_t)((double)c->forms[i].plain_bytes * ((double)live / (double)info->rows));
     return c->bytes >= c->aim || c->rows >= c->rows_each ? end_group(c, err) : SLUICE_OK;
 }
 
 static uint64_t rows_aimed_at(const st_type_def *type)
 {
     return type->edge ? wk_neighbourhood_edges(ROWS_AIMED_AT) : ROWS_AIMED_AT;
-}
-
-static uint64_t dead_bytes(const st_table_list *list, uint32_t fragment)
-{
-    const st_fragment_info *info = &list->fragments[fragment].fragment;
-    return info->rows ? (uint64_t)((double)info->bytes * ((double)list->dead_count[fragment] / (double)info->rows)) : 0;
 }
 
 sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, const st_type_def *type, bool *ret_wanted,
@@ -188,12 +198,77 @@ sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, con
         if (info->attached)
             continue;
         small += info->bytes < aim / 2 && info->rows < rows_aimed_at(type) / 2;
-        dead += dead_bytes(list, i);
+        dead += optimize_dead_bytes(list, i);
     }
     *ret_wanted = (options->if_fragments > 0 && small >= options->if_fragments) ||
                   (options->if_edits > 0 && st_places_edits(entry->edits, entry->edit_count) >= options->if_edits) ||
                   (options->if_dead > 0 && dead >= options->if_dead);
     return SLUICE_OK;
+}
+
+static sluice_status read_forms(choosing *c, sluice_error *err)
+{
+    const st_pass pass = {.graph = c->job->runner.graph,
+                          .table = c->type->table,
+                          .list = c->list,
+                          .end = c->list->count,
+                          .columns = &st_form_choice};
+    st_read_ahead ahead = {0};
+
+    for (uint32_t i = 0; i < c->list->count; i++) {
+        const st_fragment_info *info = &c->list->fragments[i].fragment;
+        PF_TRY(st_read_ahead_at(&ahead, &pass, i, err));
+        c->forms[i].plain_bytes = info->bytes;
+        if (!info->attached && live_rows(c->list, i) > 0)
+            PF_TRY(st_fragment_read_form(c->job->runner.spool.volume, c->type->table, info, &c->forms[i], err));
+    }
+    return SLUICE_OK;
+}
+
+/* Does something matter more than the table's size: an option, or the cost of very many fragments? */
+static bool allows_growth(const choosing *c)
+{
+    const co_maintain_options *options = c->job->spec->options;
+    uint64_t small = 0;
+    for (uint32_t i = 0; i < c->list->count; i++)
+        small += !c->list->fragments[i].fragment.attached && is_small(c, i);
+    return options->purge || options->compression != ST_COMPRESSION_UNSET || options->keeps_compression ||
+           options->fragment_bytes > 0 || c->compression == ST_COMPRESSION_OFF || small >= SMALL_FRAGMENTS_MAX ||
+           (options->if_fragments > 0 && small >= options->if_fragments);
+}
+
+static sluice_status choose_groups(choosing *c, sluice_error *err)
+{
+    for (uint32_t i = 0; i < c->list->count; i++)
+        PF_TRY(choose_fragment(c, i, err));
+    return end_group(c, err);
+}
+
+/* Whether compression pays for a table without a setting depends on the groups that it would otherwise get. */
+static sluice_status choose_with_compression(choosing *c, sluice_error *err)
+{
+    const co_maintain_options *options = c->job->spec->options;
+    maintain_work *work = &c->job->work;
+    const size_t items = work->list.count, fragments = work->fragments.count;
+    const bool may_convert = options->compression != ST_COMPRESSION_UNSET || !options->keeps_compression;
+    bool pays = false;
+
+    c->compression = options->compression;
+    PF_TRY(st_table_compression(c->base, c->type->table, &c->compression, err));
+    c->may_grow = allows_growth(c);
+    c->converts = may_convert && c->compression != ST_COMPRESSION_UNSET;
+    if (c->converts || !may_convert)
+        return choose_groups(c, err);
+    c->compression = ST_COMPRESSION_DECLINED;
+    PF_TRY(choose_groups(c, err));
+    PF_TRY(optimize_compression_pays(c->job, c->type->table, c->list, items, &pays, err));
+    if (!pays)
+        return SLUICE_OK;
+    work->list.count = items;
+    work->fragments.count = fragments;
+    c->compression = ST_COMPRESSION_ON;
+    c->converts = true;
+    return choose_groups(c, err);
 }
 
 sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err)
@@ -204,17 +279,18 @@ sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_typ
     sluice_status status;
     PF_TRY(st_table_reader_get(base, type->table, &c.reader, err));
     c.list = st_table_reader_list(c.reader);
-    c.rows_each = rows_of_each(&c);
     PF_GOTO(status, done, PF_NEW(c.group, (size_t)c.list->count + 1, err));
     PF_GOTO(status, done, PF_NEW(c.due, (size_t)c.list->count + 1, err));
+    PF_GOTO(status, done, PF_NEW(c.forms, (size_t)c.list->count + 1, err));
+    PF_GOTO(status, done, read_forms(&c, err));
+    c.rows_each = rows_of_each(&c);
     if (job->spec->options->purge)
         PF_GOTO(status, done, optimize_find_stale(job->runner.spool.volume, type, c.list, c.due, err));
-    for (uint32_t i = 0; i < c.list->count; i++)
-        PF_GOTO(status, done, choose_fragment(&c, i, err));
-    status = end_group(&c, err);
+    status = choose_with_compression(&c, err);
 done:
     free(c.group);
     free(c.due);
+    free(c.forms);
     return status;
 }
 
@@ -262,6 +338,9 @@ sluice_status optimize_split(maintain_job *job, st_snapshot *base, sluice_error 
 static sluice_status reclaims_space(maintain_job *job, bool *ret_reclaims, sluice_error *err)
 {
     uint64_t bytes = 0, dead = 0;
+    optimize_sizes sizes = {0};
+    for (uint32_t i = 0; i < job->work.list.count; i++)
+        PF_TRY(optimize_measure(&job->work, i, &sizes, err));
     for (const maintain_item *item = job->work.list.items; item < job->work.list.items + job->work.list.count; item++) {
         st_table_reader *reader = NULL;
         if (item->task != MAINTAIN_COMPACT)
@@ -270,10 +349,11 @@ static sluice_status reclaims_space(maintain_job *job, bool *ret_reclaims, sluic
         const st_table_list *list = st_table_reader_list(reader);
         for (uint32_t i = item->first; i < item->first + item->count; i++) {
             bytes += list->fragments[job->work.fragments.items[i]].fragment.bytes;
-            dead += dead_bytes(list, job->work.fragments.items[i]);
+            dead += optimize_dead_bytes(list, job->work.fragments.items[i]);
         }
     }
-    *ret_reclaims = job->spec->options->compress || job->spec->options->purge || dead >= bytes / DEAD_SHARE;
+    *ret_reclaims = job->spec->options->compression == ST_COMPRESSION_ON || job->spec->options->purge ||
+                    dead >= bytes / DEAD_SHARE || sizes.after <= sizes.before - sizes.before / DEAD_SHARE;
     return SLUICE_OK;
 }
 
@@ -301,13 +381,9 @@ sluice_status optimize_check_disk(maintain_job *job, sluice_error *err)
 
 /* ---- the tasks ---- */
 
-static sluice_status write_fragment(wk_compaction *compaction, const st_table_list *list, pf_buffer *result,
-                                    sluice_error *err)
+static sluice_status write_fragment(const wk_compaction *compaction, pf_buffer *result, sluice_error *err)
 {
     st_edit edit = {0};
-    for (uint32_t i = 0; i < compaction->count && !compaction->compress; i++) /* what was compressed stays so */
-        PF_TRY(is_compressed(compaction->volume, compaction->type->table,
-                             &list->fragments[compaction->fragments[i]].fragment, &compaction->compress, err));
     PF_TRY(wk_compact(compaction, &edit, &(bool){false}, err));
     sluice_status status = st_edit_encode(&edit, result, err);
     st_edit_free(&edit);
@@ -335,7 +411,7 @@ wk_compaction optimize_compaction(const maintain_job *job, const maintain_item *
                            .type = st_schema_find_table(schema, item->table),
                            .fragments = job->work.fragments.items + item->first,
                            .count = item->count,
-                           .compress = job->spec->options->compress,
+                           .compression = (st_compression)item->compression,
                            .no_ends = item->no_ends,
                            .no_runs = item->no_runs,
                            .spool = &job->runner.spool,
@@ -350,7 +426,7 @@ sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *resul
     st_table_reader *reader = NULL;
     PF_TRY(maintain_item_reader(&job->work, item, &reader, err));
     maintain_names(job, number, compaction.prefix, &compaction.number);
-    return item->task == MAINTAIN_COMPACT ? write_fragment(&compaction, st_table_reader_list(reader), result, err)
+    return item->task == MAINTAIN_COMPACT ? write_fragment(&compaction, result, err)
                                           : write_run(&compaction, item->run, result, err);
 }
 
@@ -359,12 +435,13 @@ sluice_status optimize_task(maintain_job *job, uint32_t number, pf_buffer *resul
 /* Behind what *edit has: takes the insides of `more` over. */
 static sluice_status append_edit(st_edit *edit, st_edit *more, sluice_error *err)
 {
+    if (more->out_count == 0)
+        return SLUICE_OK;
     PF_TRY(PF_RESIZE(edit->out, (size_t)edit->out_count + more->out_count, err));
     PF_TRY(PF_RESIZE(edit->adds, (size_t)edit->add_count + more->add_count, err));
     for (uint32_t i = 0; i < more->add_count; i++)
         PF_TRY(st_add_copy(&more->adds[i], &edit->adds[edit->add_count++], err));
-    if (more->out_count > 0)
-        memcpy(edit->out + edit->out_count, more->out, more->out_count * sizeof *edit->out);
+    memcpy(edit->out + edit->out_count, more->out, more->out_count * sizeof *edit->out);
     edit->out_count += more->out_count;
     return SLUICE_OK;
 }
@@ -377,7 +454,7 @@ static sluice_status holds(const maintain_job *job, const co_write *write, const
     st_table_list list = {0};
     sluice_error error = {0};
     *ret_holds = true;
-    if (view->generation == st_snapshot_view(job->work.base)->generation)
+    if (edit->out_count == 0 || view->generation == st_snapshot_view(job->work.base)->generation)
         return SLUICE_OK;
     sluice_status status = st_table_try_edit(job->runner.graph, view, edit, &list, &error);
     st_table_list_free(&list);

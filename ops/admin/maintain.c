@@ -3,6 +3,7 @@
  */
 #include "adapters/maintain/purge.h"
 #include "coord/control/holders.h"
+#include "ops/compression.h"
 #include "ops/indexes.h"
 #include "platform/array.h"
 #include "platform/process/watch.h"
@@ -17,7 +18,8 @@
 static const op_field index_fields[] = {COMMON_FIELDS, {0}};
 static const op_field optimize_fields[] = {
     COMMON_FIELDS,
-    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
+    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd), even if that saves little", OP_DENIABLE},
+    OP_NO_COMPRESS_FIELD,
     OP_NO_INDEX_FIELD,
     {"purge", 0, OP_FLAG, NULL, "leave no deleted row, old value or dropped property for the head to keep from gc", 0},
     {"fragment-size", 0, OP_SIZE, "SIZE", "the target size of a fragment (default: 64M)", OP_POSITIVE},
@@ -129,7 +131,8 @@ static sluice_status maintain_types(op_call *call, sluice_error *err)
     st_reach clean = {0};
     sluice_status status;
     if (options.kind == CO_OPTIMIZE) {
-        options.compress = op_given(call, "compress");
+        PF_TRY(op_read_compression(call, &options.compression, err));
+        options.keeps_compression = op_arg(call, "compress")->denied;
         options.purge = op_given(call, "purge");
         options.fragment_bytes = op_number(call, "fragment-size");
         options.if_fragments = op_number(call, "if-fragments");

@@ -1,7 +1,12 @@
 #include "store/arrow/codec.h"
 
 #include <lz4frame.h>
+#include <stdatomic.h>
 #include <zstd.h>
+
+/* A context is larger than most buffers, so the process keeps one, and not each open file. A thread takes it out while it
+ * uses it. */
+static _Atomic(ZSTD_DCtx *) spare_zstd;
 
 void st_codec_free(st_codec *codec)
 {
@@ -15,14 +20,13 @@ static sluice_status damaged(sluice_error *err)
     return pf_fail(err, SLUICE_CORRUPT, "a buffer does not decompress");
 }
 
-static sluice_status unpack_zstd(st_codec *codec, const void *bytes, size_t length, void *to, size_t size,
-                                 sluice_error *err)
+static sluice_status unpack_zstd(const void *bytes, size_t length, void *to, size_t size, sluice_error *err)
 {
-    if (!codec->zstd)
-        codec->zstd = ZSTD_createDCtx();
-    if (!codec->zstd)
+    ZSTD_DCtx *zstd = atomic_exchange(&spare_zstd, NULL);
+    if (!zstd && !(zstd = ZSTD_createDCtx()))
         return pf_fail_memory(err);
-    size_t got = ZSTD_decompressDCtx(codec->zstd, to, size, bytes, length);
+    size_t got = ZSTD_decompressDCtx(zstd, to, size, bytes, length);
+    ZSTD_freeDCtx(atomic_exchange(&spare_zstd, zstd));
     return ZSTD_isError(got) || got != size ? damaged(err) : SLUICE_OK;
 }
 
@@ -50,5 +54,5 @@ sluice_status st_codec_unpack(st_codec *codec, st_arrow_codec kind, const void *
                               size_t size, sluice_error *err)
 {
     return kind == ST_ARROW_LZ4 ? unpack_lz4(codec, bytes, length, to, size, err)
-                                : unpack_zstd(codec, bytes, length, to, size, err);
+                                : unpack_zstd(bytes, length, to, size, err);
 }

@@ -24,9 +24,10 @@
 typedef enum st_ipc_part { ST_IPC_MESSAGE, ST_IPC_BUFFER, ST_IPC_FOOTER } st_ipc_part;
 
 typedef struct st_ipc_options {
-    bool file;     /* with magic and footer; else a stream */
-    bool compress; /* zstd */
-    bool packed;   /* lists and vectors stay packed (list.h), as in fragments; else they become Arrow's nested types */
+    bool file;         /* with magic and footer; else a stream */
+    bool compress;     /* zstd */
+    bool compress_ids; /* without `compress`: row ids and commit ids are compressed all the same */
+    bool packed; /* lists and vectors stay packed (list.h), as in fragments; else they become Arrow's nested types */
     const bool *local; /* per column: its timestamps have no time zone; NULL: all are in UTC */
     void *context;
     sluice_status (*put)(void *context, const void *bytes, size_t length, sluice_error *err);
@@ -42,6 +43,14 @@ sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_s
 /* Puts one record batch: columns in the order of the specs, each of `rows` values of its type (INTERNAL
  * otherwise). There may be rows without any column. Unpacking vectors may split it into several. */
 sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err);
+/* Rows [first, first + count) of columns that have `total`. `first` is a multiple of 8. */
+typedef struct st_ipc_rows {
+    uint64_t first, count, total;
+} st_ipc_rows;
+/* Puts those rows as exactly one record batch. */
+sluice_status st_ipc_write_rows(st_ipc_writer *writer, const st_column *columns, st_ipc_rows rows, sluice_error *err);
+/* About the bytes that it would have put so far without compression. */
+uint64_t st_ipc_plain_bytes(const st_ipc_writer *writer);
 /* Puts the end of the stream and, for a file, the footer with this custom metadata (NULL for none). */
 sluice_status st_ipc_finish(st_ipc_writer *writer, const st_arrow_pairs *metadata, sluice_error *err);
 /* After st_ipc_finish: begins another file or stream with the same schema. */

@@ -5,9 +5,11 @@
  * buffers are put from where they are; validity, bool bits and compressed buffers go through scratch memory of the
  * writer, which is kept from batch to batch.
  *
- * Commit ids repeat, and few readers need them. So a plain fragment of narrow rows compresses that column alone, and its
- * other buffers are still read in place. Its first batch stays plain: by that one, every release decides whether a
- * fragment is compressed.
+ * Compression is decided for each buffer, and one that stays plain is still read in place. Vectors always do: they hardly
+ * shrink, and a search reads them in no order.
+ *
+ * Commit ids repeat, and few readers need them. So even a plain fragment of narrow rows compresses that column. Without
+ * `compress_ids` its first batch stays plain, since that batch decides whether such a fragment counts as compressed.
  */
 #include "store/arrow/ipc.h"
 #include "store/arrow/list.h"
@@ -20,10 +22,12 @@
 #define PLAIN_MARK   UINT64_MAX /* "length" of a buffer that would not shrink: -1 */
 
 #define ZSTD_LEVEL    1
+#define SAVING_SHARE  8u     /* a buffer that shrinks by less than this part stays plain */
+#define IDS_BYTES     1024u  /* fewer bytes of ids in a batch are not compressed alone */
 #define COMMITS_SHARE 10u    /* commit ids are compressed alone from this part of a batch on, */
 #define COMMITS_BYTES 65536u /* and from this size */
 
-typedef enum content { NUMBERS, FLOATS, TEXT, OFFSETS, COMMITS, DECIMALS } content;
+typedef enum content { NUMBERS, FLOATS, TEXT, OFFSETS, ROW_IDS, COMMITS, DECIMALS, VECTORS } content;
 
 /* zstd's search for each kind of buffer. Numbers of eight bytes have many short matches, far apart, so their table
  * covers a whole batch; zstd makes it no larger than a buffer needs. An offset shares three bytes with the one before,
@@ -32,7 +36,8 @@ static const struct search {
     int strategy, match, hash_log;
 } searches[] = {
     [NUMBERS] = {ZSTD_fast, 4, 18},  [FLOATS] = {ZSTD_fast, 4, 20},  [TEXT] = {ZSTD_fast, 5, 18},
-    [OFFSETS] = {ZSTD_btopt, 3, 12}, [COMMITS] = {ZSTD_fast, 4, 18}, [DECIMALS] = {ZSTD_fast, 4, 18},
+    [OFFSETS] = {ZSTD_btopt, 3, 12}, [ROW_IDS] = {ZSTD_fast, 4, 18}, [COMMITS] = {ZSTD_fast, 4, 18},
+    [DECIMALS] = {ZSTD_fast, 4, 18},
 };
 #define SEARCH_BYTES 4096u /* a shorter buffer has too little to gain: it is searched as NUMBERS */
 
@@ -53,6 +58,7 @@ struct st_ipc_writer {
     uint32_t count;
     uint32_t nodes, buffers; /* of a batch */
     uint64_t offset;         /* bytes put */
+    uint64_t saved;          /* by compression */
     st_arrow_batch batch;    /* arrays of `nodes` and `buffers` */
     piece *pieces;
     st_column_builder **unpacked; /* per node: the offsets of a list, its items; kept until the next batch */
@@ -149,7 +155,7 @@ static sluice_status allocate(st_ipc_writer *writer, sluice_error *err)
 
 sluice_status st_ipc_restart(st_ipc_writer *writer, sluice_error *err)
 {
-    writer->offset = writer->block_count = 0;
+    writer->offset = writer->saved = writer->block_count = 0;
     if (writer->options.file) {
         PF_TRY(put(writer, ST_IPC_MAGIC, ST_IPC_MAGIC_LENGTH, err));
         PF_TRY(put_zeros_to(writer, ST_IPC_FILE_START, err));
@@ -261,13 +267,18 @@ static sluice_status add_offsets(st_ipc_writer *writer, layout *at, const st_col
     return SLUICE_OK;
 }
 
-/* Rows [first, first + count) of a column that must have `total`. */
-typedef struct row_range {
-    uint64_t first, count, total;
-} row_range;
+static content classify_values(const st_column_spec *spec)
+{
+    if (spec->type == ST_ROW_ID && strcmp(spec->name, "_row_id") == 0) /* endpoints may have that type too */
+        return ROW_IDS;
+    return spec->type == ST_FLOAT64                 ? FLOATS
+           : spec->type == ST_COMMIT_ID             ? COMMITS
+           : st_type_kind(spec->type) == ST_DECIMAL ? DECIMALS
+                                                    : NUMBERS;
+}
 
 static sluice_status lay_out_column(st_ipc_writer *writer, layout *at, const st_column *from,
-                                    const st_column_spec *spec, row_range rows, sluice_error *err)
+                                    const st_column_spec *spec, st_ipc_rows rows, sluice_error *err)
 {
     if (from->type != spec->type || from->length != rows.total || from->child_count != spec->child_count ||
         (from->nulls && (!spec->nullable || !from->validity)))
@@ -288,7 +299,7 @@ static sluice_status lay_out_column(st_ipc_writer *writer, layout *at, const st_
         if (!st_vector_length(column.type))
             add_bytes(writer, at, (*offsets)->values, (rows.count + 1) * sizeof(int32_t));
         st_builder_view(*items, &column);
-        return lay_out_column(writer, at, &column, &item, (row_range){0, column.length, column.length}, err);
+        return lay_out_column(writer, at, &column, &item, (st_ipc_rows){0, column.length, column.length}, err);
     }
     if (column.type == ST_BOOL)
         return add_bits(writer, at, column.values, rows.count, err);
@@ -297,20 +308,17 @@ static sluice_status lay_out_column(st_ipc_writer *writer, layout *at, const st_
         writer->pieces[at->piece - 1].content = OFFSETS;
         add_bytes(writer, at, column.data ? column.data + column.offsets[0] : NULL,
                   (size_t)(column.offsets[rows.count] - column.offsets[0]));
-        writer->pieces[at->piece - 1].content = TEXT;
+        writer->pieces[at->piece - 1].content = st_vector_length(column.type) ? VECTORS : TEXT;
     } else if (column.type != ST_STRUCT) {
         add_bytes(writer, at, column.values, rows.count * st_type_width(column.type));
-        writer->pieces[at->piece - 1].content = column.type == ST_FLOAT64                 ? FLOATS
-                                                : column.type == ST_COMMIT_ID             ? COMMITS
-                                                : st_type_kind(column.type) == ST_DECIMAL ? DECIMALS
-                                                                                          : NUMBERS;
+        writer->pieces[at->piece - 1].content = classify_values(spec);
     }
     for (uint32_t m = 0; m < spec->child_count; m++)
         PF_TRY(lay_out_column(writer, at, &from->children[m], &spec->children[m], rows, err));
     return SLUICE_OK;
 }
 
-static sluice_status lay_out(st_ipc_writer *writer, const st_column *columns, row_range rows, sluice_error *err)
+static sluice_status lay_out(st_ipc_writer *writer, const st_column *columns, st_ipc_rows rows, sluice_error *err)
 {
     layout at = {0};
 
@@ -331,6 +339,7 @@ static const uint8_t *piece_bytes(const st_ipc_writer *writer, const piece *part
 
 static sluice_status choose_search(ZSTD_CCtx *zstd, const piece *part, sluice_error *err)
 {
+    PF_ASSERT(part->content != VECTORS);
     const struct search *search = &searches[part->length < SEARCH_BYTES ? NUMBERS : part->content];
 
     if (ZSTD_isError(ZSTD_CCtx_setParameter(zstd, ZSTD_c_compressionLevel, ZSTD_LEVEL)) ||
@@ -341,8 +350,8 @@ static sluice_status choose_search(ZSTD_CCtx *zstd, const piece *part, sluice_er
     return SLUICE_OK;
 }
 
-/* Replaces a piece by its compressed form: the plain length, then zstd, or -1 and the plain bytes where that is
- * shorter. */
+/* Replaces a piece by its compressed form: the plain length, then zstd, or -1 and the plain bytes where zstd saves
+ * little. Decimals always get a frame, since the -1 would end their alignment to 16 bytes. */
 static sluice_status compress_piece(st_ipc_writer *writer, piece *part, sluice_error *err)
 {
     size_t bound = ZSTD_compressBound(part->length), from = writer->scratch.length;
@@ -361,9 +370,10 @@ static sluice_status compress_piece(st_ipc_writer *writer, piece *part, sluice_e
         return pf_fail_memory(err);
     if (ZSTD_isError(size))
         return pf_fail(err, SLUICE_INTERNAL, "compressing a buffer failed: %s", ZSTD_getErrorName(size));
-    part->marked = size >= part->length;
+    part->marked = part->content != DECIMALS && size >= part->length - part->length / SAVING_SHARE;
     if (part->marked)
         return SLUICE_OK;
+    writer->saved += part->length > size ? part->length - size : 0;
     memcpy(to, &mark, sizeof mark);
     writer->scratch.length += 8 + size;
     part->scratch = from;
@@ -389,6 +399,25 @@ static bool compresses_commits(const st_ipc_writer *writer)
     }
     return writer->options.packed && writer->block_count > 0 && commits >= COMMITS_BYTES &&
            commits >= all / COMMITS_SHARE;
+}
+
+static bool needs_codec(const st_ipc_writer *writer)
+{
+    uint64_t ids = 0;
+
+    if (writer->options.compress || !writer->options.compress_ids)
+        return writer->options.compress || compresses_commits(writer);
+    for (const piece *part = writer->pieces; part < writer->pieces + writer->buffers; part++)
+        ids += part->content == ROW_IDS || part->content == COMMITS ? part->length : 0;
+    return ids >= IDS_BYTES;
+}
+
+/* In a batch that has a codec. */
+static bool should_compress(const st_ipc_options *options, content kind)
+{
+    if (options->compress)
+        return kind != VECTORS;
+    return kind == COMMITS || kind == DECIMALS || (kind == ROW_IDS && options->compress_ids);
 }
 
 static sluice_status put_body(st_ipc_writer *writer, sluice_error *err)
@@ -424,16 +453,16 @@ static sluice_status add_block(st_ipc_writer *writer, const st_arrow_block *bloc
     return SLUICE_OK;
 }
 
-static sluice_status write_batch(st_ipc_writer *writer, const st_column *columns, row_range rows, sluice_error *err)
+sluice_status st_ipc_write_rows(st_ipc_writer *writer, const st_column *columns, st_ipc_rows rows, sluice_error *err)
 {
     st_arrow_block block = {.offset = writer->offset};
 
     PF_TRY(lay_out(writer, columns, rows, err));
-    const bool has_codec = writer->options.compress || compresses_commits(writer);
+    const bool has_codec = needs_codec(writer);
     writer->batch.codec = has_codec ? ST_ARROW_ZSTD : ST_ARROW_PLAIN;
     for (uint32_t i = 0; i < writer->buffers; i++) {
         piece *part = &writer->pieces[i];
-        if (writer->options.compress || (has_codec && part->content == COMMITS))
+        if (has_codec && should_compress(&writer->options, part->content))
             PF_TRY(compress_piece(writer, part, err));
         else
             part->marked = has_codec && part->length > 0;
@@ -453,8 +482,13 @@ sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint
     uint64_t step = writer->options.packed ? rows : st_items_batch_rows(writer->specs, writer->count), first = 0;
 
     for (; rows - first > step; first += step)
-        PF_TRY(write_batch(writer, columns, (row_range){first, step, rows}, err));
-    return write_batch(writer, columns, (row_range){first, rows - first, rows}, err);
+        PF_TRY(st_ipc_write_rows(writer, columns, (st_ipc_rows){first, step, rows}, err));
+    return st_ipc_write_rows(writer, columns, (st_ipc_rows){first, rows - first, rows}, err);
+}
+
+uint64_t st_ipc_plain_bytes(const st_ipc_writer *writer)
+{
+    return writer->offset + writer->saved;
 }
 
 /* ---- ending ---- */

@@ -31,17 +31,27 @@ typedef struct st_fragment_info {
 } st_fragment_info;
 void st_fragment_drop_content(st_fragment_info *info);
 
+/* How a fragment is written (compression.h). Each setting but the first is recorded in the footer, and compresses _row_id
+ * and _commit. */
+typedef enum st_compression {
+    ST_COMPRESSION_UNSET,    /* plain, until optimize finds that compression pays */
+    ST_COMPRESSION_ON,       /* compressed, in small batches */
+    ST_COMPRESSION_OFF,      /* plain by the user's choice */
+    ST_COMPRESSION_DECLINED, /* plain, since optimize has found that compression does not pay */
+} st_compression;
+
 typedef struct st_fragment_writer st_fragment_writer;
 
 /* Starts tables/<table>/fragments/<name> (created exclusively; the folder exists). `specs` are copied. `volume` NULL:
  * one in memory, to be attached; st_fragment_finish then gives its bytes to info.content (malloc'd). */
 sluice_status st_fragment_create(pf_volume *volume, uint64_t table, const char *name, const st_column_spec *specs,
-                                 uint32_t count, bool compress, st_fragment_writer **ret_writer, sluice_error *err);
+                                 uint32_t count, st_compression compression, st_fragment_writer **ret_writer,
+                                 sluice_error *err);
 /* The same, plain, at a path of the caller's own: for a copy that no edit names. */
 sluice_status st_fragment_create_at(pf_volume *volume, const char *path, uint64_t table, const st_column_spec *specs,
                                     uint32_t count, st_fragment_writer **ret_writer, sluice_error *err);
-/* Writes one record batch; columns in the order of specs, each of so many rows (0: nothing is written). A type without
- * properties has rows without a column. */
+/* Writes one record batch, or several if it compresses; columns in the order of specs, each of so many rows (0: nothing is
+ * written). A type without properties has rows without a column. */
 sluice_status st_fragment_write(st_fragment_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err);
 /* What its type was when it was written (st_schema_encode_type): for whoever finds it alone. Longer ones are left out.
  */
@@ -85,7 +95,7 @@ uint32_t st_fragment_batches(const st_fragment *fragment);
 uint64_t st_fragment_batch_rows(const st_fragment *fragment, uint32_t batch);
 uint32_t st_fragment_columns(const st_fragment *fragment);
 const st_column_spec *st_fragment_spec(const st_fragment *fragment, uint32_t column);
-/* Is what it holds compressed? Asks its first batch; one without batches is not. */
+/* Are its values compressed, and not only its ids? */
 sluice_status st_fragment_is_compressed(st_fragment *fragment, bool *ret_compressed, sluice_error *err);
 /* Column index by stable property id, or by name for the ones of ours; -1 when the fragment does not have it. */
 int st_fragment_find_property(const st_fragment *fragment, uint64_t property);

@@ -4,6 +4,7 @@
  *
  * A request costs a server more than its bytes do. The message of an uncompressed batch without nulls and without values
  * of varying length follows from its row count, so it is computed, and fetched only if that fails the footer's checksum.
+ * Small compressed batches are fetched with all their columns, so that neighbours share one request.
  */
 #include "store/fragment/fragment_columns.h"
 #include "platform/bytes.h"
@@ -114,7 +115,13 @@ static sluice_status want_messages(fetch *one, sluice_error *err)
     PF_TRY(st_fragment_open_partial(&one->map, one->path, one->table, one->info, &one->fragment, err));
     for (uint32_t column = 0; column < st_fragment_columns(one->fragment); column++)
         wants_any |= one->choice->wants(one->choice->context, one->fragment, column);
+    const st_compression recorded = st_fragment_recorded_compression(one->fragment);
+    if (one->choice->wants_form && recorded == ST_COMPRESSION_UNSET && st_fragment_batches(one->fragment) > 0)
+        PF_TRY(want_message(one, 0, err));
     for (uint32_t batch = 0; wants_any && batch < st_fragment_batches(one->fragment); batch++) {
+        const st_byte_range whole = st_fragment_batch_range(one->fragment, batch);
+        if (recorded == ST_COMPRESSION_ON && whole.length < ST_PARTIAL_FROM_BYTES && wants_batch(one, batch))
+            st_partial_want(one->partial, whole.offset, whole.length);
         if (!wants_batch(one, batch) || st_fragment_message_range(one->fragment, batch).offset == last)
             continue;
         last = st_fragment_message_range(one->fragment, batch).offset;

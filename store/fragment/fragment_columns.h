@@ -18,6 +18,7 @@ typedef struct st_column_choice {
     const void *context;
     bool (*wants_batch)(const void *context, const st_fragment *fragment,
                         uint32_t batch); /* by its bounds; NULL: all */
+    bool wants_form;                     /* st_fragment_get_form will be called */
 } st_column_choice;
 
 sluice_status st_fragment_open_columns(pf_volume *volume, uint64_t table, const st_fragment_info *info,
@@ -37,6 +38,8 @@ typedef struct st_byte_range {
 sluice_status st_fragment_open_partial(pf_map *map, const char *path, uint64_t table, const st_fragment_info *info,
                                        st_fragment **ret_fragment, sluice_error *err);
 st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch);
+st_byte_range st_fragment_batch_range(const st_fragment *fragment, uint32_t batch); /* its message and body */
+st_compression st_fragment_recorded_compression(const st_fragment *fragment);       /* by the footer alone */
 /* Do these bytes, as many as that range has, have the message's checksum? */
 bool st_fragment_is_message(const st_fragment *fragment, uint32_t batch, const void *bytes);
 /* Reads the batch's message. */

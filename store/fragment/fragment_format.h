@@ -5,6 +5,7 @@
  * followed by a comma; and, each a row of 32 hexadecimal digits per item, in file order, sluice.messages (XXH3-128 of
  * the schema's and of every batch's message, prefix and padding included) and sluice.checksums (of every buffer as it
  * is stored, empty ones too); where it is known sluice.schema, the accepted schema of its type: for salvage alone.
+ * sluice.compression is "off", "declined", or "on," and the decimal size without compression; it may be missing.
  * Messages and batches follow each other without gaps.
  */
 #ifndef STORE_FRAGMENT_FRAGMENT_FORMAT_H
@@ -22,5 +23,10 @@
 #define ST_FRAGMENT_KEY_HEADS "sluice.messages"
 #define ST_FRAGMENT_KEY_TYPE  "sluice.schema"
 #define ST_FRAGMENT_HEX       32u /* digits per checksum */
+
+#define ST_FRAGMENT_KEY_COMPRESSION "sluice.compression"
+#define ST_FRAGMENT_ON              "on,"
+#define ST_FRAGMENT_OFF             "off"
+#define ST_FRAGMENT_DECLINED        "declined"
 
 #endif

@@ -11,10 +11,12 @@
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/bounds.h"
+#include "store/fragment/compression.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
 #include "store/fragment/sealed.h"
+#include "store/fragment/unpacked.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,10 +24,12 @@
 
 #define TAIL (4u + ST_IPC_MAGIC_LENGTH) /* behind the footer: its length and the magic */
 
-#define EVICTIONS_MAX 3u
+#define EVICTIONS_MAX   3u
+#define PLAIN_BYTES_MAX (UINT64_C(1) << 40) /* a footer that claims more is not believed, so sums cannot overflow */
 
 typedef struct column_state {
     bool ready;
+    bool is_owned;     /* it needs memory of `owned` */
     uint8_t evictions; /* EVICTIONS_MAX: it is read into `spilled` */
 } column_state;
 
@@ -56,6 +60,9 @@ struct st_fragment {
     st_bounds *bounds;    /* of the same; NULL: the footer has none */
     column_state *states;
     st_ipc_owned owned, spilled;
+    uint32_t owned_first, owned_end; /* the batches that may have columns in `owned` */
+    bool is_streamed;                /* its reader frees decompressed columns as it goes */
+    st_fragment_form form;           /* as the footer says */
     char path[ST_PATH_MAX];
 };
 
@@ -223,6 +230,21 @@ static sluice_status take_bounds(st_fragment *fragment, const st_arrow_footer *f
     return SLUICE_OK;
 }
 
+/* An unknown setting counts as none, since no answer depends on it. */
+static void take_form(st_fragment *fragment, const st_arrow_pairs *pairs)
+{
+    uint32_t length;
+    const char *text = st_arrow_pairs_find(pairs, ST_FRAGMENT_KEY_COMPRESSION, &length);
+
+    if (text_is(pairs, ST_FRAGMENT_KEY_COMPRESSION, ST_FRAGMENT_OFF))
+        fragment->form.compression = ST_COMPRESSION_OFF;
+    else if (text_is(pairs, ST_FRAGMENT_KEY_COMPRESSION, ST_FRAGMENT_DECLINED))
+        fragment->form.compression = ST_COMPRESSION_DECLINED;
+    else if (text && strncmp(text, ST_FRAGMENT_ON, strlen(ST_FRAGMENT_ON)) == 0)
+        fragment->form =
+            (st_fragment_form){ST_COMPRESSION_ON, strtoull(text + strlen(ST_FRAGMENT_ON), NULL, 10), false};
+}
+
 static bool is_row_block(const st_fragment *fragment)
 {
     return fragment->copy && fragment->map.length > 0 && fragment->copy[0] == ST_ROW_BLOCK_TAG;
@@ -276,6 +298,7 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
             take_checksums(fragment, &footer.metadata, ST_FRAGMENT_KEY_SUMS,
                            (uint64_t)footer.batch_count * fragment->buffers_per_batch, &fragment->checksums, err));
     PF_GOTO(status, done, take_bounds(fragment, &footer, err));
+    take_form(fragment, &footer.metadata);
     status = take_batches(fragment, &footer, err);
 done:
     st_arrow_footer_free(&footer);
@@ -448,21 +471,30 @@ void st_fragment_hold(st_fragment *fragment)
 
 uint64_t st_fragment_unpacked(const st_fragment *fragment)
 {
-    enum { CODEC_BYTES = 160 << 10 };                               /* of zstd's context */
     uint64_t spilled = fragment->spilled.capacity * sizeof(void *); /* little, but its files are not to be kept */
-    return spilled + (fragment->owned.unpacked > 0 ? fragment->owned.unpacked + CODEC_BYTES : 0);
+    return spilled + fragment->owned.unpacked;
+}
+
+bool st_fragment_may_be_kept(const st_fragment *fragment)
+{
+    return fragment->spilled.capacity == 0 && (fragment->owned.unpacked == 0 || !st_unpacked_is_over_budget());
 }
 
 static void drop_unpacked(st_fragment *fragment, bool evicts)
 {
+    const size_t columns = fragment->columns;
+
+    fragment->is_streamed = true;
     if (fragment->owned.unpacked == 0 || __atomic_load_n(&fragment->holds, __ATOMIC_ACQUIRE) > 0)
         return;
+    st_unpacked_remove(fragment->owned.unpacked);
     st_ipc_owned_free(&fragment->owned);
-    for (size_t i = 0; i < (size_t)fragment->batch_count * fragment->columns; i++) {
+    for (size_t i = fragment->owned_first * columns; i < fragment->owned_end * columns; i++) {
         column_state *state = &fragment->states[i];
-        if (state->ready && state->evictions < EVICTIONS_MAX)
+        if (state->is_owned)
             *state = (column_state){.evictions = (uint8_t)(state->evictions + evicts)};
     }
+    fragment->owned_first = fragment->owned_end = 0;
 }
 
 void st_fragment_drop_unpacked(st_fragment *fragment)
@@ -502,6 +534,7 @@ void st_fragment_close(st_fragment *fragment)
     free(fragment->bounds);
     free(fragment->cache);
     free(fragment->states);
+    st_unpacked_remove(fragment->owned.unpacked);
     st_ipc_owned_free(&fragment->owned);
     st_ipc_owned_free(&fragment->spilled);
     if (fragment->copy)
@@ -690,13 +723,29 @@ sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, ui
     return SLUICE_OK;
 }
 
-sluice_status st_fragment_is_compressed(st_fragment *fragment, bool *ret_compressed, sluice_error *err)
+st_byte_range st_fragment_batch_range(const st_fragment *fragment, uint32_t batch)
 {
-    *ret_compressed = false;
-    if (fragment->batch_count == 0)
+    PF_ASSERT(batch < fragment->batch_count);
+    const st_arrow_block *block = &fragment->batches[batch].block;
+    return (st_byte_range){block->offset, block->metadata_length + block->body_length};
+}
+
+st_compression st_fragment_recorded_compression(const st_fragment *fragment)
+{
+    return fragment->form.compression;
+}
+
+sluice_status st_fragment_get_form(st_fragment *fragment, st_fragment_form *ret_form, sluice_error *err)
+{
+    *ret_form = fragment->form;
+    if (ret_form->plain_bytes < fragment->map.length || ret_form->plain_bytes > PLAIN_BYTES_MAX)
+        ret_form->plain_bytes = fragment->map.length;
+    if (ret_form->compression != ST_COMPRESSION_UNSET || fragment->batch_count == 0)
         return SLUICE_OK;
-    PF_TRY(decode_batch(fragment, 0, err));
-    *ret_compressed = fragment->batches[0].layout.codec == ST_ARROW_ZSTD;
+    PF_TRY(decode_batch(fragment, 0, err)); /* releases up to 0.4.0 record no setting */
+    if (fragment->batches[0].layout.codec == ST_ARROW_ZSTD)
+        *ret_form =
+            (st_fragment_form){ST_COMPRESSION_ON, fragment->map.length, fragment->rows > ST_COMPRESSED_BATCH_ROWS};
     return SLUICE_OK;
 }
 
@@ -750,6 +799,32 @@ static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_
     return blame(fragment, status, &inner, err);
 }
 
+static sluice_status read_into_memory(st_fragment *fragment, uint32_t batch, uint32_t column, sluice_error *err)
+{
+    const size_t at = (size_t)batch * fragment->columns + column;
+    const st_ipc_owned before = fragment->owned;
+
+    sluice_status status = read_column(fragment, batch, column, &fragment->owned, &fragment->cache[at], err);
+    st_unpacked_add(fragment->owned.unpacked - before.unpacked);
+    PF_TRY(status);
+    fragment->states[at].ready = true;
+    fragment->states[at].is_owned = fragment->owned.count > before.count;
+    if (fragment->owned_end == 0 || batch < fragment->owned_first)
+        fragment->owned_first = batch;
+    if (batch >= fragment->owned_end)
+        fragment->owned_end = batch + 1;
+    return SLUICE_OK;
+}
+
+/* A reader that frees each batch before the next needs no temporary file, however much the others hold. */
+static bool must_spill(const st_fragment *fragment, uint32_t batch)
+{
+    const bool holds_others =
+        fragment->owned.unpacked > 0 && (fragment->owned_first < batch || fragment->owned_end > batch + 1);
+    return fragment->batches[batch].layout.codec == ST_ARROW_ZSTD && (holds_others || !fragment->is_streamed) &&
+           st_unpacked_must_spill();
+}
+
 sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t column, st_column *ret_column,
                                  sluice_error *err)
 {
@@ -758,18 +833,17 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
         return pf_fail(err, SLUICE_CORRUPT, "a run or a deletion names a row that %s does not have", fragment->path);
     size_t at = (size_t)batch * fragment->columns + column;
     column_state *state = &fragment->states[at];
-    if (!state->ready && state->evictions == EVICTIONS_MAX) {
+    if (!state->ready)
+        PF_TRY(decode_batch(fragment, batch, err));
+    if (!state->ready && (state->evictions == EVICTIONS_MAX || must_spill(fragment, batch))) {
         fragment->spilled.spills = true;
         state->ready =
             read_column(fragment, batch, column, &fragment->spilled, &fragment->cache[at], NULL) == SLUICE_OK;
-        st_codec_free(&fragment->spilled.codec);
         if (!state->ready) /* memory is used instead, and damage is met again there */
             state->evictions = 0;
     }
-    if (!state->ready) {
-        PF_TRY(read_column(fragment, batch, column, &fragment->owned, &fragment->cache[at], err));
-        state->ready = true;
-    }
+    if (!state->ready)
+        PF_TRY(read_into_memory(fragment, batch, column, err));
     *ret_column = fragment->cache[at];
     return SLUICE_OK;
 }

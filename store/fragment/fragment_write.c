@@ -7,6 +7,7 @@
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/bounds.h"
+#include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
 #include "store/fragment/written.h"
@@ -26,6 +27,8 @@ struct st_fragment_writer {
     pf_buffer bounds;
     pf_buffer bounded; /* for each column of a file: is it a property? */
     st_fragment_info info;
+    uint32_t columns;
+    st_compression compression;
     sluice_status failed;
 };
 
@@ -80,11 +83,21 @@ static bool has_column(const st_column_spec *specs, uint32_t count, const char *
     return false;
 }
 
-static sluice_status begin(st_fragment_writer *writer, uint64_t table, const st_column_spec *specs, uint32_t count,
-                           bool compress, sluice_error *err)
+static bool compresses(const st_fragment_writer *writer)
 {
-    st_ipc_options options = {
-        .file = true, .packed = true, .compress = compress, .context = writer, .put = put, .see = see};
+    return writer->compression == ST_COMPRESSION_ON;
+}
+
+static sluice_status begin(st_fragment_writer *writer, uint64_t table, const st_column_spec *specs, uint32_t count,
+                           sluice_error *err)
+{
+    st_ipc_options options = {.file = true,
+                              .packed = true,
+                              .compress = compresses(writer),
+                              .compress_ids = writer->compression != ST_COMPRESSION_UNSET,
+                              .context = writer,
+                              .put = put,
+                              .see = see};
     st_arrow_pairs metadata = {0};
     sluice_status status;
     char text[24];
@@ -101,8 +114,8 @@ done:
 
 /* `volume` NULL: in memory. `name` may be empty. */
 static sluice_status create(pf_volume *volume, const char *path, uint64_t table, const char *name,
-                            const st_column_spec *specs, uint32_t count, bool compress, st_fragment_writer **ret_writer,
-                            sluice_error *err)
+                            const st_column_spec *specs, uint32_t count, st_compression compression,
+                            st_fragment_writer **ret_writer, sluice_error *err)
 {
     sluice_status status;
     st_fragment_writer *writer;
@@ -117,11 +130,13 @@ static sluice_status create(pf_volume *volume, const char *path, uint64_t table,
     writer->info.explicit_ids =
         has_column(specs, count, ST_FRAGMENT_ROW_ID) && has_column(specs, count, ST_FRAGMENT_COMMIT);
     writer->info.attached = volume == NULL;
+    writer->columns = count;
+    writer->compression = compression;
     for (uint32_t i = 0; volume && i < count; i++)
         PF_GOTO(status, failed, pf_buffer_append(&writer->bounded, &(uint8_t){specs[i].property != 0}, 1, err));
     if (volume)
         PF_GOTO(status, failed, st_output_create(volume, path, &writer->output, err));
-    PF_GOTO(status, failed, begin(writer, table, specs, count, compress, err));
+    PF_GOTO(status, failed, begin(writer, table, specs, count, err));
     *ret_writer = writer;
     return SLUICE_OK;
 failed:
@@ -130,19 +145,20 @@ failed:
 }
 
 sluice_status st_fragment_create(pf_volume *volume, uint64_t table, const char *name, const st_column_spec *specs,
-                                 uint32_t count, bool compress, st_fragment_writer **ret_writer, sluice_error *err)
+                                 uint32_t count, st_compression compression, st_fragment_writer **ret_writer,
+                                 sluice_error *err)
 {
     char path[ST_PATH_MAX];
 
     *ret_writer = NULL;
     PF_TRY(st_sealed_path(table, ST_FRAGMENT_FOLDER, name, path, err));
-    return create(volume, path, table, name, specs, count, compress, ret_writer, err);
+    return create(volume, path, table, name, specs, count, compression, ret_writer, err);
 }
 
 sluice_status st_fragment_create_at(pf_volume *volume, const char *path, uint64_t table, const st_column_spec *specs,
                                     uint32_t count, st_fragment_writer **ret_writer, sluice_error *err)
 {
-    PF_TRY(create(volume, path, table, "", specs, count, false, ret_writer, err));
+    PF_TRY(create(volume, path, table, "", specs, count, ST_COMPRESSION_UNSET, ret_writer, err));
     (*ret_writer)->output.scratch = true; /* no edit names it */
     return SLUICE_OK;
 }
@@ -153,17 +169,26 @@ static sluice_status note_rows(st_fragment_writer *writer, uint64_t rows, sluice
     return pf_buffer_append(&writer->rows, text, (size_t)snprintf(text, sizeof text, "%" PRIu64 ",", rows), err);
 }
 
+static sluice_status write_batch(st_fragment_writer *writer, const st_column *columns, st_ipc_rows rows,
+                                 sluice_error *err)
+{
+    PF_TRY(st_ipc_write_rows(writer->ipc, columns, rows, err));
+    PF_TRY(note_rows(writer, rows.count, err));
+    for (size_t i = 0; i < writer->bounded.length; i++) {
+        const st_column slice = st_column_slice(&columns[i], rows.first, rows.count);
+        PF_TRY(st_bounds_append(writer->bounded.data[i] ? &slice : NULL, rows.count, &writer->bounds, err));
+    }
+    return SLUICE_OK;
+}
+
 sluice_status st_fragment_write(st_fragment_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err)
 {
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
-    if (rows == 0)
-        return SLUICE_OK;
-    writer->failed = st_ipc_write(writer->ipc, columns, rows, err);
-    if (writer->failed == SLUICE_OK)
-        writer->failed = note_rows(writer, rows, err);
-    for (size_t i = 0; i < writer->bounded.length && writer->failed == SLUICE_OK; i++)
-        writer->failed = st_bounds_append(writer->bounded.data[i] ? &columns[i] : NULL, rows, &writer->bounds, err);
+    for (uint64_t first = 0, count; first < rows && writer->failed == SLUICE_OK; first += count) {
+        count = compresses(writer) ? st_compression_batch_rows(columns, writer->columns, first, rows) : rows;
+        writer->failed = write_batch(writer, columns, (st_ipc_rows){first, count, rows}, err);
+    }
     writer->info.rows += rows;
     return writer->failed;
 }
@@ -183,18 +208,26 @@ static st_arrow_pair pair_of(char *key, const pf_buffer *text)
 static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
 {
     static char rows[] = ST_FRAGMENT_KEY_ROWS, heads[] = ST_FRAGMENT_KEY_HEADS, sums[] = ST_FRAGMENT_KEY_SUMS,
-                type[] = ST_FRAGMENT_KEY_TYPE, bounds[] = ST_BOUNDS_KEY;
+                type[] = ST_FRAGMENT_KEY_TYPE, bounds[] = ST_BOUNDS_KEY, compression[] = ST_FRAGMENT_KEY_COMPRESSION;
+    char setting[32];
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
     if (writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length >= UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
-    st_arrow_pair pairs[5] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
+    st_arrow_pair pairs[6] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
                               pair_of(sums, &writer->checksums)};
     uint32_t count = 3;
     if (writer->type.length > 0)
         pairs[count++] = pair_of(type, &writer->type);
     if (writer->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)
         pairs[count++] = pair_of(bounds, &writer->bounds);
+    if (writer->compression != ST_COMPRESSION_UNSET) {
+        const char *plain = writer->compression == ST_COMPRESSION_OFF ? ST_FRAGMENT_OFF : ST_FRAGMENT_DECLINED;
+        const int length = compresses(writer) ? snprintf(setting, sizeof setting, ST_FRAGMENT_ON "%" PRIu64,
+                                                         st_ipc_plain_bytes(writer->ipc))
+                                              : snprintf(setting, sizeof setting, "%s", plain);
+        pairs[count++] = (st_arrow_pair){compression, setting, sizeof compression - 1, (uint32_t)length};
+    }
     return st_ipc_finish(writer->ipc, &(st_arrow_pairs){pairs, count}, err);
 }
 

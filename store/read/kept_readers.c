@@ -10,13 +10,15 @@
  * Snapshots that are open at once, as a host's transactions are, each need a reader. So a few earlier readers of a table stay as
  * spares, while they are in use.
  *
- * What is kept is bounded: fragments that are unpacked in memory are closed, as are those beyond MAPPED_MAX, and
+ * What is kept is bounded. Decompressed columns beyond their budget are freed, those of the least recently used table first.
+ * Fragments beyond MAPPED_MAX are closed, and
  * readers go by their last use when all have too many fragments, hashes or bytes of records. A kept run or fragment
  * stays mapped when collection removes its file.
  */
 #include "platform/array.h"
 #include "platform/number_map.h"
 #include "platform/volume/mappings.h"
+#include "store/fragment/unpacked.h"
 #include "store/read/attached_index.h"
 #include "store/read/memos.h"
 #include "store/read/nearby.h"
@@ -168,6 +170,15 @@ static bool make_room(kept_readers *all, st_table_reader *reader, kept_reader *n
     return true;
 }
 
+static void trim_unpacked(st_table_reader *reader)
+{
+    for (uint32_t i = 0; i < reader->staged_end && i < reader->list.count && st_unpacked_is_over_budget(); i++)
+        if (reader->opened[i].fragment) {
+            st_fragment_drop_unpacked(reader->opened[i].fragment);
+            (void)st_table_reader_unpacked(reader, i);
+        }
+}
+
 /* Returns the bytes that stay mapped. */
 static uint64_t strip(st_table_reader *reader, uint64_t most)
 {
@@ -179,7 +190,7 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
         if (!reader->opened[i].fragment || info->attached)
             continue;
-        if (!reader->opened[i].stands_in && st_fragment_unpacked(reader->opened[i].fragment) == 0 &&
+        if (!reader->opened[i].stands_in && st_fragment_may_be_kept(reader->opened[i].fragment) &&
             info->bytes <= most - mapped && !pf_mappings_over_budget()) {
             mapped += info->bytes;
             continue;
@@ -223,6 +234,9 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     now.page_count = entry->page_count;
     now.edit_count = entry->edit_count;
     now.reader = reader;
+    for (kept_reader *idle = all->oldest; idle && st_unpacked_is_over_budget(); idle = idle->newer)
+        trim_unpacked(idle->reader);
+    trim_unpacked(reader);
     now.takes.mapped = strip(reader, MAPPED_MAX - all->taken.mapped);
     all->taken.fragments += now.takes.fragments;
     all->taken.entries += now.takes.entries;
@@ -356,6 +370,7 @@ void st_reader_inherit(st_snapshot *snapshot, st_table_reader *reader)
         if (k == end)
             continue;
         reader->opened[i] = old->opened[k];
+        reader->unpacked += old->opened[k].unpacked;
         old->opened[k] = (st_opened){0};
         for (const st_opened_run *run = reader->opened[i].runs; run; run = run->next)
             reader->entries += run->rebuilt_count;

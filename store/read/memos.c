@@ -129,9 +129,10 @@ static sluice_status each_batch(search *s, uint32_t i, batch_fn *each, sluice_er
     st_fragment *fragment = NULL;
     sluice_status status = SLUICE_OK;
     uint64_t first = 0;
-    PF_TRY(info->attached ? st_table_reader_fragment(s->reader, i, &fragment, err)
-                          : st_fragment_open_columns(st_graph_volume(s->reader->graph), s->reader->table, info,
-                                                     &(st_column_choice){is_sought, s, NULL}, &fragment, err));
+    PF_TRY(info->attached
+               ? st_table_reader_fragment(s->reader, i, &fragment, err)
+               : st_fragment_open_columns(st_graph_volume(s->reader->graph), s->reader->table, info,
+                                          &(st_column_choice){.wants = is_sought, .context = s}, &fragment, err));
     if (info->attached)
         st_fragment_hold(fragment);
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {

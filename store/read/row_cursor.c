@@ -2,6 +2,7 @@
 #include "store/read/row_cursor.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
+#include "store/fragment/unpacked.h"
 #include <stdlib.h>
 
 #define UNPACKED_PART 8u /* of the process's memory */
@@ -25,7 +26,7 @@ sluice_status st_row_cursor_load(st_row_cursor *cursor, uint64_t place, sluice_e
 
 void st_row_cursor_close(st_row_cursor *cursor)
 {
-    if (cursor->columns)
+    if (cursor->columns && st_unpacked_is_over_budget())
         st_reader_drop_unpacked(cursor->reader);
     free(cursor->columns);
     *cursor = (st_row_cursor){.reader = cursor->reader};

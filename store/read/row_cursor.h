@@ -43,7 +43,7 @@ static inline sluice_status st_row_cursor_move(st_row_cursor *cursor, uint64_t p
     cursor->row = place - cursor->first;
     return SLUICE_OK;
 }
-/* Also calls st_reader_drop_unpacked. Safe on a zeroed one. */
+/* May call st_reader_drop_unpacked. Safe on a zeroed one. */
 void st_row_cursor_close(st_row_cursor *cursor);
 
 /* Evicts the decompressed columns of all fragments (st_fragment_evict_unpacked). No column that was read stays valid. */

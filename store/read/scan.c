@@ -9,8 +9,10 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/volume/mappings.h"
+#include "store/fragment/compression.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/unpacked.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
 #include "store/read/skipping.h"
@@ -40,7 +42,7 @@ struct st_scan {
     bool *needed;            /* for each column of the layout: is it read? */
     st_column_choice choice; /* the same for a fragment, on an object store */
     st_fragment *fragment;
-    uint32_t next_batch;
+    uint32_t fragment_number, next_batch;
     uint64_t first; /* position of the next batch in its fragment */
     st_batch batch;
     st_column *views;
@@ -109,7 +111,7 @@ static sluice_status choose_columns(st_scan *scan, const uint32_t *columns, uint
     scan->specs = calloc((size_t)scan->count + 1, sizeof(*scan->specs));
     scan->borrowed = calloc((size_t)scan->count + 1, sizeof(*scan->borrowed));
     scan->needed = calloc((size_t)scan->layout_count + 1, sizeof(*scan->needed));
-    scan->choice = (st_column_choice){reads_column, scan, NULL};
+    scan->choice = (st_column_choice){.wants = reads_column, .context = scan};
     if (!scan->columns || !scan->views || !scan->specs || !scan->borrowed || !scan->needed)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < scan->count; i++) {
@@ -192,7 +194,6 @@ const st_column_spec *st_scan_specs(const st_scan *scan, uint32_t *ret_count)
     return scan->specs;
 }
 
-/* As the keeper has it open; else opened, and left with it when it is not compressed: what is unpacked takes memory. */
 void st_scan_only_fragment(st_scan *scan, uint32_t fragment)
 {
     scan->next_fragment = fragment;
@@ -231,16 +232,27 @@ void st_scan_watch(st_scan *scan, st_watch watch)
     scan->watch = watch;
 }
 
+/* A scan of the keeper's fragment leaves all that it decompresses there, for later scans. */
+static sluice_status may_share(st_fragment *kept, bool *ret_may, sluice_error *err)
+{
+    st_fragment_form form;
+    PF_TRY(st_fragment_get_form(kept, &form, err));
+    *ret_may = form.compression != ST_COMPRESSION_ON ||
+               (!form.has_large_batches && form.plain_bytes <= st_unpacked_budget() && !st_unpacked_is_over_budget());
+    return SLUICE_OK;
+}
+
+/* The first scan of a compressed fragment frees each batch after use, since most scans are not repeated. */
 static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
 {
     st_opened *kept = scan->keeper ? &scan->keeper->opened[i] : NULL;
-    bool compressed = false;
+    bool compressed = false, shares = false;
     /* The keeper may have opened it only for its bounds. */
     if (kept && kept->fragment && st_fragment_is_partial(kept->fragment))
         kept = NULL;
-    if (kept && kept->fragment && st_fragment_unpacked(kept->fragment) == 0)
-        PF_TRY(st_fragment_is_compressed(kept->fragment, &compressed, err));
-    if (kept && kept->fragment && !compressed) {
+    if (kept && kept->fragment)
+        PF_TRY(may_share(kept->fragment, &shares, err));
+    if (shares) {
         scan->fragment = kept->fragment;
         st_fragment_hold(scan->fragment);
         return SLUICE_OK;
@@ -250,7 +262,7 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
     PF_TRY(choice_of(scan)
                ? st_fragment_open_columns(volume, scan->type->table, info, &scan->choice, &scan->fragment, err)
                : st_fragment_open(volume, scan->type->table, info, &scan->fragment, err));
-    if (!kept || pf_mappings_over_budget() || st_fragment_is_partial(scan->fragment))
+    if (!kept || kept->fragment || pf_mappings_over_budget() || st_fragment_is_partial(scan->fragment))
         return SLUICE_OK;
     PF_TRY(st_fragment_is_compressed(scan->fragment, &compressed, err));
     if (!compressed) {
@@ -276,11 +288,24 @@ static st_pass pass_of(const st_scan *scan)
     return pass;
 }
 
+/* After its last batch, a compressed fragment goes to the keeper, with the columns that the scan's caller still holds. */
+static void leave_fragment(st_scan *scan)
+{
+    st_opened *kept = scan->keeper && scan->fragment ? &scan->keeper->opened[scan->fragment_number] : NULL;
+    if (kept && !kept->fragment && !pf_mappings_over_budget() && !st_fragment_is_partial(scan->fragment) &&
+        st_fragment_may_be_kept(scan->fragment)) {
+        st_fragment_drop_unpacked(scan->fragment);
+        kept->fragment = scan->fragment;
+    } else {
+        st_fragment_close(scan->fragment);
+    }
+    scan->fragment = NULL;
+}
+
 /* Opens the next fragment that has a living row; *ret_any false at the end. */
 static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *err)
 {
-    st_fragment_close(scan->fragment);
-    scan->fragment = NULL;
+    leave_fragment(scan);
     *ret_any = false;
     for (const st_pass pass = pass_of(scan); scan->next_fragment < scan->end; scan->next_fragment++) {
         PF_TRY(st_read_ahead_at(&scan->ahead, &pass, scan->next_fragment, err));
@@ -293,7 +318,8 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
     }
     if (scan->next_fragment == scan->end)
         return SLUICE_OK;
-    PF_TRY(open_fragment(scan, scan->next_fragment++, err));
+    scan->fragment_number = scan->next_fragment++;
+    PF_TRY(open_fragment(scan, scan->fragment_number, err));
     scan->next_batch = 0;
     scan->first = 0;
     for (uint32_t i = 0; i < scan->count; i++)

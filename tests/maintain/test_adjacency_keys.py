@@ -30,9 +30,9 @@ class Keys(ProgramTest):
         self.write("b.csv", f"from,to\n{least},{late}\n{late},{least + 1}\n")
         self.load("N=n.csv", "E=a.csv", "E=b.csv")
         shutil.copytree(self.path("G"), self.path("H"))
-        for verb, files in ("index", 2), ("optimize", 4):
-            self.done(verb, "G", "--workers", "1")
-            self.done(verb, "H", "--workers", "7", env={"SLUICE_TEST_BULK": "1"})
+        for verb, files, *flags in ("index", 2), ("optimize", 4, "--if-fragments", "2"):  # wider keys take more disk
+            self.done(verb, "G", *flags, "--workers", "1")
+            self.done(verb, "H", *flags, "--workers", "7", env={"SLUICE_TEST_BULK": "1"})
             self.clean("H")  # compares the adjacency with the fragments
             self.assertEqual(len(self.blocks("H")), files)
             self.assertTrue(self.blocks("G") == self.blocks("H"), verb)

@@ -29,7 +29,8 @@ class SizeClasses(ProgramTest):
     def add(self, rows):
         keys = range(self.next_key, self.next_key + rows)
         self.next_key += rows
-        self.load("P=" + self.write("p.csv", "id,text\n" + "".join(f"{key},{TEXT}\n" for key in keys)))
+        self.write("p.csv", "id,text\n" + "".join(f"{key},{TEXT}\n" for key in keys))
+        self.load("P=p.csv", "--no-compress")  # so that a file's size shows its rows
 
     def files(self, directory):
         tables = self.path("G/tables")
@@ -88,7 +89,7 @@ class SizeClasses(ProgramTest):
 
     def test_a_purge_rewrites_a_fragment_of_any_class(self):
         rows = "".join(f"{-2 - i},{TEXT}\n" for i in range(500))
-        self.load("P=" + self.write("p.csv", "id,text\n-1,secret\n" + rows))
+        self.load("P=" + self.write("p.csv", "id,text\n-1,secret\n" + rows), "--no-compress")
         self.add(100)
         self.mutate({"op": "delete", "node": "P", "key": -1})
         self.done("optimize", "G")

@@ -3,6 +3,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/read/snapshot.h"
+#include "store/read/table_compression.h"
 #include "store/schema/equality.h"
 #include "worker/load/plain.h"
 #include "worker/load/upsert.h"
@@ -253,10 +254,11 @@ static sluice_status open_output(completing *c, output *out, const char *name, s
     bool updates = out == &c->updated;
     wk_sink_setup setup = {.count = c->upsert.count + (updates ? 2 : 0),
                            .number = request->number + (updates ? WK_SINK_NAMES : 0),
-                           .compress = request->compress,
+                           .compression = request->compression,
                            .expected = c->rows};
 
     out->name = name;
+    PF_TRY(st_table_compression(request->base, request->type->table, &setup.compression, err));
     return wk_upsert_output_open(&out->rows, &c->upsert, request->prefix, &setup, err);
 }
 

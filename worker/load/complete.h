@@ -36,7 +36,7 @@ typedef struct wk_complete {
     uint64_t low, high; /* the positions of the slice */
     bool all_new; /* the base has no key of the chunk (wk_complete_any_known); nothing is dead; the slice is the whole
                      of it */
-    bool compress;
+    st_compression compression; /* ST_COMPRESSION_UNSET: the table's */
 } wk_complete;
 
 typedef struct wk_completed {

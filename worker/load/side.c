@@ -3,6 +3,7 @@
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "platform/volume/mappings.h"
+#include "store/fragment/unpacked.h"
 #include "store/state/layout.h"
 #include "worker/load/plain.h"
 #include <stdlib.h>
@@ -17,7 +18,8 @@ _Static_assert(WK_SIDE_KEPT <= ST_READER_KEPT, "keys of the base lie in the read
 
 typedef struct open_fragment {
     st_fragment *fragment;    /* a staged one, or the plain copy of a compressed one; NULL: neither */
-    bool is_copy, is_readers; /* of the base, not compressed: the reader has it */
+    bool is_copy, is_readers; /* of the base: the reader has it */
+    bool copies_later;        /* compressed, and the reader's only within the budget for decompressed columns */
     uint64_t used;
     const st_run_ref *named; /* of a staged one: the first run that was asked for, which stays open */
     st_run *run;
@@ -291,7 +293,11 @@ static sluice_status open_one(wk_side *side, uint32_t fragment, sluice_error *er
     else
         PF_TRY(st_fragment_open(side->volume, side->type->table, info, &opened, err));
     status = st_fragment_is_compressed(opened, &compressed, err);
-    if (status == SLUICE_OK && compressed && side->spool && !info->attached) {
+    const bool may_copy = status == SLUICE_OK && compressed && side->spool && !info->attached;
+    at->copies_later =
+        may_copy && side->reader && !at->is_copy && !st_unpacked_is_over_budget(); /* a few keys need few batches */
+    at->is_readers = false;
+    if (may_copy && !at->copies_later) {
         if (!side->reader)
             st_fragment_close(opened);
         PF_TRY(wk_plain_open(side->spool, side->type, info, &at->fragment, err));
@@ -335,7 +341,7 @@ sluice_status wk_side_key(wk_side *side, const wk_run_plan *plan, uint32_t fragm
 
     PF_ASSERT(fragment < side->count);
     at->used = ++side->clock;
-    if (opened == NULL && !at->is_readers)
+    if ((opened == NULL && !at->is_readers) || (at->copies_later && st_unpacked_is_over_budget()))
         PF_TRY(open_one(side, fragment, err));
     opened = at->fragment;
     if (at->is_readers)

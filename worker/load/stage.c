@@ -256,7 +256,7 @@ static sluice_status make_staging(staging *s, sluice_error *err)
                            .schema = first->columns->schema,
                            .type = first->columns->type,
                            .number = stage->number,
-                           .compress = stage->compress,
+                           .compression = stage->compression,
                            .narrow = stage->narrow,
                            .no_ends = stage->no_ends,
                            .scratch = stage->scratch,
@@ -280,7 +280,7 @@ static sluice_status make_staging(staging *s, sluice_error *err)
     setup.specs = &stage->name_type->spec;
     setup.count = 1;
     setup.scratch = false;
-    setup.compress = false; /* they are read in no order, and not kept */
+    setup.compression = ST_COMPRESSION_UNSET; /* they are read in no order, and not kept */
     (void)snprintf(setup.prefix, sizeof setup.prefix, "%s-n", attempt);
     return wk_sink_open(&setup, &s->names, err);
 }

@@ -77,7 +77,7 @@ sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t 
 void wk_upsert_tuple(const wk_upsert *upsert, wk_upsert_output *out, const st_unique *unique, const st_column **ret_old,
                      const st_column **ret_new);
 
-/* The caller sets count, number, compress and expected in `setup`; the rest is filled in. NULL: no row is kept. */
+/* The caller sets count, number, compression and expected in `setup`; the rest is filled in. NULL: no row is kept. */
 sluice_status wk_upsert_output_open(wk_upsert_output *out, const wk_upsert *upsert, const char *prefix,
                                     wk_sink_setup *setup, sluice_error *err);
 sluice_status wk_upsert_keep_row(wk_upsert_output *out, sluice_error *err);

@@ -5,6 +5,7 @@
 #include "platform/failpoint.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/heap.h"
+#include "store/read/table_compression.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -338,7 +339,7 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
                            .type = m->type,
                            .number = compaction->number,
                            .spool = compaction->spool,
-                           .compress = compaction->compress,
+                           .compression = compaction->compression,
                            .narrow = compaction->graph_format > 1,
                            .no_ends = compaction->no_ends,
                            .no_runs = compaction->no_runs && !m->run,
@@ -348,6 +349,8 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
     memcpy(setup.prefix, compaction->prefix, sizeof setup.prefix);
     PF_TRY(st_table_reader_get(compaction->base, compaction->type->table, &reader, err));
     m->list = st_table_reader_list(reader);
+    if (!m->run)
+        PF_TRY(st_table_compression(compaction->base, compaction->type->table, &setup.compression, err));
     setup.expected = living_rows(m);
     PF_TRY(PF_NEW(m->sources, compaction->count, err));
     PF_TRY(find_bound(m, err));

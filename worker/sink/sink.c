@@ -171,7 +171,7 @@ static sluice_status create_fragment(wk_sink *s, sluice_error *err)
                                            &error);
         } else {
             status = st_fragment_create(setup->volume, setup->type->table, s->name, s->specs, setup->count,
-                                        setup->compress, &s->writer, &error);
+                                        setup->compression, &s->writer, &error);
         }
     }
     if (status == SLUICE_ALREADY_EXISTS)

@@ -35,11 +35,11 @@ typedef struct wk_sink_setup {
     const st_type_def *type;
     const st_column_spec *specs; /* the type's layout, perhaps with _row_id and _commit behind it; outlive the sink */
     uint32_t count;
-    char prefix[48];       /* of its files' names: "<attempt id>-" ... */
-    uint64_t number;       /* the first of WK_SINK_NAMES */
-    const wk_spool *spool; /* where entries of runs go that do not fit into memory; NULL: a temporary file */
-    uint64_t expected;     /* about how many rows; 0: not known */
-    bool compress;
+    char prefix[48];            /* of its files' names: "<attempt id>-" ... */
+    uint64_t number;            /* the first of WK_SINK_NAMES */
+    const wk_spool *spool;      /* where entries of runs go that do not fit into memory; NULL: a temporary file */
+    uint64_t expected;          /* about how many rows; 0: not known */
+    st_compression compression; /* from st_table_compression */
     bool narrow;  /* int64 endpoints are stored as int32 where all of the fragment's fit: for graphs of format 2 */
     bool no_ends; /* it gets no endpoint runs: its adjacency will serve as them (worker/maintain/neighbourhood.h) */
     bool no_runs; /* other sinks write them, with `only_run` */

@@ -1,0 +1,146 @@
+/*
+ * How optimize keeps a table small: when compression pays, and which rewrites are given up.
+ *
+ * Rows of several commits, or with gaps between them, need their ids stored. Even compressed, those take about a byte for
+ * each row, so a rewrite can grow a table. An estimate before the tasks decides whether compression has to make up for
+ * that. After the tasks the files are measured, and if the table would still grow, the groups that grew are dropped.
+ * Their files are orphans, like those of a task that was tried twice.
+ *
+ * Sizes include runs and adjacency.
+ */
+#include "adapters/maintain/maintain_job.h"
+#include "store/fragment/adjacency.h"
+#include "store/read/table_compression.h"
+
+#define PAYING_BYTES (UINT64_C(1) << 20) /* a smaller table has too little to gain */
+#define PAYING_RATIO (2.0 / 3)           /* of compressed to plain bytes */
+#define ID_BYTES     1.25                /* of a row's compressed id and commit */
+#define FILE_BYTES   1024                /* of a fragment without rows, at least */
+#define SLACK_BYTES  4096                /* one disk block: the names of two more columns must not stop a tiny table */
+
+bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two)
+{
+    return !one->fragment.explicit_ids && !two->fragment.explicit_ids && pf_id_equal(&one->commit, &two->commit);
+}
+
+uint64_t optimize_dead_bytes(const st_table_list *list, uint32_t fragment)
+{
+    const st_fragment_info *info = &list->fragments[fragment].fragment;
+    return info->rows ? (uint64_t)((double)info->bytes * ((double)list->dead_count[fragment] / (double)info->rows)) : 0;
+}
+
+/* Adjacency that covers several fragments is divided by their rows. */
+static double count_stored_bytes(const st_edit_add *add)
+{
+    const st_index_ref *index = &add->index;
+    double bytes = (double)add->fragment.bytes;
+
+    for (uint32_t i = 0; i < add->run_count; i++)
+        bytes += st_run_is_adjacency(&add->runs[i].info, NULL) ? 0 : (double)add->runs[i].info.bytes;
+    if (index->present && index->out.entries > 0)
+        bytes += (double)(index->out.bytes + index->in.bytes) * (double)add->fragment.rows / (double)index->out.entries;
+    return bytes;
+}
+
+/* ---- before the tasks ---- */
+
+/* Of the fragments alone, if their values stay as compressed as they are. */
+static double estimate_growth(const st_table_list *list, const uint32_t *group, uint32_t count)
+{
+    double growth = FILE_BYTES, ids = 0;
+    bool stores_ids = false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const st_edit_add *add = &list->fragments[group[i]];
+        const uint64_t dead = list->dead_count[group[i]];
+        stores_ids |= dead > 0 || !optimize_are_of_one_load(&list->fragments[group[0]], add);
+        ids += add->fragment.explicit_ids ? 0 : ID_BYTES * (double)(add->fragment.rows - dead);
+        growth -= FILE_BYTES + (double)optimize_dead_bytes(list, group[i]);
+    }
+    return stores_ids ? growth + ids : growth;
+}
+
+bool optimize_will_grow(const st_table_list *list, const uint32_t *group, uint32_t count)
+{
+    double growth = estimate_growth(list, group, count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        const st_edit_add *add = &list->fragments[group[i]];
+        const double derived = count_stored_bytes(add) - (double)add->fragment.bytes;
+        growth -= SLACK_BYTES + derived * (double)list->dead_count[group[i]] / (double)add->fragment.rows;
+        /* Each adjacency file lists its nodes, so combining them may save a part of it. */
+        growth -= add->index.present && count > 1 ? derived : 0;
+    }
+    return growth > 0;
+}
+
+sluice_status optimize_compression_pays(const maintain_job *job, uint64_t table, const st_table_list *list,
+                                        size_t first, bool *ret_pays, sluice_error *err)
+{
+    const maintain_work *work = &job->work;
+    const st_fragment_info *largest = st_table_largest_file(list).info;
+    st_fragment_form form = {0};
+    double growth = 0, bytes = 0, ratio = 1;
+
+    for (uint32_t i = 0; i < list->count; i++)
+        if (!list->fragments[i].fragment.attached)
+            bytes += (double)(list->fragments[i].fragment.bytes - optimize_dead_bytes(list, i));
+    for (size_t i = first; i < work->list.count; i++)
+        growth += estimate_growth(list, work->fragments.items + work->list.items[i].first, work->list.items[i].count);
+    *ret_pays = growth > SLACK_BYTES / 2.0;
+    if (*ret_pays || !largest || bytes < (double)PAYING_BYTES)
+        return SLUICE_OK;
+    /* Other samples of the same rows must not give the next optimize another opinion. */
+    PF_TRY(st_fragment_read_form(job->runner.spool.volume, table, largest, &form, err));
+    if (form.compression == ST_COMPRESSION_DECLINED && first == work->list.count)
+        return SLUICE_OK;
+    PF_TRY(st_compression_estimate(job->runner.spool.volume, table, largest, &ratio, err));
+    *ret_pays = ratio <= PAYING_RATIO;
+    return SLUICE_OK;
+}
+
+/* ---- after the tasks ---- */
+
+sluice_status optimize_measure(const maintain_work *work, uint32_t number, optimize_sizes *sizes, sluice_error *err)
+{
+    const maintain_item *item = &work->list.items[number];
+    const st_edit *edit = &work->results[number].edit;
+    st_table_reader *reader = NULL;
+
+    if (edit->out_count == 0) /* a run of another item, or dropped */
+        return SLUICE_OK;
+    PF_TRY(maintain_item_reader(work, item, &reader, err));
+    for (uint32_t i = item->first; i < item->first + item->count; i++)
+        sizes->before += count_stored_bytes(&st_table_reader_list(reader)->fragments[work->fragments.items[i]]);
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        sizes->after += count_stored_bytes(&edit->adds[i]);
+    return SLUICE_OK;
+}
+
+/* The items [first, end) are those of one table. */
+static sluice_status drop_table_growth(maintain_work *work, uint32_t first, uint32_t end, sluice_error *err)
+{
+    optimize_sizes table = {0};
+
+    for (uint32_t i = first; i < end; i++)
+        PF_TRY(optimize_measure(work, i, &table, err));
+    for (uint32_t i = first; i < end && table.after > table.before + SLACK_BYTES; i++) {
+        optimize_sizes group = {0};
+        PF_TRY(optimize_measure(work, i, &group, err));
+        if (group.after <= group.before + SLACK_BYTES / (double)(end - first))
+            continue;
+        st_edit_free(&work->results[i].edit);
+        work->results[i].edit = (st_edit){.table = work->list.items[i].table};
+    }
+    return SLUICE_OK;
+}
+
+sluice_status optimize_drop_growth(maintain_work *work, sluice_error *err)
+{
+    for (uint32_t first = 0, end; first < work->list.count; first = end) {
+        end = maintain_table_end(work, first);
+        if (!work->list.items[first].may_grow)
+            PF_TRY(drop_table_growth(work, first, end, err));
+    }
+    return SLUICE_OK;
+}

@@ -1,0 +1,26 @@
+/*
+ * The process's budget for decompressed columns.
+ *
+ * They are a cache, as the pages of a plain file are, but the kernel cannot evict them. So all fragments count them here:
+ *
+ *   within the budget      readers keep them from one request to the next
+ *   beyond the budget      readers free them when no column is in use
+ *   beyond twice as much   a reader that cannot free them decompresses into mapped temporary files
+ *
+ * Any thread may call these functions.
+ */
+#ifndef STORE_FRAGMENT_UNPACKED_H
+#define STORE_FRAGMENT_UNPACKED_H
+
+#include "store/fragment/fragment.h"
+
+void st_unpacked_add(uint64_t bytes);
+void st_unpacked_remove(uint64_t bytes);
+uint64_t st_unpacked_budget(void);
+bool st_unpacked_is_over_budget(void);
+bool st_unpacked_must_spill(void);
+
+/* May an idle reader keep this fragment as it is? Not with temporary files, or with its share of an exceeded budget. */
+bool st_fragment_may_be_kept(const st_fragment *fragment);
+
+#endif
