@@ -28,7 +28,7 @@
 
 static sluice_status stage_rows(load_job *job, co_write *write, sluice_error *err)
 {
-    PF_TRY(load_payload_begin(job, st_snapshot_view(write->base), err));
+    PF_TRY(load_payload_begin(job, write->base, err));
     PF_TRY(load_rows_run(job, err));
     write->attempt->litter |= job->names.set_count > 0; /* names are staged and not kept */
     for (uint32_t i = 0; i < job->catalogue.count; i++)

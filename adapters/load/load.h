@@ -67,10 +67,11 @@ typedef struct co_load_options {
     co_load_limit max_deleted; /* sync */
     const char *const *keep;   /* sync: each is PROPERTY or NAME.PROPERTY (worker/load/keep.h) */
     uint32_t keep_count;
-    unsigned workers;         /* 0: SLUICE_WORKERS, else the machine's processors */
-    uint64_t memory;          /* anonymous memory of all processes of the job; 0: half of what there is */
-    unsigned stopped_seconds; /* coord/pool/pool.h */
-    bool compress, index, ignore_unknown, skip_bad_rows, dry_run;
+    unsigned workers;           /* 0: SLUICE_WORKERS, else the machine's processors */
+    uint64_t memory;            /* anonymous memory of all processes of the job; 0: half of what there is */
+    unsigned stopped_seconds;   /* coord/pool/pool.h */
+    st_compression compression; /* ST_COMPRESSION_UNSET: that of each type */
+    bool index, ignore_unknown, skip_bad_rows, dry_run;
     uint64_t max_errors;      /* UINT64_MAX: no ceiling */
     const char *rejects_path; /* JSON Lines of the rows left out; NULL: each is named through `reject` */
     pf_id operation;          /* nil: none given */

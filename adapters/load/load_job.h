@@ -14,7 +14,7 @@
  *   | rejects    | plan    | a staged item                  | the messages for its skipped rows     |
  *   | index      | plan    | a direction of a cover         | its adjacency file (load_index.c)     |
  *
- * A payload is the schema under which rows are staged; nearly always there is one. A plan is a base and a payload; each
+ * A payload is the schema and compression of staged rows; nearly always there is one. A plan is a base and a payload; each
  * conflict and each leader makes a new one. A process has at most one of each open. Whatever it derives from them is
  * read on first use, by a function named *_get, and is dropped with them.
  */
@@ -41,11 +41,12 @@ typedef struct load_file { /* an input, once its chunks are known */
     wk_boundaries *boundaries; /* per chunk */
     wk_chunk *places;
     wk_shape shape;
-    load_share share;    /* under the payload's schema */
-    wk_columns columns;  /* under the payload's schema */
-    wk_fault fault;      /* of its header; then it has no mapping */
-    char *spaces[3];     /* of load-local names: of its rows, its ends; NULL: none is said */
-    st_type_def id_type; /* columns.type, if the input lists row ids (load_row_ids.c) */
+    load_share share;           /* under the payload's schema */
+    wk_columns columns;         /* under the payload's schema */
+    st_compression compression; /* of its staged rows, under the payload */
+    wk_fault fault;             /* of its header; then it has no mapping */
+    char *spaces[3];            /* of load-local names: of its rows, its ends; NULL: none is said */
+    st_type_def id_type;        /* columns.type, if the input lists row ids (load_row_ids.c) */
     st_property id_property;
 } load_file;
 
@@ -208,7 +209,7 @@ sluice_status load_names_probes(load_job *job, sluice_error *err);
 extern const co_input load_payload_input;
 bool load_is_named(const load_job *job, const st_type_def *type); /* by an input */
 /* Opens the payload of this schema: an earlier leader's, or a new one. */
-sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_error *err);
+sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err);
 
 /* load_rows.c: staging */
 extern const co_task_phase load_named_phase, load_rows_phase;

@@ -492,14 +492,17 @@ typedef struct described_options {
     uint64_t max_errors;
     co_load_mode mode;
     uint32_t keep_count;
-    bool detach, compress, index, skip_bad_rows;
+    bool detach;
+    uint8_t compression;
+    bool index, skip_bad_rows;
 } described_options;
 
 sluice_status load_commit_describe(const co_load_options *options, const char *ticket, const char *const *results,
                                    uint64_t count, pf_buffer *description, sluice_error *err)
 {
-    const described_options described = {options->max_errors, options->mode,  options->keep_count,   options->detach,
-                                         options->compress,   options->index, options->skip_bad_rows};
+    const described_options described = {
+        options->max_errors,           options->mode,  options->keep_count,   options->detach,
+        (uint8_t)options->compression, options->index, options->skip_bad_rows};
 
     PF_TRY(co_put(description, &described, sizeof described, err));
     PF_TRY(load_parts_put_sync_options(options, description, err));
@@ -559,7 +562,7 @@ static sluice_status serve(void *context, co_batch *batch, co_result description
     commit.options.max_errors = described.max_errors;
     commit.options.mode = described.mode;
     commit.options.detach = described.detach;
-    commit.options.compress = described.compress;
+    commit.options.compression = (st_compression)described.compression;
     commit.options.index = described.index;
     commit.options.skip_bad_rows = described.skip_bad_rows;
     while (description.length > 0) {

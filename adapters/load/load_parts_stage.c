@@ -86,7 +86,7 @@ static sluice_status begin_payload(load_job *job, sluice_error *err)
     PF_TRY(st_snapshot_open(job->runner.graph, job->spec->parts->branch, NULL, &snapshot, err));
     sluice_status status = load_ticket_check_base(job->spec->parts, st_snapshot_view(snapshot), err);
     if (status == SLUICE_OK)
-        status = load_payload_begin(job, st_snapshot_view(snapshot), err);
+        status = load_payload_begin(job, snapshot, err);
     st_snapshot_close(snapshot);
     if (status != SLUICE_OK || job->names.set_count == 0)
         return status;

@@ -5,6 +5,7 @@
  */
 #include "adapters/load/load_mode.h"
 #include "store/graph/transaction.h"
+#include "store/read/table_compression.h"
 #include "store/schema/grow.h"
 #include "worker/ingest/widen.h"
 #include <inttypes.h>
@@ -120,12 +121,16 @@ static sluice_status read_schema(load_job *job, const co_result *bytes, sluice_e
     return st_schema_fetch(job->runner.spool.volume, &identity, &job->payload.schema, err);
 }
 
-static sluice_status map_inputs(load_job *job, const co_result *schema, sluice_error *err)
+static sluice_status map_inputs(load_job *job, co_result *bytes, sluice_error *err)
 {
+    const co_result settings = co_take(bytes);
+
+    PF_ALWAYS(settings.length == job->spec->input_count);
     PF_TRY(load_places_get(job, err));
-    PF_TRY(read_schema(job, schema, err));
+    PF_TRY(read_schema(job, bytes, err));
     for (uint32_t i = 0; i < job->spec->input_count; i++) {
         const char *name = job->spec->inputs[i].type;
+        job->files[i].compression = (st_compression)((const uint8_t *)settings.data)[i];
         job->files[i].columns = (wk_columns){.schema = job->payload.schema,
                                              .type = st_schema_find(job->payload.schema, name),
                                              .ignore_unknown = job->spec->options->ignore_unknown,
@@ -208,8 +213,34 @@ done:
     return status;
 }
 
-sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_error *err)
+/* One byte for each input. The tasks that stage rows have no base to ask. */
+static sluice_status put_compressions(const load_job *job, st_snapshot *base, pf_buffer *bytes, sluice_error *err)
 {
+    const co_load_options *options = job->spec->options;
+    const st_type_def *previous = NULL;
+    uint8_t *settings = NULL;
+    sluice_status status;
+
+    PF_TRY(PF_NEW(settings, (size_t)job->spec->input_count + 1, err));
+    for (uint32_t i = 0; i < job->spec->input_count && options->mode != CO_LOAD_DELETE; i++) {
+        const st_type_def *type = st_schema_find(st_snapshot_view(base)->schema, job->spec->inputs[i].type);
+        st_compression compression = options->compression;
+        if (type && type == previous)
+            compression = (st_compression)settings[i - 1];
+        else if (type)
+            PF_GOTO(status, done, st_table_compression(base, type->table, &compression, err));
+        settings[i] = (uint8_t)compression;
+        previous = type;
+    }
+    status = co_put(bytes, settings, job->spec->input_count, err);
+done:
+    free(settings);
+    return status;
+}
+
+sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err)
+{
+    const st_view *base = st_snapshot_view(snapshot);
     const uint32_t layout = load_layout_number(job);
     pf_buffer bytes = {0};
     uint32_t number = 0;
@@ -217,6 +248,7 @@ sluice_status load_payload_begin(load_job *job, const st_view *base, sluice_erro
 
     if (job->given)
         PF_GOTO(status, done, co_put(&bytes, &layout, sizeof layout, err));
+    PF_GOTO(status, done, put_compressions(job, snapshot, &bytes, err));
     PF_GOTO(status, done,
             job->spec->options->evolved
                 ? put_evolved(job, base, &bytes, err)

@@ -204,7 +204,7 @@ static sluice_status find_parent(const load_job *job, const co_receipt *receipt,
 
 static sluice_status skip_from(load_job *job, st_snapshot *base, const pf_id *commit, sluice_error *err)
 {
-    PF_TRY(load_payload_begin(job, st_snapshot_view(base), err));
+    PF_TRY(load_payload_begin(job, base, err));
     PF_TRY(load_rows_run(job, err));
     PF_TRY(load_plan_begin(job, base, commit, (load_rewriting){0}, err));
     return load_skip_run(job, err);

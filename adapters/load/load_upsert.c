@@ -205,7 +205,7 @@ wk_complete load_complete_request(const load_job *job, const st_type_def *type, 
                          .stem = names->stem,
                          .prefix = names->prefix,
                          .number = (uint64_t)number * NAMES_PER_TASK,
-                         .compress = job->spec->options->compress};
+                         .compression = job->spec->options->compression};
 }
 
 /* The staged rows that are not completed become dead. */

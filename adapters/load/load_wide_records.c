@@ -221,7 +221,8 @@ static sluice_status take_type(sink *p, sluice_error *err)
     const uint64_t rows = wk_rows_length(p->rows);
     const size_t first = wide->records.count;
     /* Staging attaches a small table too, without adjacency or compression. */
-    wide->fits &= wk_rows_bytes(p->rows) <= ST_ATTACHED_EDIT_MAX || !(options->index || options->compress);
+    wide->fits &= wk_rows_bytes(p->rows) <= ST_ATTACHED_EDIT_MAX ||
+                  !(options->index || options->compression != ST_COMPRESSION_UNSET);
     for (uint64_t row = 0; wide->fits && row < rows; row++)
         PF_TRY(add_record(p, columns, row, err));
     if (wide->fits && options->mode != CO_LOAD_INSERT && rows > 1)

@@ -12,6 +12,7 @@
 #include "store/arrow/bits.h"
 #include "store/fragment/row_block.h"
 #include "store/graph/schemas.h"
+#include "store/read/table_compression.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <stdio.h>
@@ -176,6 +177,8 @@ static sluice_status open_sink(copier *copy, uint32_t rows, sluice_error *err)
     (void)snprintf(setup.prefix, sizeof setup.prefix, "%s-", id);
     wk_sink_close(copy->sink);
     copy->sink = NULL;
+    for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++) /* the target's setting, or else the source's */
+        PF_TRY(st_table_compression(mrg_shown_side(job, side), setup.type->table, &setup.compression, err));
     return wk_sink_open(&setup, &copy->sink, err);
 }
 

@@ -18,6 +18,7 @@
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
 #include "store/graph/schemas.h"
+#include "store/read/table_compression.h"
 #include "store/state/workspace.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
@@ -284,6 +285,7 @@ static sluice_status stage(table_edit *table, mut_object *const *objects, uint32
                            .count = columns.count,
                            .number = ((uint64_t)job->write->plan_number << 24) + WK_SINK_NAMES * job->staged++};
     (void)snprintf(setup.prefix, sizeof setup.prefix, "%s-", id);
+    PF_GOTO(status, done, st_table_compression(job->write->base, setup.type->table, &setup.compression, err));
     PF_GOTO(status, done, wk_sink_open(&setup, &sink, err));
     status = write_rows(table, objects, count, &columns, sink, err);
 done:

@@ -4,6 +4,7 @@
  * Crash rule: everything that is staged is synced, and its folder, before the edit that names it is returned.
  */
 #include "platform/check.h"
+#include "store/fragment/compression.h"
 #include "store/state/codec.h"
 #include "store/state/state.h"
 #include <stdio.h>
@@ -26,7 +27,7 @@ bool st_table_list_same(const st_table_list *a, const st_table_list *b)
 
 /* Writes the one batch of an attached fragment as a file. */
 static sluice_status write_file(pf_volume *volume, uint64_t table, st_fragment *from, const char *name,
-                                st_fragment_info *ret_info, sluice_error *err)
+                                st_compression compression, st_fragment_info *ret_info, sluice_error *err)
 {
     uint32_t count = st_fragment_columns(from);
     st_fragment_writer *writer = NULL;
@@ -37,8 +38,8 @@ static sluice_status write_file(pf_volume *volume, uint64_t table, st_fragment *
     for (uint32_t i = 0; i < count; i++)
         PF_GOTO(status, done, st_fragment_column(from, 0, i, &columns[i], err));
     PF_GOTO(status, done,
-            st_fragment_create(volume, table, name, count > 0 ? st_fragment_spec(from, 0) : NULL, count, false, &writer,
-                               err));
+            st_fragment_create(volume, table, name, count > 0 ? st_fragment_spec(from, 0) : NULL, count, compression,
+                               &writer, err));
     PF_GOTO(status, done, st_fragment_write(writer, columns, st_fragment_batch_rows(from, 0), err));
     status = st_fragment_finish(writer, ret_info, err);
     writer = NULL;
@@ -50,7 +51,7 @@ done:
 
 /* A fragment that lies in a record becomes a file of its own. */
 static sluice_status stage_attached(st_graph *graph, uint64_t table, const char *stem, uint32_t i,
-                                    st_fragment_info *fragment, sluice_error *err)
+                                    st_compression compression, st_fragment_info *fragment, sluice_error *err)
 {
     st_fragment *opened = NULL;
     char name[sizeof fragment->name];
@@ -58,14 +59,14 @@ static sluice_status stage_attached(st_graph *graph, uint64_t table, const char 
     PF_TRY(st_fragment_open(st_graph_volume(graph), table, fragment, &opened, err));
     st_fragment_drop_content(fragment);
     sluice_status status = st_fragment_batches(opened) == 1
-                               ? write_file(st_graph_volume(graph), table, opened, name, fragment, err)
+                               ? write_file(st_graph_volume(graph), table, opened, name, compression, fragment, err)
                                : pf_fail(err, SLUICE_CORRUPT, "an attached fragment does not have one batch");
     st_fragment_close(opened);
     return status;
 }
 
 static sluice_status adopt_one(st_graph *graph, uint64_t table, const st_table_list *list, uint32_t i, const char *stem,
-                               st_edit_add *add, sluice_error *err)
+                               st_compression compression, st_edit_add *add, sluice_error *err)
 {
     char name[72];
     PF_TRY(st_add_copy(&list->fragments[i], add, err));
@@ -73,11 +74,26 @@ static sluice_status adopt_one(st_graph *graph, uint64_t table, const st_table_l
     add->commit_given = !pf_id_is_nil(&add->commit); /* a nil value in the column _commit refers to it */
     add->dead = (st_dead_ref){0};
     if (add->fragment.attached)
-        PF_TRY(stage_attached(graph, table, stem, i, &add->fragment, err));
+        PF_TRY(stage_attached(graph, table, stem, i, compression, &add->fragment, err));
     if (list->dead_count[i] == 0)
         return SLUICE_OK;
     (void)snprintf(name, sizeof(name), "%s-d%u", stem, (unsigned)i);
     return st_deletion_write(st_graph_volume(graph), table, name, list->dead[i], &add->dead, err);
+}
+
+/* Of the files that the list's attached fragments become. */
+static sluice_status find_compression(st_graph *graph, uint64_t table, const st_table_list *list,
+                                      st_compression *ret_compression, sluice_error *err)
+{
+    st_largest_file largest = {0};
+    bool has_attached = false;
+    for (uint32_t i = 0; i < list->count; i++) {
+        st_largest_file_offer(&largest, &list->fragments[i].fragment, list->dead_count[i]);
+        has_attached |= list->fragments[i].fragment.attached;
+    }
+    *ret_compression = ST_COMPRESSION_UNSET;
+    return has_attached ? st_compression_inherit(st_graph_volume(graph), table, largest, ret_compression, err)
+                        : SLUICE_OK;
 }
 
 sluice_status st_edit_adopt(st_graph *graph, uint64_t table, const st_table_list *list, const char *stem,
@@ -87,14 +103,16 @@ sluice_status st_edit_adopt(st_graph *graph, uint64_t table, const st_table_list
     char path[64];
     bool has_dead = false;
     sluice_status status;
+    st_compression compression;
     PF_ASSERT(strlen(stem) < STEM_MAX);
+    PF_TRY(find_compression(graph, table, list, &compression, err));
     edit.adds = calloc((size_t)list->count + 1, sizeof(*edit.adds));
     if (!edit.adds)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < list->count; i++) {
         if (list->fragments[i].fragment.attached && list->dead_count[i] == list->fragments[i].fragment.rows)
             continue; /* as a fold would drop it; each update of one row leaves such a fragment */
-        PF_GOTO(status, failed, adopt_one(graph, table, list, i, stem, &edit.adds[edit.add_count++], err));
+        PF_GOTO(status, failed, adopt_one(graph, table, list, i, stem, compression, &edit.adds[edit.add_count++], err));
         has_dead |= list->dead_count[i] > 0;
     }
     for (size_t i = !has_dead; i < 2 && edit.add_count > 0; i++) { /* an empty directory may be missing */

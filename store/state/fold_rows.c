@@ -9,6 +9,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/fragment/attached.h"
+#include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/key.h"
 #include "store/fragment/row_block.h"
@@ -113,10 +114,27 @@ static sluice_status list_small(fold_rows *fold, st_merging merge, uint32_t *ret
     return SLUICE_OK;
 }
 
+/* Compressed candidates take more memory than their files. Lowers *count until those from `first` on fit. */
+static sluice_status limit_plain_bytes(const fold_rows *fold, uint32_t first, uint32_t *count, sluice_error *err)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = first; i < *count; i++) {
+        st_fragment_form form;
+        PF_TRY(st_fragment_read_form(st_graph_volume(fold->list->graph), fold->list->table,
+                                     &fold->items[i].item->add.fragment, &form, err));
+        bytes += form.plain_bytes;
+        if (bytes > MERGE_BYTES)
+            *count = i > first + 1 ? i : first; /* one file alone would be copied by every fold */
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status choose_small(fold_rows *fold, st_merging merge, sluice_error *err)
 {
     uint32_t count = 0;
+    const uint32_t attached = fold->count;
     PF_TRY(list_small(fold, merge, &count, err));
+    PF_TRY(limit_plain_bytes(fold, attached, &count, err));
     while (fold->count > count) {
         st_item *item = fold->items[--fold->count].item;
         item->moves = false;
@@ -338,6 +356,21 @@ static sluice_status pack(fold_rows *fold, st_edit_add *add, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Reads no page beyond the last one with a file, so that a fold's cost does not grow with the list. */
+static sluice_status find_compression(const fold_rows *fold, st_compression *ret_compression, sluice_error *err)
+{
+    st_list_node *root = &fold->list->root;
+    st_largest_file largest = {0};
+    for (uint32_t i = root->count; i-- > 0 && root->children[i].level == 0;) {
+        st_list_node *leaf = &root->children[i];
+        if (!largest.info)
+            PF_TRY(st_list_node_load(fold->list, leaf, err));
+        for (uint32_t k = 0; leaf->loaded && k < leaf->count; k++)
+            st_largest_file_offer(&largest, &leaf->items[k].add.fragment, leaf->items[k].dead_count);
+    }
+    return st_compression_inherit(st_graph_volume(fold->list->graph), fold->list->table, largest, ret_compression, err);
+}
+
 static sluice_status write_fragment(fold_rows *fold, sluice_error *err)
 {
     st_edit_add *add = &fold->result->made.adds[0];
@@ -353,8 +386,10 @@ static sluice_status write_fragment(fold_rows *fold, sluice_error *err)
     if (fold->packs)
         return SLUICE_OK;
     (void)snprintf(name, sizeof(name), "%s.arrow", fold->stem);
+    st_compression compression;
+    PF_TRY(find_compression(fold, &compression, err));
     PF_TRY(st_fragment_create(st_graph_volume(fold->list->graph), fold->list->table, name, fold->written,
-                              fold->layout + 2, false, &writer, err));
+                              fold->layout + 2, compression, &writer, err));
     sluice_status status = st_fragment_write(writer, fold->views, fold->row_count, err);
     if (status == SLUICE_OK)
         status = st_layout_describe(fold->schema, fold->type, writer, err);

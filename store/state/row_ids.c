@@ -3,6 +3,7 @@
  */
 #include "platform/check.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/unpacked.h"
 #include "store/state/damage.h"
 #include "store/state/list.h"
 #include <stdlib.h>
@@ -176,7 +177,7 @@ static st_fragment *find_open(const st_open_ids *open, const st_edit_add *add)
 
 static void keep_or_close(st_open_ids *open, const st_edit_add *add, st_fragment *fragment)
 {
-    if (open && open->count < ST_OPEN_IDS && st_fragment_unpacked(fragment) == 0) {
+    if (open && open->count < ST_OPEN_IDS && st_fragment_may_be_kept(fragment)) {
         open->footers[open->count] = add->fragment.footer;
         open->fragments[open->count++] = fragment;
     } else {

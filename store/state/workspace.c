@@ -69,7 +69,7 @@ sluice_status st_workspace_encode(st_graph *graph, const pf_sha256 *schema, uint
     if (!schema || !encoder->writer || encoder->table != table || !pf_sha256_equal(&encoder->schema, schema)) {
         forget_encoder(encoder);
         *encoder = (st_kept_encoder){.table = table, .schema = schema ? *schema : (pf_sha256){{0}}};
-        PF_TRY(st_fragment_create(NULL, table, wanted.name, specs, count, false, &encoder->writer, err));
+        PF_TRY(st_fragment_create(NULL, table, wanted.name, specs, count, ST_COMPRESSION_UNSET, &encoder->writer, err));
     }
     sluice_status status = st_fragment_encode(encoder->writer, wanted.name, columns, wanted.rows, ret_info, err);
     if (!schema || status != SLUICE_OK || ret_info->bytes > ST_ATTACHED_EDIT_MAX) /* large ones leave large buffers */
