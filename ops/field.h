@@ -30,12 +30,13 @@ enum op_field_trait {
     OP_OPERAND = 1 << 0, /* positional on the command line, in the order of declaration */
     OP_REQUIRED = 1 << 1,
     OP_POSITIVE = 1 << 2,
-    OP_BRANCH = 1 << 3,     /* names an existing branch: NOT_FOUND suggests the nearest one */
-    OP_INPUT = 1 << 4,      /* a file to read (in a list: TYPE=FILE); a host receives it as a descriptor */
-    OP_OUTPUT = 1 << 5,     /* a file to write; for other users, a host receives it as a descriptor */
-    OP_OBJECT = 1 << 6,     /* the text of a JSON object or array, which a JSON request may also hold as such */
-    OP_DERIVED = 1 << 7,    /* an id for which any text may stand: op_id_of_text */
-    OP_ONE_OR_MORE = 1 << 8 /* a list that is a string in JSON when it has one item */
+    OP_BRANCH = 1 << 3,      /* names an existing branch: NOT_FOUND suggests the nearest one */
+    OP_INPUT = 1 << 4,       /* a file to read (in a list: TYPE=FILE); a host receives it as a descriptor */
+    OP_OUTPUT = 1 << 5,      /* a file to write; for other users, a host receives it as a descriptor */
+    OP_OBJECT = 1 << 6,      /* the text of a JSON object or array, which a JSON request may also hold as such */
+    OP_DERIVED = 1 << 7,     /* an id for which any text may stand: op_id_of_text */
+    OP_ONE_OR_MORE = 1 << 8, /* a list that is a string in JSON when it has one item */
+    OP_DENIABLE = 1 << 9     /* a flag for which false differs from the default, so a host must be told */
 };
 
 typedef struct op_field {
@@ -50,6 +51,7 @@ typedef struct op_field {
 /* Zero when not given. Strings are borrowed. */
 typedef struct op_value {
     bool given;
+    bool denied; /* FLAG: the request says false */
     const char *text;
     const char **items; /* LIST; OP_OBJECT: the memory of a text that was made from an object */
     uint64_t number;    /* NUMBER, SIZE, BYTE; CHOICE: its index; LIST: items; CONTENT: bytes */

@@ -123,6 +123,7 @@ static sluice_status decode_value(const op_field *field, const st_node *node, op
         return decode_names(node, value, err);
     if (field->kind == OP_FLAG) {
         value->given = node->boolean;
+        value->denied = !node->boolean;
         return node->kind == ST_NODE_BOOL ? SLUICE_OK
                                           : pf_fail(err, SLUICE_USAGE, "\"%s\" must be true or false", node->name);
     }
@@ -179,7 +180,7 @@ static void encode_value(st_json *json, const op_field *field, const op_value *v
     const char byte = (char)value->number;
     switch (field->kind) {
     case OP_FLAG:
-        st_json_bool(json, true);
+        st_json_bool(json, value->given);
         break;
     case OP_TEXT:
         st_json_text(json, value->text);
@@ -220,7 +221,7 @@ void op_request_encode(const op_call *call, st_json *json)
     char name[OP_NAME_BYTES];
     st_json_object(json);
     for (uint32_t i = 0; call->op->fields[i].name; i++) {
-        if (!call->values[i].given)
+        if (!call->values[i].given && !(call->values[i].denied && call->op->fields[i].traits & OP_DENIABLE))
             continue;
         st_json_name(json, op_member_name(&call->op->fields[i], name));
         encode_value(json, &call->op->fields[i], &call->values[i]);

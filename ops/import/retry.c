@@ -57,7 +57,8 @@ static bool is_ignored(const op_field *field, const op_value *value, digest_kind
         return true;
     return kind == BY_CONTENT &&
            ((field->kind == OP_CHOICE && value->number == 0) ||
-            imp_is_one_of(field->name, length, "inputs plan branch evolve compress index no-index dry-run"));
+            imp_is_one_of(field->name, length,
+                          "inputs plan branch evolve compress no-compress index no-index dry-run"));
 }
 
 static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error *err)

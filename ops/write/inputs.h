@@ -5,6 +5,7 @@
 #define OPS_WRITE_INPUTS_H
 
 #include "adapters/load/load.h"
+#include "ops/compression.h"
 #include "ops/indexes.h"
 
 /* clang-format off */
@@ -48,6 +49,7 @@
      OP_OUTPUT}, \
     OP_DRY_RUN_FIELD, \
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0}, \
+    OP_NO_COMPRESS_FIELD, \
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit, for fast traversals", 0}, \
     OP_NO_INDEX_FIELD, \
     OP_INPUT_FIELDS, \

@@ -69,7 +69,7 @@ static sluice_status read_mode_options(const op_call *call, co_load_options *opt
     if (options->mode != CO_LOAD_DELETE)
         return options->detach ? pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete or --mode sync")
                                : SLUICE_OK;
-    if (op_given(call, "plan") || options->index || options->compress)
+    if (op_given(call, "plan") || options->index || options->compression == ST_COMPRESSION_ON)
         return pf_fail(err, SLUICE_USAGE, "--mode delete stores no rows, so it takes no --plan, --index or --compress");
     return SLUICE_OK;
 }
@@ -183,7 +183,6 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
                           .mode = op_load_mode(call),
                           .workers = (unsigned)op_number(call, "workers"),
                           .memory = op_number(call, "memory"),
-                          .compress = op_given(call, "compress"),
                           .index = op_given(call, "index"),
                           .dry_run = op_given(call, "dry-run"),
                           .skip_bad_rows = op_number(call, "on-error") == 1,
@@ -192,6 +191,7 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
                           .operation = op_arg(call, "op-id")->id,
                           .if_head = op_arg(call, "if-head")->id,
                           .message = op_text(call, "message")};
+    PF_TRY(op_read_compression(call, &ret_options->compression, err));
     PF_TRY(check_request(call, err));
     return read_mode_options(call, ret_options, err);
 }

@@ -35,6 +35,7 @@ void op_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed)
 static sluice_status read_mode(const op_call *call, co_load_options *options, sluice_error *err)
 {
     options->mode = (co_load_mode)op_number(call, "mode");
+    PF_TRY(op_read_compression(call, &options->compression, err));
     options->skip_bad_rows = op_number(call, "on-error") == 1;
     options->max_errors = op_given(call, "max-errors") ? op_number(call, "max-errors") : UINT64_MAX;
     if (op_given(call, "max-errors") && !options->skip_bad_rows)
@@ -43,7 +44,7 @@ static sluice_status read_mode(const op_call *call, co_load_options *options, sl
         return pf_fail(err, SLUICE_USAGE, "--detach requires --mode delete or --mode sync");
     if (options->skip_bad_rows && options->mode == CO_LOAD_SYNC)
         return pf_fail(err, SLUICE_USAGE, "--mode sync takes no --on-error skip: it would delete the skipped rows");
-    if (options->mode == CO_LOAD_DELETE && (options->index || options->compress))
+    if (options->mode == CO_LOAD_DELETE && (options->index || options->compression == ST_COMPRESSION_ON))
         return pf_fail(err, SLUICE_USAGE, "--mode delete stores no rows, so it takes no --index or --compress");
     return SLUICE_OK;
 }
@@ -52,6 +53,7 @@ static const op_field stage_fields[] = {
     {"ticket", 0, OP_TEXT, "TICKET", "of the load", OP_REQUIRED},
     {"part", 0, OP_NUMBER, "N", "the number of this part, from 0", 0},
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
+    OP_NO_COMPRESS_FIELD,
     MODE_FIELDS,
     OP_INPUT_FIELDS,
     {0},
@@ -59,7 +61,7 @@ static const op_field stage_fields[] = {
 
 static sluice_status run_stage(op_call *call, sluice_error *err)
 {
-    imp_job job = {.call = call, .options = {.graph_path = call->path, .compress = op_given(call, "compress")}};
+    imp_job job = {.call = call, .options = {.graph_path = call->path}};
     const char *ticket = op_text(call, "ticket");
     op_part part = {0};
     sluice_status status;
@@ -93,6 +95,7 @@ static const op_field commit_fields[] = {
     OP_SYNC_FIELDS,
     {"detach", 0, OP_FLAG, NULL, "also delete the edges of the deleted nodes", 0},
     {"compress", 0, OP_FLAG, NULL, "compress the rows that an upsert completes (zstd)", 0},
+    OP_NO_COMPRESS_FIELD,
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit", 0},
     OP_NO_INDEX_FIELD,
     OP_WORKERS_FIELD,
@@ -123,7 +126,6 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
                                .branch = op_branch(call),
                                .actor = call->actor,
                                .detach = op_given(call, "detach"),
-                               .compress = op_given(call, "compress"),
                                .workers = (unsigned)op_number(call, "workers"),
                                .memory = op_number(call, "memory"),
                                .reject_context = call,

@@ -93,8 +93,12 @@ class Operation:
 
     @property
     def fields(self) -> Document:
-        """A copy of the request without its defaults."""
-        return {name: value for name, value in self.request.items() if value is not None and value is not False}
+        """A copy of the request without its defaults. Only optimize's `compress` has a default other than False."""
+        return {
+            name: value
+            for name, value in self.request.items()
+            if value is not None and (value is not False or (self.name, name) == ("optimize", "compress"))
+        }
 
     @property
     def document(self) -> Document:

@@ -165,6 +165,7 @@ def load(
     check_graph(graph)
     check_flags(flags)
     shared = {**mode_fields(mode, on_error, max_errors), "compress": flags.pop("compress", False)}
+    shared["no_compress"] = flags.pop("no_compress", False)
     if detach and mode not in ("delete", "sync"):
         raise ValueError('detach=True requires mode="delete" or mode="sync"')
     if mode != "sync" and (where is not None or max_deleted is not None or keep):

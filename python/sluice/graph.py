@@ -639,8 +639,9 @@ class Graph:
     def optimize(self, *types: str, branch: str | None = None, workers: int | None = None,
                  memory: int | str | None = None, progress: Progress | None = None, operation: str | None = None,
                  **flags: Any) -> Document:
-        """Compacts types (default: all). Other arguments are the flags of `sluice optimize`, such as compress=True.
+        """Compacts types (default: all). Other arguments are the flags of `sluice optimize`, such as no_compress=True.
 
+        It compresses a type where that pays. With compress=False, each type keeps the compression that it has.
         With purge=True, gc can then erase all deleted data, unless the result's "holders" keep it.
         """
         return self._run("optimize", types=types, branch=branch, workers=workers, memory=memory, progress=progress,

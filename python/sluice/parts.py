@@ -119,6 +119,7 @@ class DistributedLoad:
         rejects: list[Reject] | None = None,
         detach: bool = False,
         compress: bool = False,
+        no_compress: bool = False,
         where: str | None = None,
         max_deleted: int | str | None = None,
         keep: str | Sequence[str] | None = None,
@@ -151,7 +152,8 @@ class DistributedLoad:
             "memory": memory,
             **mode_fields(mode, on_error, max_errors),
         }
-        request.update(detach=bool(detach), compress=bool(compress), where=where, max_deleted=max_deleted,
+        request.update(detach=bool(detach), compress=bool(compress), no_compress=bool(no_compress),
+                       where=where, max_deleted=max_deleted,
                        keep=keep if keep is None or isinstance(keep, str) else list(keep) or None)
         operation = Operation("load_commit", request, actor=actor, rejects=rejects)
         self._handle.pointer()  # raises if it is closed
@@ -221,7 +223,8 @@ def stage(
 ) -> str:
     """Stores `data` in the graph at `path` as one part of a load, and returns the result for its commit.
 
-    Takes the sources of Graph.load, its arguments for reading files, and `compress`. It is safe to repeat.
+    Takes the sources of Graph.load, its arguments for reading files, `compress` and `no_compress`.
+    It is safe to repeat.
     """
     check_flags(flags)
     request = {**_dialect(**flags), **mode_fields(mode, on_error, max_errors)}

@@ -47,8 +47,9 @@ _Parsers = Mapping[str, Callable[[str], Any]]
 _COMMON: _Parsers = {"path": str, "type": str, "branch": str}
 _READ: _Parsers = {**_COMMON, "at": str, "columns": _names, "where": str, "parameters": json.loads, "partitions": int}
 _WRITE: _Parsers = {**_COMMON, **dict.fromkeys(("mode", "operation", "message", "actor", "if_head", "on_error"), str),
-                    **dict.fromkeys(("index", "detach", "compress", "ignore_unknown"), _boolean), "max_errors": int,
-                    "where": str, "max_deleted": str, "keep": _names, "workers": int, "memory": str}
+                    **dict.fromkeys(("index", "detach", "compress", "no_compress", "ignore_unknown"), _boolean),
+                    "max_errors": int, "where": str, "max_deleted": str, "keep": _names, "workers": int,
+                    "memory": str}
 
 
 def _parse(options: Mapping[str, str], parsers: _Parsers) -> dict[str, Any]:
@@ -169,14 +170,14 @@ class _Load:
 
     def __init__(self, graph: Graph, *, mode: str = "insert", branch: str | None = None, operation: str | None = None,
                  on_error: str = "fail", max_errors: int | None = None, compress: bool = False,
-                 ignore_unknown: bool = False, **of_commit: Any) -> None:
+                 no_compress: bool = False, ignore_unknown: bool = False, **of_commit: Any) -> None:
         check_graph(graph)
         for name, value in of_commit.items():  # now, since the commit would refuse them only after all the staging
             if name not in _OF_COMMIT:
                 raise TypeError(f"a load from Spark does not take {name}")
             if value is not None and value is not False and mode not in (_OF_COMMIT[name] or (mode,)):
                 raise ValueError(f"{name} requires the mode {' or '.join(_OF_COMMIT[name])}")
-        shared = {**mode_fields(mode, on_error, max_errors), "compress": compress}
+        shared = {**mode_fields(mode, on_error, max_errors), "compress": compress, "no_compress": no_compress}
         self._stage_flags = {**shared, "ignore_unknown": ignore_unknown}
         self._commit_flags = {**shared, **of_commit}
         self._path = graph._local._path
@@ -199,8 +200,8 @@ def load(graph: Graph, data: Mapping[str, DataFrame], **options: Any) -> Receipt
     """Loads a Spark frame for each type or label, as one commit. Executors need the package and access to the graph.
 
     The options are these arguments of Graph.load: `mode`, `branch`, `operation`, `message`, `actor`, `if_head`,
-    `index`, `on_error`, `max_errors`, `rejects`, `detach`, `compress`, `ignore_unknown`, `where`, `max_deleted`,
-    `keep` and `emptied`. `workers` and `memory` are those of DistributedLoad.commit.
+    `index`, `on_error`, `max_errors`, `rejects`, `detach`, `compress`, `no_compress`, `ignore_unknown`, `where`,
+    `max_deleted`, `keep` and `emptied`. `workers` and `memory` are those of DistributedLoad.commit.
     """
     if not data or not all(isinstance(frame, DataFrame) for frame in data.values()):
         raise TypeError("data has a Spark frame for each type, and at least one")
