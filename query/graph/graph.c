@@ -4,6 +4,7 @@
 #include "query/graph/graph_impl.h"
 #include "store/arrow/list.h"
 #include "store/format/mix.h"
+#include "store/fragment/unpacked.h"
 
 #define CACHE_BYTES ((size_t)256 << 20)
 #define DEAD_WINDOW 32
@@ -120,7 +121,7 @@ void qy_graph_begin(qy_graph *graph, st_watch watch)
 {
     graph->watch = watch;
     graph->statement++;
-    graph->baseline = graph->writable ? 0 : graph->arena.bytes + graph->unpacked;
+    graph->baseline = graph->writable ? 0 : graph->arena.bytes;
 }
 
 void qy_graph_watch(qy_graph *graph, st_watch watch)
@@ -155,18 +156,18 @@ void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes)
 
 size_t qy_graph_memory(const qy_graph *graph)
 {
-    return graph->arena.bytes + graph->unpacked - graph->baseline;
+    return graph->arena.bytes - graph->baseline;
 }
 
 size_t qy_graph_footprint(const qy_graph *graph)
 {
-    return graph->arena.bytes + graph->unpacked + graph->cache.bytes + graph->probes.count * sizeof(qy_probe) +
+    return graph->arena.bytes + graph->cache.bytes + graph->probes.count * sizeof(qy_probe) +
            graph->room_used * sizeof(qy_table) + graph->grown_catalog.arena.bytes;
 }
 
 bool qy_graph_is_worth_keeping(const qy_graph *graph)
 {
-    return graph->unpacked <= CACHE_BYTES;
+    return graph->unpacked == 0 || !st_unpacked_is_over_budget();
 }
 
 /* ---- labels ---- */

@@ -62,7 +62,7 @@ void qy_graph_begin(qy_graph *graph, st_watch watch);
 void qy_graph_watch(qy_graph *graph, st_watch watch);
 /* Ends a statement that succeeded, and gives its changes. Fails if a deleted node still has relationships. */
 sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err);
-/* Bytes of pending writes and of decompressed columns, to count towards the statement's memory limit. */
+/* Bytes of pending writes, to count towards the statement's memory limit. Decompressed columns have their own budget. */
 size_t qy_graph_memory(const qy_graph *graph);
 size_t qy_graph_footprint(const qy_graph *graph); /* all that it holds, with its caches */
 /* A counter for PROFILE, to which scans and searches add each row that they examine. */

@@ -4,6 +4,7 @@
 #include "query/graph/graph_impl.h"
 #include "store/bucket/bucket.h"
 #include "store/format/mix.h"
+#include "store/fragment/compression.h"
 
 #define MANY_TYPES 64u
 #define RANGES     16u
@@ -44,7 +45,7 @@ static uint64_t place_near(const qy_table *table, uint64_t number)
     return QY_NO_ROW;
 }
 
-/* Must its batch be downloaded, or decompressed outside the statement's memory limit? */
+/* Must its batch be downloaded, or is it compressed and large? */
 static sluice_status is_costly(const qy_table *table, uint64_t place, bool *ret_costly, sluice_error *err)
 {
     st_fragment *fragment = NULL;
@@ -52,7 +53,10 @@ static sluice_status is_costly(const qy_table *table, uint64_t place, bool *ret_
     if (*ret_costly)
         return SLUICE_OK;
     PF_TRY(st_table_reader_fragment(table->reader, (uint32_t)(place >> 32), &fragment, err));
-    return st_fragment_is_compressed(fragment, ret_costly, err);
+    st_fragment_form form;
+    PF_TRY(st_fragment_get_form(fragment, &form, err));
+    *ret_costly = form.has_large_batches;
+    return SLUICE_OK;
 }
 
 sluice_status qy_graph_sample(qy_graph *graph, bool relationships, const qy_names *names,

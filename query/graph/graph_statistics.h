@@ -16,7 +16,7 @@ uint64_t qy_graph_most_elements(qy_graph *graph, bool relationships, const qy_na
 /* A read-only graph of the same snapshot. */
 sluice_status qy_graph_open_stored(qy_graph *graph, qy_graph **ret_graph, sluice_error *err);
 /* Of a read-only graph. The rows come from 16 ranges in turn, so that a large table has few of its batches read.
- * The sample stays in the first range that is compressed or on an object store. */
+ * The sample stays in the first range that is compressed in large batches or on an object store. */
 sluice_status qy_graph_sample(qy_graph *graph, bool relationships, const qy_names *names,
                               qy_ref ret_rows[QY_SAMPLE_ROWS], size_t *ret_count, sluice_error *err);
 /* Can the step follow more than `limit` stored relationships? A list that is longer does not enter the read set. */

@@ -2,6 +2,7 @@
  * What text and vector search share (see store/search/ranking.h).
  */
 #include "store/search/ranking.h"
+#include "store/fragment/unpacked.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
 
@@ -139,7 +140,7 @@ static sluice_status open_fragment(st_searcher *searcher, uint32_t fragment, st_
     }
     PF_TRY(st_table_reader_fragment(searcher->reader, fragment, ret_fragment, err));
     PF_TRY(st_fragment_is_compressed(*ret_fragment, &compressed, err));
-    if (!compressed)
+    if (!compressed || !st_unpacked_is_over_budget())
         return SLUICE_OK;
     st_fragment_close(searcher->unpacked);
     searcher->unpacked = NULL;

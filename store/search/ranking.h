@@ -49,7 +49,7 @@ typedef struct st_searcher { /* of one part */
     st_row_set *outside;     /* the places of rows that are not in the collection; NULL: none */
     PF_ARRAY(uint64_t) bits; /* of the fragment that was selected last */
     bool damaged;            /* the last failure came from an index file */
-    /* A compressed fragment is opened a second time, so that its batches can be released one by one. */
+    /* When memory is short, a compressed fragment is opened again, so that its batches can be freed one by one. */
     st_fragment *unpacked;
     uint32_t unpacked_fragment, unpacked_batch;
     /* Set by st_searcher_bind: */

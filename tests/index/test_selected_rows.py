@@ -149,12 +149,12 @@ class Selection(IndexTest):
         merged = graph.query("UNWIND [2.0^60, 2.0^60] AS z MATCH (p:P {z: z}) MERGE (:P {z: z}) RETURN count(*)")
         self.assertEqual((merged.all(), graph.count("P")), ([(2,)], 1))
 
-    def test_a_search_counts_what_it_decompresses(self) -> None:
+    def test_what_a_search_decompresses_is_not_its_memory(self) -> None:
         graph = self.create({"nodes": {"P": {"properties": {"s": "string"}}}})
         for _ in range(8):
             graph.load({"P": {"s": [f"{i:0500}" for i in range(2000)]}}, compress=True, workers=0)
-        with self.assertRaisesRegex(sluice.SluiceError, "bytes of memory"):
-            graph.query("MATCH (p:P {s: $s}) RETURN count(*)", {"s": "0" * 99}, memory="2M").all()
+        found = graph.query("MATCH (p:P {s: $s}) RETURN count(*)", {"s": "0" * 500}, memory="2M")
+        self.assertEqual(found.all(), [(8,)])
 
     def test_an_index_that_is_often_missed_gets_built(self) -> None:
         graph = self.create(schema_with(BY_YEAR))
