@@ -519,7 +519,7 @@ static sluice_status read_branches(const config_parser *parser, const st_node *o
 
 static sluice_status read_optimize(const config_parser *parser, const st_node *object, host_maintenance_config *into)
 {
-    static const char *const names[] = {"fragments", "edits", "dead_bytes", "branches", NULL};
+    static const char *const names[] = {"fragments", "edits", "dead_bytes", "branches", "compress", NULL};
     into->optimize = object != NULL;
     if (!object)
         return SLUICE_OK;
@@ -527,6 +527,9 @@ static sluice_status read_optimize(const config_parser *parser, const st_node *o
     PF_TRY(read_number(parser, object, "fragments", 2, INT32_MAX, &into->fragments));
     PF_TRY(read_number(parser, object, "edits", 1, INT32_MAX, &into->edits));
     PF_TRY(read_size(parser, object, "dead_bytes", 1, &into->dead_bytes));
+    bool compress = false;
+    PF_TRY(read_flag(parser, object, "compress", &compress));
+    into->keeps_compression = st_node_member(object, "compress") && !compress;
     if (into->fragments + into->edits + into->dead_bytes == 0)
         return plain_fault(parser, object, "a threshold is missing: \"fragments\", \"edits\" or \"dead_bytes\"");
     return read_branches(parser, object, into);

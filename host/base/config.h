@@ -58,6 +58,7 @@ typedef enum host_acknowledge { HOST_ACK_LOCAL, HOST_ACK_COPIED, HOST_ACK_INHERI
 typedef struct host_maintenance_config { /* every_seconds 0: none */
     uint64_t every_seconds;
     bool optimize, gc;
+    bool keeps_compression;                /* optimize has "compress": false */
     uint64_t fragments, edits, dead_bytes; /* optimize, when one of them is reached; 0: does not matter */
     char *branches[HOST_BRANCHES_MAX];     /* that are optimized */
     uint32_t branch_count;

@@ -39,6 +39,7 @@ static host_job *make_job(host_graph *graph)
         op_set_number(&call, "if-fragments", wanted->fragments);
         op_set_number(&call, "if-edits", wanted->edits);
         op_set_number(&call, "if-dead", wanted->dead_bytes);
+        call.values[op_field_index(call.op, "compress")].denied = wanted->keeps_compression;
     } else {
         op_set_number(&call, "if-frees", wanted->gc_bytes);
         op_set_number(&call, "keep", wanted->keep);
