@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A plain fragment of narrow rows compresses only its commit ids, and remains a standard Arrow file."""
+"""A plain fragment of narrow rows compresses only its row ids and commit ids, and remains a standard Arrow file."""
 
 import glob
 import os
@@ -29,7 +29,7 @@ class CommitColumn(ProgramTest):
             keys = range(len(self.commits) * ROWS, (len(self.commits) + 1) * ROWS)
             self.write("n.csv", "id,v\n" + "".join(f"{key},{key % 3 or ''}\n" for key in keys))
             self.commits.append(self.load("N=n.csv")["commit"]["id"])
-        self.done("optimize", "G")
+        self.done("optimize", "G", "--no-compress")
         self.done("gc", "G", "--keep", "1")
         self.clean()
         (path,) = glob.glob(self.path("G/tables/*/fragments/*"))
@@ -45,7 +45,7 @@ class CommitColumn(ProgramTest):
         self.init(schema_of("int32?"))
         for rows in 2 * ROWS, 4 * ROWS:
             size = os.path.getsize(self.combine(2))
-            self.assertAlmostEqual(size, rows * (8 + 4 + 8) + rows // 8 + BATCH * 16, delta=10_000)
+            self.assertAlmostEqual(size, rows * (8 + 4 + 1) + rows // 8, delta=rows)
 
     def test_a_conflict_names_the_commit_of_such_a_row(self) -> None:
         self.init(schema_of("int32?"))

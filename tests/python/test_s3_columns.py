@@ -93,9 +93,17 @@ class Columns(S3Test):
                 received, requests = self.traffic()
                 self.assertLessEqual(received if columns else len(requests), 1.25 * STORED * columns, words)
             self.go_cold()
-            for words in (("verify",), ("backup", "copy"), ("optimize",)) if not compacted else ():
+            for words in (("verify",), ("backup", "copy"), ("optimize", "--no-compress")) if not compacted else ():
                 self.done(words[0], self.graph, *words[1:])
                 self.assertEqual([request for request in self.traffic()[1] if "range" in request.headers], [], words)
+
+    def test_compressed_batches_share_requests(self):
+        self.done("optimize", self.graph)
+        self.go_cold()
+        self.check_scan("a")
+        received, requests = self.traffic()
+        self.assertLessEqual(received, 1.5 * STORED)
+        self.assertLessEqual(len(requests), 3)  # the tail, the rest of the footer, and all batches
 
     def test_messages_of_fixed_width_rows_are_computed(self):
         rows = 4 * 65536 + 5000
@@ -105,7 +113,7 @@ class Columns(S3Test):
         self.table = pyarrow.table({"id": range(rows), "a": range(rows, 0, -1), "b": [True] * rows})
         with sluice.Graph.open(self.graph) as graph:
             graph.load({"P": self.table})
-            graph.optimize()
+            graph.optimize(no_compress=True)
         self.go_cold()
         self.check_scan("a")
         self.assertEqual(len(self.traffic()[1]), 1 + 5)  # the footer, and the column of each batch

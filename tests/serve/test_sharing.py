@@ -196,7 +196,7 @@ class Sharing(ServeTest):
         self.graphs("G")
         for first in (0, 20):
             lines = "".join("%d,%s\n" % (key, "x" * 70000) for key in range(first, first + 20))
-            self.load("P=" + self.write("p.csv", "id,v\n" + lines))
+            self.load("P=" + self.write("p.csv", "id,v\n" + lines), "--no-compress")
         self.configure({"path": "G", "quota": "8M"})
         self.serve()
         self.assertEqual([self.submit("G", "optimize"), self.submit("G", "mutate", text=insert(40))], ["QUOTA", "OK"])

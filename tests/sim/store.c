@@ -111,14 +111,17 @@ static sluice_status read_object(client *self, pf_object_try *attempt, sluice_er
     bool found;
     size_t at = seek(self->store, request->key, &found);
 
-    PF_ALWAYS(request->verb == PF_OBJECT_GET && request->length == 0);
+    PF_ALWAYS(request->verb == PF_OBJECT_GET);
     attempt->reply = found ? PF_REPLY_DONE : PF_REPLY_MISSING;
     if (!found)
         return SLUICE_OK;
     const object *stored = &self->store->stored.items[at];
-    request->size = stored->bytes.length;
+    const uint64_t offset = request->length > 0 ? request->offset : 0;
+    PF_ALWAYS(offset + request->length <= stored->bytes.length);
+    request->size = request->length > 0 ? request->length : stored->bytes.length;
     memcpy(request->etag, stored->etag, sizeof stored->etag);
-    return pf_object_write(request, 0, stored->bytes.data, stored->bytes.length, err);
+    return pf_object_write(request, 0, offset > 0 ? stored->bytes.data + offset : stored->bytes.data, request->size,
+                           err);
 }
 
 static sluice_status change_object(client *self, pf_object_try *attempt, sim_request_fate fate, sluice_error *err)

@@ -137,7 +137,8 @@ static sluice_status rewrite_and_revert(st_graph *graph, sluice_error *err)
     PF_TRY(co_mutate_text(graph, &(co_mutate_options){.branch = "side"}, &executor, text, sizeof text - 1,
                           &(co_mutate_result){0}, err));
     sluice_status status = co_maintain_inline(
-        graph, &(co_maintain_options){.kind = CO_OPTIMIZE, .branch = "side", .compress = true}, &rewritten, err);
+        graph, &(co_maintain_options){.kind = CO_OPTIMIZE, .branch = "side", .compression = ST_COMPRESSION_ON},
+        &rewritten, err);
     co_maintain_result_free(&rewritten);
     PF_TRY(status);
     pf_id_text(&added.receipt.commit, place);
