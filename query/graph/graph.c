@@ -89,6 +89,9 @@ void qy_graph_close(qy_graph *graph)
     }
     for (size_t i = 0; i < graph->probes.count; i++)
         PF_ARRAY_FREE(&graph->probes.items[i].hashes);
+    for (size_t i = 0; i < graph->held.count; i++)
+        st_fragment_close(graph->held.items[i]);
+    PF_ARRAY_FREE(&graph->held);
     PF_ARRAY_FREE(&graph->probes);
     PF_ARRAY_FREE(&graph->tables);
     PF_ARRAY_FREE(&graph->added[0]);

@@ -126,6 +126,8 @@ struct qy_graph {
     pf_arena scratch; /* within one step of a call */
     size_t cache_limit;
     size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
+    /* Fragments whose decompressed columns it points into. Other readers of the snapshot must not free those. */
+    PF_ARRAY(st_fragment *) held;
     PF_ARRAY(qy_probe) probes;
     qy_value_probes values;
     qy_pending_rows unchecked;         /* written by this statement */

@@ -104,6 +104,10 @@ static sluice_status open_column(qy_graph *graph, qy_table *table, qy_fragment *
     const uint64_t before = st_fragment_unpacked(fragment->file); /* others may share the snapshot */
     PF_TRY(st_table_reader_column(table->reader, fragment->file, batch, column, opened, err));
     graph->unpacked += st_fragment_unpacked(fragment->file) - before;
+    if (st_fragment_unpacked(fragment->file) > 0) {
+        PF_TRY(PF_ARRAY_PUSH(&graph->held, err, fragment->file));
+        st_fragment_hold(fragment->file);
+    }
     *ret_column = opened;
     return SLUICE_OK;
 }
