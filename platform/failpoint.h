@@ -67,6 +67,7 @@
     X(SCHEMA_AFTER_REWRITE, "schema.after_rewrite")                                                                    \
     X(SCHEMA_AFTER_BASE, "schema.after_base")                                                                          \
     X(TABLE_AFTER_DIRECTORIES, "table.after_directories")                                                              \
+    X(COMPACT_AFTER_MERGE, "compact.after_merge")                                                                      \
     X(PREPARE_AFTER_PLAN, "prepare.after_plan")                                                                        \
     X(RESERVATION_AFTER_TAKE, "reservation.after_take")                                                                \
     X(GATES_AFTER, "gates.after")                                                                                      \

@@ -60,6 +60,16 @@ static sluice_level level_of(sluice_status status)
                                                                                           : SLUICE_LEVEL_ERROR;
 }
 
+void co_event_compaction_skipped(st_graph *graph, const co_request *request, sluice_status cause)
+{
+    pf_note event;
+    if (!begin(&event, graph, SLUICE_LEVEL_WARN, "compaction_skipped", "a write could not merge fragments"))
+        return;
+    pf_note_id(&event, "operation", &request->operation);
+    pf_note_word(&event, "code", sluice_status_name(cause));
+    pf_note_send(&event);
+}
+
 void co_event_failure(st_graph *graph, const co_request *request, const char *kind, sluice_status status,
                       sluice_phase phase, sluice_truth committed)
 {

@@ -12,6 +12,7 @@ void co_event_commit(st_graph *graph, const char *kind, const co_receipt *receip
  * "schema", "head". */
 void co_event_conflict(st_graph *graph, const co_request *request, const char *read);
 void co_event_restart(st_graph *graph, const co_request *request, unsigned restarts);
+void co_event_compaction_skipped(st_graph *graph, const co_request *request, sluice_status cause);
 void co_event_failure(st_graph *graph, const co_request *request, const char *kind, sluice_status status,
                       sluice_phase phase, sluice_truth committed);
 void co_event_recovered(st_graph *graph, const pf_id *operation, const char *classification, const char *action,

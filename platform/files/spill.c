@@ -6,12 +6,10 @@
 #include "platform/files/user_tree.h"
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
+#include "platform/volume/free_space.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
-#ifndef _WIN32
-#include <sys/vfs.h>
-#endif
 
 #define BLOCKS_MAX  4096u
 #define PAGE        4096u
@@ -58,16 +56,6 @@ bool pf_spill_is_due(size_t bytes)
     return pf_memory_share() != PF_MEMORY_UNBOUND && !bound_has_room(bytes);
 }
 
-static bool disk_has_room(int fd, uint64_t bytes)
-{
-#ifdef _WIN32
-    return win_free_bytes(fd) >= bytes;
-#else
-    struct statfs disk;
-    return fstatfs(fd, &disk) != 0 || disk.f_blocks == 0 || disk.f_bavail * (uint64_t)disk.f_bsize >= bytes;
-#endif
-}
-
 /* `room`: the free bytes that the disk must have. */
 static void *map_file(size_t bytes, uint64_t room)
 {
@@ -75,7 +63,7 @@ static void *map_file(size_t bytes, uint64_t room)
     void *data = MAP_FAILED;
     if (!pf_allowance_reserve(bytes))
         return NULL;
-    if (pf_scratch_open(&file, NULL) == SLUICE_OK && disk_has_room(pf_scratch_descriptor(file), room) &&
+    if (pf_scratch_open(&file, NULL) == SLUICE_OK && pf_descriptor_free_bytes(pf_scratch_descriptor(file)) >= room &&
         posix_fallocate(pf_scratch_descriptor(file), 0, (off_t)bytes) == 0)
         data = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, pf_scratch_descriptor(file), 0);
     pf_scratch_close(file);

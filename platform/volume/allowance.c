@@ -18,6 +18,14 @@ uint64_t pf_allowance_quota(void)
     return allowance.quota;
 }
 
+uint64_t pf_allowance_left(void)
+{
+    if (!allowance.used)
+        return UINT64_MAX;
+    const uint64_t used = __atomic_load_n(allowance.used, __ATOMIC_RELAXED);
+    return used < allowance.quota ? allowance.quota - used : 0;
+}
+
 void pf_allowance_hold_to_quota(void)
 {
     allowance.limit = allowance.quota;

@@ -28,6 +28,7 @@ typedef struct pf_allowance {
 /* Copied, but not what it points to; NULL: no bound. */
 void pf_allowance_set(const pf_allowance *allowance);
 uint64_t pf_allowance_quota(void); /* 0: none is set */
+uint64_t pf_allowance_left(void);  /* of the quota; UINT64_MAX if nothing is counted */
 /* Lowers the limit to the quota, for files that the graph can do without. */
 void pf_allowance_hold_to_quota(void);
 typedef enum pf_charge { PF_CHARGE_NONE, PF_CHARGE_COUNTED, PF_CHARGE_LIMITED } pf_charge;
