@@ -340,10 +340,35 @@ static bool end_is_near(const st_run *run, uint64_t from, uint64_t hash, uint64_
     return false;
 }
 
+/* Finds and unpacks the entries of one hash with a single search, if they lie within one packet. */
+static sluice_status find_in_packet(st_run *run, uint64_t hash, st_run_cursor *cursor, bool *ret_found,
+                                    sluice_error *err)
+{
+    const uint64_t fence = fences_below(run, hash);
+    const uint64_t limit = fence < run->footer.fences ? run->fences[fence] : run->footer.last_hash;
+    unsigned first = 0, end = 0;
+    st_packet packet;
+
+    if (fence == 0 || limit == hash)
+        return SLUICE_OK;
+    PF_TRY(open_packet(run, fence - 1, &packet, err));
+    st_packet_find(&packet, hash, limit, &first, &end, cursor->entries);
+    cursor->from = cursor->next = (fence - 1) * ST_RUN_PACKET + first;
+    cursor->end = (fence - 1) * ST_RUN_PACKET + end;
+    cursor->to = end - first < ST_RUN_AHEAD ? cursor->end : cursor->from + ST_RUN_AHEAD;
+    *ret_found = true;
+    return SLUICE_OK;
+}
+
 static sluice_status find_range(st_run *run, uint64_t low, uint64_t high, st_run_cursor *cursor, sluice_error *err)
 {
     if (run->shared)
         return st_adjacency_range(run->adjacency, low, high, &cursor->node, &cursor->next, &cursor->end, err);
+    bool found = false;
+    if (low == high && run->offsets)
+        PF_TRY(find_in_packet(run, low, cursor, &found, err));
+    if (found)
+        return SLUICE_OK;
     PF_TRY(lower_bound(run, low, &cursor->next, err));
     cursor->end = run->footer.entries;
     if (high < run->footer.last_hash && (run->offsets || !end_is_near(run, cursor->next, high, &cursor->end)))

@@ -155,6 +155,26 @@ unsigned st_packet_seek(const st_packet *packet, uint64_t hash)
     return low == packet->distinct ? packet->count : first_of(packet, low);
 }
 
+void st_packet_find(const st_packet *packet, uint64_t hash, uint64_t limit, unsigned *ret_first, unsigned *ret_end,
+                    st_run_entry *ret_entries)
+{
+    unsigned number = 0;
+
+    if (packet->base < hash && hash < limit) /* hashes are spread evenly, so this is a few steps off */
+        number = (unsigned)((double)(hash - packet->base) / (double)(limit - packet->base) * (packet->distinct - 1));
+    __builtin_prefetch(packet->positions + (size_t)number * packet->position_bits / 8);
+    uint64_t found = hash_of(packet, number);
+    while (found < hash && number + 1 < packet->distinct)
+        found = hash_of(packet, ++number);
+    while (found > hash && number > 0)
+        found = hash_of(packet, --number);
+    *ret_first = *ret_end = first_of(packet, number);
+    if (found == hash)
+        *ret_end = number + 1 < packet->distinct ? first_of(packet, number + 1) : packet->count;
+    for (unsigned i = 0; i < *ret_end - *ret_first && i < ST_RUN_AHEAD; i++)
+        ret_entries[i] = (st_run_entry){hash, st_get_bits(packet->positions, *ret_first + i, packet->position_bits)};
+}
+
 static inline bool is_first(const st_packet *packet, unsigned entry)
 {
     return packet->firsts[entry / 8] >> entry % 8 & 1;

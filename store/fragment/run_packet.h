@@ -43,6 +43,10 @@ bool st_packet_open(const uint8_t *bytes, uint64_t length, unsigned count, unsig
                     uint64_t base, st_packet *ret_packet);
 /* The first entry whose hash is at least `hash`; `count` when there is none. */
 unsigned st_packet_seek(const st_packet *packet, uint64_t hash);
+/* The entries [first, end) that have this hash, of which it unpacks up to ST_RUN_AHEAD. No hash of the packet exceeds
+ * `limit`. */
+void st_packet_find(const st_packet *packet, uint64_t hash, uint64_t limit, unsigned *ret_first, unsigned *ret_end,
+                    st_run_entry *ret_entries);
 /* Unpacks entries [first, end). */
 void st_packet_unpack(const st_packet *packet, unsigned first, unsigned end, st_run_entry *ret_entries);
 /* Is it packed as st_packet_pack would have done it (order, form, widths, zeros)? Adds the bits that its positions

@@ -314,10 +314,16 @@ static uint64_t estimate(const source *sources, uint32_t count, wk_range range)
 }
 
 /* Of probing for one hash, in entries walked. An endpoint may be in every run. A key or unique tuple lives in one at
- * most, and the filters of the others answer for about as much as one entry costs. */
+ * most, and the filters of the others answer for about as much as an entry of a single run costs. A walk through
+ * several runs also pays for each level of its heap. */
 static uint64_t probe_cost(st_run_use use, uint64_t runs)
 {
-    return use == ST_RUN_FROM || use == ST_RUN_TO ? WK_PROBE_COST * runs : WK_PROBE_COST - 1 + runs;
+    enum { KEY_COST = 12 };
+    uint64_t levels = 1;
+
+    while (runs >> levels)
+        levels++;
+    return use == ST_RUN_FROM || use == ST_RUN_TO ? WK_PROBE_COST * runs : (KEY_COST + runs) / levels;
 }
 
 sluice_status wk_lookup_open(wk_side *side, st_run_use use, uint32_t unique, wk_range range, uint64_t expected,
