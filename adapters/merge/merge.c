@@ -79,7 +79,7 @@ static sluice_status capture_source(mrg_job *job, sluice_error *err)
     const st_view *view = st_snapshot_view(job->source.snapshot);
     PF_TRY(co_view_acknowledge(graph, view, pf_deadline_in_ms(CO_WAIT_MS), err));
     job->result->source_head = view->head;
-    return st_history_of(graph, view, &job->source_history, err);
+    return SLUICE_OK;
 }
 
 /* ---- a plan ---- */
@@ -252,8 +252,11 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
     job->target = (st_reach){view->incarnation, view->generation, view->index};
     job->target_schema = view->schema_identity;
     PF_TRY(capture_source(job, err));
-    PF_TRY(st_history_of(write->graph, view, &target, err));
-    sluice_status status = plan_merge(job, write, &target, err);
+    st_history_free(&job->source_history);
+    sluice_status status = st_histories_for_merge(write->graph, st_snapshot_view(job->source.snapshot), view,
+                                                  &job->source_history, &target, err);
+    if (status == SLUICE_OK)
+        status = plan_merge(job, write, &target, err);
     job->is_reusable = status == SLUICE_OK && job->large && job->base_count == 1 && !job->retyped && !job->aligned;
     st_history_free(&target);
     return status;

@@ -153,17 +153,21 @@ failed:
 static sluice_status search_side(search *s, bool source, sluice_error *err)
 {
     mrg_job *job = s->job;
-    st_history target = {0};
-    const st_history *own = source ? &job->source_history : &target, *other = source ? &target : &job->source_history;
+    const st_view *theirs = st_snapshot_view(job->source.snapshot), *ours = st_snapshot_view(job->write->base);
+    st_history own = {0}, other = {0};
     for (uint32_t i = 0; i < job->base_count; i++) {
         const st_table_entry *entry = st_view_table(st_snapshot_view(job->bases[i].snapshot), s->table);
         s->was_empty |= !entry || entry->rows == 0;
     }
-    sluice_status status = st_history_of(job->graph, st_snapshot_view(job->write->base), &target, err);
-    for (uint32_t i = 0; status == SLUICE_OK && i < own->count && s->found != CERTAIN; i++)
-        if (!st_history_has(other, &own->items[i]))
-            status = search_log(s, &own->items[i], own, other, err);
-    st_history_free(&target);
+    sluice_status status = source ? st_histories_for_merge(job->graph, theirs, ours, &own, &other, err)
+                                  : st_history_of(job->graph, ours, &own, err);
+    if (status == SLUICE_OK && !source)
+        status = st_history_of(job->graph, theirs, &other, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < own.count && s->found != CERTAIN; i++)
+        if (!st_history_has(&other, &own.items[i]))
+            status = search_log(s, &own.items[i], &own, &other, err);
+    st_history_free(&own);
+    st_history_free(&other);
     return status;
 }
 

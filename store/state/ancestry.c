@@ -182,6 +182,42 @@ failed:
     return status;
 }
 
+/* Adds how far main has merged a branch that began at generation `fork`. A merge of the branch itself reaches further
+ * than all earlier merges, or it would have had nothing to do. */
+static sluice_status add_reach_into(st_history *history, st_graph *graph, const st_view *main, uint64_t branch,
+                                    uint64_t fork, sluice_error *err)
+{
+    st_log *log = NULL;
+    bool is_furthest = false;
+    PF_TRY(st_graph_log(graph, main->incarnation, &log, err));
+    for (uint64_t merge = main->merge, before = 0; merge > fork && !is_furthest; merge = before) {
+        st_history named = {0};
+        sluice_status status = add_generation(&named, graph, log, merge, ST_INDEX_LAST, &before, err);
+        const st_reach *reach = find(&named, branch);
+        if (status == SLUICE_OK && reach)
+            status = add(history, reach, err);
+        is_furthest = reach && reach == named.items;
+        st_history_free(&named);
+        PF_TRY(status);
+        if (before >= merge)
+            return pf_fail(err, SLUICE_CORRUPT, "a pointer to a merge leads forward");
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_histories_for_merge(st_graph *graph, const st_view *source, const st_view *target,
+                                     st_history *ret_source, st_history *ret_target, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_fork fork;
+    PF_TRY(st_graph_log(graph, source->incarnation, &log, err));
+    PF_TRY(st_log_fork(log, &fork, err));
+    const bool is_plain = target->incarnation == ST_MAIN_INCARNATION && st_merges_are_of_main(source, &fork);
+    PF_TRY(st_history_since(graph, source, is_plain ? source->merge : 0, ret_source, err));
+    PF_TRY(st_history_since(graph, target, is_plain ? target->merge : 0, ret_target, err));
+    return is_plain ? add_reach_into(ret_target, graph, target, source->incarnation, fork.generation, err) : SLUICE_OK;
+}
+
 sluice_status st_view_place(st_graph *graph, const st_view *view, st_reach *ret_place, sluice_error *err)
 {
     st_log *log = NULL;
@@ -250,7 +286,8 @@ sluice_status st_history_reduce(st_graph *graph, const st_history *history, st_r
     if (!reaches)
         return pf_fail_memory(err);
     reaches[count++] = history->head;
-    if (main)
+    if (main &&
+        history->count > 1u + (history->head.incarnation != ST_MAIN_INCARNATION)) /* else nothing can be omitted */
         status = history_at(graph, main, &implied, err);
     for (uint32_t i = 0; i < history->count && status == SLUICE_OK; i++) {
         const st_reach *reach = &history->items[i];
@@ -281,7 +318,7 @@ static int by_place(const void *a, const void *b)
  * or nobody can tell (who reads it finds it gone). */
 static sluice_status keep_newest(st_graph *graph, st_reach *commons, uint32_t *count, sluice_error *err)
 {
-    for (uint32_t i = 0; i < *count; i++) {
+    for (uint32_t i = 0; *count > 1 && i < *count; i++) {
         st_history history = {0};
         char folder[64];
         pf_stat stat;

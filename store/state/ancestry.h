@@ -29,6 +29,11 @@ bool st_merges_are_of_main(const st_view *view, const st_fork *fork);
 /* st_history_of without what the merges up to generation `floor` have added. */
 sluice_status st_history_since(st_graph *graph, const st_view *view, uint64_t floor, st_history *ret_history,
                                sluice_error *err);
+/* The histories of two heads, as far as they decide the merge bases and which commits only the source has. For a branch
+ * of main that has merged nothing and goes back into main, they omit all other logs, so earlier merges cost nothing.
+ * The caller frees both, also after an error. */
+sluice_status st_histories_for_merge(st_graph *graph, const st_view *source, const st_view *target,
+                                     st_history *ret_source, st_history *ret_target, sluice_error *err);
 /* The history that a merge commit keeps of its second parent, whole again. */
 sluice_status st_history_of_merged(st_graph *graph, const st_reach *reaches, uint32_t count, st_history *ret_history,
                                    sluice_error *err);

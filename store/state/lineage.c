@@ -18,6 +18,8 @@ sluice_status st_lineage_parent(st_graph *graph, st_log *log, st_log **ret_paren
 {
     st_fork fork;
     *ret_parent = NULL;
+    if (st_log_incarnation(log) == ST_MAIN_INCARNATION) /* spares decoding its opening record */
+        return SLUICE_OK;
     PF_TRY(st_log_fork(log, &fork, err));
     if (fork.incarnation == 0)
         return SLUICE_OK;
