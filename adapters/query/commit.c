@@ -5,7 +5,6 @@
 #include "adapters/query/statement.h"
 #include "adapters/registry.h"
 #include "platform/bytes.h"
-#include "platform/test_switch.h"
 
 #define REQUEST_FORMAT "sluice-query-request/1"
 
@@ -60,7 +59,6 @@ sluice_status ad_stamp_commit(ad_writer *writer, co_write *write, sluice_error *
         commit->minted_us = writer->clock_us;
     ad_checksum_put(&commit->id, writer->digest);
     writer->planned = commit->id;
-    write->delta.compacts = !pf_test_without("compaction");
     return write->request->operation_given ? ad_replay_attach(&writer->replay, write, err) : SLUICE_OK;
 }
 

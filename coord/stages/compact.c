@@ -1,5 +1,6 @@
 /*
- * Incremental compaction, at the end of stage B: a table with many small edits is folded along with the write.
+ * Incremental compaction, at the end of stage B: a table with many edits is folded along with the write, whatever
+ * its adapter. A fold that lacks memory, disk space or quota is omitted, and the write goes on.
  *
  * A fold is no part of the delta, and stage G drops one that no longer fits or whose files are gone. So a write without
  * an attempt stages its folds under a bare id, which nothing protects from gc.
@@ -10,6 +11,7 @@
  *
  * Crash rule: a fold reaches a delta only when all its files and their names are synced. Until then they are litter.
  */
+#include "coord/base/events.h"
 #include "coord/stages/run.h"
 #include "platform/array.h"
 #include "platform/check.h"
@@ -19,6 +21,7 @@
 #include "store/state/folding.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define CROWD        3u  /* guests */
 #define SLICE_EFFORT 32u /* for each writer of the round, which makes it a third longer */
@@ -70,6 +73,11 @@ static co_attempt bare_attempt(const co_run *run)
     return (co_attempt){.id = pf_id_new(), .incarnation = run->incarnation, .since = run->first_base};
 }
 
+static bool is_shortage(sluice_status status)
+{
+    return status == SLUICE_RESOURCE_LIMIT || status == SLUICE_NO_SPACE || status == SLUICE_QUOTA;
+}
+
 static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
 {
     const st_view *base = st_snapshot_view(run->write.base);
@@ -84,10 +92,19 @@ static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
     co_attempt *attempt = unprotected ? &own->attempt : run->write.attempt;
     name_stem(run, attempt, stem);
     sluice_status status = st_delta_add_folds(run->write.graph, base, delta, stem, take_table, run, &cause);
+    const bool complete = status == SLUICE_OK;
+    if (is_shortage(status) || status == SLUICE_CORRUPT) {
+        /* The write needs none of the merged files. Folding the edits alone bounds them, and postpones the next merge. */
+        co_event_compaction_skipped(run->write.graph, &run->request, status);
+        pf_error_clear(&cause);
+        stem[strlen(stem) - 1] = 'g';
+        status = st_delta_add_folds(run->write.graph, base, delta, stem, NULL, NULL, &cause);
+    }
     own->staged = delta->fold_count;
-    own->only_this_plan = unprotected && !attempt->litter && status == SLUICE_OK;
-    attempt->litter = true;
-    if (status == SLUICE_OK || (status == SLUICE_NOT_FOUND && unprotected)) /* gc was faster */
+    own->only_this_plan = unprotected && !attempt->litter && complete;
+    own->unpublished = !unprotected;
+    attempt->litter |= unprotected || !complete;
+    if (status == SLUICE_OK || is_shortage(status) || (status == SLUICE_NOT_FOUND && unprotected)) /* gc was faster */
         return SLUICE_OK;
     if (err)
         *err = cause;
@@ -127,8 +144,8 @@ static sluice_status stage_slice(co_run *run, co_ripening *ripening, sluice_erro
     sluice_status status =
         st_folding_advance(ripening->folding, (uint64_t)SLICE_EFFORT * (run->group->guest_count + 1), &cause);
     pf_postpone_syncs(run->volume, NULL);
-    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) {
-        co_ripening_drop(ripening); /* gc was faster; real damage is reported once the table is overdue */
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || is_shortage(status)) {
+        co_ripening_drop(ripening); /* gc may have been faster; a lasting fault is reported once the table is overdue */
         return SLUICE_OK;
     }
     if (status != SLUICE_OK && err)
@@ -197,7 +214,7 @@ static sluice_status add_compaction(co_run *run, sluice_error *err)
         return status;
     }
     /* With shallow copies of the edits. */
-    st_delta all = {.edit_count = own->edit_count, .in_rows = own->in_rows, .compacts = own->compacts};
+    st_delta all = {.edit_count = own->edit_count, .in_rows = own->in_rows};
     for (uint32_t i = 0; i < run->group->guest_count; i++)
         all.edit_count += run->group->guests[i]->write.delta.edit_count;
     PF_TRY(PF_ARENA_NEW(&run->write.arena, all.edits, all.edit_count, err));

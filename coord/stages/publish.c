@@ -173,6 +173,7 @@ static sluice_status answer_append(co_run *run, const co_answer *answer, sluice_
         run->committed = run->acknowledged = SLUICE_TRUE;
         if (run->compaction.only_this_plan && run->write.delta.folded == run->compaction.staged)
             run->compaction.attempt.litter = false;
+        run->compaction.unpublished &= run->write.delta.folded != run->compaction.staged;
         run->done = true;
         return SLUICE_OK;
     case ST_APPEND_VISIBLE:

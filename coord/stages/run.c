@@ -189,6 +189,8 @@ void co_run_leave_turn(co_run *run)
 
 void co_run_drop_folds(co_run *run)
 {
+    if (run->compaction.unpublished)
+        co_run_note_litter(run);
     while (run->write.delta.fold_count > run->compaction.planned)
         st_fold_free(&run->write.delta.folds[--run->write.delta.fold_count]);
     while (run->compaction.table_count > 0)

@@ -81,6 +81,7 @@ typedef struct co_compaction {           /* coord/stages/compact.c */
     uint32_t staged;     /* folds of this plan */
     co_attempt attempt;  /* an id to stage them under, if the write has no attempt; nil: none was needed */
     bool only_this_plan; /* has staged anything under that id */
+    bool unpublished;    /* the write's own attempt has folds that no generation has taken */
 } co_compaction;
 
 typedef PF_ARRAY(uint64_t) co_scopes;

@@ -12,16 +12,28 @@
 #define VALID_NS     INT64_C(1000000000)
 #define VALID_FACTOR 100                   /* measuring takes at most one part in so many of a runner's time */
 #define SMALL_BYTES  (UINT64_C(256) << 10) /* of new files, for a replacement that frees space */
+#define FEW_FILES    512u
 #define RECORD_NODES 65536u
 
 static const char *const staged[] = {"tables/", "attempts/", "derived/", NULL};
 
-/* Small writes trust a recent count, unless it would refuse them. */
+static bool has_many_files(const char *path)
+{
+    uint64_t budget = FEW_FILES;
+    pf_usage_walk *walk = pf_usage_open(path);
+    const bool has = walk && !pf_usage_step(walk, &budget);
+    (void)pf_usage_close(walk);
+    return has;
+}
+
+/* A recent count is trusted unless it would refuse the write: by small writes, and by others where measuring would make
+ * each slower than the last. */
 static uint64_t measure(host_account *account, uint64_t quota, const op_call *call)
 {
     uint64_t used = __atomic_load_n(&account->used, __ATOMIC_RELAXED);
     int64_t began = pf_monotonic_ns();
-    if (call->executor && account->quota == quota && used < quota && began < account->valid_until_ns)
+    if (account->quota == quota && used < quota && began < account->valid_until_ns &&
+        (call->executor || has_many_files(call->path)))
         return used;
     used = pf_folder_bytes(call->path);
     __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);

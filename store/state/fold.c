@@ -9,6 +9,9 @@
 #include "store/state/fold.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "platform/test_switch.h"
+#include "platform/volume/allowance.h"
+#include "platform/volume/free_space.h"
 #include "store/graph/schemas.h"
 #include "store/state/commit_edit.h"
 #include "store/state/folding.h"
@@ -18,11 +21,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FEW_EDITS   4u
-#define BATCH_EDITS 8u /* after which a writer that compacts folds, if it adds a small file */
-#define BATCH_ROWS  16384u
-#define PACK_PLACES 6u                   /* of an entry, from which it is packed: each makes its state page larger */
-#define PACKS_BYTES (UINT64_C(32) << 20) /* in one record */
+#define FEW_EDITS     4u
+#define BATCH_EDITS   8u  /* after which a write of many rows folds */
+#define ADOPTED_FILES 12u /* that a fold must save, in a list that the write adopts */
+#define FAN_IN        4u
+#define MERGE_FACTOR  512u                /* a group has at most so many times the rows of the write, */
+#define MERGE_ROWS    (UINT64_C(1) << 20) /* and at most these */
+#define MERGE_BYTES   (UINT64_C(64) << 20)
+#define INDEXED_SHARE 8u /* of those for a type with indexes, which are built again for a new fragment */
+#define ROOM_SHARE    8u /* of the free disk space and quota, for the merges of one table */
+#define PACK_PLACES   6u /* of an entry, from which it is packed: each makes its state page larger */
+#define PACKS_BYTES   (UINT64_C(32) << 20) /* in one record */
 
 void st_fold_free(st_fold *fold)
 {
@@ -41,6 +50,45 @@ static void *copy_items(const void *items, size_t count, size_t size)
     return copy;
 }
 
+/* ---- how much is merged ---- */
+
+/* For tests with few rows: every write of files folds, and merges all that it may. */
+static bool is_eager(void)
+{
+    return pf_test_switch("SLUICE_TEST_EAGER_COMPACTION", 0) != 0;
+}
+
+static uint32_t adopted_files(void)
+{
+    return is_eager() ? 1 : ADOPTED_FILES;
+}
+
+static uint64_t least_of(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The limits for a write of so many rows. History keeps the files that a merge replaces, so merges that free nothing use
+ * only the first half of a quota. */
+static st_merge_limits limit_merges(st_graph *graph, const st_view *view, uint64_t table, uint64_t rows)
+{
+    const st_type_def *type = st_schema_find_table(view->schema, table);
+    const uint64_t quota_left = pf_allowance_left();
+    const uint64_t room = least_of(quota_left, pf_volume_free_bytes(st_graph_volume(graph))) / ROOM_SHARE;
+    st_merge_limits limits = {.merges = true, .whole_list = rows > ST_STREAM_ROWS, .group = ST_SMALL_MERGE};
+    if (quota_left - room >= pf_allowance_quota() / 2 && !pf_test_without("compaction"))
+        limits.fan_in = is_eager() ? 1 : FAN_IN;
+    if (limits.whole_list) {
+        const uint64_t share = type && type->index_count > 0 ? INDEXED_SHARE : 1;
+        limits.group =
+            (st_fold_size){least_of(rows, MERGE_ROWS / share / MERGE_FACTOR) * MERGE_FACTOR, MERGE_BYTES / share};
+    }
+    const uint64_t groups =
+        limits.whole_list ? 2 + least_of(rows / (limits.group.rows / ST_GROUPS_MAX), ST_GROUPS_MAX) : 1;
+    limits.total = (st_fold_size){groups * limits.group.rows, least_of(groups * limits.group.bytes, room)};
+    return limits;
+}
+
 /* ---- staging ---- */
 
 struct st_folding {
@@ -49,11 +97,11 @@ struct st_folding {
     st_list list;
     st_schema *schema;
     pf_sha256 schema_identity;
-    st_merging merge;
+    st_merge_limits limits;
     char stem[64];
     uint32_t place, generation; /* the next to apply; the second counts within a range */
     st_row_mover *mover;
-    const st_bound_edit *own; /* NULL, or the substitution that follows the published edits */
+    const st_bound_edit *own; /* NULL, or the edit that follows the published ones */
 };
 
 void st_folding_free(st_folding *folding)
@@ -83,7 +131,7 @@ sluice_status st_folding_new(st_graph *graph, const st_view *view, uint64_t tabl
                                      .edit_count = entry->edit_count},
                             .schema = st_schema_share(view->schema),
                             .schema_identity = view->schema_identity,
-                            .merge = merge ? ST_MERGE_WITH_ATTACHED : ST_MERGE_NONE};
+                            .limits = merge ? limit_merges(graph, view, table, 1) : (st_merge_limits){0}};
     PF_ASSERT(strlen(stem) < sizeof folding->stem);
     (void)snprintf(folding->stem, sizeof folding->stem, "%s", stem);
     sluice_status status = folding->fold.base && folding->fold.edits
@@ -120,6 +168,17 @@ static sluice_status apply_edits(st_folding *folding, uint64_t effort, sluice_er
     return st_list_apply_places(&folding->list, &part, 1, err);
 }
 
+/* Names the fold's new deletion sets in `made`, whose files stage G checks: gc may have removed just these. */
+static sluice_status note_deletion_set(void *context, st_item *item, sluice_error *err)
+{
+    st_folding *folding = context;
+    st_edit *made = &folding->fold.made;
+    if (!item->add.dead.present || strncmp(item->add.dead.name, folding->stem, strlen(folding->stem)) != 0)
+        return SLUICE_OK;
+    made->table = folding->fold.table;
+    return PF_APPEND(made->out, made->out_count, err, (st_edit_out){.applied = item->add.dead});
+}
+
 sluice_status st_folding_advance(st_folding *folding, uint64_t effort, sluice_error *err)
 {
     st_fold *fold = &folding->fold;
@@ -130,7 +189,7 @@ sluice_status st_folding_advance(st_folding *folding, uint64_t effort, sluice_er
     if (folding->phase == APPLYING) {
         if (folding->own)
             PF_TRY(st_list_apply(&folding->list, folding->own, err));
-        PF_TRY(st_row_mover_new(&folding->list, folding->schema, folding->merge, folding->stem, fold, &folding->mover,
+        PF_TRY(st_row_mover_new(&folding->list, folding->schema, &folding->limits, folding->stem, fold, &folding->mover,
                                 err));
         folding->phase = folding->mover ? MOVING : WRITING;
     }
@@ -142,6 +201,7 @@ sluice_status st_folding_advance(st_folding *folding, uint64_t effort, sluice_er
     st_row_mover_free(folding->mover);
     folding->mover = NULL;
     PF_TRY(st_list_write(&folding->list, folding->stem, &fold->pages, &fold->page_count, err));
+    PF_TRY(st_list_each(&folding->list, note_deletion_set, folding, err));
     folding->phase = DONE;
     return SLUICE_OK;
 }
@@ -200,7 +260,7 @@ sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st
         bytes += delta->folds[i].page_count == 0 ? delta->folds[i].bytes_in : 0;
     PF_TRY(st_folding_new(graph, view, table, false, stem, &folding, err));
     if (bytes < PACKS_BYTES && is_small(graph, view, st_view_table(view, table)))
-        folding->merge = ST_MERGE_PACK;
+        folding->limits.packs = true;
     return stage_at_once(folding, ret_fold, err);
 }
 
@@ -276,18 +336,53 @@ static fold_tail measure_tail(const st_table_entry *entry)
     return tail;
 }
 
-static bool is_bulky(const st_edit *edit)
+static uint64_t count_deleted(const st_edit *edit)
 {
-    for (uint32_t i = 0; i < edit->add_count; i++)
-        if (edit->adds[i].fragment.rows > ST_STREAM_ROWS)
-            return true;
-    return false;
+    return edit->deletes.rows + edit->delete_count;
 }
 
-static bool is_batch(const st_delta *delta, const st_edit *edit)
+static uint64_t count_written(const st_edit *edit)
 {
-    return delta->compacts && edit->add_count == 1 && !edit->adds[0].fragment.attached && is_bulky(edit) &&
-           edit->adds[0].fragment.rows <= BATCH_ROWS;
+    uint64_t rows = 0;
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        rows += edit->adds[i].fragment.rows;
+    return rows > count_deleted(edit) ? rows : count_deleted(edit);
+}
+
+static bool adds_files(const st_edit *edit)
+{
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        if (!edit->adds[i].fragment.attached)
+            return true;
+    return edit->deletes.present;
+}
+
+static bool is_bulky(const st_edit *edit)
+{
+    return count_written(edit) > ST_STREAM_ROWS;
+}
+
+/* A fold costs little beside a write of many rows in files, so it comes early. Once a table has been folded, it also comes
+ * when edits like this one have replaced half of the rows. */
+static bool is_batch_due(const st_table_entry *entry, const st_edit *edit, uint64_t edits)
+{
+    if (edits == 0 || edit->out_count > 0 || !adds_files(edit) || pf_test_without("compaction"))
+        return false;
+    const bool is_half_replaced = entry->page_count > 0 && count_deleted(edit) > entry->rows / 2 / edits;
+    return is_eager() || (is_bulky(edit) && (edits >= BATCH_EDITS || is_half_replaced));
+}
+
+/* A fast-forward or a revert replaces the table's edits by one that lists existing fragments. Their number never makes
+ * a fold due, so the fold is of that edit itself. */
+static bool adopts_long_list(const st_view *view, const st_delta *delta, const st_edit *edit)
+{
+    bool adopts = edit->replace && edit->add_count > adopted_files() && st_view_table(view, edit->table) &&
+                  !st_delta_changes_schema(delta) && !pf_test_without("compaction");
+    for (uint32_t i = 0; adopts && i < edit->add_count; i++)
+        adopts = edit->adds[i].commit_given && (edit->adds[i].fragment.explicit_ids || edit->adds[i].first_row_given);
+    for (uint32_t i = 0; adopts && i < delta->edit_count; i++)
+        adopts = &delta->edits[i].edit == edit || delta->edits[i].edit.table != edit->table;
+    return adopts;
 }
 
 /* Does this write fold the table of its edit i? Whoever has the table's folder does (*ret_mine), and beyond a bound
@@ -310,11 +405,15 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
     }
     if (small)
         return ST_FOLD_NOW;
+    if (adopts_long_list(view, delta, edit)) {
+        *ret_mine = may_merge && may_merge(context, edit->table);
+        return *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
+    }
     /* Every process that opens the table would check all of such a record again. One that stays has it at hand. */
     if ((tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
          st_entry_needs_wide_record(graph, entry)) ||
         (tail.row_bytes >= ST_ROW_RECORD_BYTES && st_graph_is_large(graph, view->schema)) ||
-        (tail.edits >= BATCH_EDITS && tail.edits < ST_FOLD_AT && is_batch(delta, edit))) {
+        (tail.edits < ST_FOLD_AT && is_batch_due(entry, edit, tail.edits))) {
         *ret_mine = may_merge && may_merge(context, edit->table);
         return !may_merge || *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
     }
@@ -322,7 +421,7 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
         return ST_FOLD_NOT_DUE;
     uint32_t factor =
         delta->in_rows && tail.only_rows && tail.row_bytes < ST_ROW_RECORD_BYTES ? ST_ROW_RECORD_FACTOR : 1;
-    if ((st_records_published(graph) + 1) * writers > ST_STREAM && !is_bulky(edit) &&
+    if ((st_records_published(graph) + 1) * writers > ST_STREAM && !is_bulky(edit) && !adds_files(edit) &&
         view->generation - entry->edits[0].generation <= (uint64_t)factor * ST_STREAM_AGE)
         bounds = (fold_bounds){factor * ST_STREAM_FOLD_AT, factor * ST_STREAM_FOLD_EDITS, factor * ST_STREAM_FOLD_MUST};
     if (tail.edits < bounds.edits && tail.generations < bounds.generations)
@@ -355,24 +454,63 @@ st_fold_need st_delta_fold_need(st_graph *graph, const st_view *view, const st_d
     return most;
 }
 
+/* Stages the fold of a list that the edit adopts, if that saves enough files. Otherwise the two branches go on sharing
+ * all fragments, which keeps their next merge cheap. */
+static sluice_status fold_adopted_list(st_folding *folding, const st_edit *edit, st_delta *delta, sluice_error *err)
+{
+    st_fold_groups groups = {0};
+    sluice_status status = st_list_apply(&folding->list, &(st_bound_edit){.edit = *edit}, err);
+    if (status == SLUICE_OK)
+        status = st_fold_choose(&folding->list, &folding->limits, &groups, err);
+    if (status != SLUICE_OK || groups.files < groups.count + adopted_files()) {
+        st_folding_free(folding);
+        return status;
+    }
+    folding->fold.base_count = folding->fold.edit_count = 0; /* as the replacement leaves the entry */
+    folding->fold.substituted = true;
+    PF_TRY(stage_at_once(folding, &delta->folds[delta->fold_count], err));
+    delta->fold_count++;
+    return SLUICE_OK;
+}
+
+static sluice_status add_fold(st_graph *graph, const st_view *view, st_delta *delta, const st_edit *edit, bool merge,
+                              const char *stem, sluice_error *err)
+{
+    st_folding *folding = NULL;
+    PF_ASSERT(merge || !edit->replace);
+    PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
+    st_fold *fold = &delta->folds[delta->fold_count];
+    if (merge) {
+        const uint64_t changed = delta->commit.inserted + delta->commit.updated + delta->commit.deleted;
+        PF_TRY(st_folding_new(graph, view, edit->table, false, stem, &folding, err));
+        folding->limits = limit_merges(graph, view, edit->table, edit->replace ? changed : count_written(edit));
+        if (edit->replace)
+            return fold_adopted_list(folding, edit, delta, err);
+    }
+    PF_TRY(merge ? stage_at_once(folding, fold, err)
+                 : st_fold_stage_small(graph, view, delta, edit->table, stem, fold, err));
+    delta->fold_count++;
+    return SLUICE_OK;
+}
+
+/* One that has the write's own substitution may be dropped alone, so it does not count. */
+static bool has_fold(const st_delta *delta, uint64_t table)
+{
+    for (uint32_t i = 0; i < delta->fold_count; i++)
+        if (delta->folds[i].table == table && !delta->folds[i].substituted)
+            return true;
+    return false;
+}
+
 sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta *delta, const char *stem,
                                  st_may_merge_fn *may_merge, void *context, sluice_error *err)
 {
     for (uint32_t i = 0; i < delta->edit_count; i++) {
         const st_edit *edit = &delta->edits[i].edit;
         bool mine = false;
-        if (need_of(graph, view, delta, i, may_merge, context, &mine) == ST_FOLD_NOT_DUE)
-            continue;
-        PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
-        st_fold *fold = &delta->folds[delta->fold_count];
-        st_folding *folding = NULL;
-        if (merges(edit, mine)) {
-            PF_TRY(st_folding_new(graph, view, edit->table, true, stem, &folding, err));
-            folding->merge = delta->compacts ? ST_MERGE_BATCHES : ST_MERGE_WITH_ATTACHED;
-        }
-        PF_TRY(folding ? stage_at_once(folding, fold, err)
-                       : st_fold_stage_small(graph, view, delta, edit->table, stem, fold, err));
-        delta->fold_count++;
+        if (need_of(graph, view, delta, i, may_merge, context, &mine) != ST_FOLD_NOT_DUE &&
+            !has_fold(delta, edit->table))
+            PF_TRY(add_fold(graph, view, delta, edit, merges(edit, mine), stem, err));
     }
     return SLUICE_OK;
 }

@@ -19,17 +19,35 @@ sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st
                                   const char *stem, st_fold *ret_fold, sluice_error *err);
 /* Applies the published edits at these places to a list (materialise.c). */
 sluice_status st_list_apply_places(st_list *list, const st_edit_place *places, uint32_t count, sluice_error *err);
-/* Moves rows of attached fragments, and with `merge` those of small ones at the end, into a fragment of their own that
- * takes their place at the end of the list (fold_rows.c). The mover borrows its arguments until it is freed, and fills
- * made, bytes and merged of the fold. *ret_mover is NULL if nothing has to move. */
+
+typedef struct st_fold_size {
+    uint64_t rows, bytes; /* live rows, and about the bytes of a fragment and its runs for them */
+} st_fold_size;
+#define ST_SMALL_MERGE ((st_fold_size){65536, UINT64_C(8) << 20}) /* of a group, in a small write */
+
+typedef struct st_merge_limits { /* zeroed: only attached fragments move */
+    bool packs;                  /* a small table without files becomes a pack (fold.c) */
+    bool merges;                 /* files may leave the list */
+    uint32_t fan_in;             /* of the tiered rule, which frees no space; 0: it is off */
+    bool whole_list;             /* all pages are read */
+    st_fold_size group, total;
+} st_merge_limits;
+
+#define ST_GROUPS_MAX    16u
+#define ST_GROUP_DROPPED UINT32_MAX
+typedef struct st_fold_groups {
+    uint32_t count;           /* they are numbered from 1, and the first has all attached fragments */
+    uint32_t attached, files; /* fragments that leave the list */
+} st_fold_groups;
+/* Sets `group` in the items that leave the list (fold_choose.c). */
+sluice_status st_fold_choose(st_list *list, const st_merge_limits *limits, st_fold_groups *ret_groups,
+                             sluice_error *err);
+uint64_t st_item_live_rows(const st_item *item);
+
+/* Chooses groups, and replaces each by one fragment (fold_rows.c). The mover borrows its arguments until it is freed, and
+ * fills made, bytes and merged of the fold. *ret_mover is NULL if nothing has to move. */
 typedef struct st_row_mover st_row_mover;
-typedef enum st_merging {
-    ST_MERGE_NONE,
-    ST_MERGE_PACK,          /* none either; but a small table without files becomes a pack (fold.c) */
-    ST_MERGE_WITH_ATTACHED, /* the fragments that the attached rows outweigh */
-    ST_MERGE_BATCHES        /* also fragments of about equal size */
-} st_merging;
-sluice_status st_row_mover_new(st_list *list, const st_schema *schema, st_merging merge, const char *stem,
+sluice_status st_row_mover_new(st_list *list, const st_schema *schema, const st_merge_limits *limits, const char *stem,
                                st_fold *fold, st_row_mover **ret_mover, sluice_error *err);
 /* Works for about `effort` (store/state/folding.h). After an error the mover can only be freed. */
 sluice_status st_row_mover_advance(st_row_mover *mover, uint64_t effort, bool *ret_done, sluice_error *err);

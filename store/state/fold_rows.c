@@ -1,17 +1,24 @@
 /*
- * Folds move rows: those of attached fragments, which a folded list cannot name, and those of small fragments at the
- * end of the list, so that many small writes do not leave many small fragments.
+ * Rewrites the groups of fragments that a fold has chosen (fold_choose.c). The live rows of a group are merged by row id
+ * into one fragment with _row_id and _commit columns, so every row keeps its identity. That fragment takes the place of
+ * the group's last one in the list.
  *
- * Merging goes in levels, like a log-structured tree: fragments at the end merge if the largest has at most twice the
- * rows of the others, up to a bound. So a row is written again a logarithmic number of times, and a fold never costs
- * more than the bound. The new fragment has _row_id and _commit columns, ascending by row id, and stands at the end.
+ * Memory holds one batch of rows, and the entries of the runs, which spill. The work is a table of steps, so that it can
+ * be done in slices (folding.h).
+ *
+ * Crash rule: the files and their directories are synced before the list names them.
  */
 #include "platform/array.h"
 #include "platform/check.h"
+#include "platform/failpoint.h"
+#include "platform/process/memory.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/heap.h"
 #include "store/fragment/key.h"
 #include "store/fragment/row_block.h"
+#include "store/fragment/sorter.h"
+#include "store/state/damage.h"
 #include "store/state/fold.h"
 #include "store/state/layout.h"
 #include "store/state/list_edit.h"
@@ -19,502 +26,553 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MERGE_ROWS  65536u     /* rows of a merged fragment; one record batch */
-#define MERGE_BYTES (8u << 20) /* bytes of what is merged */
-#define EDIT_ROWS   32u        /* values that are copied in the time that one edit takes */
+#define BATCH_ROWS  65536u
+#define BATCH_BYTES (UINT64_C(4) << 20)
+#define BATCH_SHARE 32u   /* of the memory, if that is less */
+#define SLICE_ROWS  1024u /* that are copied at once */
+#define EDIT_ROWS   32u   /* values that are copied in the time that one edit takes */
 
-typedef struct moving { /* an item whose rows move */
+#define GROUP_WRITTEN (ST_GROUPS_MAX + 1) /* marks the item of a new fragment */
+
+typedef struct source { /* a fragment with live rows */
     st_item *item;
     st_fragment *fragment;
     int *columns; /* of the fragment, by column of the layout */
-    int ids, commits;
-} moving;
+    int id_column, commit_column;
+    uint64_t position;   /* of the next live row */
+    uint32_t batch;      /* that has it, */
+    uint64_t first, end; /* with these positions */
+    const uint64_t *ids; /* of that batch; NULL: the list has them */
+    const pf_id *commits;
+} source;
 
-typedef struct moved_row {
+typedef struct next_row {
     uint64_t id;
-    uint64_t position;
-    uint32_t from;
-} moved_row;
+    source *from;
+} next_row;
 
-typedef struct st_row_mover {
+typedef struct group_writer {
+    PF_ARRAY(source) sources;
+    size_t opened;
+    st_fragment *like[2]; /* the last opened, without and with explicit ids */
+    next_row *heap;
+    size_t heap_count;
+    st_item *last; /* of the group, in the list */
+    uint64_t rows, written, pending;
+    uint64_t low, high;    /* row ids so far */
+    st_column_spec *specs; /* shallow copies of the layout, then _row_id and _commit */
+    st_column_builder **builders;
+    st_column *views;
+    st_fragment_writer *writer;
+    st_sorter *sorter;
+    st_edit_add *add; /* in the fold */
+    char stem[64];
+} group_writer;
+
+struct st_row_mover {
     st_fold *result;
-    uint32_t step, turn; /* what comes next */
     st_list *list;
+    pf_volume *volume;
     const st_schema *schema;
     const st_type_def *type;
     const char *stem;
     bool packs;
-    pf_id commit; /* of the new fragment; each row has its own in the column */
-    moving *items;
-    uint32_t count;
-    size_t capacity;
-    st_fragment *last[2]; /* opened, without and with explicit ids */
-    uint64_t live, bytes; /* living rows of them, and bytes of their fragments */
-    moved_row *rows;
-    uint64_t row_count;
-    st_column_spec *specs;   /* the layout */
-    uint32_t layout;         /* how many */
-    st_column_spec *written; /* shallow copies of them, then _row_id and _commit */
-    st_column_builder **builders;
-    st_column *views; /* the layout, then _row_id and _commit */
-} fold_rows;
+    st_column_spec *layout;
+    uint32_t layout_count;
+    uint64_t batch_bytes;
+    uint32_t group_count, group, step; /* the last two come next */
+    bool repeats;                      /* the step has more to do */
+    uint64_t values;                   /* that this slice has handled, as an estimate of its time */
+    group_writer out;
+};
 
-/* ---- which fragments ---- */
-
-static sluice_status choose(fold_rows *fold, st_item *item, sluice_error *err)
+static bool is_before(const next_row *a, const next_row *b)
 {
-    PF_TRY(PF_ARRAY_RESERVE(fold, 1, err));
-    item->moves = true;
-    fold->items[fold->count++] = (moving){.item = item, .ids = -1, .commits = -1};
-    fold->live += item->add.fragment.rows - item->dead_count;
-    fold->bytes += item->add.fragment.bytes;
-    return SLUICE_OK;
+    return a->id < b->id;
 }
 
-/* Attached fragments came with the edits that are being folded: they stand in pages that are at hand. */
-static sluice_status choose_attached(fold_rows *fold, sluice_error *err)
-{
-    st_list_node *root = &fold->list->root;
-    for (uint32_t i = 0; i < root->count; i++) {
-        st_list_node *leaf = &root->children[i];
-        for (uint32_t k = 0; leaf->level == 0 && leaf->loaded && k < leaf->count; k++)
-            if (leaf->items[k].add.fragment.attached)
-                PF_TRY(choose(fold, &leaf->items[k], err));
-    }
-    return SLUICE_OK;
-}
-
-/* Goes back from the end. *ret_count of the candidates are worth merging. */
-static sluice_status list_small(fold_rows *fold, st_merging merge, uint32_t *ret_count, sluice_error *err)
-{
-    st_list_node *root = &fold->list->root;
-    uint64_t largest = 0;
-    *ret_count = fold->count;
-    for (uint32_t i = root->count; i-- > 0 && root->children[i].level == 0;) {
-        st_list_node *leaf = &root->children[i];
-        PF_TRY(st_list_node_load(fold->list, leaf, err));
-        for (uint32_t k = leaf->count; k-- > 0;) {
-            st_item *item = &leaf->items[k];
-            if (item->add.fragment.attached)
-                continue;
-            PF_TRY(st_item_load_dead(fold->list, item, err));
-            const uint64_t live = item->add.fragment.rows - item->dead_count;
-            const bool may_wait =
-                merge == ST_MERGE_BATCHES && !item->add.index.present; /* for earlier ones of its size */
-            if ((live > 2 * fold->live && !may_wait) || fold->live + live > MERGE_ROWS ||
-                fold->bytes + item->add.fragment.bytes > MERGE_BYTES)
-                return SLUICE_OK;
-            PF_TRY(choose(fold, item, err));
-            largest = live > largest ? live : largest;
-            if (largest <= 2 * (fold->live - largest))
-                *ret_count = fold->count;
-        }
-    }
-    return SLUICE_OK;
-}
-
-static sluice_status choose_small(fold_rows *fold, st_merging merge, sluice_error *err)
-{
-    uint32_t count = 0;
-    PF_TRY(list_small(fold, merge, &count, err));
-    while (fold->count > count) {
-        st_item *item = fold->items[--fold->count].item;
-        item->moves = false;
-        fold->live -= item->add.fragment.rows - item->dead_count;
-        fold->bytes -= item->add.fragment.bytes;
-    }
-    return SLUICE_OK;
-}
+ST_DEFINE_HEAP(heap, next_row, is_before)
 
 /* ---- reading ---- */
 
-static sluice_status open_one(fold_rows *fold, moving *from, sluice_error *err)
+static sluice_status fail_damaged(const st_row_mover *mover, const source *from, const char *fault, sluice_error *err)
 {
-    const st_fragment_info *info = &from->item->add.fragment;
-    PF_TRY(st_fragment_open_like(st_graph_volume(fold->list->graph), fold->list->table, info,
-                                 fold->last[info->explicit_ids], &from->fragment, err));
-    fold->last[info->explicit_ids] = from->fragment;
-    from->columns = calloc((size_t)fold->layout + 1, sizeof(*from->columns));
-    if (!from->columns)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < fold->layout; i++)
-        from->columns[i] = st_layout_find(fold->type, from->fragment, i);
-    if (!info->explicit_ids)
+    return st_fail_table_file(err, mover->list->table, "fragments", from->item->add.fragment.name, fault);
+}
+
+static sluice_status enter_batch(const st_row_mover *mover, source *from, sluice_error *err)
+{
+    st_column ids, commits;
+    uint64_t row = 0;
+    st_fragment_drop_unpacked(from->fragment);
+    st_fragment_locate(from->fragment, from->position, &from->batch, &row);
+    from->first = from->position - row;
+    from->end = from->first + st_fragment_batch_rows(from->fragment, from->batch);
+    if (!from->item->add.fragment.explicit_ids)
         return SLUICE_OK;
-    from->ids = st_fragment_find_name(from->fragment, ST_FRAGMENT_ROW_ID);
-    from->commits = st_fragment_find_name(from->fragment, ST_FRAGMENT_COMMIT);
-    return from->ids >= 0 && from->commits >= 0
-               ? SLUICE_OK
-               : pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks its row ids",
-                         (unsigned long long)fold->list->table);
-}
-
-static sluice_status value_at(const moving *from, int column, uint64_t position, st_column *ret_column,
-                              uint64_t *ret_row, sluice_error *err)
-{
-    uint32_t batch = 0;
-    st_fragment_locate(from->fragment, position, &batch, ret_row);
-    return st_fragment_column(from->fragment, batch, (uint32_t)column, ret_column, err);
-}
-
-/* The living rows of one item, with their ids. */
-static sluice_status note_rows(fold_rows *fold, uint32_t number, sluice_error *err)
-{
-    const moving *from = &fold->items[number];
-    const st_item *item = from->item;
-    for (uint64_t position = 0; position < item->add.fragment.rows; position++) {
-        if (st_row_set_contains(item->dead, position))
-            continue;
-        moved_row *row = &fold->rows[fold->row_count++];
-        *row = (moved_row){.id = item->low + position, .position = position, .from = number};
-        if (from->ids >= 0) {
-            st_column ids;
-            uint64_t at = 0;
-            PF_TRY(value_at(from, from->ids, position, &ids, &at, err));
-            row->id = ((const uint64_t *)ids.values)[at];
-        }
-    }
+    if (from->id_column < 0 || from->commit_column < 0)
+        return fail_damaged(mover, from, " lacks its row ids", err);
+    PF_TRY(st_fragment_column(from->fragment, from->batch, (uint32_t)from->id_column, &ids, err));
+    PF_TRY(st_fragment_column(from->fragment, from->batch, (uint32_t)from->commit_column, &commits, err));
+    if ((ids.type != ST_ROW_ID && ids.type != ST_UINT64) || commits.type != ST_COMMIT_ID)
+        return fail_damaged(mover, from, ": its row ids are damaged", err);
+    from->ids = ids.values;
+    from->commits = commits.values;
     return SLUICE_OK;
 }
 
-static int by_id(const void *a, const void *b)
+static uint64_t id_at(const source *from, uint64_t position)
 {
-    const moved_row *left = a, *right = b;
-    return (left->id > right->id) - (left->id < right->id);
+    return from->ids ? from->ids[position - from->first] : from->item->low + position;
 }
 
-static int by_first_id(const void *a, const void *b)
+static bool is_dead(const source *from, uint64_t position)
 {
-    const moving *left = a, *right = b;
-    return (left->item->low > right->item->low) - (left->item->low < right->item->low);
+    return from->item->dead_count > 0 && st_row_set_contains(from->item->dead, position);
 }
 
-static bool rows_ascend(const fold_rows *fold)
+static void close_source(source *from)
 {
-    for (uint64_t i = 1; i < fold->row_count; i++)
-        if (fold->rows[i - 1].id > fold->rows[i].id)
-            return false;
-    return true;
-}
-
-static sluice_status prepare(fold_rows *fold, sluice_error *err)
-{
-    fold->result->made = (st_edit){.table = fold->list->table, .adds = calloc(1, sizeof(st_edit_add))};
-    fold->rows = malloc(((size_t)fold->live + 1) * sizeof(*fold->rows));
-    if (!fold->result->made.adds || !fold->rows)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < fold->count; i++)
-        fold->result->merged |= !fold->items[i].item->add.fragment.attached;
-    fold->result->bytes_out = fold->bytes;
-    fold->commit = fold->items[0].item->add.commit;
-    qsort(fold->items, fold->count, sizeof(*fold->items), by_first_id); /* then inserted rows need no sorting */
-    return st_type_columns(fold->schema, fold->type, &fold->specs, &fold->layout, err);
-}
-
-static sluice_status read_item(fold_rows *fold, sluice_error *err)
-{
-    moving *from = &fold->items[fold->turn];
-    if (from->item->dead_count == from->item->add.fragment.rows)
-        return SLUICE_OK;
-    PF_TRY(open_one(fold, from, err));
-    return note_rows(fold, fold->turn, err);
-}
-
-static sluice_status close_item(fold_rows *fold, sluice_error *err)
-{
-    moving *from = &fold->items[fold->turn];
-    (void)err;
     st_fragment_close(from->fragment);
     free(from->columns);
-    *from = (moving){.item = from->item};
+    *from = (source){0};
+}
+
+/* Moves to the next live row, or closes the source if it has none. */
+static sluice_status skip_dead_rows(const st_row_mover *mover, source *from, sluice_error *err)
+{
+    while (is_dead(from, from->position))
+        from->position++;
+    if (from->position < from->item->add.fragment.rows)
+        return from->position < from->end ? SLUICE_OK : enter_batch(mover, from, err);
+    close_source(from);
     return SLUICE_OK;
 }
 
-/* ---- building ---- */
-
-static sluice_status start_columns(fold_rows *fold, sluice_error *err)
+static sluice_status collect_source(void *context, st_item *item, sluice_error *err)
 {
-    static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
-    if (!rows_ascend(fold))
-        qsort(fold->rows, fold->row_count, sizeof(*fold->rows), by_id);
-    fold->written = calloc((size_t)fold->layout + 2, sizeof(*fold->written));
-    fold->builders = calloc((size_t)fold->layout + 3, sizeof(st_column_builder *));
-    fold->views = calloc((size_t)fold->layout + 3, sizeof(*fold->views));
-    if (!fold->written || !fold->builders || !fold->views)
-        return pf_fail_memory(err);
-    memcpy(fold->written, fold->specs, fold->layout * sizeof(*fold->written));
-    fold->written[fold->layout] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
-    fold->written[fold->layout + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
-    for (uint32_t i = 0; i < fold->layout + 2; i++)
-        PF_TRY(st_column_builder_new(&fold->written[i], &fold->builders[i], err));
-    return SLUICE_OK;
+    st_row_mover *mover = context;
+    if (item->group != mover->group)
+        return SLUICE_OK;
+    PF_TRY(st_item_load_dead(mover->list, item, err));
+    mover->out.last = item;
+    mover->out.rows += st_item_live_rows(item);
+    return st_item_live_rows(item) > 0 ? PF_ARRAY_PUSH(&mover->out.sources, err, (source){.item = item}) : SLUICE_OK;
 }
 
-static sluice_status build_column(fold_rows *fold, sluice_error *err)
+static sluice_status collect_sources(st_row_mover *mover, sluice_error *err)
 {
-    const uint32_t column = fold->turn;
-    st_column_builder *builder = fold->builders[column];
-    PF_ASSERT(builder);
-    for (uint64_t i = 0; i < fold->row_count; i++) {
-        const moving *from = &fold->items[fold->rows[i].from];
-        PF_TRY(st_layout_append(fold->type, column, from->fragment, from->columns[column], fold->rows[i].position,
-                                builder, err));
+    PF_TRY(st_list_each(mover->list, collect_source, mover, err));
+    return PF_NEW(mover->out.heap, mover->out.sources.count + 1, err);
+}
+
+static sluice_status open_source(st_row_mover *mover, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    source *from = &out->sources.items[out->opened++];
+    const st_fragment_info *info = &from->item->add.fragment;
+    mover->repeats = out->opened < out->sources.count;
+    PF_TRY(st_fragment_open_like(mover->volume, mover->list->table, info, out->like[info->explicit_ids],
+                                 &from->fragment, err));
+    out->like[info->explicit_ids] = from->fragment;
+    PF_TRY(PF_NEW(from->columns, (size_t)mover->layout_count + 1, err));
+    for (uint32_t i = 0; i < mover->layout_count; i++)
+        from->columns[i] = st_layout_find(mover->type, from->fragment, i);
+    if (info->explicit_ids) {
+        from->id_column = st_fragment_find_name(from->fragment, ST_FRAGMENT_ROW_ID);
+        from->commit_column = st_fragment_find_name(from->fragment, ST_FRAGMENT_COMMIT);
     }
-    return SLUICE_OK;
-}
-
-static sluice_status build_ids(fold_rows *fold, sluice_error *err)
-{
-    st_column_builder *ids = fold->builders[fold->layout], *commits = fold->builders[fold->layout + 1];
-    for (uint64_t i = 0; i < fold->row_count; i++) {
-        const moving *from = &fold->items[fold->rows[i].from];
-        st_column values = {0};
-        uint64_t row = 0;
-        PF_TRY(st_append_u64(ids, fold->rows[i].id, err));
-        if (from->commits >= 0)
-            PF_TRY(value_at(from, from->commits, fold->rows[i].position, &values, &row, err));
-        if (from->commits < 0 || (values.type == ST_COMMIT_ID && pf_id_is_nil((const pf_id *)values.values + row)))
-            PF_TRY(st_append_bytes(commits, from->item->add.commit.bytes, sizeof(pf_id), err));
-        else
-            PF_TRY(st_append_from(commits, &values, row, err));
-    }
+    PF_TRY(skip_dead_rows(mover, from, err));
+    PF_ALWAYS(from->item);
+    out->heap[out->heap_count++] = (next_row){id_at(from, from->position), from};
     return SLUICE_OK;
 }
 
 /* ---- writing ---- */
 
-static sluice_status write_run(fold_rows *fold, st_run_use use, uint32_t unique, st_edit_add *add, sluice_error *err)
+/* Do all sources store this int64 endpoint as int32? */
+static bool is_narrow(const group_writer *out, uint32_t column)
 {
-    static const char *const uses[] = {
-        [ST_RUN_KEY] = "key", [ST_RUN_FROM] = "from", [ST_RUN_TO] = "to", [ST_RUN_UNIQUE] = "u"};
-    uint32_t columns[ST_RUN_COLUMNS_MAX], count = st_run_columns(fold->type, use, unique, columns);
+    for (const source *from = out->sources.items; from < out->sources.items + out->sources.count; from++)
+        if (from->item->add.fragment.attached || from->columns[column] < 0 ||
+            st_fragment_spec(from->fragment, (uint32_t)from->columns[column])->type != ST_INT32)
+            return false;
+    return out->specs[column].type == ST_INT64;
+}
+
+static sluice_status start_columns(st_row_mover *mover, sluice_error *err)
+{
+    static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
+    group_writer *out = &mover->out;
+    const uint32_t count = mover->layout_count;
+    heap_build(out->heap, out->heap_count);
+    out->low = out->heap[0].id;
+    out->add = &mover->result->made.adds[mover->result->made.add_count++];
+    (void)snprintf(out->stem, sizeof out->stem, "%s%.0u", mover->stem, (unsigned)mover->group - 1); /* 0 is omitted */
+    PF_TRY(PF_NEW(out->specs, (size_t)count + 2, err));
+    PF_TRY(PF_NEW(out->builders, (size_t)count + 2, err));
+    PF_TRY(PF_NEW(out->views, (size_t)count + 2, err));
+    for (uint32_t i = 0; i < count; i++) {
+        out->specs[i] = mover->layout[i];
+        if (mover->type->edge && i < 2 && is_narrow(out, i))
+            out->specs[i].type = ST_INT32;
+    }
+    out->specs[count] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
+    out->specs[count + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
+    for (uint32_t i = 0; i < count + 2; i++)
+        PF_TRY(st_column_builder_new(&out->specs[i], &out->builders[i], err));
+    return SLUICE_OK;
+}
+
+static void name_file(const group_writer *out, const char *suffix, char *name, size_t room)
+{
+    const int length = snprintf(name, room, "%s.%s", out->stem, suffix);
+    PF_ALWAYS(length > 0 && (size_t)length < room);
+}
+
+static sluice_status create_files(st_row_mover *mover, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    st_edit_add *add = out->add;
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
+    char name[sizeof add->fragment.name];
+    PF_TRY(PF_NEW(add->runs, (size_t)mover->type->unique_count + 3, err));
+    for (st_run_use use = ST_RUN_KEY; use <= ST_RUN_TO; use++)
+        if (st_run_columns(mover->type, use, 0, columns) > 0)
+            add->runs[add->run_count++] = (st_run_ref){.use = use};
+    for (uint32_t i = 0; i < mover->type->unique_count; i++)
+        add->runs[add->run_count++] = (st_run_ref){.use = ST_RUN_UNIQUE, .unique = mover->type->uniques[i].id};
+    PF_TRY(st_sorter_open(mover->volume, NULL, add->run_count, out->rows, &out->sorter, err));
+    name_file(out, "arrow", name, sizeof name);
+    return st_fragment_create(mover->volume, mover->list->table, name, out->specs, mover->layout_count + 2, false,
+                              &out->writer, err);
+}
+
+static sluice_status add_run_entries(st_row_mover *mover, uint32_t number, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    const st_run_ref *run = &out->add->runs[number];
+    uint32_t columns[ST_RUN_COLUMNS_MAX], count = st_run_columns(mover->type, run->use, run->unique, columns);
     const st_column *key[ST_RUN_COLUMNS_MAX];
-    uint64_t used = 0;
-    if (count == 0)
-        return SLUICE_OK;
-    st_run_entry *entries = malloc((size_t)fold->row_count * sizeof(*entries));
-    if (!entries)
-        return pf_fail_memory(err);
+    uint64_t *hashes = NULL;
+    sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < count; i++)
-        key[i] = &fold->views[columns[i]];
-    for (uint64_t row = 0; row < fold->row_count; row++)
-        if (use != ST_RUN_UNIQUE || !st_key_has_null(key, count, row)) /* tuples with a null never collide */
-            entries[used++] = (st_run_entry){.hash = st_key_hash_row(key, count, row), .position = row};
-    st_run_ref *run = &add->runs[add->run_count];
-    char name[sizeof(run->info.name)], number[16] = "";
-    if (use == ST_RUN_UNIQUE)
-        (void)snprintf(number, sizeof(number), "%u", (unsigned)unique);
-    (void)snprintf(name, sizeof(name), "%s.%s%s.run", fold->stem, uses[use], number);
-    *run = (st_run_ref){.use = use, .unique = unique};
-    sluice_status status =
-        st_run_write(st_graph_volume(fold->list->graph), fold->list->table, name, entries, used, &run->info, err);
-    if (status == SLUICE_OK)
-        add->run_count++;
-    free(entries);
+        key[i] = &out->views[columns[i]];
+    PF_TRY(PF_RESIZE(hashes, out->pending, err));
+    st_key_hash_rows(key, count, out->pending, hashes);
+    for (uint64_t first = 0, end; first < out->pending && status == SLUICE_OK; first = end + 1) {
+        end = run->use == ST_RUN_UNIQUE ? first : out->pending;
+        while (end < out->pending && !st_key_has_null(key, count, end)) /* tuples with a null never collide */
+            end++;
+        status = st_sorter_add(out->sorter, number, hashes + first, end - first, out->written + first, err);
+    }
+    free(hashes);
     return status;
 }
 
-static sluice_status sync_folder(const fold_rows *fold, const char *folder, sluice_error *err)
-{
-    char path[64];
-    (void)snprintf(path, sizeof(path), "tables/%llu/%s", (unsigned long long)fold->list->table, folder);
-    return pf_sync_dir(st_graph_volume(fold->list->graph), path, err);
-}
-
 /* Clears `packs` if the rows have grown too large, by their ids or by added columns. */
-static sluice_status pack(fold_rows *fold, st_edit_add *add, sluice_error *err)
+static sluice_status pack_rows(st_row_mover *mover, sluice_error *err)
 {
-    st_edit_add packed = {.fragment = {.rows = fold->row_count, .explicit_ids = true},
-                          .low = fold->rows[0].id,
-                          .high = fold->rows[fold->row_count - 1].id};
-    (void)snprintf(packed.fragment.name, sizeof packed.fragment.name, "%s.arrow", fold->stem);
-    PF_TRY(st_row_block_encode(fold->written, fold->views, fold->layout + 2, &packed.fragment, err));
-    fold->result->bytes_in = packed.fragment.bytes;
-    fold->packs = packed.fragment.bytes <= ST_ATTACHED_EDIT_MAX;
-    if (fold->packs)
-        *add = packed;
+    group_writer *out = &mover->out;
+    st_edit_add packed = {.fragment = {.rows = out->rows, .explicit_ids = true}, .low = out->low, .high = out->high};
+    name_file(out, "arrow", packed.fragment.name, sizeof packed.fragment.name);
+    PF_TRY(st_row_block_encode(out->specs, out->views, mover->layout_count + 2, &packed.fragment, err));
+    mover->packs = packed.fragment.bytes <= ST_ATTACHED_EDIT_MAX;
+    if (mover->packs)
+        *out->add = packed;
     else
         st_fragment_drop_content(&packed.fragment);
     return SLUICE_OK;
 }
 
-static sluice_status write_fragment(fold_rows *fold, sluice_error *err)
+static sluice_status write_batch(st_row_mover *mover, sluice_error *err)
 {
-    st_edit_add *add = &fold->result->made.adds[0];
-    st_fragment_writer *writer = NULL;
-    char name[sizeof(add->fragment.name)];
-    if (fold->row_count == 0)
+    group_writer *out = &mover->out;
+    for (uint32_t i = 0; i < mover->layout_count + 2; i++)
+        st_builder_view(out->builders[i], &out->views[i]);
+    mover->values += 8 * out->pending;
+    mover->packs &= out->pending == out->rows;
+    if (mover->packs)
+        PF_TRY(pack_rows(mover, err));
+    if (mover->packs)
         return SLUICE_OK;
-    for (uint32_t i = 0; i < fold->layout + 2; i++)
-        st_builder_view(fold->builders[i], &fold->views[i]);
-    fold->result->made.add_count = 1; /* from here on what it holds is freed with it */
-    if (fold->packs)
-        PF_TRY(pack(fold, add, err));
-    if (fold->packs)
-        return SLUICE_OK;
-    (void)snprintf(name, sizeof(name), "%s.arrow", fold->stem);
-    PF_TRY(st_fragment_create(st_graph_volume(fold->list->graph), fold->list->table, name, fold->written,
-                              fold->layout + 2, false, &writer, err));
-    sluice_status status = st_fragment_write(writer, fold->views, fold->row_count, err);
-    if (status == SLUICE_OK)
-        status = st_layout_describe(fold->schema, fold->type, writer, err);
-    if (status != SLUICE_OK) {
-        st_fragment_abandon(writer);
-        return status;
-    }
-    PF_TRY(st_fragment_finish(writer, &add->fragment, err));
-    fold->result->bytes_in = add->fragment.bytes;
-    return sync_folder(fold, "fragments", err);
+    if (!out->writer)
+        PF_TRY(create_files(mover, err));
+    PF_TRY(st_fragment_write(out->writer, out->views, out->pending, err));
+    for (uint32_t i = 0; i < out->add->run_count; i++)
+        PF_TRY(add_run_entries(mover, i, err));
+    for (uint32_t i = 0; i < mover->layout_count + 2; i++)
+        st_builder_truncate(out->builders[i], 0);
+    out->written += out->pending;
+    out->pending = 0;
+    return SLUICE_OK;
 }
 
-static sluice_status write_runs(fold_rows *fold, sluice_error *err)
+static bool is_batch_full(const st_row_mover *mover)
 {
-    st_edit_add *add = &fold->result->made.adds[0];
-    if (fold->row_count == 0 || fold->packs)
-        return SLUICE_OK;
-    add->runs = calloc((size_t)fold->type->unique_count + 3, sizeof(*add->runs));
-    if (!add->runs)
-        return pf_fail_memory(err);
-    for (st_run_use use = ST_RUN_KEY; use <= ST_RUN_TO; use++)
-        PF_TRY(write_run(fold, use, 0, add, err));
-    for (uint32_t i = 0; i < fold->type->unique_count; i++)
-        PF_TRY(write_run(fold, ST_RUN_UNIQUE, fold->type->uniques[i].id, add, err));
-    return add->run_count > 0 ? sync_folder(fold, "keys", err) : SLUICE_OK;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < mover->layout_count; i++) {
+        const st_column_builder *builder = mover->out.builders[i];
+        bytes += builder->data_length + builder->length * sizeof(uint64_t); /* about */
+        for (uint32_t k = 0; k < builder->child_count; k++)
+            bytes += builder->children[k].data_length;
+    }
+    return mover->out.pending == BATCH_ROWS || bytes >= mover->batch_bytes;
+}
+
+/* Appends the ids and commits of the source's next rows, as far as they are live, in one batch, and below `limit`. */
+static sluice_status append_ids(st_row_mover *mover, const source *from, uint64_t limit, uint64_t *ret_rows,
+                                sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    uint64_t ids[SLICE_ROWS], rows = 0;
+    pf_id commits[SLICE_ROWS];
+    for (uint64_t at = from->position; at < from->end && rows < SLICE_ROWS && out->pending + rows < BATCH_ROWS; at++) {
+        const uint64_t id = id_at(from, at);
+        if (id >= limit || id <= out->high || is_dead(from, at))
+            break;
+        const pf_id *stored = from->commits ? &from->commits[at - from->first] : NULL;
+        commits[rows] = stored && !pf_id_is_nil(stored) ? *stored : from->item->add.commit;
+        ids[rows++] = out->high = id;
+    }
+    if (rows == 0)
+        return fail_damaged(mover, from, ": a row id appears twice, or out of order", err);
+    *ret_rows = rows;
+    PF_TRY(st_append_values(out->builders[mover->layout_count], ids, rows, err));
+    return st_append_values(out->builders[mover->layout_count + 1], commits, rows, err);
+}
+
+static sluice_status append_values(st_row_mover *mover, const source *from, uint32_t column, uint64_t rows,
+                                   sluice_error *err)
+{
+    st_column_builder *builder = mover->out.builders[column];
+    const uint64_t row = from->position - from->first;
+    st_column values;
+    if (from->columns[column] < 0)
+        return st_layout_append_absent(mover->type, column, rows, builder, err);
+    PF_TRY(st_fragment_column(from->fragment, from->batch, (uint32_t)from->columns[column], &values, err));
+    if (!st_type_reads_as(values.type, builder->type))
+        return fail_damaged(mover, from, ": a column does not match its property type", err);
+    return rows == 1 ? st_append_from(builder, &values, row, err) : st_append_slice(builder, &values, row, rows, err);
+}
+
+/* Copies rows of one source that precede those of all others. */
+static sluice_status copy_rows(st_row_mover *mover, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    source *from = out->heap[0].from;
+    uint64_t limit = UINT64_MAX, rows = 0;
+    if (out->pending > 0 && is_batch_full(mover))
+        PF_TRY(write_batch(mover, err));
+    for (size_t child = 1; child <= 2 && child < out->heap_count; child++)
+        limit = out->heap[child].id < limit ? out->heap[child].id : limit;
+    PF_TRY(append_ids(mover, from, limit, &rows, err));
+    for (uint32_t i = 0; i < mover->layout_count; i++)
+        PF_TRY(append_values(mover, from, i, rows, err));
+    mover->values += rows * (mover->layout_count + 1);
+    out->pending += rows;
+    from->position += rows;
+    PF_TRY(skip_dead_rows(mover, from, err));
+    out->heap[0] = from->item ? (next_row){id_at(from, from->position), from} : out->heap[--out->heap_count];
+    mover->repeats = out->heap_count > 0;
+    if (mover->repeats)
+        heap_sift(out->heap, out->heap_count, 0);
+    return SLUICE_OK;
+}
+
+static sluice_status finish_fragment(st_row_mover *mover, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    st_fragment_writer *writer = out->writer;
+    if (!mover->packs) {
+        PF_ALWAYS(out->written == out->rows);
+        PF_TRY(st_layout_describe(mover->schema, mover->type, writer, err));
+        out->writer = NULL;
+        PF_TRY(st_fragment_finish(writer, &out->add->fragment, err));
+    }
+    mover->result->bytes_in += out->add->fragment.bytes;
+    return SLUICE_OK;
+}
+
+static sluice_status write_runs(st_row_mover *mover, sluice_error *err)
+{
+    static const char *const suffixes[] = {
+        [ST_RUN_KEY] = "key.run", [ST_RUN_FROM] = "from.run", [ST_RUN_TO] = "to.run"};
+    group_writer *out = &mover->out;
+    for (uint32_t i = 0; i < out->add->run_count; i++) {
+        st_run_ref *run = &out->add->runs[i];
+        char name[sizeof run->info.name], unique[16];
+        (void)snprintf(unique, sizeof unique, "u%u.run", (unsigned)run->unique);
+        name_file(out, run->use == ST_RUN_UNIQUE ? unique : suffixes[run->use], name, sizeof name);
+        PF_TRY(st_sorter_write(out->sorter, i, mover->volume, mover->list->table, name, &run->info, err));
+    }
+    mover->values += 8 * out->rows;
+    return SLUICE_OK;
 }
 
 /* ---- the list ---- */
 
-static void take_out(fold_rows *fold)
+static void release_item(st_fold *fold, st_item *item)
 {
-    st_list_node *root = &fold->list->root;
-    for (uint32_t i = 0; i < root->count; i++) {
-        st_list_node *leaf = &root->children[i];
-        uint32_t kept = 0;
-        for (uint32_t k = 0; leaf->level == 0 && leaf->loaded && k < leaf->count; k++) {
-            st_item item = leaf->items[k];
-            if (item.moves)
-                st_item_free(&item);
-            else
-                leaf->items[kept++] = item;
+    PF_ALWAYS(item->group != 0 && (item->group != ST_GROUP_DROPPED || st_item_live_rows(item) == 0));
+    PF_ASSERT(item->add.fragment.attached || fold->merged);
+    fold->bytes_out += item->add.fragment.bytes;
+    st_item_free(item);
+}
+
+static sluice_status replace_last_item(st_row_mover *mover, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    st_item item = {.low = out->low, .high = out->high, .dead_loaded = true, .group = GROUP_WRITTEN};
+    if (mover->packs)
+        return SLUICE_OK;
+    PF_TRY(st_add_copy(out->add, &item.add, err));
+    item.add.commit = out->last->add.commit; /* each row has its own in the column */
+    release_item(mover->result, out->last);
+    *out->last = item;
+    return SLUICE_OK;
+}
+
+static void remove_moved_items(st_fold *fold, st_list_node *node)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < node->count; i++) {
+        if (node->level > 0) {
+            remove_moved_items(fold, &node->children[i]);
+            node->changed |= node->children[i].changed;
+            continue;
         }
-        if (leaf->level == 0 && leaf->loaded && kept < leaf->count) {
-            leaf->count = kept;
-            leaf->changed = true;
-        }
+        st_item *item = &node->items[i];
+        node->changed |= item->group != 0;
+        if (item->group == 0 || item->group == GROUP_WRITTEN)
+            node->items[kept++] = *item;
+        else
+            release_item(fold, item);
     }
-    /* Pages that were made for what is gone again go too: the new fragment joins the page before them. */
-    for (; root->count > 0; root->count--) {
-        st_list_node *last = &root->children[root->count - 1];
-        if (!last->loaded || last->count > 0)
+    if (node->level == 0)
+        node->count = kept;
+}
+
+/* The folded edits have added pages, which are now almost empty. Each joins the page before it while that has room. */
+static sluice_status join_last_pages(st_list *list, sluice_error *err)
+{
+    for (st_list_node *root = &list->root; root->count > 1; root->count--) {
+        st_list_node *last = &root->children[root->count - 1], *before = last - 1;
+        if (!last->changed || before->level > 0 ||
+            (before->loaded ? before->count : before->ref.fragments) + last->count > ST_LIST_ITEMS_MAX)
             break;
+        PF_TRY(st_list_node_load(list, before, err));
+        for (uint32_t i = 0; i < last->count; i++) {
+            st_item item = last->items[i];
+            last->items[i] = (st_item){0};
+            PF_TRY(st_list_push_item(before, &item, err));
+        }
         st_list_node_free(last);
     }
+    return SLUICE_OK;
 }
 
-/* The new fragment's item; the list has copies of what the fold keeps. */
-static sluice_status put_in(fold_rows *fold, const st_edit_add *add, const pf_id *commit, sluice_error *err)
+static sluice_status sync_directory(const st_row_mover *mover, const char *name, sluice_error *err)
 {
-    st_item item = {0};
-    uint64_t no_row = 0;
-    PF_TRY(st_list_make_item(fold->list, add, commit, &no_row, &item, err));
-    return st_list_append_item(fold->list, &item, err);
+    char path[64];
+    (void)snprintf(path, sizeof(path), "tables/%llu/%s", (unsigned long long)mover->list->table, name);
+    return pf_sync_dir(mover->volume, path, err);
 }
 
-/* What was staged under no living attempt's id may have been collected since: nothing is damaged then. */
-static bool is_collected(const fold_rows *fold, const st_edit_add *add)
+static sluice_status finish_list(st_row_mover *mover, sluice_error *err)
 {
-    char path[160];
-    pf_stat stat;
-    (void)snprintf(path, sizeof(path), "tables/%llu/fragments/%s", (unsigned long long)fold->list->table,
-                   add->fragment.name);
-    return pf_stat_path(st_graph_volume(fold->list->graph), path, &stat, NULL) == SLUICE_NOT_FOUND;
-}
-
-static sluice_status replace_items(fold_rows *fold, sluice_error *err)
-{
-    const st_edit *made = &fold->result->made;
-    take_out(fold);
-    if (made->add_count == 0 || fold->packs)
-        return SLUICE_OK;
-    sluice_error cause = {0};
-    sluice_status status = put_in(fold, &made->adds[0], &fold->commit, &cause);
-    if (status == SLUICE_CORRUPT && is_collected(fold, &made->adds[0]))
-        return pf_fail(err, SLUICE_NOT_FOUND, "files staged by incremental compaction were collected");
-    if (status != SLUICE_OK && err)
-        *err = cause;
-    return status;
+    const st_edit *made = &mover->result->made;
+    if (made->add_count > 0 && !mover->packs)
+        PF_TRY(sync_directory(mover, "fragments", err));
+    if (made->add_count > 0 && made->adds[0].run_count > 0)
+        PF_TRY(sync_directory(mover, "keys", err));
+    if (mover->result->merged)
+        PF_TRY(PF_FAILPOINT(COMPACT_AFTER_MERGE, err));
+    remove_moved_items(mover->result, &mover->list->root);
+    return join_last_pages(mover->list, err);
 }
 
 /* ---- the steps ---- */
 
-typedef enum step_turns { ONCE, EACH_ITEM, EACH_COLUMN } step_turns;
+static void close_group(st_row_mover *mover)
+{
+    group_writer *out = &mover->out;
+    for (size_t i = 0; i < out->sources.count; i++)
+        close_source(&out->sources.items[i]);
+    for (uint32_t i = 0; out->builders && i < mover->layout_count + 2; i++)
+        st_column_builder_free(out->builders[i]);
+    st_fragment_abandon(out->writer);
+    st_sorter_close(out->sorter);
+    PF_ARRAY_FREE(&out->sources);
+    free(out->heap);
+    free(out->specs);
+    free(out->builders);
+    free(out->views);
+    *out = (group_writer){0};
+}
 
 static const struct {
-    sluice_status (*run)(fold_rows *fold, sluice_error *err);
-    step_turns turns;
-    uint32_t passes; /* over all rows, as an estimate of a turn's time */
-} steps[] = {
-    {prepare, ONCE, 0},       {read_item, EACH_ITEM, 0},  {start_columns, ONCE, 0},  {build_column, EACH_COLUMN, 2},
-    {build_ids, ONCE, 2},     {close_item, EACH_ITEM, 0}, {write_fragment, ONCE, 8}, {write_runs, ONCE, 8},
-    {replace_items, ONCE, 8},
-};
-#define STEPS (sizeof steps / sizeof *steps)
+    sluice_status (*run)(st_row_mover *mover, sluice_error *err);
+} steps[] = {{collect_sources}, {open_source},     {start_columns}, {copy_rows},
+             {write_batch},     {finish_fragment}, {write_runs},    {replace_last_item}};
 
 sluice_status st_row_mover_advance(st_row_mover *mover, uint64_t effort, bool *ret_done, sluice_error *err)
 {
-    for (uint64_t spent = 0; mover->step < STEPS && spent < effort;) {
-        const uint32_t turns[] = {[ONCE] = 1, [EACH_ITEM] = mover->count, [EACH_COLUMN] = mover->layout};
-        if (mover->turn == turns[steps[mover->step].turns]) {
-            mover->step++;
-            mover->turn = 0;
-            continue;
-        }
+    for (mover->values = 0; mover->group <= mover->group_count && mover->values / EDIT_ROWS < effort;) {
+        mover->repeats = false;
+        mover->values += EDIT_ROWS;
         PF_TRY(steps[mover->step].run(mover, err));
-        mover->turn++;
-        spent += 1 + steps[mover->step].passes * mover->row_count / EDIT_ROWS;
+        mover->step += !mover->repeats;
+        if (mover->step == sizeof steps / sizeof *steps || mover->out.rows == 0) {
+            close_group(mover);
+            mover->group++;
+            mover->step = 0;
+        }
     }
-    *ret_done = mover->step == STEPS;
-    return SLUICE_OK;
+    *ret_done = mover->group > mover->group_count;
+    return *ret_done ? finish_list(mover, err) : SLUICE_OK;
 }
 
 void st_row_mover_free(st_row_mover *mover)
 {
     if (!mover)
         return;
-    for (mover->turn = 0; mover->turn < mover->count; mover->turn++)
-        (void)close_item(mover, NULL); /* cannot fail */
-    for (uint32_t i = 0; mover->builders && i < mover->layout + 2; i++)
-        st_column_builder_free(mover->builders[i]);
-    free(mover->builders);
-    free(mover->views);
-    free(mover->written);
-    st_type_columns_free(mover->specs, mover->layout);
-    free(mover->rows);
-    free(mover->items);
+    close_group(mover);
+    st_type_columns_free(mover->layout, mover->layout_count);
     free(mover);
 }
 
-sluice_status st_row_mover_new(st_list *list, const st_schema *schema, st_merging merge, const char *stem,
+sluice_status st_row_mover_new(st_list *list, const st_schema *schema, const st_merge_limits *limits, const char *stem,
                                st_fold *fold, st_row_mover **ret_mover, sluice_error *err)
 {
     const st_type_def *type = st_schema_find_table(schema, list->table);
-    *ret_mover = NULL;
-    if (!type) /* its rows are nobody's any more */
-        return SLUICE_OK;
-    st_row_mover *mover = malloc(sizeof *mover);
-    if (!mover)
-        return pf_fail_memory(err);
-    *mover = (st_row_mover){.result = fold, .list = list, .schema = schema, .stem = stem, .type = type};
-    sluice_status status = choose_attached(mover, err);
-    const bool attached = mover->count > 0;
+    st_fold_groups groups = {0};
+    st_row_mover *mover = NULL;
     uint64_t listed = 0;
+    *ret_mover = NULL;
+    PF_ASSERT(!limits->packs || (fold->base_count == 0 && !limits->merges));
+    if (type) /* else the type was dropped */
+        PF_TRY(st_fold_choose(list, limits, &groups, err));
+    if (groups.attached + groups.files == 0)
+        return SLUICE_OK;
     for (uint32_t i = 0; i < list->root.count; i++)
         listed += list->root.children[i].count;
-    PF_ASSERT(merge != ST_MERGE_PACK || fold->base_count == 0);
-    mover->packs = merge == ST_MERGE_PACK && mover->count == listed;
-    if (status == SLUICE_OK && merge > ST_MERGE_PACK)
-        status = choose_small(mover, merge, err);
-    if (status == SLUICE_OK && (attached || mover->count > 1))
+    fold->merged = groups.files > 0;
+    fold->made.table = list->table;
+    PF_TRY(PF_NEW(fold->made.adds, (size_t)groups.count + 1, err));
+    PF_TRY(PF_NEW(mover, 1, err));
+    *mover = (st_row_mover){.result = fold,
+                            .list = list,
+                            .volume = st_graph_volume(list->graph),
+                            .schema = schema,
+                            .type = type,
+                            .stem = stem,
+                            .packs = limits->packs && groups.attached == listed,
+                            .batch_bytes = pf_memory_part(BATCH_SHARE, ST_ATTACHED_EDIT_MAX, BATCH_BYTES),
+                            .group_count = groups.count,
+                            .group = 1};
+    const sluice_status status = st_type_columns(schema, type, &mover->layout, &mover->layout_count, err);
+    if (status == SLUICE_OK)
         *ret_mover = mover;
     else
         st_row_mover_free(mover);

@@ -22,7 +22,7 @@ typedef struct st_item { /* a fragment that stands in the list */
     st_row_set *dead;    /* positions of deleted rows, once loaded; NULL: none */
     uint64_t dead_count;
     bool dead_loaded;
-    bool moves; /* a fold has chosen it */
+    uint32_t group; /* in which a fold rewrites it (fold.h); 0: it stays */
 } st_item;
 
 typedef struct st_list_node {
@@ -67,7 +67,7 @@ sluice_status st_list_apply(st_list *list, const st_bound_edit *bound, sluice_er
 /* Reads all pages that were not read yet. */
 sluice_status st_list_load(st_list *list, sluice_error *err);
 typedef sluice_status st_item_fn(void *context, st_item *item, sluice_error *err);
-/* Each item in order, of a list that is loaded. */
+/* Each item in order, of the pages that are loaded. */
 sluice_status st_list_each(st_list *list, st_item_fn *each, void *context, sluice_error *err);
 /* Stages what changed as "<stem>-l<n>.json" (and large dead sets as "<stem>-d<n>"), synced with their folders; the
  * roots' references are the result. */

@@ -314,15 +314,15 @@ typedef struct st_fold {
     uint32_t edit_count;
     st_list_ref *pages; /* the result */
     uint32_t page_count;
-    st_edit made;                 /* the fragment that rows were moved into; at most one add */
+    st_edit made;                 /* the fragments that rows were moved into */
     uint64_t bytes_in, bytes_out; /* of the fragments that came and went by that */
     bool merged;                  /* a staged fragment went: void when an edit behind it takes fragments out */
-    bool substituted;             /* `pages` also have the write's own substitution (st_fold_stage_with) */
+    bool substituted;             /* `pages` also have the write's own substitution or replacement */
 } st_fold;
 void st_fold_free(st_fold *fold); /* its insides; safe on a zeroed one */
 /* Stages a fold of all edits of the entry; files are called "<stem>-l<n>.json", "<stem>.arrow" and "<stem>.<use>.run"
  * (stem: unique to the plan, at most 56 bytes), synced with their folders. Reads and writes only the pages that change.
- * Rows of attached fragments move into one staged fragment; `merge`: so do those of small ones at the end of the list
+ * Rows of attached fragments move into one staged fragment; `merge`: files are merged too (fold_choose.c)
  * (the caller holds the folder of the table, so that nobody substitutes them meanwhile). */
 sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table, bool merge, const char *stem,
                             st_fold *ret_fold, sluice_error *err);
@@ -424,7 +424,6 @@ typedef struct st_delta {
     st_changes changes;
     pf_buffer trailer; /* store/state/trailer.h; empty: none */
     bool in_rows;      /* it goes into a row record: its edits name no file, and it is never in an intent */
-    bool compacts;     /* its writer leaves no small fragments for optimize; neither encoded nor digested */
     st_fold *folds;    /* ride along; neither encoded nor digested */
     uint32_t fold_count;
     uint32_t folded;      /* how many of them its generation took: set when that is built */

@@ -86,11 +86,12 @@ static void a_fold_cut_short_leaves_the_old_list_or_the_new_one(void **state)
     bool folded = false;
     unsigned olds = 0, news = 0;
     graph_fixture_make(&base, 77);
-    for (uint32_t i = 0; i < ST_FOLD_AT - 1; i++)
-        publish_small(&base);
+    publish_small(&base);
     for (uint32_t i = 0; i < 300; i++)
         many[i] = ST_ROW_BLOCK + i;                /* enough for a dead set in a file of its own, once folded */
-    assert_true(folding_commit(&base, many, 300)); /* not yet: 31 edits stood before it */
+    assert_true(folding_commit(&base, many, 300)); /* not yet: one edit stood before it */
+    for (uint32_t i = 2; i < ST_FOLD_AT; i++)
+        publish_small(&base);
     uint64_t before = look(&base, &folded);
     assert_false(folded);
     for (uint64_t k = 1; k < 40; k++) {
