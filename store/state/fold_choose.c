@@ -10,16 +10,18 @@
  *             the fragments of one large load stay as they are.
  *   sparse    Half of its rows are deleted, so it frees as much as it writes.
  *
- * A file without a live row is dropped. A fold writes no adjacency, so the tiered rule skips the files that have it.
+ * A file without a live row is dropped. A fold writes no adjacency, so a file that has it, and is not sparse itself,
+ * joins only a far larger group: one search of its runs then replaces many of adjacency.
  */
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/fold.h"
 #include "store/state/list_edit.h"
 
-#define GROUP_FILES 256u /* which are open at once */
-#define LAST_PAGES  2u   /* that a small write reads, besides those that its edits have changed */
-#define ID_BYTES    24u  /* of _row_id and _commit, for each row */
+#define GROUP_FILES      256u /* which are open at once */
+#define ADJACENCY_FAN_IN 16u
+#define LAST_PAGES       2u  /* that a small write reads, besides those that its edits have changed */
+#define ID_BYTES         24u /* of _row_id and _commit, for each row */
 
 typedef struct fold_choice {
     st_list *list;
@@ -99,8 +101,8 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
     st_item *const *files = choice->files.items;
     const uint64_t fan_in = choice->limits.fan_in;
     st_fold_size sum = *size;
-    uint64_t dead = 0, of_commit = 0, largest = sum.rows;
-    bool follows_attached = sum.rows > 0, loses_adjacency = false;
+    uint64_t dead = 0, of_commit = 0, largest = sum.rows, largest_indexed = 0;
+    bool follows_attached = sum.rows > 0;
     size_t first = end;
     for (size_t i = end; i-- > 0 && files[i] && end - i <= GROUP_FILES;) {
         const st_edit_add *add = &files[i]->add;
@@ -108,14 +110,15 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
         follows_attached &= own.rows <= 2 * sum.rows;
         sum = add_sizes(sum, own);
         follows_attached &= is_within(sum, ST_SMALL_MERGE);
-        loses_adjacency |= add->index.present && 2 * own.rows > add->fragment.rows;
-        if (!is_within(sum, choice->limits.group) || !is_within(add_sizes(spent, sum), choice->limits.total) ||
-            (loses_adjacency && !follows_attached))
+        if (!is_within(sum, choice->limits.group) || !is_within(add_sizes(spent, sum), choice->limits.total))
             break;
         dead += add->fragment.rows - own.rows;
         of_commit = own.rows + (i + 1 < end && pf_id_equal(&add->commit, &files[i + 1]->add.commit) ? of_commit : 0);
         largest = of_commit > largest ? of_commit : largest;
-        if (follows_attached || (fan_in > 0 && i + 1 < end && fan_in * largest <= sum.rows) || dead >= sum.rows) {
+        if (add->index.present && 2 * own.rows > add->fragment.rows && of_commit > largest_indexed)
+            largest_indexed = of_commit;
+        const bool pays = (fan_in > 0 && i + 1 < end && fan_in * largest <= sum.rows) || dead >= sum.rows;
+        if (follows_attached || (pays && ADJACENCY_FAN_IN * largest_indexed <= sum.rows)) {
             first = i;
             *size = sum;
         }

@@ -9,7 +9,8 @@ from typing import Any
 
 from support.program import ProgramTest, main
 
-SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "int64", "v": "int64?", "name": "string?"}, "unique": [["name"]]}},
+PROPERTIES = {"id": "int64", "v": "int64?", "name": "string?"}
+SCHEMA = {"nodes": {"N": {"key": "id", "properties": PROPERTIES, "unique": [["name"]]}},
           "edges": {"E": {"from": "N", "to": "N", "properties": {}}}}
 ROWS = 300
 LOADS = 1000 if os.environ.get("SLUICE_LONG") else 34
@@ -35,7 +36,7 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
             self.load(self.batch(number, rows))
 
     def table(self, name: str = "N") -> Any:
-        branch = next(each for each in self.done("status", "G", "--json").document["branches"] if each["branch"] == "main")
+        (branch,) = self.done("status", "G", "--json").document["branches"]
         return next(each for each in branch["types"] if each["type"] == name)
 
     def expect_model(self) -> None:
@@ -65,9 +66,19 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
         self.assertEqual(sum("key" in line for line in self.done("changes", "G", "--since", "9", "--json").lines), ROWS)
         self.clean()
 
+    def test_adjacency_is_given_up_only_for_far_fewer_fragments(self) -> None:
+        self.load(self.batch(0))
+        self.write("e.csv", "from,to\n" + "".join(f"{i},0\n" for i in range(ROWS)))
+        for loads, expected in ((16, 16), (1, 2)):
+            for _ in range(loads):
+                self.load("E=e.csv", "--index")
+            self.assertEqual(self.table("E")["fragments"], expected)
+        self.clean()
+
     def test_rewriting_all_rows_keeps_two_versions(self) -> None:
         for number in range(12):
-            self.load(":" * (number % 2) + self.nodes(range(ROWS), number), "--mode", "sync" if number % 3 else "upsert")
+            mode = "sync" if number % 3 else "upsert"
+            self.load(":" * (number % 2) + self.nodes(range(ROWS), number), "--mode", mode)
             self.assertEqual(self.table()["fragments"], number + 1 if number < 8 else 2)
         self.expect_model()
 
@@ -87,7 +98,8 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
         self.make_due()
         load = self.start("load", "G", self.batch(8), "--json", env={"SLUICE_FAILPOINT": "compact.after_merge=stop"})
         stopped = self.stopped_process(load)
-        self.write("m.jsonl", '{"op":"update","node":"N","key":1,"set":{"v":77}}\n{"op":"delete","node":"N","key":400}\n')
+        self.write("m.jsonl", '{"op":"update","node":"N","key":1,"set":{"v":77}}\n'
+                              '{"op":"delete","node":"N","key":400}\n')
         self.assertEqual(self.finish(self.start("mutate", "G", "m.jsonl")).code, 0)
         os.kill(stopped, signal.SIGCONT)
         self.assertEqual(self.finish(load).document["restarts"], 0)
