@@ -1,0 +1,38 @@
+"""1,000 equal loads without maintenance: the processor time of the last against the 30th."""
+
+from __future__ import annotations
+
+import functools
+import os
+from collections.abc import Iterator
+from typing import Any
+
+from harness import bars
+from harness.bench import ROOT
+
+SCRIPT = os.path.join(ROOT, "tests/bench/bench_repeated.py")
+PYTHON = os.path.join(ROOT, "build/venv/bin/python")
+CASES = {"new nodes and edges": "insert", "updated nodes": "upsert"}
+
+
+def loads_of(sizes: Any) -> int:
+    return 1000 if sizes.graphs[0][1] >= 10_000 else 10
+
+
+def bars_of(sizes: Any) -> Iterator[Any]:
+    for case in CASES:
+        key = ("repeated", case, "sluice")
+        yield bars.Bar(f"the {loads_of(sizes):,}th load of {case}", "the 30th", (*key, "late"), (*key, "early"), 1.5)
+
+
+def run(bench: Any) -> None:
+    env = {"PYTHONPATH": os.path.join(ROOT, "python"), "SLUICE_LIBRARY": os.path.join(bench.builds, "libsluice.so")}
+
+    def once(case: str, number: int) -> None:
+        bench.remove("repeated")
+        ran = bench.run(PYTHON, SCRIPT, bench.path("repeated"), CASES[case], loads_of(bench.sizes), env=env)
+        bench.results.add_printed("repeated", case, "sluice", number, ran)
+
+    for case in CASES:
+        bench.in_turns("repeated", case, {"sluice": functools.partial(once, case)})
+    bench.remove("repeated")
