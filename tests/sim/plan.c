@@ -217,6 +217,7 @@ static const lead leads[] = {
     {PF_FP_BARRIER_BEFORE, PF_FP_PREPARE_AFTER_PIN, SIM_OP_MUTATE, 0, 1},
     {PF_FP_LOAD_BEFORE_SPOOLING, PF_FP_LOAD_AFTER_EDITS, SIM_OP_LOAD, 0, 1},
     {PF_FP_MAINTAIN_AFTER_LIST, PF_FP_MAINTAIN_AFTER_EDITS, SIM_OP_OPTIMIZE, 0, 1},
+    {PF_FP_COMPACT_AFTER_MERGE, PF_FP_COMPACT_AFTER_MERGE, SIM_OP_UPSERT, 0, 1},
     {PF_FP_PREPARE_AFTER_PLAN, PF_FP_REVALIDATE_AFTER, SIM_OP_LOAD, 0, 1},
     {PF_FP_ARM_BEFORE_SIDE_FILE, PF_FP_ARM_AFTER_SIDE_FILE, SIM_OP_WIDE, 0, 1},
     {PF_FP_ARM_BEFORE_FRAME_SYNC, PF_FP_PUBLISH_AFTER_MARK, SIM_OP_LOAD, 0, 1},
@@ -268,7 +269,8 @@ static void lead_to(uint64_t *random, const lead *to, pf_failpoint point, sim_pl
         op.salt = 3;
         add_op(random, plan, op); /* b's folder goes by the first one, what it kept by the second */
     }
-    for (unsigned i = 0; to->kind == SIM_OP_OPTIMIZE && i < 2; i++) /* what it puts together */
+    const bool compacts = to->kind == SIM_OP_OPTIMIZE || point == PF_FP_COMPACT_AFTER_MERGE;
+    for (unsigned i = 0; compacts && i < 2; i++) /* what it puts together */
         add_op(random, plan, (sim_op){.kind = SIM_OP_LOAD, .salt = 16 + 4 * i});
     if (recovers) {
         add_fault(plan, (sim_fault){.kind = SIM_FAULT_DIE, .point = PF_FP_ARM_AFTER, .at = 1});

@@ -432,6 +432,15 @@ static void begin_toys(sim_run *run)
     pf_volume_close(volume);
 }
 
+/* Loads merge fragments in a third of the unguided histories, and wherever a fault waits for that. */
+static bool merges_fragments(const sim_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->fault_count; i++)
+        if (plan->faults[i].by_point && plan->faults[i].point == PF_FP_COMPACT_AFTER_MERGE)
+            return true;
+    return plan->seed % 9 == 5;
+}
+
 bool sim_history(const sim_plan *plan, sim_counts *counts, pf_buffer *trace, char ret_violation[2048],
                  sim_plan *ret_listed)
 {
@@ -441,9 +450,11 @@ bool sim_history(const sim_plan *plan, sim_counts *counts, pf_buffer *trace, cha
     run->plan = plan;
     run->counts = counts;
     run->trace = trace;
+    PF_ALWAYS(unsetenv("SLUICE_TEST_EAGER_COMPACTION") == 0); /* the base must not depend on the last history */
     pf_sim_disk *base = sim_base(plan, &run->folder);
     /* In every other history, a write reserves after its first conflict. */
     PF_ALWAYS(setenv("SLUICE_TEST_LONG_PASS", sim_mix(plan->seed) % 2 ? "0" : "50", 1) == 0);
+    PF_ALWAYS(setenv("SLUICE_TEST_EAGER_COMPACTION", merges_fragments(plan) ? "1" : "0", 1) == 0);
     pf_sim_world_install(plan->seed);
     pf_sim_world_advance(INT64_C(3600000000000));
     PF_ALWAYS(pf_sim_disk_clone(base, sim_mix(plan->seed), &run->disk, &err) == SLUICE_OK);
