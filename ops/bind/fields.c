@@ -105,11 +105,16 @@ static const char *trim_name(const bind_state *binder, const char *name)
 /* The property that an earlier import made of a column whose name is invalid; NULL. */
 static const char *find_renamed(const bind_state *binder, const st_type_def *type, const bind_field *field)
 {
-    if (binder->job->as_loaded || st_has_generated_key(type))
+    if (binder->job->as_loaded || st_has_generated_key(type) || imp_equals(field->parts.name, "_row_id"))
         return NULL;
     const char *name = imp_valid_name(binder->job, field->parts.name);
-    return st_type_find_property(type, name) >= 0 && imp_column_find(binder->input->table, name, 0) == IMP_NONE ? name
-                                                                                                                : NULL;
+    const int exact = st_type_find_property(type, name);
+    for (uint32_t i = exact < 0 ? 0 : (uint32_t)exact; i < type->property_count; i++) {
+        const char *stored = type->properties[i].name;
+        if (st_ascii_is(name, strlen(name), stored))
+            return imp_column_find(binder->input->table, stored, 0) == IMP_NONE ? stored : NULL;
+    }
+    return NULL;
 }
 
 /* With a type's name, a heading means what it does to the loader (worker/ingest/header.c). */

@@ -123,7 +123,7 @@ class BareNames(ProgramTest):
     def test_a_renamed_column_stays_one_property_beside_a_new_column(self):
         self.done("import", "G", "T=" + self.write("t.csv", "id,a/b\n1,1\n"))
         self.done("import", "G", "T=" + self.write("t.csv", "id,a/b,c/d\n1,2,3\n"), "--mode", "upsert", "--evolve")
-        self.done("import", "G", "T=" + self.write("t.csv", "id,a/b,n\n1,4,5\n"), "--mode", "upsert")
+        self.done("import", "G", "T=" + self.write("t.csv", "id,A/B,n\n1,4,5\n"), "--mode", "upsert")
         found = self.done("query", "G", "MATCH (t:T) RETURN properties(t) AS p", "--format", "jsonl")
         self.assertEqual(json.loads(found.out)["p"], {"id": 1, "a_b": 4, "c_d": 3, "n": 5})
 
