@@ -1,6 +1,7 @@
 /* See host/runner/quota.h. */
 #include "host/runner/quota.h"
 #include "adapters/load/load.h"
+#include "coord/control/readers.h"
 #include "ops/operation.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
@@ -71,7 +72,7 @@ static bool frees_space(const op_call *call)
 static bool may_replace_by_less(const op_call *call)
 {
     if (call->op != &op_load_def && call->op != &op_import_def)
-        return call->op == &op_schema_apply_def;
+        return call->op == &op_schema_apply_def || call->op == &op_revert_def;
     return op_load_mode(call) == CO_LOAD_OVERWRITE || op_load_mode(call) == CO_LOAD_SYNC;
 }
 
@@ -101,4 +102,27 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
             (unsigned long long)quota);
     pf_hint(err, PF_QUOTA_HINT);
     return SLUICE_QUOTA;
+}
+
+static sluice_status note_reader(void *found, const co_reader *reader, sluice_error *err)
+{
+    (void)reader, (void)err;
+    *(bool *)found = true;
+    return SLUICE_OK;
+}
+
+/* History must not raise the ceiling, or a tenant could raise it without limit. */
+sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err)
+{
+    bool has_reader = false;
+    if (account->quota == 0 || call->op != &op_gc_def || op_number(call, "keep") != 1 || op_given(call, "older-than") ||
+        op_given(call, "dry-run") || op_number(call, "if-frees") > 1)
+        return SLUICE_OK;
+    st_graph *graph = NULL;
+    PF_TRY(op_graph_open(call->path, PF_READ, &graph, err));
+    const sluice_status status = co_readers_list(graph, note_reader, &has_reader, err);
+    st_graph_close(graph);
+    if (status == SLUICE_OK && !has_reader)
+        account->quota = 0; /* the next write measures the graph, and sets the ceiling */
+    return status;
 }

@@ -175,11 +175,26 @@ static co_commit_options commit_options(op_call *call, wk_executor *executor)
                                .unqueued = call->hosting && !call->hosting->carrier && !call->hosting->carries};
 }
 
+/* Is the schema command a DROP INDEX or DROP CONSTRAINT? */
+static sluice_status is_drop(const char *text, bool *ret_drops, sluice_error *err)
+{
+    char *masked = malloc(strlen(text) + 1);
+    if (!masked)
+        return pf_fail_memory(err);
+    qy_mask(text, strlen(text), masked);
+    *ret_drops = strncasecmp(masked + strspn(masked, " "), "DROP ", 5) == 0;
+    free(masked);
+    return SLUICE_OK;
+}
+
 static sluice_status admit(op_call *call, const char *text, sluice_error *err)
 {
     qy_access access = QY_WRITES;
     const bool known = pf_allowance_quota() > 0 && qy_classify(text, strlen(text), &access);
-    return call->hosting->admit(call, known && access <= QY_DELETES, err);
+    bool frees = known && access <= QY_DELETES;
+    if (known && access == QY_DEFINES)
+        PF_TRY(is_drop(text, &frees, err));
+    return call->hosting->admit(call, frees, err);
 }
 
 static void renew_kept(const op_call *call, op_statement *statement)

@@ -22,8 +22,10 @@ typedef struct pf_allowance {
 
 /* What makes room. */
 #define PF_QUOTA_HINT                                                                                                  \
-    "`sluice gc GRAPH` removes unused files, `sluice gc GRAPH --keep 1` also expires history; "                        \
-    "or give the graph a larger \"quota\" in the supervisor's configuration"
+    "delete the rows, branches and checkpoints that you do not need; an admin then frees their space and all history " \
+    "with `sluice gc GRAPH --keep 1`, `sluice optimize GRAPH --purge` and `sluice gc GRAPH --keep 1 "                  \
+    "--drop-metadata`, "                                                                                               \
+    "in this order; or give the graph a larger \"quota\" in the supervisor's configuration"
 
 /* Copied, but not what it points to; NULL: no bound. */
 void pf_allowance_set(const pf_allowance *allowance);

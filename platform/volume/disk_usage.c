@@ -16,6 +16,13 @@ struct pf_usage_walk {
     uint64_t bytes;
 };
 
+static const char *excluded;
+
+void pf_usage_exclude(const char *name)
+{
+    excluded = name;
+}
+
 static bool descend(pf_usage_walk *walk, int parent, const char *name)
 {
     int fd = walk->depth < DEPTH_MAX ? openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
@@ -53,6 +60,8 @@ bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
         --*budget;
+        if (walk->depth == 1 && excluded && strcmp(entry->d_name, excluded) == 0)
+            continue;
         if (fstatat(dirfd(directory), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
             (S_ISDIR(st.st_mode) && st.st_dev != walk->device))
             continue;
