@@ -9,12 +9,15 @@
 
 static sluice_status render_status(cli_run *run, const st_node *status, sluice_error *err)
 {
-    static const char head[] = "graph {graph_id}, {mode} writers, on {filesystem}"
-                               "{filesystem=overlay?: deleted when the container is removed|"
-                               "{journal?| without a journal: check the filesystem after a power loss}}\n"
-                               "{format=1?format 1: `sluice upgrade GRAPH` makes small commits faster\n}"
-                               "{features?required features: {features*{feature} (to {needed_to})|, }\n}"
-                               "{quota_bytes?uses {disk_bytes:size} of its quota of {quota_bytes:size}\n}";
+    static const char head[] =
+        "graph {graph_id}, {mode} writers, on {filesystem}"
+        "{filesystem=overlay?: deleted when the container is removed|"
+        "{journal?| without a journal: check the filesystem after a power loss}}\n"
+        "{format=1?format 1: `sluice upgrade GRAPH` makes small commits faster\n}"
+        "{features?required features: {features*{feature} (to {needed_to})|, }\n}"
+        "{quota_bytes?uses {disk_bytes:size} of its quota of {quota_bytes:size}\n}"
+        "{retention_missing?warning: the graph is growing, and no retention expires its history; "
+        "ask the host's operator to set \"retention\" for it, or in \"defaults\"\n}";
     static const char branch[] = "\nbranch {branch?{branch}|?}: {damaged?CORRUPT, run sluice verify|generation "
                                  "{generation}, head {head}, {time}}{pending?, its last commit is not acknowledged "
                                  "yet}{suspect?, SUSPECT after an I/O error: run sluice recover}\n";

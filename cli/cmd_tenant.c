@@ -181,7 +181,9 @@ static sluice_status render(void *context, const st_node *result, sluice_error *
     } tables[] = {{"graphs", graph_columns}, {"removed", removed_columns}, {"tokens", token_columns}};
     static const char text[] =
         "{token?token: {token}\nid: {id}\n{expires?expires: {expires}\n}}"
-        "{state?{graph}: {state}{disk_bytes?, {disk_bytes:size} on disk}\n{settings?settings: {settings:json}\n}}";
+        "{state?{graph}: {state}{disk_bytes?, {disk_bytes:size} on disk}\n{settings?settings: {settings:json}\n}}"
+        "{effective?in force: {effective:json}\n}"
+        "{retention_missing?warning: it is growing, and no \"retention\" expires its history\n}";
     const tenant_call *own = context;
     PF_TRY(cli_render(own->run, text, result, err));
     if (op_member(result, "graph") && !op_member(result, "state")) { /* "created", "removed", "purged" */

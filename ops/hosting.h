@@ -18,6 +18,7 @@ typedef struct op_hosting {
     pf_deadline deadline; /* of a statement, whose timeout includes its time in the queue */
     struct op_kept *kept; /* the open transactions on call->graph (ops/query/kept.h); NULL: none are kept */
     bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */
+    bool lacks_retention; /* status warns that the graph grows */
     /* Applies the quota to a statement that writes. `frees`: it only deletes. */
     sluice_status (*admit)(op_call *call, bool frees, sluice_error *err);
 } op_hosting;

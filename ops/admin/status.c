@@ -4,6 +4,7 @@
 #include "coord/recovery/recover.h"
 #include "locks/oslock.h"
 #include "ops/admin/readers.h"
+#include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/disk_usage.h"
@@ -382,6 +383,8 @@ static sluice_status report_status(op_call *call, const graph_status *status, sl
         op_put_number(json, "disk_bytes", pf_folder_bytes(call->path));
         op_put_number(json, "quota_bytes", pf_allowance_quota());
     }
+    if (call->hosting && call->hosting->lacks_retention)
+        op_put_bool(json, "retention_missing", true);
     op_put_number(json, "format", format);
     PF_TRY(put_features(json, status, format, err));
     op_put_text(json, "mode", mode_name(st_graph_mode(status->graph)));
