@@ -105,7 +105,7 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err)
     host_token_make(guest.ticket, digest);
     PF_ALWAYS(pf_sha256_parse(digest, &session->ticket));
     host_token_make(session->token, digest); /* runners inherit it, but they have this one graph anyway */
-    (void)snprintf(text, sizeof text, CONFIG("api", ""), options->port, "", "explorer",
+    (void)snprintf(text, sizeof text, CONFIG("api", "\"maintenance\": false, "), options->port, "", "explorer",
                    host_role_names[options->writes ? HOST_WRITER : HOST_READER], digest);
     sluice_status status = configure(text, options->graph, &config, err);
     if (status == SLUICE_OK) {

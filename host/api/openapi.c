@@ -26,7 +26,7 @@ static const char new_graph[] =
     "'description':'The schema, open or shared_types, and any member of graphs[] in the configuration but path and "
     "name',"
     "'properties':{'schema':{'type':'object'},'open':{'type':'boolean'},'shared_types':{'type':'boolean'},"
-    "'quota':{'type':['string','integer']},"
+    "'quota':{'type':['string','integer','boolean']},"
     "'tokens':{'type':'array','items':{'type':'object','required':['name','role','sha256'],"
     "'properties':{'name':{'type':'string'},'role':{'enum':['read','write','admin']},"
     "'expires':{'type':'string','format':'date-time'},"

@@ -21,7 +21,7 @@
 #define TYPE      "key?:<text|[text]>,properties?:{*:<text|Property>},unique?:[[text]],checks?:{*:Object}," \
                   "indexes?:{*:any},renamed_from?:text"
 #define USAGE     "graph:text,graph_id:?id,entry:?text,state:text,disk_bytes:?int,quota_bytes:?int,queued:int," \
-                  "running:int,done:int,failed:int,refused:int,commits:int,job_milliseconds:int"
+                  "running:int,done:int,failed:int,refused:int,commits:int,job_milliseconds:int,retention_missing?:bool"
 #define TOKEN     "name:text,role:text,id:text,expires?:time,branches?:[text],write_branches?:[text]"
 
 static const struct {
@@ -129,7 +129,8 @@ static const struct {
      "{type:text,kind:text,rows:int,bytes:int,fragments:int,indexed:int,"
      "indexes?:[{index:text,kind:text,wanted:int,built:int,bytes:int}]}", NULL},
     {"Status", "status ",
-     "{graph_id:id,disk_bytes?:int,quota_bytes?:int,format:int,mode:text,filesystem:text,journal:bool,"
+     "{graph_id:id,disk_bytes?:int,quota_bytes?:int,retention_missing?:bool,format:int,"
+     "mode:text,filesystem:text,journal:bool,"
      "branches:[{branch:?text,damaged:bool,incarnation?:int,generation?:int,acknowledged?:int,head?:?id,time?:time,"
      "suspect?:bool,types?:[TypeStatus]}],intents:[{id:id,kind:?text,stage:?text,classification:?text}],"
      "gates:[{branch:text,gate:text}],readers:[Reader],unknown_entries:int,features?:[{feature:text,needed_to:text}]}", NULL},
@@ -141,7 +142,7 @@ static const struct {
      "waited_seconds:real,seconds:real,fingerprint?:text,statement?:text}", NULL},
     {"Jobs", "jobs list_jobs ", "{jobs:[Job],slow?:[Job]}", NULL},
     {"Graphs", "list_graphs ", "{graphs:[{" USAGE "}],removed:[{graph:?text,entry:text,restorable_until:time}]}", NULL},
-    {"Graph", "show_graph update_graph restore_graph ", "{" USAGE ",tokens:[Token],settings:?Object}", NULL},
+    {"Graph", "show_graph update_graph restore_graph ", "{" USAGE ",tokens:[Token],settings:?Object,effective?:Object}", NULL},
     {"GraphChange", "create_graph remove_graph purge_graph ",
      "{graph:text,entry?:text,repeated?:bool,restorable_until?:time}", NULL},
     {"NewToken", "create_token ", "{token?:text," TOKEN "}", "token is the secret, unless the request gave sha256"},

@@ -1,33 +1,6 @@
 /*
  * The configuration of `sluice serve`: one JSON file, checked as a whole before anything is done with it.
  *
- *   {
- *     "socket": "/run/sluice/sluice.sock",   where clients connect
- *     "socket_mode": "0600",                 its permission bits
- *     "http": "/run/sluice/http.sock" or "127.0.0.1:9187"    metrics and the status page; absent: none
- *     "http_names": false,                   the page says names, for whoever can connect
- *     "log": "logfmt",                       or "json"
- *     "workers": 4,                          processes that work at a time; absent: one per processor
- *     "connections": 1024,                   clients at a time
- *     "requests_per_second": 10000,          of one connection
- *     "stopped_seconds": 30,                 a process of a job that stands still (SIGSTOP) for so long is ended; 0:
- * never "graphs": [
- *       {"path": "/srv/people",              the graph; relative paths begin at the folder of this file
- *        "name": "people",                   for clients that cannot see the path; absent: the last part of the path
- *        "weight": 1,                        its share of the workers, against the others'
- *        "max_jobs": 4,                      jobs that run at a time
- *        "queue": 64,                        jobs that wait; one more is QUEUE_FULL
- *        "memory": "512M",                   of one job; absent: a part of the machine's by weight
- *        "quota": "10G",                     of disk; absent: none
- *        "maintenance": {"every_seconds": 600,    looked after so often; absent: never
- *          "optimize": {"fragments": 64, "edits": 48, "dead_bytes": "256M", "branches": ["main"]},
- *          "gc": {"bytes": "64M", "keep": 1000, "older_than": "30d"}},
- *        "mode": "optimistic",               or "queued" (one writer after the other), "single" (WRITER_BUSY beside
- * one) "deadline_seconds": 0,              a job that runs longer is ended; 0: none "uids": [1000]} who may use it,
- * "readers" who may read it; absent: the supervisor's own user
- *     ]
- *   }
- *
  * docs/reference/configuration.md describes every member. An error names the file, the line, and the path of the
  * member in it.
  */
@@ -55,15 +28,48 @@ typedef enum host_acknowledge { HOST_ACK_LOCAL, HOST_ACK_COPIED, HOST_ACK_INHERI
 
 #define HOST_BRANCHES_MAX 16u
 
-typedef struct host_maintenance_config { /* every_seconds 0: none */
-    uint64_t every_seconds;
-    bool optimize, gc;
-    uint64_t fragments, edits, dead_bytes; /* optimize, when one of them is reached; 0: does not matter */
-    char *branches[HOST_BRANCHES_MAX];     /* that are optimized */
+typedef struct host_optimize_config {
+    bool on;
+    uint64_t fragments, edits, dead_bytes; /* thresholds, of which one must be reached; 0: not given */
+    char *branches[HOST_BRANCHES_MAX];     /* borrowed from the host's defaults, if they are inherited */
     uint32_t branch_count;
-    uint64_t gc_bytes, keep; /* gc, when it would free so much; keep 0: not said */
-    char older_than[16];     /* "": not said */
+} host_optimize_config;
+
+typedef struct host_gc_config {
+    bool on;
+    bool requested; /* by the graph or the host's defaults */
+    uint64_t bytes; /* the least that it must free */
+} host_gc_config;
+
+typedef struct host_maintenance_config {
+    uint64_t every_seconds;
+    host_optimize_config optimize;
+    host_gc_config gc;
 } host_maintenance_config;
+
+typedef struct host_retention { /* the options of gc */
+    uint64_t keep;              /* 0: not given */
+    char older_than[16];        /* "": not given */
+    bool drop_metadata;
+} host_retention;
+
+static inline bool host_retention_has_limit(const host_retention *retention)
+{
+    return retention->keep != 0 || retention->older_than[0] != '\0';
+}
+
+typedef enum host_setting { /* that a graph can inherit */
+                            HOST_SET_WEIGHT = 1 << 0,
+                            HOST_SET_MAX_JOBS = 1 << 1,
+                            HOST_SET_QUEUE = 1 << 2,
+                            HOST_SET_MEMORY = 1 << 3,
+                            HOST_SET_QUOTA = 1 << 4,
+                            HOST_SET_DEADLINE = 1 << 5,
+                            HOST_SET_RETENTION = 1 << 6,
+                            HOST_SET_INTERVAL = 1 << 7,
+                            HOST_SET_OPTIMIZE = 1 << 8,
+                            HOST_SET_GC = 1 << 9
+} host_setting;
 
 typedef struct host_users {
     uint32_t uids[HOST_UIDS_MAX];
@@ -123,8 +129,23 @@ typedef struct host_graph_config {
     host_users readers; /* may read it, and see its jobs */
     host_tokens tokens;
     host_maintenance_config maintenance;
+    host_retention retention;
+    unsigned stated; /* the host_setting bits of those that it does not inherit */
 } host_graph_config;
 void host_graph_config_free(host_graph_config *config); /* safe on a zeroed one */
+/* Replaces the settings that the graph does not state. Call it again before `defaults` is freed. */
+void host_settings_inherit(host_graph_config *graph, const host_graph_config *defaults);
+
+/* Does a setting ask for gc? It also runs without one, and then expires no history. */
+static inline bool host_gc_is_requested(const host_graph_config *config)
+{
+    return config->maintenance.gc.requested || host_retention_has_limit(&config->retention);
+}
+
+static inline bool host_expires_history(const host_graph_config *config)
+{
+    return config->maintenance.gc.on && host_retention_has_limit(&config->retention);
+}
 
 typedef struct host_backup_config {
     char *destination;      /* absolute, or s3://; NULL: none */
@@ -151,7 +172,8 @@ typedef struct host_config {
     uint32_t stopped_seconds;
     uint64_t keep_removed; /* seconds for which a removed graph can be restored */
     host_backup_config backup;
-    host_api_config api, bolt; /* the operators and the rate of `api` hold for both */
+    host_api_config api, bolt;  /* the operators and the rate of `api` hold for both */
+    host_graph_config defaults; /* applied when a graph is hosted, not by the parser */
     host_graph_config *graphs;
     uint32_t graph_count;
 } host_config;

@@ -197,10 +197,11 @@ struct host_job {
     size_t length;
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
-    bool inputs; /* it came with descriptors */
-    bool once;   /* some input cannot be read a second time */
-    bool reads;  /* it changes nothing: it waits for no writer, and no writer for it */
-    bool low;    /* maintenance: it takes places that nobody else wants, is tried once, and counts for itself */
+    bool inputs;      /* it came with descriptors */
+    bool once;        /* some input cannot be read a second time */
+    bool reads;       /* it changes nothing: it waits for no writer, and no writer for it */
+    bool low;         /* maintenance: it takes places that nobody else wants, is tried once, and counts for itself */
+    bool unrequested; /* a gc that no setting asks for: it expires nothing, and is not listed */
     host_state state;
     host_runner *runner;
     unsigned attempts, crashes;
@@ -264,6 +265,13 @@ typedef struct host_maintenance {
     unsigned failures; /* in a row: each doubles the pause */
     bool not_kept;     /* the note of when the next round is due could not be written, and that was said */
     int64_t next_ns;   /* 0: not planned yet */
+    bool in_round, round_failed;
+    bool changed;         /* the graph was written, or refused a write, since the last round began */
+    int64_t busy_ns;      /* the running time of this round's jobs */
+    int64_t ended_ns;     /* of the last round */
+    int64_t full_ns;      /* since when the graph is at its quota; 0: it is below */
+    int64_t early_ns;     /* no round begins ahead of its time before this */
+    uint64_t least_bytes; /* the lowest disk use since the last round; 0: not measured */
     uint64_t runs[HOST_TASKS][HOST_OUTCOMES];
     bool ran; /* below is known: of the last run that was no look at nothing */
     host_task last_task;
@@ -304,6 +312,7 @@ struct host_graph {
     uint32_t in_lane[HOST_LANES];                  /* running jobs */
     int64_t started_ns[HOST_LANES], idle_since_ns; /* when a job last started, and last stopped running */
     uint64_t disk_bytes;                           /* 0: not measured */
+    uint64_t disk_least_bytes;                     /* the lowest so far */
     int64_t disk_measured_ns, disk_due_ns;
     host_graph_config config;
     uint32_t number; /* for logs, which name nothing */

@@ -81,8 +81,7 @@ static sluice_status begin_change(host_server *host, host_graph *graph, host_cha
 /* Listed under its id: a graph whose entry cannot be used keeps a name by which it can be removed. */
 static host_graph *add_unusable(host_server *host, const char *path, const sluice_error *problem)
 {
-    host_graph_config config = {
-        .path = strdup(path), .name = strdup(strrchr(path, '/') + 1), .weight = 1, .max_jobs = 1, .queue = 1};
+    host_graph_config config = {.path = strdup(path), .name = strdup(strrchr(path, '/') + 1)};
     host_graph *graph = config.path && config.name ? host_graph_add(host, &config) : NULL;
     host_graph_config_free(&config);
     if (graph) {

@@ -16,6 +16,8 @@ void host_graphs_close(host_server *host);
  * changes the graph at that path, and tries to host it. */
 host_graph *host_graph_add(host_server *host, host_graph_config *config);
 host_graph *host_graph_list(host_server *host, host_graph_config *config);
+/* Takes `defaults` over, and applies them to every graph, even one whose entry has become invalid. */
+void host_graphs_set_defaults(host_server *host, host_graph_config *defaults);
 void host_graph_open(host_server *host, host_graph *graph); /* makes it ready, or sets its problem */
 void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving);
 

@@ -68,6 +68,7 @@ host_graph *host_graph_add(host_server *host, host_graph_config *config)
     *at = graph;
     graph->config = *config;
     *config = (host_graph_config){0};
+    host_settings_inherit(&graph->config, &host->config.defaults);
     graph->shared = &host_no_shared;
     graph->number = ++host->graphs_ever;
     graph->disk_due_ns = pf_monotonic_ns();
@@ -118,16 +119,38 @@ void host_graphs_check(host_server *host)
     }
 }
 
+/* Completes `next` with the host's defaults, and adjusts the state that depends on the graph's current settings. */
+static void prepare_settings(host_server *host, host_graph *graph, host_graph_config *next)
+{
+    const char *old = graph->config.aws_profile, *new = next->aws_profile;
+    host_settings_inherit(next, &host->config.defaults);
+    /* A runner keeps the credentials and the memory limit that it began with. */
+    if (strcmp(old ? old : "", new ? new : "") != 0 || graph->config.memory != next->memory)
+        host_runners_retire(host, graph);
+    if (!graph->leaving)
+        host->weights = host->weights - graph->config.weight + next->weight;
+    host_maintenance_reconfigure(host, graph, next);
+}
+
+void host_graphs_set_defaults(host_server *host, host_graph_config *defaults)
+{
+    host_graph_config old = host->config.defaults;
+    host->config.defaults = *defaults;
+    *defaults = (host_graph_config){0};
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+        host_graph_config next = graph->config;
+        prepare_settings(host, graph, &next);
+        graph->config = next;
+    }
+    host_graph_config_free(&old);
+}
+
 host_graph *host_graph_list(host_server *host, host_graph_config *config)
 {
     host_graph *graph = host_graph_at(host, config->path);
     if (graph) {
-        const char *old = graph->config.aws_profile, *new = config->aws_profile;
-        /* A runner keeps the credentials and the memory limit that it began with. */
-        if (strcmp(old ? old : "", new ? new : "") != 0 || graph->config.memory != config->memory)
-            host_runners_retire(host, graph);
         host_graph_set_leaving(host, graph, false);
-        host->weights = host->weights - graph->config.weight + config->weight;
+        prepare_settings(host, graph, config);
         host_graph_config_free(&graph->config);
         graph->config = *config;
         *config = (host_graph_config){0};

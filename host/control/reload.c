@@ -78,6 +78,7 @@ static sluice_status reload(host_server *host, sluice_error *err)
     host->memory = pf_memory_available();
     host->processors = pf_processors();
     host_status_forget(host);
+    host_graphs_set_defaults(host, &config.defaults);
     host_graphs_apply(host, &config);
     host_access_revoke(host);
     if (host_gateway_apply(host, HOST_HTTP, &config.api, err) != SLUICE_OK)

@@ -8,14 +8,27 @@
 
 #define FORMAT_1 "sluice-hosted-graph/1"
 #define FORMAT_2 "sluice-hosted-graph/2" /* tokens have "expires", "branches" and "write_branches" */
+#define FORMAT_3 "sluice-hosted-graph/3" /* "retention", settings that are false, and "maintenance" without a task */
 
 static bool is_object(const st_node *node)
 {
     return node && node->kind == ST_NODE_OBJECT;
 }
 
-static const char *format_for(const st_node *tokens)
+static bool has_boolean(const st_node *object)
 {
+    for (const st_node *member = is_object(object) ? object->first : NULL; member; member = member->next)
+        if (member->kind == ST_NODE_BOOL)
+            return true;
+    return false;
+}
+
+static const char *format_for(const st_node *settings)
+{
+    const st_node *tokens = op_member(settings, "tokens"), *maintenance = op_member(settings, "maintenance");
+    if (op_member(settings, "retention") || has_boolean(settings) || has_boolean(maintenance) ||
+        (maintenance && !op_member(maintenance, "optimize") && !op_member(maintenance, "gc")))
+        return FORMAT_3;
     for (const st_node *token = tokens ? tokens->first : NULL; token; token = token->next)
         if (op_member(token, "expires") || op_member(token, "branches") || op_member(token, "write_branches"))
             return FORMAT_2;
@@ -45,24 +58,48 @@ static void put_patched(st_json *json, const st_node *base, const st_node *patch
     st_json_object_end(json);
 }
 
-sluice_status host_document_encode(const char *name, const st_node *settings, const st_node *patch, pf_buffer *entry,
-                                   sluice_error *err)
+static sluice_status encode_entry(const char *name, const st_node *settings, pf_buffer *entry, sluice_error *err)
 {
-    const st_node *tokens = is_object(patch) ? st_node_member(patch, "tokens") : NULL;
     st_json json;
     st_json_begin(&json, entry);
     st_json_object(&json);
-    op_put_text(&json, "format", format_for(tokens ? tokens : op_member(settings, "tokens")));
+    op_put_text(&json, "format", format_for(settings));
     op_put_text(&json, "name", name);
-    if (settings || patch) {
+    if (settings) {
         st_json_name(&json, "settings");
-        put_patched(&json, settings, patch);
+        op_put_node(&json, settings);
     }
     st_json_object_end(&json);
     PF_TRY(st_json_end(&json, true, err));
     if (entry->length > HOST_ENTRY_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the settings of a graph have at most %u bytes", HOST_ENTRY_MAX);
     return SLUICE_OK;
+}
+
+/* The format depends on the patched settings, so they are computed first. */
+sluice_status host_document_encode(const char *name, const st_node *settings, const st_node *patch, pf_buffer *entry,
+                                   sluice_error *err)
+{
+    pf_buffer text = {0};
+    st_tree *patched = NULL;
+    const char *problem = NULL;
+    sluice_status status;
+    st_json json;
+    if (!patch)
+        return encode_entry(name, settings, entry, err);
+    st_json_begin(&json, &text);
+    put_patched(&json, settings, patch);
+    PF_GOTO(status, done, st_json_end(&json, false, err));
+    status =
+        st_tree_parse((const char *)text.data, text.length, HOST_NODES_MAX, &patched, &problem, &(uint64_t){0}, err);
+    if (status == SLUICE_INPUT_SYNTAX)
+        pf_fail(err, status, "the changed settings are invalid: %s", problem);
+    if (status == SLUICE_OK)
+        status = encode_entry(name, st_tree_root(patched), entry, err);
+done:
+    st_tree_free(patched);
+    pf_buffer_free(&text);
+    return status;
 }
 
 sluice_status host_document_parse(const char *file, const pf_buffer *text, host_document *ret_document,
@@ -80,7 +117,8 @@ sluice_status host_document_parse(const char *file, const pf_buffer *text, host_
     const st_node *root = st_tree_root(ret_document->tree);
     const char *format = op_member_text(root, "format");
     ret_document->settings = op_member(root, "settings");
-    if (!format || (strcmp(format, FORMAT_1) != 0 && strcmp(format, FORMAT_2) != 0) || !op_member(root, "name"))
+    if (!format || (strcmp(format, FORMAT_1) != 0 && strcmp(format, FORMAT_2) != 0 && strcmp(format, FORMAT_3) != 0) ||
+        !op_member(root, "name"))
         return pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "the graph's entry has an unknown format",
                                "%s: unknown \"format\", or no \"name\"", source);
     if (root->count > (ret_document->settings ? 3u : 2u))

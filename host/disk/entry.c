@@ -73,17 +73,23 @@ typedef struct forgetting {
     pf_volume *catalog;
     const char *id;  /* NULL: any */
     uint64_t before; /* seconds since 1970 */
+    bool expires;    /* the graph's retired entry and revision go too */
 } forgetting;
+
+bool host_tombstone_is_older(const char *name, uint64_t before)
+{
+    uint64_t time = 0;
+    return strlen(name) > PF_ID_TEXT && st_json_text_is_u64(name + PF_ID_TEXT, &time) && time < before;
+}
 
 static sluice_status forget_if_chosen(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
     const forgetting *chosen = context;
     host_entry_name path;
-    uint64_t time = 0;
-    if (kind != PF_KIND_FILE || strlen(name) <= PF_ID_TEXT || !st_json_text_is_u64(name + PF_ID_TEXT, &time) ||
-        time >= chosen->before || (chosen->id && strncmp(name, chosen->id, PF_ID_TEXT - 1) != 0))
+    if (kind != PF_KIND_FILE || !host_tombstone_is_older(name, chosen->before) ||
+        (chosen->id && strncmp(name, chosen->id, PF_ID_TEXT - 1) != 0))
         return SLUICE_OK;
-    if (!chosen->id) {
+    if (chosen->expires) {
         PF_TRY(remove_retired(chosen->catalog, name, err));
         (void)snprintf(path, sizeof path, HOST_REVISIONS "/%.36s" HOST_LIVE, name);
         PF_TRY(pf_remove_if_there(chosen->catalog, path, err));
@@ -94,19 +100,20 @@ static sluice_status forget_if_chosen(void *context, const char *name, pf_kind k
 }
 
 /* Syncs even if it finds none, because an earlier call may have died before its sync. */
-static sluice_status remove_tombstones(pf_volume *catalog, const char *id, uint64_t before, sluice_error *err)
+static sluice_status remove_tombstones(forgetting chosen, sluice_error *err)
 {
+    pf_volume *catalog = chosen.catalog;
     bool there = false;
     PF_TRY(pf_is_there(catalog, TOMBSTONES, &there, err));
     if (!there)
         return SLUICE_OK;
-    PF_TRY(pf_list(catalog, TOMBSTONES, forget_if_chosen, &(forgetting){catalog, id, before}, err));
+    PF_TRY(pf_list(catalog, TOMBSTONES, forget_if_chosen, &chosen, err));
     return pf_sync_dir(catalog, TOMBSTONES, err);
 }
 
-sluice_status host_tombstones_expire(pf_volume *catalog, uint64_t before, sluice_error *err)
+sluice_status host_tombstones_expire(pf_volume *catalog, const char *id, uint64_t before, sluice_error *err)
 {
-    return remove_tombstones(catalog, NULL, before, err);
+    return remove_tombstones((forgetting){.catalog = catalog, .id = id, .before = before, .expires = true}, err);
 }
 
 sluice_status host_tombstones_each(pf_volume *catalog, pf_list_fn *each, void *context, sluice_error *err)
@@ -118,7 +125,7 @@ sluice_status host_tombstones_each(pf_volume *catalog, pf_list_fn *each, void *c
  * precedes the new one. */
 sluice_status host_entry_restore(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err)
 {
-    PF_TRY(remove_tombstones(catalog, id, UINT64_MAX, err));
+    PF_TRY(remove_tombstones((forgetting){.catalog = catalog, .id = id, .before = UINT64_MAX}, err));
     (void)st_reserve_make(catalog, NULL); /* advisory */
     PF_TRY(host_entry_write(catalog, id, entry, err));
     PF_TRY(PF_FAILPOINT(HOST_RESTORE_AFTER_ENTRY, err));

@@ -32,6 +32,9 @@
 #define HOST_BACKUP_ID   "backup"      /* the document that a directory has from its first backup on */
 #define HOST_BACKUP_LOCK "backup.lock" /* the file that it has from its first backup or restore on */
 #define HOST_REVISIONS   ".revisions"  /* see host/backup/revision.c */
+/* A tombstone outlives its record in one backup, because other destinations may not know of the removal yet. One that is
+ * not used for this long takes the graph for lost, and keeps its copy. */
+#define HOST_TOMBSTONE_SECONDS (INT64_C(400) * 86400)
 
 typedef char host_entry_name[96];
 const char *host_entry_file(const char *id, const char *suffix, host_entry_name name); /* returns `name` */
@@ -53,12 +56,14 @@ sluice_status host_entry_was_removed(pf_volume *catalog, const char *id, bool *r
 sluice_status host_entry_read_last(pf_volume *catalog, const char *id, bool listed, pf_buffer *ret_text, bool *ret_live,
                                    sluice_error *err);
 
-/* For these three the caller holds the lock for backups. */
+/* For these the caller holds the lock for backups. */
 
 /* Writes the entry of a restored graph, and deletes the records of its removal. It can be repeated. */
 sluice_status host_entry_restore(pf_volume *catalog, const char *id, const pf_buffer *entry, sluice_error *err);
-/* Durably deletes the tombstones that are older than `before`, and their retired entries. */
-sluice_status host_tombstones_expire(pf_volume *catalog, uint64_t before, sluice_error *err);
+/* Durably deletes the tombstones that are older than `before`, and their retired entries. With an `id`, it deletes
+ * only that graph's, and the lock of its key is enough. */
+sluice_status host_tombstones_expire(pf_volume *catalog, const char *id, uint64_t before, sluice_error *err);
+bool host_tombstone_is_older(const char *name, uint64_t before);
 /* Each name that `each` receives starts with the graph's id. */
 sluice_status host_tombstones_each(pf_volume *catalog, pf_list_fn *each, void *context, sluice_error *err);
 

@@ -4,12 +4,41 @@
  * Quotas do not depend on it (host/runner/quota.c).
  */
 #include "host/disk/usage.h"
+#include "store/graph/internal.h"
 
 #define AFTER_WRITE_NS INT64_C(1000000000)   /* at least, between two measurements */
 #define QUIET_NS       INT64_C(300000000000) /* at most */
 #define ENTRIES_BUSY   256u                  /* per tick, while jobs keep coming */
 #define ENTRIES_IDLE   4096u
 #define ENTRIES_LEAST  128u /* to begin with: a small graph is finished within its tick */
+
+#define GROWTH_BYTES   (UINT64_C(8) << 20)  /* that earn a warning, */
+#define GROWTH_PART    4u                   /* or this part of the quota, */
+#define GROWTH_COMMITS 1000u                /* or so many commits */
+#define LARGE_BYTES    (UINT64_C(64) << 20) /* any commit does from this size on, so that restarts cannot hide it */
+
+static void note_size(host_graph *graph, uint64_t bytes)
+{
+    host_maintenance *maintenance = &graph->maintenance;
+    maintenance->changed |= graph->disk_bytes > 0 && bytes > graph->disk_bytes; /* perhaps by a direct writer */
+    graph->disk_bytes = bytes;
+    if (graph->disk_least_bytes == 0 || bytes < graph->disk_least_bytes)
+        graph->disk_least_bytes = bytes;
+    if (maintenance->least_bytes == 0 || bytes < maintenance->least_bytes)
+        maintenance->least_bytes = bytes;
+}
+
+bool host_grows_without_retention(const host_graph *graph)
+{
+    const host_graph_config *config = &graph->config;
+    const uint64_t growth = graph->disk_bytes - graph->disk_least_bytes;
+    const uint64_t commits = graph->shared->tallies.counts[PF_TALLY_COMMITS];
+    if (host_expires_history(config))
+        return false;
+    if (config->quota > 0 && (growth >= config->quota / GROWTH_PART || graph->disk_bytes >= config->quota))
+        return true;
+    return growth >= GROWTH_BYTES || commits >= GROWTH_COMMITS || (commits > 0 && graph->disk_bytes >= LARGE_BYTES);
+}
 
 static host_graph *most_overdue(const host_server *host, int64_t now)
 {
@@ -32,11 +61,12 @@ void host_usage_tick(host_server *host, int64_t now)
                 return;
             host->walked->disk_measured_ns = now;
             host->walked->disk_due_ns = now + QUIET_NS;
+            pf_usage_exclude(host->walked->created ? ST_RESERVE_FILE : NULL);
             host->walk = pf_usage_open(host->walked->config.path);
         }
         if (host->walk && !pf_usage_step(host->walk, &budget))
             return;
-        host->walked->disk_bytes = pf_usage_close(host->walk);
+        note_size(host->walked, pf_usage_close(host->walk));
         host->walk = NULL;
     }
 }

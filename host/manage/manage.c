@@ -9,6 +9,7 @@
 #include "host/copier/schedule.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
+#include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/operation.h"
@@ -39,6 +40,8 @@ static void put_graph(st_json *json, const host_graph *graph)
     op_put_number(json, "refused", graph->refused);
     op_put_number(json, "commits", graph->shared->tallies.counts[PF_TALLY_COMMITS]);
     op_put_number(json, "job_milliseconds", (uint64_t)(graph->took.sum * 1000));
+    if (host_grows_without_retention(graph))
+        op_put_bool(json, "retention_missing", true);
 }
 
 static sluice_status show_graph(host_managing *request, sluice_error *err)
@@ -48,6 +51,7 @@ static sluice_status show_graph(host_managing *request, sluice_error *err)
     const host_graph *graph = request->graph;
     put_graph(&request->json, graph);
     host_put_tokens(&request->json, graph);
+    host_put_effective(&request->json, &graph->config);
     /* A restore needs the tokens of a graph whose entry is lost or invalid. */
     if (!graph->created || graph->change || op_member_bool(request->params, "restoring")) {
         op_put_json(&request->json, "settings", NULL);

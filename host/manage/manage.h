@@ -58,4 +58,8 @@ sluice_status host_managed_graph(host_managing *request, bool created, sluice_er
 void host_put_tokens(st_json *json, const host_graph *graph); /* the member "tokens" */
 host_manage_fn host_update_settings, host_create_token, host_expire_token, host_revoke_token;
 
+/* ---- effective.c ---- */
+
+void host_put_effective(st_json *json, const host_graph_config *config);
+
 #endif

@@ -7,6 +7,7 @@
  * A histogram's count is the sum of its cells as they
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
+#include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/process/memory.h"
@@ -106,6 +107,9 @@ static void put_inventory(pf_buffer *page, const host_server *host)
             PUT("sluice_graph_quota_bytes{%s} %llu\n", graph_labels(graph, true),
                 (unsigned long long)graph->config.quota);
     }
+    put_head(page, "sluice_graph_retention_missing", "gauge", "One if the graph grows and no retention applies to it.");
+    for (graph = host->graphs; graph; graph = graph->next)
+        PUT("sluice_graph_retention_missing{%s} %d\n", graph_labels(graph, true), host_grows_without_retention(graph));
 }
 
 static void put_ends(pf_buffer *page, const host_server *host)

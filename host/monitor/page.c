@@ -3,6 +3,7 @@
  * drawings of the last minutes. It says numbers of graphs, and their names only where the configuration says that
  * whoever can connect may know them (`http_names`).
  */
+#include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/process/memory.h"
@@ -134,6 +135,8 @@ static void put_disk(pf_buffer *page, const host_graph *graph)
         PUT(" of ");
         put_bytes(page, quota);
     }
+    if (host_grows_without_retention(graph))
+        PUT(", growing without a retention");
 }
 
 static void put_graphs(pf_buffer *page, const host_server *host)

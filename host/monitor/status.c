@@ -3,6 +3,7 @@
  * them (see host/base/host.h). A look, not a promise: what is counted elsewhere may have moved on.
  */
 #include "host/access/access.h"
+#include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/process/memory.h"
@@ -120,6 +121,8 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
         put_number(json, "disk_bytes", graph->disk_bytes);
     if (graph->config.quota > 0)
         put_number(json, "quota_bytes", graph->config.quota);
+    if (host_grows_without_retention(graph))
+        op_put_bool(json, "retention_missing", true);
     if (host_has_copy(host)) {
         put_text(json, "acknowledge", host_acknowledges_copied(host, graph) ? "copied" : "local");
         put_number(json, "copying", graph->copy.waiting);

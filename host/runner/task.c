@@ -163,6 +163,8 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
         status = check_quota(task, call, false, &records, err);
     if (status == SLUICE_OK)
         status = op_run(call, err);
+    if (status == SLUICE_OK)
+        status = host_quota_review(task->account, call, err);
     pf_buffer_free(&records);
     /* The client has yet to store the output, and needs the outcome if that fails. With progress it has it already. */
     if (status == SLUICE_OK && task->output >= 0 && !call->progress && call->receipt.committed)

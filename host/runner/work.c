@@ -26,6 +26,7 @@
 #include "platform/s3/store_failure.h"
 #include "shm/gate_table.h"
 #include "store/graph/calls.h"
+#include "store/graph/internal.h"
 #include "store/index/analyzer.h"
 #include <errno.h>
 #include <stdio.h>
@@ -237,9 +238,12 @@ static int run(work_state *worker, const st_node *params)
                                      .kept = worker->graph ? &worker->kept : NULL,
                                      .has_turn = worker->order.has_turn,
                                      .reads_all = worker->order.reads_all,
+                                     .lacks_retention = worker->order.lacks_retention != 0,
                                      .on_trial = worker->order.on_trial,
                                      .crowded = worker->order.crowded}};
     int exit = 1;
+    /* A created graph only borrows its reserve during gc, which must not make a concurrent write fail with QUOTA. */
+    pf_usage_exclude(worker->place->graph->created ? ST_RESERVE_FILE : NULL);
     worker->executor.impatient = worker->order.impatient;
     if (list) {
         if (is_true(params, "folder") && !foreign && !task.looks)

@@ -13,6 +13,7 @@ typedef struct host_order {
     uint64_t length;     /* of the parameters */
     uint64_t companions; /* bytes of their orders, which follow those */
     uint64_t memory, quota;
+    uint64_t lacks_retention; /* a flag, as wide as this to avoid padding */
     pf_id operation;
     pf_id transaction;     /* the operation id of the one that it belongs to */
     pf_deadline deadline;  /* of a statement */
@@ -26,7 +27,7 @@ typedef struct host_order {
     bool looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 168, "no padding is sent");
+_Static_assert(sizeof(host_order) == 176, "no padding is sent");
 
 typedef struct host_companion_order { /* before its request */
     uint64_t length;

@@ -1,50 +1,108 @@
 /*
- * Looking after graphs: optimize and gc at intervals, where the configuration asks for them (see host/base/host.h).
+ * Runs optimize and gc for each graph, in rounds.
  *
- * A round is one job after the other: optimize of each branch, then gc. Each is the very command that a person would
- * run, with its thresholds as conditions (`--if-fragments`, `--if-frees`, …), so whether there is anything to do is
- * decided where the graph is open, and most jobs find nothing. Such a job waits in the graph's queue like any other and
- * takes a place that nobody else wants; one that has waited long has its turn among the others. There is never more
- * than one for a graph, and none beside a user's own optimize or gc. One that fails ends the round, and the pause
- * before the next is doubled with each failure in a row. When the next one is due is kept (schedule.c): it is no later
- * for a start in between. */
+ * A round is a sequence of jobs: optimize of each branch, then gc. Each is the ordinary operation, with its thresholds
+ * as conditions (`--if-fragments`, `--if-frees`), so the runner decides whether there is any work. Such a job takes a
+ * slot that no user wants, until it has waited long. A graph has one at most, and none starts during a user's optimize
+ * or gc. A failed job does not end its round, because gc may free the space that optimize lacked. Each failed round in
+ * a row doubles the pause.
+ *
+ * A graph whose settings request a task has a schedule, which survives restarts (schedule.c). Any other graph gets only
+ * a gc that keeps all history, and only after it has changed. So without a setting the host adds no generation, and
+ * leaves idle graphs closed.
+ *
+ * A round begins early when a graph has used up half of the room that the last round left below its quota.
+ */
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include <string.h>
 
+#define SECOND_NS       INT64_C(1000000000)
+#define QUOTA_PART      16u /* freeing this part of the quota is always worth a gc */
+#define EARLY_FACTOR    20  /* an early round follows a pause of a second, and so many times the last one's work */
+#define EARLY_DOUBLINGS 5u  /* of that pause, by failures */
+#define DORMANT_PAUSES  35  /* that a closed, unchanged graph skips, unless it has maintenance settings of its own */
+
 const char *const host_task_names[HOST_TASKS] = {[HOST_OPTIMIZE] = "optimize", [HOST_GC] = "gc"};
 const char *const host_outcome_names[HOST_OUTCOMES] = {
     [HOST_DONE] = "done", [HOST_NOTHING] = "nothing", [HOST_FAILED] = "failed"};
+
+static bool has_tasks(const host_graph_config *config)
+{
+    return config->maintenance.optimize.on || config->maintenance.gc.on;
+}
+
+static bool has_schedule(const host_graph_config *config)
+{
+    return config->maintenance.optimize.on || (config->maintenance.gc.on && host_gc_is_requested(config));
+}
 
 const char *host_maintenance_state(const host_graph *graph, int64_t now)
 {
     const host_maintenance *own = &graph->maintenance;
     if (own->job)
         return own->job->state == HOST_WAITING ? "waiting" : "running";
-    if (graph->config.maintenance.every_seconds == 0)
+    if (!has_tasks(&graph->config))
         return "off";
     return own->failures > 0 && own->next_ns > now ? "backing-off" : "idle";
 }
 
 /* ---- the job ---- */
 
-static host_job *make_job(host_graph *graph)
+static bool is_full(const host_graph *graph)
 {
-    const host_maintenance_config *wanted = &graph->config.maintenance;
+    return graph->config.quota > 0 && graph->disk_bytes >= graph->config.quota;
+}
+
+/* Has the graph stayed full after a round in which all of its history was old enough to expire? Then only a purge can
+ * help, by releasing the active log segment and the last deleted rows. Earlier, it would only add to the history. */
+static bool needs_purge(const host_graph *graph)
+{
     const host_maintenance *own = &graph->maintenance;
-    op_call call = {.op = own->task == HOST_OPTIMIZE ? &op_optimize_def : &op_gc_def};
-    if (own->task == HOST_OPTIMIZE) {
-        op_set_text(&call, "branch", wanted->branches[own->branch]);
+    uint64_t age_seconds = 0;
+    (void)host_parse_duration(graph->config.retention.older_than, &age_seconds); /* it may be empty */
+    return own->full_ns != 0 && own->ended_ns - own->full_ns > (int64_t)age_seconds * SECOND_NS &&
+           graph->disk_measured_ns > own->ended_ns;
+}
+
+static host_job *make_optimize(host_graph *graph)
+{
+    const host_optimize_config *wanted = &graph->config.maintenance.optimize;
+    const bool reclaims = is_full(graph) && host_expires_history(&graph->config);
+    op_call call = {.op = &op_optimize_def};
+    PF_ASSERT(wanted->on && graph->maintenance.branch < wanted->branch_count);
+    op_set_text(&call, "branch", wanted->branches[graph->maintenance.branch]);
+    if (reclaims && needs_purge(graph)) {
+        op_set_number(&call, "purge", 1);
+    } else {
         op_set_number(&call, "if-fragments", wanted->fragments);
         op_set_number(&call, "if-edits", wanted->edits);
-        op_set_number(&call, "if-dead", wanted->dead_bytes);
-    } else {
-        op_set_number(&call, "if-frees", wanted->gc_bytes);
-        op_set_number(&call, "keep", wanted->keep);
-        op_set_text(&call, "older-than", wanted->older_than[0] ? wanted->older_than : NULL);
+        op_set_number(&call, "if-dead", reclaims ? 1 : wanted->dead_bytes);
     }
     return host_job_make_own(graph, &call);
+}
+
+/* A threshold that suits large graphs could never be reached within a small quota. */
+static uint64_t choose_gc_bytes(const host_graph *graph)
+{
+    const uint64_t bytes = graph->config.maintenance.gc.bytes, part = graph->config.quota / QUOTA_PART;
+    return is_full(graph) ? 1 : part > 0 && part < bytes ? part : bytes;
+}
+
+static host_job *make_gc(host_graph *graph)
+{
+    const host_retention *retention = &graph->config.retention;
+    op_call call = {.op = &op_gc_def};
+    PF_ALWAYS(graph->config.maintenance.gc.on);
+    op_set_number(&call, "if-frees", choose_gc_bytes(graph));
+    op_set_number(&call, "keep", retention->keep);
+    op_set_text(&call, "older-than", retention->older_than[0] ? retention->older_than : NULL);
+    op_set_number(&call, "drop-metadata", retention->drop_metadata);
+    host_job *job = host_job_make_own(graph, &call);
+    if (job)
+        job->unrequested = !host_gc_is_requested(&graph->config);
+    return job;
 }
 
 /* ---- rounds ---- */
@@ -52,23 +110,57 @@ static host_job *make_job(host_graph *graph)
 /* The next task of the round from here on that the configuration asks for; HOST_TASKS: the round is over. */
 static host_task next_task(const host_maintenance_config *wanted, host_task task, uint32_t branch)
 {
-    if (task == HOST_OPTIMIZE && wanted->optimize && branch < wanted->branch_count)
+    if (task == HOST_OPTIMIZE && wanted->optimize.on && branch < wanted->optimize.branch_count)
         return HOST_OPTIMIZE;
-    return task <= HOST_GC && wanted->gc ? HOST_GC : HOST_TASKS;
+    return task <= HOST_GC && wanted->gc.on ? HOST_GC : HOST_TASKS;
+}
+
+static void plan_round(host_graph *graph)
+{
+    graph->maintenance.next_ns = pf_monotonic_ns() + (int64_t)host_maintenance_pause(graph) * SECOND_NS;
+}
+
+static void keep_plan(host_graph *graph)
+{
+    if (has_schedule(&graph->config))
+        host_schedule_keep(graph);
+}
+
+static void begin_round(host_maintenance *own)
+{
+    own->in_round = true;
+    own->changed = false;
+    own->busy_ns = 0;
+    own->task = HOST_OPTIMIZE;
+    own->branch = 0;
+}
+
+static void fail_round(host_graph *graph)
+{
+    host_maintenance *own = &graph->maintenance;
+    own->failures += !own->round_failed;
+    own->round_failed = true;
+    plan_round(graph);
+    keep_plan(graph);
+}
+
+static void leave_round(host_graph *graph)
+{
+    host_maintenance *own = &graph->maintenance;
+    const unsigned doublings = own->failures < EARLY_DOUBLINGS ? own->failures : EARLY_DOUBLINGS;
+    own->in_round = own->round_failed = false;
+    own->least_bytes = graph->disk_bytes;
+    own->ended_ns = pf_monotonic_ns();
+    own->early_ns = own->ended_ns + ((SECOND_NS + own->busy_ns * EARLY_FACTOR) << doublings);
+    plan_round(graph);
 }
 
 static void end_round(host_graph *graph)
 {
-    host_maintenance *own = &graph->maintenance;
-    own->task = HOST_OPTIMIZE;
-    own->branch = 0;
-    own->next_ns = pf_monotonic_ns() + (int64_t)host_maintenance_pause(graph) * 1000000000;
-}
-
-static void end_round_and_keep(host_graph *graph)
-{
-    end_round(graph);
-    host_schedule_keep(graph);
+    if (!graph->maintenance.round_failed)
+        graph->maintenance.failures = 0;
+    leave_round(graph);
+    keep_plan(graph);
 }
 
 /* Did it change anything? By what the command said. */
@@ -102,18 +194,20 @@ static void job_ended(host_server *host, host_job *job)
     host_task task = own->task;
     PF_ASSERT(own->job == job);
     own->job = NULL;
-    if (job->cancelled || job->started_ns == 0) { /* taken back */
-        end_round(graph);
+    if (job->cancelled || job->started_ns == 0) {
+        leave_round(graph);
         return;
     }
     bool failed = job->failed.code != SLUICE_OK || job->exit != 0;
     host_outcome outcome = failed ? HOST_FAILED : did_something(job) ? HOST_DONE : HOST_NOTHING;
     own->runs[task][outcome]++;
-    own->failures = failed ? own->failures + 1 : 0;
+    own->busy_ns += job->ended_ns - job->started_ns;
+    if (failed)
+        fail_round(graph);
     own->branch++;
     own->task = next_task(&graph->config.maintenance, task == HOST_GC ? HOST_TASKS : task, own->branch);
-    if (failed || own->task == HOST_TASKS)
-        end_round_and_keep(graph);
+    if (own->task == HOST_TASKS)
+        end_round(graph);
     if (outcome != HOST_NOTHING) {
         own->ran = true;
         own->last_task = task;
@@ -144,6 +238,30 @@ void host_maintenance_stop(host_server *host, host_graph *graph)
     }
 }
 
+static bool is_same_retention(const host_retention *one, const host_retention *other)
+{
+    return one->keep == other->keep && strcmp(one->older_than, other->older_than) == 0 &&
+           one->drop_metadata == other->drop_metadata;
+}
+
+void host_maintenance_reconfigure(host_server *host, host_graph *graph, const host_graph_config *next)
+{
+    host_maintenance *own = &graph->maintenance;
+    const host_graph_config *old = &graph->config;
+    const bool same_retention = is_same_retention(&old->retention, &next->retention);
+    /* A gc that waits in the queue must not apply a retention that has been withdrawn. */
+    if (own->task == HOST_GC && (!same_retention || !next->maintenance.gc.on))
+        host_maintenance_stop(host, graph);
+    own->changed |= !same_retention || old->quota != next->quota;
+    if (has_schedule(old) && !has_schedule(next)) {
+        own->failures = 0;
+        if (graph->volume) /* else the note is only out of date, which its reader allows for */
+            host_schedule_forget(graph);
+    }
+    if (has_schedule(old) != has_schedule(next) || old->maintenance.every_seconds != next->maintenance.every_seconds)
+        own->next_ns = 0;
+}
+
 /* Is somebody doing the same? */
 static bool is_at_work(const host_server *host, const host_graph *graph)
 {
@@ -155,29 +273,50 @@ static bool is_at_work(const host_server *host, const host_graph *graph)
     return false;
 }
 
-static void look_after(host_server *host, host_graph *graph, int64_t now)
+static bool is_filling_up(const host_graph *graph)
 {
-    const host_maintenance_config *wanted = &graph->config.maintenance;
+    const uint64_t quota = graph->config.quota;
+    if (graph->disk_measured_ns < graph->maintenance.ended_ns) /* the last round may have made room */
+        return false;
+    return is_full(graph) || (quota > 0 && graph->disk_bytes >= graph->maintenance.least_bytes / 2 + quota / 2);
+}
+
+/* A default must not keep a host busy with opening thousands of idle graphs. */
+static bool is_dormant(const host_graph *graph)
+{
+    const unsigned settings = HOST_SET_INTERVAL | HOST_SET_OPTIMIZE | HOST_SET_GC;
+    return !graph->samples && !graph->maintenance.changed && !(graph->config.stated & settings) && !is_full(graph);
+}
+
+static bool is_due(const host_graph *graph, int64_t now)
+{
+    const host_maintenance *own = &graph->maintenance;
+    const int64_t pause_ns = (int64_t)graph->config.maintenance.every_seconds * SECOND_NS;
+    if (own->in_round || (own->changed && now >= own->early_ns && is_filling_up(graph)))
+        return true;
+    return now >= own->next_ns + (is_dormant(graph) ? DORMANT_PAUSES * pause_ns : 0);
+}
+
+static void start_task(host_server *host, host_graph *graph, int64_t now)
+{
     host_maintenance *own = &graph->maintenance;
-    if (wanted->every_seconds == 0) {
-        host_schedule_forget(graph);
-        own->next_ns = 0;
-        own->failures = 0;
-        return;
+    if (own->next_ns == 0 && !host_schedule_read(graph)) {
+        plan_round(graph);
+        keep_plan(graph);
     }
-    if (own->next_ns == 0 && !host_schedule_read(graph))
-        end_round_and_keep(graph);
-    if (now < own->next_ns || is_at_work(host, graph))
+    if (!is_due(graph, now) || is_at_work(host, graph))
         return;
-    own->task = next_task(wanted, own->task, own->branch);
+    if (!own->in_round)
+        begin_round(own);
+    own->task = next_task(&graph->config.maintenance, own->task, own->branch);
     if (own->task == HOST_TASKS) {
-        end_round_and_keep(graph);
+        end_round(graph);
         return;
     }
-    own->job = make_job(graph);
+    own->job = own->task == HOST_OPTIMIZE ? make_optimize(graph) : make_gc(graph);
     if (!own->job) {
-        own->failures++;
-        end_round_and_keep(graph);
+        fail_round(graph);
+        leave_round(graph);
         return;
     }
     host_log("debug", "maintenance-started", "graph=%u task=%s", graph->number, host_task_names[own->task]);
@@ -189,15 +328,25 @@ static void look_after(host_server *host, host_graph *graph, int64_t now)
 static bool open_if_due(host_server *host, host_graph *graph, int64_t now)
 {
     host_maintenance *own = &graph->maintenance;
-    bool wanted = graph->config.maintenance.every_seconds != 0;
-    if (own->job || !graph->ready || graph->leaving || (wanted ? now < own->next_ns : own->next_ns == 0))
+    const bool scheduled = has_schedule(&graph->config);
+    own->full_ns = !is_full(graph) ? 0 : own->full_ns ? own->full_ns : now;
+    if (own->job || !graph->ready || graph->leaving)
+        return true;
+    if (!has_tasks(&graph->config) || !(scheduled || own->changed || own->failures > 0)) {
+        own->in_round = own->round_failed = false;
+        own->next_ns = 0;
+        return true;
+    }
+    if (own->next_ns == 0 && !scheduled)
+        plan_round(graph);
+    if (own->next_ns != 0 && !is_due(graph, now))
         return true;
     sluice_status status = host_graph_activate(host, graph, HOST_IF_ROOM, NULL);
     if (status == SLUICE_OK) {
-        look_after(host, graph, now);
+        start_task(host, graph, now);
     } else if (status != SLUICE_QUEUE_FULL) {
-        own->failures++;
-        end_round(graph);
+        fail_round(graph);
+        leave_round(graph);
     }
     return status != SLUICE_QUEUE_FULL;
 }

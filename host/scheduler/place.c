@@ -98,4 +98,5 @@ void host_place_release(host_server *host, host_job *job)
         host_reserve_return(host, job->graph);
     if (!job->reads)
         host_usage_changed(job->graph);
+    job->graph->maintenance.changed |= !job->reads && !job->low && !job->tell_maker;
 }

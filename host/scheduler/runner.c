@@ -2,6 +2,7 @@
  * Gives a job to a runner, which is an idle one or a new fork. It gets an order and the request, with the job's descriptors.
  */
 #include "host/access/access.h"
+#include "host/disk/usage.h"
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/failpoint.h"
@@ -260,6 +261,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .admin = host_access_is_admin(job),
                         .reads_all = host_access_reads_all(job),
                         .stopped_seconds = host->config.stopped_seconds,
+                        .lacks_retention = !host_is_guest(host) && host_grows_without_retention(job->graph),
                         .looks = job->fates > 0};
     memcpy(order.actor, job->actor, sizeof order.actor);
     const bool keeps = host_order_keeps_runner(&order);

@@ -232,6 +232,8 @@ uint64_t host_maintenance_pause(const host_graph *graph); /* in seconds, with wh
 
 void host_maintenance_tick(host_server *host, int64_t now);
 void host_maintenance_stop(host_server *host, host_graph *graph); /* takes its job back, if there is one */
+/* Call it before the graph's settings become `next`. */
+void host_maintenance_reconfigure(host_server *host, host_graph *graph, const host_graph_config *next);
 /* "off", "idle", "waiting", "running", "backing-off". */
 const char *host_maintenance_state(const host_graph *graph, int64_t now);
 extern const char *const host_task_names[HOST_TASKS];

@@ -358,7 +358,7 @@ static void list(const rpc_request *request)
     st_json_name(&json, "jobs");
     st_json_array(&json);
     for (const host_job *job = request->host->oldest; job; job = job->next) {
-        if (job->graph && !job->hold.manages && (!only || job->graph == only) &&
+        if (job->graph && !job->hold.manages && !job->unrequested && (!only || job->graph == only) &&
             host_may_use(request->client, job->graph))
             put_listed(&json, request->client, job);
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Scheduled maintenance: off by default, decided by thresholds, one at a time, behind its graph's own jobs, visible."""
+"""Scheduled maintenance: decided by thresholds, one at a time, behind its graph's own jobs, visible."""
 
 import os
 import signal
@@ -178,11 +178,11 @@ class Maintenance(ServeTest):
         self.start_serving()
         since = self.status()["seconds"]
         self.until("a second went by", lambda: self.status()["seconds"] > since + 1)
-        self.assertEqual((self.maintenance()["state"], self.own_jobs(), self.fragments()), ("off", [], 2))
+        self.assertEqual((self.maintenance()["state"], self.own_jobs(), self.fragments()), ("idle", [], 2))
         self.configure({"path": "G", "maintenance": {**OFTEN, "optimize": {"fragments": 2, "branches": ["main"]}}})
         self.server.send_signal(signal.SIGHUP)
         self.until("it has been optimized", lambda: self.maintenance()["optimize"]["done"] == 1)
-        self.configure("G")
+        self.configure({"path": "G", "maintenance": False})
         self.server.send_signal(signal.SIGHUP)
         self.until("it is off", lambda: self.maintenance()["state"] == "off")
         self.end()
