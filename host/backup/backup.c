@@ -12,9 +12,6 @@
 #include <string.h>
 
 #define CONFIG_MAX (UINT32_C(16) << 20)
-/* A complete backup has recorded every removal, but other destinations have not. One that is not used for this long
- * takes the graph for lost, and keeps its copy. */
-#define TOMBSTONE_SECONDS (INT64_C(400) * 86400)
 
 /* Leaves a record under which the copy may be written. A damaged one is replaced after the copy. */
 static sluice_status begin_record(host_transfer *transfer, const char *key, bool listed, host_record *ret_record,
@@ -305,8 +302,9 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
         PF_TRY(expire_all(transfer, err));
     }
     PF_TRY(host_transfer_check(transfer, "backed up", err));
-    if (transfer->catalog && began_us / 1000000 > TOMBSTONE_SECONDS)
-        PF_TRY(host_tombstones_expire(transfer->catalog, (uint64_t)(began_us / 1000000 - TOMBSTONE_SECONDS), err));
+    if (transfer->catalog && began_us / 1000000 > HOST_TOMBSTONE_SECONDS)
+        PF_TRY(host_tombstones_expire(transfer->catalog, NULL, (uint64_t)(began_us / 1000000 - HOST_TOMBSTONE_SECONDS),
+                                      err));
     int64_t before_us = transfer->archive.time_us;
     transfer->archive.time_us = began_us;
     sluice_status status = host_archive_save(&transfer->archive, HOST_SAVE_TIME, err);

@@ -318,7 +318,8 @@ void host_transfer_index(const host_transfer *transfer, const host_record *recor
     if (!listed && record->entry.length > 0)
         (void)host_document_parse(record->key, &record->entry, &entry, NULL); /* its writer reports an invalid one */
     const host_graph_config *config = listed ? listed : &entry.config;
-    const uint64_t limit = pf_is_s3_url(path) ? 0 : config->quota - config->quota / 10;
+    const uint64_t quota = config->stated & HOST_SET_QUOTA ? config->quota : transfer->config.defaults.quota;
+    const uint64_t limit = pf_is_s3_url(path) ? 0 : quota - quota / 10;
     uint64_t used = limit ? pf_folder_bytes(path) : 0;
     if (limit)
         pf_allowance_set(&(pf_allowance){&used, limit, limit, path, limited});

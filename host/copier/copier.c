@@ -1,5 +1,6 @@
 /* See host/copier/copier.h. */
 #include "host/copier/copier.h"
+#include "host/copier/removals.h"
 #include "host/failover/failover.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
@@ -72,6 +73,7 @@ typedef struct copier_state {
     host_changed_key changes[HOST_CHANGES_MAX];
     host_copy_result result;
     pf_buffer keys;
+    pf_deadline removals_due;
 } copier_state;
 
 static void log_warning(const char *key, const char *name, const sluice_error *error)
@@ -265,6 +267,9 @@ static sluice_status try_task(copier_state *state, sluice_error *err)
         PF_GOTO(status, done,
                 host_transfer_join(transfer, transfer->config.backup.destination, primary ? PF_WRITE : PF_READ, err));
     status = transfer->link ? run_key(state, err) : primary ? publish(state, err) : read_changes(state, err);
+    if (status == SLUICE_OK && !transfer->link && state->role != HOST_FENCED &&
+        host_removals_expire(transfer, &state->removals_due, err) != SLUICE_OK) /* the task still counts */
+        host_log("warn", "removals-not-expired", "code=%s", sluice_status_name(err->code));
 done:
     if (status != SLUICE_OK || transfer->lock_held)
         host_transfer_leave(transfer);
