@@ -43,7 +43,7 @@ sluice_status host_removals_expire(host_transfer *transfer, pf_deadline *due, sl
 {
     const int64_t before = pf_wall_us() / 1000000 - HOST_TOMBSTONE_SECONDS;
     expiry_pass pass = {.transfer = transfer, .before = (uint64_t)before};
-    if (!pf_deadline_passed(*due) || before <= 0 || !transfer->archive.volume)
+    if (!pf_deadline_passed(*due) || before <= 0 || !transfer->archive.configuration) /* or there is no archive yet */
         return SLUICE_OK;
     *due = pf_deadline_in_ms(PAUSE_MS);
     PF_TRY(host_tombstones_each(transfer->catalog, visit_tombstone, &pass, err));

@@ -40,6 +40,7 @@ Sample = tuple[Figures, Places]
 CLOCK_DIRECTORY = tempfile.TemporaryDirectory(prefix="sluice-clock-")
 CLOCK = Clock(os.path.join(CLOCK_DIRECTORY.name, "clock"))
 os.environ.update(CLOCK.environment)
+time.time_ns = CLOCK.time_ns
 unittest.addModuleCleanup(CLOCK_DIRECTORY.cleanup)
 
 
@@ -119,7 +120,7 @@ class Embedded(ProgramTest):
             grown = find_growth(self.work, self.take_sample)
             check_receipt(self, self.writer, self.pass_time)
         self.done("verify", "G")
-        self.assertEqual(grown, [], "these figures have grown")
+        self.assertFalse(grown, "these figures have grown")
 
 
 class Hosted(machines.MachinesTest):
@@ -243,7 +244,7 @@ class Hosted(machines.MachinesTest):
         check_receipt(self, self.writer, self.pass_time)
         self.check_earlier_state()
         self.check_promotion()
-        self.assertEqual(grown, [], "these figures have grown")
+        self.assertFalse(grown, "these figures have grown")
 
 
 if __name__ == "__main__":

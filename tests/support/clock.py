@@ -9,7 +9,7 @@ clock.skip(3600)
 
 import datetime
 import mmap
-import time
+from time import time_ns
 
 SKIPS_MAX = 4096
 
@@ -26,11 +26,15 @@ class Clock:
     def skip(self, seconds: float) -> None:
         assert seconds >= 0 and self.skips + 1 < SKIPS_MAX
         self.words[2 * self.skips + 1] = int(seconds * 1e6)
-        self.words[2 * self.skips] = time.time_ns() // 1000
+        self.words[2 * self.skips] = time_ns() // 1000
         self.skips += 1
         self.ahead += seconds
 
+    def time_ns(self) -> int:
+        """Replaces time.time_ns for a Python client, whose operation ids would otherwise have expired."""
+        return time_ns() + int(self.ahead * 1e9)
+
     def now(self) -> str:
         """The time as `--at` takes it."""
-        moment = datetime.datetime.fromtimestamp(time.time() + self.ahead, datetime.timezone.utc)
+        moment = datetime.datetime.fromtimestamp(self.time_ns() / 1e9, datetime.timezone.utc)
         return moment.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
