@@ -4,10 +4,15 @@
 Sizes rise and fall with log segments and compaction, so each figure is the peak of a few samples: those of the first
 tenth of the run against those of the last. Before a sample, the test clock lets history, receipts, the copy's earlier
 states and the records of removed tenants expire. Counts are asserted, and CPU times only printed, for scripts/bench.
+
+The short form ends before a branch's log segments have reached their full size. It therefore omits them, and the
+figures that follow their size: memory, the cost of an open, and a write's bytes.
+Its single samples may differ by SLACK.
 """
 
 import json
 import os
+import re
 import tempfile
 import time
 import unittest
@@ -24,8 +29,9 @@ from support.clock import Clock
 from support.program import SANITIZED, ProgramTest, descendants, main
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
-SAMPLES, CYCLES, BATCHES = (3, 30, 20) if LONG else (1, 4, 5)  # in a tenth; before a sample; of measured operations
+SAMPLES, CYCLES, BATCHES = (3, 30, 20) if LONG else (1, 3, 5)  # in a tenth; before a sample; of measured operations
 LIMIT = 1.2
+SLACK = {} if LONG else {"files": 40, "bytes": 1 << 20}  # of a place
 MINUTE, HOUR, DAY = 60, 3600, 86400
 HISTORY, KEEP_SECONDS, EVERYTHING = 10 * MINUTE, DAY, 401 * DAY
 DEFAULTS = {
@@ -44,11 +50,21 @@ time.time_ns = CLOCK.time_ns
 unittest.addModuleCleanup(CLOCK_DIRECTORY.cleanup)
 
 
+def sum_bytes(sizes: dict[str, int]) -> int:
+    return sum(size for path, size in sizes.items() if LONG or "branches/1/log/" not in path)
+
+
+def is_asserted(name: str) -> bool:
+    if name.endswith("memory"):
+        return LONG and not SANITIZED
+    return not name.endswith("CPU time") and (LONG or not name.startswith(("open", "write: bytes")))
+
+
 def find_peaks(samples: list[Sample]) -> Figures:
     peaks = {name: max(figures[name] for figures, _ in samples) for name in samples[0][0]}
     for place in samples[0][1]:
         peaks[f"{place}: files"] = max(len(places[place]) for _, places in samples)
-        peaks[f"{place}: bytes"] = max(sum(places[place].values()) for _, places in samples)
+        peaks[f"{place}: bytes"] = max(sum_bytes(places[place]) for _, places in samples)
     return peaks
 
 
@@ -71,10 +87,12 @@ def find_growth(work: Callable[[], None], take_sample: Callable[[], Sample]) -> 
     early, late = find_peaks(samples[:SAMPLES]), find_peaks(samples[SAMPLES:])
     print()
     for name, before in early.items():
-        ratio = max(late[name], 1) / max(before, 1)
-        figure = {"measure": name, "unit": "×", "value": round(ratio, 3), "from": round(before), "to": round(late[name])}
+        ratio = round(max(late[name], 1) / max(before, 1), 3)
+        figure = {"measure": name, "unit": "×", "value": ratio, "from": round(before), "to": round(late[name])}
         print(json.dumps(figure, ensure_ascii=False))
-        if ratio > LIMIT and "CPU" not in name and not (SANITIZED and "memory" in name):
+        subject, unit = name.split(": ")
+        slack = SLACK.get(unit, 0) if subject in samples[0][1] else 0
+        if is_asserted(name) and late[name] > before * LIMIT + slack:
             grown.append(f"{name}: {before:.0f} -> {late[name]:.0f}")
     print_growth(samples[SAMPLES - 1][1], samples[-1][1])
     return grown
@@ -169,12 +187,13 @@ class Hosted(machines.MachinesTest):
         self.assertEqual(self.primary.graph_status("t")["maintenance"]["failures_in_a_row"], 0)
 
     def work(self) -> None:
-        for cycle in range(CYCLES):
+        for _ in range(CYCLES):
             self.writer.run_cycle()
-            if cycle % 15 == 0:
+            if self.writer.cycles % 15 == 1:
                 self.primary.operator.remove("visitor")
                 self.primary.tenant("visitor", 1)
-        self.pass_time(2 * HISTORY)
+        if self.writer.cycles % 15 == 0:
+            self.pass_time(2 * HISTORY)
 
     def list_places(self) -> Places:
         places = {"copy": self.server.sizes(self.bucket)}
@@ -186,11 +205,14 @@ class Hosted(machines.MachinesTest):
     def settle(self) -> Places:
         """One expiry leads to the next, and a sweep reports no end, so time passes until no more files go."""
         counts: list[int] = []
-        while len(counts) < 3 or counts[-1] < counts[-3]:
+        tombstones: list[str] = []
+        while len(counts) < 3 or counts[-1] < counts[-3] or tombstones:
+            self.assertLess(len(counts), 25, tombstones)
             self.pass_time(EVERYTHING)
             time.sleep(0.5)
             places = self.list_places()
             counts.append(sum(map(len, places.values())))
+            tombstones = [path for name in self.hosts for path in places[name] if re.match(r"\.removed/.", path)]
         return places
 
     def meter_runners(self) -> Figures:
