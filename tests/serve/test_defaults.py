@@ -175,6 +175,7 @@ class Defaults(ManagedTest):
         self.tenant("t", 1)
         entry = self.operator.show("t")["entry"]
         self.operator.remove("t")
+        self.until("its copy is deleted", lambda: entry not in "".join(os.listdir(self.path("bk/records"))))
         self.end()
         self.clock.skip(399 * DAY)
         self.restart("catalog.after_forget=killpool")
