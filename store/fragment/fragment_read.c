@@ -480,12 +480,17 @@ bool st_fragment_may_be_kept(const st_fragment *fragment)
     return fragment->spilled.capacity == 0 && (fragment->owned.unpacked == 0 || !st_unpacked_is_over_budget());
 }
 
-static void drop_unpacked(st_fragment *fragment, bool evicts)
+bool st_fragment_is_shared(const st_fragment *fragment)
+{
+    return __atomic_load_n(&fragment->holds, __ATOMIC_ACQUIRE) > 0;
+}
+
+static void drop_unpacked(st_fragment *fragment, bool evicts, bool is_in_use)
 {
     const size_t columns = fragment->columns;
 
     fragment->is_streamed = true;
-    if (fragment->owned.unpacked == 0 || __atomic_load_n(&fragment->holds, __ATOMIC_ACQUIRE) > 0)
+    if (fragment->owned.unpacked == 0 || is_in_use)
         return;
     st_unpacked_remove(fragment->owned.unpacked);
     st_ipc_owned_free(&fragment->owned);
@@ -499,12 +504,17 @@ static void drop_unpacked(st_fragment *fragment, bool evicts)
 
 void st_fragment_drop_unpacked(st_fragment *fragment)
 {
-    drop_unpacked(fragment, false);
+    drop_unpacked(fragment, false, st_fragment_is_shared(fragment));
+}
+
+void st_fragment_force_drop_unpacked(st_fragment *fragment)
+{
+    drop_unpacked(fragment, false, false);
 }
 
 void st_fragment_evict_unpacked(st_fragment *fragment)
 {
-    drop_unpacked(fragment, true);
+    drop_unpacked(fragment, true, st_fragment_is_shared(fragment));
 }
 
 void st_fragment_drop_content(st_fragment_info *info)

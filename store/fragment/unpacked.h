@@ -19,8 +19,15 @@ void st_unpacked_remove(uint64_t bytes);
 uint64_t st_unpacked_budget(void);
 bool st_unpacked_is_over_budget(void);
 bool st_unpacked_must_spill(void);
+/* While this is on, the calling thread's budget is little more than the cache holds now. A statement cannot free its columns,
+ * so this leaves it nearly all of a bounded process's memory, as plain files do. */
+void st_unpacked_restrict(bool restricts);
 
 /* May an idle reader keep this fragment as it is? Not with temporary files, or with its share of an exceeded budget. */
 bool st_fragment_may_be_kept(const st_fragment *fragment);
+/* If this is false, the caller is its only user, and sees all that other threads have done to it. */
+bool st_fragment_is_shared(const st_fragment *fragment);
+/* Like st_fragment_drop_unpacked, for a caller which knows that no other holder uses a column. */
+void st_fragment_force_drop_unpacked(st_fragment *fragment);
 
 #endif

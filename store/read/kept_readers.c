@@ -170,13 +170,26 @@ static bool make_room(kept_readers *all, st_table_reader *reader, kept_reader *n
     return true;
 }
 
+static void close_detached(st_opened *opened)
+{
+    st_fragment_close(opened->detached);
+    opened->detached = NULL;
+}
+
 static void trim_unpacked(st_table_reader *reader)
 {
-    for (uint32_t i = 0; i < reader->staged_end && i < reader->list.count && st_unpacked_is_over_budget(); i++)
-        if (reader->opened[i].fragment) {
+    for (uint32_t i = 0; i < reader->staged_end && i < reader->list.count && st_unpacked_is_over_budget(); i++) {
+        close_detached(&reader->opened[i]);
+        if (reader->opened[i].fragment && st_unpacked_is_over_budget()) {
             st_fragment_drop_unpacked(reader->opened[i].fragment);
             (void)st_table_reader_unpacked(reader, i);
         }
+    }
+}
+
+static bool may_stay_open(const st_fragment *fragment, uint64_t bytes, uint64_t room)
+{
+    return st_fragment_may_be_kept(fragment) && bytes <= room && !pf_mappings_over_budget();
 }
 
 /* Returns the bytes that stay mapped. */
@@ -188,10 +201,14 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
     st_nearby_trim(reader);
     for (uint32_t i = reader->staged_end; i-- > 0;) {
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
+        const st_fragment *detached = reader->opened[i].detached;
+        if (detached && !st_fragment_is_shared(detached) && may_stay_open(detached, info->bytes, most - mapped))
+            mapped += info->bytes;
+        else if (detached)
+            close_detached(&reader->opened[i]);
         if (!reader->opened[i].fragment || info->attached)
             continue;
-        if (!reader->opened[i].stands_in && st_fragment_may_be_kept(reader->opened[i].fragment) &&
-            info->bytes <= most - mapped && !pf_mappings_over_budget()) {
+        if (!reader->opened[i].stands_in && may_stay_open(reader->opened[i].fragment, info->bytes, most - mapped)) {
             mapped += info->bytes;
             continue;
         }

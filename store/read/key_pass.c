@@ -6,6 +6,7 @@
 #include "platform/process/memory.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sorter.h"
+#include "store/fragment/unpacked.h"
 #include "store/read/row_cursor.h"
 #include <stdlib.h>
 #include <string.h>
@@ -107,7 +108,9 @@ static sluice_status hash_batch(const st_hash_walk *walk, uint32_t i, st_fragmen
         narrow(walk, &selected);
     if (walk->batch) {
         PF_TRY(walk->batch(walk->context, i, first, &selected, err));
-        if (st_table_reader_unpacked(reader, i) > pf_memory_part(UNPACKED_PART, 0, UNPACKED_MOST)) {
+        /* Reading a few rows must not empty the cache that lookups have filled. */
+        const uint64_t most = dense || st_unpacked_is_over_budget() ? UNPACKED_MOST : UINT64_MAX;
+        if (st_table_reader_unpacked(reader, i) > pf_memory_part(UNPACKED_PART, 0, most)) {
             st_fragment_drop_unpacked(fragment);
             (void)st_table_reader_unpacked(reader, i);
         }

@@ -32,6 +32,8 @@ typedef struct st_opened_run { /* a run of one fragment, as it is at hand */
 
 typedef struct st_opened { /* one fragment of the table */
     st_fragment *fragment; /* NULL: not opened yet */
+    /* A compressed one, opened again for detached scans. While one holds it, other threads may only close it. */
+    st_fragment *detached;
     st_opened_run *runs;
     struct st_memo *memos;
     uint64_t unpacked; /* of the fragment, when that was counted last */

@@ -5,6 +5,9 @@
  * the others are copied; so are those of a property whose type was made wider. A property that a fragment lacks
  * (it was added later) is what it was said to be then, or null. One fragment is open at a time, or they stay open with
  * the snapshot's reader (st_scan_open_kept).
+ *
+ * A detached scan runs on another thread, so it cannot share the reader's fragment. The reader keeps a second instance of
+ * a compressed one, and lends it to one detached scan at a time. The scan returns it by closing it.
  */
 #include "platform/array.h"
 #include "platform/check.h"
@@ -35,7 +38,9 @@ struct st_scan {
     uint32_t count;
     const st_table_list *list; /* `own`, or the snapshot's reader's */
     st_table_list own;
-    st_table_reader *keeper; /* keeps fragments open, and has the list; NULL: nobody does */
+    st_table_reader *keeper;                        /* keeps fragments open, and has the list; NULL: nobody does */
+    st_table_reader *lender;                        /* of a detached scan, while it is being opened */
+    enum { NOT_LENT, LENT_FIRST, LENT_AGAIN } loan; /* of `fragment` */
     bool no_row_ids;
     uint32_t next_fragment, end;
     st_read_ahead ahead;
@@ -272,6 +277,24 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status borrow_fragment(st_scan *scan, uint32_t i, sluice_error *err)
+{
+    st_fragment **kept = &scan->lender->opened[i].detached;
+    if (*kept && !st_fragment_is_shared(*kept)) {
+        scan->fragment = *kept;
+        scan->loan = LENT_AGAIN;
+    } else {
+        PF_TRY(open_fragment(scan, i, err));
+        if (*kept || st_fragment_recorded_compression(scan->fragment) != ST_COMPRESSION_ON ||
+            st_fragment_is_partial(scan->fragment) || pf_mappings_over_budget())
+            return SLUICE_OK;
+        *kept = scan->fragment;
+        scan->loan = LENT_FIRST;
+    }
+    st_fragment_hold(scan->fragment);
+    return SLUICE_OK;
+}
+
 static st_pass pass_of(const st_scan *scan)
 {
     st_pass pass = {.graph = scan->snapshot->graph,
@@ -319,7 +342,7 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
     if (scan->next_fragment == scan->end)
         return SLUICE_OK;
     scan->fragment_number = scan->next_fragment++;
-    PF_TRY(open_fragment(scan, scan->fragment_number, err));
+    PF_TRY((scan->lender ? borrow_fragment : open_fragment)(scan, scan->fragment_number, err));
     scan->next_batch = 0;
     scan->first = 0;
     for (uint32_t i = 0; i < scan->count; i++)
@@ -453,7 +476,10 @@ static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
 
     const st_row_set *dead = scan->list->dead[scan->next_fragment - 1];
     rows.live = rows.rows - st_row_set_count_range(dead, rows.first, rows.rows);
-    st_fragment_drop_unpacked(scan->fragment);
+    if (scan->loan == NOT_LENT)
+        st_fragment_drop_unpacked(scan->fragment);
+    else if (scan->loan == LENT_FIRST || st_unpacked_is_over_budget())
+        st_fragment_force_drop_unpacked(scan->fragment);
     if (scan->selector && rows.live > 0) {
         st_picks picks;
         PF_TRY(st_selector_pick(scan->selector, scan->fragment, batch, rows.first, &picks, err));
@@ -492,8 +518,10 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
         reader->ahead = (st_read_ahead){0};
     if (status == SLUICE_OK && (!filter || st_filter_access(filter, type).by == ST_BY_SCAN)) /* else few are opened */
         status = st_read_ahead_at(&reader->ahead, &pass, fragment, err);
+    scan->lender = reader;
     if (status == SLUICE_OK)
         status = next_fragment(scan, &any, err);
+    scan->lender = NULL;
     if (scan->fragment)
         st_fragment_set_volume(scan->fragment, NULL);
     if (status == SLUICE_OK)

@@ -86,6 +86,7 @@ void st_table_reader_free(st_table_reader *reader)
         return;
     for (uint32_t i = 0; reader->opened && i < reader->list.count; i++) {
         st_fragment_close(reader->opened[i].fragment);
+        st_fragment_close(reader->opened[i].detached);
         for (st_opened_run *run = reader->opened[i].runs, *next; run; run = next) {
             next = run->next;
             st_run_close(run->run);
@@ -239,6 +240,7 @@ void st_table_reader_replace(st_table_reader *reader, uint32_t i, st_fragment *c
     st_fragment_close(opened->fragment);
     reader->unpacked -= opened->unpacked;
     *opened = (st_opened){.fragment = copy,
+                          .detached = opened->detached,
                           .runs = opened->runs,
                           .memos = opened->memos,
                           .used = opened->used,
