@@ -22,6 +22,8 @@ struct sluice_rows {
     bool *any;        /* per column: its name ended in ANY_KIND */
     int32_t *places;  /* per fragment and column: where it stands there; NOT_LOOKED_UP, ABSENT */
     pf_buffer *texts; /* per column: the text of a decimal or list */
+    /* Per fragment: held once a text points into it, since other readers of the snapshot free decompressed columns. */
+    st_fragment **held;
     lib_key key;
     lib_closer closer;
 };
@@ -71,7 +73,8 @@ static sluice_status make_places(sluice_rows *rows, sluice_error *err)
     size_t count = (size_t)rows->fragments * rows->width;
     rows->places = malloc((count + 1) * sizeof *rows->places);
     rows->texts = calloc((size_t)rows->width + 1, sizeof *rows->texts);
-    if (!rows->places || !rows->texts)
+    rows->held = calloc((size_t)rows->fragments + 1, sizeof(st_fragment *));
+    if (!rows->places || !rows->texts || !rows->held)
         return pf_fail_memory(err);
     for (size_t i = 0; i < count; i++)
         rows->places[i] = NOT_LOOKED_UP;
@@ -81,6 +84,9 @@ static sluice_status make_places(sluice_rows *rows, sluice_error *err)
 static void destroy_rows(void *handle)
 {
     sluice_rows *rows = handle;
+    for (uint32_t i = 0; rows->held && i < rows->fragments; i++)
+        st_fragment_close(rows->held[i]);
+    free(rows->held);
     if (rows->snapshot)
         lib_snapshot_release(rows->snapshot);
     free(rows->columns);
@@ -151,8 +157,11 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
     if ((st_type_kind(column.type) != ST_DECIMAL && st_type_kind(column.type) != ST_LIST) ||
         st_column_is_null(&column, row)) {
         *ret_value = lib_value_at(&column, row);
-        if (has_bytes(ret_value)) /* promised until the handle is closed */
+        if (has_bytes(ret_value) && !rows->held[fragment]) { /* promised until the handle is closed */
             (void)st_table_reader_pin(rows->reader, fragment);
+            st_fragment_hold(opened);
+            rows->held[fragment] = opened;
+        }
         return SLUICE_OK;
     }
     pf_buffer *text = &rows->texts[i];
