@@ -6,6 +6,7 @@
 #include "ops/query/statement.h"
 #include "ops/summary.h"
 #include "platform/process/watch.h"
+#include "store/fragment/unpacked.h"
 #include <inttypes.h>
 
 static const op_field fields[] = {
@@ -137,6 +138,8 @@ static sluice_status run_in(op_call *call, co_transaction *transaction, sluice_e
     if (call->hosted && call->op->traits & OP_WRITES && format == OP_FORMAT_ARROW) /* it is relayed as text */
         return pf_fail(err, SLUICE_USAGE, "a host returns the rows of a write only as text: choose another --format");
     PF_TRY(op_limit_memory(call, err));
+    /* A crowded runner may fill its cache: if memory runs out, the host repeats the statement in a new one. */
+    st_unpacked_restrict(call->owns_process && op_given(call, "memory") && !(call->hosting && call->hosting->crowded));
     if (call->owns_process && !call->hosted && call->op->traits & OP_WRITES)
         pf_hold_interrupts();
     PF_GOTO(status, done, read_long_text(call, &text, err));
@@ -148,6 +151,7 @@ static sluice_status run_in(op_call *call, co_transaction *transaction, sluice_e
     status = print_result(call, &statement, format, err);
 done:
     op_statement_close(&statement);
+    st_unpacked_restrict(false);
     pf_buffer_free(&storage);
     pf_buffer_free(&text);
     return op_hint_at_memory(status, "narrow the statement, or increase --memory", err);

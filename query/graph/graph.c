@@ -170,7 +170,7 @@ size_t qy_graph_footprint(const qy_graph *graph)
 
 bool qy_graph_is_worth_keeping(const qy_graph *graph)
 {
-    return graph->unpacked == 0 || !st_unpacked_is_over_budget();
+    return (graph->unpacked == 0 && graph->held.count == 0) || !st_unpacked_is_over_budget();
 }
 
 /* ---- labels ---- */
