@@ -121,7 +121,7 @@ uint64_t optimize_dead_bytes(const st_table_list *list, uint32_t fragment); /* a
 /* For a table without a setting. The items from `first` on are what optimize would do to it without compression. */
 sluice_status optimize_compression_pays(const maintain_job *job, uint64_t table, const st_table_list *list,
                                         size_t first, bool *ret_pays, sluice_error *err);
-/* Would these compressed fragments clearly grow as one? Then it is not worth trying. */
+/* Would these fragments clearly grow as one, with the compression that they have? Then it is not worth trying. */
 bool optimize_will_grow(const st_table_list *list, const uint32_t *group, uint32_t count);
 typedef struct optimize_sizes {
     double before, after; /* bytes */

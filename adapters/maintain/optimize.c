@@ -51,8 +51,8 @@ typedef struct choosing {
 static bool needs_conversion(const choosing *c, const st_fragment_form *form)
 {
     const st_compression asked = c->job->spec->options->compression;
-    if (c->compression ==
-        ST_COMPRESSION_OFF) /* the flag records itself in every file, so that it outlasts any of them */
+    /* The flag is recorded in every file, so that it outlasts any of them. */
+    if (c->compression == ST_COMPRESSION_OFF)
         return asked == ST_COMPRESSION_OFF ? form->compression != asked : form->compression == ST_COMPRESSION_ON;
     return form->compression != ST_COMPRESSION_ON || (form->has_large_batches && asked == ST_COMPRESSION_ON);
 }
@@ -80,7 +80,7 @@ static uint64_t live_rows_of(const st_table_list *list, const uint32_t *group, u
 static bool is_futile(const choosing *c, const uint32_t *group, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        if (c->forms[group[i]].compression != ST_COMPRESSION_ON)
+        if (c->compression != ST_COMPRESSION_OFF && c->forms[group[i]].compression != ST_COMPRESSION_ON)
             return false;
     return !c->may_grow && optimize_will_grow(c->list, group, count);
 }
@@ -180,30 +180,54 @@ static uint64_t rows_aimed_at(const st_type_def *type)
     return type->edge ? wk_neighbourhood_edges(ROWS_AIMED_AT) : ROWS_AIMED_AT;
 }
 
+static bool is_small_file(const st_fragment_info *info, const st_type_def *type, uint64_t aim)
+{
+    return !info->attached && info->bytes < aim / 2 && info->rows < rows_aimed_at(type) / 2;
+}
+
+/* A small file may be a full fragment, compressed. Footers are read only if the files reach the threshold. */
+static sluice_status has_small_fragments(const maintain_job *job, const st_type_def *type, const st_table_list *list,
+                                         bool *ret_has, sluice_error *err)
+{
+    const co_maintain_options *options = job->spec->options;
+    const uint64_t aim = options->fragment_bytes ? options->fragment_bytes : CO_FRAGMENT_BYTES;
+    uint64_t unread = 0, missing = options->if_fragments;
+
+    for (uint32_t i = 0; i < list->count; i++)
+        unread += is_small_file(&list->fragments[i].fragment, type, aim);
+    for (uint32_t i = list->count; i-- > 0 && missing > 0 && unread >= missing;) {
+        const st_fragment_info *info = &list->fragments[i].fragment;
+        st_fragment_form form = {0};
+        if (!is_small_file(info, type, aim))
+            continue;
+        if (live_rows(list, i) > 0)
+            PF_TRY(st_fragment_read_form(st_graph_volume(job->runner.graph), type->table, info, &form, err));
+        unread--;
+        missing -= form.plain_bytes < aim / 2;
+    }
+    *ret_has = missing == 0;
+    return SLUICE_OK;
+}
+
 sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, const st_type_def *type, bool *ret_wanted,
                                  sluice_error *err)
 {
     const co_maintain_options *options = job->spec->options;
     const st_table_entry *entry = st_view_table(st_snapshot_view(base), type->table);
-    uint64_t aim = options->fragment_bytes ? options->fragment_bytes : CO_FRAGMENT_BYTES;
-    uint64_t small = 0, dead = 0;
+    uint64_t dead = 0;
     st_table_reader *reader = NULL;
     *ret_wanted = options->if_fragments + options->if_edits + options->if_dead == 0;
     if (*ret_wanted || !entry)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(base, type->table, &reader, err));
     const st_table_list *list = st_table_reader_list(reader);
-    for (uint32_t i = 0; i < list->count; i++) {
-        const st_fragment_info *info = &list->fragments[i].fragment;
-        if (info->attached)
-            continue;
-        small += info->bytes < aim / 2 && info->rows < rows_aimed_at(type) / 2;
-        dead += optimize_dead_bytes(list, i);
-    }
-    *ret_wanted = (options->if_fragments > 0 && small >= options->if_fragments) ||
-                  (options->if_edits > 0 && st_places_edits(entry->edits, entry->edit_count) >= options->if_edits) ||
+    for (uint32_t i = 0; i < list->count; i++)
+        if (!list->fragments[i].fragment.attached)
+            dead += optimize_dead_bytes(list, i);
+    *ret_wanted = (options->if_edits > 0 && st_places_edits(entry->edits, entry->edit_count) >= options->if_edits) ||
                   (options->if_dead > 0 && dead >= options->if_dead);
-    return SLUICE_OK;
+    return *ret_wanted || options->if_fragments == 0 ? SLUICE_OK
+                                                     : has_small_fragments(job, type, list, ret_wanted, err);
 }
 
 static sluice_status read_forms(choosing *c, sluice_error *err)
@@ -230,10 +254,13 @@ static bool allows_growth(const choosing *c)
 {
     const co_maintain_options *options = c->job->spec->options;
     uint64_t small = 0;
-    for (uint32_t i = 0; i < c->list->count; i++)
+    bool decompresses = false;
+    for (uint32_t i = 0; i < c->list->count; i++) {
         small += !c->list->fragments[i].fragment.attached && is_small(c, i);
+        decompresses |= c->compression == ST_COMPRESSION_OFF && c->forms[i].compression == ST_COMPRESSION_ON;
+    }
     return options->purge || options->compression != ST_COMPRESSION_UNSET || options->keeps_compression ||
-           options->fragment_bytes > 0 || c->compression == ST_COMPRESSION_OFF || small >= SMALL_FRAGMENTS_MAX ||
+           options->fragment_bytes > 0 || decompresses || small >= SMALL_FRAGMENTS_MAX ||
            (options->if_fragments > 0 && small >= options->if_fragments);
 }
 

@@ -71,6 +71,10 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
         const st_type_def *type = st_schema_find_table(schema, result->tables[i].table);
         if (!type) /* dropped since the commit */
             continue;
+        if (call->op->fields == optimize_fields && op_given(call, "no-compress") && op_given(call, "types") &&
+            result->tables[i].after.fragments == 0)
+            op_note(call, "warning: %s is empty, so it cannot record --no-compress; pass that flag to its next load",
+                    type->name);
         op_put_object(json, type->name);
         put_size(json, "before", &result->tables[i].before);
         put_size(json, "after", &result->tables[i].after);

@@ -118,6 +118,12 @@ class Compression(ProgramTest):  # type: ignore[misc]
         self.assertIsNone(self.optimize()["commit"])
         self.check_writers("off")
 
+    def test_an_empty_type_warns_that_it_cannot_stay_plain(self) -> None:
+        self.create()
+        self.load(make_rows())
+        warnings = self.run_program("optimize", "G", "P", "K", "--no-compress").err
+        self.assertEqual(re.findall(r"(\w+) is empty", warnings), ["K"])
+
     def test_loads_by_label_keep_compression(self) -> None:
         self.done("init", "G", "--open")
         self.graph = self.enterContext(sluice.Graph.open(self.path("G")))
@@ -156,6 +162,18 @@ class Compression(ProgramTest):  # type: ignore[misc]
         for number in range(3):
             self.load(make_rows(number * ROWS))
         self.assertEqual(self.optimize(fragment_size="1M")["tables"]["P"]["after"]["fragments"], 3)
+        for number in 3, 4:
+            self.load(make_rows(number * ROWS, 1000))
+        self.assertIsNone(self.optimize(fragment_size="1M", if_fragments=3)["commit"])
+        self.assertIsNotNone(self.optimize(fragment_size="1M", if_fragments=2)["commit"])
+
+    def test_repeated_sql_joins_a_compressed_type_with_itself(self) -> None:
+        graph = self.create()
+        self.load(make_rows(count=2 * ROWS), compress=True)
+        for deleted in range(1, 5):
+            graph.query("MATCH (p:P {id: $id}) DELETE p", {"id": deleted})
+            found = pyarrow.table(graph.sql("SELECT count(*) AS n FROM P a JOIN P b USING (text)"))
+            self.assertEqual(found["n"].to_pylist(), [2 * ROWS * 49 // 50 - deleted])
 
     def test_vectors_stay_in_place(self) -> None:
         self.create(v="vector<256>")
@@ -183,7 +201,7 @@ class Compression(ProgramTest):  # type: ignore[misc]
 
     def test_fragments_that_would_grow_are_combined_only_on_request(self) -> None:
         self.create(text="bool?")  # which leaves almost nothing to compress
-        for flags in ({}, {"compress": True}):  # found by trying, and by the estimate
+        for flags in ({}, {"compress": True}, {"no_compress": True}):  # found by trying, and by the estimate
             for mode in ("overwrite", "insert"):
                 numbers = {name: pyarrow.py_buffer(self.dice.randbytes(8 * 70_000)) for name in ("id", "n")}
                 columns = {
@@ -195,6 +213,13 @@ class Compression(ProgramTest):  # type: ignore[misc]
             self.assertEqual(sizes["after"], sizes["before"], flags)
         self.assertEqual(self.optimize(if_fragments=2)["tables"]["P"]["after"]["fragments"], 1)
         self.clean()
+
+    def test_decompressed_columns_leave_a_statement_its_memory(self) -> None:
+        self.create()
+        rows = 5000  # which need 34 MiB as plain files
+        self.load(pyarrow.table({"id": range(rows), "text": pyarrow.repeat("x" * 5000, rows)}), compress=True)
+        text = "MATCH (p:P) RETURN size(collect(p.text)) AS n"
+        self.assertEqual(self.done("query", "G", text, "--memory", "41M", "--json").lines[0]["n"], rows)
 
     def test_a_statement_reads_more_than_its_memory(self) -> None:
         self.create()
