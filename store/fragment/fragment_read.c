@@ -471,8 +471,7 @@ void st_fragment_hold(st_fragment *fragment)
 
 uint64_t st_fragment_unpacked(const st_fragment *fragment)
 {
-    uint64_t spilled = fragment->spilled.capacity * sizeof(void *); /* little, but its files are not to be kept */
-    return spilled + fragment->owned.unpacked;
+    return fragment->owned.unpacked + fragment->spilled.capacity * sizeof(void *); /* not 0 once it has spilled */
 }
 
 bool st_fragment_may_be_kept(const st_fragment *fragment)
@@ -515,12 +514,6 @@ void st_fragment_force_drop_unpacked(st_fragment *fragment)
 void st_fragment_evict_unpacked(st_fragment *fragment)
 {
     drop_unpacked(fragment, true, st_fragment_is_shared(fragment));
-}
-
-void st_fragment_drop_content(st_fragment_info *info)
-{
-    free(info->content);
-    info->content = NULL;
 }
 
 void st_fragment_close(st_fragment *fragment)

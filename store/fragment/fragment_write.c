@@ -272,3 +272,9 @@ void st_fragment_abandon(st_fragment_writer *writer)
     if (writer)
         writer_free(writer);
 }
+
+void st_fragment_drop_content(st_fragment_info *info)
+{
+    free(info->content);
+    info->content = NULL;
+}
