@@ -10,6 +10,7 @@
  */
 #include "coord/backup/backup_job.h"
 #include "coord/backup/follower.h"
+#include "coord/backup/slice.h"
 #include "coord/control/past.h"
 #include "coord/gc/gc.h"
 #include "coord/targets/summary.h"
@@ -32,11 +33,12 @@ struct co_follower {
     pf_volume *bucket; /* the copy, if it is on an object store */
     bool is_stale;     /* that handle may be behind */
     bool has_failed;   /* the last round */
+    bool has_rounds;   /* which must not wait for all deletions in a directory */
     co_backup_memory memory;
     pf_deadline tidy_due;
     pf_deadline collect_due; /* a tidy before it reads no history, unless the memory says that there is garbage */
     pf_deadline expiry;      /* of the next earlier state */
-    pf_deadline recheck;     /* of the garbage that was spared because the source still had it */
+    pf_deadline recheck;     /* of the garbage that a slice has left, or that the source still had */
     char destination[];
 };
 
@@ -148,10 +150,12 @@ static sluice_status collect(co_follower *follower, st_graph *copy, co_backup_re
                                    .keep_seconds = expires ? follower->hooks.keep_seconds : UINT32_MAX,
                                    .deferred = garbage ? &garbage->keys : NULL};
     co_gc_report gone = {0};
+    bool finished = true;
     if (!is_collection_due(follower))
         return SLUICE_OK;
-    PF_TRY(co_gc_with(copy, &options, &gone, err));
-    follower->recheck = PF_FOREVER;
+    PF_TRY(garbage && follower->has_rounds && !follower->bucket ? co_collect_slice(copy, options, &gone, &finished, err)
+                                                                : co_gc_with(copy, &options, &gone, err));
+    follower->recheck = finished ? PF_FOREVER : pf_deadline_in_ms(0);
     report->removed_files += gone.files;
     follower->memory.has_garbage = false;
     follower->expiry = gone.next_expiry_us ? batch_expiry(follower, gone.next_expiry_us) : PF_FOREVER;
@@ -261,6 +265,7 @@ sluice_status co_follower_tidy(co_follower *follower, co_garbage *ret_garbage, s
 {
     pf_volume *source = st_graph_volume(follower->source);
     *ret_garbage = (co_garbage){0};
+    follower->has_rounds = true;
     st_graph_close_idle_logs(follower->source); /* else it would keep that of every deleted branch */
     sluice_status status = SLUICE_OK;
     if (follower->bucket && follower->hooks.term > 0) /* there may be uploads without a lease */
@@ -280,12 +285,16 @@ sluice_status co_follower_tidy(co_follower *follower, co_garbage *ret_garbage, s
 sluice_status co_follower_tidy_source(co_follower *follower, sluice_error *err)
 {
     pf_volume *volume = st_graph_volume(follower->source);
-    bool is_due = false;
+    bool is_due = false, finished = false;
     PF_TRY(pf_is_there(volume, ST_BACKUP_FILE, &is_due, err));
     if (!is_due || st_is_bucket(volume))
         return SLUICE_OK;
-    PF_TRY(co_gc_with(follower->source, &(co_gc_options){.files_only = true}, &(co_gc_report){0}, err));
+    PF_TRY(co_collect_slice(follower->source, (co_gc_options){.files_only = true}, &(co_gc_report){0}, &finished, err));
     st_graph_trim(follower->source);
+    if (!finished) {
+        follower->tidy_due = pf_deadline_in_ms(0);
+        return SLUICE_OK;
+    }
     if (follower->bucket) /* its downloads may include files that the previous owner has deleted */
         PF_TRY(st_bucket_evict_graph(follower->bucket, err));
     return st_cut_remove(volume, ST_BACKUP_FILE, err);

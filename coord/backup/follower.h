@@ -23,7 +23,8 @@ int64_t co_tidy_interval_ms(uint64_t keep_seconds); /* a minute, unless earlier 
 /* When to tidy: that long after the first change since the last time, or when an earlier state expires; else PF_FOREVER. */
 pf_deadline co_follower_tidy_due(const co_follower *follower);
 /* Collects the copy's garbage and updates its summaries, due or not. It reads the history only if something may have
- * expired. On an object store it deletes nothing: the caller sweeps and frees *ret_garbage, which is empty after an error. */
+ * expired. On an object store it deletes nothing: the caller sweeps and frees *ret_garbage, which is empty after an error.
+ * In a directory it deletes one slice (coord/backup/slice.h), and stays due if garbage remains. */
 sluice_status co_follower_tidy(co_follower *follower, co_garbage *ret_garbage, sluice_error *err);
 /* For a source that was a standby's copy, and may have been promoted before its last tidy: removes its expired files, once. */
 sluice_status co_follower_tidy_source(co_follower *follower, sluice_error *err);

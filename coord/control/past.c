@@ -150,7 +150,7 @@ sluice_status co_past_note(pf_volume *copy, const st_cut *cut, int64_t time_us, 
     sluice_status status;
     PF_ASSERT(time_us > 0);
     if (first) /* an interrupted first backup may have begun one */
-        PF_TRY(co_past_expire(copy, 0, &(int64_t){0}, err));
+        PF_TRY(co_past_expire(copy, 0, NULL, NULL, &(int64_t){0}, err));
     PF_GOTO(status, done, list_periods(copy, &times, err));
     if (times.count == 0) {
         status = keeps ? begin_period(copy, (uint64_t)time_us, cut, NULL, err) : SLUICE_OK;
@@ -176,7 +176,8 @@ static sluice_status remove_temporary(void *copy, const char *name, pf_kind kind
     return kind == PF_KIND_FILE && st_document_is_temporary(name) ? pf_remove_if_there(copy, path, err) : SLUICE_OK;
 }
 
-sluice_status co_past_expire(pf_volume *copy, uint64_t keep_seconds, int64_t *ret_next_us, sluice_error *err)
+sluice_status co_past_expire(pf_volume *copy, uint64_t keep_seconds, co_removed_fn *removed, void *context,
+                             int64_t *ret_next_us, sluice_error *err)
 {
     period_times times = {0};
     char path[PATH_BYTES];
@@ -201,6 +202,8 @@ sluice_status co_past_expire(pf_volume *copy, uint64_t keep_seconds, int64_t *re
         PF_GOTO(status, done, pf_remove(copy, path_of(times.items[i], path), err));
         PF_GOTO(status, done, pf_sync_dir(copy, FOLDER, err));
         PF_GOTO(status, done, PF_FAILPOINT(PAST_AFTER_EXPIRY, err));
+        if (removed)
+            PF_GOTO(status, done, removed(context, path, 0, err));
     }
 done:
     PF_ARRAY_FREE(&times);

@@ -17,8 +17,10 @@
 sluice_status co_past_note(pf_volume *copy, const st_cut *cut, int64_t time_us, bool first, bool keeps,
                            sluice_error *err);
 /* Under the retention claim: removes the periods that ended `keep_seconds` ago; for 0, the current one too.
- * *ret_next_us: when the next one is due, or 0. */
-sluice_status co_past_expire(pf_volume *copy, uint64_t keep_seconds, int64_t *ret_next_us, sluice_error *err);
+ * *ret_next_us: when the next one is due, or 0. `removed` follows each removal, with 0 bytes, and may be NULL. */
+typedef sluice_status co_removed_fn(void *context, const char *path, uint64_t bytes, sluice_error *err);
+sluice_status co_past_expire(pf_volume *copy, uint64_t keep_seconds, co_removed_fn *removed, void *context,
+                             int64_t *ret_next_us, sluice_error *err);
 
 /* The last cut of each period, newest first, with the copy as of that cut. No backup may be running. */
 typedef sluice_status co_period_fn(void *context, const st_cut *cut, st_graph *view, sluice_error *err);

@@ -107,8 +107,10 @@ sluice_status gc_expire_past(gc_job *gc, const co_roots *roots, sluice_error *er
     PF_ALWAYS(gc->claim); /* which excludes backups */
     gc->past_logs.count = 0;
     pf_number_map_clear(&gc->past_positions);
+    co_removed_fn *removed = gc->options->files_only ? gc->options->each : NULL; /* the command lists no periods */
     if (!gc->options->dry_run)
-        PF_TRY(co_past_expire(gc->volume, gc->options->keep_seconds, &gc->report.next_expiry_us, err));
+        PF_TRY(co_past_expire(gc->volume, gc->options->keep_seconds, removed, gc->options->context,
+                              &gc->report.next_expiry_us, err));
     return co_past_each(gc->volume, note_branches, &(branch_search){gc, roots}, err);
 }
 

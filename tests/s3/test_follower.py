@@ -8,6 +8,8 @@ import signal
 import subprocess
 import tarfile
 import threading
+import time
+import uuid
 from pathlib import Path
 
 from s3.graphs import SCHEMA, GraphTest, insert, writes_root
@@ -194,6 +196,40 @@ class Following(GraphTest):
         self.assertEqual(follower.process.wait(TIMEOUT), -signal.SIGKILL)
         self.assertFalse(files.keys() & self.server.sizes(self.bucket).keys())
         self.same(self.copy)
+
+    def make_directory_with_garbage(self, count: int) -> list[Path]:
+        self.load_files()
+        self.done("backup", "G", "D")
+        folder = next(Path(self.folder).glob("D/tables/*/fragments"))
+        garbage = [folder / f"{uuid.UUID(int=1, version=4)}-{number}.arrow" for number in range(count)]
+        for path in garbage:
+            path.touch()
+        return garbage
+
+    def test_rounds_run_between_the_deletions_in_a_directory(self) -> None:
+        garbage = self.make_directory_with_garbage(2000)
+        follower = Follower(self, "G", "D", 1, SLUICE_FAILPOINT="volume.remove=sleep:20@*")
+        follower()
+        self.assertEqual(follower("mark"), 1)
+        self.assertIn(sum(map(Path.exists, garbage)), range(1, len(garbage)))
+        self.load_files()
+        self.assertEqual(follower(), 1)
+        self.same("D")
+        self.assertEqual(Follower(self, "G", "D", 1)("tidy"), 0)
+        self.assertEqual([*filter(Path.exists, garbage), *Path(self.folder).glob("D/trash/*")], [])
+        self.same("D")
+
+    def test_the_command_continues_its_deletions_whatever_the_lag(self) -> None:
+        garbage = self.make_directory_with_garbage(140)
+        slow = {"SLUICE_FAILPOINT": "volume.remove=sleep:10@*"}
+        process = self.start("backup", "G", "D", "--follow", "--lag", "3600", env=slow)
+        self.addCleanup(process.kill)
+        deadline = time.monotonic() + TIMEOUT
+        while any(map(Path.exists, garbage)):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.05)
+        process.send_signal(signal.SIGTERM)
+        self.assertEqual(self.finish(process).code, 0)
 
     def test_the_command_copies_during_its_sweep(self) -> None:
         self.done("backup", "G", self.copy)

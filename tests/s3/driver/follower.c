@@ -5,9 +5,9 @@
  *   round      whether it changed the copy
  *   calls      that the last round made on the source's volume
  *   flushes    among those
- *   mark       0; it tidies, and keeps the garbage
+ *   mark       whether tidying is still due; it tidies once, and keeps the garbage
  *   sweep      0; it deletes that garbage
- *   tidy       0; both
+ *   tidy       0; both, with all slices of a directory
  *   raise      the co_copy_state, with SOURCE as the local copy
  *   uncopied   the number of commits
  */
@@ -53,9 +53,10 @@ static sluice_status run(driver *own, const char *command, uint64_t *ret_number,
                                 (co_backup_hooks){.term = own->term, .keep_seconds = own->keep_seconds}, &own->follower,
                                 err));
     const bool marks = strcmp(command, "mark\n") == 0, tidies = strcmp(command, "tidy\n") == 0;
-    if (marks || tidies) {
+    for (bool due = marks || tidies; due; due = tidies && *ret_number && own->garbage.marking.sequence == 0) {
         co_garbage_free(&own->garbage);
         PF_TRY(co_follower_tidy(own->follower, &own->garbage, err));
+        *ret_number = pf_deadline_passed(co_follower_tidy_due(own->follower));
     }
     if (marks)
         return SLUICE_OK;
