@@ -189,6 +189,8 @@ static sluice_status run_rounds(op_outlet *outlet, co_follower *follower, co_swe
             op_note(call, "the copy is falling behind, and will be retried: %s", err ? err->message : "");
         failing = status != SLUICE_OK;
         pf_error_clear(err);
+        if (!failing && pf_deadline_passed(co_follower_tidy_due(follower))) /* tidying has paused for a round */
+            continue;
         for (const pf_deadline due = {began_ns + lag_ns}; !pf_deadline_passed(due) && !op_outlet_ends(outlet);)
             PF_TRY(op_outlet_wait(outlet, due, err));
     }
