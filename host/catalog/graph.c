@@ -3,6 +3,7 @@
  */
 #include "host/catalog/catalog.h"
 #include "host/disk/change.h"
+#include "host/disk/entry.h"
 #include "host/disk/usage.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/reason.h"
@@ -99,6 +100,17 @@ static bool has_lost_directory(const host_graph *graph)
                          : pf_folder_is_missing(graph->config.path);
 }
 
+/* A standby's copier removes a graph's entry, then its files, and tells the supervisor only afterwards. */
+static bool was_removed_by_copier(const host_server *host, const host_graph *graph)
+{
+    pf_buffer text = {0};
+    const bool removed =
+        host->role == HOST_STANDBY && graph->created && !host->catalog_lost &&
+        host_entry_read(host->catalog, host_catalog_id(graph), HOST_ENTRY_MAX, &text, NULL) == SLUICE_NOT_FOUND;
+    pf_buffer_free(&text);
+    return removed;
+}
+
 void host_graphs_check(host_server *host)
 {
     bool lost = host->catalog && pf_volume_check_identity(host->catalog, NULL) != SLUICE_OK;
@@ -108,6 +120,10 @@ void host_graphs_check(host_server *host)
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
         if (!has_lost_directory(graph))
             continue;
+        if (was_removed_by_copier(host, graph)) {
+            host_graph_set_leaving(host, graph, true);
+            continue;
+        }
         graph->ready = false;
         graph->lost = true;
         pf_fail_for(&graph->problem, SLUICE_NOT_FOUND, PF_REASON_NO_GRAPH,
