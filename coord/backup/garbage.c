@@ -71,7 +71,8 @@ pf_key_kind co_copy_classify_key(const char *key)
 
 sluice_status co_copy_delete_versions(const char *copy, pf_versions_report *report, sluice_error *err)
 {
-    const pf_versions_options options = {.prefix = "", .classify = co_copy_classify_key, .infers_locks = true};
+    const pf_versions_options options = {
+        .prefix = "", .classify = co_copy_classify_key, .infers_locks = true, .reuses_keys = true};
     pf_volume *volume = NULL;
     PF_TRY(st_bucket_open(copy, PF_WRITE, &volume, err));
     const sluice_status status = st_bucket_sequence(volume) > 0

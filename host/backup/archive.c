@@ -600,8 +600,14 @@ sluice_status host_record_raise(host_archive *archive, const char *key, host_rec
     return status;
 }
 
+/* A later owner may restore the graph, and copy it to the same keys. A DELETE has no condition, so each step checks. */
+static sluice_status check_still_owner(const host_archive *archive, sluice_error *err)
+{
+    return archive->writer.term ? host_archive_check_writer(archive, err) : SLUICE_OK;
+}
+
 typedef struct deletion {
-    pf_objects *objects;
+    const host_archive *archive;
     const char *prefix;
     pf_buffer keys; /* of the next batch, each with its terminating zero */
     size_t count;
@@ -615,7 +621,10 @@ static sluice_status delete_batch(deletion *batch, sluice_error *err)
     for (size_t i = 0; i < count; i++, key += strlen(key) + 1)
         requests[i] = (pf_object_request){.verb = PF_OBJECT_DELETE, .key = key};
     batch->count = batch->keys.length = 0;
-    return count > 0 ? pf_objects_run(batch->objects, requests, count, err) : SLUICE_OK;
+    if (count == 0)
+        return SLUICE_OK;
+    PF_TRY(check_still_owner(batch->archive, err));
+    return pf_objects_run(batch->archive->objects, requests, count, err);
 }
 
 static sluice_status delete_object(void *context, const pf_object_entry *entry, sluice_error *err)
@@ -627,10 +636,10 @@ static sluice_status delete_object(void *context, const pf_object_entry *entry, 
     return ++batch->count == DELETE_BATCH ? delete_batch(batch, err) : SLUICE_OK;
 }
 
-static sluice_status delete_objects(pf_objects *objects, const char *prefix, sluice_error *err)
+static sluice_status delete_objects(const host_archive *archive, const char *prefix, sluice_error *err)
 {
-    deletion batch = {.objects = objects, .prefix = prefix};
-    sluice_status status = pf_objects_list(objects, prefix, delete_object, &batch, err);
+    deletion batch = {.archive = archive, .prefix = prefix};
+    sluice_status status = pf_objects_list(archive->objects, prefix, delete_object, &batch, err);
     if (status == SLUICE_OK)
         status = delete_batch(&batch, err);
     pf_buffer_free(&batch.keys);
@@ -659,12 +668,14 @@ sluice_status host_record_delete(host_archive *archive, host_record *record, slu
     PF_ALWAYS(record->state == HOST_DELETING && pf_id_parse(record->key, &(pf_id){0}));
     PF_TRY(PF_FAILPOINT(HOST_BACKUP_BEFORE_DELETE, err));
     if (archive->volume) {
+        PF_TRY(check_still_owner(archive, err));
         PF_TRY(st_remove_tree(archive->volume, copy, err));
         PF_TRY(pf_sync_dir(archive->volume, GRAPHS, err));
     } else {
-        PF_TRY(delete_objects(archive->objects, host_entry_file(copy, "/", prefix), err));
+        PF_TRY(delete_objects(archive, host_entry_file(copy, "/", prefix), err));
         PF_TRY(host_archive_evict(archive, record->key, err));
     }
     PF_TRY(PF_FAILPOINT(HOST_BACKUP_AFTER_DELETE, err));
+    PF_TRY(check_still_owner(archive, err));
     return archive->volume ? pf_remove(archive->volume, file, err) : pf_objects_delete(archive->objects, file, err);
 }

@@ -32,7 +32,8 @@ static pf_key_kind classify_key(const char *name)
 static sluice_status sweep_versions(const host_archive *archive, const char *prefix, pf_versions_report *report,
                                     sluice_error *err)
 {
-    const pf_versions_options options = {.prefix = prefix, .classify = classify_key, .infers_locks = true};
+    const pf_versions_options options = {
+        .prefix = prefix, .classify = classify_key, .infers_locks = true, .reuses_keys = true};
     if (!archive->objects || report->unversioned || report->refused)
         return SLUICE_OK;
     PF_ALWAYS(archive->configuration && archive->writer.term == archive->owner.term);

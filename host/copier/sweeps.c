@@ -2,8 +2,8 @@
  * See host/copier/sweeps.h.
  *
  * The child first checks that the archive is still this host's. A promotion may follow at any moment, and need not
- * stop it: garbage, old versions and a copy in the state "deleting" are of no use to the next owner either.
- * It takes a key's lock only to delete such a copy, whose graph has no rounds.
+ * stop it: garbage and old versions are of no use to the next owner either. The deletion of an entire copy checks the
+ * owner again before each step. Only that deletion takes the key's lock, and its graph has no rounds.
  */
 #include "host/copier/sweeps.h"
 #include "host/backup/archive.h"

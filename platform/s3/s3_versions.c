@@ -2,12 +2,14 @@
  * Deleting old versions (versions.h).
  *
  *   1. The null version of a mutable key is never deleted. Any other id names the same bytes for ever, but while
- *      versioning is suspended each PUT makes "null" the current version.
+ *      versioning is suspended each PUT makes "null" the current version. With `reuses_keys`, no key loses its null
+ *      version in such a bucket.
  *   2. A current delete marker goes last, and only if all versions of its key went, or the deleted object would reappear.
  *
  * Each version has its own object lock, so one refusal says nothing about the next version. But a bucket's default
- * retention locks all versions below some age. With `infers_locks`, a batch that is refused entirely therefore rules out
- * all versions up to 5/4 of its lowest age. Refusals then grow with the logarithm of the retention, not with the versions.
+ * retention locks all versions below some age. A batch that is refused entirely therefore rules out all versions up to
+ * 5/4 of its lowest age. Refusals then grow with the logarithm of the retention, not with the versions. Without
+ * `infers_locks`, this applies only to versions that the bucket's configuration confirms to be within that retention.
  */
 #include "platform/check.h"
 #include "platform/digest.h"
@@ -19,8 +21,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BATCH  32u
-#define RESULT "ListVersionsResult/"
+#define BATCH         32u
+#define RESULT        "ListVersionsResult/"
+#define RETENTION     "ObjectLockConfiguration/Rule/DefaultRetention/"
+#define DAY_US        (INT64_C(86400) * 1000000)
+#define RETENTION_MAX 36500 /* days or years */
 
 typedef struct version {
     char *key, *query; /* owned */
@@ -33,6 +38,9 @@ typedef struct sweep {
     const pf_versions_options *options;
     int64_t locked_from_us;  /* versions of this time or later are not tried */
     pf_number_map surviving; /* the hashes of the keys that may keep an old version */
+    bool knows_retention, knows_versioning;
+    int64_t retained_from_us; /* by the default retention; INT64_MAX: none */
+    char versioning[16];      /* its status; empty: none, or not readable */
     pf_versions_report report;
     pf_buffer old, markers; /* of `version`: noncurrent ones, and current delete markers */
 
@@ -58,6 +66,53 @@ static sluice_status get(pf_s3 *s3, const char *query, pf_buffer *ret_response, 
     return status;
 }
 
+/* ---- the bucket's settings ---- */
+
+/* Leaves the response empty if the bucket has no such setting, or does not show it. */
+static sluice_status get_setting(pf_s3 *s3, const char *query, pf_buffer *ret_response, sluice_error *err)
+{
+    const sluice_status status = get(s3, query, ret_response, err);
+    if (!is_refusal(status) && status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    ret_response->length = 0;
+    return SLUICE_OK;
+}
+
+static sluice_status read_versioning(sweep *own, sluice_error *err)
+{
+    pf_buffer page = {0};
+    if (own->knows_versioning)
+        return SLUICE_OK;
+    const sluice_status status = get_setting(own->s3, "versioning=", &page, err);
+    own->knows_versioning = status == SLUICE_OK;
+    if (status != SLUICE_OK ||
+        !pf_s3_xml_find(&page, "VersioningConfiguration/Status", own->versioning, sizeof own->versioning))
+        own->versioning[0] = '\0';
+    pf_buffer_free(&page);
+    return status;
+}
+
+static int64_t parse_period(const pf_buffer *page, const char *path) /* 0: missing or invalid */
+{
+    char text[16];
+    const int64_t count = pf_s3_xml_find(page, path, text, sizeof text) ? strtoll(text, NULL, 10) : 0;
+    return count > 0 && count <= RETENTION_MAX ? count : 0;
+}
+
+static sluice_status read_retention(sweep *own, sluice_error *err)
+{
+    pf_buffer page = {0};
+    if (own->knows_retention)
+        return SLUICE_OK;
+    const sluice_status status = get_setting(own->s3, "object-lock=", &page, err);
+    const int64_t days = parse_period(&page, RETENTION "Days") + 365 * parse_period(&page, RETENTION "Years");
+    own->knows_retention = status == SLUICE_OK;
+    own->retained_from_us = days > 0 ? pf_wall_us() - days * DAY_US : INT64_MAX;
+    pf_buffer_free(&page);
+    return status;
+}
+
 /* ---- deleting ---- */
 
 static bool has_survivor(const sweep *own, const char *key)
@@ -77,13 +132,19 @@ static sluice_status keep_version(sweep *own, const char *key, bool is_marker, s
     return note_survivor(own, key, err);
 }
 
-static void infer_lock(sweep *own, const version *const *refused, size_t count)
+static sluice_status infer_lock(sweep *own, const version *const *refused, size_t count, sluice_error *err)
 {
     int64_t newest_us = 0;
     for (size_t i = 0; i < count; i++)
         newest_us = refused[i]->modified_us > newest_us ? refused[i]->modified_us : newest_us;
     const int64_t age_us = pf_wall_us() - newest_us;
     own->locked_from_us = newest_us - (age_us > 0 ? age_us / 4 : 0);
+    if (own->options->infers_locks)
+        return SLUICE_OK;
+    PF_TRY(read_retention(own, err));
+    if (own->locked_from_us < own->retained_from_us)
+        own->locked_from_us = own->retained_from_us;
+    return SLUICE_OK;
 }
 
 static sluice_status delete_batch(sweep *own, const version *const *versions, size_t count, sluice_error *err)
@@ -118,8 +179,8 @@ static sluice_status delete_batch(sweep *own, const version *const *versions, si
     }
     if (is_refusal(status)) /* no deletion can succeed */
         own->locked_from_us = INT64_MIN;
-    else if (refusals == BATCH && own->options->infers_locks)
-        infer_lock(own, versions, count);
+    else if (refusals == BATCH)
+        PF_TRY(infer_lock(own, versions, count, err));
     return dry_run ? SLUICE_OK : PF_FAILPOINT(BUCKET_AFTER_VERSIONS, err);
 }
 
@@ -179,6 +240,17 @@ failed:
     return status;
 }
 
+/* Whether a PUT could make the key's null version its current object. Only a suspended bucket makes null markers. */
+static sluice_status may_reuse_null(sweep *own, pf_key_kind kind, bool is_marker, bool *ret_may, sluice_error *err)
+{
+    *ret_may = kind == PF_KEY_MUTABLE;
+    if (*ret_may || !own->options->reuses_keys)
+        return SLUICE_OK;
+    PF_TRY(read_versioning(own, err));
+    *ret_may = own->versioning[0] ? strcmp(own->versioning, "Enabled") != 0 : is_marker;
+    return SLUICE_OK;
+}
+
 static sluice_status take_entry(sweep *own, bool is_marker, sluice_error *err)
 {
     size_t prefix = strlen(own->s3->prefix);
@@ -195,7 +267,10 @@ static sluice_status take_entry(sweep *own, bool is_marker, sluice_error *err)
         memcpy(own->last_key, key, strlen(key) + 1);
     if (kind == PF_KEY_FOREIGN || (is_current && !is_marker))
         return SLUICE_OK;
-    if (kind == PF_KEY_MUTABLE && strcmp(own->id, "null") == 0)
+    bool may_become_current = false;
+    if (strcmp(own->id, "null") == 0)
+        PF_TRY(may_reuse_null(own, kind, is_marker, &may_become_current, err));
+    if (may_become_current)
         return keep_version(own, key, is_marker, err);
     return add(own, key, is_marker, is_current, err);
 }
@@ -291,21 +366,18 @@ sluice_status pf_objects_delete_versions(pf_objects *objects, const pf_versions_
 {
     sweep own = {.s3 = (pf_s3 *)objects, .options = options, .locked_from_us = INT64_MAX, .report = *report};
     pf_buffer query = {0}, page = {0};
-    char state[16];
     PF_ERROR(failure);
 
     if (!pf_objects_is_s3(objects))
         return SLUICE_OK;
     /* Where versioning is suspended, some servers name no version in their replies. */
-    sluice_status status = own.s3->has_versions ? SLUICE_OK : get(own.s3, "versioning=", &page, &failure);
-    bool is_versioned = own.s3->has_versions ||
-                        (status == SLUICE_OK &&
-                         pf_s3_xml_find(&page, "VersioningConfiguration/Status", state, sizeof state) && state[0]);
+    sluice_status status = own.s3->has_versions ? SLUICE_OK : read_versioning(&own, &failure);
+    const bool is_versioned = own.s3->has_versions || own.versioning[0];
     if (is_versioned)
         status = sweep_pages(&own, &query, &page, &failure);
     own.report.unlisted |= is_versioned && is_refusal(status);
     own.report.refused |= own.report.unlisted;
-    own.report.unversioned = !is_versioned && (status == SLUICE_OK || is_refusal(status));
+    own.report.unversioned = !is_versioned && status == SLUICE_OK;
     *report = own.report;
     pf_number_map_free(&own.surviving);
     drop(&own.old, own.old.length / sizeof(version));

@@ -16,7 +16,8 @@ typedef struct pf_versions_options {
     const char *prefix; /* below the handle's */
     pf_key_kind (*classify)(const char *key);
     bool dry_run;      /* counts as if nothing were refused */
-    bool infers_locks; /* after a series of refusals, versions of a similar or lower age are not tried */
+    bool infers_locks; /* from refusals alone; else only within the bucket's default retention */
+    bool reuses_keys;  /* a deleted immutable object may be uploaded again meanwhile */
 } pf_versions_options;
 
 typedef struct pf_versions_report {

@@ -17,9 +17,9 @@ class CopyTest(MachinesTest):
         self.host.boot(failpoint=failpoint)
         self.token, self.key = self.host.tenant("t", 0), 0
 
-    def start_standby(self) -> Machine:
+    def start_standby(self, failpoint: str = "") -> Machine:
         standby = self.machine(**self.backup)
-        standby.boot("--standby")
+        standby.boot("--standby", failpoint=failpoint)
         return standby
 
     def act(self, line: str) -> None:
@@ -45,8 +45,8 @@ class CopyTest(MachinesTest):
     def cached(self, machine: Machine) -> list[Path]:
         return list(Path(machine.folder).glob("cache/*/objects/*"))
 
-    def enable_versioning(self) -> None:
-        body = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+    def set_versioning(self, state: str) -> None:
+        body = f"<VersioningConfiguration><Status>{state}</Status></VersioningConfiguration>".encode()
         self.server.checked("PUT", f"/{self.bucket}?versioning=", body)
 
     def old_versions(self) -> list[str]:

@@ -5,6 +5,7 @@ import base64
 import collections
 import hashlib
 import os
+import re
 import threading
 from pathlib import Path
 
@@ -78,13 +79,45 @@ class Plain(CopyTest):
         self.host.boot()
         self.wait("the deletion", lambda: not list(Path(self.folder).glob("backup/*/*")))
 
+    def test_a_standby_does_not_take_a_removal_for_a_loss(self) -> None:
+        self.begin(keep_removed="1h")
+        standby = self.start_standby("catalog.after_delete=stop")  # so the copier cannot report the removal
+        self.wait("the tenant", standby.names)
+        self.host.operator.remove("t")
+        self.wait("the check", lambda: any(event in standby.read("log") for event in ("graph-left", "graph-lost")))
+        self.assertNotIn("graph-lost", standby.read("log"))
+
+    def test_a_replaced_primary_stops_deleting_a_copy(self) -> None:
+        self.begin()
+        held, released = threading.Event(), threading.Event()
+        self.addCleanup(released.set)
+
+        def hold_listing(request: Request) -> None:
+            if re.search(r"list-type=.*prefix=backup%2Fgraphs%2F[-0-9a-f]+%2F(&|$)", request.target):
+                held.set()
+                released.wait(TIMEOUT)
+
+        self.host.proxy.rule = hold_listing
+        self.host.operator.remove("t")
+        self.assertTrue(held.wait(TIMEOUT))
+        self.machine(**self.backup).run_host("restore", "--take-over")
+        objects = set(self.server.sizes(self.bucket))
+        released.set()
+        self.wait(
+            "the end of the sweep",
+            lambda: (
+                re.search("copy-not-tidied|fenced", self.host.read("log")) or len(self.server.sizes(self.bucket)) == 1
+            ),
+        )
+        self.assertEqual(set(self.server.sizes(self.bucket)), objects)
+
 
 class Versioned(CopyTest):
     def version_deletions(self) -> list[str]:
         return [request.target for request in self.host.proxy.requests if "versionId=" in request.target]
 
     def test_removed_tenants_leave_nothing_in_the_bucket_or_the_caches(self) -> None:
-        self.enable_versioning()
+        self.set_versioning("Enabled")
         self.begin()
         foreign = ["backup/records/notes", "backup2/host.json"]
         for key in foreign * 2:
@@ -105,7 +138,7 @@ class Versioned(CopyTest):
         self.wait("empty caches", lambda: not self.cached(self.host) + self.cached(standby))
 
     def test_a_killed_sweep_brings_no_deleted_object_back(self) -> None:
-        self.enable_versioning()
+        self.set_versioning("Enabled")
         self.begin(lag_seconds=None, acknowledge=None)
         self.host.run_host("backup")
         self.host.operator.remove("t")
@@ -116,7 +149,7 @@ class Versioned(CopyTest):
         self.assertEqual((list(self.server.sizes(self.bucket)), self.old_versions()), (["backup/host.json"], []))
 
     def test_refusals_pause_the_sweeps_until_they_end(self) -> None:
-        self.enable_versioning()
+        self.set_versioning("Enabled")
         self.begin()
         self.host.proxy.rule = lambda request: (403, "AccessDenied") if "versionId=" in request.target else None
         self.commit()
@@ -128,6 +161,21 @@ class Versioned(CopyTest):
         listings = [request.target for request in self.host.proxy.requests if "&versions=" in request.target]
         self.assertIn("prefix=backup%2F&", listings[0])  # no tenant's sweep has tried meanwhile
         self.assertEqual(self.host.read("log").count("copy-versions-kept"), 1)
+
+    def test_a_sweep_of_a_suspended_bucket_spares_a_file_that_is_uploaded_again(self) -> None:
+        self.set_versioning("Enabled")
+        self.set_versioning("Suspended")
+        self.begin(lag_seconds=None, acknowledge=None)
+        self.load()
+        self.host.run_host("backup")
+        file = min(key for key in self.server.sizes(self.bucket) if "/tables/" in key)
+        self.host.operator.remove("t")
+        self.host.run_host("backup")
+        self.assertNotIn(file, self.server.sizes(self.bucket))
+        self.server.put(self.bucket, file, b"of the restored tenant")
+        for target in self.version_deletions():  # as if they arrived only now
+            self.server.checked("DELETE", target)
+        self.assertIn(file, self.server.sizes(self.bucket))
 
     def lock_objects(self) -> None:
         """Replaces the test's bucket with one that retains each version for a day."""
@@ -158,6 +206,21 @@ class Versioned(CopyTest):
         self.assertIn("lifecycle rule", self.host.run_host("backup").err)
         self.assertIn(len(self.version_deletions()), range(32, 65))
         self.assertEqual(list(self.server.sizes(self.bucket)), ["backup/host.json"])
+
+    def test_gc_skips_the_versions_within_the_default_retention(self) -> None:
+        self.lock_objects()
+        self.host = self.machine()
+        self.host.command("init", self.url("g"), "--open")
+        for number in range(70):
+            for _ in range(2):
+                self.server.put(self.bucket, f"g/log/1-{number:016x}", b"x")
+        for denied, deletions in (False, range(32, 65)), (True, range(140, 150)):
+            denial = (403, "AccessDenied") if denied else None
+            self.host.proxy.rule = lambda request, denial=denial: denial if "object-lock" in request.target else None
+            self.host.proxy.requests.clear()
+            report = self.host.command("gc", self.url("g"), "--json").lines[-1]
+            self.assertIn(len(self.version_deletions()), deletions)
+            self.assertGreaterEqual(report["versions_kept"], 140)
 
 
 if __name__ == "__main__":
