@@ -3,8 +3,8 @@
  * counters, in a few hundred bytes. Any other change is stored as a complete state.
  *
  * A delta's manifest has the form of a state, with all features and counters but only the added receipt and checkpoint.
- * So a release without the feature finds its name there, and refuses the graph. The attachment marks the record as a
- * delta, and holds the rest of the change.
+ * The attachment marks the record as a delta, and holds the rest of the change. Its segment has ST_FORMAT_DELTAS, which
+ * a release without the feature refuses.
  *
  * Invariant: a delta is written only if applying it gives exactly the new state.
  */

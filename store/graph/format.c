@@ -19,7 +19,7 @@ void st_format_hint_at_repair(sluice_error *err)
 {
     pf_hint(err,
             "if this was a graph, its owner can make FORMAT again with the one line " ST_FORMAT_PREFIX
-            "%u, which upgrades an older graph (/3 if it had format 3); `sluice verify GRAPH` then reports any other "
+            "%u, which upgrades an older graph (/3 or /4 if it had that); `sluice verify GRAPH` then reports any other "
             "damage",
             (unsigned)ST_FORMAT);
 }
@@ -27,7 +27,7 @@ void st_format_hint_at_repair(sluice_error *err)
 static sluice_status parse(const pf_buffer *bytes, unsigned *ret_version, sluice_error *err)
 {
     char text[ST_FORMAT_BYTES];
-    for (*ret_version = 1; *ret_version <= ST_FORMAT_FEATURES; ++*ret_version) {
+    for (*ret_version = 1; *ret_version <= ST_FORMAT_DELTAS; ++*ret_version) {
         st_format_text(*ret_version, text);
         if (bytes->length == sizeof text && memcmp(bytes->data, text, sizeof text - 1) == 0 &&
             (bytes->data[sizeof text - 1] == '\n' || bytes->data[sizeof text - 1] == ST_FORMAT_GUARD))

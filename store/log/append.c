@@ -30,8 +30,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define IDLE_ROOM (UINT64_C(4) * ST_RECORD_ALIGN)
-
 bool st_log_is_settled(const st_log *log)
 {
     return log->mark.segment == log->active.number && log->mark.number == st_segment_end_number(&log->active);
@@ -221,7 +219,7 @@ static sluice_status switch_with(st_log *log, unsigned version, const st_opening
      * at once, and most of them may never be written again. */
     plan.is_exact = size == 0;
     if (plan.is_exact)
-        plan.room = version >= ST_FORMAT_FEATURES && log->incarnation > 1 ? IDLE_ROOM : (uint64_t)ST_SEGMENT_FIRST;
+        plan.room = version >= ST_FORMAT_FEATURES && log->incarnation > 1 ? ST_IDLE_ROOM : (uint64_t)ST_SEGMENT_FIRST;
     PF_GOTO(status, done, st_log_switch_to(log, &plan, log->current.sequence + 1, err));
     log->made = plan.is_exact ? 0 : plan.number;
 done:

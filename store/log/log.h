@@ -42,7 +42,8 @@
 #include "platform/volume/volume.h"
 
 #define ST_FORMAT          2u /* the version of a new graph, and of the segments of its logs */
-#define ST_FORMAT_FEATURES 3u /* the newest version: that of a graph that lists required features */
+#define ST_FORMAT_FEATURES 3u /* of a graph that lists required features */
+#define ST_FORMAT_DELTAS   4u /* the newest version: that of a graph whose control/ may have deltas */
 #define ST_RECORD_ALIGN    4096u
 #define ST_RECORD_HEAD     256u
 #define ST_SEGMENT_FIRST   (256u * 1024u)

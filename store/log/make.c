@@ -40,6 +40,10 @@ sluice_status st_log_make(pf_volume *volume, const char *folder, unsigned versio
                             .manifest = opening_manifest,
                             .attachments = opening_attachments};
 
+    if (version >= ST_FORMAT_DELTAS) { /* such a graph gets many branches, and most have few commits */
+        plan.room = ST_IDLE_ROOM;
+        plan.is_exact = true;
+    }
     join(folder, "log", path);
     PF_TRY(pf_make_folder(volume, path, err));
     PF_TRY(st_segment_make(volume, folder, &plan, &segment, err));
