@@ -53,6 +53,14 @@ static sluice_status enforce(void *context, st_control *control, sluice_error *e
     return st_features_list(control, ((const requirement *)context)->features, true, err);
 }
 
+/* The list of features cannot protect control/ itself: an open handle of 0.4.0 would take a delta for the entire state. */
+static unsigned format_for(st_feature_set features)
+{
+    if (features & ST_FEATURE_BIT(ST_FEATURE_CONTROL_DELTAS))
+        return ST_FORMAT_DELTAS;
+    return features ? ST_FORMAT_FEATURES : ST_FORMAT;
+}
+
 static sluice_status run_steps(void *context, sluice_error *err)
 {
     const requirement *wanted = context;
@@ -63,7 +71,7 @@ static sluice_status run_steps(void *context, sluice_error *err)
     PF_TRY(st_features_check_graph(graph, PF_WRITE, err));
     PF_TRY(lk_lockfile_open(st_graph_volume(graph), "locks/graph", &locks, err));
     PF_GOTO(status, done, lk_take(locks, LK_GRAPH_REFS, PF_LOCK_SHARED, deadline, err));
-    PF_GOTO(status, done, st_graph_upgrade(graph, wanted->features ? ST_FORMAT_FEATURES : ST_FORMAT, deadline, err));
+    PF_GOTO(status, done, st_graph_upgrade(graph, format_for(wanted->features), deadline, err));
     if (wanted->features) {
         PF_GOTO(status, done, st_control_update(graph, list, context, deadline, err));
         PF_GOTO(status, done, PF_FAILPOINT(FEATURE_AFTER_LIST, err));
