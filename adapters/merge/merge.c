@@ -14,6 +14,7 @@
 #include "platform/check.h"
 #include "store/bucket/heartbeat.h"
 #include "store/graph/schemas.h"
+#include "store/log/horizon.h"
 #include "store/schema/large.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,7 +80,7 @@ static sluice_status capture_source(mrg_job *job, sluice_error *err)
     const st_view *view = st_snapshot_view(job->source.snapshot);
     PF_TRY(co_view_acknowledge(graph, view, pf_deadline_in_ms(CO_WAIT_MS), err));
     job->result->source_head = view->head;
-    return st_history_of(graph, view, &job->source_history, err);
+    return SLUICE_OK;
 }
 
 /* ---- a plan ---- */
@@ -241,6 +242,31 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     return SLUICE_OK;
 }
 
+/* A drop removes deleted branches from every history at once. If a plan compared a history from before it with one from
+ * after it, such a branch would seem to be a merge base, or to belong to one side only. */
+static sluice_status plan_on_one_horizon(mrg_job *job, co_write *write, st_history *target, sluice_error *err)
+{
+    st_log *log = NULL;
+    PF_TRY(st_graph_log(job->graph, ST_MAIN_INCARNATION, &log, err));
+    if (job->target.incarnation != ST_MAIN_INCARNATION && job->source_incarnation != ST_MAIN_INCARNATION)
+        PF_TRY(st_log_refresh(log, err));
+    const uint64_t dropped = st_log_dropped_count(log);
+    if (dropped > 0 || job->source_history.count == 0) {
+        st_history_free(&job->source_history);
+        PF_TRY(st_history_of(job->graph, st_snapshot_view(job->source.snapshot), &job->source_history, err));
+    }
+    PF_TRY(st_history_of(job->graph, st_snapshot_view(write->base), target, err));
+    const sluice_status status = plan_merge(job, write, target, err);
+    PF_TRY(st_graph_log(job->graph, ST_MAIN_INCARNATION, &log, err));
+    if (st_log_dropped_count(log) == dropped)
+        return status;
+    pf_error_clear(err);
+    mrg_conflicts_drop(job->result);
+    pf_fail(err, SLUICE_READ_SET_CHANGED, "gc dropped metadata while the merge was reading it");
+    pf_hint(err, "nothing has changed; run the merge again");
+    return SLUICE_READ_SET_CHANGED;
+}
+
 sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
 {
     mrg_job *job = context;
@@ -252,8 +278,7 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
     job->target = (st_reach){view->incarnation, view->generation, view->index};
     job->target_schema = view->schema_identity;
     PF_TRY(capture_source(job, err));
-    PF_TRY(st_history_of(write->graph, view, &target, err));
-    sluice_status status = plan_merge(job, write, &target, err);
+    sluice_status status = plan_on_one_horizon(job, write, &target, err);
     job->is_reusable = status == SLUICE_OK && job->large && job->base_count == 1 && !job->retyped && !job->aligned;
     st_history_free(&target);
     return status;

@@ -26,9 +26,8 @@ static sluice_status load_generation(log_cursor *cursor, uint32_t last, sluice_e
         cursor->log = NULL;
         return SLUICE_OK;
     }
-    sluice_status status = st_log_read_lineage(cursor->log, cursor->number, &record, &missing);
-    if (status == SLUICE_OK)
-        status = st_generation_decode(&record, &cursor->generation, &missing);
+    sluice_status status =
+        st_generation_read_unless_dropped(cursor->log, cursor->number, &record, &cursor->generation, &missing);
     st_record_free(&record);
     uint32_t count = cursor->generation.commit_count;
     cursor->left = last != ST_INDEX_LAST && last + 1 < count ? last + 1 : count;

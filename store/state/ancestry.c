@@ -4,7 +4,6 @@
 #include "store/state/ancestry.h"
 #include "platform/array.h"
 #include "platform/check.h"
-#include "store/log/horizon.h"
 #include <stdlib.h>
 
 void st_history_free(st_history *history)
@@ -76,19 +75,6 @@ static sluice_status add_lineage(st_history *history, st_graph *graph, st_log *l
 
 /* ---- merges ---- */
 
-/* A dropped generation reads as one without commits, which points to the known one before it. gc spares the merges that
- * matter (coord/gc/gc_metadata.c). The read comes first, because it may discover the drop. */
-static sluice_status read_unless_dropped(st_log *log, uint64_t number, st_record *ret_record,
-                                         st_generation *ret_generation, sluice_error *err)
-{
-    const sluice_status status = st_generation_read(log, number, ret_record, ret_generation, err);
-    if (status != SLUICE_NOT_FOUND || st_log_known_until(log, number) == number)
-        return status;
-    pf_error_clear(err);
-    *ret_generation = (st_generation){.merge = st_log_known_until(log, number)};
-    return SLUICE_OK;
-}
-
 /* Adds what the merges of one generation name; *ret_before leads to the merge before. */
 static sluice_status add_generation(st_history *history, st_graph *graph, st_log *log, uint64_t number, uint32_t last,
                                     uint64_t *ret_before, sluice_error *err)
@@ -97,7 +83,7 @@ static sluice_status add_generation(st_history *history, st_graph *graph, st_log
     st_generation generation = {0};
     sluice_status status;
     (void)graph;
-    PF_GOTO(status, done, read_unless_dropped(log, number, &record, &generation, err));
+    PF_GOTO(status, done, st_generation_read_unless_dropped(log, number, &record, &generation, err));
     *ret_before = generation.merge;
     for (uint32_t i = 0; i < generation.commit_count && (last == ST_INDEX_LAST || i <= last); i++)
         for (uint32_t k = 0; k < generation.commits[i].merged_count; k++)
@@ -133,7 +119,7 @@ static sluice_status newest_merge(st_log *log, uint64_t number, uint64_t *ret_me
     st_record record = {0};
     st_generation generation = {0};
     sluice_status status;
-    PF_GOTO(status, done, read_unless_dropped(log, number, &record, &generation, err));
+    PF_GOTO(status, done, st_generation_read_unless_dropped(log, number, &record, &generation, err));
     *ret_merge = st_generation_merges(&generation) ? number : generation.merge;
 done:
     st_generation_free(&generation);

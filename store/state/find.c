@@ -27,9 +27,11 @@ static sluice_status look_in(search *search_, uint64_t number, sluice_error *err
 {
     st_record record = {0};
     st_generation generation = {0};
-    if (st_log_known_until(search_->log, number) != number)
-        return SLUICE_OK;
     sluice_status status = st_log_read_lineage(search_->log, number, &record, err);
+    if (status == SLUICE_NOT_FOUND && st_log_known_until(search_->log, number) != number) {
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
     if (status == SLUICE_OK && st_manifest_mentions(&record, search_->commit)) {
         status = st_generation_decode(&record, &generation, err);
         for (uint32_t i = 0; i < generation.commit_count; i++) {

@@ -273,8 +273,13 @@ sluice_status st_generation_since(st_log *log, uint64_t first, uint64_t last, in
         uint64_t middle = low + (high - low) / 2;
         const uint64_t known = st_log_known_until(log, middle); /* a dropped one counts as old as the one before it */
         int64_t time = INT64_MIN;
-        if (known == middle || known >= st_log_first(log))
-            PF_TRY(time_of(log, known, &time, err));
+        const sluice_status status =
+            known == middle || known >= st_log_first(log) ? time_of(log, known, &time, err) : SLUICE_OK;
+        if (status == SLUICE_NOT_FOUND && st_log_known_until(log, middle) != known) { /* gc has just dropped it */
+            pf_error_clear(err);
+            continue;
+        }
+        PF_TRY(status);
         if (time < us)
             low = middle + 1;
         else

@@ -5,6 +5,18 @@
 #include "platform/check.h"
 #include "store/log/horizon.h"
 
+/* The read comes first, because it may discover the drop. */
+sluice_status st_generation_read_unless_dropped(st_log *log, uint64_t number, st_record *ret_record,
+                                                st_generation *ret_generation, sluice_error *err)
+{
+    const sluice_status status = st_generation_read(log, number, ret_record, ret_generation, err);
+    if (status != SLUICE_NOT_FOUND || st_log_known_until(log, number) == number)
+        return status;
+    pf_error_clear(err);
+    *ret_generation = (st_generation){.merge = st_log_known_until(log, number)};
+    return SLUICE_OK;
+}
+
 sluice_status st_log_fork(st_log *log, st_fork *ret_fork, sluice_error *err)
 {
     st_opening opening = {0};
@@ -52,7 +64,7 @@ static sluice_status each_of_generation(st_log *log, uint64_t number, uint32_t l
     st_record record = {0};
     st_generation generation = {0};
     sluice_status status;
-    PF_GOTO(status, done, st_generation_read(log, number, &record, &generation, err));
+    PF_GOTO(status, done, st_generation_read_unless_dropped(log, number, &record, &generation, err));
     uint32_t count = generation.commit_count;
     if (last != ST_INDEX_LAST && last + 1 < count) /* the branch begins in the middle of it */
         count = last + 1;

@@ -24,5 +24,9 @@ sluice_status st_lineage_parent(st_graph *graph, st_log *log, st_log **ret_paren
 typedef sluice_status st_lineage_fn(void *context, const st_generation *generation, uint32_t index, bool *stop,
                                     sluice_error *err);
 sluice_status st_lineage_each(st_graph *graph, st_log *log, st_lineage_fn *each, void *context, sluice_error *err);
+/* A dropped generation reads as one without commits, which points to the known one before it. gc spares the commits that
+ * a merge needs (coord/gc/gc_metadata.c). */
+sluice_status st_generation_read_unless_dropped(st_log *log, uint64_t number, st_record *ret_record,
+                                                st_generation *ret_generation, sluice_error *err);
 
 #endif
