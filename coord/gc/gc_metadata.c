@@ -4,13 +4,16 @@
  * A branch's horizon stays at or before each of these:
  *   1. its boundary and its oldest pin, so that only expired generations are dropped;
  *   2. its oldest commit that has a receipt, because a retry reads the commit;
- *   3. its newest commit that every branch has, because a merge examines the commits that only one side has.
+ *   3. except in main, its newest commit that every branch has, because a merge examines those that only one side has.
  *
  * Before the horizon, a segment is spared in these cases:
  *   4. Its file remains, because a checkpoint, a fork, a merge base or a table's rows need it.
  *   5. A receipt in control/ refers to one of its commits.
  *   6. It has the merge through which a retained commit reaches furthest into a branch that still matters. So the history
  *      of each retained commit stays the same in those branches, and with it each merge base (store/state/ancestry.h).
+ *   7. In main, it has the last commit of a class between two retained commits. A merge searches from one retained commit
+ *      back to another, and judges an expired commit only by its class (adapters/merge/merge_replaced.c). So it finds the
+ *      same evidence, and an idle branch keeps a bounded number of segments.
  *
  * A merge leaves out what its position in main implies. So main also treats each position that another branch's merge
  * names as retained, and each branch that such a merge names as one that matters.
@@ -46,6 +49,7 @@ typedef struct survey { /* of the graph; made when the first log has something t
     co_roots roots;
     st_history common;       /* the reaches that all branches have; generation 0: one of them lacks that log */
     numbers main_positions;  /* that the merges of other branches name */
+    numbers live_positions;  /* those of them that a retained commit may still have as its own */
     pf_number_map mentioned; /* the incarnations that those merges name */
 } survey;
 
@@ -55,6 +59,7 @@ typedef struct drop_plan { /* of one log */
     size_t count, horizon; /* the horizon is a position in `segments` */
     bool *is_spared;       /* by position */
     numbers retained;      /* generations whose history must stay the same */
+    numbers searched;      /* in main: those at which the search of a merge can begin or end */
 } drop_plan;
 
 /* ---- the graph ---- */
@@ -77,18 +82,35 @@ static sluice_status list_merges(st_log *log, merge_edges *edges, sluice_error *
     return status;
 }
 
+static bool retains_any(const st_boundary *boundary, uint64_t first, uint64_t last)
+{
+    bool retains = !boundary || last >= boundary->below;
+    for (uint32_t i = 0; !retains && i < boundary->kept_count; i++)
+        retains = boundary->kept[i].first <= last && first <= boundary->kept[i].last;
+    return retains;
+}
+
 static sluice_status note_mentions(survey *all, uint64_t incarnation, sluice_error *err)
 {
     st_log *log = NULL;
     merge_edges edges = {0};
+    const st_boundary *boundary = st_control_find_boundary(&all->gc->control, incarnation);
+    const merge_edge *next = NULL; /* the following merge that names main */
+    uint64_t floor = 0;
     sluice_status status;
+    PF_TRY(co_retention_floor(all->gc->graph, incarnation, &floor, err));
     PF_TRY(st_graph_log(all->gc->graph, incarnation, &log, err));
     PF_GOTO(status, done, list_merges(log, &edges, err));
     for (size_t i = 0; i < edges.count; i++) {
         const st_reach *reach = &edges.items[i].reach;
         PF_GOTO(status, done, pf_number_map_add(&all->mentioned, reach->incarnation, 0, err));
-        if (reach->incarnation == ST_MAIN_INCARNATION)
-            PF_GOTO(status, done, PF_ARRAY_PUSH(&all->main_positions, err, reach->generation));
+        if (reach->incarnation != ST_MAIN_INCARNATION)
+            continue;
+        PF_GOTO(status, done, PF_ARRAY_PUSH(&all->main_positions, err, reach->generation));
+        if (!next || next->reach.generation < reach->generation || next->generation >= floor ||
+            retains_any(boundary, edges.items[i].generation, next->generation))
+            PF_GOTO(status, done, PF_ARRAY_PUSH(&all->live_positions, err, reach->generation));
+        next = &edges.items[i];
     }
 done:
     PF_ARRAY_FREE(&edges);
@@ -217,16 +239,20 @@ static bool branch_matters(const survey *all, uint64_t own, uint64_t other)
             (own == ST_MAIN_INCARNATION && pf_number_map_find(&all->mentioned, other) != PF_NO_POSITION));
 }
 
-/* Rule 6. A merge defines the reach into a branch until a later merge reaches further. */
-static sluice_status spare_merges(const survey *all, drop_plan *plan, sluice_error *err)
+/* Rule 6. A merge defines the reach into a branch until a later merge reaches further. `of_removed` receives the
+ * generations that merge a branch which no longer matters. */
+static sluice_status spare_merges(const survey *all, drop_plan *plan, numbers *of_removed, sluice_error *err)
 {
     const uint64_t own = st_log_incarnation(plan->log);
     merge_edges edges = {0};
     PF_TRY(PF_ARRAY_PUSH(&plan->retained, err, plan->segments[plan->horizon].first - 1));
-    if (own == ST_MAIN_INCARNATION)
+    if (own == ST_MAIN_INCARNATION) {
+        PF_TRY(PF_ARRAY_EXTEND(&plan->searched, plan->retained.items, plan->retained.count, err));
+        PF_TRY(PF_ARRAY_EXTEND(&plan->searched, all->live_positions.items, all->live_positions.count, err));
         PF_TRY(PF_ARRAY_EXTEND(&plan->retained, all->main_positions.items, all->main_positions.count, err));
+    }
     PF_ARRAY_SORT(&plan->retained, pf_compare_u64);
-    const sluice_status status = list_merges(plan->log, &edges, err);
+    sluice_status status = list_merges(plan->log, &edges, err);
     PF_ARRAY_SORT(&edges, by_branch_and_time);
     for (size_t i = 0, next = 0; i < edges.count; i = next) {
         const merge_edge *edge = &edges.items[i];
@@ -240,8 +266,76 @@ static sluice_status spare_merges(const survey *all, drop_plan *plan, sluice_err
         if (at < plan->retained.count && plan->retained.items[at] < until &&
             branch_matters(all, own, edge->reach.incarnation))
             spare_generation(plan, edge->generation);
+        if (status == SLUICE_OK && edge->reach.incarnation != own && !branch_matters(all, own, edge->reach.incarnation))
+            status = PF_ARRAY_PUSH(of_removed, err, edge->generation);
     }
     PF_ARRAY_FREE(&edges);
+    return status;
+}
+
+/* A class is one of these, for all tables or for one to which the commit adds rows. */
+enum { REVERT, SCHEMA, SYNC, LOAD, DELETING_LOAD, MERGE_OF_REMOVED, CLASSES };
+
+static unsigned classify_commit(const st_commit *commit)
+{
+    static const char *const kinds[] = {[REVERT] = "revert", [SCHEMA] = "schema", [SYNC] = "sync", [LOAD] = "load"};
+    for (unsigned kind = 0; kind <= LOAD; kind++)
+        if (strcmp(commit->kind, kinds[kind]) == 0)
+            return kind == LOAD && commit->deleted > 0 ? DELETING_LOAD : kind;
+    return CLASSES;
+}
+
+static sluice_status spare_if_unseen(drop_plan *plan, pf_number_map *seen, uint64_t class, uint64_t generation,
+                                     sluice_error *err)
+{
+    if (pf_number_map_find(seen, class) != PF_NO_POSITION)
+        return SLUICE_OK;
+    spare_generation(plan, generation);
+    return pf_number_map_add(seen, class, 0, err);
+}
+
+static sluice_status spare_classes(drop_plan *plan, pf_number_map *seen, uint64_t number, sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    sluice_status status = st_generation_read(plan->log, number, &record, &generation, err);
+    for (uint32_t i = 0; i < generation.commit_count && status == SLUICE_OK; i++) {
+        const st_commit *commit = &generation.commits[i];
+        const unsigned kind = classify_commit(commit);
+        if (kind == REVERT || kind == SCHEMA)
+            status = spare_if_unseen(plan, seen, kind, number, err);
+        for (uint32_t k = 0; k < commit->edit_count && kind != CLASSES && kind != REVERT && status == SLUICE_OK; k++)
+            if (commit->edits[k].rows > 0)
+                status = spare_if_unseen(plan, seen, (commit->edits[k].table + 1) * CLASSES + kind, number, err);
+    }
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+static bool has_between(const numbers *sorted, uint64_t first, uint64_t last)
+{
+    const size_t at = PF_ARRAY_LOWER_BOUND(sorted, &first, pf_compare_u64);
+    return at < sorted->count && sorted->items[at] <= last;
+}
+
+/* Rule 7. A position may lie inside its generation, so the classes are forgotten on both sides of it. */
+static sluice_status spare_evidence(drop_plan *plan, numbers *of_removed, sluice_error *err)
+{
+    pf_number_map seen = {0};
+    sluice_status status = SLUICE_OK;
+    uint64_t later = plan->segments[plan->horizon].first;
+    PF_ARRAY_SORT(&plan->searched, pf_compare_u64);
+    PF_ARRAY_SORT(of_removed, pf_compare_u64);
+    for (uint64_t at = st_log_known_until(plan->log, later - 1); at > plan->searched.items[0] && status == SLUICE_OK;
+         later = at, at = st_log_known_until(plan->log, at - 1)) {
+        if (has_between(&plan->searched, at, later))
+            pf_number_map_clear(&seen);
+        status = spare_classes(plan, &seen, at, err);
+        if (status == SLUICE_OK && has_between(of_removed, at, at))
+            status = spare_if_unseen(plan, &seen, MERGE_OF_REMOVED, at, err);
+    }
+    pf_number_map_free(&seen);
     return status;
 }
 
@@ -273,8 +367,15 @@ static sluice_status make_plan(survey *all, const st_boundary *boundary, drop_pl
     if (!drops_any(plan))
         return SLUICE_OK;
     PF_TRY(complete_survey(all, err));
-    keep_from(plan, reach_into(&all->common, boundary->incarnation));
-    return drops_any(plan) ? spare_merges(all, plan, err) : SLUICE_OK;
+    const bool is_main = boundary->incarnation == ST_MAIN_INCARNATION;
+    if (!is_main)
+        keep_from(plan, reach_into(&all->common, boundary->incarnation));
+    numbers of_removed = {0};
+    sluice_status status = drops_any(plan) ? spare_merges(all, plan, &of_removed, err) : SLUICE_OK;
+    if (status == SLUICE_OK && is_main && drops_any(plan))
+        status = spare_evidence(plan, &of_removed, err);
+    PF_ARRAY_FREE(&of_removed);
+    return status;
 }
 
 static sluice_status report_plan(gc_job *gc, const drop_plan *plan, sluice_error *err)
@@ -326,6 +427,7 @@ static sluice_status drop_from_log(survey *all, const st_boundary *boundary, slu
     free(plan.segments);
     free(plan.is_spared);
     PF_ARRAY_FREE(&plan.retained);
+    PF_ARRAY_FREE(&plan.searched);
     return status;
 }
 
@@ -361,6 +463,7 @@ sluice_status gc_drop_metadata(gc_job *gc, sluice_error *err)
     }
     PF_ARRAY_FREE(&all.named);
     PF_ARRAY_FREE(&all.main_positions);
+    PF_ARRAY_FREE(&all.live_positions);
     pf_number_map_free(&all.mentioned);
     st_history_free(&all.common);
     co_roots_free(&all.roots);

@@ -145,11 +145,15 @@ static void operations_write_deltas_that_every_handle_replays(void **state)
     for (unsigned i = 0; i < 200; i++) {
         (void)snprintf(name, sizeof name, "c%u", i);
         ASSERT_OK(set_checkpoint(graph, name, true));
-        assert_int_equal(st_graph_format(graph), i < ST_DELTAS_FROM ? ST_FORMAT : ST_FORMAT_FEATURES);
+        assert_int_equal(st_graph_format(graph), i < ST_DELTAS_FROM ? ST_FORMAT : ST_FORMAT_DELTAS);
     }
     add_receipts(graph, 80);
     create_branch(graph, "b", NULL);
     expect_delta(graph, follower);
+    pf_stat segment;
+    ASSERT_OK(pf_stat_path(graph->volume, "branches/2/log/1.seg", &segment, &err));
+    assert_in_range(segment.size, 1, 5 * ST_RECORD_ALIGN);
+    assert_int_equal(st_log_version(graph->control), ST_FORMAT_DELTAS);
     ASSERT_OK(set_checkpoint(graph, "c7", false));
     expect_delta(graph, follower);
     delete_branch(graph, "b");
@@ -328,6 +332,54 @@ static void a_running_backup_and_an_old_handle_survive_a_drop(void **state)
     st_graph_close(graph);
 }
 
+static sluice_status drop_during_walk(void *other, const st_generation *generation, uint32_t index, bool *stop,
+                                      sluice_error *unused)
+{
+    (void)generation, (void)index, (void)unused;
+    (void)collect(other, &drop);
+    *stop = false;
+    return SLUICE_OK;
+}
+
+static void a_walk_survives_a_drop(void **state)
+{
+    (void)make_history(*state);
+    st_graph *graph = toy_open(*state), *reader = toy_open(*state);
+    ASSERT_OK(st_lineage_each(reader, log_of(reader, "main"), drop_during_walk, graph, &err));
+    assert_int_equal(st_log_dropped_count(log_of(graph, "main")), 2);
+    st_graph_close(reader);
+    st_graph_close(graph);
+}
+
+static sluice_status drop_during_merge(void *context, uint64_t rows, sluice_error *unused)
+{
+    st_graph **graphs = context;
+    (void)rows, (void)unused;
+    (void)collect(graphs[1], &drop);
+    (void)log_of(graphs[0], "main"); /* as any read of the merge may */
+    return SLUICE_OK;
+}
+
+static void a_merge_does_not_mix_two_horizons(void **state)
+{
+    (void)make_history(*state);
+    st_graph *graphs[] = {toy_open(*state), toy_open(*state)};
+    toy_writer toy = toy_of("A", 3, 4);
+    wk_executor executor = toy_executor();
+    co_merge_result result = {0};
+    const co_merge_options options = {.source = "main", .into = "b", .watch = {drop_during_merge, graphs}};
+    create_branch(graphs[0], "b", NULL);
+    (void)commit(graphs[0], "b");
+    ASSERT_OK(toy_write(graphs[0], &toy, &(toy_options){0}, NULL, &err));
+    ASSERT_FAILS(SLUICE_READ_SET_CHANGED, co_merge(graphs[0], &options, &executor, &result, &err));
+    co_merge_result_free(&result);
+    ASSERT_OK(co_merge(graphs[0], &(co_merge_options){.source = "main", .into = "b"}, &executor, &result, &err));
+    assert_int_equal(result.outcome, CO_MERGE_MERGED);
+    co_merge_result_free(&result);
+    st_graph_close(graphs[0]);
+    st_graph_close(graphs[1]);
+}
+
 /* ---- merge bases, compared with a twin that drops nothing ---- */
 
 static const char *const names[] = {"main", "a", "b", "c"};
@@ -424,6 +476,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(refs_are_checked_after_their_records_are_gone, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_drop_survives_an_event_at_any_call, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_running_backup_and_an_old_handle_survive_a_drop, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_walk_survives_a_drop, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_merge_does_not_mix_two_horizons, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(merge_bases_stay_the_same, make_disk, free_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
