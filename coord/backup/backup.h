@@ -52,7 +52,8 @@ typedef struct co_backup_hooks { /* either may be NULL */
     bool drops_past;       /* if that is 0, they are deleted; else they are left as they are */
     bool fetches;          /* the caller is the standby to which the destination belongs, so its fence does not apply */
     co_owner_check owner;
-    int64_t at_us; /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
+    int64_t at_us;           /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
+    const char *destination; /* set by co_follower_open: the name under which the source notes the copy */
 } co_backup_hooks;
 
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it

@@ -71,6 +71,7 @@ sluice_status co_follower_open(st_graph *source, const char *source_path, const 
                               .collect_due = PF_AT_ONCE,
                               .expiry = PF_FOREVER};
     memcpy(follower->destination, destination, strlen(destination) + 1);
+    follower->hooks.destination = follower->destination;
     *ret_follower = follower;
     return SLUICE_OK;
 }
