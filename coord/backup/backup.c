@@ -22,6 +22,7 @@
  * at once, but only while backup.before stands: nothing else hides the steps of that, should it be cut short too.
  */
 #include "coord/backup/backup_job.h"
+#include "coord/backup/copied_tails.h"
 #include "coord/control/past.h"
 #include "coord/control/retention.h"
 #include "coord/files/roots.h"
@@ -30,7 +31,6 @@
 #include "platform/sabotage.h"
 #include "platform/volume/parking.h"
 #include "store/bucket/bucket.h"
-#include "store/graph/control_log.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
 #include "store/graph/increment.h"
@@ -353,7 +353,7 @@ static sluice_status check_continues(co_backup_job *job, sluice_error *err)
     st_cut_free(&stamp);
     PF_TRY(status);
     PF_TRY(st_cut_check_continues(job->view, &job->before, err));
-    return st_control_check_continues(job->view, job->there, err);
+    return co_backup_check_dropped_tails(job, err);
 }
 
 static sluice_status contention_is_busy(sluice_status status, sluice_error *err)
@@ -415,6 +415,7 @@ sluice_status co_backup_commit(co_backup_job *job, unsigned format, sluice_error
 {
     PF_ALWAYS(job->held_count > 0 || st_is_bucket(job->to));
     PF_ALWAYS(pf_id_equal(&job->cut.graph, st_graph_id(job->source)) && st_cut_find_log(&job->cut, 0));
+    co_backup_note_tails(job);
     PF_TRY(co_past_note(job->to, &job->cut, job->cut_us, job->report->first, job->hooks.keep_seconds > 0, err));
     PF_TRY(st_cut_write(job->to, ST_BACKUP_FILE, &job->cut, err));
     if (job->report->first)

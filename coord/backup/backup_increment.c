@@ -9,6 +9,7 @@
  * or damaged, it fails, and a complete backup repairs or reports that.
  */
 #include "coord/backup/backup_job.h"
+#include "coord/backup/copied_tails.h"
 #include "coord/control/past.h"
 #include "coord/files/lease.h"
 #include "platform/array.h"
@@ -238,6 +239,8 @@ static sluice_status plan(increment *step, sluice_error *err)
         st_graph_advance(job->view, &job->cut);
     }
     PF_TRY(st_cut_check_continues(job->view, &job->before, err));
+    if (step->memory->cut.log_count == 0) /* else this follower has made the copy */
+        PF_TRY(co_backup_check_dropped_tails(job, err));
     if (!remembers)
         PF_TRY(remember_heads(step, err));
     st_verify verify = {.graph = job->view, .known = is_old, .each = fail_damaged, .context = step};
@@ -322,6 +325,7 @@ static sluice_status run(increment *step, sluice_error *err)
         if (!st_is_bucket(job->to)) /* to find lost files */
             PF_TRY(remember_heads(step, err));
         co_backup_forget(step->memory);
+        co_backup_note_tails(job);
         return pf_sync_dir(job->to, "", err); /* its writer may have died before the last sync */
     }
     if (!step->memory->view) /* once after each tidy, since no record names them */

@@ -129,7 +129,7 @@ sluice_status st_control_read(st_graph *graph, st_control *ret_control, sluice_e
     return st_control_copy(&graph->now, ret_control, err);
 }
 
-static sluice_status read_permission(st_log *log, bool *ret_permits, sluice_error *err)
+sluice_status st_control_read_permission(st_log *log, bool *ret_permits, sluice_error *err)
 {
     st_record opening = {0};
     st_control_notes notes = {0};
@@ -154,7 +154,7 @@ sluice_status st_control_wants_deltas(st_graph *graph, bool repeats, bool *ret_w
     if (graph->now.receipt_count < ST_DELTAS_FROM || uses_deltas(&graph->now) ||
         (was_tried && !repeats && graph->now_at % ST_DELTAS_FROM > 1)) /* every other record may be a deletion */
         return SLUICE_OK;
-    return read_permission(graph->control, ret_wants, err);
+    return st_control_read_permission(graph->control, ret_wants, err);
 }
 
 static sluice_status check_record(void *context, const st_record *record, sluice_error *err)
@@ -199,7 +199,7 @@ static sluice_status encode_opening(void *context, pf_buffer *manifest, pf_buffe
     next_opening *next = context;
     PF_TRY(load_state(next->graph, err));
     if (!next->notes.permits_deltas)
-        PF_TRY(read_permission(next->graph->control, &next->notes.permits_deltas, err));
+        PF_TRY(st_control_read_permission(next->graph->control, &next->notes.permits_deltas, err));
     manifest->length = 0;
     PF_TRY(st_control_encode(&next->graph->now, manifest, err));
     return st_control_notes_encode(&next->notes, attachments, err);
@@ -342,7 +342,7 @@ static sluice_status lock_and_permit(void *context, sluice_error *err)
     sluice_status status;
     PF_TRY(lock_log(next.graph, update->deadline, &log, err));
     PF_GOTO(status, done, prepare_change(next.graph, err));
-    PF_GOTO(status, done, read_permission(log, &permits, err));
+    PF_GOTO(status, done, st_control_read_permission(log, &permits, err));
     if (!permits) {
         PF_GOTO(status, done, st_fence_check(next.graph->volume, err));
         status = st_log_rotate(log, &(st_opening_source){&next, encode_opening}, err);

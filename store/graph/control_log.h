@@ -17,6 +17,7 @@
 
 /* Opens the log of control/ if it is not open yet. */
 sluice_status st_control_log(st_graph *graph, st_log **ret_log, sluice_error *err);
+sluice_status st_control_read_permission(st_log *log, bool *ret_permits, sluice_error *err);
 /* Durably permits the feature, without listing it. */
 sluice_status st_control_permit_deltas(st_graph *graph, pf_deadline deadline, sluice_error *err);
 /* Should the feature be required now? An attempt that has not finished is due again every ST_DELTAS_FROM generations,
@@ -25,7 +26,8 @@ sluice_status st_control_wants_deltas(st_graph *graph, bool repeats, bool *ret_w
 /* Drops all records, and deletes no file. CORRUPT if a receipt that may be needed is unreadable. */
 sluice_status st_control_restart(st_graph *graph, pf_deadline deadline, sluice_error *err);
 /* ALREADY_EXISTS if `later` should still have the copy's newest receipt, and lacks it. Unlike digests, receipts survive a
- * restart. */
-sluice_status st_control_check_continues(st_graph *later, st_graph *copy, sluice_error *err);
+ * restart. Both graphs are opened as of a cut. *ret_suspect: the receipts are too old to tell, the copy has a branch or a
+ * checkpoint that `later` lacks, and its graph was created or upgraded by a release that notes its copies. */
+sluice_status st_control_check_continues(st_graph *later, st_graph *copy, bool *ret_suspect, sluice_error *err);
 
 #endif

@@ -19,6 +19,7 @@
 
 #include "platform/check.h"
 #include "store/format/json.h"
+#include "store/log/horizon.h"
 #include "store/log/increment.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,10 +61,11 @@ sluice_status st_log_digest_at(st_log *log, uint64_t number, bool *ret_known, pf
     size_t count = 0;
     sluice_error local = {0};
     st_record record = {0};
-    sluice_status status = st_log_read_lineage(log, number, &record, &local);
+    const bool is_dropped = st_log_known_until(log, number) != number; /* the next record may still name it */
+    sluice_status status = st_log_read_lineage(log, number + is_dropped, &record, &local);
     *ret_known = status == SLUICE_OK;
     if (status == SLUICE_OK)
-        *ret_digest = record.own;
+        *ret_digest = is_dropped ? record.parent : record.own;
     st_record_free(&record);
     if (status != SLUICE_NOT_FOUND) {
         if (status != SLUICE_OK && err)

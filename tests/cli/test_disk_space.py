@@ -131,6 +131,53 @@ class DiskSpace(Session):  # type: ignore[misc]
         self.assertEqual(self.run_program("backup", "open", "copy-of-fork", "--json").error["code"], "ALREADY_EXISTS")
         self.done("upgrade", "open")
         self.assertEqual(self.features("open"), ["control-deltas"])
+        self.assertEqual(self.read("open/FORMAT"), "sluice-graph/4\n")
+
+    def test_a_backup_tells_its_own_old_copy_from_that_of_a_fork(self) -> None:
+        self.age()
+        self.done("backup", "G", "own")
+        shutil.copytree(self.path("G"), self.path("fork"))
+        self.done("query", "fork", "CREATE (:P {id: 0})")
+        self.done("backup", "fork", "other")
+        for _ in range(3):
+            self.work()
+            self.clock.skip(MONTH)
+        self.done("gc", "G", *DROP)
+        error = self.run_program("backup", "G", "other", "--json").error
+        self.assertEqual(error["code"], "ALREADY_EXISTS")
+        self.assertIn("another history", error["message"])
+        self.assertEqual(self.rows("P", "other"), self.rows("P", "fork"))
+        os.rename(self.path("own"), self.path("moved"))
+        for number in range(63):  # the oldest note makes room
+            self.write(f"G/cache/copied-{number}", "")
+        self.done("backup", "G", "moved")
+        self.assertEqual(self.rows("P", "moved"), self.rows("P"))
+        self.assertEqual(len(list(pathlib.Path(self.path("G/cache")).glob("copied-*"))), 64)
+
+    def test_an_idle_branch_keeps_only_what_its_merge_needs(self) -> None:
+        """Both sides overwrite a table without a key, which the merge learns from their commits."""
+        self.init({**SCHEMA, "edges": {"E": {"from": "P", "to": "P", "properties": {"n": "int64"}}}})
+        self.update()
+        self.write("old.csv", "src,dst,n\n1,1,1\n")
+        self.write("new.csv", "src,dst,n\n1,1,2\n")
+        self.done("load", "G", "E=old.csv")
+        self.done("load", "G", "E=new.csv", "--mode", "overwrite", "--branch", "idle", "--create-branch")
+        self.work()
+        self.done("load", "G", "E=new.csv", "--mode", "overwrite")
+        self.done("branch", "create", "G", "following")
+        counts = []
+        for _ in range(3):
+            for _ in range(3):
+                self.work()
+                self.done("merge", "G", "main", "--into", "following")
+            self.clock.skip(MONTH)
+            self.work()
+            self.done("gc", "G", *DROP)
+            counts.append(len(self.sizes("G/branches/1")))
+        self.assertLessEqual(counts[2], counts[1])
+        self.assertEqual(self.done("log", "G", "--json").out.count('"kind":"load"'), 3)
+        self.done("merge", "G", "idle")
+        self.assertEqual(len(self.rows("E")), 1)
 
 
 if __name__ == "__main__":
