@@ -54,7 +54,8 @@ typedef struct co_backup_hooks { /* either may be NULL */
     int64_t tidy_ms;       /* from a follower's change to its tidying; 0: co_tidy_interval_ms of `keep_seconds` */
     struct co_garbage *garbage; /* co_backup leaves the sweep of an object store to the caller; may be NULL */
     co_owner_check owner;
-    int64_t at_us; /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
+    int64_t at_us;           /* copy the state that the source, itself a backup, keeps of this time; 0: its newest */
+    const char *destination; /* set by co_follower_open: the name under which the source notes the copy */
 } co_backup_hooks;
 
 /* Copies `graph` to `destination`. The graph is open for writing, so that what is copied is acknowledged; where it

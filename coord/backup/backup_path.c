@@ -78,6 +78,7 @@ sluice_status co_follower_open(st_graph *source, const char *source_path, const 
     if (!hooks.tidy_ms)
         follower->hooks.tidy_ms = co_tidy_interval_ms(hooks.keep_seconds);
     memcpy(follower->destination, destination, strlen(destination) + 1);
+    follower->hooks.destination = follower->destination;
     *ret_follower = follower;
     return SLUICE_OK;
 }
