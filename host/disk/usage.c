@@ -33,6 +33,8 @@ void host_usage_tick(host_server *host, int64_t now)
             host->walked->disk_measured_ns = now;
             host->walked->disk_due_ns = now + QUIET_NS;
             host->walk = pf_usage_open(host->walked->config.path);
+            if (host->walked->config.quota > 0)
+                pf_usage_omit_duplicates(host->walk);
         }
         if (host->walk && !pf_usage_step(host->walk, &budget))
             return;

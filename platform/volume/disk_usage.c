@@ -1,5 +1,6 @@
 /* See platform/volume/disk_usage.h. */
 #include "platform/volume/disk_usage.h"
+#include "platform/volume/duplicates.h"
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -7,11 +8,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DEPTH_MAX 16u
+#define DEPTH_MAX   16u
+#define LEAST_SHARE 8u /* of all bytes counts in any case, so that a quota still bounds the disk */
 
 struct pf_usage_walk {
     DIR *stack[DEPTH_MAX];
     unsigned depth;
+    bool omits_duplicates;
+    bool in_fragments; /* the walk is in tables/<table>/fragments */
+    uint64_t table;    /* of the directory at the second level, in tables/ and derived/ */
+    pf_duplicates duplicates;
     dev_t device;
     uint64_t bytes;
 };
@@ -40,6 +46,22 @@ pf_usage_walk *pf_usage_open(const char *path)
     return walk;
 }
 
+void pf_usage_omit_duplicates(pf_usage_walk *walk)
+{
+    if (walk)
+        walk->omits_duplicates = true;
+}
+
+static void note_entry(pf_usage_walk *walk, const char *name, uint64_t bytes)
+{
+    if (walk->depth == 2)
+        walk->table = strtoull(name, NULL, 10);
+    else if (walk->depth == 3)
+        walk->in_fragments = strcmp(name, "fragments") == 0;
+    else if (walk->depth == 4) /* without memory, the remaining files count in full */
+        walk->omits_duplicates = pf_duplicates_add(&walk->duplicates, walk->table, walk->in_fragments, name, bytes);
+}
+
 bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
 {
     while (walk->depth > 0 && *budget > 0) {
@@ -57,6 +79,8 @@ bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
             (S_ISDIR(st.st_mode) && st.st_dev != walk->device))
             continue;
         walk->bytes += (uint64_t)st.st_blocks * 512;
+        if (walk->omits_duplicates)
+            note_entry(walk, entry->d_name, (uint64_t)st.st_blocks * 512);
         if (S_ISDIR(st.st_mode))
             (void)descend(walk, dirfd(directory), entry->d_name);
     }
@@ -65,17 +89,19 @@ bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
 
 uint64_t pf_usage_close(pf_usage_walk *walk)
 {
-    uint64_t bytes = walk ? walk->bytes : 0;
+    const uint64_t bytes = walk ? walk->bytes : 0;
+    const uint64_t counted = walk ? bytes - pf_duplicates_finish(&walk->duplicates) : 0;
     while (walk && walk->depth > 0)
         (void)closedir(walk->stack[--walk->depth]);
     free(walk);
-    return bytes;
+    return counted > bytes / LEAST_SHARE ? counted : bytes / LEAST_SHARE;
 }
 
 uint64_t pf_folder_bytes(const char *path)
 {
     uint64_t budget = UINT64_MAX;
     pf_usage_walk *walk = pf_usage_open(path);
+    pf_usage_omit_duplicates(walk);
     if (walk)
         (void)pf_usage_step(walk, &budget);
     return pf_usage_close(walk);
