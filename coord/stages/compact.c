@@ -61,11 +61,15 @@ static bool take_table(void *context, uint64_t table)
     return true;
 }
 
+/* The plan's number is in base 36, which leaves room for the longest suffixes (platform/volume/duplicates.h). */
 static void name_stem(const co_run *run, const co_attempt *attempt, char stem[STEM_BYTES])
 {
-    char id[PF_ID_TEXT];
+    static const char digits[] = "0123456789abcdefghijklmnopqrstuvwxyz";
+    char id[PF_ID_TEXT], plan[8] = "";
     pf_id_text(&attempt->id, id);
-    (void)snprintf(stem, STEM_BYTES, "%s-%uf", id, run->write.plan_number);
+    for (uint32_t at = sizeof plan - 1, number = run->write.plan_number; at-- > 0; number /= 36)
+        plan[at] = digits[number % 36];
+    (void)snprintf(stem, STEM_BYTES, "%s-%sf", id, plan);
 }
 
 static co_attempt bare_attempt(const co_run *run)

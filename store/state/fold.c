@@ -68,15 +68,13 @@ static uint64_t least_of(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* The limits for a write of so many rows. History keeps the files that a merge replaces, so merges that free nothing use
- * only the first half of a quota. */
+/* The limits for a write of so many rows. New files count against a quota until the disk is measured again. */
 static st_merge_limits limit_merges(st_graph *graph, const st_view *view, uint64_t table, uint64_t rows)
 {
     const st_type_def *type = st_schema_find_table(view->schema, table);
-    const uint64_t quota_left = pf_allowance_left();
-    const uint64_t room = least_of(quota_left, pf_volume_free_bytes(st_graph_volume(graph))) / ROOM_SHARE;
+    const uint64_t room = least_of(pf_allowance_left(), pf_volume_free_bytes(st_graph_volume(graph))) / ROOM_SHARE;
     st_merge_limits limits = {.merges = true, .whole_list = rows > ST_STREAM_ROWS, .group = ST_SMALL_MERGE};
-    if (quota_left - room >= pf_allowance_quota() / 2 && !pf_test_without("compaction"))
+    if (!pf_test_without("compaction"))
         limits.fan_in = is_eager() ? 1 : FAN_IN;
     if (limits.whole_list) {
         const uint64_t share = type && type->index_count > 0 ? INDEXED_SHARE : 1;
@@ -372,12 +370,50 @@ static bool is_batch_due(const st_table_entry *entry, const st_edit *edit, uint6
     return is_eager() || (is_bulky(edit) && (edits >= BATCH_EDITS || is_half_replaced));
 }
 
+typedef struct dropped_search {
+    st_edit_reader reader;
+    const st_type_def *type;
+    bool found;
+} dropped_search;
+
+static sluice_status seek_dropped_values(void *context, const st_edit_place *place, sluice_error *err)
+{
+    dropped_search *search = context;
+    const uint64_t table = search->type->table;
+    st_bound_edit bound = {0};
+    sluice_status status = st_edit_reader_read(&search->reader, place, table, &bound, err);
+    for (uint32_t i = 0; status == SLUICE_OK && i < bound.edit.add_count; i++) {
+        const st_fragment_info *info = &bound.edit.adds[i].fragment;
+        st_fragment *fragment = NULL;
+        if (info->attached)
+            status = st_fragment_open(st_graph_volume(search->reader.graph), table, info, &fragment, err);
+        search->found |= fragment && st_fragment_has_dropped_column(fragment, search->type);
+        st_fragment_close(fragment);
+    }
+    st_edit_free(&bound.edit);
+    return status;
+}
+
+/* Do rows in the log have values of a dropped property? A fold discards those, although a merge may need them
+ * (fold_choose.c), so it does not come early. Rows that cannot be read are left to the regular fold, which reports that. */
+static bool has_dropped_values_in_log(st_graph *graph, const st_view *view, const st_table_entry *entry)
+{
+    dropped_search search = {.reader.graph = graph, .type = st_schema_find_table(view->schema, entry->id)};
+    if (!search.type)
+        return false;
+    const sluice_status status =
+        st_places_each(&search.reader, entry->id, entry->edits, entry->edit_count, seek_dropped_values, &search, NULL);
+    st_edit_reader_close(&search.reader);
+    return status != SLUICE_OK || search.found;
+}
+
 /* A fast-forward or a revert replaces the table's edits by one that lists existing fragments. Their number never makes
  * a fold due, so the fold is of that edit itself. */
 static bool adopts_long_list(const st_view *view, const st_delta *delta, const st_edit *edit)
 {
     bool adopts = edit->replace && edit->add_count > adopted_files() && st_view_table(view, edit->table) &&
-                  !st_delta_changes_schema(delta) && !pf_test_without("compaction");
+                  st_schema_find_table(view->schema, edit->table) && !st_delta_changes_schema(delta) &&
+                  !pf_test_without("compaction");
     for (uint32_t i = 0; adopts && i < edit->add_count; i++)
         adopts = edit->adds[i].commit_given && (edit->adds[i].fragment.explicit_ids || edit->adds[i].first_row_given);
     for (uint32_t i = 0; adopts && i < delta->edit_count; i++)
@@ -413,7 +449,8 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
     if ((tail.edits > 0 && delta->edit_count <= FEW_EDITS && st_records_published(graph) == 0 &&
          st_entry_needs_wide_record(graph, entry)) ||
         (tail.row_bytes >= ST_ROW_RECORD_BYTES && st_graph_is_large(graph, view->schema)) ||
-        (tail.edits < ST_FOLD_AT && is_batch_due(entry, edit, tail.edits))) {
+        (tail.edits < ST_FOLD_AT && is_batch_due(entry, edit, tail.edits) &&
+         !has_dropped_values_in_log(graph, view, entry))) {
         *ret_mine = may_merge && may_merge(context, edit->table);
         return !may_merge || *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
     }
@@ -461,7 +498,7 @@ static sluice_status fold_adopted_list(st_folding *folding, const st_edit *edit,
     st_fold_groups groups = {0};
     sluice_status status = st_list_apply(&folding->list, &(st_bound_edit){.edit = *edit}, err);
     if (status == SLUICE_OK)
-        status = st_fold_choose(&folding->list, &folding->limits, &groups, err);
+        status = st_fold_choose(&folding->list, folding->schema, &folding->limits, &groups, err);
     if (status != SLUICE_OK || groups.files < groups.count + adopted_files()) {
         st_folding_free(folding);
         return status;

@@ -40,8 +40,10 @@ typedef struct st_fold_groups {
     uint32_t attached, files; /* fragments that leave the list */
 } st_fold_groups;
 /* Sets `group` in the items that leave the list (fold_choose.c). */
-sluice_status st_fold_choose(st_list *list, const st_merge_limits *limits, st_fold_groups *ret_groups,
-                             sluice_error *err);
+sluice_status st_fold_choose(st_list *list, const st_schema *schema, const st_merge_limits *limits,
+                             st_fold_groups *ret_groups, sluice_error *err);
+/* Does the fragment have the column of a property that its type has dropped? */
+bool st_fragment_has_dropped_column(const st_fragment *fragment, const st_type_def *type);
 uint64_t st_item_live_rows(const st_item *item);
 
 /* Chooses groups, and replaces each by one fragment (fold_rows.c). The mover borrows its arguments until it is freed, and

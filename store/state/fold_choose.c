@@ -1,6 +1,6 @@
 /*
  * Chooses the fragments that a fold rewrites (fold.h), so that a table has few fragments and few deleted rows however
- * many writes it has had. It reads list pages only.
+ * many writes it has had. It reads list pages, and the footers of the files that it is about to choose.
  *
  * A *group* becomes one fragment. Its files are neighbors in the list, so inserted rows keep their order. Going back from
  * the end of the list, the longest group within the limits is taken for which one of these rules holds:
@@ -10,38 +10,84 @@
  *             the fragments of one large load stay as they are.
  *   sparse    Half of its rows are deleted, so it frees as much as it writes.
  *
- * A file without a live row is dropped. A fold writes no adjacency, so a file that has it, and is not sparse itself,
- * joins only a far larger group: one search of its runs then replaces many of adjacency.
+ * A file without a live row is dropped, unless it is the only record of the table's compression (compression.h).
+ *
+ * A file with the column of a dropped property always stays. Another branch may restore the property by a revert, and
+ * a merge with that branch then needs the column (adapters/merge/merge_restored.c). No write adds such files.
  */
 #include "platform/array.h"
 #include "platform/check.h"
+#include "platform/process/memory.h"
+#include "store/fragment/compression.h"
 #include "store/state/fold.h"
 #include "store/state/list_edit.h"
 
-#define GROUP_FILES      256u /* which are open at once */
-#define ADJACENCY_FAN_IN 16u
-#define LAST_PAGES       2u  /* that a small write reads, besides those that its edits have changed */
-#define ID_BYTES         24u /* of _row_id and _commit, for each row */
+#define GROUP_FILES     256u /* which are open at once */
+#define LAST_PAGES      2u   /* that a small write reads, besides those that its edits have changed */
+#define ID_BYTES        24u  /* of _row_id and _commit, for each row */
+#define ADJACENCY_BYTES 28u  /* of memory, for each edge */
+#define MEMORY_SHARE    4u   /* for decompressed batches and adjacency */
+
+typedef struct candidate {
+    st_item *item;         /* NULL: a file that must stay, or a page that was not read */
+    st_fragment_form form; /* zeroed until the footer is read */
+    bool is_inspected;
+} candidate;
 
 typedef struct fold_choice {
     st_list *list;
+    const st_schema *schema;
     st_merge_limits limits;
-    PF_ARRAY(st_item *) files; /* with live rows, in order; NULL stands for a page that was not read */
+    PF_ARRAY(candidate) files; /* that are not dropped, in order */
+    st_item *first_dropped;
     st_fold_size attached;
     st_fold_groups groups;
 } fold_choice;
+
+bool st_fragment_has_dropped_column(const st_fragment *fragment, const st_type_def *type)
+{
+    for (uint32_t i = 0; i < st_fragment_columns(fragment); i++) {
+        const uint64_t property = st_fragment_spec(fragment, i)->property;
+        if (property != 0 && st_type_find_property_id(type, property) < 0)
+            return true;
+    }
+    return false;
+}
+
+static sluice_status inspect_file(const fold_choice *choice, candidate *file, sluice_error *err)
+{
+    const st_list *list = choice->list;
+    st_fragment *fragment = NULL;
+    PF_TRY(st_fragment_open_columns(st_graph_volume(list->graph), list->table, &file->item->add.fragment,
+                                    &st_form_choice, &fragment, err));
+    const sluice_status status = st_fragment_get_form(fragment, &file->form, err);
+    if (st_fragment_has_dropped_column(fragment, st_schema_find_table(choice->schema, list->table)))
+        file->item = NULL;
+    file->is_inspected = true;
+    st_fragment_close(fragment);
+    return status;
+}
+
+/* The memory of one decompressed batch. */
+static uint64_t measure_batch(const st_fragment_form *form)
+{
+    if (form->compression != ST_COMPRESSION_ON)
+        return 0;
+    return form->has_large_batches || form->plain_bytes < ST_COMPRESSED_BATCH_BYTES ? form->plain_bytes
+                                                                                    : ST_COMPRESSED_BATCH_BYTES;
+}
 
 uint64_t st_item_live_rows(const st_item *item)
 {
     return item->add.fragment.rows - (item->dead_loaded ? item->dead_count : item->add.dead.rows);
 }
 
-/* Estimates what the item adds to a new fragment and its runs. */
-static st_fold_size measure_item(const st_item *item)
+/* Estimates what the item adds to a new fragment and its runs, before compression. `plain_bytes` 0: not known. */
+static st_fold_size measure_item(const st_item *item, uint64_t plain_bytes)
 {
     const st_edit_add *add = &item->add;
     const uint64_t live = st_item_live_rows(item);
-    double bytes = (double)add->fragment.bytes;
+    double bytes = (double)(plain_bytes > 0 ? plain_bytes : add->fragment.bytes);
     for (uint32_t i = 0; i < add->run_count && !add->index.present; i++)
         bytes += (double)add->runs[i].info.bytes;
     bytes = live > 0 ? (double)live * (bytes / (double)add->fragment.rows + !add->fragment.explicit_ids * ID_BYTES) : 0;
@@ -58,18 +104,45 @@ static bool is_within(st_fold_size size, st_fold_size limit)
     return size.rows <= limit.rows && size.bytes <= limit.bytes;
 }
 
+static sluice_status drop_dead_file(fold_choice *choice, st_item *item, sluice_error *err)
+{
+    candidate file = {.item = item};
+    PF_TRY(inspect_file(choice, &file, err));
+    if (!file.item)
+        return PF_ARRAY_PUSH(&choice->files, err, file);
+    item->group = ST_GROUP_DROPPED;
+    choice->groups.files++;
+    if (!choice->first_dropped)
+        choice->first_dropped = item;
+    return SLUICE_OK;
+}
+
+/* Keeps one dead file if the table has a setting and would have no file left. */
+static sluice_status keep_compression(fold_choice *choice, sluice_error *err)
+{
+    st_compression compression = ST_COMPRESSION_UNSET;
+    if (choice->first_dropped && choice->files.count == 0 && choice->attached.rows == 0)
+        PF_TRY(st_compression_inherit(st_graph_volume(choice->list->graph), choice->list->table,
+                                      (st_largest_file){.info = &choice->first_dropped->add.fragment}, &compression,
+                                      err));
+    if (compression != ST_COMPRESSION_UNSET) {
+        choice->first_dropped->group = 0;
+        choice->groups.files--;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status collect_item(fold_choice *choice, st_item *item, sluice_error *err)
 {
     item->group = 0;
     if (item->add.fragment.attached) {
         item->group = choice->groups.count = 1;
         choice->groups.attached++;
-        choice->attached = add_sizes(choice->attached, measure_item(item));
+        choice->attached = add_sizes(choice->attached, measure_item(item, 0));
     } else if (choice->limits.merges && st_item_live_rows(item) == 0) {
-        item->group = ST_GROUP_DROPPED;
-        choice->groups.files++;
+        return drop_dead_file(choice, item, err);
     } else if (choice->limits.merges) {
-        return PF_ARRAY_PUSH(&choice->files, err, item);
+        return PF_ARRAY_PUSH(&choice->files, err, (candidate){.item = item});
     }
     return SLUICE_OK;
 }
@@ -77,7 +150,7 @@ static sluice_status collect_item(fold_choice *choice, st_item *item, sluice_err
 static sluice_status collect_items(fold_choice *choice, st_list_node *node, sluice_error *err)
 {
     if (!node->loaded)
-        return PF_ARRAY_PUSH(&choice->files, err, NULL);
+        return PF_ARRAY_PUSH(&choice->files, err, (candidate){0});
     for (uint32_t i = 0; i < node->count; i++)
         PF_TRY(node->level > 0 ? collect_items(choice, &node->children[i], err)
                                : collect_item(choice, &node->items[i], err));
@@ -98,27 +171,30 @@ static sluice_status read_pages(const fold_choice *choice, sluice_error *err)
  * join the group in any case, and receives those of the whole group. */
 static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spent, st_fold_size *size)
 {
-    st_item *const *files = choice->files.items;
-    const uint64_t fan_in = choice->limits.fan_in;
+    const candidate *files = choice->files.items;
+    const uint64_t fan_in = choice->limits.fan_in, memory = pf_memory_part(MEMORY_SHARE, 0, UINT32_MAX);
     st_fold_size sum = *size;
-    uint64_t dead = 0, of_commit = 0, largest = sum.rows, largest_indexed = 0;
-    bool follows_attached = sum.rows > 0;
+    uint64_t dead = 0, of_commit = 0, largest = sum.rows, batches = 0;
+    bool follows_attached = sum.rows > 0, has_adjacency = false;
     size_t first = end;
-    for (size_t i = end; i-- > 0 && files[i] && end - i <= GROUP_FILES;) {
-        const st_edit_add *add = &files[i]->add;
-        const st_fold_size own = measure_item(files[i]);
+    for (size_t i = end; i-- > 0 && files[i].item && end - i <= GROUP_FILES;) {
+        const st_edit_add *add = &files[i].item->add;
+        const st_fold_size own = measure_item(files[i].item, files[i].form.plain_bytes);
         follows_attached &= own.rows <= 2 * sum.rows;
         sum = add_sizes(sum, own);
         follows_attached &= is_within(sum, ST_SMALL_MERGE);
         if (!is_within(sum, choice->limits.group) || !is_within(add_sizes(spent, sum), choice->limits.total))
             break;
+        batches += measure_batch(&files[i].form);
+        has_adjacency |= add->index.present;
+        if (batches + (has_adjacency ? sum.rows * ADJACENCY_BYTES : 0) > memory)
+            break;
         dead += add->fragment.rows - own.rows;
-        of_commit = own.rows + (i + 1 < end && pf_id_equal(&add->commit, &files[i + 1]->add.commit) ? of_commit : 0);
+        of_commit =
+            own.rows + (i + 1 < end && pf_id_equal(&add->commit, &files[i + 1].item->add.commit) ? of_commit : 0);
         largest = of_commit > largest ? of_commit : largest;
-        if (add->index.present && 2 * own.rows > add->fragment.rows && of_commit > largest_indexed)
-            largest_indexed = of_commit;
         const bool pays = (fan_in > 0 && i + 1 < end && fan_in * largest <= sum.rows) || dead >= sum.rows;
-        if (follows_attached || (pays && ADJACENCY_FAN_IN * largest_indexed <= sum.rows)) {
+        if (follows_attached || pays) {
             first = i;
             *size = sum;
         }
@@ -126,41 +202,62 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
     return first;
 }
 
+/* find_group, with the footers of the group's files taken into account. */
+static sluice_status find_inspected_group(fold_choice *choice, size_t end, st_fold_size spent, st_fold_size *size,
+                                          size_t *ret_first, sluice_error *err)
+{
+    const st_fold_size given = *size;
+    for (bool is_final = false; !is_final;) {
+        *size = given;
+        *ret_first = find_group(choice, end, spent, size);
+        is_final = true;
+        for (size_t i = *ret_first; i < end; i++) {
+            if (choice->files.items[i].is_inspected)
+                continue;
+            PF_TRY(inspect_file(choice, &choice->files.items[i], err));
+            is_final = false;
+        }
+    }
+    return SLUICE_OK;
+}
+
 static void assign_files(fold_choice *choice, size_t first, size_t end)
 {
     for (size_t i = first; i < end; i++) {
-        PF_ASSERT(choice->limits.merges && choice->files.items[i]->group == 0);
-        choice->files.items[i]->group = choice->groups.count;
+        PF_ASSERT(choice->limits.merges && choice->files.items[i].item->group == 0);
+        choice->files.items[i].item->group = choice->groups.count;
         choice->groups.files++;
     }
 }
 
-static void form_groups(fold_choice *choice)
+static sluice_status form_groups(fold_choice *choice, sluice_error *err)
 {
     st_fold_size spent = choice->attached;
     size_t end = choice->files.count;
     if (choice->groups.attached > 0) {
-        end = find_group(choice, end, (st_fold_size){0}, &spent);
+        PF_TRY(find_inspected_group(choice, end, (st_fold_size){0}, &spent, &end, err));
         assign_files(choice, end, choice->files.count);
     }
     while (end > 0 && choice->groups.count < ST_GROUPS_MAX) {
         st_fold_size size = {0};
-        const size_t first = find_group(choice, end, spent, &size);
+        size_t first = end;
+        PF_TRY(find_inspected_group(choice, end, spent, &size, &first, err));
         choice->groups.count += first < end;
         assign_files(choice, first, end);
         spent = add_sizes(spent, size);
         end = first < end ? first : end - 1;
     }
+    return keep_compression(choice, err);
 }
 
-sluice_status st_fold_choose(st_list *list, const st_merge_limits *limits, st_fold_groups *ret_groups,
-                             sluice_error *err)
+sluice_status st_fold_choose(st_list *list, const st_schema *schema, const st_merge_limits *limits,
+                             st_fold_groups *ret_groups, sluice_error *err)
 {
-    fold_choice choice = {.list = list, .limits = *limits};
+    fold_choice choice = {.list = list, .schema = schema, .limits = *limits};
     PF_TRY(read_pages(&choice, err));
-    const sluice_status status = collect_items(&choice, &list->root, err);
+    sluice_status status = collect_items(&choice, &list->root, err);
     if (status == SLUICE_OK)
-        form_groups(&choice);
+        status = form_groups(&choice, err);
     *ret_groups = choice.groups;
     PF_ARRAY_FREE(&choice.files);
     return status;

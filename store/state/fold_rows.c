@@ -1,10 +1,10 @@
 /*
  * Rewrites the groups of fragments that a fold has chosen (fold_choose.c). The live rows of a group are merged by row id
  * into one fragment with _row_id and _commit columns, so every row keeps its identity. That fragment takes the place of
- * the group's last one in the list.
+ * the group's last one in the list. It has the table's compression, and adjacency if any of its sources had that.
  *
- * Memory holds one batch of rows, and the entries of the runs, which spill. The work is a table of steps, so that it can
- * be done in slices (folding.h).
+ * Memory holds one batch of new rows, one of each compressed source, the endpoints' hashes for adjacency, and the entries
+ * of the runs, which spill. The work is a table of steps, so that it can be done in slices (folding.h).
  *
  * Crash rule: the files and their directories are synced before the list names them.
  */
@@ -12,6 +12,8 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/memory.h"
+#include "platform/volume/duplicates.h"
+#include "store/fragment/adjacency.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
@@ -30,7 +32,7 @@
 #define BATCH_ROWS  65536u
 #define BATCH_BYTES (UINT64_C(4) << 20)
 #define BATCH_SHARE 32u   /* of the memory, if that is less */
-#define SLICE_ROWS  1024u /* that are copied at once */
+#define SLICE_ROWS  1024u /* that are copied at once, at most */
 #define EDIT_ROWS   32u   /* values that are copied in the time that one edit takes */
 
 #define GROUP_WRITTEN (ST_GROUPS_MAX + 1) /* marks the item of a new fragment */
@@ -40,6 +42,7 @@ typedef struct source { /* a fragment with live rows */
     st_fragment *fragment;
     int *columns; /* of the fragment, by column of the layout */
     int id_column, commit_column;
+    uint64_t slice_rows; /* that are copied at once: fewer if they are wide */
     uint64_t position;   /* of the next live row */
     uint32_t batch;      /* that has it, */
     uint64_t first, end; /* with these positions */
@@ -58,7 +61,11 @@ typedef struct group_writer {
     st_fragment *like[2]; /* the last opened, without and with explicit ids */
     next_row *heap;
     size_t heap_count;
-    st_item *last; /* of the group, in the list */
+    st_item *last;            /* of the group, in the list */
+    const st_item *last_file; /* among the sources; NULL: all are attached */
+    bool has_adjacency;
+    bool has_adjacency_runs; /* adjacency replaces the endpoint runs */
+    uint64_t *end_hashes[2]; /* for adjacency: of `from` and `to`, by position */
     uint64_t rows, written, pending;
     uint64_t low, high;    /* row ids so far */
     st_column_spec *specs; /* shallow copies of the layout, then _row_id and _commit */
@@ -157,6 +164,11 @@ static sluice_status collect_source(void *context, st_item *item, sluice_error *
         return SLUICE_OK;
     PF_TRY(st_item_load_dead(mover->list, item, err));
     mover->out.last = item;
+    if (!item->add.fragment.attached)
+        mover->out.last_file = item;
+    mover->out.has_adjacency |= item->add.index.present;
+    for (uint32_t i = 0; i < item->add.run_count; i++)
+        mover->out.has_adjacency_runs |= st_run_is_adjacency(&item->add.runs[i].info, NULL);
     mover->out.rows += st_item_live_rows(item);
     return st_item_live_rows(item) > 0 ? PF_ARRAY_PUSH(&mover->out.sources, err, (source){.item = item}) : SLUICE_OK;
 }
@@ -176,6 +188,11 @@ static sluice_status open_source(st_row_mover *mover, sluice_error *err)
     PF_TRY(st_fragment_open_like(mover->volume, mover->list->table, info, out->like[info->explicit_ids],
                                  &from->fragment, err));
     out->like[info->explicit_ids] = from->fragment;
+    st_fragment_form form = {0};
+    if (!info->attached)
+        PF_TRY(st_fragment_get_form(from->fragment, &form, err));
+    const uint64_t fitting = mover->batch_bytes / (form.plain_bytes / info->rows + 1);
+    from->slice_rows = fitting < SLICE_ROWS ? fitting + 1 : SLICE_ROWS;
     PF_TRY(PF_NEW(from->columns, (size_t)mover->layout_count + 1, err));
     for (uint32_t i = 0; i < mover->layout_count; i++)
         from->columns[i] = st_layout_find(mover->type, from->fragment, i);
@@ -209,7 +226,7 @@ static sluice_status start_columns(st_row_mover *mover, sluice_error *err)
     heap_build(out->heap, out->heap_count);
     out->low = out->heap[0].id;
     out->add = &mover->result->made.adds[mover->result->made.add_count++];
-    (void)snprintf(out->stem, sizeof out->stem, "%s%.0u", mover->stem, (unsigned)mover->group - 1); /* 0 is omitted */
+    (void)snprintf(out->stem, sizeof out->stem, "%s%.0x", mover->stem, (unsigned)mover->group - 1); /* 0 is omitted */
     PF_TRY(PF_NEW(out->specs, (size_t)count + 2, err));
     PF_TRY(PF_NEW(out->builders, (size_t)count + 2, err));
     PF_TRY(PF_NEW(out->views, (size_t)count + 2, err));
@@ -232,18 +249,18 @@ static void name_file(const group_writer *out, const char *suffix, char *name, s
 }
 
 /* Reads no page beyond the last one with a file, so that a fold's cost does not grow with the list. */
-static sluice_status find_compression(const st_row_mover *mover, st_compression *ret_compression, sluice_error *err)
+static sluice_status find_largest_file(st_list *list, st_list_node *node, st_largest_file *largest, sluice_error *err)
 {
-    st_list_node *root = &mover->list->root;
-    st_largest_file largest = {0};
-    for (uint32_t i = root->count; i-- > 0 && root->children[i].level == 0;) {
-        st_list_node *leaf = &root->children[i];
-        if (!largest.info)
-            PF_TRY(st_list_node_load(mover->list, leaf, err));
-        for (uint32_t k = 0; leaf->loaded && k < leaf->count; k++)
-            st_largest_file_offer(&largest, &leaf->items[k].add.fragment, leaf->items[k].dead_count);
+    if (!node->loaded && largest->info)
+        return SLUICE_OK;
+    PF_TRY(st_list_node_load(list, node, err));
+    for (uint32_t i = node->count; node->level > 0 && i-- > 0;)
+        PF_TRY(find_largest_file(list, &node->children[i], largest, err));
+    for (uint32_t i = 0; node->level == 0 && i < node->count; i++) {
+        const st_fragment_info *info = &node->items[i].add.fragment;
+        st_largest_file_offer(largest, info, info->rows - st_item_live_rows(&node->items[i]));
     }
-    return st_compression_inherit(mover->volume, mover->list->table, largest, ret_compression, err);
+    return SLUICE_OK;
 }
 
 static sluice_status create_files(st_row_mover *mover, sluice_error *err)
@@ -253,7 +270,11 @@ static sluice_status create_files(st_row_mover *mover, sluice_error *err)
     uint32_t columns[ST_RUN_COLUMNS_MAX];
     char name[sizeof add->fragment.name];
     st_compression compression;
-    PF_TRY(find_compression(mover, &compression, err));
+    st_largest_file largest = {0};
+    PF_TRY(find_largest_file(mover->list, &mover->list->root, &largest, err));
+    PF_TRY(st_compression_inherit(mover->volume, mover->list->table, largest, &compression, err));
+    for (uint32_t end = 0; end < 2 && out->has_adjacency; end++)
+        PF_TRY(PF_RESIZE(out->end_hashes[end], out->rows, err));
     PF_TRY(PF_NEW(add->runs, (size_t)mover->type->unique_count + 3, err));
     for (st_run_use use = ST_RUN_KEY; use <= ST_RUN_TO; use++)
         if (st_run_columns(mover->type, use, 0, columns) > 0)
@@ -261,9 +282,17 @@ static sluice_status create_files(st_row_mover *mover, sluice_error *err)
     for (uint32_t i = 0; i < mover->type->unique_count; i++)
         add->runs[add->run_count++] = (st_run_ref){.use = ST_RUN_UNIQUE, .unique = mover->type->uniques[i].id};
     PF_TRY(st_sorter_open(mover->volume, NULL, add->run_count, out->rows, &out->sorter, err));
-    name_file(out, "arrow", name, sizeof name);
+    const uint64_t id_bytes = compression == ST_COMPRESSION_UNSET ? out->rows * sizeof(uint64_t) : 0;
+    if (!out->last_file ||
+        !pf_duplicate_name(out->stem, out->last_file->add.fragment.name, id_bytes, name, sizeof name))
+        name_file(out, "arrow", name, sizeof name);
     return st_fragment_create(mover->volume, mover->list->table, name, out->specs, mover->layout_count + 2, compression,
                               &out->writer, err);
+}
+
+static bool feeds_adjacency(const group_writer *out, const st_run_ref *run)
+{
+    return out->has_adjacency && (run->use == ST_RUN_FROM || run->use == ST_RUN_TO);
 }
 
 static sluice_status add_run_entries(st_row_mover *mover, uint32_t number, sluice_error *err)
@@ -278,6 +307,8 @@ static sluice_status add_run_entries(st_row_mover *mover, uint32_t number, sluic
         key[i] = &out->views[columns[i]];
     PF_TRY(PF_RESIZE(hashes, out->pending, err));
     st_key_hash_rows(key, count, out->pending, hashes);
+    if (feeds_adjacency(out, run))
+        memcpy(out->end_hashes[run->use == ST_RUN_TO] + out->written, hashes, out->pending * sizeof *hashes);
     for (uint64_t first = 0, end; first < out->pending && status == SLUICE_OK; first = end + 1) {
         end = run->use == ST_RUN_UNIQUE ? first : out->pending;
         while (end < out->pending && !st_key_has_null(key, count, end)) /* tuples with a null never collide */
@@ -345,7 +376,8 @@ static sluice_status append_ids(st_row_mover *mover, const source *from, uint64_
     group_writer *out = &mover->out;
     uint64_t ids[SLICE_ROWS], rows = 0;
     pf_id commits[SLICE_ROWS];
-    for (uint64_t at = from->position; at < from->end && rows < SLICE_ROWS && out->pending + rows < BATCH_ROWS; at++) {
+    for (uint64_t at = from->position; at < from->end && rows < from->slice_rows && out->pending + rows < BATCH_ROWS;
+         at++) {
         const uint64_t id = id_at(from, at);
         if (id >= limit || id <= out->high || is_dead(from, at))
             break;
@@ -412,18 +444,53 @@ static sluice_status finish_fragment(st_row_mover *mover, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status write_runs(st_row_mover *mover, sluice_error *err)
+typedef struct sorted_run {
+    st_row_mover *mover;
+    st_run_ref *run;
+} sorted_run;
+
+static sluice_status write_adjacency(const st_row_mover *mover, bool is_out, const st_run_source *near,
+                                     st_run_info *ret_file, sluice_error *err)
+{
+    const group_writer *out = &mover->out;
+    const uint64_t *far = out->end_hashes[is_out];
+    const unsigned format = st_graph_format(mover->list->graph); /* the handle may be older than an upgrade */
+    st_adjacency_cover cover = {.rows = out->rows};
+    char name[sizeof ret_file->name];
+    memcpy(cover.fragment, out->add->fragment.name, sizeof cover.fragment);
+    name_file(out, is_out ? "out" : "in", name, sizeof name);
+    return st_adjacency_write(mover->volume, out->has_adjacency_runs && format < 2 ? 2 : format, mover->list->table,
+                              name, is_out ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN, &cover, 1, near, out->rows,
+                              (st_far_ends){&far, INT64_MAX, INT64_MIN}, ret_file, err);
+}
+
+static sluice_status write_run(void *context, const st_run_source *entries, uint64_t count, sluice_error *err)
 {
     static const char *const suffixes[] = {
         [ST_RUN_KEY] = "key.run", [ST_RUN_FROM] = "from.run", [ST_RUN_TO] = "to.run"};
-    group_writer *out = &mover->out;
-    for (uint32_t i = 0; i < out->add->run_count; i++) {
-        st_run_ref *run = &out->add->runs[i];
-        char name[sizeof run->info.name], unique[16];
-        (void)snprintf(unique, sizeof unique, "u%u.run", (unsigned)run->unique);
-        name_file(out, run->use == ST_RUN_UNIQUE ? unique : suffixes[run->use], name, sizeof name);
-        PF_TRY(st_sorter_write(out->sorter, i, mover->volume, mover->list->table, name, &run->info, err));
+    const sorted_run *sorted = context;
+    const st_row_mover *mover = sorted->mover;
+    const group_writer *out = &mover->out;
+    st_run_ref *run = sorted->run;
+    char name[sizeof run->info.name], unique[16];
+    if (feeds_adjacency(out, run)) {
+        st_run_info *file = run->use == ST_RUN_FROM ? &out->add->index.out : &out->add->index.in;
+        PF_TRY(write_adjacency(mover, run->use == ST_RUN_FROM, entries, file, err));
+        if (out->has_adjacency_runs && st_adjacency_name_run(file, 0, count, &run->info))
+            return SLUICE_OK;
+        PF_TRY(entries->rewind(entries->context, err));
     }
+    (void)snprintf(unique, sizeof unique, "u%u.run", (unsigned)run->unique);
+    name_file(out, run->use == ST_RUN_UNIQUE ? unique : suffixes[run->use], name, sizeof name);
+    return st_run_write_sorted(mover->volume, mover->list->table, name, entries, count, &run->info, err);
+}
+
+static sluice_status write_runs(st_row_mover *mover, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    for (uint32_t i = 0; i < out->add->run_count; i++)
+        PF_TRY(st_sorter_read(out->sorter, i, write_run, &(sorted_run){mover, &out->add->runs[i]}, err));
+    out->add->index.present = out->has_adjacency;
     mover->values += 8 * out->rows;
     return SLUICE_OK;
 }
@@ -504,6 +571,11 @@ static sluice_status finish_list(st_row_mover *mover, sluice_error *err)
         PF_TRY(sync_directory(mover, "fragments", err));
     if (made->add_count > 0 && made->adds[0].run_count > 0)
         PF_TRY(sync_directory(mover, "keys", err));
+    bool has_adjacency = false;
+    for (uint32_t i = 0; i < made->add_count; i++)
+        has_adjacency |= made->adds[i].index.present;
+    if (has_adjacency)
+        PF_TRY(sync_directory(mover, "indexes", err));
     if (mover->result->merged)
         PF_TRY(PF_FAILPOINT(COMPACT_AFTER_MERGE, err));
     remove_moved_items(mover->result, &mover->list->root);
@@ -522,6 +594,8 @@ static void close_group(st_row_mover *mover)
     st_fragment_abandon(out->writer);
     st_sorter_close(out->sorter);
     PF_ARRAY_FREE(&out->sources);
+    free(out->end_hashes[0]);
+    free(out->end_hashes[1]);
     free(out->heap);
     free(out->specs);
     free(out->builders);
@@ -570,7 +644,7 @@ sluice_status st_row_mover_new(st_list *list, const st_schema *schema, const st_
     *ret_mover = NULL;
     PF_ASSERT(!limits->packs || (fold->base_count == 0 && !limits->merges));
     if (type) /* else the type was dropped */
-        PF_TRY(st_fold_choose(list, limits, &groups, err));
+        PF_TRY(st_fold_choose(list, schema, limits, &groups, err));
     if (groups.attached + groups.files == 0)
         return SLUICE_OK;
     for (uint32_t i = 0; i < list->root.count; i++)

@@ -1,4 +1,6 @@
-"""A tenant's loads compact its tables without any setting, but not with the last of its quota."""
+"""A tenant's loads compact its tables without any setting, and that costs it no quota."""
+
+import pathlib
 
 from serve.serving import ServeTest
 from support.program import main
@@ -20,6 +22,32 @@ class HostedCompaction(ServeTest):  # type: ignore[misc]
             types = self.done("status", graph, "--json").document["branches"][0]["types"]
             self.assertEqual([(t["rows"], t["fragments"]) for t in types if t["type"] == "P"], [(2700, fragments)])
             self.clean(graph)
+
+    def count_omitted_bytes(self) -> int:
+        graph = pathlib.Path(self.path("G"))
+        return sum(path.stat().st_blocks * 512 for path in (graph, *graph.rglob("*"))) - self.count_charged_bytes()
+
+    def count_charged_bytes(self) -> int:
+        return int(self.graph_status("G").get("disk_bytes", 0))
+
+    def test_merged_fragments_count_only_when_their_sources_are_gone(self) -> None:
+        self.graphs("G")
+        self.configure({"path": "G", "quota": "24M"})
+        self.serve()
+        for first in range(0, 2700, 300):  # eight of them, 1.9 MB, are merged
+            self.write("p.csv", "id,v\n" + "".join(f"{first + i},{noise(400).hex()}\n" for i in range(300)))
+            self.assertEqual(self.say(self.start("load", "G", "P=p.csv")).code, 0)
+        self.end()
+        self.serve()
+        self.until("it is measured", self.count_charged_bytes)
+        self.assertGreater(self.count_omitted_bytes(), 1_900_000)
+        room = (24 << 20) - self.count_charged_bytes()
+        self.write("p.csv", "id,v\n" + "".join(f"{-i},{'x' * 100_000}\n" for i in range(1, room // 100_000 - 5)))
+        said = self.say(self.start("load", "G", "P=p.csv"))
+        self.assertEqual(said.code, 0, said.err)
+        self.assertEqual(self.say(self.start("gc", "G", "--keep", "1")).code, 0)
+        self.until("all files count", lambda: abs(self.count_omitted_bytes()) < 300_000)
+        self.end()
 
 
 if __name__ == "__main__":

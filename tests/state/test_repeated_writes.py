@@ -3,11 +3,12 @@
 import glob
 import os
 import random
+import resource
 import signal
 from collections.abc import Iterable
 from typing import Any
 
-from support.program import ProgramTest, main
+from support.program import SANITIZED, ProgramTest, main
 
 PROPERTIES = {"id": "int64", "v": "int64?", "name": "string?"}
 SCHEMA = {"nodes": {"N": {"key": "id", "properties": PROPERTIES, "unique": [["name"]]}},
@@ -66,13 +67,84 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
         self.assertEqual(sum("key" in line for line in self.done("changes", "G", "--since", "9", "--json").lines), ROWS)
         self.clean()
 
-    def test_adjacency_is_given_up_only_for_far_fewer_fragments(self) -> None:
+    def test_merged_edges_keep_their_adjacency(self) -> None:
         self.load(self.batch(0))
-        self.write("e.csv", "from,to\n" + "".join(f"{i},0\n" for i in range(ROWS)))
-        for loads, expected in ((16, 16), (1, 2)):
+        self.write("e.csv", "from,to\n" + "".join(f"{i},{i // 2}\n" for i in range(ROWS)))
+        for loads, env in ((9, {}), (8, {"SLUICE_TEST_ADJACENCY_RUNS": "1", "SLUICE_TEST_SPILL": "500"})):
             for _ in range(loads):
-                self.load("E=e.csv", "--index")
-            self.assertEqual(self.table("E")["fragments"], expected)
+                self.done("load", "G", "E=e.csv", "--index", env=env)
+        self.done("gc", "G", "--keep", "1")
+        self.assertEqual((self.table("E")["fragments"], self.table("E")["indexed"]), (3, 3))
+        self.assertEqual(len(glob.glob(self.path("G/tables/*/keys/*.from.run"))), 1)
+        hop = "MATCH (:N {id: 7})-[:E]-(n) RETURN n.id AS id, count(*) AS edges ORDER BY id"
+        self.assertEqual(self.done("query", "G", hop, "--json").lines, [{"id": i, "edges": 17} for i in (3, 14, 15)])
+        self.clean()
+
+    def expect_merge_with_restored_property(self) -> None:
+        """Main drops N.v and restores it. A branch from in between takes enough loads to compact N."""
+        self.done("checkpoint", "create", "G", "full")
+        without = {"key": "id", "properties": {"id": "int64", "name": "string?"}, "unique": [["name"]]}
+        self.write("s.json", {**SCHEMA, "nodes": {"N": without}})
+        self.done("schema", "apply", "G", "s.json", "--allow-data-loss")
+        self.done("branch", "create", "G", "b")
+        self.done("revert", "G", "--to", "full")
+        for first in range(ROWS, 10 * ROWS, ROWS):
+            self.write("n.csv", "id\n" + "".join(f"{first + i}\n" for i in range(ROWS)))
+            self.load("N=n.csv", "--branch", "b")
+        self.done("branch", "create", "G", "c")
+        for source, target in ("b", "c"), ("main", "b"):
+            self.done("merge", "G", source, "--into", target)
+            rows = self.rows("N", "G", "--branch", target)
+            self.assertEqual({row["id"]: row["v"] for row in rows if row["v"] is not None}, self.model)
+            self.assertEqual(len(rows), len(self.model) + 9 * ROWS)
+
+    def test_files_keep_a_dropped_property_for_a_merge_that_restores_it(self) -> None:
+        self.load(self.nodes(range(ROWS), 7))
+        self.expect_merge_with_restored_property()
+        self.assertEqual(len(glob.glob(self.path("G/tables/*/fragments/*.*.arrow"))), 1)  # the new rows were merged
+
+    def test_rows_in_the_log_keep_it_too(self) -> None:
+        self.done("query", "G", "CREATE (:N {id: 1, v: 7})")
+        self.model[1] = 7
+        self.expect_merge_with_restored_property()
+
+    def load_wide_rows(self, number: int, width: int, *flags: str, rows: int = ROWS) -> int:
+        """Returns the bytes of all fragment files."""
+        keys = range(number * ROWS, number * ROWS + rows)
+        self.model.update(dict.fromkeys(keys, 0))
+        self.write("n.csv", "id,v,name\n" + "".join(f"{key},0,{key}{'x' * width}\n" for key in keys))
+        self.load("N=n.csv", *flags)
+        return sum(os.path.getsize(path) for path in glob.glob(self.path("G/tables/*/fragments/*")))
+
+    def test_compression_survives_merges_and_the_deletion_of_all_rows(self) -> None:
+        self.load_wide_rows(0, 2000, "--compress")
+        for number in range(1, 9):
+            self.load_wide_rows(number, 2000)
+        self.assertEqual(self.table()["fragments"], 2)
+        for _ in range(18):  # the fold comes with an insertion, when no row is live
+            self.done("query", "G", "MATCH (n) DELETE n")
+            self.done("query", "G", "CREATE (:N {id: -1})")
+        self.done("gc", "G", "--keep", "1")
+        self.assertEqual(len(glob.glob(self.path("G/tables/*/fragments/*"))), 1)
+        self.assertLess(self.load_wide_rows(0, 2000), ROWS * 2000 // 2)
+
+    def test_a_load_commits_when_its_merge_cannot_be_written(self) -> None:
+        for number in range(8):
+            self.load_wide_rows(number, 1500)
+        limit = (2 << 20, 2 << 20)
+        self.done("load", "G", self.batch(8), preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, limit))
+        self.assertEqual((self.table()["fragments"], len(glob.glob(self.path("G/tables/*/fragments/*")))), (9, 9))
+        self.expect_model()
+
+    def test_a_load_commits_when_its_merge_lacks_memory(self) -> None:
+        if SANITIZED:
+            self.skipTest("the kernel does not bound a sanitized process")
+        self.load_wide_rows(0, 32 << 20, rows=1)
+        for number in range(1, 8):
+            self.load(self.batch(number))
+        self.load(self.batch(8), "--memory", "34M")
+        self.assertEqual((self.table()["rows"], self.table()["fragments"]), (8 * ROWS + 1, 9))
+        self.assertEqual(len(glob.glob(self.path("G/tables/*/lists/*g-l*"))), 1)  # the edits alone were folded
         self.clean()
 
     def test_rewriting_all_rows_keeps_two_versions(self) -> None:
