@@ -40,7 +40,7 @@ static sluice_status make_attempt(st_graph *graph, uint64_t since, co_attempt *r
     PF_TRY(co_attempt_make(graph, ret_attempt, err));
     if (!st_graph_in_bucket(graph))
         return SLUICE_OK;
-    sluice_status status = co_lease_take(graph, &ret_attempt->id, since, err);
+    sluice_status status = co_lease_take(graph, &ret_attempt->id, since, false, err);
     if (status == SLUICE_OK)
         status = co_attempt_note_lease(graph, ret_attempt, err);
     if (status != SLUICE_OK)

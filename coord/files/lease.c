@@ -1,6 +1,7 @@
 /*
  * Leases (coord/files/lease.h). Each is the metadata file locks/<attempt id>: the time at which it was taken, then an
- * incarnation and a generation for each pin, all as 64-bit numbers.
+ * incarnation and a generation for each pin, all as 64-bit numbers. The lease of an attempt that substitutes no fragments
+ * ends with a pin of main at NO_GENERATION, which keeps nothing.
  */
 #include "coord/files/lease.h"
 #include "coord/base/request.h"
@@ -16,12 +17,14 @@
 #define LEASE_MAX  (1u << 20)
 #define PIN_BYTES  (2 * sizeof(uint64_t))
 
+#define NO_GENERATION UINT64_MAX
+
 typedef struct lease {
     st_graph *graph;
     const pf_id *attempt;
     uint64_t since;
     pf_buffer bytes;
-    bool expired;
+    bool substitutes, expired;
 } lease;
 
 static void path_of(const pf_id *attempt, char ret_path[PATH_BYTES])
@@ -74,15 +77,18 @@ static sluice_status add(void *context, sluice_error *err)
     own->bytes.length = 0;
     PF_TRY(pf_buffer_append(&own->bytes, &now, sizeof now, err));
     PF_TRY(st_bucket_pins(volume, own->since, note_pin, own, err));
+    const uint64_t mark[2] = {ST_MAIN_INCARNATION, NO_GENERATION};
+    if (!own->substitutes)
+        PF_TRY(pf_buffer_append(&own->bytes, mark, sizeof mark, err));
     pf_id_text(own->attempt, name);
     path_of(own->attempt, path);
     PF_TRY(pf_remove_if_there(volume, path, err)); /* of a leader that died before it could note it */
     return st_document_create(volume, FOLDER, name, own->bytes.data, own->bytes.length, err);
 }
 
-sluice_status co_lease_take(st_graph *graph, const pf_id *attempt, uint64_t since, sluice_error *err)
+sluice_status co_lease_take(st_graph *graph, const pf_id *attempt, uint64_t since, bool substitutes, sluice_error *err)
 {
-    lease own = {.graph = graph, .attempt = attempt, .since = since};
+    lease own = {.graph = graph, .attempt = attempt, .since = since, .substitutes = substitutes};
     sluice_status status = st_graph_transact(graph, add, &own, pf_deadline_in_ms(CO_WAIT_MS), err);
     pf_buffer_free(&own.bytes);
     return status == SLUICE_OK ? PF_FAILPOINT(LEASE_AFTER_TAKE, err) : status;
@@ -133,11 +139,12 @@ typedef struct lease_walk {
     co_lease_fn *each;
     co_lease_pin_fn *each_pin;
     void *context;
+    bool may_substitute; /* one of the attempts so far */
 } lease_walk;
 
 static sluice_status visit(void *context, const char *name, pf_kind kind, sluice_error *err)
 {
-    const lease_walk *walk = context;
+    lease_walk *walk = context;
     char path[PATH_BYTES];
     pf_buffer bytes = {0};
     pf_id attempt;
@@ -149,6 +156,7 @@ static sluice_status visit(void *context, const char *name, pf_kind kind, sluice
     PF_GOTO(status, done, st_document_read(walk->volume, path, LEASE_MAX, &bytes, err));
     if (bytes.length % PIN_BYTES != sizeof(uint64_t))
         PF_GOTO(status, done, pf_fail(err, SLUICE_CORRUPT, "the lease %s is damaged", name));
+    walk->may_substitute |= pf_get_u64(bytes.data + bytes.length - sizeof(uint64_t)) != NO_GENERATION;
     if (walk->each)
         status = walk->each(walk->context, &attempt, (int64_t)pf_get_u64(bytes.data), err);
     for (size_t at = sizeof(uint64_t); walk->each_pin && status == SLUICE_OK && at < bytes.length; at += PIN_BYTES)
@@ -169,4 +177,10 @@ sluice_status co_leases_list_pins(st_graph *graph, co_lease_pin_fn *each, void *
 {
     lease_walk walk = {.volume = st_graph_volume(graph), .each_pin = each, .context = context};
     return st_graph_in_bucket(graph) ? pf_list(walk.volume, FOLDER, visit, &walk, err) : SLUICE_OK;
+}
+
+bool co_leases_allow_merging(st_graph *graph)
+{
+    lease_walk walk = {.volume = st_graph_volume(graph)};
+    return pf_list(walk.volume, FOLDER, visit, &walk, NULL) == SLUICE_OK && !walk.may_substitute;
 }

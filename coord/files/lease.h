@@ -16,8 +16,9 @@
 #define CO_BACKUP_LEASE "locks/backup"
 
 /* Adds the lease, in a transaction of its own. It records the handle's pins that were taken after `since`
- * (st_bucket_lock_count); for one that gc has expired, the head of its branch. */
-sluice_status co_lease_take(st_graph *graph, const pf_id *attempt, uint64_t since, sluice_error *err);
+ * (st_bucket_lock_count); for one that gc has expired, the head of its branch. `substitutes`: the attempt takes fragments
+ * out of their lists, and would lose its work if incremental compaction merged them. */
+sluice_status co_lease_take(st_graph *graph, const pf_id *attempt, uint64_t since, bool substitutes, sluice_error *err);
 /* Refreshes, and removes the lease if it exists. */
 sluice_status co_lease_drop(st_graph *graph, const pf_id *attempt, sluice_error *err);
 /* FENCED if the ROOT that was read last lacks the lease. */
@@ -32,5 +33,7 @@ typedef sluice_status co_lease_fn(void *context, const pf_id *attempt, int64_t t
 sluice_status co_leases_list(st_graph *graph, co_lease_fn *each, void *context, sluice_error *err);
 typedef sluice_status co_lease_pin_fn(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err);
 sluice_status co_leases_list_pins(st_graph *graph, co_lease_pin_fn *each, void *context, sluice_error *err);
+/* Is it certain that no attempt with a lease substitutes fragments? */
+bool co_leases_allow_merging(st_graph *graph);
 
 #endif

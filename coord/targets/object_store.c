@@ -14,6 +14,7 @@
 #include "platform/sabotage.h"
 #include "store/bucket/heartbeat.h"
 #include "store/state/page.h"
+#include <string.h>
 
 #define EXPIRIES_MAX 8u /* plans in a row whose base gc may expire */
 
@@ -30,6 +31,11 @@ static sluice_status begin(co_run *run, sluice_error *err)
     return st_bucket_refresh(run->volume, err);
 }
 
+static bool substitutes_fragments(const co_adapter *adapter)
+{
+    return strcmp(adapter->kind, "optimize") == 0 || strcmp(adapter->kind, "index") == 0;
+}
+
 static sluice_status take_lease(co_run *run, sluice_error *err)
 {
     bool leased = false;
@@ -37,21 +43,26 @@ static sluice_status take_lease(co_run *run, sluice_error *err)
     PF_TRY(co_attempt_is_leased(run->write.graph, run->write.attempt, &leased, err));
     if (leased) /* by a leader that died, whose commit may still be under way */
         return st_bucket_fence(run->volume, err);
-    PF_TRY(co_lease_take(run->write.graph, &run->write.attempt->id, run->lock_count, err));
+    PF_TRY(co_lease_take(run->write.graph, &run->write.attempt->id, run->lock_count,
+                         substitutes_fragments(run->adapter), err));
     return co_attempt_note_lease(run->write.graph, run->write.attempt, err);
 }
 
-static sluice_status note_other(void *context, const pf_id *attempt, int64_t taken_us, sluice_error *err)
+static bool may_merge(co_run *run)
 {
-    const co_run *run = context;
-    (void)taken_us, (void)err;
-    return run->write.attempt && pf_id_equal(attempt, &run->write.attempt->id) ? SLUICE_OK : SLUICE_WRITER_BUSY;
+    return co_leases_allow_merging(run->write.graph);
 }
 
-/* Without another lease, no optimize is likely to lose its work to a compaction that merges. */
-static bool is_alone(co_run *run)
+/* An optimize or index that has begun since the write merged fragments would lose its work, so the merge yields. */
+static void drop_contested_merges(co_run *run)
 {
-    return co_leases_list(run->write.graph, note_other, run, NULL) == SLUICE_OK;
+    st_delta *delta = &run->write.delta;
+    for (uint32_t i = delta->fold_count; i-- > run->compaction.planned;) {
+        if (!delta->folds[i].merged || may_merge(run))
+            continue;
+        st_fold_free(&delta->folds[i]);
+        delta->folds[i] = delta->folds[--delta->fold_count];
+    }
 }
 
 /* An incremental compaction may merge fragments, and no change set says so. In a directory the compaction lock keeps it
@@ -151,6 +162,7 @@ static sluice_status publish_once(void *context, sluice_error *err)
     PF_TRY(check_substitutions(run, &hold, err));
     if (!hold)
         return co_run_judge(run, err);
+    drop_contested_merges(run);
     sluice_status status = run->target.inner->publish(run, err);
     state->appended = st_bucket_has_changes(run->volume) && (status != SLUICE_OK || run->done);
     if (status != SLUICE_OK || !state->appended)
@@ -227,7 +239,7 @@ co_target co_in_object_store(const co_target *inner)
     target.inner = inner;
     target.begin = begin;
     target.lease = take_lease;
-    target.may_merge = is_alone;
+    target.may_merge = may_merge;
     target.publish = publish;
     target.follow = NULL; /* part of the transaction */
     target.close = update_summaries;

@@ -59,7 +59,7 @@ static sluice_status rewrite(update *own, const st_table_entry *entry, const st_
     if (tiers && st_key_tiers_need_shards(tiers)) {
         own->lease = pf_id_new();
         pf_id_text(&own->lease, stem);
-        PF_TRY(co_lease_take(own->graph, &own->lease, st_bucket_lock_count(st_graph_volume(own->graph)), err));
+        PF_TRY(co_lease_take(own->graph, &own->lease, st_bucket_lock_count(st_graph_volume(own->graph)), false, err));
     }
     if (tiers)
         PF_TRY(st_key_tiers_merge(tiers, stem, &merged, err));
