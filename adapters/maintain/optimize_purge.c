@@ -4,6 +4,7 @@
  */
 #include "adapters/maintain/maintain_job.h"
 #include "platform/check.h"
+#include "store/state/fold.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,10 +13,7 @@ static sluice_status has_dropped_column(pf_volume *volume, const st_type_def *ty
 {
     st_fragment *fragment = NULL;
     PF_TRY(st_fragment_open(volume, type->table, info, &fragment, err));
-    for (uint32_t i = 0; i < st_fragment_columns(fragment); i++) {
-        const uint64_t property = st_fragment_spec(fragment, i)->property;
-        *ret_has |= property != 0 && st_type_find_property_id(type, property) < 0;
-    }
+    *ret_has |= st_fragment_has_dropped_column(fragment, type);
     st_fragment_close(fragment);
     return SLUICE_OK;
 }
