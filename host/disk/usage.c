@@ -63,6 +63,8 @@ void host_usage_tick(host_server *host, int64_t now)
             host->walked->disk_due_ns = now + QUIET_NS;
             pf_usage_exclude(host->walked->created ? ST_RESERVE_FILE : NULL);
             host->walk = pf_usage_open(host->walked->config.path);
+            if (host->walked->config.quota > 0)
+                pf_usage_omit_duplicates(host->walk);
         }
         if (host->walk && !pf_usage_step(host->walk, &budget))
             return;
