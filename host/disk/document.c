@@ -8,7 +8,7 @@
 
 #define FORMAT_1 "sluice-hosted-graph/1"
 #define FORMAT_2 "sluice-hosted-graph/2" /* tokens have "expires", "branches" and "write_branches" */
-#define FORMAT_3 "sluice-hosted-graph/3" /* "retention", settings that are false, and "maintenance" without a task */
+#define FORMAT_3 "sluice-hosted-graph/3" /* "retention", settings that are booleans, and "maintenance" without a task */
 
 static bool is_object(const st_node *node)
 {
@@ -27,6 +27,7 @@ static const char *format_for(const st_node *settings)
 {
     const st_node *tokens = op_member(settings, "tokens"), *maintenance = op_member(settings, "maintenance");
     if (op_member(settings, "retention") || has_boolean(settings) || has_boolean(maintenance) ||
+        has_boolean(op_member(maintenance, "optimize")) ||
         (maintenance && !op_member(maintenance, "optimize") && !op_member(maintenance, "gc")))
         return FORMAT_3;
     for (const st_node *token = tokens ? tokens->first : NULL; token; token = token->next)

@@ -73,6 +73,17 @@ class Defaults(ManagedTest):
         self.fails("INPUT_SYNTAX", self.operator.update, "t", retention={"keep": 2})
         self.end()
 
+    def test_an_entry_with_compress_has_format_3(self) -> None:
+        self.manage()
+        self.tenant("t")
+        for compress, version in ((True, 3), (None, 1), (False, 3)):
+            self.operator.update("t", maintenance={"optimize": {**OPTIMIZE, "compress": compress}})
+            self.assertEqual(self.entry("t")["format"], f"sluice-hosted-graph/{version}")
+        self.end()
+        self.restart()
+        self.assertEqual(self.effective("t")["maintenance"]["optimize"], {**OPTIMIZE, "compress": False})
+        self.end()
+
     def test_invalid_defaults_are_named(self) -> None:
         for defaults, text in (
             ({"tokens": []}, "defaults.tokens: unknown name"),
