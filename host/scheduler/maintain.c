@@ -41,9 +41,9 @@ static bool has_schedule(const host_graph_config *config)
 const char *host_maintenance_state(const host_graph *graph, int64_t now)
 {
     const host_maintenance *own = &graph->maintenance;
-    if (own->job)
+    if (own->job && !own->job->unrequested)
         return own->job->state == HOST_WAITING ? "waiting" : "running";
-    if (!has_tasks(&graph->config))
+    if (!has_schedule(&graph->config))
         return "off";
     return own->failures > 0 && own->next_ns > now ? "backing-off" : "idle";
 }

@@ -178,11 +178,11 @@ class Maintenance(ServeTest):
         self.start_serving()
         since = self.status()["seconds"]
         self.until("a second went by", lambda: self.status()["seconds"] > since + 1)
-        self.assertEqual((self.maintenance()["state"], self.own_jobs(), self.fragments()), ("idle", [], 2))
+        self.assertEqual((self.maintenance()["state"], self.own_jobs(), self.fragments()), ("off", [], 2))
         self.configure({"path": "G", "maintenance": {**OFTEN, "optimize": {"fragments": 2, "branches": ["main"]}}})
         self.server.send_signal(signal.SIGHUP)
         self.until("it has been optimized", lambda: self.maintenance()["optimize"]["done"] == 1)
-        self.configure({"path": "G", "maintenance": False})
+        self.configure("G")
         self.server.send_signal(signal.SIGHUP)
         self.until("it is off", lambda: self.maintenance()["state"] == "off")
         self.end()
