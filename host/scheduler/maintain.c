@@ -56,13 +56,15 @@ static bool is_full(const host_graph *graph)
 }
 
 /* Has the graph stayed full after a round in which all of its history was old enough to expire? Then only a purge can
- * help, by releasing the active log segment and the last deleted rows. Earlier, it would only add to the history. */
+ * help, by releasing the active log segment and the last deleted rows. Earlier, or under a retention of several
+ * generations, it would only add files and push the user's commits out of the history. */
 static bool needs_purge(const host_graph *graph)
 {
     const host_maintenance *own = &graph->maintenance;
     uint64_t age_seconds = 0;
     (void)host_parse_duration(graph->config.retention.older_than, &age_seconds); /* it may be empty */
-    return own->full_ns != 0 && own->ended_ns - own->full_ns > (int64_t)age_seconds * SECOND_NS &&
+    return graph->config.retention.keep <= 1 && own->full_ns != 0 && own->ended_ns > own->full_ns &&
+           (uint64_t)((own->ended_ns - own->full_ns) / SECOND_NS) >= age_seconds &&
            graph->disk_measured_ns > own->ended_ns;
 }
 

@@ -84,6 +84,19 @@ class Defaults(ManagedTest):
         self.assertEqual(self.effective("t")["maintenance"]["optimize"], {**OPTIMIZE, "compress": False})
         self.end()
 
+    def test_a_full_graph_is_not_purged_while_its_history_must_stay(self) -> None:
+        self.manage(defaults={"maintenance": {"optimize": OPTIMIZE}})
+        for name, retention in (("counted", {"keep": 3}), ("aged", {"older_than": "200000d"})):
+            self.tenant(name, 1, retention=retention)
+            folder = "tenants/" + self.operator.show(name)["entry"]
+            self.write(folder + "/padding", bytes(9 * MIB))
+            self.operator.update(name, quota="8M")
+            for _ in range(4):
+                self.await_round(name)
+            self.assertEqual(self.graph_status(name)["maintenance"]["optimize"]["done"], 0, name)
+            self.operator.remove(name)
+        self.end()
+
     def test_invalid_defaults_are_named(self) -> None:
         for defaults, text in (
             ({"tokens": []}, "defaults.tokens: unknown name"),
