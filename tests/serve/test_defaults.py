@@ -97,6 +97,18 @@ class Defaults(ManagedTest):
             self.operator.remove(name)
         self.end()
 
+    def test_the_copy_of_a_listed_graph_gets_no_shorter_retention(self) -> None:
+        self.graphs("G", "H")
+        self.configure({"path": "G", "retention": {"keep": 1000}}, "H", directory="tenants", defaults=DEFAULTS)
+        self.serve()
+        self.end()
+        self.command("host", "backup", "bk", "--config", "c.json")
+        for name in "GH":
+            self.command("host", "restore", "bk", "--config", "c.json", "--graph", name, "--as", name + "2")
+        self.manage(defaults=DEFAULTS)
+        self.assertEqual([self.effective(name)["retention"] for name in ("G2", "H2")], [False, DEFAULTS["retention"]])
+        self.end()
+
     def test_invalid_defaults_are_named(self) -> None:
         for defaults, text in (
             ({"tokens": []}, "defaults.tokens: unknown name"),
