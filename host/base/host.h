@@ -283,6 +283,8 @@ typedef struct host_account { /* shared by a graph's runners; zero at first */
     uint64_t used;            /* measured, plus what they wrote since (platform/volume/allowance.h) */
     _Atomic uint64_t quota, ceiling;
     _Atomic int64_t valid_until_ns; /* of the measurement */
+
+    _Atomic uint64_t replace_ceiling; /* for overwrites and the like. They can add rows, so no gc raises it */
 } host_account;
 
 typedef struct host_shared { /* by the supervisor and a graph's runners; zero at first */

@@ -27,6 +27,11 @@ static bool has_many_files(const char *path)
     return has;
 }
 
+static uint64_t choose_ceiling(uint64_t used, uint64_t quota)
+{
+    return 2 * (used > quota ? used : quota);
+}
+
 /* A recent count is trusted unless it would refuse the write: by small writes, and by others where measuring would make
  * each slower than the last. */
 static uint64_t measure(host_account *account, uint64_t quota, const op_call *call)
@@ -40,7 +45,7 @@ static uint64_t measure(host_account *account, uint64_t quota, const op_call *ca
     __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
     account->valid_until_ns = began + VALID_NS + (pf_monotonic_ns() - began) * VALID_FACTOR;
     if (account->quota != quota) {
-        account->ceiling = 2 * (used > quota ? used : quota);
+        account->ceiling = account->replace_ceiling = choose_ceiling(used, quota);
         account->quota = quota;
     }
     return used;
@@ -101,7 +106,7 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
         PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, storage, err));
     if (frees || frees_space(call))
         allowance.limit = account->ceiling;
-    else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->ceiling)
+    else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->replace_ceiling)
         allowance.limit = used + SMALL_BYTES;
     bool admitted = used < allowance.limit;
     if (op == &op_optimize_def) /* it holds the old files, the new ones and its sorted runs at once */
@@ -135,6 +140,6 @@ sluice_status host_quota_review(host_account *account, const op_call *call, slui
     const sluice_status status = co_readers_list(graph, note_reader, &has_reader, err);
     st_graph_close(graph);
     if (status == SLUICE_OK && !has_reader)
-        account->quota = 0; /* the next write measures the graph, and sets the ceiling */
+        account->ceiling = choose_ceiling(pf_folder_bytes(call->path), account->quota);
     return status;
 }

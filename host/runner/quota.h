@@ -16,7 +16,7 @@
  * may be read into `storage`, which must then outlive the call. `frees`: it is a statement that only deletes. */
 sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *call, bool frees, pf_buffer *storage,
                                sluice_error *err);
-/* Call it after a successful operation. A gc that has expired all history makes the quota take effect again, so that a
+/* Call it after a successful operation. A gc that has expired all history sets the ceiling of deletes again, so that a
  * tenant can delete what direct writers have added beyond the ceiling. */
 sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err);
 

@@ -123,6 +123,8 @@ class QuotaExits(ManagedTest):
         self.clock.skip(20)  # the last measurement is no longer trusted
         self.assertFalse(self.can_write())
         self.run_as("admin", "gc GRAPH --keep 1")
+        # An overwrite can add rows. If gc raised its limit too, the tenant could grow without bound.
+        self.fails("QUOTA", lambda: self.writer.load({"P": self.path(self.write_rows(1))}, mode="overwrite"))
         self.writer.query("MATCH (p:P) WHERE p.id >= 5 DELETE p")
         self.follow_hint()
 
