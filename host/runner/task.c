@@ -6,6 +6,7 @@
 #include "coord/stages/protect.h"
 #include "host/base/host.h"
 #include "host/request/files.h"
+#include "host/runner/merged_history.h"
 #include "host/runner/quota.h"
 #include "ops/document.h"
 #include "ops/operation.h"
@@ -161,6 +162,8 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     call->hosting = &task->hosting;
     if (status == SLUICE_OK && call->op->fields != op_query_def.fields)
         status = check_quota(task, call, false, &records, err);
+    if (status == SLUICE_OK && task->unrequested)
+        status = host_protect_merged_history(call, err);
     if (status == SLUICE_OK)
         status = op_run(call, err);
     if (status == SLUICE_OK)

@@ -224,6 +224,7 @@ static int run(work_state *worker, const st_node *params)
                          .fate = worker->order.looks || worker->order.attempt > 1 ? CO_FATE_UNKNOWN : CO_FATE_NOTHING,
                          .terminal = is_true(params, "terminal"),
                          .foreign = foreign,
+                         .unrequested = worker->order.unrequested != 0,
                          .admin = worker->order.admin != 0,
                          .output = worker->files.output,
                          .actor = worker->order.actor[0] ? worker->order.actor : NULL,

@@ -162,20 +162,32 @@ class Defaults(ManagedTest):
             graph.create_branch("merged")
             graph.mutate(insert(2), branch="merged")
             commits = [self.overwrite("t"), self.overwrite("t")]
-            graph.merge("merged", delete_source=True)
+            graph.merge("merged")
             graph.create_branch("abandoned")
             graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="abandoned")
             graph.delete_branch("abandoned")
 
             def read_history() -> list[object]:
                 counts = [self.command("count", self.url("t"), "--at", commit, env=reader).out for commit in commits]
-                return [counts, self.command("log", self.url("t"), "--json", env=reader).lines]
+                return [counts, self.command("log", self.url("t"), "--all", "--json", env=reader).lines]
 
             reader = {"SLUICE_TOKEN": self.operator.grant("t", "reader", role="read")["token"]}
             before = read_history()
             self.await_round("t")
             self.assertEqual(self.graph_status("t")["maintenance"]["gc"]["done"], 1)
             self.assertEqual(read_history(), before)
+
+            graph.create_branch("large")
+            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="large")
+            graph.delete_branch("large")
+            graph.delete_branch("merged")
+            before = read_history()
+            self.await_round("t")
+            self.assertEqual(self.graph_status("t")["maintenance"]["gc"], {"done": 1, "nothing": 1, "failed": 0})
+            self.assertEqual(read_history(), before)
+            self.operator.update("t", maintenance={"gc": {"bytes": "1M"}})
+            self.await_round("t")
+            self.assertNotEqual(read_history(), before)
         self.assertEqual((self.count_collections("off"), self.graph_status("off")["maintenance"]["state"]), (0, "off"))
         self.end()
 
