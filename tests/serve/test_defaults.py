@@ -73,6 +73,42 @@ class Defaults(ManagedTest):
         self.fails("INPUT_SYNTAX", self.operator.update, "t", retention={"keep": 2})
         self.end()
 
+    def test_an_entry_with_compress_has_format_3(self) -> None:
+        self.manage()
+        self.tenant("t")
+        for compress, version in ((True, 3), (None, 1), (False, 3)):
+            self.operator.update("t", maintenance={"optimize": {**OPTIMIZE, "compress": compress}})
+            self.assertEqual(self.entry("t")["format"], f"sluice-hosted-graph/{version}")
+        self.end()
+        self.restart()
+        self.assertEqual(self.effective("t")["maintenance"]["optimize"], {**OPTIMIZE, "compress": False})
+        self.end()
+
+    def test_a_full_graph_is_not_purged_while_its_history_must_stay(self) -> None:
+        self.manage(defaults={"maintenance": {"optimize": OPTIMIZE}})
+        for name, retention in (("counted", {"keep": 3}), ("aged", {"older_than": "200000d"})):
+            self.tenant(name, 1, retention=retention)
+            folder = "tenants/" + self.operator.show(name)["entry"]
+            self.write(folder + "/padding", bytes(9 * MIB))
+            self.operator.update(name, quota="8M")
+            for _ in range(4):
+                self.await_round(name)
+            self.assertEqual(self.graph_status(name)["maintenance"]["optimize"]["done"], 0, name)
+            self.operator.remove(name)
+        self.end()
+
+    def test_the_copy_of_a_listed_graph_gets_no_shorter_retention(self) -> None:
+        self.graphs("G", "H")
+        self.configure({"path": "G", "retention": {"keep": 1000}}, "H", directory="tenants", defaults=DEFAULTS)
+        self.serve()
+        self.end()
+        self.command("host", "backup", "bk", "--config", "c.json")
+        for name in "GH":
+            self.command("host", "restore", "bk", "--config", "c.json", "--graph", name, "--as", name + "2")
+        self.manage(defaults=DEFAULTS)
+        self.assertEqual([self.effective(name)["retention"] for name in ("G2", "H2")], [False, DEFAULTS["retention"]])
+        self.end()
+
     def test_invalid_defaults_are_named(self) -> None:
         for defaults, text in (
             ({"tokens": []}, "defaults.tokens: unknown name"),
@@ -126,20 +162,32 @@ class Defaults(ManagedTest):
             graph.create_branch("merged")
             graph.mutate(insert(2), branch="merged")
             commits = [self.overwrite("t"), self.overwrite("t")]
-            graph.merge("merged", delete_source=True)
+            graph.merge("merged")
             graph.create_branch("abandoned")
             graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="abandoned")
             graph.delete_branch("abandoned")
 
             def read_history() -> list[object]:
                 counts = [self.command("count", self.url("t"), "--at", commit, env=reader).out for commit in commits]
-                return [counts, self.command("log", self.url("t"), "--json", env=reader).lines]
+                return [counts, self.command("log", self.url("t"), "--all", "--json", env=reader).lines]
 
             reader = {"SLUICE_TOKEN": self.operator.grant("t", "reader", role="read")["token"]}
             before = read_history()
             self.await_round("t")
             self.assertEqual(self.graph_status("t")["maintenance"]["gc"]["done"], 1)
             self.assertEqual(read_history(), before)
+
+            graph.create_branch("large")
+            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="large")
+            graph.delete_branch("large")
+            graph.delete_branch("merged")
+            before = read_history()
+            self.await_round("t")
+            self.assertEqual(self.graph_status("t")["maintenance"]["gc"], {"done": 1, "nothing": 1, "failed": 0})
+            self.assertEqual(read_history(), before)
+            self.operator.update("t", maintenance={"gc": {"bytes": "1M"}})
+            self.await_round("t")
+            self.assertNotEqual(read_history(), before)
         self.assertEqual((self.count_collections("off"), self.graph_status("off")["maintenance"]["state"]), (0, "off"))
         self.end()
 
