@@ -314,6 +314,7 @@ struct host_graph {
     uint32_t in_lane[HOST_LANES];                  /* running jobs */
     int64_t started_ns[HOST_LANES], idle_since_ns; /* when a job last started, and last stopped running */
     uint64_t disk_bytes;                           /* 0: not measured */
+    uint64_t directory_bytes;                      /* the same, with the files that its quota does not count */
     uint64_t disk_least_bytes;                     /* the lowest so far */
     int64_t disk_measured_ns, disk_due_ns;
     host_graph_config config;

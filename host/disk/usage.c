@@ -68,6 +68,7 @@ void host_usage_tick(host_server *host, int64_t now)
         }
         if (host->walk && !pf_usage_step(host->walk, &budget))
             return;
+        host->walked->directory_bytes = pf_usage_total(host->walk);
         note_size(host->walked, pf_usage_close(host->walk));
         host->walk = NULL;
     }

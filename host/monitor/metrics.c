@@ -96,10 +96,17 @@ static void put_inventory(pf_buffer *page, const host_server *host)
     put_head(page, "sluice_graph_info", "gauge", "The permanent id of each graph number.");
     for (graph = host->graphs; graph; graph = graph->next)
         PUT("sluice_graph_info{%s} 1\n", graph_labels(graph, true));
-    put_head(page, "sluice_graph_disk_bytes", "gauge", "Disk use of the graph's directory.");
+    put_head(page, "sluice_graph_disk_bytes", "gauge", "Disk use of the graph, as its quota counts it.");
     for (graph = host->graphs; graph; graph = graph->next) {
         if (graph->disk_bytes > 0)
             PUT("sluice_graph_disk_bytes{%s} %llu\n", graph_labels(graph, true), (unsigned long long)graph->disk_bytes);
+    }
+    put_head(page, "sluice_graph_directory_bytes", "gauge",
+             "Disk use of the graph, with the copies that compaction made.");
+    for (graph = host->graphs; graph; graph = graph->next) {
+        if (graph->directory_bytes > 0)
+            PUT("sluice_graph_directory_bytes{%s} %llu\n", graph_labels(graph, true),
+                (unsigned long long)graph->directory_bytes);
     }
     put_head(page, "sluice_graph_quota_bytes", "gauge", "The graph's quota, if it has one.");
     for (graph = host->graphs; graph; graph = graph->next) {

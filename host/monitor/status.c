@@ -119,6 +119,8 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
     st_json_double(json, (double)(int64_t)mean / 1e6);
     if (graph->disk_bytes > 0)
         put_number(json, "disk_bytes", graph->disk_bytes);
+    if (graph->directory_bytes > 0)
+        put_number(json, "directory_bytes", graph->directory_bytes);
     if (graph->config.quota > 0)
         put_number(json, "quota_bytes", graph->config.quota);
     if (host_grows_without_retention(graph))

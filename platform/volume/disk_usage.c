@@ -96,9 +96,14 @@ bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
     return walk->depth == 0;
 }
 
+uint64_t pf_usage_total(const pf_usage_walk *walk)
+{
+    return walk ? walk->bytes : 0;
+}
+
 uint64_t pf_usage_close(pf_usage_walk *walk)
 {
-    const uint64_t bytes = walk ? walk->bytes : 0;
+    const uint64_t bytes = pf_usage_total(walk);
     const uint64_t counted = walk ? bytes - pf_duplicates_finish(&walk->duplicates) : 0;
     while (walk && walk->depth > 0)
         (void)closedir(walk->stack[--walk->depth]);

@@ -17,7 +17,8 @@ pf_usage_walk *pf_usage_open(const char *path); /* NULL: the directory cannot be
 void pf_usage_omit_duplicates(pf_usage_walk *walk);
 /* Examines at most *budget entries and subtracts them. True when the walk is complete. */
 bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget);
-uint64_t pf_usage_close(pf_usage_walk *walk); /* returns the bytes found; NULL allowed */
+uint64_t pf_usage_total(const pf_usage_walk *walk); /* so far, with the duplicates; NULL allowed */
+uint64_t pf_usage_close(pf_usage_walk *walk);       /* returns the bytes found; NULL allowed */
 
 /* From now on this process does not count a top-level entry of this name, which must stay valid; NULL: it counts all. */
 void pf_usage_exclude(const char *name);

@@ -41,6 +41,7 @@ class HostedCompaction(ServeTest):  # type: ignore[misc]
         self.serve()
         self.until("it is measured", self.count_charged_bytes)
         self.assertGreater(self.count_omitted_bytes(), 1_900_000)
+        self.assertGreater(self.graph_status("G")["directory_bytes"], self.count_charged_bytes() + 1_900_000)
         room = (24 << 20) - self.count_charged_bytes()
         self.write("p.csv", "id,v\n" + "".join(f"{-i},{'x' * 100_000}\n" for i in range(1, room // 100_000 - 5)))
         said = self.say(self.start("load", "G", "P=p.csv"))
