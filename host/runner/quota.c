@@ -1,7 +1,7 @@
 /* See host/runner/quota.h. */
 #include "host/runner/quota.h"
 #include "adapters/load/load.h"
-#include "coord/control/readers.h"
+#include "ops/admin/hosted_gc.h"
 #include "ops/operation.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
@@ -121,13 +121,6 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
     return SLUICE_QUOTA;
 }
 
-static sluice_status note_reader(void *found, const co_reader *reader, sluice_error *err)
-{
-    (void)reader, (void)err;
-    *(bool *)found = true;
-    return SLUICE_OK;
-}
-
 /* History must not raise the ceiling, or a tenant could raise it without limit. */
 sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err)
 {
@@ -135,10 +128,7 @@ sluice_status host_quota_review(host_account *account, const op_call *call, slui
     if (account->quota == 0 || call->op != &op_gc_def || op_number(call, "keep") != 1 || op_given(call, "older-than") ||
         op_given(call, "dry-run") || op_number(call, "if-frees") > 1)
         return SLUICE_OK;
-    st_graph *graph = NULL;
-    PF_TRY(op_graph_open(call->path, PF_READ, &graph, err));
-    const sluice_status status = co_readers_list(graph, note_reader, &has_reader, err);
-    st_graph_close(graph);
+    const sluice_status status = op_find_reader(call, &has_reader, err);
     if (status == SLUICE_OK && !has_reader)
         account->ceiling = choose_ceiling(pf_folder_bytes(call->path), account->quota);
     return status;

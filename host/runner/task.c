@@ -6,8 +6,8 @@
 #include "coord/stages/protect.h"
 #include "host/base/host.h"
 #include "host/request/files.h"
-#include "host/runner/merged_history.h"
 #include "host/runner/quota.h"
+#include "ops/admin/hosted_gc.h"
 #include "ops/document.h"
 #include "ops/operation.h"
 #include "ops/query/statement.h"
@@ -163,7 +163,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     if (status == SLUICE_OK && call->op->fields != op_query_def.fields)
         status = check_quota(task, call, false, &records, err);
     if (status == SLUICE_OK && task->unrequested)
-        status = host_protect_merged_history(call, err);
+        status = op_protect_merged_history(call, err);
     if (status == SLUICE_OK)
         status = op_run(call, err);
     if (status == SLUICE_OK)

@@ -1,12 +1,13 @@
-/* See host/runner/merged_history.h. */
-#include "host/runner/merged_history.h"
+/* See ops/admin/hosted_gc.h. */
+#include "ops/admin/hosted_gc.h"
+#include "coord/control/readers.h"
 #include "coord/files/roots.h"
 #include "ops/operation.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include "store/state/ancestry.h"
 
-sluice_status host_protect_merged_history(op_call *gc, sluice_error *err)
+sluice_status op_protect_merged_history(op_call *gc, sluice_error *err)
 {
     st_graph *graph = NULL;
     st_log *log = NULL;
@@ -33,6 +34,23 @@ done:
     co_roots_free(&roots);
     st_history_free(&history);
     st_view_free(view);
+    st_graph_close(graph);
+    return status;
+}
+
+static sluice_status note_reader(void *found, const co_reader *reader, sluice_error *err)
+{
+    (void)reader, (void)err;
+    *(bool *)found = true;
+    return SLUICE_OK;
+}
+
+sluice_status op_find_reader(const op_call *call, bool *ret_found, sluice_error *err)
+{
+    *ret_found = false;
+    st_graph *graph = NULL;
+    PF_TRY(op_graph_open(call->path, PF_READ, &graph, err));
+    const sluice_status status = co_readers_list(graph, note_reader, ret_found, err);
     st_graph_close(graph);
     return status;
 }
