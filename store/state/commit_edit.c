@@ -100,6 +100,7 @@ sluice_status st_commit_edit_read(st_graph *graph, const st_record *record, cons
 #define KEPT_BYTES   ((size_t)1 << 20)  /* of one record at most, */
 #define KEPT_TOTAL   ((size_t)10 << 20) /* and of all */
 #define TRIM_TABLES  32u                /* entries that trimming visits for each commit, on average */
+#define SWEEP_AFTER  64u                /* new records, and one more for each table */
 /* A *wide* record edits or packs many tables. Each table needs it again, so it has a budget of its own. */
 #define WIDE_EDITS  16u
 #define WIDE_TOTAL  ((size_t)64 << 20)
@@ -127,6 +128,7 @@ void st_record_forget(st_edit_record *read)
 typedef struct kept_record {
     st_edit_record read;
     struct kept_record *next; /* in its slot */
+    bool is_used;             /* since the last sweep */
 } kept_record;
 
 typedef struct kept_records {
@@ -134,6 +136,7 @@ typedef struct kept_records {
     size_t bytes[2];      /* of these, by is_wide */
     st_edit_record built; /* and not published */
     uint64_t published;
+    uint64_t added; /* to the ring since the last sweep */
     uint64_t last_incarnation, last_number, streak; /* of the generations published in a row */
     st_edit_record manifest;                        /* see st_manifest_cached */
     pf_xxh128 manifest_hash;
@@ -227,7 +230,10 @@ static st_edit_record *find_kept(st_graph *graph, uint64_t incarnation, uint64_t
 {
     kept_records *kept = kept_of(graph);
     kept_record *record = kept ? *link_of(kept, incarnation, number) : NULL;
-    return record && record->read.number == number ? &record->read : NULL;
+    if (!record || record->read.number != number)
+        return NULL;
+    record->is_used = true;
+    return &record->read;
 }
 
 /* Moves a generation into the ring, where the oldest follow it and make room; one that is large stays where it is. */
@@ -247,7 +253,8 @@ static st_edit_record *keep(st_graph *graph, st_edit_record *read)
     for (uint32_t i = 1; i <= KEPT_RECORDS && kept->bytes[wide] + bytes_of(read) > (wide ? WIDE_TOTAL : KEPT_TOTAL);
          i++)
         drop_kind(kept, at + i, wide);
-    *place = (kept_record){*read, kept->ring[at % KEPT_RECORDS]};
+    *place = (kept_record){*read, kept->ring[at % KEPT_RECORDS], true};
+    kept->added++;
     *read = (st_edit_record){0};
     kept->ring[at % KEPT_RECORDS] = place;
     kept->bytes[wide] += bytes_of(&place->read);
@@ -294,8 +301,39 @@ static uint64_t oldest_of_use(const st_view *head, uint64_t from)
     return oldest;
 }
 
+static void mark_unfolded(st_graph *graph, const st_table_entry *entry)
+{
+    for (uint32_t i = 0; i < entry->edit_count; i++) {
+        const st_edit_place *place = &entry->edits[i];
+        for (uint32_t k = 0; k == 0 || (k < place->generations && k < KEPT_RECORDS); k++)
+            (void)find_kept(graph, place->incarnation, place->generation + k);
+    }
+}
+
+/* Drops the records that the head does not need and that nothing has used since the last sweep. Otherwise those of deleted
+ * branches, and all that follow the edit of a rarely written table, would fill the ring. */
+static void sweep_unused(st_graph *graph, kept_records *kept, const st_view *head)
+{
+    for (uint32_t i = 0; i < head->table_count; i++)
+        mark_unfolded(graph, &head->tables[i]);
+    for (uint32_t i = 0; i < KEPT_RECORDS; i++) {
+        for (kept_record **link = &kept->ring[i]; *link;) {
+            if ((*link)->is_used || is_wide(&(*link)->read)) {
+                (*link)->is_used = false;
+                link = &(*link)->next;
+            } else {
+                drop(kept, link);
+            }
+        }
+    }
+    kept->added = 0;
+}
+
 void st_records_trim(st_graph *graph, const st_view *head)
 {
+    kept_records *kept = st_graph_kept(graph, ST_KEPT_RECORDS)->data;
+    if (kept && kept->added >= (uint64_t)SWEEP_AFTER + head->table_count)
+        sweep_unused(graph, kept, head);
     if (head->generation <= KEPT_NEWEST || head->generation % (1 + head->table_count / TRIM_TABLES) != 0)
         return;
     uint64_t from = head->generation > KEPT_RECORDS ? head->generation - KEPT_RECORDS : 1;
