@@ -1,6 +1,7 @@
 /*
  * Incremental compaction, at the end of stage B: a table with many edits is folded along with the write, whatever
- * its adapter. A fold that lacks memory, disk space or quota is omitted, and the write goes on.
+ * its adapter. A fold that lacks memory, disk space or quota is omitted, and the write goes on. A write that has
+ * no fold of its own may fold any table whose edits have expired (store/state/expired_edits.h).
  *
  * A fold is no part of the delta, and stage G drops one that no longer fits or whose files are gone. So a write without
  * an attempt stages its folds under a bare id, which nothing protects from gc.
@@ -18,6 +19,7 @@
 #include "platform/sabotage.h"
 #include "store/graph/format.h"
 #include "store/schema/grow.h"
+#include "store/state/expired_edits.h"
 #include "store/state/folding.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,7 +84,17 @@ static bool is_shortage(sluice_status status)
     return status == SLUICE_RESOURCE_LIMIT || status == SLUICE_NO_SPACE || status == SLUICE_QUOTA;
 }
 
-static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
+static sluice_status fold_table(co_run *run, st_delta *delta, uint64_t table, const char *stem, sluice_error *err)
+{
+    PF_ASSERT(delta->fold_count == 0);
+    PF_TRY(PF_RESIZE(delta->folds, 1, err));
+    PF_TRY(st_fold_stage(run->write.graph, st_snapshot_view(run->write.base), table, true, stem, delta->folds, err));
+    delta->fold_count = 1;
+    return SLUICE_OK;
+}
+
+/* Folds the table `expired`, or if that is NULL, the delta's tables that are due. */
+static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entry *expired, sluice_error *err)
 {
     const st_view *base = st_snapshot_view(run->write.base);
     co_compaction *own = &run->compaction;
@@ -95,14 +107,15 @@ static sluice_status add_folds(co_run *run, st_delta *delta, sluice_error *err)
         own->attempt = bare_attempt(run);
     co_attempt *attempt = unprotected ? &own->attempt : run->write.attempt;
     name_stem(run, attempt, stem);
-    sluice_status status = st_delta_add_folds(run->write.graph, base, delta, stem, take_table, run, &cause);
+    sluice_status status = expired ? fold_table(run, delta, expired->id, stem, &cause)
+                                   : st_delta_add_folds(run->write.graph, base, delta, stem, take_table, run, &cause);
     const bool complete = status == SLUICE_OK;
     if (is_shortage(status) || status == SLUICE_CORRUPT) {
         /* The write needs none of the merged files. Folding the edits alone bounds them, and postpones the next merge. */
         co_event_compaction_skipped(run->write.graph, &run->request, status);
         pf_error_clear(&cause);
         stem[strlen(stem) - 1] = 'g';
-        status = st_delta_add_folds(run->write.graph, base, delta, stem, NULL, NULL, &cause);
+        status = expired ? SLUICE_OK : st_delta_add_folds(run->write.graph, base, delta, stem, NULL, NULL, &cause);
     }
     own->staged = delta->fold_count;
     own->only_this_plan = unprotected && !attempt->litter && complete;
@@ -192,13 +205,22 @@ static sluice_status compact(co_run *run, st_delta *all, sluice_error *err)
 {
     uint64_t table = 0;
     bool merge = false;
-    const st_fold_need need =
+    const st_table_entry *expired = NULL;
+    st_fold_need need =
         st_delta_fold_need(run->write.graph, st_snapshot_view(run->write.base), all, take_table, run, &table, &merge);
+    if (need == ST_FOLD_NOT_DUE && !run->request.creates)
+        PF_TRY(
+            st_find_expired_edits(run->write.graph, run->log, st_snapshot_view(run->write.base), all, &expired, err));
+    if (expired && take_table(run, expired->id)) {
+        need = ST_FOLD_CAN_WAIT;
+        table = expired->id;
+        merge = true;
+    }
     if (need == ST_FOLD_NOT_DUE)
         return SLUICE_OK;
     if (need == ST_FOLD_CAN_WAIT && run->group && run->group->guest_count >= CROWD && has_no_attempt(run))
         return start_ripening(run, table, merge, err);
-    return add_folds(run, all, err);
+    return add_folds(run, all, expired, err);
 }
 
 static sluice_status add_compaction(co_run *run, sluice_error *err)

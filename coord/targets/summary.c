@@ -242,6 +242,14 @@ void co_summaries_update_lists(const co_write *write, uint64_t incarnation)
     }
 }
 
+static bool edits_table(const st_delta *delta, uint64_t table)
+{
+    for (uint32_t i = 0; i < delta->edit_count; i++)
+        if (delta->edits[i].edit.table == table)
+            return true;
+    return false;
+}
+
 void co_summaries_follow(const co_write *write, uint64_t incarnation, bool has_lists)
 {
     const st_delta *delta = &write->delta;
@@ -261,4 +269,7 @@ void co_summaries_follow(const co_write *write, uint64_t incarnation, bool has_l
                          : has_lists ? UPDATE_REST
                                      : UPDATE_ALL);
     }
+    for (uint32_t i = 0; i < delta->fold_count; i++)
+        if (!edits_table(delta, delta->folds[i].table))
+            update_table(write->graph, incarnation, delta->folds[i].table, UPDATE_ALL);
 }

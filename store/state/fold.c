@@ -396,7 +396,7 @@ static sluice_status seek_dropped_values(void *context, const st_edit_place *pla
 
 /* Do rows in the log have values of a dropped property? A fold discards those, although a merge may need them
  * (fold_choose.c), so it does not come early. Rows that cannot be read are left to the regular fold, which reports that. */
-static bool has_dropped_values_in_log(st_graph *graph, const st_view *view, const st_table_entry *entry)
+bool st_entry_has_dropped_values(st_graph *graph, const st_view *view, const st_table_entry *entry)
 {
     dropped_search search = {.reader.graph = graph, .type = st_schema_find_table(view->schema, entry->id)};
     if (!search.type)
@@ -450,7 +450,7 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
          st_entry_needs_wide_record(graph, entry)) ||
         (tail.row_bytes >= ST_ROW_RECORD_BYTES && st_graph_is_large(graph, view->schema)) ||
         (tail.edits < ST_FOLD_AT && is_batch_due(entry, edit, tail.edits) &&
-         !has_dropped_values_in_log(graph, view, entry))) {
+         !st_entry_has_dropped_values(graph, view, entry))) {
         *ret_mine = may_merge && may_merge(context, edit->table);
         return !may_merge || *ret_mine ? ST_FOLD_NOW : ST_FOLD_NOT_DUE;
     }

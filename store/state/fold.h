@@ -44,6 +44,8 @@ sluice_status st_fold_choose(st_list *list, const st_schema *schema, const st_me
                              st_fold_groups *ret_groups, sluice_error *err);
 /* Does the fragment have the column of a property that its type has dropped? */
 bool st_fragment_has_dropped_column(const st_fragment *fragment, const st_type_def *type);
+/* The same for the table's rows in the log. True also if they cannot be read. */
+bool st_entry_has_dropped_values(st_graph *graph, const st_view *view, const st_table_entry *entry);
 uint64_t st_item_live_rows(const st_item *item);
 
 /* Chooses groups, and replaces each by one fragment (fold_rows.c). The mover borrows its arguments until it is freed, and
