@@ -254,6 +254,8 @@ sluice_status co_follower_round(co_follower *follower, co_backup_report *ret_rep
         (follower->memory.has_garbage || (ret_report->first ? ret_report->all_files > 0 : ret_report->changed)))
         follower->tidy_due = earlier(follower->tidy_due, pf_deadline_in_ms(follower->hooks.tidy_ms));
     st_graph_trim(follower->source); /* an open file would keep its space and content after gc */
+    if (st_graph_in_bucket(follower->source))
+        st_bucket_unload_images(st_graph_volume(follower->source));
     return status;
 }
 

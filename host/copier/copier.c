@@ -5,6 +5,7 @@
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/process/heap.h"
 #include <stdio.h>
 
 #define LINKS 32u /* that one copier keeps open */
@@ -344,6 +345,7 @@ static _Noreturn void become_copier(host_server *host, int channel)
         if (send_all(channel, &state->result, sizeof state->result, NULL) != SLUICE_OK ||
             send_all(channel, state->keys.data, state->keys.length, NULL) != SLUICE_OK)
             break;
+        pf_heap_purge(); /* a round's buffers are as large as a log segment, and an idle allocator would keep them */
     }
     pf_leave(0);
 }

@@ -26,6 +26,8 @@ sluice_status st_bucket_require_term(pf_volume *volume, uint64_t min_term, sluic
  * caller can then only close this one. */
 sluice_status st_bucket_clear(pf_volume *volume, sluice_error *err);
 
+/* Frees the memory of open metadata files that are large or removed. The next read loads the image again. */
+void st_bucket_unload_images(pf_volume *volume);
 void st_bucket_forget_objects(pf_volume *volume);   /* the listing of st_bucket_list_objects */
 uint64_t st_bucket_origin(const pf_volume *volume); /* of ROOT as last read; it changes when the graph is replaced */
 /* Both remove all of one graph's files from the cache. They send no request. */

@@ -19,6 +19,7 @@
 #define CHECK_BYTES   8u
 #define INLINE_MAX    (128u * 1024u) /* of the files that are worth an image */
 #define IMAGE_MIN     2048u          /* inline bytes that make a file worth one */
+#define IDLE_MAX      (512u * 1024u) /* of an image that an idle follower keeps in memory */
 #define NODE_NUMBERS  8u
 
 _Static_assert(sizeof(bk_header) == (6 + BK_NONCES) * sizeof(uint64_t), "the header is stored as it is in memory");
@@ -129,6 +130,18 @@ sluice_status bk_image_load(bk_volume *bucket, bk_node *node, sluice_error *err)
         pf_error_clear(err);
     }
     return SLUICE_OK;
+}
+
+void st_bucket_unload_images(pf_volume *volume)
+{
+    PF_ASSERT(!bk_of(volume)->in_transaction);
+    for (const bk_file *file = bk_of(volume)->files; file; file = file->next) {
+        bk_node *node = file->node;
+        if (node && (!node->linked || node->image.size > IDLE_MAX)) {
+            free(node->loaded);
+            node->loaded = NULL;
+        }
+    }
 }
 
 /* A follower builds the next image from this one. After a failure it is downloaded. */
