@@ -84,11 +84,12 @@ static bool is_shortage(sluice_status status)
     return status == SLUICE_RESOURCE_LIMIT || status == SLUICE_NO_SPACE || status == SLUICE_QUOTA;
 }
 
-static sluice_status fold_table(co_run *run, st_delta *delta, uint64_t table, const char *stem, sluice_error *err)
+static sluice_status fold_table(co_run *run, st_delta *delta, uint64_t table, bool merge, const char *stem,
+                                sluice_error *err)
 {
     PF_ASSERT(delta->fold_count == 0);
     PF_TRY(PF_RESIZE(delta->folds, 1, err));
-    PF_TRY(st_fold_stage(run->write.graph, st_snapshot_view(run->write.base), table, true, stem, delta->folds, err));
+    PF_TRY(st_fold_stage(run->write.graph, st_snapshot_view(run->write.base), table, merge, stem, delta->folds, err));
     delta->fold_count = 1;
     return SLUICE_OK;
 }
@@ -107,7 +108,7 @@ static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entr
         own->attempt = bare_attempt(run);
     co_attempt *attempt = unprotected ? &own->attempt : run->write.attempt;
     name_stem(run, attempt, stem);
-    sluice_status status = expired ? fold_table(run, delta, expired->id, stem, &cause)
+    sluice_status status = expired ? fold_table(run, delta, expired->id, true, stem, &cause)
                                    : st_delta_add_folds(run->write.graph, base, delta, stem, take_table, run, &cause);
     const bool complete = status == SLUICE_OK;
     if (is_shortage(status) || status == SLUICE_CORRUPT) {
@@ -115,13 +116,16 @@ static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entr
         co_event_compaction_skipped(run->write.graph, &run->request, status);
         pf_error_clear(&cause);
         stem[strlen(stem) - 1] = 'g';
-        status = expired ? SLUICE_OK : st_delta_add_folds(run->write.graph, base, delta, stem, NULL, NULL, &cause);
+        status = expired ? fold_table(run, delta, expired->id, false, stem, &cause)
+                         : st_delta_add_folds(run->write.graph, base, delta, stem, NULL, NULL, &cause);
     }
     own->staged = delta->fold_count;
     own->only_this_plan = unprotected && !attempt->litter && complete;
     own->unpublished = !unprotected;
     attempt->litter |= unprotected || !complete;
     if (status == SLUICE_OK || is_shortage(status) || (status == SLUICE_NOT_FOUND && unprotected)) /* gc was faster */
+        return SLUICE_OK;
+    if (expired && status == SLUICE_CORRUPT) /* the write does not need that table, and the event has reported it */
         return SLUICE_OK;
     if (err)
         *err = cause;

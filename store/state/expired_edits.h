@@ -3,7 +3,8 @@
  *
  * gc cannot remove a segment while a table has an unfolded edit in it, and a rarely written table would keep one segment
  * for each of its edits. So commits examine the branch's tables in turn, including those that they do not write, and fold
- * such a table. A graph whose history never expires has no such folds.
+ * such a table. A graph whose history never expires has no such folds. A table is skipped while its rows in the log are unreadable
+ * or have values of a dropped property, so its segments stay until it is written or optimized.
  *
  * The generation number decides whose turn it is. So processes share no state, and the cost does not depend on the number of tables.
  */
