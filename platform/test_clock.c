@@ -1,6 +1,7 @@
 /* See platform/test_clock.h. */
 #include "platform/test_clock.h"
 #include "platform/check.h"
+#include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -24,9 +25,9 @@ static clock_skip *get_skips(void)
         return skips;
     const char *path = getenv("SLUICE_TEST_CLOCK");
     skips = none;
-    if (path) { /* threads that race here each map the same file */
-        const int fd = open(path, O_RDONLY | O_CLOEXEC);
-        PF_ALWAYS(fd >= 0);
+    const int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    PF_ALWAYS(!path || fd >= 0 || errno == ENOENT); /* a missing file has no skips */
+    if (fd >= 0) {                                  /* threads that race here each map the same file */
         skips = mmap(NULL, SKIPS_MAX * sizeof *skips, PROT_READ, MAP_SHARED, fd, 0);
         PF_ALWAYS(skips != MAP_FAILED);
         (void)close(fd);
