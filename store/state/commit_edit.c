@@ -136,7 +136,7 @@ typedef struct kept_records {
     size_t bytes[2];      /* of these, by is_wide */
     st_edit_record built; /* and not published */
     uint64_t published;
-    uint64_t added; /* to the ring since the last sweep */
+    uint64_t added;                                 /* to the ring since the last sweep */
     uint64_t last_incarnation, last_number, streak; /* of the generations published in a row */
     st_edit_record manifest;                        /* see st_manifest_cached */
     pf_xxh128 manifest_hash;
