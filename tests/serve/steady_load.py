@@ -17,7 +17,10 @@ Meter = Callable[[], Figures]
 
 ROWS, BATCH, COMMITS = 2000, 100, 10
 SCHEMA = {
-    "nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}},
+    "nodes": {
+        "P": {"key": "id", "properties": {"id": "int64", "v": "string?"}},
+        "Rare": {"key": "id", "properties": {"id": "int64", "cycle": "int64?"}},
+    },
     "edges": {"E": {"from": "P", "to": "P"}},
 }
 UPDATE = "MATCH (p:P {id: $id}) SET p.v = $v"
@@ -56,6 +59,8 @@ class Load:
         for _ in range(COMMITS):
             self.update()
         self.graph.query("MATCH (a:P {id: $id})-[e:E]->(b) DELETE e CREATE (a)-[:E]->(b)", {"id": first})
+        if self.cycles % 30 == 0:
+            self.graph.query("MERGE (r:Rare {id: 0}) SET r.cycle = $cycle", {"cycle": self.cycles})
         self.load(range(first, first + BATCH))
         self.graph.create_branch(name)
         self.update(name)

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """A steady load reaches a steady state: after ten times the operations, no size or cost is above 1.2 times what it was.
 
-Sizes rise and fall with log segments and compaction, so each figure is the peak of a few samples: those of the first
-tenth of the run against those of the last. Before a sample, the test clock lets history, receipts, the copy's earlier
-states and the records of removed tenants expire. Counts are asserted, and CPU times only printed, for scripts/bench.
+The log rises and falls by segments of up to 8 MiB, which is far more than the rows take. So sizes and costs are always
+sampled in the same phase, the log's low point, where a single leaked segment shows. To reach it, the load slows down
+while the test clock lets history, receipts, the copy's earlier states and the records of removed tenants expire.
+Tables rise and fall with compaction, so each figure is the peak of a few samples: those of the first tenth of the run
+against those of the last. Counts are asserted, and CPU times only printed, for scripts/bench.
 
-The short form ends before a branch's log segments have reached their full size. It therefore omits them, and the
+The short form does not wait for the low point. It therefore omits the branch's log segments, and the
 figures that follow their size: memory, the cost of an open, and a write's bytes.
 Its single samples may differ by SLACK.
 """
@@ -30,10 +32,14 @@ from support.program import SANITIZED, ProgramTest, descendants, main
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 SAMPLES, CYCLES, BATCHES = (3, 30, 20) if LONG else (1, 3, 5)  # in a tenth; before a sample; of measured operations
+HOSTED_CYCLES = 15 if LONG else CYCLES  # each costs several times as much
 LIMIT = 1.2
 SLACK = {} if LONG else {"files": 40, "bytes": 1 << 20}  # of a place
 MINUTE, HOUR, DAY = 60, 3600, 86400
-HISTORY, KEEP_SECONDS, EVERYTHING = 10 * MINUTE, DAY, 401 * DAY
+HISTORY, KEEP_SECONDS, EVERYTHING = 10 * MINUTE, HOUR, 401 * DAY
+# Pauses, and the commits after each. 21 give each table its turn at compaction. gc starts a segment whenever it drops
+# one, which receipts prevent after the short pause. So the last commits share a segment, and all earlier ones go.
+SLOW_LOAD = [(EVERYTHING, 21)] * 3 + [(2 * HOUR, 21), (EVERYTHING, 1)] if LONG else [(EVERYTHING, 1)]
 DEFAULTS = {
     "quota": "2G",
     "retention": {"older_than": f"{HISTORY}s", "drop_metadata": True},
@@ -98,6 +104,16 @@ def find_growth(work: Callable[[], None], take_sample: Callable[[], Sample]) -> 
     return grown
 
 
+def drain_log(load: Load, pass_time: Callable[[int], None]) -> None:
+    """Slows the load down until the log is at its low point. Commits must go on, because they carry the compaction of
+    expired edits, and because a receipt's age counts up to the newest commit."""
+    for seconds, commits in SLOW_LOAD:
+        pass_time(seconds)
+        for _ in range(commits):
+            load.update()
+    pass_time(EVERYTHING)
+
+
 def check_receipt(test: unittest.TestCase, load: Load, pass_time: Callable[[int], None]) -> None:
     """Within its hour, a retry is recognized although gc has expired its commit."""
     change = [{"op": "update", "node": "P", "key": 0, "set": {"v": "once"}}]
@@ -125,9 +141,7 @@ class Embedded(ProgramTest):
         self.pass_time(2 * HISTORY)
 
     def take_sample(self) -> Sample:
-        self.pass_time(EVERYTHING)
-        self.writer.update()  # a receipt's age counts up to the newest commit
-        self.pass_time(2 * HOUR)
+        drain_log(self.writer, self.pass_time)
         places = {"graph": list_sizes(self.path("G"))}
         costs = self.writer.measure_costs(meter_own_process, self.path("G"), BATCHES)
         return {**costs, "process: memory": measure_memory([os.getpid()])}, places
@@ -187,7 +201,7 @@ class Hosted(machines.MachinesTest):
         self.assertEqual(self.primary.graph_status("t")["maintenance"]["failures_in_a_row"], 0)
 
     def work(self) -> None:
-        for _ in range(CYCLES):
+        for _ in range(HOSTED_CYCLES):
             self.writer.run_cycle()
             if self.writer.cycles % 15 == 1:
                 self.primary.operator.remove("visitor")
@@ -226,12 +240,23 @@ class Hosted(machines.MachinesTest):
             "CPU time": sum(int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) for pid in pids) / 1000,
         }
 
+    def measure_idle_memory(self) -> Figures:
+        """Of each host's largest process. A copier may be in a round, so the lowest of several readings counts."""
+        readings: dict[str, list[int]] = {name: [] for name in self.hosts}
+        for _ in range(20 if LONG else 1):
+            time.sleep(0.1)
+            for name, host in self.hosts.items():
+                pids = [host.server.pid, *descendants(host.server.pid)]
+                readings[name].append(max(measure_memory([pid]) for pid in pids))
+        return {f"{name}: memory": min(values) for name, values in readings.items()}
+
     def take_sample(self) -> Sample:
-        # A long skip ends idle processes, so their memory is measured before it.
-        pids = {name: [host.server.pid, *descendants(host.server.pid)] for name, host in self.hosts.items()}
-        memory = {f"{name}: memory": max(measure_memory([pid]) for pid in pids[name]) for name in pids}
-        self.pass_time(EVERYTHING)
-        self.writer.update()
+        # A long skip ends idle processes, which would hide a leak. So keep_seconds first passes in short ones.
+        for _ in range(KEEP_SECONDS // (2 * HISTORY) + 2 if LONG else 0):
+            self.writer.update()
+            self.pass_time(2 * HISTORY)
+        memory = self.measure_idle_memory()
+        drain_log(self.writer, self.pass_time)
         places = self.settle()
         directory = self.primary.path("tenants/" + self.primary.operator.show("t")["entry"])
         self.writer.read()
@@ -244,7 +269,7 @@ class Hosted(machines.MachinesTest):
         moment, rows = CLOCK.now(), dict(self.writer.rows)
         self.writer.run_cycle()
         for _ in range(2):
-            self.pass_time(KEEP_SECONDS // 2 - HOUR // 2)
+            self.pass_time(KEEP_SECONDS // 2 - 5 * MINUTE)
         self.primary.fails("NOT_FOUND", self.writer.graph.count, "P", at=moment)
         self.primary.run_host("restore", "--graph", "t", "--as", "earlier", "--at", moment)
         self.assertEqual(read_rows(self.open_tenant(self.primary, "earlier")), rows)
