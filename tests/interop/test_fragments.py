@@ -101,7 +101,8 @@ def check_pyarrow(path, count):
     with pyarrow.memory_map(path) as source:
         reader = pyarrow.ipc.open_file(source)
         check_schema(reader.schema)
-        assert reader.num_record_batches == -(-count // (65536 if count > 1000 else 300))
+        full_batch = 8192 if os.path.basename(path).startswith("zstd") else 65536
+        assert reader.num_record_batches == -(-count // (full_batch if count > 1000 else 300))
         table = reader.read_all()
         table.validate(full=True)
         assert table.num_rows == count
