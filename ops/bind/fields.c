@@ -392,6 +392,9 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
         warn_of_similar_rule(binder, field);
     else
         field->needs_label = !known && !imp_evolves(binder->job) && binder->mode != CO_LOAD_DELETE;
+    if (field->needs_label && !binder->job->as_loaded) /* an import reports its decisions */
+        op_note(binder->job->call, "%s.%s is a new property; --ignore-unknown skips such columns", input->name,
+                field->name);
     field->identifies = has_rule(binder, field->name) || (!input->edge && is_key_member(binder, field->name));
     field->heading = imp_format(binder->job, "%s%s", field->name, field->heading + field->parts.name.length);
     if (field->type != WK_UNTYPED || wk_heading_type(&field->parts, &field->type))

@@ -132,6 +132,7 @@ class BareNames(ProgramTest):
             self.done(command, "G", "P=" + self.write("p.csv", f"k,empty\n{name}0,\n"))
             done = self.done(command, "G", "P=" + self.write("p.csv", f'k,{name} \n{name}1,"1,5"\n'))
             self.assertIn(f'P.{name} is a string because of "1,5"', done.err)
+        self.assertIn("P.y is a new property", done.err)
 
     def test_an_assertion_keeps_the_type(self):
         self.done(*self.mutation("assert", "b", absent=True))
