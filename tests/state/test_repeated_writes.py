@@ -80,6 +80,20 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
         self.assertEqual(self.done("query", "G", hop, "--json").lines, [{"id": i, "edges": 17} for i in (3, 14, 15)])
         self.clean()
 
+    def test_one_commit_merges_the_adjacency_of_two_types(self) -> None:
+        edges = {"from": "N", "to": "N", "properties": {}}
+        self.write("s.json", {**SCHEMA, "edges": {"E": edges, "F": edges}})
+        self.done("schema", "apply", "G", "s.json")
+        self.load(self.batch(0))
+        for name, divisor in ("e", 2), ("f", 3):
+            self.write(f"{name}.csv", "from,to\n" + "".join(f"{i},{i // divisor}\n" for i in range(ROWS)))
+        for number in range(9):
+            index = ["--index"] if number < 8 else []
+            self.done("load", "G", "E=e.csv", "F=f.csv", *index, env={"SLUICE_TEST_ADJACENCY_RUNS": "1"})
+        self.done("gc", "G", "--keep", "1")
+        self.clean()
+        self.assertEqual(len({os.path.basename(path) for path in glob.glob(self.path("G/tables/*/indexes/*"))}), 4)
+
     def expect_merge_with_restored_property(self) -> None:
         """Main drops N.v and restores it. A branch from in between takes enough loads to compact N."""
         self.done("checkpoint", "create", "G", "full")
