@@ -125,7 +125,7 @@ static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entr
     attempt->litter |= unprotected || !complete;
     if (status == SLUICE_OK || is_shortage(status) || (status == SLUICE_NOT_FOUND && unprotected)) /* gc was faster */
         return SLUICE_OK;
-    if (expired && status == SLUICE_CORRUPT) /* the write does not need that table, and the event has reported it */
+    if (expired && status == SLUICE_CORRUPT) /* the write does not need that table */
         return SLUICE_OK;
     if (err)
         *err = cause;

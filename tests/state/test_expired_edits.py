@@ -42,6 +42,19 @@ class ExpiredEdits(ProgramTest):
         self.done("backup", "G", "B")
         self.assertEqual([self.read_rare(name) for name in "GB"], [{1: 1, 2: 2}] * 2)
 
+    def test_a_damaged_table_fails_no_write_of_another(self) -> None:
+        others = set(Path(self.path("G")).glob("tables/*/lists/*"))
+        for _ in range(40):
+            self.graph.query("MATCH (r:Rare {id: 2}) SET r.v = r.v + 1")
+        [lists] = {path.parent for path in Path(self.path("G")).glob("tables/*/lists/*")} - {p.parent for p in others}
+        self.commit(3 * SEGMENT)
+        self.graph.gc(keep=1)
+        for path in lists.iterdir():
+            path.write_bytes(b"damaged")
+        with sluice.Graph.open(self.path("G")) as self.graph:
+            self.commit(TURNS)
+            self.assertEqual(self.graph.get("Busy", 1)["v"], 4 * SEGMENT + 2 * TURNS)
+
     def test_a_branch_still_merges_its_change_of_that_table(self) -> None:
         self.graph.create_branch("work")
         self.graph.query("MATCH (r:Rare {id: 2}) SET r.v = 20", branch="work")
