@@ -42,6 +42,18 @@ sluice_status host_copy_kept_since(const host_archive *archive, const char *key,
     return status;
 }
 
+/* A sweep may delete the copy of a removed graph at any time after the listing. The rest of the backup is then still there. */
+static bool has_expired(host_archive *archive, const char *key)
+{
+    host_record record;
+    sluice_error error = {0};
+    const sluice_status status = host_record_read(archive, key, &record, &error);
+    pf_buffer_free(&record.entry);
+    if (status == SLUICE_NOT_FOUND)
+        return host_archive_refresh(archive, &error) == SLUICE_OK;
+    return status == SLUICE_OK && record.state == HOST_DELETING;
+}
+
 static void inspect_record(host_transfer *transfer, const char *key, bool verifies, st_json *json)
 {
     host_record record;
@@ -51,7 +63,8 @@ static void inspect_record(host_transfer *transfer, const char *key, bool verifi
     if (status == SLUICE_OK && document.tree && verifies)
         status = host_copy_verify(&transfer->archive, &record, &error);
     if (status != SLUICE_OK) {
-        host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
+        if (!has_expired(&transfer->archive, key))
+            host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
     } else if (document.tree) {
         transfer->call->report.graphs++;
         st_json_object(json);

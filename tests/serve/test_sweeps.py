@@ -56,6 +56,20 @@ class Plain(CopyTest):
         self.assertEqual(successor.ids("t", self.token), [*range(-2000, 0), 1])
         successor.run_host("verify")
 
+    def test_verify_passes_over_a_copy_that_expires_meanwhile(self) -> None:
+        self.begin(lag_seconds=None, acknowledge=None)
+        for moment, deleted, code in ("/records/", "/", 0), ("/graphs/", "/", 0), ("/records/", "", 8):
+            self.host.run_host("backup")
+            keys = [key for key in self.server.sizes(self.bucket) if deleted in key.removeprefix("backup/")]
+
+            def delete_copy(request: Request, moment: str = moment, keys: list[str] = keys) -> None:
+                while keys and moment in request.key:
+                    self.server.checked("DELETE", f"/{self.bucket}/{keys.pop()}")
+
+            self.host.proxy.rule = delete_copy
+            self.host.run_host("verify", code=code)  # it fails only if host.json has gone too
+            self.assertEqual(keys, [])
+
     def test_a_refused_sweep_is_reported_once_and_repeated(self) -> None:
         self.begin()
         refusals: collections.Counter[str] = collections.Counter()
