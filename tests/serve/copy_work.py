@@ -1,9 +1,9 @@
 """The work and the measurements that the tests of a copy's size and cost share."""
 
+import glob
 import time
 import xml.etree.ElementTree as ElementTree
 from collections.abc import Callable
-from pathlib import Path
 
 from machines import Machine, MachinesTest
 from serving import insert
@@ -42,8 +42,8 @@ class CopyTest(MachinesTest):
     def wait(self, what: str, condition: Callable[[], object]) -> None:
         self.host.until(what, lambda: condition() or time.sleep(0.2))
 
-    def cached(self, machine: Machine) -> list[Path]:
-        return list(Path(machine.folder).glob("cache/*/objects/*"))
+    def cached(self, machine: Machine) -> list[str]:
+        return glob.glob(machine.path("cache/*/objects/*"), include_hidden=True)
 
     def set_versioning(self, state: str) -> None:
         body = f"<VersioningConfiguration><Status>{state}</Status></VersioningConfiguration>".encode()

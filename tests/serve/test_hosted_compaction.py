@@ -1,6 +1,8 @@
 """A tenant's loads compact its tables without any setting, and that costs it no quota."""
 
-import pathlib
+import contextlib
+import glob
+import os
 
 from serve.serving import ServeTest
 from support.program import main
@@ -24,8 +26,11 @@ class HostedCompaction(ServeTest):  # type: ignore[misc]
             self.clean(graph)
 
     def count_omitted_bytes(self) -> int:
-        graph = pathlib.Path(self.path("G"))
-        return sum(path.stat().st_blocks * 512 for path in (graph, *graph.rglob("*"))) - self.count_charged_bytes()
+        total = 0
+        for path in glob.glob(self.path("G/**"), recursive=True, include_hidden=True):
+            with contextlib.suppress(FileNotFoundError):  # the host may be removing it
+                total += os.stat(path).st_blocks * 512
+        return total - self.count_charged_bytes()
 
     def count_charged_bytes(self) -> int:
         return int(self.graph_status("G").get("disk_bytes", 0))

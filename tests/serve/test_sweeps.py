@@ -3,6 +3,7 @@
 
 import base64
 import collections
+import glob
 import hashlib
 import os
 import re
@@ -91,7 +92,7 @@ class Plain(CopyTest):
         self.wait("the kill", lambda: "copy-not-tidied" in self.host.read("log"))
         self.host.kill()
         self.host.boot()
-        self.wait("the deletion", lambda: not list(Path(self.folder).glob("backup/*/*")))
+        self.wait("the deletion", lambda: not glob.glob(self.path("backup/*/*"), include_hidden=True))
 
     def test_a_standby_does_not_take_a_removal_for_a_loss(self) -> None:
         self.begin(keep_removed="1h")
@@ -138,7 +139,7 @@ class Versioned(CopyTest):
             self.server.put(self.bucket, key, b"x")
         standby = self.start_standby()
         self.load()
-        self.wait("the rows", lambda: list(Path(standby.folder).glob("tenants/*/tables/*/fragments/*")))
+        self.wait("the rows", lambda: glob.glob(standby.path("tenants/*/tables/*/fragments/*")))
         self.wait("an empty cache", lambda: not self.cached(standby))
         self.wait("the sweep", lambda: self.old_versions() == foreign)
         self.host.operator.grant("t", "other")  # changes only the record
