@@ -1,7 +1,9 @@
 /* See free_space.h. */
 #include "platform/volume/free_space.h"
+#ifdef _WIN32
+#include "platform/windows/posix.h"
+#else
 #include "platform/volume/volume_posix.h"
-#ifndef _WIN32
 #include <sys/vfs.h>
 #endif
 
@@ -17,6 +19,11 @@ uint64_t pf_descriptor_free_bytes(int fd)
 
 uint64_t pf_volume_free_bytes(pf_volume *volume)
 {
+#ifdef _WIN32
+    (void)volume;
+    return UINT64_MAX;
+#else
     pf_volume *local = volume->local ? volume->local : volume;
     return local->ops == &pf_posix_ops ? pf_descriptor_free_bytes(pf_posix_of(local)->root) : UINT64_MAX;
+#endif
 }

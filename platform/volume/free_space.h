@@ -7,7 +7,7 @@
 #include "platform/volume/volume.h"
 
 uint64_t pf_descriptor_free_bytes(int fd);
-/* For an object store, that of its local cache. */
+/* For an object store, that of its local cache. It is unknown on Windows. */
 uint64_t pf_volume_free_bytes(pf_volume *volume);
 
 #endif
