@@ -2,11 +2,14 @@
 
 import json
 import os
+import re
+from pathlib import Path
 from typing import Any
 
 import neo4j
 from support.program import ProgramTest, main
 
+MANUAL = Path(__file__).resolve().parents[2] / "docs/start/neo4j.md"
 INDEX = "CREATE INDEX %s FOR (n:A) ON (n.%s)"
 UNIQUE = "CREATE CONSTRAINT %s FOR (n:A) REQUIRE n.k IS UNIQUE"
 
@@ -42,6 +45,14 @@ class SingleGraph(ProgramTest):
         self.assertRaises(neo4j.exceptions.AuthError, self.session(first["token"]).run, "RETURN 1")
         self.stop()
         self.clean()
+
+    def test_the_example_of_the_manual(self) -> None:
+        session = self.serve("--as-neo4j", token="PASSWORD")
+        (example,) = re.findall(r"```py\n(.*?)```", MANUAL.read_text(encoding="utf-8"), re.S)
+        before, after = example.split("bolt://127.0.0.1:7687")
+        exec(before + self.served["url"] + after, {})
+        self.assertEqual(session.run("MATCH (p:Person) RETURN p.name").value(), ["Ann"])
+        self.stop()
 
     def test_bad_usage_creates_nothing(self) -> None:
         for words in ("G --config c", "G --check --port 0", "G --port 65536", "--config c --as-neo4j"):

@@ -1,5 +1,7 @@
 """In Jupyter, a drawing follows properties and columns, and a result shows its warnings and changes."""
 
+import re
+from pathlib import Path
 from xml.etree.ElementTree import Element, fromstring
 
 from captions import CAPTIONS, SCHEMA, create_captioned
@@ -7,6 +9,8 @@ from support.program import ProgramTest, main
 
 import support.package  # noqa: F401
 import sluice
+
+GUIDE = Path(__file__).resolve().parents[2] / "docs/guides/explorer.md"
 
 
 def circles(page: Element, attribute: str) -> list[str | None]:
@@ -45,6 +49,13 @@ class Notebook(ProgramTest):
         self.assertRaisesRegex(ValueError, "'typo'.*'community'", result.draw, color="typo")
         self.assertRaisesRegex(ValueError, "needs numbers", result.draw, size="name")
         self.assertRaisesRegex(ValueError, "1 to 100 nodes", self.graph.query("RETURN 1").draw)
+
+    def test_the_statements_of_the_guide(self):
+        self.graph.query("CREATE (:Person {name: 'Bo'})-[:RATED]->(:Film {title: 'Up'})")
+        statements = re.findall(r"```cypher\n(.*?)```", GUIDE.read_text(encoding="utf-8"), re.S)
+        paths, communities = (fromstring(self.graph.query(text)._repr_html_()) for text in statements)
+        self.assertEqual(len(circles(paths, "r")), 2)
+        self.assertRegex(legend(communities), "^community ●")
 
     def test_warnings_and_changes(self):
         for text, note in (("CREATE (:P)", "nodes created: 1"), ("CREATE (p:P) RETURN p", "nodes created: 1"),
