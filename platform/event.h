@@ -1,6 +1,6 @@
 /*
  * Events: telling an embedding program what happens (include/sluice/hooks.h; what each event holds is listed in
- * docs/clients/c.md).
+ * docs/reference/c.md).
  *
  * Like tallies, events name nothing: ids, counts, codes, phases, durations, words of this code. A process in which
  * nobody listens (every command) does nothing here.
