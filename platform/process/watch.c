@@ -307,16 +307,29 @@ int64_t pf_child_cpu_ns(const pf_child *child)
     return used.tv_sec * INT64_C(1000000000) + used.tv_nsec;
 }
 
-bool pf_child_is_runnable(const pf_child *child)
+/* The kernel's letter for the state of a process. One that cannot be read counts as running. */
+static char read_process_state(pid_t pid)
 {
     char path[64], line[64] = "";
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)child->pid);
+    (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
-        return true;
+        return 'R';
     const char *name_end = read(fd, line, sizeof line - 3) > 0 ? strrchr(line, ')') : NULL;
     (void)close(fd);
-    return !name_end || name_end[2] == 'R';
+    if (!name_end)
+        return 'R';
+    return name_end[2];
+}
+
+bool pf_child_is_runnable(const pf_child *child)
+{
+    return read_process_state(child->pid) == 'R';
+}
+
+bool pf_parent_is_stopped(void)
+{
+    return read_process_state(getppid()) == 'T';
 }
 
 void pf_child_pause(const pf_child *child, bool paused)

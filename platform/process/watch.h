@@ -85,6 +85,7 @@ void pf_child_pause(const pf_child *child, bool paused); /* SIGSTOP or SIGCONT *
 void pf_child_interrupt(const pf_child *child);
 /* Is the child stopped (SIGSTOP), now? */
 bool pf_child_is_stopped(const pf_child *child);
+bool pf_parent_is_stopped(void); /* false if that cannot be read */
 /* Tells the service manager that started this process (NOTIFY_SOCKET), if one did: "READY=1", "STOPPING=1", ... */
 void pf_notify_manager(const char *state);
 /* How often the service manager wants to hear "WATCHDOG=1" (half of its bound), in milliseconds; 0: never. */
