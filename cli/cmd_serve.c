@@ -6,19 +6,23 @@
 #include "cli/output.h"
 #include "cli/words.h"
 #include "host/access/access.h"
+#include "host/base/config.h"
 #include "ops/remote/remote.h"
 #include <stdio.h>
 #include <stdlib.h>
 
 #define BOLT_PORT 7687
 
-enum { SERVE_CONFIG, SERVE_CHECK, SERVE_STANDBY, SERVE_PORT, SERVE_AS_NEO4J, SERVE_OPTIONS };
+enum { SERVE_CONFIG, SERVE_CHECK, SERVE_STANDBY, SERVE_PROMOTE_AFTER, SERVE_PORT, SERVE_AS_NEO4J, SERVE_OPTIONS };
 static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the configuration file (see docs/reference/configuration.md)",
                       0},
     [SERVE_CHECK] = {"check", 0, OP_FLAG, NULL, "validate the configuration and exit", 0},
     [SERVE_STANDBY] = {"standby", 0, OP_FLAG, NULL,
                        "follow the configured backup and serve reads, until `sluice host promote`", 0},
+    [SERVE_PROMOTE_AFTER] =
+        {"promote-after", 0, OP_TEXT, "SECONDS",
+         "as a standby, take over when the primary has been silent this long; when replaced, become a standby", 0},
     [SERVE_PORT] = {"port", 0, OP_NUMBER, "N", "serve GRAPH on this port of 127.0.0.1 (default 7687; 0: any free one)",
                     0},
     [SERVE_AS_NEO4J] = {"as-neo4j", 0, OP_FLAG, NULL, "give Neo4j's name to drivers that refuse other servers", 0},
@@ -29,11 +33,11 @@ static void warn(const char *what, const char *path)
     cli_note("warning: %s %s does not exist", what, path);
 }
 
-static sluice_status check(cli_run *run, const char *file, sluice_error *err)
+static sluice_status check(cli_run *run, const char *file, co_serve_role role, sluice_error *err)
 {
     cli_json document;
     uint32_t graphs = 0;
-    PF_TRY(co_serve_check(file, warn, &graphs, err));
+    PF_TRY(co_serve_check(file, role, warn, &graphs, err));
     if (!run->arguments.json)
         return cli_print(run, err, "%s is in order: %u graph%s\n", file, graphs, graphs == 1 ? "" : "s");
     cli_json_begin(&document);
@@ -106,8 +110,9 @@ static sluice_status run_serve(cli_run *run, sluice_error *err)
 {
     const char *file = cli_text_or(run, SERVE_CONFIG, NULL);
     const bool has_graph = run->arguments.operand_count > 0;
-    const bool standby = cli_option_value(run, SERVE_STANDBY)->given;
-    if (has_graph ? file || standby || cli_option_value(run, SERVE_CHECK)->given
+    const char *promote_after = cli_text_or(run, SERVE_PROMOTE_AFTER, NULL);
+    co_serve_role role = {.standby = cli_option_value(run, SERVE_STANDBY)->given};
+    if (has_graph ? file || role.standby || promote_after || cli_option_value(run, SERVE_CHECK)->given
                   : !file || cli_option_value(run, SERVE_PORT)->given || cli_option_value(run, SERVE_AS_NEO4J)->given) {
         (void)pf_fail(err, SLUICE_USAGE, "serve takes either a graph or --config, each with its own flags");
         pf_hint(err, "usage: sluice serve GRAPH [--port N] [--as-neo4j], or: sluice serve --config FILE [--check]");
@@ -115,8 +120,10 @@ static sluice_status run_serve(cli_run *run, sluice_error *err)
     }
     if (has_graph)
         return serve_graph(run, err);
-    return cli_option_value(run, SERVE_CHECK)->given ? check(run, file, err)
-                                                     : co_serve(file, standby, cli_run_words, err);
+    if (promote_after && !host_parse_seconds(promote_after, &role.promote_after_ms))
+        return pf_fail(err, SLUICE_USAGE, "--promote-after takes a number of seconds from 0.1 to 86400");
+    return cli_option_value(run, SERVE_CHECK)->given ? check(run, file, role, err)
+                                                     : co_serve(file, role, cli_run_words, err);
 }
 
 const cli_command cli_serve = {

@@ -12,8 +12,13 @@
 
 #include "host/runner/task.h"
 
+typedef struct co_serve_role { /* as the command line asks for it */
+    bool standby;
+    uint64_t promote_after_ms; /* 0: never */
+} co_serve_role;
+
 /* Serves until SIGTERM or SIGINT: the first drains, the second ends at once. `check`: reads the configuration only. */
-sluice_status co_serve(const char *config_file, bool standby, co_host_words_fn *run_words, sluice_error *err);
+sluice_status co_serve(const char *config_file, co_serve_role role, co_host_words_fn *run_words, sluice_error *err);
 /* The same as a guest, which keeps no lock, hint or ledger in its graphs, and so can run beside their host. It takes
  * `config` over, admits only its own user to the socket, and ends on SIGHUP too. `ready` gets the port of the API, or else of Bolt. */
 typedef sluice_status co_ready_fn(void *context, uint16_t port, sluice_error *err);
@@ -21,7 +26,8 @@ sluice_status co_serve_guest(struct host_config *config, co_host_words_fn *run_w
                              sluice_error *err);
 /* Is the configuration in order? *ret_graphs: how many it names. Folders that are not there yet are no fault of it, and
  * are told to `missing`. */
-sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, uint32_t *ret_graphs, sluice_error *err);
+sluice_status co_serve_check(const char *config_file, co_serve_role role, co_missing_fn *missing, uint32_t *ret_graphs,
+                             sluice_error *err);
 
 /* ---- sluice ui ---- */
 

@@ -1,5 +1,6 @@
 /* See host/backup/archive.h. */
 #include "host/backup/archive.h"
+#include "host/backup/heartbeat.h"
 #include "host/disk/entry.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -182,6 +183,10 @@ static sluice_status decode_owner(const cJSON *document, host_archive *head, slu
         PF_TRY(st_json_get_u64(document, "deleted", &head->deleted, err));
     if (st_json_field(document, "nonce"))
         PF_TRY(st_json_get_id(document, "nonce", &head->nonce, err));
+    if (st_json_field(document, "heartbeat_ms"))
+        PF_TRY(st_json_get_u64(document, "heartbeat_ms", &head->heartbeat_ms, err));
+    if (head->heartbeat_ms > HOST_DURATION_MAX_MS)
+        return SLUICE_CORRUPT;
     PF_TRY(st_json_get_id(document, "epoch", &head->changes.since.epoch, err));
     PF_TRY(st_json_get_u64(document, "since", &head->changes.since.number, err));
     PF_TRY(st_json_get_array(document, "changes", &changes, err));
@@ -201,6 +206,7 @@ static sluice_status decode_head(const cJSON *document, host_archive *head, slui
     const bool owned = st_json_field(document, "term") != NULL;
     head->owner = (host_owner){0};
     head->changes.count = 0;
+    head->heartbeat_ms = 0;
     PF_TRY(st_json_check_format(document, owned ? FORMAT_OWNED : FORMAT, err));
     if (owned)
         PF_TRY(decode_owner(document, head, err));
@@ -297,7 +303,8 @@ static sluice_status refuse_name(void *context, const char *name, pf_kind kind, 
     const bool remains = strcmp(name, RECORDS) == 0 || strcmp(name, GRAPHS) == 0;
     (void)kind;
     ((host_archive *)context)->headless |= remains;
-    return remains || st_document_is_temporary(name) || strcmp(name, "lost+found") == 0 || strcmp(name, LOCK) == 0
+    return remains || st_document_is_temporary(name) || strcmp(name, "lost+found") == 0 || strcmp(name, LOCK) == 0 ||
+                   strcmp(name, HOST_HEARTBEATS) == 0
                ? SLUICE_OK
                : refuse_content(err);
 }
@@ -307,6 +314,8 @@ static sluice_status refuse_object(void *context, const pf_object_entry *entry, 
     const bool remains =
         strncmp(entry->key, RECORDS "/", sizeof RECORDS) == 0 || strncmp(entry->key, GRAPHS "/", sizeof GRAPHS) == 0;
     ((host_archive *)context)->headless |= remains;
+    if (host_heartbeat_is_key(entry->key)) /* one may arrive after everything else was deleted */
+        return SLUICE_OK;
     return *entry->key && !remains ? refuse_content(err) : SLUICE_OK; /* consoles mark a prefix with an empty key */
 }
 
@@ -335,7 +344,8 @@ sluice_status host_archive_check_remains(host_archive *archive, uint64_t term, s
     return status;
 }
 
-sluice_status host_archive_open(const char *path, pf_access access, host_archive *ret_archive, sluice_error *err)
+static sluice_status open_place(const char *path, pf_access access, bool creates, host_archive *ret_archive,
+                                sluice_error *err)
 {
     size_t length = strlen(path);
     while (length > 1 && path[length - 1] == '/')
@@ -350,11 +360,20 @@ sluice_status host_archive_open(const char *path, pf_access access, host_archive
         return err->code;
     }
     if (pf_is_s3_url(path))
-        PF_TRY(pf_s3_open(ret_archive->path, &ret_archive->objects, err));
-    else if (access == PF_WRITE && pf_folder_is_missing(path))
-        PF_TRY(pf_volume_make(ret_archive->path, &ret_archive->volume, err));
-    else
-        PF_TRY(pf_volume_open(ret_archive->path, access, &ret_archive->volume, err));
+        return pf_s3_open(ret_archive->path, &ret_archive->objects, err);
+    if (creates && pf_folder_is_missing(path))
+        return pf_volume_make(ret_archive->path, &ret_archive->volume, err);
+    return pf_volume_open(ret_archive->path, access, &ret_archive->volume, err);
+}
+
+sluice_status host_archive_attach(const char *path, pf_access access, host_archive *ret_archive, sluice_error *err)
+{
+    return open_place(path, access, false, ret_archive, err);
+}
+
+sluice_status host_archive_open(const char *path, pf_access access, host_archive *ret_archive, sluice_error *err)
+{
+    PF_TRY(open_place(path, access, access == PF_WRITE, ret_archive, err));
     sluice_status status = host_archive_refresh(ret_archive, err);
     if (status != SLUICE_NOT_FOUND)
         return status;
@@ -426,6 +445,10 @@ static sluice_status edit_head(const host_archive *archive, const cJSON *old, vo
         const uint64_t previous = part == HOST_SAVE_OWNER ? archive->writer.previous : stored.owner.previous;
         if (previous && part != HOST_SAVE_CHANGES)
             put_u64(json, "previous", previous);
+        if (part == HOST_SAVE_OWNER || part == HOST_SAVE_CHANGES)
+            stored.heartbeat_ms = archive->own_heartbeat_ms;
+        if (stored.heartbeat_ms)
+            put_u64(json, "heartbeat_ms", stored.heartbeat_ms);
         if (!pf_id_is_nil(nonce))
             op_put_id(json, "nonce", nonce);
         op_put_id(json, "owner", &archive->writer.id);

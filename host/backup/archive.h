@@ -4,6 +4,7 @@
  *   host.json          {"format", "directory": ID, "time", "configuration": TEXT}; the time is that of the last complete backup
  *   graphs/KEY/        a copy, which is an ordinary graph
  *   records/KEY.json   {"state", "time", "listed", "entry": TEXT}
+ *   hosts/             heartbeats (host/backup/heartbeat.h)
  *
  * KEY is the id of a created graph's entry, or derived from the name of a graph that the configuration lists. Documents
  * are replaced atomically. A copy has a record from before its first file until after its last:
@@ -61,11 +62,15 @@ typedef struct host_archive {
     uint64_t deleted;    /* the highest revision number of a record that was deleted */
     bool headless;       /* it was opened with records or copies, but without host.json */
     host_changes changes;
+    uint64_t heartbeat_ms;     /* the interval of heartbeats that the owner promises, as last read; 0: none */
+    uint64_t own_heartbeat_ms; /* that the writer promises */
 } host_archive;
 
 /* For PF_WRITE a missing or empty place becomes an archive at the first host_archive_save. The caller closes
  * *ret_archive, also on failure. */
 sluice_status host_archive_open(const char *path, pf_access access, host_archive *ret_archive, sluice_error *err);
+/* Likewise, but it neither creates the place nor reads host.json. */
+sluice_status host_archive_attach(const char *path, pf_access access, host_archive *ret_archive, sluice_error *err);
 sluice_status host_archive_refresh(host_archive *archive, sluice_error *err); /* reads host.json again */
 sluice_status host_archive_check_writer(const host_archive *archive,
                                         sluice_error *err); /* FENCED unless it is the owner */
@@ -144,6 +149,7 @@ typedef struct host_transfer { /* a backup or a restore */
     pf_volume *catalog; /* NULL: the host has no "directory" */
     pf_file *lock;
     bool lock_held;
+    pf_child announcer; /* see host/failover/announce.h; pid 0: none */
     pf_id directory;    /* nil: it has no id yet */
     sluice_error first; /* of a graph */
     bool complete;      /* the last copy is, even if it failed because its graph has lost files */

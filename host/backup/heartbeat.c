@@ -2,7 +2,6 @@
 #include "host/backup/heartbeat.h"
 #include "host/disk/entry.h"
 #include "platform/check.h"
-#include "platform/failpoint.h"
 #include "store/format/document.h"
 #include <stdio.h>
 
@@ -11,7 +10,6 @@
 #define OF_STANDBY   HOST_HEARTBEATS "/standby-"
 #define FILE_BYTES   512u /* a file is padded, so that one write replaces it in place */
 #define DOCUMENT_MAX 4096u
-#define DAY_MS       UINT64_C(86400000)
 
 static const char *const states[] = {[HOST_BEAT_PRIMARY] = "primary",
                                      [HOST_BEAT_PROMOTING] = "promoting",
@@ -69,8 +67,10 @@ static sluice_status decode(const cJSON *document, host_heartbeat *beat, sluice_
     for (host_heartbeat_state each = HOST_BEAT_PRIMARY; each <= HOST_BEAT_STOPPED; each++)
         if (strcmp(state, states[each]) == 0)
             beat->state = each;
-    return beat->state == HOST_BEAT_NONE || beat->interval_ms > DAY_MS || beat->grace_ms > DAY_MS ? SLUICE_CORRUPT
-                                                                                                  : SLUICE_OK;
+    return beat->state == HOST_BEAT_NONE || beat->interval_ms > HOST_DURATION_MAX_MS ||
+                   beat->grace_ms > HOST_DURATION_MAX_MS
+               ? SLUICE_CORRUPT
+               : SLUICE_OK;
 }
 
 /* A crash may leave a file empty, and the next heartbeat repairs it. So a damaged one counts as missing. */
@@ -188,10 +188,11 @@ sluice_status host_heartbeat_write(const host_archive *archive, host_sender send
     return status;
 }
 
-sluice_status host_heartbeat_delete(const host_archive *archive, host_sender sender, sluice_error *err)
+sluice_status host_heartbeat_delete(const host_archive *archive, uint64_t own_term, host_sender sender,
+                                    sluice_error *err)
 {
     host_entry_name key;
-    PF_ALWAYS(sender.term < archive->owner.term); /* never that of the owner, or of a successor */
+    PF_ALWAYS(sender.term < own_term); /* never that of the owner, or of a successor */
     (void)format_key(sender, key);
     return archive->volume ? pf_remove_if_there(archive->volume, key, err)
                            : pf_objects_delete(archive->objects, key, err);

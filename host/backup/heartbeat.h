@@ -50,7 +50,8 @@ sluice_status host_heartbeat_read_from(const host_archive *archive, host_sender 
 /* Supplies the nonce and the time. */
 sluice_status host_heartbeat_write(const host_archive *archive, host_sender sender, const host_heartbeat *beat,
                                    sluice_error *err);
-sluice_status host_heartbeat_delete(const host_archive *archive, host_sender sender, sluice_error *err);
+sluice_status host_heartbeat_delete(const host_archive *archive, uint64_t own_term, host_sender sender,
+                                    sluice_error *err);
 typedef sluice_status host_sender_fn(void *context, host_sender sender, sluice_error *err);
 sluice_status host_heartbeats_each(const host_archive *archive, host_sender_fn *each, void *context, sluice_error *err);
 bool host_heartbeat_is_key(const char *key); /* of an object, relative to the archive */

@@ -7,8 +7,12 @@
 #include "platform/net/local_socket.h"
 #include "platform/process/process.h"
 #include "platform/s3/s3.h"
+#include "platform/test_switch.h"
 #include <stdlib.h>
 #include <string.h>
+
+#define HEARTBEAT_MS 5000
+#define RESTART_MS   60000
 
 #define CONFIG_BYTES_MAX (UINT64_C(16) << 20)
 #define CONFIG_NODES_MAX (UINT32_C(1) << 20)
@@ -173,22 +177,58 @@ static sluice_status read_http(const config_parser *parser, const st_node *root)
     return config_copy_text(parser, node->text, &parser->config->http);
 }
 
+bool host_parse_seconds(const char *text, uint64_t *ret_ms)
+{
+    char *end = NULL;
+    const double ms = strtod(text, &end) * 1000;
+    if (*end != '\0' || !(ms >= 100 && ms <= (double)HOST_DURATION_MAX_MS))
+        return false;
+    *ret_ms = (uint64_t)ms;
+    return true;
+}
+
 static sluice_status read_lag(const config_parser *parser, const st_node *node, uint64_t *lag_ms)
 {
     if (!node)
         return SLUICE_OK;
     PF_TRY(config_expect(parser, node, ST_NODE_NUMBER));
-    double seconds = strtod(node->text, NULL);
-    if (seconds < 0.1 || seconds > 86400)
+    if (!host_parse_seconds(node->text, lag_ms))
         return config_fault(parser, node, "%s is not a number from 0.1 to 86400", node->text);
-    *lag_ms = (uint64_t)(seconds * 1000);
     return SLUICE_OK;
+}
+
+static sluice_status read_seconds_or_zero(const config_parser *parser, const st_node *node, uint64_t *ms)
+{
+    if (!node)
+        return SLUICE_OK;
+    PF_TRY(config_expect(parser, node, ST_NODE_NUMBER));
+    *ms = 0;
+    if (strcmp(node->text, "0") != 0 && !host_parse_seconds(node->text, ms))
+        return config_fault(parser, node, "%s is neither 0 nor a number from 0.1 to 86400", node->text);
+    return SLUICE_OK;
+}
+
+static sluice_status read_failover(const config_parser *parser, const st_node *object, host_backup_config *backup)
+{
+    const st_node *heartbeat = st_node_member(object, "heartbeat_seconds");
+    if (backup->lag_ms) /* whoever chooses a long lag wants few requests */
+        backup->heartbeat_ms = (uint64_t)pf_test_switch(
+            "SLUICE_TEST_HEARTBEAT_MS", backup->lag_ms > HEARTBEAT_MS ? (int64_t)backup->lag_ms : HEARTBEAT_MS);
+    backup->restart_ms = RESTART_MS;
+    PF_TRY(read_seconds_or_zero(parser, heartbeat, &backup->heartbeat_ms));
+    if (backup->heartbeat_ms && !backup->lag_ms)
+        return config_plain_fault(parser, heartbeat, "heartbeats need a continuous copy: set \"lag_seconds\"");
+    PF_TRY(read_seconds_or_zero(parser, st_node_member(object, "restart_seconds"), &backup->restart_ms));
+    PF_TRY(config_read_flag(parser, object, "accept_loss", &backup->accept_loss));
+    return config_read_flag(parser, object, "rejoin", &backup->rejoin);
 }
 
 static sluice_status read_backup(const config_parser *parser, const st_node *object, host_backup_config *backup)
 {
     static const char *const names[] = {
-        "destination", "every_seconds", "keep_removed", "lag_seconds", "keep_seconds", "acknowledge", NULL};
+        "destination", "every_seconds",     "keep_removed",    "lag_seconds", "keep_seconds",
+        "acknowledge", "heartbeat_seconds", "restart_seconds", "accept_loss", "rejoin",
+        NULL};
     const st_node *destination;
     backup->keep_removed = UINT64_C(7) * 86400;
     if (!object)
@@ -201,6 +241,7 @@ static sluice_status read_backup(const config_parser *parser, const st_node *obj
     backup->keep_seconds = backup->lag_ms ? 86400 : 0;
     PF_TRY(config_read_number(parser, object, "keep_seconds", 0, 31536000, &backup->keep_seconds));
     PF_TRY(config_read_acknowledge(parser, object, &backup->acknowledge));
+    PF_TRY(read_failover(parser, object, backup));
     return pf_is_s3_url(destination->text) ? config_copy_text(parser, destination->text, &backup->destination)
                                            : config_read_path(parser, destination, &backup->destination);
 }

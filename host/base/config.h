@@ -148,6 +148,8 @@ static inline bool host_expires_history(const host_graph_config *config)
     return config->maintenance.gc.on && host_retention_has_limit(&config->retention);
 }
 
+#define HOST_DURATION_MAX_MS UINT64_C(86400000) /* of a lag, an interval of heartbeats, or a wait for them */
+
 typedef struct host_backup_config {
     char *destination;      /* absolute, or s3://; NULL: none */
     uint64_t every_seconds; /* 0: only on request */
@@ -155,6 +157,10 @@ typedef struct host_backup_config {
     uint64_t lag_ms;        /* "lag_seconds": a change is copied within this time; 0: no continuous copy */
     uint64_t keep_seconds;  /* for which the copy keeps earlier states */
     host_acknowledge acknowledge;
+    uint64_t heartbeat_ms; /* 0: none, as always without a continuous copy */
+    uint64_t restart_ms;   /* for which standbys wait longer after an orderly exit */
+    bool accept_loss;      /* a standby promotes itself even if that can lose acknowledged writes */
+    bool rejoin;           /* a fenced host becomes a standby */
 } host_backup_config;
 
 typedef struct host_config {
@@ -191,6 +197,8 @@ sluice_status host_settings_read(const char *file, const st_node *name, const st
 void host_config_free(host_config *config); /* safe on a zeroed one */
 /* Up to nine digits and s, m, h, d or w; at most a century is returned. */
 bool host_parse_duration(const char *text, uint64_t *ret_seconds);
+/* A decimal number of seconds from 0.1 to a day. */
+bool host_parse_seconds(const char *text, uint64_t *ret_ms);
 const char *host_mode_name(host_mode mode);
 
 #endif

@@ -320,6 +320,19 @@ static sluice_status send_all(int channel, const void *bytes, size_t length, slu
     return done == length ? SLUICE_OK : pf_fail(err, SLUICE_RESOURCE_LIMIT, "the socket of a copier is full");
 }
 
+sluice_status host_copier_configure(const host_server *host, host_config *ret_config, sluice_error *err)
+{
+    *ret_config = host->config;
+    if (host->listener < 0) /* the configuration still has the listed graphs */
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(ret_config->graphs, host->graph_count, err));
+    ret_config->graph_count = 0;
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+        if (!graph->created)
+            ret_config->graphs[ret_config->graph_count++] = graph->config;
+    return SLUICE_OK;
+}
+
 static _Noreturn void become_copier(host_server *host, int channel)
 {
     host_regions_leave(host, NULL, false);
@@ -327,14 +340,9 @@ static _Noreturn void become_copier(host_server *host, int channel)
     pf_forbid_core();
     pf_failpoints_pool((int)pf_parent_pid());
     copier_state *state = calloc(1, sizeof *state);
-    host_config config = host->config;
-    const bool starting = host->listener < 0; /* the configuration still has the listed graphs */
-    if (!state || (!starting && PF_NEW(config.graphs, host->graph_count, NULL) != SLUICE_OK))
+    host_config config;
+    if (!state || host_copier_configure(host, &config, NULL) != SLUICE_OK)
         pf_leave(1);
-    config.graph_count = starting ? config.graph_count : 0;
-    for (const host_graph *graph = host->graphs; graph && !starting; graph = graph->next)
-        if (!graph->created)
-            config.graphs[config.graph_count++] = graph->config;
     state->role = host->role;
     state->call = (host_backup_call){.config_file = host->config_file, .failed = log_warning, .supervised = true};
     state->transfer = (host_transfer){.call = &state->call, .restores = host->role != HOST_PRIMARY, .config = config};

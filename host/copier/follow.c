@@ -662,8 +662,9 @@ int64_t host_follow_due(const host_server *host)
 static sluice_status hold(const host_server *host, host_standing *standing, sluice_error *err)
 {
     host_transfer transfer = {.config = host->config, .catalog = host->catalog};
-    host_log("warn", "primary-held", "term=%llu hint=\"if no other host is the primary, run sluice host promote\"",
-             (unsigned long long)standing->owner.term);
+    if (!host->promote_after_ms) /* else it resumes by itself */
+        host_log("warn", "primary-held", "term=%llu hint=\"if no other host is the primary, run sluice host promote\"",
+                 (unsigned long long)standing->owner.term);
     PF_TRY(host_lock_open(host->catalog, HOST_BACKUP_LOCK, &transfer.lock, err));
     const sluice_status status = host_standby_hold(&transfer, standing, true, err);
     (void)pf_close(transfer.lock, NULL); /* only locked */
@@ -708,6 +709,40 @@ sluice_status host_follow_open(host_server *host, sluice_error *err)
         host_follow_event(host, HEAD_SLOT);
     }
     return SLUICE_OK;
+}
+
+sluice_status host_follow_rejoin(host_server *host, sluice_error *err)
+{
+    host_standing standing;
+    PF_ALWAYS(host->role == HOST_FENCED && host->copying == 0);
+    PF_TRY(host_standing_read(host->catalog, &host->config, &standing, err));
+    if (standing.owner.term && standing.role == HOST_PRIMARY)
+        PF_TRY(hold(host, &standing, err));
+    host->follow->owner = standing.owner;
+    host->follow->doubted = true;
+    change_role(host, HOST_STANDBY);
+    return SLUICE_OK;
+}
+
+void host_follow_check_owner(host_server *host)
+{
+    if (host->follow->head.running) /* it may be what has changed the owner */
+        return;
+    host->follow->head.wanted = true;
+    host->follow->head.began_ns = 0;
+}
+
+bool host_follow_is_connected(const host_server *host)
+{
+    return host->follow->connected && host->follow->head.failures == 0;
+}
+
+uint64_t host_follow_count_failing(const host_server *host)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; host->follow && i < host->follow->items.count; i++)
+        count += host->follow->items.items[i]->failures > 0;
+    return count;
 }
 
 void host_follow_apply(host_server *host, const host_backup_config *old)

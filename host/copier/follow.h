@@ -20,6 +20,11 @@ sluice_status host_follow_check_removed(const host_server *host, const char *nam
 int64_t host_follow_behind_since(const host_server *host);
 /* A standby that has yet to try each graph of the archive once. If that is unreachable, any graph of its own will do. */
 bool host_follow_is_loading(const host_server *host);
+bool host_follow_is_connected(const host_server *host);      /* its last task for host.json has succeeded */
+uint64_t host_follow_count_failing(const host_server *host); /* keys whose last task has failed */
+void host_follow_check_owner(host_server *host);             /* soon, because the archive seems to have a new one */
+/* Makes a fenced host a standby, as a restart with --standby would. No write may be running or await its reply. */
+sluice_status host_follow_rejoin(host_server *host, sluice_error *err);
 bool host_follow_allows_backup(const host_server *host);
 bool host_follow_is_drained(const host_server *host); /* the rest is copied, or cannot be */
 void host_follow_close(host_server *host);
