@@ -11,6 +11,7 @@
 #include "host/catalog/catalog.h"
 #include "host/control/control.h"
 #include "host/copier/follow.h"
+#include "host/copier/presence.h"
 #include "host/copier/schedule.h"
 #include "host/disk/bucket.h"
 #include "host/disk/usage.h"
@@ -130,6 +131,7 @@ static void tick(host_server *host)
     }
     host_catalog_tick(host);
     host_backups_tick(host, now);
+    host_presence_tick(host, host_is_following(host));
     host_maintenance_tick(host, now);
     host_runners_tick(host, now);
     host_regions_tick(host, now);
@@ -202,6 +204,7 @@ static sluice_status open_host(host_server *host, sluice_error *err)
     host->processors = pf_processors();
     PF_TRY(host_http_open(host, err));
     PF_TRY(host_catalog_open(host, err));
+    PF_TRY(host_presence_open(host, err));
     PF_TRY(host_follow_open(host, err));
     host_graphs_apply(host, &host->config);
     PF_TRY(open_gateway(host, HOST_HTTP, &host->config.api, err));
@@ -253,6 +256,7 @@ static void close_host(host_server *host)
         }
     }
     host_gateway_close(host);
+    host_presence_close(host);
     host_follow_close(host);
     host_graphs_close(host);
     host_backups_stop(host);
@@ -274,14 +278,15 @@ static void close_host(host_server *host)
 }
 
 /* Without a file, it takes `config` over. */
-static sluice_status serve(const char *config_file, bool standby, host_config *config, co_host_words_fn *run_words,
-                           co_ready_fn *ready, void *context, sluice_error *err)
+static sluice_status serve(const char *config_file, co_serve_role role, host_config *config,
+                           co_host_words_fn *run_words, co_ready_fn *ready, void *context, sluice_error *err)
 {
     host_server *host = calloc(1, sizeof *host);
     if (!host)
         return pf_fail_memory(err);
     host->config_file = config_file;
-    host->role = standby ? HOST_STANDBY : HOST_PRIMARY;
+    host->role = role.standby ? HOST_STANDBY : HOST_PRIMARY;
+    host->promote_after_ms = role.promote_after_ms;
     host->config = *config;
     *config = (host_config){0};
     host->run_words = run_words;
@@ -304,15 +309,15 @@ static sluice_status serve(const char *config_file, bool standby, host_config *c
     return status;
 }
 
-sluice_status co_serve(const char *config_file, bool standby, co_host_words_fn *run_words, sluice_error *err)
+sluice_status co_serve(const char *config_file, co_serve_role role, co_host_words_fn *run_words, sluice_error *err)
 {
-    return serve(config_file, standby, &(host_config){0}, run_words, NULL, NULL, err);
+    return serve(config_file, role, &(host_config){0}, run_words, NULL, NULL, err);
 }
 
 sluice_status co_serve_guest(host_config *config, co_host_words_fn *run_words, co_ready_fn *ready, void *context,
                              sluice_error *err)
 {
-    return serve(NULL, false, config, run_words, ready, context, err);
+    return serve(NULL, (co_serve_role){0}, config, run_words, ready, context, err);
 }
 
 static sluice_status check_socket(const char *path, co_missing_fn *missing, sluice_error *err)
@@ -325,7 +330,8 @@ static sluice_status check_socket(const char *path, co_missing_fn *missing, slui
     return SLUICE_OK;
 }
 
-sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, uint32_t *ret_graphs, sluice_error *err)
+sluice_status co_serve_check(const char *config_file, co_serve_role role, co_missing_fn *missing, uint32_t *ret_graphs,
+                             sluice_error *err)
 {
     host_config config;
     PF_TRY(host_config_read(config_file, &config, err));
@@ -336,6 +342,8 @@ sluice_status co_serve_check(const char *config_file, co_missing_fn *missing, ui
     sluice_status status = check_socket(config.socket, missing, err);
     if (status == SLUICE_OK && config.http && config.http[0] == '/')
         status = check_socket(config.http, missing, err);
+    if (status == SLUICE_OK && role.promote_after_ms)
+        status = host_presence_check(&config, err);
     if (status == SLUICE_OK && config.api.key)
         status = api_check_tls(&config.api, err);
     if (status == SLUICE_OK && config.bolt.key)

@@ -309,6 +309,8 @@ sluice_status host_backup_describe(host_transfer *transfer, sluice_error *err)
     free(archive->configuration);
     archive->configuration = (char *)text.data;
     archive->directory = transfer->directory;
+    if (!host_backup_is_elsewhere(&transfer->config, transfer->call))
+        archive->own_heartbeat_ms = transfer->config.backup.heartbeat_ms;
     return status;
 }
 

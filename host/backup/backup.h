@@ -15,6 +15,10 @@
 
 typedef struct host_backup_call {
     const char *config_file;
+    /* An automatic promotion has the configuration in force, since the file may be half edited, and the heartbeat that
+     * it found unchanged. In other calls these are zero. */
+    const host_config *config;
+    uint64_t silent_term, silent_nonce;
     const char *archive; /* a directory or s3:// address; NULL: the configuration's */
     /* Called for each graph that fails; the others are still copied. `key` names it in the archive. */
     void (*failed)(const char *key, const char *name, const sluice_error *error);

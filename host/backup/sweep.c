@@ -3,6 +3,7 @@
  * old versions. Neither changes what a reader finds, so it needs no lock.
  */
 #include "host/backup/archive.h"
+#include "host/backup/heartbeat.h"
 #include "host/disk/entry.h"
 #include "platform/check.h"
 #include <stdio.h>
@@ -24,7 +25,7 @@ static const char *skip_key(const char *name, const char *folder)
 static pf_key_kind classify_key(const char *name)
 {
     const char *suffix = skip_key(name, RECORDS), *in_copy = skip_key(name, GRAPHS);
-    if (strcmp(name, HEAD) == 0 || (suffix && strcmp(suffix, HOST_LIVE) == 0))
+    if (strcmp(name, HEAD) == 0 || host_heartbeat_is_key(name) || (suffix && strcmp(suffix, HOST_LIVE) == 0))
         return PF_KEY_MUTABLE;
     return in_copy && *in_copy == '/' ? co_copy_classify_key(in_copy + 1) : PF_KEY_FOREIGN;
 }
@@ -47,7 +48,7 @@ sluice_status host_sweep_all_versions(const host_archive *archive, pf_versions_r
 
 sluice_status host_sweep_head_versions(const host_archive *archive, pf_versions_report *report, sluice_error *err)
 {
-    return sweep_versions(archive, HEAD, report, err);
+    return sweep_versions(archive, "host", report, err); /* host.json and the heartbeats */
 }
 
 sluice_status host_sweep_key_versions(const host_archive *archive, const char *key, pf_versions_report *report,

@@ -111,7 +111,10 @@ sluice_status host_transfer_begin(host_transfer *transfer, sluice_error *err)
 {
     const host_config *config = &transfer->config;
     const char *path = NULL;
-    PF_TRY(host_config_read(transfer->call->config_file, &transfer->config, err));
+    if (transfer->call->config)
+        transfer->config = *transfer->call->config;
+    else
+        PF_TRY(host_config_read(transfer->call->config_file, &transfer->config, err));
     PF_TRY(host_archive_place(config, transfer->call->archive, &path, err));
     if (config->directory) {
         PF_TRY(open_directory(transfer, err));
@@ -364,7 +367,8 @@ void host_transfer_end(host_transfer *transfer)
 {
     transfer->call->report.time_us = transfer->archive.time_us;
     host_transfer_leave(transfer);
-    host_config_free(&transfer->config);
+    if (!transfer->call->config)
+        host_config_free(&transfer->config);
     pf_buffer_free(&transfer->known);
 }
 

@@ -487,6 +487,8 @@ struct host_server {
     host_server_role role; /* changed by host_set_role */
     uint64_t term;         /* under which it copies, or which it follows; 0: none */
     const char *config_file;
+    uint64_t promote_after_ms;      /* 0: it never promotes itself */
+    struct host_presence *presence; /* host/copier/presence.c; NULL without a "directory" */
     uint32_t graphs_ever;
     co_host_words_fn *run_words;
     host_config config;

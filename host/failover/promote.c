@@ -10,6 +10,7 @@
  * So the directory has all that the old owner ever copied. After a crash it is still a standby, and a repetition takes
  * the next term. A running standby goes on fetching meanwhile, under the same locks of keys.
  */
+#include "host/failover/announce.h"
 #include "host/failover/failover.h"
 #include "platform/check.h"
 
@@ -48,7 +49,7 @@ static sluice_status take_over(host_transfer *transfer, host_standing *standing,
     if (standing->held && !host_standing_owns(standing, &archive->owner))
         PF_TRY(host_standby_hold(transfer, standing, false, err));
     PF_TRY(host_backup_describe(transfer, err));
-    PF_TRY(host_term_begin(transfer, HOST_STANDBY, err));
+    PF_TRY(host_announce_term(transfer, err));
     standing->owner = archive->writer;
     if (standing->held)
         PF_TRY(host_claim_compare(transfer, true, &outdated, err));
@@ -79,6 +80,7 @@ static sluice_status promote(host_transfer *transfer, bool restores, sluice_erro
     PF_TRY(host_standby_enter(transfer, &standing, err));
     PF_TRY(standing.role == HOST_STANDBY ? take_over(transfer, &standing, err)
                                          : pf_sync_dir(transfer->catalog, "", err));
+    host_announce_end(transfer, true);
     transfer->call->term = transfer->archive.owner.term;
     sluice_status status =
         host_transfer_ask(transfer, "show_backup", NULL, NULL, &reply, &result, err); /* it reads its role */
@@ -94,6 +96,7 @@ sluice_status host_promote(host_backup_call *call, bool restores, sluice_error *
 {
     host_transfer transfer = {.call = call, .restores = true};
     sluice_status status = promote(&transfer, restores, err);
+    host_announce_end(&transfer, false);
     host_transfer_end(&transfer);
     return status;
 }
