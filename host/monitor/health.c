@@ -7,14 +7,15 @@
  * is a valid request, so any failure of it counts, unless the host was busy.
  */
 #include "host/copier/follow.h"
+#include "host/copier/presence.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
 #include "platform/s3/s3.h"
 #include <stdio.h>
 
-const char *const host_fault_names[HOST_FAULTS] = {"graph",     "settings", "store", "reload", "backup",
-                                                   "directory", "entry",    "copy",  "fenced"};
+const char *const host_fault_names[HOST_FAULTS] = {"graph", "settings", "store",  "reload",  "backup",  "directory",
+                                                   "entry", "copy",     "fenced", "primary", "standby", "failover"};
 
 #define LATE_SECONDS 10 /* beyond twice the configured lag, a copy counts as failing */
 
@@ -42,6 +43,11 @@ static bool is_behind(const host_server *host, const host_graph *graph)
             host_copy_lag(host, graph) > 2 * (double)host->config.backup.lag_ms / 1000 + LATE_SECONDS);
 }
 
+bool host_is_following(const host_server *host)
+{
+    return host->role == HOST_STANDBY && !host_follow_is_loading(host) && !is_behind(host, NULL);
+}
+
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
 {
     counts[HOST_FAULT_GRAPH] = counts[HOST_FAULT_STORE] = counts[HOST_FAULT_COPY] = 0;
@@ -51,6 +57,10 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
     counts[HOST_FAULT_BACKUP] = host->backup_failed;
     counts[HOST_FAULT_DIRECTORY] = host->catalog_lost;
     counts[HOST_FAULT_ENTRY] = host->orphans;
+    const host_presence_view presence = host_presence_get(host);
+    counts[HOST_FAULT_PRIMARY] = presence.primary_is_silent;
+    counts[HOST_FAULT_STANDBY] = presence.lacks_standby;
+    counts[HOST_FAULT_FAILOVER] = presence.obstacle != NULL;
     uint32_t graphs = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         graphs += !graph->leaving;
@@ -61,6 +71,16 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
     if (counts[HOST_FAULT_COPY] == 0)
         counts[HOST_FAULT_COPY] = is_behind(host, NULL);
     return graphs;
+}
+
+bool host_has_own_fault(const host_server *host)
+{
+    uint32_t counts[HOST_FAULTS], total = 0;
+    (void)host_faults(host, counts);
+    counts[HOST_FAULT_PRIMARY] = counts[HOST_FAULT_STANDBY] = counts[HOST_FAULT_FAILOVER] = 0;
+    for (unsigned fault = 0; fault < HOST_FAULTS; fault++)
+        total += counts[fault];
+    return total > 0;
 }
 
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
@@ -74,7 +94,10 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
         {"the host's directory is gone or was replaced"},
         {"a graph's directory has no entry"},
         {"the continuous copy fails or is late"},
-        {"another host has taken over"}};
+        {"another host has taken over"},
+        {"the primary is silent"},
+        {"no standby follows any more"},
+        {"automatic failover is not armed"}};
     uint32_t counts[HOST_FAULTS], graphs = host_faults(host, counts);
     size_t length = 0;
     *text = '\0';

@@ -11,6 +11,7 @@
  */
 #include "host/base/mhd.h"
 #include "host/copier/follow.h"
+#include "host/copier/presence.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include <stdlib.h>
@@ -111,6 +112,21 @@ static bool is_here(const host_server *host, struct MHD_Connection *connection)
     return false;
 }
 
+static void put_presence(pf_buffer *page, const host_server *host)
+{
+    const host_presence_view presence = host_presence_get(host);
+    if (presence.counts_standbys)
+        PUT("standbys=%u\n", presence.standbys);
+    if (presence.hears_primary)
+        PUT("primary_silence_seconds=%.3f\n", presence.silence_seconds);
+    else if (host->role == HOST_STANDBY)
+        PUT("primary_silence_seconds=unknown\n");
+    if (presence.obstacle)
+        PUT("failover=%s reason=\"%s\"\n", presence.failover, presence.obstacle);
+    else if (presence.failover)
+        PUT("failover=%s promote_after_seconds=%.3f\n", presence.failover, presence.wait_seconds);
+}
+
 static enum MHD_Result answer_health(const host_server *host, struct MHD_Connection *connection)
 {
     pf_buffer made = {0};
@@ -131,6 +147,7 @@ static enum MHD_Result answer_health(const host_server *host, struct MHD_Connect
     if (host_has_copy(host))
         PUT("role=%s term=%llu lag_seconds=%.3f\n", host_server_role_names[host->role], (unsigned long long)host->term,
             host_copy_lag(host, NULL));
+    put_presence(page, host);
     const char *wanted = mhd.lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "role");
     const bool fits = wanted ? strcmp(wanted, host_server_role_names[host->role]) == 0 : host->role != HOST_FENCED;
     uint32_t counts[HOST_FAULTS];

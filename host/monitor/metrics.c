@@ -7,6 +7,7 @@
  * A histogram's count is the sum of its cells as they
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
+#include "host/copier/presence.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -408,6 +409,11 @@ static void put_copy(pf_buffer *page, const host_server *host)
     put_one(page, "sluice_copy_lag_seconds", "gauge", "Age of the oldest change that is not copied.",
             host_copy_lag(host, NULL));
     put_one(page, "sluice_jobs_copying", "gauge", "Writes whose reply waits for the copy.", host->copying);
+    const host_presence_view presence = host_presence_get(host);
+    put_one(page, "sluice_primary_silence_seconds", "gauge",
+            "Time since this standby last heard the primary; -1 without heartbeats.",
+            host->role == HOST_STANDBY && !presence.hears_primary ? -1 : presence.silence_seconds);
+    put_one(page, "sluice_standbys", "gauge", "Standbys that follow this primary.", presence.standbys);
 }
 
 /* Refusals are there from the start, so that the first one is seen as an increase. */

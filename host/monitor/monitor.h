@@ -42,12 +42,17 @@ typedef enum host_fault {
     HOST_FAULT_ENTRY,
     HOST_FAULT_COPY,
     HOST_FAULT_FENCED,
+    HOST_FAULT_PRIMARY,
+    HOST_FAULT_STANDBY,
+    HOST_FAULT_FAILOVER,
     HOST_FAULTS
 } host_fault;
 extern const char *const host_fault_names[HOST_FAULTS];
 
 #define HOST_FAULTS_TEXT 512u
 
+bool host_has_own_fault(const host_server *host); /* one that no other host can have caused by its absence */
+bool host_is_following(const host_server *host);  /* a standby that is not loading, failing or late */
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS]); /* returns the number of graphs */
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT]); /* the text names no graph */
 /* The age in seconds of the oldest change that the continuous copy lacks; `only` NULL: of any graph. */

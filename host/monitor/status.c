@@ -3,6 +3,7 @@
  * them (see host/base/host.h). A look, not a promise: what is counted elsewhere may have moved on.
  */
 #include "host/access/access.h"
+#include "host/copier/presence.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -229,6 +230,21 @@ static void put_detail(st_json *json, const host_server *host, const host_client
     st_json_array_end(json);
 }
 
+static void put_presence(st_json *json, const host_server *host)
+{
+    const host_presence_view presence = host_presence_get(host);
+    if (presence.counts_standbys)
+        put_number(json, "standbys", presence.standbys);
+    if (presence.hears_primary) {
+        st_json_name(json, "primary_silence_seconds");
+        st_json_double(json, presence.silence_seconds);
+    }
+    if (presence.failover)
+        put_text(json, "failover", presence.failover);
+    if (presence.obstacle)
+        put_text(json, "failover_reason", presence.obstacle);
+}
+
 void host_status_put(st_json *json, const host_server *host, const host_client *client, bool detail)
 {
     int64_t now = pf_monotonic_ns();
@@ -240,6 +256,7 @@ void host_status_put(st_json *json, const host_server *host, const host_client *
         put_number(json, "term", host->term);
         st_json_name(json, "lag_seconds");
         st_json_double(json, host_copy_lag(host, NULL));
+        put_presence(json, host);
     }
     put_seconds(json, "seconds", now - host->began_ns);
     put_number(json, "workers", host->config.workers);
