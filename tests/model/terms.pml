@@ -5,9 +5,14 @@
  * conditional write, so a read with its swap is mostly one step. Host 1 is the primary, and hosts 2 and 3 are promoted at
  * any time. Host 2 may instead be a disk image of host 1, of any age, which claims the archive; head_owner stands for the
  * nonce. A primary writes rows or the entry, or deletes the copy. Any round or promotion may stop after any step and
- * start again, as after a kill or a lost reply. pan checks in every interleaving that
+ * start again, as after a kill or a lost reply.
+ *
+ * Host 3 promotes itself (host/failover/announce.c). The model has no time, so it may find any term silent, rightly or not,
+ * and act on that arbitrarily late. Once host 1 is replaced, it may rejoin as a standby, and then does the same.
+ * pan checks in every interleaving that
  *
  *   - a term has one owner;
+ *   - an automatic promotion replaces only the term that it found silent, so no standby deposes another that has just won;
  *   - no host acknowledges a write that a later primary lacks, or that came after its admission;
  *   - no round that begins after a takeover creates a ROOT;
  *   - the archive keeps every acknowledged write until its newest owner deletes the copy.
@@ -26,6 +31,9 @@
 #define M_TERM_RESUMED      12 /* an image goes on in the term of its original */
 #define M_COMPARED_EARLY    13 /* an image compares itself with the archive only before it raises the terms */
 #define M_ROOT_RECREATED    14 /* a missing ROOT is created without a check of the head */
+#define M_VERDICT_REUSED    15 /* an automatic promotion replaces whichever owner it finds */
+#define M_REPLY_KEPT        16 /* a host rejoins while a reply waits, and takes its first fetch for the awaited round */
+#define M_REJOINED_TRUSTED  17 /* a host that has rejoined is promoted with the rows that it had as the primary */
 
 /* clang-format off */
 mtype = { ABSENT, NEW, COPIED, DELETING };
@@ -37,6 +45,7 @@ byte record_term, record_entry;
 byte root_term, root_rows;       /* term 0: there is no ROOT */
 byte disk;                       /* the writes in host 1's directory */
 byte faults = FAULTS;
+bool may_rejoin = REJOINS;       /* without REJOINS, only in the runs that lack host 3 */
 
 /* For the checks alone. A set of writes has one bit for each host's rows, and one for its change of the entry. */
 byte owner_of[8];
@@ -86,7 +95,8 @@ proctype host(byte me)
 {
     byte term = 1, writes, known_term;
     bool listed, remembered, stored_in_time, twin, replaced;
-    byte image;
+    byte image, silent;
+    bool rejoined;
     mtype known = ABSENT;
     if :: me == 1 -> known = record; goto primary :: else fi;
     if
@@ -96,7 +106,9 @@ proctype host(byte me)
     fi;
 
 promotion:
+    if :: atomic { me != 2 -> silent = head_term } :: else fi;
     atomic {
+        if :: silent && silent != head_term && defect != M_VERDICT_REUSED -> goto ended :: else fi;
         term = head_term + 1;
         listed = defect == M_LISTED_EARLY && record != ABSENT; known = ABSENT; writes = 0
     };
@@ -107,7 +119,8 @@ promotion:
         :: else -> goto ended
         fi;
         assert(owner_of[term] == 0 || owner_of[term] == me);
-        owner_of[term] = me
+        assert(!silent || term == silent + 1);
+        owner_of[term] = me; silent = 0
     };
     MAY_FAIL(promotion);
     listed = (defect == M_LISTED_EARLY -> listed : record != ABSENT);
@@ -135,10 +148,11 @@ promotion:
         :: twin && (HAS(image, writes) || defect == M_COMPARED_EARLY) -> check_head(); writes = image
         :: else -> goto ended
         fi;
+        writes = (rejoined && defect == M_REJOINED_TRUSTED -> disk : writes);
         assert(deleted || HAS(writes, acknowledged));
         newest = term; inherited = writes
     };
-    if :: known != COPIED || me > WRITERS -> goto ended :: else fi;
+    if :: known != COPIED || me > WRITERS || rejoined -> goto ended :: else fi;
 
 primary:
     if
@@ -187,7 +201,12 @@ deletion:
     atomic { assert(record != COPIED || record_term <= term); root_term = 0; root_rows = 0 };
     atomic { record = ABSENT; record_term = 0; record_entry = 0 };
 ended:
-    atomic { twin = 0; image = 0; replaced = 0; term = 0; writes = 0; listed = 0; remembered = 0; known_term = 0; stored_in_time = 0; known = ABSENT }
+    if :: me == 1 && !rejoined && head_owner != 1 && defect == M_REPLY_KEPT -> acknowledge() :: else fi;
+    atomic { silent = 0; twin = 0; image = 0; replaced = 0; term = 0; writes = 0; listed = 0; remembered = 0; known_term = 0; stored_in_time = 0; known = ABSENT };
+    if
+    :: atomic { may_rejoin && me == 1 && !rejoined && head_owner != 1 -> rejoined = true; goto promotion }
+    :: rejoined = false
+    fi
 }
 
 init
@@ -195,7 +214,8 @@ init
     atomic {
         c_code { now.defect = atoi(getenv("DEFECT")); };
         if :: record = COPIED; record_term = 1; root_term = 1 :: record = COPIED; record_term = 1 :: true fi;
-        run host(1); run host(2); run host(3)
+        run host(1); run host(2);
+        if :: run host(3) :: may_rejoin = true fi
     };
     _nr_pr == 1;
     assert(deleted || HAS(root_rows | record_entry, acknowledged))

@@ -1,0 +1,264 @@
+#!/usr/bin/env python3
+"""Hosts learn of each other by heartbeats, and an armed standby replaces a primary only if that is silent."""
+
+import json
+import os
+import shutil
+import signal
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import support.package  # noqa: F401
+from copy_work import CopyTest
+from machines import Machine
+from support.program import TIMEOUT, main
+from support.s3_proxy import Request
+from test_fencing import write
+
+FIXTURE = Path(__file__).resolve().parent / "fixtures/heartbeats"
+ARMED = ("--standby", "--promote-after", "1.5")
+DENIED = (403, "AccessDenied")
+slow = unittest.skipUnless(os.environ.get("SLUICE_LONG"), "waits for several silences")
+
+
+def health(machine: Machine) -> str:
+    return str(machine.fetch("/healthz")[1])
+
+
+def deny_writes(request: Request) -> tuple[int, str] | None:
+    return DENIED if request.method == "PUT" else None
+
+
+class Hosts(CopyTest):
+    def make(self, **backup: Any) -> Machine:
+        return self.machine(**{"lag_seconds": 0.3, "heartbeat_seconds": 0.2, "acknowledge": "copied", **backup})
+
+    def primary(self, *flags: str, **backup: Any) -> Machine:
+        self.host = self.make(**backup)
+        self.host.boot(*flags)
+        self.token = self.host.tenant("t", 1)
+        return self.host
+
+    def standby(self, flags: tuple[str, ...] = ARMED, failpoint: str = "", **backup: Any) -> Machine:
+        machine = self.make(**backup)
+        machine.boot(*flags, failpoint=failpoint)
+        self.expect(machine, "failover=armed" if "--promote-after" in flags else "ok\n")
+        return machine
+
+    def poll(self, machine: Machine, what: str, condition: Callable[[], object]) -> None:
+        try:
+            machine.until(what, lambda: condition() or time.sleep(0.05))
+        except AssertionError:
+            self.fail(f"no {what}:\n{health(machine)}{machine.read('log')}")
+
+    def expect(self, machine: Machine, text: str) -> None:
+        self.poll(machine, text, lambda: text in health(machine))
+
+    def stays_standby(self, machine: Machine, silence: float) -> None:
+        self.poll(machine, "silence", lambda: machine.status().get("primary_silence_seconds", silence) >= silence)
+        self.assertNotIn("promotion-started", machine.read("log"))
+
+    def await_checks(self, machine: Machine, count: int) -> None:
+        requests = machine.proxy.requests
+        requests.clear()
+        self.poll(machine, "checks", lambda: sum("hosts/term-" in each.key for each in requests) >= count)
+
+    def reconfigure(self, machine: Machine, **backup: Any) -> None:
+        config = json.loads(machine.read("c.json"))
+        members = {name: value for name, value in {**config["backup"], **backup}.items() if value is not None}
+        machine.write("c.json", {**config, "backup": members})
+        if machine.server.poll() is None:
+            machine.command("reload", env={"SLUICE_SOCKET": machine.socket_path})
+
+    def heartbeats(self) -> list[str]:
+        return sorted(os.path.basename(key) for key in self.server.sizes(self.bucket, "backup/hosts/"))
+
+
+class Heartbeats(Hosts):
+    def test_each_side_reports_the_loss_of_the_other(self) -> None:
+        a, b = self.primary(), self.standby(("--standby",))
+        self.expect(a, "standbys=1")
+        self.assertRegex(a.fetch("/metrics")[1], r"\nsluice_standbys [01]\b")
+        b.proxy.rule = lambda request: DENIED if "/graphs/" in request.key else None
+        self.assertEqual(write(a, self.token, 2), "ok")
+        self.expect(a, "degraded: no standby follows")
+        self.assertEqual((a.status()["standbys"], a.fetch("/healthz")[0]), (0, 200))
+        self.reconfigure(a)  # another host's trouble does not fail a reload
+        b.proxy.rule = deny_writes
+        self.expect(b, "ok\n")
+        a.proxy.rule = lambda request: DENIED
+        self.expect(b, "degraded: the primary is silent")
+        self.assertRegex(b.fetch("/metrics")[1], r"\nsluice_primary_silence_seconds [1-9]")
+        self.assertEqual((b.ids("t", self.token), b.fetch("/healthz?role=standby")[0]), ([1, 2], 200))
+
+    def test_stored_heartbeats_are_read_and_swept(self) -> None:
+        shutil.copytree(FIXTURE, self.path("copy"))
+        b = self.make(destination=self.path("copy"))
+        b.boot(*ARMED)
+        self.expect(b, "failover=armed promote_after_seconds=61.500")
+        b.run_host("promote")
+        self.poll(b, "sweep", lambda: os.listdir(self.path("copy/hosts")) == ["term-2.json"])
+        stored = json.loads((FIXTURE / "hosts/term-1.json").read_text())
+        b.end()
+        self.assertEqual({**json.loads(self.read("copy/hosts/term-2.json")), "nonce": 0, "time": 0},
+                         {**stored, "nonce": 0, "time": 0})
+
+    def test_invalid_settings_are_refused(self) -> None:
+        check = ("serve", "--config", "c.json", "--check")
+        machine = self.make(heartbeat_seconds=0)
+        for value in "0", "nan", "3s", "1e9":
+            self.assertIn("from 0.1 to 86400", machine.command(*check, "--promote-after", value, code=2).err)
+        self.assertIn("with heartbeats", machine.command(*check, *ARMED, code=2).err)
+
+    @slow
+    def test_long_an_idle_host_sweeps_versions_and_vanished_standbys(self) -> None:
+        self.set_versioning("Enabled")
+        a, b = self.primary(keep_seconds=1), self.standby(("--standby",))
+        self.expect(a, "standbys=1")
+        b.kill()
+        self.expect(a, "no standby follows")
+        self.wait("the deletion", lambda: self.heartbeats() == ["term-1.json"])
+        self.await_checks(a, 15)
+        self.wait("the sweep", lambda: len(old := self.old_versions()) < 10 and "standby" not in str(old))
+
+    @slow
+    def test_long_a_host_that_ends_its_heartbeats_disarms_the_standby(self) -> None:
+        a, b = self.primary(), self.standby()
+        for change in {"heartbeat_seconds": 0}, {"heartbeat_seconds": None, "lag_seconds": None, "acknowledge": None}:
+            self.reconfigure(a, **change)
+            self.expect(b, "announces no heartbeat")
+            self.reconfigure(a, heartbeat_seconds=0.2, lag_seconds=0.3, acknowledge="copied")
+            self.expect(b, "failover=armed")
+        a.end()
+        self.reconfigure(a, **change)
+        a.boot()
+        self.expect(b, "announces no heartbeat")
+
+
+class Promotion(Hosts):
+    def test_one_of_two_standbys_replaces_a_frozen_supervisor_which_then_rejoins(self) -> None:
+        flags = ARMED[1:]  # one command line for all machines
+        a, pair = self.primary(*flags), [self.standby(flags), self.standby()]
+        a.server.send_signal(signal.SIGSTOP)
+        self.poll(pair[0], "primary", lambda: any("role=primary" in health(each) for each in pair))
+        winner, loser = sorted(pair, key=lambda each: each.status()["role"])
+        self.assertEqual(write(winner, self.token, 2), "ok")
+        a.wake()
+        self.expect(a, "failover=armed")
+        self.expect(winner, "standbys=2")
+        self.poll(a, "rows", lambda: a.ids("t", self.token) == [1, 2])
+        self.assertEqual((winner.status()["term"], write(loser, self.token, 3)), (2, "FENCED"))
+        winner.end()
+        winner.boot(*ARMED)
+        self.expect(winner, "role=primary term=3")
+        self.assertEqual(write(winner, self.token, 3), "ok")
+
+    def test_a_store_that_refuses_writes_starts_no_promotion(self) -> None:
+        a, b = self.primary(), self.standby()
+        a.proxy.rule = b.proxy.rule = deny_writes
+        self.expect(b, "cannot write to the copy")
+        self.stays_standby(b, 3.5)
+        b.proxy.rule = None
+        self.expect(b, "failover=armed")
+        a.proxy.rule = None
+        self.expect(b, "ok\n")
+        self.assertNotIn("promotion-started", b.read("log"))
+
+    def test_a_local_tenant_disarms_the_standby_unless_the_loss_is_accepted(self) -> None:
+        a, b = self.primary(destination=self.path("copy")), self.standby(destination=self.path("copy"))
+        self.reconfigure(a, acknowledge="local")  # the standby's own file still says "copied"
+        self.expect(b, "backup.accept_loss")
+        a.kill()
+        self.stays_standby(b, 3.2)
+        self.assertRegex(b.read("log"), "failover-unarmed.*accept_loss")
+        self.reconfigure(b, accept_loss=True)
+        self.expect(b, "role=primary term=2")
+
+    @slow
+    def test_long_a_store_that_hangs_or_is_down_starts_no_promotion(self) -> None:
+        a, b = self.primary(), self.standby()
+        ended = threading.Event()
+        self.addCleanup(ended.set)
+        hangs = lambda request: ended.wait(TIMEOUT) and "drop-request" if "hosts/" in request.key else None  # noqa: E731
+        for rule in hangs, lambda request: "drop-request":
+            a.proxy.rule = b.proxy.rule = rule
+            self.stays_standby(b, 5)
+            a.proxy.rule = b.proxy.rule = None
+            self.await_checks(b, 25)
+        self.assertNotIn("promotion-started", b.read("log"))
+
+    @slow
+    def test_long_a_stopped_primary_is_replaced_after_its_grace_period(self) -> None:
+        a, b = self.primary(restart_seconds=5), self.standby()
+        a.end()
+        self.stays_standby(b, 4)
+        self.expect(b, "role=primary term=2")
+        b.kill()
+        b.boot(*ARMED)
+        self.expect(b, "role=primary term=3")
+
+    @slow
+    def test_long_another_standby_follows_a_promotion_that_died(self) -> None:
+        a, b = self.primary(), self.standby(failpoint="host_term.after_swap=kill")
+        c = self.standby(("--standby", "--promote-after", "3"))
+        a.kill()
+        self.expect(c, "role=primary term=3")
+        self.assertIn("promotion-failed", b.read("log"))
+        self.assertEqual(c.ids("t", self.token), [1])
+
+    @slow
+    def test_long_a_standby_that_lacks_a_tenant_yields(self) -> None:
+        a, b, c = self.primary(), self.standby(), self.standby(("--standby", "--promote-after", "4"))
+        b.proxy.rule = lambda request: DENIED if "/graphs/" in request.key else None
+        self.assertEqual(write(a, self.token, 2), "ok")
+        self.expect(b, "yields")
+        a.kill()
+        self.expect(c, "role=primary term=2")
+        self.assertNotIn("promotion-started", b.read("log"))
+
+    @slow
+    def test_long_a_slow_claim_or_takeover_is_not_interrupted(self) -> None:
+        a, b, c = self.primary(restart_seconds=2), self.standby(), self.make()
+        delays = lambda request: time.sleep(5) if request.method == "PUT" and "records/" in request.key else None  # noqa: E731
+        a.end()
+        a.proxy.rule = c.proxy.rule = delays
+        a.boot()
+        self.expect(a, "term=2")
+        c.run_host("restore", "--take-over")
+        self.expect(a, "fenced")
+        self.stays_standby(b, 3)
+
+    @slow
+    def test_long_an_armed_image_leaves_its_original_alone(self) -> None:
+        a, b = self.primary(), self.make()
+        a.image_to(b)
+        a.wake()
+        b.boot(*ARMED)
+        self.await_checks(b, 20)
+        a.end()
+        self.stays_standby(b, 3)
+
+    @slow
+    def test_long_a_cut_off_primary_rejoins_and_takes_over_again(self) -> None:
+        settings = {"acknowledge": "local", "accept_loss": True}
+        a = self.primary(*ARMED[1:], **settings)
+        b = self.standby(**settings)
+        self.poll(b, "tenant", lambda: a.status()["lag_seconds"] == 0)
+        a.proxy.rule = lambda request: DENIED
+        self.assertEqual(write(a, self.token, 2), "ok")
+        self.expect(b, "role=primary")
+        self.assertEqual(write(b, self.token, 3), "ok")
+        a.proxy.rule = None
+        self.expect(b, "standbys=1")
+        self.poll(b, "copy", lambda: b.status()["lag_seconds"] == 0)
+        b.kill()
+        self.expect(a, "role=primary term=3")
+        self.assertEqual((write(a, self.token, 4), a.ids("t", self.token)), ("ok", [1, 3, 4]))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,88 @@
+/* The proof of a primary's silence (host/failover/silence.h), on a clock that the test turns. */
+#include "tests/support/test.h"
+
+#include "host/failover/silence.h"
+
+#define STEP_MS         500
+#define CHECKS_TO_PROVE 12 /* the wait, in steps */
+#define CHECKS_TO_START 4  /* the first after a break, and the pause */
+
+typedef struct observer {
+    host_silence silence;
+    host_silence_check check;
+} observer;
+
+static void check_after(observer *self, int64_t gap_ms)
+{
+    self->check.now_ms += gap_ms;
+    host_silence_observe(&self->silence, &self->check);
+}
+
+static int count_checks_until_proven(observer *self)
+{
+    int checks = 0;
+    do
+        check_after(self, STEP_MS);
+    while (++checks < 100 && self->silence.proven_ms < self->check.wait_ms);
+    return checks;
+}
+
+static observer prove_silence(void)
+{
+    observer self = {
+        .check = {.term = 1, .nonce = 1, .interval_ms = 1000, .wait_ms = (int64_t)CHECKS_TO_PROVE * STEP_MS}};
+    assert_int_equal(count_checks_until_proven(&self), CHECKS_TO_START + CHECKS_TO_PROVE);
+    assert_false(self.silence.has_changed);
+    return self;
+}
+
+static void a_heartbeat_or_a_new_term_starts_the_proof_again(void **state)
+{
+    observer self = prove_silence();
+    (void)state;
+    self.check.nonce++;
+    assert_int_equal(count_checks_until_proven(&self), 1 + CHECKS_TO_PROVE);
+    self.check.term++;
+    assert_int_equal(count_checks_until_proven(&self), 1 + CHECKS_TO_PROVE);
+    assert_true(self.silence.has_changed);
+}
+
+static void a_pause_follows_an_outage(void **state)
+{
+    observer self = prove_silence();
+    (void)state;
+    for (int unseen = 0; unseen < 2; unseen++) { /* a heartbeat from just before the outage does not shorten it */
+        self.check.nonce += (uint64_t)unseen;
+        host_silence_interrupt(&self.silence);
+        assert_int_equal(count_checks_until_proven(&self), CHECKS_TO_START + CHECKS_TO_PROVE);
+    }
+}
+
+static void a_frozen_observer_starts_again_but_reports_the_entire_silence(void **state)
+{
+    observer self = prove_silence();
+    (void)state;
+    self.check.now_ms += 3600000;
+    assert_int_equal(count_checks_until_proven(&self), CHECKS_TO_START + CHECKS_TO_PROVE);
+    assert_int_equal(self.silence.heard_ms, STEP_MS);
+}
+
+static void one_slow_check_decides_nothing(void **state)
+{
+    observer self = prove_silence();
+    (void)state;
+    self.check.wait_ms = 300;
+    self.check.nonce++;
+    check_after(&self, 50);
+    check_after(&self, 900);
+    assert_int_equal(self.silence.proven_ms, 100);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_heartbeat_or_a_new_term_starts_the_proof_again),
+                                       cmocka_unit_test(a_pause_follows_an_outage),
+                                       cmocka_unit_test(a_frozen_observer_starts_again_but_reports_the_entire_silence),
+                                       cmocka_unit_test(one_slow_check_decides_nothing)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
