@@ -54,6 +54,8 @@ class Machine(managed.ManagedTest):
             **without_aws(self.environment),
             **self.proxy.environment,
             "SLUICE_CACHE_DIR": self.path("cache"),
+            # No heartbeats unless "heartbeat_seconds" asks for them, so that a test decides when requests are sent.
+            "SLUICE_TEST_HEARTBEAT_MS": os.environ.get("SLUICE_TEST_HEARTBEAT_MS", "0"),
         }
         self.configure_api(host={"directory": "tenants", "http": self.http_path, "backup": backup, **host})
         self.operator = sluice.Operator(f"http://127.0.0.1:{self.port}", token="operator")
