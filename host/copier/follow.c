@@ -732,6 +732,13 @@ void host_follow_check_owner(host_server *host)
     host->follow->head.began_ns = 0;
 }
 
+void host_follow_abort_stalled(const host_server *host)
+{
+    for (const copier_slot *slot = host->follow->slots; slot < host->follow->slots + SLOTS; slot++)
+        if (slot->item && slot->copier.child.pid != 0 && pf_monotonic_ns() - slot->began_ns > LONG_NS)
+            pf_child_kill(&slot->copier.child);
+}
+
 bool host_follow_is_connected(const host_server *host)
 {
     return host->follow->connected && host->follow->head.failures == 0;

@@ -23,6 +23,7 @@ bool host_follow_is_loading(const host_server *host);
 bool host_follow_is_connected(const host_server *host);      /* its last task for host.json has succeeded */
 uint64_t host_follow_count_failing(const host_server *host); /* keys whose last task has failed */
 void host_follow_check_owner(host_server *host);             /* soon, because the archive seems to have a new one */
+void host_follow_abort_stalled(const host_server *host); /* fails the long tasks, which releases their keys' locks */
 /* Makes a fenced host a standby, as a restart with --standby would. No write may be running or await its reply. */
 sluice_status host_follow_rejoin(host_server *host, sluice_error *err);
 bool host_follow_allows_backup(const host_server *host);

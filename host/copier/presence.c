@@ -164,6 +164,7 @@ static void start_promotion(host_server *host)
     host_log("warn", "promotion-started", "silent_term=%llu silence_ms=%lld resumes=%d",
              (unsigned long long)own->findings.term, (long long)(now_ms() - own->findings.heard_ms),
              own->findings.resumes);
+    host_follow_abort_stalled(host); /* waiting for one would keep the other standbys from trying too */
     const sluice_status status = pf_fork(&own->promoter, &in_child, NULL);
     if (in_child)
         become_promoter(host);

@@ -233,6 +233,25 @@ class Promotion(Hosts):
         self.stays_standby(b, 3)
 
     @slow
+    def test_long_a_frozen_fetch_does_not_block_the_promotion(self) -> None:
+        a, b = self.primary(), self.standby()
+        began, ended = threading.Event(), threading.Event()
+        self.addCleanup(ended.set)
+
+        def hang_once(request: Request) -> None:
+            if request.key.endswith("/ROOT") and not began.is_set():
+                began.set()
+                ended.wait(TIMEOUT)
+
+        b.proxy.rule = hang_once
+        self.assertEqual(write(a, self.token, 2), "ok")
+        self.assertTrue(began.wait(TIMEOUT))
+        a.kill()
+        self.expect(b, "role=primary term=2")
+        self.assertIn("a process of the continuous copy died", b.read("log"))
+        self.assertEqual(b.ids("t", self.token), [1, 2])
+
+    @slow
     def test_long_an_armed_image_leaves_its_original_alone(self) -> None:
         a, b = self.primary(), self.make()
         a.image_to(b)
