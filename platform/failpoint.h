@@ -137,6 +137,7 @@
     X(HOST_BACKUP_AFTER_DELETE, "host_backup.after_delete")                                                            \
     X(HOST_RESTORE_AFTER_COPY, "host_restore.after_copy")                                                              \
     X(HOST_RESTORE_AFTER_ENTRY, "host_restore.after_entry")                                                            \
+    X(HOST_HEARTBEAT_BEFORE_DELETE, "host_heartbeat.before_delete")                                                    \
     X(HOST_TERM_BEFORE_SWAP, "host_term.before_swap")                                                                  \
     X(HOST_TERM_AFTER_SWAP, "host_term.after_swap")                                                                    \
     X(HOST_PROMOTE_AFTER_RAISE, "host_promote.after_raise")                                                            \

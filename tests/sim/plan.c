@@ -84,6 +84,7 @@ static const struct {
     {PF_FP_HOST_BACKUP_AFTER_DELETE, hosted},
     {PF_FP_HOST_RESTORE_AFTER_COPY, hosted},
     {PF_FP_HOST_RESTORE_AFTER_ENTRY, hosted},
+    {PF_FP_HOST_HEARTBEAT_BEFORE_DELETE, "only a host passes it; tests/serve/test_heartbeat_files.c strikes there"},
     {PF_FP_HOST_TERM_BEFORE_SWAP, promoted},
     {PF_FP_HOST_TERM_AFTER_SWAP, promoted},
     {PF_FP_HOST_PROMOTE_AFTER_RAISE, promoted},
