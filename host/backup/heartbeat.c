@@ -2,6 +2,7 @@
 #include "host/backup/heartbeat.h"
 #include "host/disk/entry.h"
 #include "platform/check.h"
+#include "platform/failpoint.h"
 #include "store/format/document.h"
 #include <stdio.h>
 
@@ -193,6 +194,7 @@ sluice_status host_heartbeat_delete(const host_archive *archive, uint64_t own_te
 {
     host_entry_name key;
     PF_ALWAYS(sender.term < own_term); /* never that of the owner, or of a successor */
+    PF_TRY(PF_FAILPOINT(HOST_HEARTBEAT_BEFORE_DELETE, err));
     (void)format_key(sender, key);
     return archive->volume ? pf_remove_if_there(archive->volume, key, err)
                            : pf_objects_delete(archive->objects, key, err);

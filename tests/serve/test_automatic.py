@@ -98,10 +98,11 @@ class Heartbeats(Hosts):
     def test_stored_heartbeats_are_read_and_swept(self) -> None:
         shutil.copytree(FIXTURE, self.path("copy"))
         b = self.make(destination=self.path("copy"))
-        b.boot(*ARMED)
+        b.boot(*ARMED, failpoint="host_heartbeat.before_delete=kill@1")
         self.expect(b, "failover=armed promote_after_seconds=61.500")
         b.run_host("promote")
         self.poll(b, "sweep", lambda: os.listdir(self.path("copy/hosts")) == ["term-2.json"])
+        self.assertIn("sentinel-died", b.read("log"))
         stored = json.loads((FIXTURE / "hosts/term-1.json").read_text())
         b.end()
         self.assertEqual({**json.loads(self.read("copy/hosts/term-2.json")), "nonce": 0, "time": 0},
