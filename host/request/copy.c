@@ -76,13 +76,24 @@ static sluice_status send_entry(void *context, const char *name, pf_kind kind, s
     return SLUICE_OK;
 }
 
+/* Without the marks that belong to the directory, which an older client would refuse. */
+static sluice_status send_format(const sender *to, sluice_error *err)
+{
+    char text[ST_FORMAT_BYTES];
+    unsigned version = 0;
+    PF_TRY(st_format_read(to->volume, &version, err));
+    st_format_text(version, text);
+    PF_TRY(send_header(to, ST_FORMAT_FILE, &(uint64_t){sizeof text}, err));
+    return pf_output_write(to->out, text, sizeof text, err);
+}
+
 static sluice_status send_cut(void *context, const st_cut *cut, sluice_error *err)
 {
     static const char *const directories[] = {"control", "branches", "schema", "audit", "tables"};
     const sender *to = context;
     pf_buffer text = {0};
     sluice_status status;
-    PF_TRY(send_file(to, ST_FORMAT_FILE, err));
+    PF_TRY(send_format(to, err));
     PF_TRY(send_file(to, ST_INFO_FILE, err));
     for (size_t i = 0; i < sizeof directories / sizeof *directories; i++)
         PF_TRY(send_directory(to, directories[i], err));

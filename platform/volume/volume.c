@@ -6,6 +6,7 @@
  * machine.
  */
 #include "platform/join.h"
+#include "platform/volume/donor.h"
 #include "platform/volume/postponed.h"
 #include "platform/volume/volume_impl.h"
 
@@ -196,7 +197,30 @@ sluice_status pf_open(pf_volume *volume, const char *path, pf_access access, pf_
         PF_TRY(allow_change(volume, err));
     count(volume, &volume->counters.opens);
     PF_TRY(PF_FAILPOINT(VOLUME_OPEN, err));
+    if (volume->donor && access == PF_READ && volume->donor->has(volume->donor->context, path))
+        volume = volume->donor->volume;
     return volume->ops->open(volume, path, access, ret_file, err);
+}
+
+void pf_volume_set_donor(pf_volume *source, const pf_donor *donor)
+{
+    source->donor = donor;
+}
+
+sluice_status pf_link_from_donor(pf_volume *source, const char *path, pf_volume *to, bool *ret_linked,
+                                 sluice_error *err)
+{
+    const pf_donor *donor = source->donor;
+    *ret_linked = false;
+    if (!donor || !donor->has(donor->context, path))
+        return SLUICE_OK;
+    PF_TRY(check_path(path, err));
+    PF_TRY(donor->prepare(donor->context, to, err));
+    if (!to->ops->link || to->ops != donor->volume->ops)
+        return SLUICE_OK;
+    PF_TRY(begin_change(to, &to->counters.creates, err));
+    PF_TRY(PF_FAILPOINT(VOLUME_CREATE, err));
+    return to->ops->link(donor->volume, path, to, ret_linked, err);
 }
 
 sluice_status pf_publish(pf_volume *volume, const char *from, const char *to, sluice_error *err)

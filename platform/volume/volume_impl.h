@@ -59,6 +59,9 @@ typedef struct pf_volume_ops {
     sluice_status (*unpark)(pf_file *file, sluice_error *err);
     void (*set_aside)(pf_file *file);
     void (*forget_names)(pf_volume *volume);
+
+    /* donor.h, for two volumes of this kind; NULL if it has no hard links */
+    sluice_status (*link)(pf_volume *from, const char *path, pf_volume *to, bool *ret_linked, sluice_error *err);
 } pf_volume_ops;
 
 struct pf_volume { /* first member of each implementation's own */
@@ -74,6 +77,7 @@ struct pf_volume { /* first member of each implementation's own */
     pf_file *unparked[PF_UNPARKED_MAX];
     uint32_t unparked_count;
     struct pf_postponed *postponed; /* platform/volume/postponed.h; NULL: syncs are made at once */
+    const struct pf_donor *donor;   /* platform/volume/donor.h; NULL: none */
 };
 
 typedef struct pf_held_lock {

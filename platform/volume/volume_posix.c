@@ -107,6 +107,23 @@ static sluice_status publish(pf_volume *volume, const char *from, const char *to
     return status;
 }
 
+static sluice_status link_file(pf_volume *from, const char *path, pf_volume *to, bool *ret_linked, sluice_error *err)
+{
+    const char *name;
+    sluice_status status = SLUICE_OK;
+    const int from_folder = open_parent(pf_posix_of(from), path, &name);
+    if (from_folder < 0)
+        return pf_volume_fail(err, errno, "linking", path);
+    const int to_folder = open_parent(pf_posix_of(to), path, &name);
+    *ret_linked = to_folder >= 0 && linkat(from_folder, name, to_folder, name, 0) == 0;
+    if (!*ret_linked && errno != EPERM && errno != EOPNOTSUPP && errno != ENOSYS && errno != EXDEV && errno != EMLINK)
+        status = pf_volume_fail(err, errno, "linking", path);
+    if (to_folder >= 0)
+        (void)close(to_folder);
+    (void)close(from_folder);
+    return status;
+}
+
 static sluice_status remove_name(pf_volume *volume, const char *path, int flags, sluice_error *err)
 {
     const char *name;
@@ -303,6 +320,7 @@ const pf_volume_ops pf_posix_ops = {
     .create = pf_posix_create,
     .open = pf_posix_open,
     .publish = publish,
+    .link = link_file,
     .remove = remove_file,
     .make_folder = make_folder,
     .remove_folder = remove_folder,

@@ -5,6 +5,7 @@
  * A file is opened without blocking and its type is looked at afterwards, so a FIFO or a device put in its place is
  * refused and never waited for. Nothing is done to a file whose handle does not pass.
  */
+#include "platform/volume/donor.h"
 #include "platform/volume/mappings.h"
 #include "platform/volume/volume_posix.h"
 
@@ -93,8 +94,8 @@ static sluice_status fail_links(const char *path, uintmax_t links, sluice_error 
     return SLUICE_CORRUPT;
 }
 
-static sluice_status check_opened(const pf_posix_volume *volume, int fd, const char *path, struct stat *ret_stat,
-                                  sluice_error *err)
+static sluice_status check_opened(const pf_posix_volume *volume, int fd, const char *path, pf_access access,
+                                  struct stat *ret_stat, sluice_error *err)
 {
     if (fstat(fd, ret_stat) != 0)
         return pf_volume_fail(err, errno, "examining", path);
@@ -105,7 +106,8 @@ static sluice_status check_opened(const pf_posix_volume *volume, int fd, const c
         return pf_fail(err, SLUICE_NOT_FOUND, "opening %s: it was removed", path);
     if (volume->read_only_mount)
         return SLUICE_OK;
-    if (st.st_nlink != 1)
+    if (st.st_nlink != 1 &&
+        (access == PF_WRITE || fstatat(volume->root, PF_LINKS_FILE, &(struct stat){0}, AT_SYMLINK_NOFOLLOW) != 0))
         return fail_links(path, st.st_nlink, err);
     if (st.st_uid != volume->owner) {
         (void)pf_fail(err, SLUICE_PERMISSION, "opening %s: it does not belong to the graph's owner", path);
@@ -126,7 +128,7 @@ static sluice_status open_checked(pf_volume *volume, const char *path, pf_access
     *ret_fd = pf_posix_open_beneath(pf_posix_of(volume), path, (access == PF_WRITE ? O_RDWR : O_RDONLY) | OPEN_FLAGS);
     if (*ret_fd < 0)
         return pf_volume_fail(err, errno, "opening", path);
-    sluice_status status = check_opened(pf_posix_of(volume), *ret_fd, path, ret_stat, err);
+    sluice_status status = check_opened(pf_posix_of(volume), *ret_fd, path, access, ret_stat, err);
     if (status != SLUICE_OK)
         (void)close(*ret_fd);
     return status;

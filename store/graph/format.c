@@ -30,7 +30,8 @@ static sluice_status parse(const pf_buffer *bytes, unsigned *ret_version, sluice
     for (*ret_version = 1; *ret_version <= ST_FORMAT_DELTAS; ++*ret_version) {
         st_format_text(*ret_version, text);
         if (bytes->length == sizeof text && memcmp(bytes->data, text, sizeof text - 1) == 0 &&
-            (bytes->data[sizeof text - 1] == '\n' || bytes->data[sizeof text - 1] == ST_FORMAT_GUARD))
+            (bytes->data[sizeof text - 1] == '\n' || bytes->data[sizeof text - 1] == ST_FORMAT_GUARD ||
+             bytes->data[sizeof text - 1] == ST_FORMAT_SHARES))
             return SLUICE_OK;
     }
     if (bytes->length >= PREFIX_LENGTH && memcmp(bytes->data, ST_FORMAT_PREFIX, PREFIX_LENGTH) == 0)
@@ -62,10 +63,10 @@ static sluice_status write_byte(pf_volume *volume, uint64_t offset, char byte, s
     return status;
 }
 
-sluice_status st_format_guard(pf_volume *volume, sluice_error *err)
+sluice_status st_format_set_ending(pf_volume *volume, char ending, sluice_error *err)
 {
     PF_TRY(st_format_read(volume, &(unsigned){0}, err));
-    return write_byte(volume, ST_FORMAT_BYTES - 1, ST_FORMAT_GUARD, err);
+    return write_byte(volume, ST_FORMAT_BYTES - 1, ending, err);
 }
 
 sluice_status st_format_raise(pf_volume *volume, unsigned version, sluice_error *err)

@@ -12,6 +12,7 @@
 #define ST_FORMAT_FILE   "FORMAT"
 #define ST_FORMAT_PREFIX "sluice-graph/"
 #define ST_FORMAT_GUARD  '+'
+#define ST_FORMAT_SHARES '='
 #define ST_FORMAT_BYTES  (sizeof ST_FORMAT_PREFIX + 1) /* with the digit and LF, without NUL */
 
 void st_format_text(unsigned version, char ret_text[ST_FORMAT_BYTES]);
@@ -19,8 +20,9 @@ void st_format_text(unsigned version, char ret_text[ST_FORMAT_BYTES]);
 sluice_status st_format_read(pf_volume *volume, unsigned *ret_version, sluice_error *err);
 /* Sets the hint for a FORMAT that is lost or damaged. */
 void st_format_hint_at_repair(sluice_error *err);
-/* Durably replaces its LF by ST_FORMAT_GUARD, so that releases that know no terms refuse it (store/graph/term.h). */
-sluice_status st_format_guard(pf_volume *volume, sluice_error *err);
+/* Durably replaces its LF by ST_FORMAT_GUARD (store/graph/term.h) or ST_FORMAT_SHARES (store/graph/sharing.h), or the
+ * reverse. A release that does not know the ending refuses the graph. */
+sluice_status st_format_set_ending(pf_volume *volume, char ending, sluice_error *err);
 /* Makes FORMAT durably hold at least this version. */
 sluice_status st_format_raise(pf_volume *volume, unsigned version, sluice_error *err);
 

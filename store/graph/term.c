@@ -40,7 +40,7 @@ sluice_status st_term_raise(pf_volume *volume, st_term writer, sluice_error *err
         return SLUICE_OK;
     PF_TRY(pf_is_there(volume, ST_FORMAT_FILE, &is_graph, err));
     if (is_graph)
-        PF_TRY(st_format_guard(volume, err));
+        PF_TRY(st_format_set_ending(volume, ST_FORMAT_GUARD, err));
     PF_TRY(PF_FAILPOINT(COPY_AFTER_GUARD, err));
     PF_TRY(st_directory_make(volume, ST_TERMS_FOLDER, err));
     (void)PF_JOIN(path, sizeof path, ST_TERMS_FOLDER "/", PF_DECIMAL(writer.number));

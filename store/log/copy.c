@@ -18,6 +18,7 @@
 #include "store/log/internal.h"
 
 #include "platform/check.h"
+#include "platform/volume/donor.h"
 #include "store/format/json.h"
 #include "store/log/horizon.h"
 #include "store/log/increment.h"
@@ -203,9 +204,19 @@ static sluice_status copy_stop(st_log *log, const st_stop *stop, pf_volume *to, 
                                const st_log_cut *have, st_copied *copied, sluice_error *err)
 {
     st_segment segment = {0};
+    char path[128];
+    bool linked = false;
     PF_TRY(st_log_open_stop(log, &stop->at, stop->last, &segment, err));
-    sluice_status status = segment.collected ? copy_lineage(log, stop->at.number, to, folder, copied, err)
-                                             : copy_segment(&segment, to, folder, have, copied, err);
+    if (segment.collected)
+        (void)snprintf(path, sizeof path, "%s/lineage/%llu", folder, (unsigned long long)stop->at.number);
+    else
+        st_segment_path(folder, stop->at.number, path);
+    sluice_status status = have ? SLUICE_OK : pf_link_from_donor(log->volume, path, to, &linked, err);
+    copied->reused_files += linked;
+    copied->reused_bytes += linked ? segment.end : 0;
+    if (status == SLUICE_OK && !linked)
+        status = segment.collected ? copy_lineage(log, stop->at.number, to, folder, copied, err)
+                                   : copy_segment(&segment, to, folder, have, copied, err);
     st_segment_close(&segment);
     return status;
 }
