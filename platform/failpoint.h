@@ -143,6 +143,8 @@
     X(HOST_PROMOTE_AFTER_RAISE, "host_promote.after_raise")                                                            \
     X(HOST_PROMOTE_BEFORE_ADMIT, "host_promote.before_admit")                                                          \
     X(HOST_STANDBY_AFTER_COPY, "host_standby.after_copy")                                                              \
+    X(HOST_REWIND_AFTER_DRAFT, "host_rewind.after_draft")                                                              \
+    X(HOST_UNCOPIED_BEFORE_DELETE, "host_uncopied.before_delete")                                                      \
     X(HOST_STANDBY_AFTER_SET_ASIDE, "host_standby.after_set_aside")                                                    \
     X(COPY_AFTER_GUARD, "copy.after_guard")                                                                            \
     X(COPY_AFTER_TERM, "copy.after_term")                                                                              \

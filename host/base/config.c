@@ -225,18 +225,19 @@ static sluice_status read_failover(const config_parser *parser, const st_node *o
 
 static sluice_status read_backup(const config_parser *parser, const st_node *object, host_backup_config *backup)
 {
-    static const char *const names[] = {
-        "destination", "every_seconds",     "keep_removed",    "lag_seconds", "keep_seconds",
-        "acknowledge", "heartbeat_seconds", "restart_seconds", "accept_loss", "rejoin",
-        NULL};
+    static const char *const names[] = {"destination",  "every_seconds", "keep_removed",      "lag_seconds",
+                                        "keep_seconds", "acknowledge",   "heartbeat_seconds", "restart_seconds",
+                                        "accept_loss",  "rejoin",        "keep_uncopied",     NULL};
     const st_node *destination;
     backup->keep_removed = UINT64_C(7) * 86400;
+    backup->keep_uncopied = UINT64_MAX;
     if (!object)
         return SLUICE_OK;
     PF_TRY(config_expect_members(parser, object, names));
     PF_TRY(config_require_text(parser, object, "destination", &destination));
     PF_TRY(config_read_number(parser, object, "every_seconds", 1, 31536000, &backup->every_seconds));
     PF_TRY(config_read_duration(parser, st_node_member(object, "keep_removed"), &backup->keep_removed));
+    PF_TRY(config_read_duration(parser, st_node_member(object, "keep_uncopied"), &backup->keep_uncopied));
     PF_TRY(read_lag(parser, st_node_member(object, "lag_seconds"), &backup->lag_ms));
     backup->keep_seconds = backup->lag_ms ? 86400 : 0;
     PF_TRY(config_read_number(parser, object, "keep_seconds", 0, 31536000, &backup->keep_seconds));

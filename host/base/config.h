@@ -154,6 +154,7 @@ typedef struct host_backup_config {
     char *destination;      /* absolute, or s3://; NULL: none */
     uint64_t every_seconds; /* 0: only on request */
     uint64_t keep_removed;  /* seconds for which the copy of a removed graph stays */
+    uint64_t keep_uncopied; /* seconds for which what a rewind has set aside stays; UINT64_MAX: for ever */
     uint64_t lag_ms;        /* "lag_seconds": a change is copied within this time; 0: no continuous copy */
     uint64_t keep_seconds;  /* for which the copy keeps earlier states */
     host_acknowledge acknowledge;

@@ -513,6 +513,7 @@ struct host_server {
     uint64_t next_purge; /* when the first removed graph is due for deletion, in seconds since 1970; 0: there is none */
     host_backups backups;
     struct host_sweeps *sweeps; /* host/copier/sweeps.c; NULL until the first request */
+    struct host_census *census; /* host/copier/census.c; NULL until the first tick */
     struct host_follow *follow; /* NULL: nothing is copied continuously */
     sluice_error copy_error;    /* of that copy, until the part that failed has succeeded */
     uint32_t stale_entries;     /* graphs that kept their settings because their entry is invalid */

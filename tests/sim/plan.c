@@ -91,6 +91,8 @@ static const struct {
     {PF_FP_HOST_PROMOTE_BEFORE_ADMIT, promoted},
     {PF_FP_HOST_STANDBY_AFTER_COPY, promoted},
     {PF_FP_HOST_STANDBY_AFTER_SET_ASIDE, promoted},
+    {PF_FP_HOST_REWIND_AFTER_DRAFT, promoted},
+    {PF_FP_HOST_UNCOPIED_BEFORE_DELETE, promoted},
 };
 
 const char *sim_plan_why_not(pf_failpoint point)

@@ -29,6 +29,7 @@ ALLOWED = {
         "st_graph_id": "reads no state",
         "st_graph_volume": "reads no state",
         "co_find_fate": "gets a handle that was just opened",
+        "co_copy_compare": "gets a handle that was just opened",
         "co_copy_list_uncopied": "gets a handle that was just opened",
         "st_cut_check_untouched": "gets a handle that was just opened",
         "co_follower_open": "each round refreshes it",
