@@ -14,6 +14,7 @@
 #include "platform/failpoint.h"
 #include "platform/join.h"
 #include "platform/sabotage.h"
+#include "platform/volume/donor.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/upload.h"
 #include "store/graph/features.h"
@@ -333,6 +334,17 @@ static bool was_verified(const co_backup_job *job, const char *name)
     return old && old->named;
 }
 
+static sluice_status take_from_donor(co_backup_job *job, const char *path, uint64_t size, bool *ret_missing,
+                                     sluice_error *err)
+{
+    bool linked = false;
+    PF_TRY(pf_link_from_donor(st_graph_volume(job->source), path, job->to, &linked, err));
+    job->report->reused_files += linked;
+    job->report->reused_bytes += linked ? size : 0;
+    *ret_missing = !linked;
+    return SLUICE_OK;
+}
+
 static sluice_status find_missing(co_backup_job *job, uint64_t *ret_files, uint64_t *ret_bytes, sluice_error *err)
 {
     unsigned long long last_table = 0;
@@ -349,6 +361,8 @@ static sluice_status find_missing(co_backup_job *job, uint64_t *ret_files, uint6
             PF_TRY(st_table_make_folders(job->to, table, err));
         last_table = table;
         PF_TRY(compare_file(job, path, &size, &missing, err));
+        if (missing)
+            PF_TRY(take_from_donor(job, path, size, &missing, err));
         job->missing[i] = missing ? 1 + size : 0;
         job->unverified_bytes += was_verified(job, path) ? 0 : size;
         *ret_files += missing;

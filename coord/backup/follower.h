@@ -50,11 +50,18 @@ typedef struct co_uncopied {
     uint64_t generation;
     pf_id commit;
     int64_t time_us;
+    pf_id operation, parent; /* nil: none */
+    const char *kind;
+    bool is_uncertain; /* the copy may have had it, and has deleted the records that would tell */
 } co_uncopied;
 typedef sluice_status co_uncopied_fn(void *context, const co_uncopied *commit, sluice_error *err);
 /* The commits of the graph's branches that the copy lacks, each branch's newest first. The copy may be missing, or have
  * gone on under another owner. */
 sluice_status co_copy_list_uncopied(st_graph *graph, const char *copy, co_uncopied_fn *each, void *context,
                                     sluice_error *err);
+/* The same, and also the names of the branches and checkpoints that the copy lacks. */
+typedef sluice_status co_uncopied_name_fn(void *context, const char *name, bool is_checkpoint, sluice_error *err);
+sluice_status co_copy_compare(st_graph *graph, const char *copy, co_uncopied_fn *each, co_uncopied_name_fn *each_name,
+                              void *context, sluice_error *err);
 
 #endif

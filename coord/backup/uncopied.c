@@ -10,6 +10,8 @@
 typedef struct comparison {
     st_graph *graph, *copy; /* `copy` is NULL if there is none */
     co_uncopied_fn *each;
+    co_uncopied_name_fn *each_name; /* may be NULL */
+    st_control control;             /* of the copy; read only with `each_name` */
     void *context;
 } comparison;
 
@@ -24,9 +26,19 @@ static sluice_status report_generation(const comparison *walk, const char *branc
     if (status == SLUICE_OK && copied && number <= st_log_end(copied).number)
         status = st_log_digest_at(copied, number, &known, &digest, err);
     *ret_copied = known && pf_sha256_equal(&digest, &record.own);
+    const bool is_uncertain = copied ? !known && number <= st_log_end(copied).number && st_log_dropped_count(copied) > 0
+                                     : st_log_incarnation(log) < walk->control.next_incarnation;
     for (uint32_t i = generation.commit_count; status == SLUICE_OK && !*ret_copied && i-- > 0;) {
         const st_commit *commit = &generation.commits[i];
-        status = walk->each(walk->context, &(co_uncopied){branch, number, commit->id, commit->time_us}, err);
+        const co_uncopied found = {.branch = branch,
+                                   .generation = number,
+                                   .commit = commit->id,
+                                   .time_us = commit->time_us,
+                                   .operation = commit->operation,
+                                   .parent = commit->parents[0],
+                                   .kind = commit->kind,
+                                   .is_uncertain = is_uncertain};
+        status = walk->each(walk->context, &found, err);
     }
     st_generation_free(&generation);
     st_record_free(&record);
@@ -53,6 +65,33 @@ static sluice_status compare_branch(void *context, const char *name, uint64_t in
     return SLUICE_OK;
 }
 
+static sluice_status compare_ref(void *context, const char *name, uint64_t incarnation, sluice_error *err)
+{
+    const comparison *walk = context;
+    uint64_t copied = 0;
+    const sluice_status status = walk->copy && name ? st_ref_read(walk->copy, name, &copied, err) : SLUICE_NOT_FOUND;
+    if (status != SLUICE_NOT_FOUND)
+        PF_TRY(status);
+    pf_error_clear(err);
+    return !name || copied == incarnation ? SLUICE_OK : walk->each_name(walk->context, name, false, err);
+}
+
+static sluice_status compare_names(comparison *walk, sluice_error *err)
+{
+    st_control own = {0};
+    if (walk->copy)
+        PF_TRY(st_control_read(walk->copy, &walk->control, err));
+    PF_TRY(st_ref_list(walk->graph, compare_ref, walk, err));
+    sluice_status status = st_control_read(walk->graph, &own, err);
+    for (uint32_t i = 0; i < own.checkpoint_count && status == SLUICE_OK; i++) {
+        const st_checkpoint *copied = st_control_find_checkpoint(&walk->control, own.checkpoints[i].name);
+        if (!copied || !pf_id_equal(&copied->commit, &own.checkpoints[i].commit))
+            status = walk->each_name(walk->context, own.checkpoints[i].name, true, err);
+    }
+    st_control_free(&own);
+    return status;
+}
+
 static bool is_unfinished(const char *directory)
 {
     pf_volume *volume = NULL;
@@ -65,13 +104,22 @@ static bool is_unfinished(const char *directory)
 sluice_status co_copy_list_uncopied(st_graph *graph, const char *copy, co_uncopied_fn *each, void *context,
                                     sluice_error *err)
 {
-    comparison walk = {.graph = graph, .each = each, .context = context};
+    return co_copy_compare(graph, copy, each, NULL, context, err);
+}
+
+sluice_status co_copy_compare(st_graph *graph, const char *copy, co_uncopied_fn *each, co_uncopied_name_fn *each_name,
+                              void *context, sluice_error *err)
+{
+    comparison walk = {.graph = graph, .each = each, .each_name = each_name, .context = context};
     sluice_status status = st_graph_open(copy, PF_READ, &walk.copy, err);
     if (status != SLUICE_OK && status != SLUICE_NOT_FOUND &&
         (status != SLUICE_UNSUPPORTED_FORMAT || !is_unfinished(copy)))
         return status;
     pf_error_clear(err);
-    status = st_ref_list(graph, compare_branch, &walk, err);
+    status = each_name ? compare_names(&walk, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = st_ref_list(graph, compare_branch, &walk, err);
+    st_control_free(&walk.control);
     st_graph_close(walk.copy);
     return status;
 }

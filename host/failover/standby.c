@@ -2,15 +2,16 @@
  * Makes a host's directory follow an archive, one key at a time (host/backup/archive.h).
  *
  * Unlike in a restore, the archive outranks the directory. But only a newer record adds access, and no commit is destroyed that only the directory has: such a
- * graph is set aside, by renaming it to .NAME.uncopied-TIME, and then fetched again. A new graph gets its entry after its
+ * graph is rewound or set aside (host/failover/rewind.h). A new graph gets its entry after its
  * files. A missing record is a removal only in an archive that has been complete, since a lost one is written again.
  * Even then the graph stays restorable for a while. Every step can be repeated after a crash.
  */
 #include "host/disk/entry.h"
 #include "host/failover/failover.h"
+#include "host/failover/rewind.h"
+#include "host/failover/withdraw.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "platform/files/path.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
 #include "store/graph/format.h"
@@ -74,7 +75,8 @@ sluice_status host_standby_hold(const host_transfer *transfer, host_standing *st
 static sluice_status add_local_key(void *keys, const host_entry *entry, sluice_error *err)
 {
     pf_id id;
-    return entry->live && pf_id_parse(entry->id, &id) ? pf_buffer_append(keys, entry->id, PF_ID_TEXT, err) : SLUICE_OK;
+    const bool is_local = entry->live || entry->removed_until == HOST_WITHDRAWN_UNTIL;
+    return is_local && pf_id_parse(entry->id, &id) ? pf_buffer_append(keys, entry->id, PF_ID_TEXT, err) : SLUICE_OK;
 }
 
 static int by_key(const void *one, const void *other)
@@ -166,39 +168,6 @@ static sluice_status examine(const host_transfer *transfer, const char *key, con
     return status;
 }
 
-/* A copier may outlive the promotion of its host by a moment. */
-static sluice_status check_role(const host_transfer *transfer, sluice_error *err)
-{
-    host_standing standing;
-    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    return standing.role == HOST_STANDBY ? SLUICE_OK
-                                         : pf_fail(err, SLUICE_CANCELLED, "the host is no longer a standby");
-}
-
-static sluice_status set_aside(host_transfer *transfer, const char *key, const char *path, sluice_error *err)
-{
-    char *folder = NULL, name[256];
-    pf_volume *parent = NULL;
-    sluice_error warning = {0};
-    sluice_status status;
-    PF_TRY(check_role(transfer, err));
-    PF_TRY(pf_path_folder(path, &folder, err));
-    (void)snprintf(name, sizeof name, ".%.200s.uncopied-%lld", pf_path_name(path), (long long)(pf_wall_us() / 1000));
-    PF_GOTO(status, done, pf_volume_open(folder, PF_WRITE, &parent, err));
-    PF_GOTO(status, done, pf_publish(parent, pf_path_name(path), name, err));
-    transfer->relists = true;
-    transfer->call->set_aside++;
-    pf_fail_private(&warning, SLUICE_FENCED, "the graph has changes that the backup lacks, and is set aside",
-                    "it has changes that the backup lacks, and is kept as %s%s", folder, name);
-    transfer->call->failed(key, path, &warning);
-    PF_GOTO(status, done, pf_sync_dir(parent, "", err));
-    status = PF_FAILPOINT(HOST_STANDBY_AFTER_SET_ASIDE, err);
-done:
-    pf_volume_close(parent);
-    free(folder);
-    return status;
-}
-
 /* ---- one key ---- */
 
 /* A round refuses a graph that was written after its stamp. Without one, it only requires that the copy continues the logs. */
@@ -225,9 +194,7 @@ static sluice_status fetch_files(host_transfer *transfer, const host_record *rec
         state == LOCAL_AHEAD ? SLUICE_ALREADY_EXISTS : host_transfer_round(transfer, record, path, err);
     if (status == SLUICE_ALREADY_EXISTS && state != LOCAL_ABSENT) {
         pf_error_clear(err);
-        PF_TRY(set_aside(transfer, record->key, path, err));
-        state = LOCAL_ABSENT;
-        status = host_transfer_round(transfer, record, path, err);
+        status = host_rewind(transfer, record, path, err);
     }
     PF_TRY(status);
     if (state == LOCAL_ABSENT)
@@ -309,7 +276,7 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     if (removed) /* the supervisor deletes it when its time is over */
         return SLUICE_OK;
     PF_TRY(examine(transfer, key, path, &state, err));
-    PF_TRY(state == LOCAL_AHEAD ? set_aside(transfer, key, path, err) : check_role(transfer, err));
+    PF_TRY(state == LOCAL_AHEAD ? host_set_aside(transfer, key, path, err) : host_require_standby(transfer, err));
     transfer->relists = true;
     PF_TRY(host_entry_settle(transfer->catalog, key, err));
     if (has_entry && (state == LOCAL_FETCHED || state == LOCAL_WRITTEN) && record->state == HOST_NEW &&
@@ -363,6 +330,19 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
     return exists ? SLUICE_OK : write_entry(transfer, record, &(pf_buffer){0}, err);
 }
 
+/* Takes up what a crash or the role "fenced" has left. A withdrawn tenant grants no access, so it may have its entry back. */
+static sluice_status resume_key(host_transfer *transfer, const char *key, const char *path, sluice_error *err)
+{
+    host_entry_name suffix, file;
+    bool is_withdrawn = false;
+    host_entry_file(key, host_removed_suffix(HOST_WITHDRAWN_UNTIL, suffix), file);
+    PF_TRY(pf_is_there(transfer->catalog, file, &is_withdrawn, err));
+    transfer->relists |= is_withdrawn;
+    if (is_withdrawn)
+        PF_TRY(host_entry_move(transfer->catalog, key, suffix, HOST_LIVE, err));
+    return host_rewind_recover(transfer, path, err);
+}
+
 /* A missing record counts as new. Such a record is read again after host.json, whose time then applies to it. */
 static sluice_status read_record(host_transfer *transfer, const char *key, host_record *ret_record, bool *ret_missing,
                                  sluice_error *err)
@@ -392,7 +372,7 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
     if (standing.held)
         return SLUICE_OK;
-    PF_TRY(check_role(transfer, err));
+    PF_TRY(host_require_standby(transfer, err));
     char *path = host_transfer_path(transfer, key);
     if (!path)
         return pf_fail_memory(err);
@@ -402,6 +382,8 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     PF_GOTO(status, done, read_record(transfer, key, &record, &missing, err));
     if (archive->writer.term && !missing && record.state != HOST_DELETING)
         PF_GOTO(status, done, raise_copy(archive, &record, local ? path : NULL, &state, err));
+    if (local && !transfer->link->follower)
+        PF_GOTO(status, done, resume_key(transfer, key, path, err));
     if (!listed && !record.listed)
         PF_GOTO(status, done, fetch_created(transfer, &record, path, state == CO_COPY_CURRENT, err));
     else if (listed && local && record.state == HOST_COPIED && state != CO_COPY_CURRENT)

@@ -9,7 +9,9 @@
 #include "coord/branch/branch.h"
 #include "host/disk/entry.h"
 #include "host/failover/failover.h"
+#include "host/failover/uncopied.h"
 #include "platform/failpoint.h"
+#include "store/graph/sharing.h"
 #include "store/graph/term.h"
 #include "store/state/init.h"
 #include "tests/simdisk/sim.h"
@@ -316,6 +318,56 @@ static void a_takeover_may_die_at_any_call(void **state)
     assert_true(passed[PF_FP_HOST_TERM_BEFORE_SWAP] && passed[PF_FP_HOST_TERM_AFTER_SWAP]);
     assert_true(passed[PF_FP_HOST_PROMOTE_AFTER_RAISE] && passed[PF_FP_HOST_PROMOTE_BEFORE_ADMIT]);
     assert_true(passed[PF_FP_HOST_STANDBY_AFTER_COPY] && passed[PF_FP_HOST_STANDBY_AFTER_SET_ASIDE]);
+    assert_true(passed[PF_FP_HOST_REWIND_AFTER_DRAFT]);
+}
+
+/* Returns how many directories of any kind host a had. Those that count as kept must be intact. */
+static size_t delete_uncopied(sluice_error *err)
+{
+    char directory[] = "/sim/a";
+    host_transfer transfer = {.config.directory = directory, .catalog = actor_at(directory)};
+    host_asides asides = {0};
+    assert_int_equal(host_uncopied_find(&transfer.config, &asides, err), SLUICE_OK);
+    const size_t count = asides.count;
+    for (size_t i = 0; i < count; i++) {
+        asides.items[i].is_unwanted = true;
+        assert_true(asides.items[i].kind != HOST_ASIDE_KEPT || has_branch(asides.items[i].path, "uncopied"));
+    }
+    assert_true(host_uncopied_delete(&transfer, &asides, err) == SLUICE_OK || crash.struck);
+    host_uncopied_free(&asides);
+    host_transfer_leave(&transfer);
+    return count;
+}
+
+static void a_deletion_of_uncopied_commits_may_die_at_any_call(void **state)
+{
+    static const pf_sim_turns turns = {.call = on_call, .released = on_release};
+    sluice_error err = {0};
+    (void)state;
+    folder = test_folder_make();
+    set_up();
+    ASSERT_OK(run("a", TAKE_OVER, &err));
+    pf_volume *graph = actor_at("/sim/a/" KEY);
+    ASSERT_OK(st_sharing_begin(graph, &err));
+    pf_volume_close(graph);
+    pf_sim_disk *base = disk;
+    bool struck = true;
+    for (unsigned trial = 0; struck; trial++) {
+        ASSERT_OK(pf_sim_disk_clone(base, trial, &disk, &err));
+        pf_sim_set_turns(disk, &turns);
+        crash.way = trial % 3;
+        crash.left = 1 + trial / 3;
+        assert_int_equal(delete_uncopied(&(sluice_error){0}), 1);
+        struck = crash.struck;
+        crash.struck = false;
+        crash.left = 0;
+        assert_true(delete_uncopied(&err) <= struck);
+        assert_int_equal(delete_uncopied(&err), 0);
+        assert_true(has_branch("/sim/a/" KEY, "copied") && !path_exists("/sim/a/" KEY "/" PF_LINKS_FILE));
+        pf_sim_disk_free(disk);
+    }
+    pf_sim_disk_free(base);
+    test_folder_remove(folder);
 }
 
 static void a_claim_may_die_at_any_call(void **state)
@@ -334,6 +386,7 @@ static void a_revision_is_durable_before_its_record(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_takeover_may_die_at_any_call),
+                                       cmocka_unit_test(a_deletion_of_uncopied_commits_may_die_at_any_call),
                                        cmocka_unit_test(a_claim_may_die_at_any_call),
                                        cmocka_unit_test(a_revision_is_durable_before_its_record)};
     return cmocka_run_group_tests(tests, NULL, NULL);
