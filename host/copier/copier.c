@@ -2,6 +2,7 @@
 #include "host/copier/copier.h"
 #include "host/copier/removals.h"
 #include "host/failover/failover.h"
+#include "host/failover/withdraw.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -241,10 +242,11 @@ static sluice_status read_changes(copier_state *state, sluice_error *err)
     const host_changes *changes = &archive->changes;
     const host_view *seen = &state->task.view;
     host_copy_result *result = &state->result;
-    host_standing standing;
+    host_standing standing = {0};
     if (archive->volume)
         PF_TRY(pf_volume_check_identity(archive->volume, err));
-    PF_TRY(host_standby_enter(&state->transfer, &standing, err));
+    PF_TRY(state->role == HOST_FENCED ? host_withdraw_refresh(&state->transfer, err)
+                                      : host_standby_enter(&state->transfer, &standing, err));
     /* A term gets a second owner only if a replaced host has rewritten a lost archive. */
     if (archive->owner.term < seen->owner.term ||
         (archive->owner.term == seen->owner.term && !pf_id_equal(&archive->owner.id, &seen->owner.id)))
@@ -278,6 +280,8 @@ static sluice_status try_task(copier_state *state, sluice_error *err)
         PF_GOTO(status, done,
                 host_transfer_join(transfer, transfer->config.backup.destination, primary ? PF_WRITE : PF_READ, err));
     status = transfer->link ? run_key(state, err) : primary ? publish(state, err) : read_changes(state, err);
+    if (status == SLUICE_OK && !transfer->link && state->role == HOST_FENCED)
+        status = host_withdraw_access(transfer, &state->keys, &state->result.relists, err);
     if (status == SLUICE_OK && !transfer->link && state->role != HOST_FENCED &&
         host_removals_expire(transfer, &state->removals_due, err) != SLUICE_OK) /* the task still counts */
         host_log("warn", "removals-not-expired", "code=%s", sluice_status_name(err->code));

@@ -7,7 +7,7 @@
  *   role      task with a key               task without one
  *   primary   copy the graph or removal     own the archive, and publish the changes
  *   standby   fetch the graph or removal    read the changes
- *   fenced    count the uncopied commits    none
+ *   fenced    count the uncopied commits    read the changes, and withdraw access
  */
 #ifndef HOST_COPIER_COPIER_H
 #define HOST_COPIER_COPIER_H

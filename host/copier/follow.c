@@ -12,6 +12,7 @@
  */
 #include "host/copier/follow.h"
 #include "host/catalog/catalog.h"
+#include "host/copier/census.h"
 #include "host/copier/copier.h"
 #include "host/copier/sweeps.h"
 #include "host/disk/entry.h"
@@ -258,6 +259,7 @@ static void relist(host_server *host)
         if (!graph->created && !graph->ready && !graph->leaving && !pf_folder_is_missing(graph->config.path))
             host_graph_open(host, graph);
     host_access_revoke(host);
+    host_census_request(host);
     host_status_forget(host);
     host->follow->relists = false;
     host->follow->relist_ns = pf_monotonic_ns() + host->graph_count * MS;
@@ -375,6 +377,19 @@ static void head_ended(host_server *host, const host_copy_result *result, const 
     host_follow_refresh(host);
 }
 
+/* A fenced host reads the changes only to withdraw access (host/failover/withdraw.h). */
+static void withdrawal_ended(host_follow *follow, const host_copy_result *result)
+{
+    follow->head.wanted = true;
+    follow->relists |= result->relists || follow->head.failures == 1; /* a copier that dies reports nothing */
+    follow->quiet_polls = result->key_bytes > 0 ? 0 : follow->quiet_polls + (follow->quiet_polls < QUIET_POLLS);
+    if (result->error.code != SLUICE_OK)
+        return;
+    follow->view = result->view;
+    if (result->listed)
+        follow->list_ns = pf_id_is_nil(&result->view.cursor.epoch) ? pf_monotonic_ns() + RELIST_NS : NEVER;
+}
+
 static void key_ended(host_server *host, host_followed *item, const copier_slot *slot, const host_copy_result *result)
 {
     host_follow *follow = host->follow;
@@ -449,7 +464,9 @@ static void task_ended(host_server *host, copier_slot *slot, const host_copy_res
                  result->error.message);
     if (!failed)
         request_sweeps(host, item, slot, result, keys);
-    if (item == &host->follow->head)
+    if (item == &host->follow->head && host->role == HOST_FENCED)
+        withdrawal_ended(host->follow, result);
+    else if (item == &host->follow->head)
         head_ended(host, result, keys);
     else
         key_ended(host, item, slot, result);
@@ -483,7 +500,7 @@ static int64_t due_at(const host_server *host, const host_followed *item)
     const bool is_head = item == &host->follow->head;
     if (item->running || (item->graph && item->graph->change))
         return NEVER;
-    if (host->role == HOST_FENCED ? !item->wanted || !item->graph || item->graph->writing > 0
+    if (host->role == HOST_FENCED ? !is_head && (!item->wanted || !item->graph || item->graph->writing > 0)
                                   : !is_head && !host->follow->connected)
         return NEVER;
     if (item->failures > 0)
@@ -496,7 +513,7 @@ static int64_t due_at(const host_server *host, const host_followed *item)
     if (!is_head) /* as late as the lag allows, if the round takes about as long as the last one */
         return item->began_ns + lag_ns(host) -
                earlier(item->ended_ns - item->began_ns + lag_ns(host) / 20, lag_ns(host) / 5);
-    if (host->role == HOST_STANDBY)
+    if (host->role != HOST_PRIMARY)
         return item->ended_ns + lag_ns(host) / (host->follow->quiet_polls < QUIET_POLLS ? 3 : 1);
     /* A promotion needs a gap for its own swap. But this task is also what stops a busy host that was taken over. */
     const int64_t gap_ns = 2 * (item->ended_ns - item->began_ns);
@@ -601,6 +618,9 @@ static void pass(host_server *host, int64_t now)
         behind |= !item->graph && (item->running || item->wanted);
         loaded &= !follow->connected || item->ended_ns != 0 || !(item->running || item->wanted);
         failing |= item->failures > 0;
+        /* A revocation is stored before the files are fetched, and must not wait for them. */
+        follow->relists |= host->role == HOST_STANDBY && item->graph && item->running &&
+                           now - item->began_ns > LONG_NS && now - follow->relist_ns > 2 * LONG_NS;
         busy |= (item->running || is_behind(item)) && (item->failures < 2 || item->ended_ns < follow->drain_ns);
         item->due_ns = due_at(host, item);
         if (item->due_ns <= now)

@@ -10,6 +10,7 @@
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/disk/usage.h"
+#include "host/failover/withdraw.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/operation.h"
@@ -401,12 +402,16 @@ sluice_status host_manage(const host_management *method, host_managing *request,
     st_json_begin(&request->json, result);
     st_json_object(&request->json);
     sluice_status status = read_request(method, request, err);
-    /* A fenced host still serves reads, and no revocation reaches it through the copy. */
+    /* A fenced host still serves reads, and may be cut off from the revocations in the copy. */
     const bool is_local = request->host->role == HOST_FENCED && method->run == host_revoke_token;
     if (status == SLUICE_OK && method->op.traits & OP_WRITES && method->run != adopt_graph && !is_local)
         status = host_require_primary(request->host, err);
+    pf_file *lock = NULL;
+    if (status == SLUICE_OK && is_local)
+        status = host_withdraw_lock(request->host->catalog, &lock, err);
     if (status == SLUICE_OK)
         status = method->run(request, err);
+    (void)pf_close(lock, NULL); /* only locked */
     op_request_free(&request->call);
     if (method->op.traits & OP_WRITES && !request->job) { /* a job is logged when it ends */
         host_audit(host_client_caller(request->client), method->op.name, request->graph,
