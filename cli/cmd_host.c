@@ -1,6 +1,7 @@
 /*
  * host backup, restore, promote, list and verify: all graphs of a host, with their names, settings and tokens (host/backup/backup.h).
  */
+#include "cli/cmd_host_uncopied.h"
 #include "cli/error.h"
 #include "cli/render.h"
 #include "host/backup/backup.h"
@@ -8,7 +9,7 @@
 #include "store/value/scalar.h"
 #include <string.h>
 
-enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_AT, HOST_TAKE_OVER, HOST_OPTIONS };
+enum { HOST_CONFIG, HOST_GRAPH, HOST_AS, HOST_AT, HOST_TAKE_OVER, HOST_REMOVE, HOST_OPTIONS };
 static const op_field host_options[HOST_OPTIONS] = {
     [HOST_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the host's configuration; restore creates it if it is missing",
                      0},
@@ -16,6 +17,7 @@ static const op_field host_options[HOST_OPTIONS] = {
     [HOST_AS] = {"as", 0, OP_TEXT, "NAME", "restore: the new name of that graph", 0},
     [HOST_AT] = {"at", 0, OP_TEXT, "TIME", "restore: that graph as it was then, such as 2026-01-31T12:00:00Z", 0},
     [HOST_TAKE_OVER] = {"take-over", 0, OP_FLAG, NULL, "restore: also fence the host that wrote the backup", 0},
+    [HOST_REMOVE] = {"remove", 0, OP_TEXT, "PATH|all", "uncopied: delete that directory, or all of them", 0},
 };
 
 #define COPIED "{graphs} {graphs=1?graph|graphs}: copied {copied.bytes:size}"
@@ -111,27 +113,32 @@ static sluice_status run_host(cli_run *run, sluice_error *err)
     const char *at = cli_text_or(run, HOST_AT, NULL);
     bool restores = strcmp(verb, "restore") == 0;
     bool inspects = strcmp(verb, "list") == 0 || strcmp(verb, "verify") == 0;
-    const char *problem = !restores && !inspects && strcmp(verb, "backup") != 0 && strcmp(verb, "promote") != 0
-                              ? "the subcommands are backup, restore, promote, list and verify"
-                          : !call.config_file && !(inspects && call.archive) ? "--config is missing"
-                          : cli_option_value(run, HOST_TAKE_OVER)->given && (!restores || call.graph)
-                              ? "--take-over requires host restore of all graphs"
-                          : call.archive && strcmp(verb, "promote") == 0 ? "promote uses the configured destination"
-                          : call.name && !call.graph                     ? "--as requires --graph"
-                          : at && !call.graph                            ? "--at requires --graph"
-                          : at && !parse_time(at, &call.at_us) ? "--at needs a time, such as 2026-01-31T12:00:00Z"
-                          : call.graph && !restores            ? "--graph requires host restore"
-                                                               : NULL;
+    const bool is_uncopied = strcmp(verb, "uncopied") == 0;
+    const char *unwanted = cli_text_or(run, HOST_REMOVE, NULL);
+    const char *problem =
+        !restores && !inspects && !is_uncopied && strcmp(verb, "backup") != 0 && strcmp(verb, "promote") != 0
+            ? "the subcommands are backup, restore, promote, list, verify and uncopied"
+        : unwanted && !is_uncopied                         ? "--remove requires host uncopied"
+        : call.archive && is_uncopied                      ? "uncopied uses the configured directory"
+        : !call.config_file && !(inspects && call.archive) ? "--config is missing"
+        : cli_option_value(run, HOST_TAKE_OVER)->given && (!restores || call.graph)
+            ? "--take-over requires host restore of all graphs"
+        : call.archive && strcmp(verb, "promote") == 0 ? "promote uses the configured destination"
+        : call.name && !call.graph                     ? "--as requires --graph"
+        : at && !call.graph                            ? "--at requires --graph"
+        : at && !parse_time(at, &call.at_us)           ? "--at needs a time, such as 2026-01-31T12:00:00Z"
+        : call.graph && !restores                      ? "--graph requires host restore"
+                                                       : NULL;
     if (problem) {
         pf_fail(err, SLUICE_USAGE, "host: %s", problem);
         pf_hint(err, "usage: sluice host %s", run->command->operands);
         return SLUICE_USAGE;
     }
-    return run_verb(run, verb, &call, err);
+    return is_uncopied ? cli_host_uncopied(run, call.config_file, unwanted, err) : run_verb(run, verb, &call, err);
 }
 
 const cli_command cli_host = {.name = "host",
-                              .operands = "backup|restore|promote|list|verify [PLACE] --config FILE",
+                              .operands = "backup|restore|promote|list|verify|uncopied [PLACE] --config FILE",
                               .summary =
                                   "Back up or restore a host's graphs, settings and tokens, or promote its standby.",
                               .options = host_options,

@@ -160,6 +160,9 @@ static sluice_status look(cli_run *run, co_call *call, bool terminal, sluice_err
                       cli_node_text(result, "seconds"), cli_node_text(result, "pid"),
                       cli_node_text(result, "workers_busy"), cli_node_text(result, "workers"),
                       cli_node_text(result, "connections")));
+    if (st_node_member(result, "uncopied_directories"))
+        PF_GOTO(status, done,
+                cli_print(run, err, "warning: a failover has set changes aside; run `sluice host uncopied`\n\n"));
     PF_GOTO(status, done, print_graphs(run, graphs, width, err));
     if (terminal && width >= 100)
         PF_GOTO(status, done, print_plots(run, graphs, err));

@@ -10,6 +10,7 @@
 #include "host/bolt/tls.h"
 #include "host/catalog/catalog.h"
 #include "host/control/control.h"
+#include "host/copier/census.h"
 #include "host/copier/follow.h"
 #include "host/copier/presence.h"
 #include "host/copier/schedule.h"
@@ -132,6 +133,7 @@ static void tick(host_server *host)
     host_catalog_tick(host);
     host_backups_tick(host, now);
     host_presence_tick(host, host_is_following(host));
+    host_census_tick(host, now);
     host_maintenance_tick(host, now);
     host_runners_tick(host, now);
     host_regions_tick(host, now);
@@ -260,6 +262,7 @@ static void close_host(host_server *host)
     host_follow_close(host);
     host_graphs_close(host);
     host_backups_stop(host);
+    host_census_stop(host);
     host_catalog_close(host);
     while (host->oldest) {
         host_job *job = host->oldest;

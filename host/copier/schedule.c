@@ -7,6 +7,7 @@
  */
 #include "host/copier/schedule.h"
 #include "host/backup/backup.h"
+#include "host/copier/census.h"
 #include "host/copier/follow.h"
 #include "host/copier/sweeps.h"
 #include "host/scheduler/scheduler.h"
@@ -117,6 +118,7 @@ static bool reap(host_backups *own, pf_deadline deadline, backup_result *ret_res
 
 void host_backups_refresh(host_server *host)
 {
+    host_census_request(host);
     host_follow_refresh(host);
     host_outcome_read(&host->config, &host->backups);
     const sluice_status code = host->backups.error.code;

@@ -8,6 +8,7 @@
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
 #include "host/copier/presence.h"
+#include "host/copier/census.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -414,6 +415,8 @@ static void put_copy(pf_buffer *page, const host_server *host)
             "Time since this standby last heard the primary; -1 without heartbeats.",
             host->role == HOST_STANDBY && !presence.hears_primary ? -1 : presence.silence_seconds);
     put_one(page, "sluice_standbys", "gauge", "Standbys that follow this primary.", presence.standbys);
+    put_one(page, "sluice_uncopied_commits", "gauge", "Commits that a failover has left only on this machine.",
+            (double)host_census_total(host).commits);
 }
 
 /* Refusals are there from the start, so that the first one is seen as an increase. */

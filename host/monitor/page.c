@@ -3,6 +3,7 @@
  * drawings of the last minutes. It says numbers of graphs, and their names only where the configuration says that
  * whoever can connect may know them (`http_names`).
  */
+#include "host/copier/census.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -298,6 +299,8 @@ static void put_state(pf_buffer *page, const host_server *host)
     PUT("</p>");
     if (host_is_degraded(host, faults))
         PUT("<p class=\"state failed\">%s</p>", faults);
+    if (host_census_total(host).directories > 0)
+        PUT("<p class=\"state\">warning: a failover has set changes aside; run sluice host uncopied</p>");
 }
 
 void host_page_put(pf_buffer *page, const host_server *host)

@@ -4,6 +4,7 @@
  */
 #include "host/access/access.h"
 #include "host/copier/presence.h"
+#include "host/copier/census.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -262,6 +263,11 @@ void host_status_put(st_json *json, const host_server *host, const host_client *
     put_number(json, "workers", host->config.workers);
     put_number(json, "workers_busy", host_workers_busy(host));
     put_number(json, "connections", host->client_count);
+    const host_uncopied_total uncopied = host_census_total(host);
+    if (uncopied.directories > 0 && host_is_owner(client)) {
+        put_number(json, "uncopied_directories", uncopied.directories);
+        put_number(json, "uncopied_commits", uncopied.commits);
+    }
     st_json_name(json, "graphs");
     st_json_array(json);
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
