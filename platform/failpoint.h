@@ -134,6 +134,10 @@
     X(HOST_BACKUP_AFTER_COPY, "host_backup.after_copy")                                                                \
     X(HOST_BACKUP_AFTER_RECORD, "host_backup.after_record")                                                            \
     X(HOST_BACKUP_BEFORE_DELETE, "host_backup.before_delete")                                                          \
+    X(CATALOG_BEFORE_EXCHANGE, "catalog.before_exchange")                                                              \
+    X(CATALOG_AFTER_EXCHANGE, "catalog.after_exchange")                                                                \
+    X(SCRUB_BEFORE_REWRITE, "scrub.before_rewrite")                                                                    \
+    X(SCRUB_DURING_CLEAR, "scrub.during_clear")                                                                        \
     X(HOST_BACKUP_AFTER_DELETE, "host_backup.after_delete")                                                            \
     X(HOST_RESTORE_AFTER_COPY, "host_restore.after_copy")                                                              \
     X(HOST_RESTORE_AFTER_ENTRY, "host_restore.after_entry")                                                            \

@@ -35,6 +35,8 @@
     X(STORE_SETUP, "store_setup")                                                                                      \
     X(CLOCK_SKEW, "clock_skew")                                                                                        \
     X(HOST_REQUEST, "host_request")                                                                                    \
+    X(OTHER_OWNER, "other_owner")                                                                                      \
+    X(LEASE_LOST, "lease_lost")                                                                                        \
     X(RESERVED, "reserved")                                                                                            \
     X(HOST_DEGRADED, "host_degraded")                                                                                  \
     X(RESPONSE_LOST, "response_lost")                                                                                  \

@@ -225,9 +225,19 @@ static sluice_status read_failover(const config_parser *parser, const st_node *o
 
 static sluice_status read_backup(const config_parser *parser, const st_node *object, host_backup_config *backup)
 {
-    static const char *const names[] = {"destination",  "every_seconds", "keep_removed",      "lag_seconds",
-                                        "keep_seconds", "acknowledge",   "heartbeat_seconds", "restart_seconds",
-                                        "accept_loss",  "rejoin",        "keep_uncopied",     NULL};
+    static const char *const names[] = {"destination",
+                                        "every_seconds",
+                                        "keep_removed",
+                                        "lag_seconds",
+                                        "keep_seconds",
+                                        "acknowledge",
+                                        "heartbeat_seconds",
+                                        "restart_seconds",
+                                        "accept_loss",
+                                        "rejoin",
+                                        "keep_uncopied",
+                                        "scrub_requests",
+                                        NULL};
     const st_node *destination;
     backup->keep_removed = UINT64_C(7) * 86400;
     backup->keep_uncopied = UINT64_MAX;
@@ -239,6 +249,8 @@ static sluice_status read_backup(const config_parser *parser, const st_node *obj
     PF_TRY(config_read_duration(parser, st_node_member(object, "keep_removed"), &backup->keep_removed));
     PF_TRY(config_read_duration(parser, st_node_member(object, "keep_uncopied"), &backup->keep_uncopied));
     PF_TRY(read_lag(parser, st_node_member(object, "lag_seconds"), &backup->lag_ms));
+    backup->scrub_requests = 1200;
+    PF_TRY(config_read_number(parser, object, "scrub_requests", 0, 1000000000, &backup->scrub_requests));
     backup->keep_seconds = backup->lag_ms ? 86400 : 0;
     PF_TRY(config_read_number(parser, object, "keep_seconds", 0, 31536000, &backup->keep_seconds));
     PF_TRY(config_read_acknowledge(parser, object, &backup->acknowledge));

@@ -292,12 +292,19 @@ typedef struct host_shared { /* by the supervisor and a graph's runners; zero at
     host_account account;
 } host_shared;
 
+typedef struct host_damage { /* that scrubbing has found in a graph's copy, and could not repair; zero: none */
+    uint64_t files;
+    uint64_t path_hash, offset; /* of the first difference, which each later check compares again */
+} host_damage;
+
 /* What the continuous copy has of a graph and its entry. A round covers the `changes` counted when it began. */
 typedef struct host_copy {
-    uint64_t changes;               /* counts events that may have changed the graph or its entry, its removal too */
-    uint64_t awaited;               /* a reply waits for so many: until they are copied, a round is due at once */
-    uint64_t copied;                /* covered by the last round that succeeded */
-    int64_t behind_since_ns;        /* no uncopied change is older; 0: there is none */
+    uint64_t changes;        /* counts events that may have changed the graph or its entry, its removal too */
+    uint64_t awaited;        /* a reply waits for so many: until they are copied, a round is due at once */
+    uint64_t copied;         /* covered by the last round that succeeded */
+    int64_t behind_since_ns; /* no uncopied change is older; 0: there is none */
+    unsigned dated;          /* the urgency with which host/copier/lag.c has corrected that time; 0: it has not */
+    host_damage damage;
     bool failed;                    /* the last round did */
     uint32_t waiting;               /* replies; the graph is not freed while there are any */
     uint64_t uncopied;              /* on a fenced host: commits that the copy lacks */
@@ -480,6 +487,17 @@ typedef struct host_backups { /* host/copier/schedule.c */
     sluice_error error; /* of the last one */
 } host_backups;
 
+typedef struct host_scrub_totals { /* since the host started */
+    uint64_t requests, repairs, failures;
+    int64_t completed_us; /* when all of the copy had last been read; 0: not known */
+} host_scrub_totals;
+
+typedef struct host_space {          /* of the fullest disk that holds graphs (host/disk/space.h) */
+    uint64_t free_bytes, size_bytes; /* size 0: not known */
+    bool is_full, lacks_spares;
+    int64_t measure_ns, refill_ns; /* when each is next due */
+} host_space;
+
 /* The host's role towards its copy. Only a primary admits writes; a fenced host has lost its copy to a higher term. */
 typedef enum host_server_role { HOST_PRIMARY, HOST_STANDBY, HOST_FENCED, HOST_SERVER_ROLES } host_server_role;
 
@@ -517,7 +535,11 @@ struct host_server {
     struct host_follow *follow; /* NULL: nothing is copied continuously */
     sluice_error copy_error;    /* of that copy, until the part that failed has succeeded */
     uint32_t stale_entries;     /* graphs that kept their settings because their entry is invalid */
-    pf_usage_walk *walk;        /* NULL: no graph is being measured */
+    struct host_scrubs *scrubs; /* host/copier/scrubs.c; or NULL */
+    struct host_dating *dating; /* host/copier/lag.c; or NULL */
+    host_scrub_totals scrubbed;
+    host_space space;
+    pf_usage_walk *walk; /* NULL: no graph is being measured */
     host_graph *walked;
     uint32_t extra;   /* jobs that run beyond their lane's places */
     int64_t round_ns; /* when the processors were last shared out */
