@@ -1,5 +1,6 @@
 /* See host/disk/entry.h. */
 #include "host/disk/entry.h"
+#include "host/disk/spares.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"
 #include "store/graph/internal.h"
@@ -238,7 +239,7 @@ sluice_status host_entry_read(pf_volume *volume, const char *id, size_t max, pf_
     sluice_status status = SLUICE_NOT_FOUND;
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && status == SLUICE_NOT_FOUND; i++) {
         pf_error_clear(err);
-        status = st_document_read(volume, host_entry_file(id, suffixes[i], name), max, ret_text, err);
+        status = host_spares_read(volume, host_entry_file(id, suffixes[i], name), max, ret_text, err);
     }
     return status;
 }
@@ -264,12 +265,15 @@ sluice_status host_entry_settle(pf_volume *volume, const char *id, sluice_error 
 sluice_status host_entry_write(pf_volume *volume, const char *id, const pf_buffer *text, sluice_error *err)
 {
     host_entry_name next, live, folder;
-    bool exists = false;
+    bool exists = false, replaced = false;
     const char *name = split(host_entry_file(id, HOST_LIVE, live), folder);
     PF_TRY(host_entry_settle(volume, id, err));
     PF_TRY(pf_is_there(volume, live, &exists, err));
     if (!exists)
         return st_document_create(volume, folder, name, text->data, text->length, err);
+    PF_TRY(host_spares_replace(volume, live, text, &replaced, err));
+    if (replaced)
+        return pf_sync_dir(volume, folder, err);
     PF_TRY(st_make_file(volume, host_entry_file(id, NEXT, next), text->data, text->length, err));
     PF_TRY(pf_sync_dir(volume, folder, err));
     PF_TRY(PF_FAILPOINT(CATALOG_BEFORE_REPLACE, err));

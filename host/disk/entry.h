@@ -18,7 +18,8 @@
  * Both can be repeated from any point. Whatever they return, the presence of ID.json decides the outcome.
  *
  * A volume cannot rename over a file. So a change syncs ID.next, commits by deleting ID.json, and then renames ID.next.
- * An entry has one writer at a time, who settles it before anything else. Readers need no lock.
+ * An entry has one writer at a time, who settles it before anything else. Readers never wait for it.
+ * On a disk that is almost full, a change uses a spare file instead (host/disk/spares.h).
  */
 #ifndef HOST_DISK_ENTRY_H
 #define HOST_DISK_ENTRY_H

@@ -1,0 +1,11 @@
+/*
+ * Watches the free space of the disks that hold the host's directory and its listed graphs, and keeps the spare files ready.
+ */
+#ifndef HOST_DISK_SPACE_H
+#define HOST_DISK_SPACE_H
+
+#include "host/base/host.h"
+
+void host_space_tick(host_server *host, int64_t now); /* updates host->space */
+
+#endif
