@@ -3,6 +3,7 @@
  */
 #include "cli/error.h"
 #include "cli/output.h"
+#include "ops/advice.h"
 #include "platform/process/terminal.h"
 #include "platform/reason.h"
 #include <stdarg.h>
@@ -81,7 +82,7 @@ static const char *hint_of_code(sluice_status code)
          "run it as the owner of the graph and the files, or ask the owner for access (see ls -l or icacls)"},
         {SLUICE_IO, "check the system log (dmesg or Event Viewer); `sluice verify GRAPH` checks the stored data"},
         {SLUICE_INTERNAL,
-         "try again; `sluice verify GRAPH` checks the graph; include the output of `sluice version` in a bug report"},
+         "`sluice verify GRAPH` checks the graph; include the output of `sluice version` in a bug report"},
     };
     for (size_t i = 0; i < sizeof hints / sizeof *hints; i++)
         if (hints[i].code == code)
@@ -206,6 +207,7 @@ static void print_failure(const sluice_error *error, const char *text, const cha
 void cli_print_error(const cli_run *run, const sluice_error *error)
 {
     char suffix[64];
+    const op_advice advice = op_advise(error, !run || op_is_idempotent(&run->call));
     bool reads = run && run->call.op && !(run->call.op->traits & OP_WRITES);
     const char *text = error->text[0] ? error->text : error->message;
     (void)snprintf(suffix, sizeof suffix, " (%s)", sluice_status_name(error->code));
@@ -214,6 +216,8 @@ void cli_print_error(const cli_run *run, const sluice_error *error)
         print_hint(run, error->hint);
     else if (hint_of_server(error))
         print_hint(run, hint_of_server(error));
+    else if (advice.hint)
+        print_hint(run, advice.hint);
     else if (reads && (error->code == SLUICE_CANCELLED ||
                        (!hint_of_code(error->code) && sluice_status_action(error->code) == SLUICE_ACTION_RETRY)))
         print_hint(run, "run the command again if needed");
@@ -231,6 +235,7 @@ void cli_print_error(const cli_run *run, const sluice_error *error)
 
 void cli_print_error_document(cli_run *run, const sluice_error *error)
 {
+    const op_advice advice = op_advise(error, op_is_idempotent(&run->call));
     cli_json document;
     cli_json_begin(&document);
     st_json *json = &document.json;
@@ -239,17 +244,15 @@ void cli_print_error_document(cli_run *run, const sluice_error *error)
     st_json_object(json);
     st_json_named_text(json, "code", sluice_status_name(error->code));
     st_json_named_text(json, "message", error->message);
-    st_json_named_text(json, "hint", safe_hint(error));
+    st_json_named_text(json, "hint", advice.hint ? advice.hint : safe_hint(error));
     st_json_named_truth(json, "committed", error->committed);
     st_json_named_truth(json, "acknowledged", error->acknowledged);
     st_json_named_text(json, "operation_id", error->operation_id);
     st_json_named_text(json, "commit_id", error->commit_id);
     st_json_named_text(json, "phase", error->phase == SLUICE_PHASE_NONE ? NULL : sluice_phase_name(error->phase));
-    const bool unsent = pf_has_detail(error, "connected", "false"); /* the host may be restarting */
     st_json_name(json, "retryable");
-    st_json_bool(json, unsent || sluice_status_retryable(error->code));
-    st_json_named_text(json, "action",
-                       sluice_action_name(unsent ? SLUICE_ACTION_RETRY : sluice_status_action(error->code)));
+    st_json_bool(json, advice.retryable);
+    st_json_named_text(json, "action", sluice_action_name(advice.action));
     st_json_name(json, "details");
     if (error->details[0])
         st_json_raw(json, error->details, strlen(error->details));

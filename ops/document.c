@@ -1,4 +1,5 @@
 #include "ops/document.h"
+#include "ops/advice.h"
 #include "platform/reason.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -118,6 +119,12 @@ bool op_member_bool(const st_node *object, const char *name)
 
 void op_put_error(st_json *json, const sluice_error *error)
 {
+    op_put_advised_error(json, error, false);
+}
+
+void op_put_advised_error(st_json *json, const sluice_error *error, bool idempotent)
+{
+    const op_advice advice = op_advise(error, idempotent);
     op_put_text(json, "code", sluice_status_name(error->code));
     op_put_text(json, "message", error->message);
     st_json_named_text(json, "text", error->text);
@@ -127,8 +134,8 @@ void op_put_error(st_json *json, const sluice_error *error)
     st_json_named_text(json, "operation_id", error->operation_id);
     st_json_named_text(json, "commit_id", error->commit_id);
     op_put_text(json, "phase", error->phase == SLUICE_PHASE_NONE ? NULL : sluice_phase_name(error->phase));
-    op_put_bool(json, "retryable", sluice_status_retryable(error->code));
-    op_put_text(json, "action", sluice_action_name(sluice_status_action(error->code)));
+    op_put_bool(json, "retryable", advice.retryable);
+    op_put_text(json, "action", sluice_action_name(advice.action));
     op_put_json(json, "details", error->details[0] ? error->details : NULL);
     op_put_text(json, "reason", pf_reason_name(pf_reason_of(error)));
 }

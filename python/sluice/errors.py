@@ -62,8 +62,6 @@ class SluiceError(Exception):
         self.message: str = err["message"]
         text, hint = _spelled(self.code, err.get("text") or self.message, err.get("hint") or "")
         retryable, action = _CODES.get(self.code) or (bool(err.get("retryable")), err.get("action", "none"))
-        if (err.get("details") or {}).get("connected") is False:
-            retryable, action = True, "retry"
         self.text: str = text
         self.hint: str = hint
         self.committed: bool | None = err.get("committed")
@@ -75,11 +73,25 @@ class SluiceError(Exception):
         self.action: str = action
         self.details: Document = err.get("details") or {}
         self.report: Document = {}
+        advise(self, idempotent=False)
         head, *excerpt = self.text.rsplit("\n", 2 if "class" in self.details and "line" in self.details else 0)
         super().__init__("\n".join([f"{head} ({self.code})" + (f"; {self.hint}" if self.hint else ""), *excerpt]))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _unpickled, (type(self), self.args), self.__dict__
+
+
+def advise(error: SluiceError, idempotent: bool) -> None:
+    """Applies the rule of ops/advice.c. A host cannot tell whether the caller or this package chose an id."""
+    fenced = error.code == "FENCED"
+    unanswered = error.committed is None or error.reason in ("response_lost", "output_incomplete")
+    if (error.details.get("connected") is False or error.details.get("copied") is False
+          or (fenced and ("role" in error.details or error.reason == "lease_lost"))
+          or (error.code in ("IO", "INTERNAL") and unanswered)):
+        error.retryable = idempotent or error.committed is False
+        error.action = "retry" if error.retryable else "fix"
+    elif fenced and error.reason == "other_owner":
+        error.action = "fix"
 
 
 def _unpickled(kind: type[SluiceError], args: tuple[Any, ...]) -> SluiceError:

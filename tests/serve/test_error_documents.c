@@ -1,4 +1,5 @@
 /* An error's reason survives other changes to the error, and the JSON between a host and its client. */
+#include "ops/advice.h"
 #include "ops/document.h"
 #include "platform/reason.h"
 #include "tests/support/test.h"
@@ -16,6 +17,40 @@ static void only_a_new_failure_resets_the_reason(void **state)
     pf_fail(&err, SLUICE_RESOURCE_LIMIT, "%s", err.message);
     assert_int_equal(pf_reason_of(&err), PF_REASON_NONE);
     assert_int_equal(pf_fail_for(NULL, SLUICE_NOT_FOUND, PF_REASON_NO_PATH, "none"), SLUICE_NOT_FOUND);
+}
+
+static void check_advice(const sluice_error *error, bool idempotent)
+{
+    const op_advice advice = op_advise(error, idempotent);
+    const bool is_safe = idempotent || error->committed == SLUICE_FALSE;
+    assert_true(advice.retryable || (advice.action != SLUICE_ACTION_RETRY && advice.action != SLUICE_ACTION_REFRESH));
+    assert_true(!advice.retryable || advice.action != SLUICE_ACTION_RECOVER);
+    assert_true(!advice.retryable || is_safe || sluice_status_retryable(error->code));
+    if (advice.hint)
+        assert_int_equal(strstr(advice.hint, "retry") != NULL, advice.retryable);
+    else
+        assert_int_equal(advice.action, sluice_status_action(error->code));
+    if (pf_has_detail(error, "copied", "false") || (error->code == SLUICE_FENCED && error->details[0]))
+        assert_int_equal(advice.action, is_safe ? SLUICE_ACTION_RETRY : SLUICE_ACTION_FIX);
+}
+
+static void advice_agrees_for_every_code_and_outcome(void **state)
+{
+    (void)state;
+#define CODE(code, exit, retryable, action) SLUICE_##code,
+#define REASON(constant, name)              PF_REASON_##constant,
+    static const sluice_status codes[] = {SLUICE_CODES(CODE)};
+    static const pf_reason reasons[] = {PF_REASON_NONE, PF_REASONS(REASON)};
+    static const char *const details[] = {"", "{\"copied\":false}", "{\"connected\":false}", "{\"role\":\"standby\"}"};
+    for (size_t code = 0; code < sizeof codes / sizeof *codes; code++)
+        for (size_t reason = 0; reason < sizeof reasons / sizeof *reasons; reason++)
+            for (size_t i = 0; i < 3 * (sizeof details / sizeof *details); i++) {
+                sluice_error error = {.code = codes[code], .committed = (sluice_truth)(i % 3)};
+                pf_details(&error, "%s", details[i / 3]);
+                pf_set_reason(&error, reasons[reason]);
+                check_advice(&error, false);
+                check_advice(&error, true);
+            }
 }
 
 static void a_detail_matches_as_a_whole(void **state)
@@ -58,6 +93,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_new_failure_resets_the_reason),
+        cmocka_unit_test(advice_agrees_for_every_code_and_outcome),
         cmocka_unit_test(a_detail_matches_as_a_whole),
         cmocka_unit_test(wording_counts_only_from_a_host_without_reasons),
     };
