@@ -63,6 +63,7 @@ struct op_call {
     bool owns_process;          /* may fork workers, handle signals and limit the process's memory */
     bool hosted;                /* in a runner, which has a memory limit already */
     bool rerun;                 /* after an earlier runner of the job was lost */
+    bool has_generated_id;      /* the caller gave no "op-id", so a repeated request gets another */
     unsigned stopped_seconds;   /* coord/pool/pool.h */
     struct op_hosting *hosting; /* ops/hosting.h; NULL outside a runner */
 

@@ -1,6 +1,7 @@
 /*
  * Delivering results and events to a call's front end.
  */
+#include "ops/advice.h"
 #include "ops/operation.h"
 #include "ops/output/text.h"
 #include "ops/waiting.h"
@@ -290,7 +291,7 @@ st_watch op_watch_rows(op_call *call)
 void op_send_error(op_call *call, const sluice_error *error)
 {
     op_event event;
-    op_put_error(begin_event(&event, "error"), error);
+    op_put_advised_error(begin_event(&event, "error"), error, op_is_idempotent(call));
     op_put_bool(&event.json, "explained", call->explained);
     send_event(call, &event);
 }

@@ -7,6 +7,7 @@
 #include "coord/base/request.h"
 #include "platform/bytes.h"
 #include "platform/failpoint.h"
+#include "platform/reason.h"
 #include "store/format/document.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -118,7 +119,8 @@ sluice_status co_lease_check(st_graph *graph, const pf_id *attempt, sluice_error
     PF_TRY(pf_is_there(st_graph_volume(graph), path, &there, err));
     if (there)
         return SLUICE_OK;
-    pf_fail(err, SLUICE_FENCED, "this write was silent for so long that gc evicted its lease; nothing was committed");
+    pf_fail_for(err, SLUICE_FENCED, PF_REASON_LEASE_LOST,
+                "this write was silent for so long that gc evicted its lease; nothing was committed");
     pf_hint(err, "run it again; SLUICE_LEASE_SECONDS sets how long gc waits");
     return SLUICE_FENCED;
 }

@@ -246,7 +246,8 @@ static sluice_status await_leader(co_run *run, pf_deadline deadline, sluice_erro
         return status;
     pf_error_clear(err);
     status = pf_fail(err, SLUICE_RECOVERY_REQUIRED, "another writer may still be publishing this write");
-    pf_hint(err, "retry with the same operation id to learn the outcome");
+    pf_hint(err, "resume or end that writer, and run `sluice recover GRAPH`; then retry with the same operation id to "
+                 "learn the outcome");
     return status;
 }
 

@@ -3,6 +3,7 @@
  * control socket. The job's reply follows its last output, and only that reply makes a response complete.
  */
 #include "host/api/api.h"
+#include "ops/advice.h"
 #include "ops/summary.h"
 #include "ops/table.h"
 #include "platform/check.h"
@@ -355,7 +356,7 @@ void api_put_end(api_request *request)
     op_put_text(&json, "event", request->error.code == SLUICE_OK ? "end" : "error");
     if (request->error.code != SLUICE_OK) {
         api_spell_error(request);
-        op_put_error(&json, &request->error);
+        op_put_advised_error(&json, &request->error, op_is_idempotent(&request->call));
         op_put_bool(&json, "explained", request->explained);
     }
     st_json_object_end(&json);

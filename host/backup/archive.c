@@ -5,6 +5,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/owner.h"
 #include "store/format/document.h"
@@ -59,7 +60,8 @@ static sluice_status read_document(const host_archive *archive, const char *id, 
 
 sluice_status host_fail_taken_over(uint64_t term, sluice_error *err)
 {
-    pf_fail(err, SLUICE_FENCED, "another host owns the backup, in term %llu", (unsigned long long)term);
+    pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER, "another host owns the backup, in term %llu",
+                (unsigned long long)term);
     pf_hint(err, "follow that host with `sluice serve --config FILE --standby`; if it is lost, run `sluice host "
                  "restore --take-over`");
     return SLUICE_FENCED;

@@ -14,6 +14,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/graph/format.h"
 #include "store/graph/internal.h"
@@ -379,7 +380,7 @@ static sluice_status check_standing(const host_transfer *transfer, sluice_error 
         transfer->call->term = transfer->archive.owner.term;
     if (standing.role != HOST_STANDBY)
         return SLUICE_OK;
-    pf_fail(err, SLUICE_FENCED, "a standby holds only the graphs of its primary");
+    pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER, "a standby holds only the graphs of its primary");
     pf_hint(err, "restore on the primary, or run `sluice host promote` first");
     return SLUICE_FENCED;
 }

@@ -10,6 +10,7 @@
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
+#include "platform/reason.h"
 #include "store/fragment/table_files.h"
 
 #define NOTE_MAX 256u
@@ -113,7 +114,7 @@ sluice_status host_revision_is_newer(pf_volume *catalog, const host_record *reco
 
 sluice_status host_fail_outdated(sluice_error *err)
 {
-    pf_fail(err, SLUICE_FENCED, "the backup has changes that this host's directory lacks");
+    pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER, "the backup has changes that this host's directory lacks");
     pf_hint(err, "follow the primary with `sluice serve --config FILE --standby`; if there is none, stop this host and "
                  "run `sluice host restore --take-over`");
     return SLUICE_FENCED;

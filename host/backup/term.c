@@ -18,6 +18,7 @@
 #include "host/disk/entry.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/reason.h"
 #include "platform/sabotage.h"
 
 #define FORMAT       "sluice-host-term/1"
@@ -163,8 +164,9 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
         return host_fail_taken_over(archive->owner.term, err);
     }
     if (standing.role != HOST_PRIMARY && !elsewhere && !pf_id_is_nil(&archive->directory)) {
-        pf_fail(err, SLUICE_FENCED, "only the primary writes the backup, and this host's role is %s",
-                host_server_role_names[standing.role]);
+        pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER,
+                    "only the primary writes the backup, and this host's role is %s",
+                    host_server_role_names[standing.role]);
         pf_hint(err, "back up to another place, or run `sluice host promote`");
         return SLUICE_FENCED;
     }

@@ -53,8 +53,10 @@ static void apply_task(const co_host_task *task, op_call *call)
     call->rerun = task->attempt > 1;
     if (call->op == &op_mutate_def && text && text->kind == ST_NODE_STRING)
         op_set_content(call, text->text, text->length);
-    if (has_field(call, "op-id") && !op_given(call, "op-id"))
+    if (has_field(call, "op-id") && !op_given(call, "op-id")) {
         op_set(call, "op-id")->id = task->operation;
+        call->has_generated_id = true;
+    }
     if (task->output >= 0)
         pf_output_give(op_output_path(call), task->output);
     if (has_field(call, "workers"))

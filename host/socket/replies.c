@@ -4,6 +4,7 @@
 #include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/rpc.h"
+#include "ops/advice.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
 #include "store/value/scalar.h"
@@ -103,7 +104,8 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
     st_json json;
     host_rpc_begin(&json, client, id);
     if (job->state == HOST_ENDED && job->failed.code != SLUICE_OK) {
-        host_rpc_put_error(&json, &job->failed);
+        host_rpc_put_error(&json, &job->failed,
+                           job->operation_given || op_is_idempotent(&(op_call){.op = job->command}));
     } else if (job->hold.manages) {
         PF_ASSERT(job->state == HOST_ENDED);
         st_json_name(&json, "result");
@@ -112,13 +114,13 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
         sluice_error error = {0};
         (void)pf_fail(&error, SLUICE_USAGE, "the result is binary, and this client accepts only text");
         pf_hint(&error, "choose a text format, or submit it with \"binary\": true to receive base64");
-        host_rpc_put_error(&json, &error);
+        host_rpc_put_error(&json, &error, false);
     } else if (with_output && host_rpc_result_is_lost(job)) {
         sluice_error error = {0};
         (void)pf_fail(&error, SLUICE_RESOURCE_LIMIT, "the result exceeds the %u bytes that the host keeps for a job",
                       HOST_OUTPUT_KEPT);
         pf_hint(&error, "submit it with \"stream\": true");
-        host_rpc_put_error(&json, &error);
+        host_rpc_put_error(&json, &error, false);
     } else {
         st_json_name(&json, "result");
         st_json_object(&json);

@@ -3,6 +3,7 @@
  */
 #include "host/socket/rpc.h"
 #include "host/base/audit.h"
+#include "ops/advice.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,7 +31,7 @@ void host_rpc_end(host_server *host, host_client *client, st_json *json)
 }
 
 /* `text` and `hint` are for the terminal of the client, whose own request they speak of. */
-void host_rpc_put_error(st_json *json, const sluice_error *error)
+void host_rpc_put_error(st_json *json, const sluice_error *error, bool idempotent)
 {
     st_json_name(json, "error");
     st_json_object(json);
@@ -40,7 +41,7 @@ void host_rpc_put_error(st_json *json, const sluice_error *error)
     st_json_lossy_text(json, error->message, strlen(error->message));
     st_json_name(json, "data");
     st_json_object(json);
-    op_put_error(json, error);
+    op_put_advised_error(json, error, idempotent);
     st_json_object_end(json);
     st_json_object_end(json);
 }
@@ -56,7 +57,7 @@ void host_rpc_answer_error(const rpc_request *request, const sluice_error *error
     if (request->id.length == 0)
         return;
     host_rpc_begin(&json, request->client, &request->id);
-    host_rpc_put_error(&json, error);
+    host_rpc_put_error(&json, error, true); /* no job has run */
     host_rpc_end(request->host, request->client, &json);
 }
 

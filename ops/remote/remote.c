@@ -219,8 +219,10 @@ static sluice_status exchange(remote_call *remote, sluice_error *err)
     op_call *call = remote->call;
     char accept[96];
     PF_TRY(op_put_authorization(&remote->authorization, err));
-    if (has_field(call, "op-id") && !op_given(call, "op-id"))
+    if (has_field(call, "op-id") && !op_given(call, "op-id")) {
         op_set(call, "op-id")->id = pf_id_new();
+        call->has_generated_id = true;
+    }
     PF_TRY(put_request(remote, err));
     if (call->owns_process && call->op->traits & OP_WRITES) /* an interrupted write must report its operation id */
         PF_TRY(pf_watch_open(&remote->watch, err));

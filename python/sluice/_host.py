@@ -16,7 +16,7 @@ from ._local import rows_in_files
 from ._operation import WITH_ID, Operation, new_operation_id
 from ._sources import Input, upload_name
 from ._values import Document
-from .errors import SluiceError, from_document, refusal
+from .errors import SluiceError, advise, from_document, refusal
 
 
 def scratch_file(files: contextlib.ExitStack) -> IO[bytes]:
@@ -83,10 +83,14 @@ class Host(abc.ABC):
             operation.request.setdefault("op_id", new_operation_id())
         if operation.inputs:
             operation.inputs = _list_files(operation)
-        with rows_in_files(operation), contextlib.ExitStack() as files:
-            last = yield from self._exchange(operation, files)
-        if last["event"] == "error":
-            raise from_document(last)
+        try:
+            with rows_in_files(operation), contextlib.ExitStack() as files:
+                last = yield from self._exchange(operation, files)
+            if last["event"] == "error":
+                raise from_document(last)
+        except SluiceError as error:
+            advise(error, operation.idempotent)
+            raise
 
     def run(self, operation: Operation) -> Operation:
         pieces: list[bytes] = []

@@ -28,7 +28,7 @@ from ._paths import search
 from ._sources import Input, frame, json_lines
 from ._statements import has_uncommitted_writes
 from ._values import Path, to_json
-from .errors import SluiceError, refusal
+from .errors import SluiceError, advise, refusal
 
 if TYPE_CHECKING:
     import pyarrow
@@ -280,6 +280,7 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
             call.run(lib.sluice_call, graph or ffi.NULL, c_text(operation.name), request, options, result, length)
             operation.output = ffi.buffer(result[0], length[0])[:] if result[0] else b""
     except SluiceError as error:
+        advise(error, operation.idempotent)
         if result[0] and operation.name in ("merge", "verify"):
             error.report = json.loads(string(result[0]))
         raise

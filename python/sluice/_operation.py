@@ -22,9 +22,13 @@ WITH_ID = ("load", "import", "mutate", "merge", "revert", "schema_apply", "optim
 _MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b|^commit$", re.IGNORECASE)
 
 
+class _GeneratedId(str):
+    """An operation id that the caller did not choose, and that a repeated call would therefore not have."""
+
+
 def new_operation_id() -> str:
     """A UUIDv7, which the host looks up faster than others."""
-    return str(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
+    return _GeneratedId(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
 
 
 def log_wait(text: str) -> None:
@@ -90,6 +94,11 @@ class Operation:
         if self.name == "query":  # the host decides; this errs only towards caution
             return bool(_MAY_WRITE.search(self.request["query"]))
         return self.name in (*WITH_ID, "load_commit", "gc", "recover")
+
+    @property
+    def idempotent(self) -> bool:
+        chosen = (self.request.get("transaction") or {}).get("operation") or self.request.get("op_id")
+        return not isinstance(chosen, _GeneratedId) if chosen else self.name not in (*WITH_ID, "query")
 
     @property
     def fields(self) -> Document:

@@ -20,7 +20,7 @@ from ._retries import RowGuard
 from ._sources import OPEN_INPUTS, Sources, resolve
 from ._statements import Transaction
 from ._values import Document, Path, Place, choice, filter_parameters, from_microseconds, from_timestamp, place
-from .errors import SluiceError, refusal
+from .errors import SluiceError, advise, refusal
 from .feed import Feed, change_from_json
 from .graph import Graph, schema_at
 from .result import EXPLAIN_SECONDS, Result, from_pieces
@@ -314,6 +314,7 @@ class RemoteTransaction(Transaction):
             if in_doubt and error.code != "WRITE_CONFLICT" and not error.committed:
                 error.committed = error.acknowledged = None
                 error.operation_id = self._record["operation"]
+                advise(error, Operation("query", {"transaction": self._record}).idempotent)
             raise
 
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, memory: int | str | None = None,

@@ -9,7 +9,7 @@ import time
 from typing import Any, Callable, Sequence
 
 from ._values import Document, Path
-from .errors import from_document, refusal
+from .errors import SluiceError, advise, from_document, refusal
 
 _POLL_SECONDS = 0.1
 # The method of the control socket, and its verb and path in the HTTP API.
@@ -65,7 +65,11 @@ class Operator:
     def _ask(self, method: str, graph: str | None = None, /, **params: Any) -> Document:
         if graph is not None and (not graph or "/" in graph):
             raise refusal("USAGE", "a graph's name is not empty and has no slash")
-        return self._send(method, *_ROUTES[method], {"graph": graph or "", **params})
+        try:
+            return self._send(method, *_ROUTES[method], {"graph": graph or "", **params})
+        except SluiceError as error:
+            advise(error, idempotent=True)
+            raise
 
     def _request(self, method: str, graph: str, /, **fields: Any) -> Document:
         return self._ask(method, graph, request={name: value for name, value in fields.items() if value is not None})

@@ -10,6 +10,7 @@
  */
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/reason.h"
 #include "platform/s3/store_failure.h"
 #include "store/bucket/internal.h"
 #include <string.h>
@@ -148,11 +149,12 @@ sluice_status st_term_check(st_term copy, const st_term *writer, sluice_error *e
     if (!copy.guarded || (writer && writer->number >= copy.number))
         return SLUICE_OK;
     if (writer && writer->guarded) {
-        pf_fail(err, SLUICE_FENCED, "another host has taken the copy over, with term %llu",
-                (unsigned long long)copy.number);
+        pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER, "another host has taken the copy over, with term %llu",
+                    (unsigned long long)copy.number);
         pf_hint(err, "send writes to that host");
     } else {
-        pf_fail(err, SLUICE_FENCED, "this is a host's copy of a graph, which only that host may write");
+        pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER,
+                    "this is a host's copy of a graph, which only that host may write");
         pf_hint(err, "`sluice backup GRAPH DEST` makes a writable graph from it");
     }
     return SLUICE_FENCED;

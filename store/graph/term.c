@@ -2,6 +2,7 @@
 #include "store/graph/term.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
+#include "platform/reason.h"
 #include "store/bucket/bucket.h"
 #include "store/fragment/table_files.h"
 #include "store/graph/internal.h"
@@ -78,7 +79,7 @@ sluice_status st_fence_check(pf_volume *volume, sluice_error *err)
 {
     if (st_is_bucket(volume) || pf_volume_is_sim(volume) || !has(volume, FENCE_FILE))
         return SLUICE_OK;
-    pf_fail(err, SLUICE_FENCED, "the graph belongs to a standby or a replaced host");
+    pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER, "the graph belongs to a standby or a replaced host");
     pf_hint(err, "write at the primary; if the graph has left that host, delete its file " FENCE_FILE);
     return SLUICE_FENCED;
 }
