@@ -45,7 +45,7 @@ static sluice_status fail_cancelled(sluice_error *err)
     return pf_fail(err, SLUICE_CANCELLED, "cancelled; the copy is unchanged");
 }
 
-static sluice_status copy_bytes(pf_file *from, pf_file *to, uint64_t size, sluice_error *err)
+sluice_status co_backup_copy_bytes(pf_file *from, pf_file *to, uint64_t size, sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
     uint8_t *bytes = malloc(CHUNK);
@@ -73,7 +73,7 @@ static sluice_status begin_copy(co_backup_job *job, const char *path, const char
     PF_TRY(pf_open(st_graph_volume(job->source), path, PF_READ, &from, err));
     sluice_status status = pf_create(job->to, name, ret_file, err);
     if (status == SLUICE_OK)
-        status = copy_bytes(from, *ret_file, size, err);
+        status = co_backup_copy_bytes(from, *ret_file, size, err);
     (void)pf_close(from, NULL); /* only read */
     return status;
 }
@@ -284,7 +284,7 @@ sluice_status co_backup_copy_audit(co_backup_job *job, sluice_error *err)
 /* ---- objects ---- */
 
 /* Marks what the cut keeps: what collection has let go of by then may go any time. */
-static sluice_status mark_named(st_graph *view, const st_cut *cut, co_objects *objects, sluice_error *err)
+sluice_status co_backup_mark_named(st_graph *view, const st_cut *cut, co_objects *objects, sluice_error *err)
 {
     st_control control = {0};
     co_records records = {0};
@@ -303,13 +303,13 @@ static sluice_status mark_named(st_graph *view, const st_cut *cut, co_objects *o
 static sluice_status list_objects(co_backup_job *job, sluice_error *err)
 {
     PF_TRY(co_objects_list(job->view, NULL, &job->objects, err));
-    PF_TRY(mark_named(job->view, &job->cut, &job->objects, err));
+    PF_TRY(co_backup_mark_named(job->view, &job->cut, &job->objects, err));
     if (!job->there)
         return SLUICE_OK;
     st_graph *before = NULL;
     PF_TRY(co_objects_list(job->there, NULL, &job->old, err));
     PF_TRY(st_graph_at(job->to, &job->before, &before, err));
-    sluice_status status = mark_named(before, &job->before, &job->old, err);
+    sluice_status status = co_backup_mark_named(before, &job->before, &job->old, err);
     st_graph_close(before);
     return status;
 }

@@ -53,6 +53,9 @@ sluice_status co_backup_check(co_backup_job *job, sluice_error *err);
  * copy's file stays although the source's has another size. */
 sluice_status co_backup_find_losses(co_backup_job *job, sluice_error *err);
 sluice_status co_backup_is_lost(co_backup_job *job, const char *path, bool *ret_lost, sluice_error *err);
+/* Marks the objects that a backup of this cut copies. */
+sluice_status co_backup_mark_named(st_graph *view, const st_cut *cut, co_objects *objects, sluice_error *err);
+sluice_status co_backup_copy_bytes(pf_file *from, pf_file *to, uint64_t size, sluice_error *err);
 /* co_backup_run for a volume on an object store. */
 sluice_status co_backup_into_bucket(st_graph *graph, pf_volume *destination, co_backup_hooks hooks,
                                     co_backup_report *ret_report, sluice_error *err);

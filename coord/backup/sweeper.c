@@ -1,10 +1,8 @@
 /* See coord/backup/sweeper.h. Times are of the wall clock, like those of object locks and retentions. */
 #include "coord/backup/sweeper.h"
+#include "coord/backup/background.h"
 #include "platform/array.h"
 #include "platform/check.h"
-#include "platform/failpoint.h"
-#include "platform/process/process.h"
-#include "platform/process/watch.h"
 
 #define DAY_US      (INT64_C(86400) * 1000000)
 #define RETRY_US    INT64_C(500000) /* before the first repetition of a sweep */
@@ -27,10 +25,9 @@ struct co_sweeper {
     int64_t interval_us;
     PF_ARRAY(queued_sweep) waiting; /* ordered by key; has room for the running ones */
     PF_ARRAY(queued_sweep) running;
-    pf_child child;           /* while there are running ones */
-    pf_shared_memory results; /* a sweep_result for each */
-    int64_t survey_us;        /* when all versions are next swept */
-    unsigned refusals;        /* in a row */
+    co_background child; /* while there are running ones, with a sweep_result for each */
+    int64_t survey_us;   /* when all versions are next swept */
+    unsigned refusals;   /* in a row */
     bool has_reported_refusal;
 };
 
@@ -100,15 +97,18 @@ static void retry_sweep(co_sweeper *sweeper, queued_sweep *failed, sluice_status
 
 /* ---- the child ---- */
 
-static _Noreturn void run_sweeps(const co_sweeper *sweeper)
+static void enter_child(void *context)
 {
-    sweep_result *results = sweeper->results.address;
-    bool skips_versions = sweeper->refusals > 0;
+    const co_sweeper *sweeper = context;
     if (sweeper->hooks.enter)
         sweeper->hooks.enter(sweeper->hooks.context);
-    pf_close_other_descriptors(NULL, 0);
-    pf_forbid_core();
-    pf_failpoints_pool((int)pf_parent_pid());
+}
+
+static void run_sweeps(void *context, void *shared)
+{
+    const co_sweeper *sweeper = context;
+    sweep_result *results = shared;
+    bool skips_versions = sweeper->refusals > 0;
     for (size_t i = 0; i < sweeper->running.count; i++) {
         const co_sweep *sweep = &sweeper->running.items[i].sweep;
         pf_versions_report versions = {0};
@@ -120,7 +120,6 @@ static _Noreturn void run_sweeps(const co_sweeper *sweeper)
         results[i].finished = true;
         skips_versions |= versions.refused || versions.unversioned;
     }
-    pf_leave(0);
 }
 
 static void note_versions(co_sweeper *sweeper, const pf_id *key, bool refused)
@@ -140,7 +139,7 @@ static void note_versions(co_sweeper *sweeper, const pf_id *key, bool refused)
 /* `unfinished` is the status of the sweeps that have no result. */
 static void collect_results(co_sweeper *sweeper, sluice_status unfinished)
 {
-    const sweep_result *results = sweeper->results.address;
+    const sweep_result *results = sweeper->child.results.address;
     for (size_t i = 0; i < sweeper->running.count; i++) {
         queued_sweep *item = &sweeper->running.items[i];
         const sweep_result result = results && results[i].finished ? results[i] : (sweep_result){.status = unfinished};
@@ -151,14 +150,13 @@ static void collect_results(co_sweeper *sweeper, sluice_status unfinished)
         co_garbage_free(&item->sweep.garbage);
     }
     sweeper->running.count = 0;
-    pf_shared_memory_free(&sweeper->results);
+    co_background_end(&sweeper->child);
 }
 
 /* A sweep for which there is no memory stays due. */
 static void start_child(co_sweeper *sweeper)
 {
     size_t kept = 0;
-    bool in_child = false;
     PF_ALWAYS(sweeper->running.count == 0);
     if (is_due(sweeper->survey_us) && co_sweeper_request(sweeper, &(co_sweep){0}, true, NULL) != SLUICE_OK)
         return;
@@ -171,21 +169,15 @@ static void start_child(co_sweeper *sweeper)
     sweeper->waiting.count = kept;
     if (sweeper->running.count == 0)
         return;
-    sluice_status status =
-        pf_shared_memory_make(sweeper->running.count * sizeof(sweep_result), &sweeper->results, NULL);
-    if (status == SLUICE_OK)
-        status = pf_fork(&sweeper->child, &in_child, NULL);
-    if (in_child)
-        run_sweeps(sweeper);
+    const co_background_work work = {sweeper, sweeper->running.count * sizeof(sweep_result), enter_child, run_sweeps};
+    const sluice_status status = co_background_start(&sweeper->child, work, NULL);
     if (status != SLUICE_OK)
         collect_results(sweeper, status);
 }
 
 void co_sweeper_advance(co_sweeper *sweeper, pf_deadline deadline)
 {
-    bool exited = false;
-    if (sweeper->running.count > 0 && pf_child_wait(&sweeper->child, deadline, &exited, &(int){0}, NULL) == SLUICE_OK &&
-        exited)
+    if (co_background_await(&sweeper->child, deadline))
         collect_results(sweeper, SLUICE_INTERNAL);
     if (sweeper->running.count == 0)
         start_child(sweeper);
@@ -207,11 +199,7 @@ void co_sweeper_close(co_sweeper *sweeper)
 {
     if (!sweeper)
         return;
-    if (sweeper->running.count > 0) {
-        pf_child_kill(&sweeper->child);
-        (void)pf_child_wait(&sweeper->child, PF_FOREVER, &(bool){false}, &(int){0}, NULL); /* it cannot survive */
-        pf_shared_memory_free(&sweeper->results);
-    }
+    co_background_end(&sweeper->child);
     for (size_t i = 0; i < sweeper->running.count; i++)
         co_garbage_free(&sweeper->running.items[i].sweep.garbage);
     for (size_t i = 0; i < sweeper->waiting.count; i++)

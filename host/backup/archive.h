@@ -206,6 +206,7 @@ sluice_status host_transfer_ask(const host_transfer *transfer, const char *metho
 
 /* The earliest time of which the copy keeps a state; 0: none. */
 sluice_status host_copy_kept_since(const host_archive *archive, const char *key, int64_t *ret_us, sluice_error *err);
+sluice_status host_verify_graph(const char *path, sluice_error *err);
 sluice_status host_copy_verify(const host_archive *archive, const host_record *record, sluice_error *err);
 
 /* ---- repair.c ---- */

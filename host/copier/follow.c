@@ -805,6 +805,19 @@ sluice_status host_follow_check_removed(const host_server *host, const char *nam
     return SLUICE_IO;
 }
 
+const pf_id *host_follow_key(const host_graph *graph)
+{
+    return graph->copy.followed ? &graph->copy.followed->key : NULL;
+}
+
+void host_follow_recopy(host_graph *graph)
+{
+    host_followed *item = graph->copy.followed;
+    item->home = HEAD_SLOT; /* so its copier opens the copy again */
+    item->tidy_ns = pf_monotonic_ns();
+    want(item, false);
+}
+
 bool host_follow_allows_backup(const host_server *host)
 {
     if (host->role != HOST_PRIMARY || !is_on(host))

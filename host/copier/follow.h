@@ -26,6 +26,9 @@ void host_follow_check_owner(host_server *host);             /* soon, because th
 void host_follow_abort_stalled(const host_server *host); /* fails the long tasks, which releases their keys' locks */
 /* Makes a fenced host a standby, as a restart with --standby would. No write may be running or await its reply. */
 sluice_status host_follow_rejoin(host_server *host, sluice_error *err);
+const pf_id *host_follow_key(const host_graph *graph); /* NULL: it is not copied */
+/* Requests a round, with a tidying, that relies on nothing that earlier rounds saw. The graph must have a key. */
+void host_follow_recopy(host_graph *graph);
 bool host_follow_allows_backup(const host_server *host);
 bool host_follow_is_drained(const host_server *host); /* the rest is copied, or cannot be */
 void host_follow_close(host_server *host);

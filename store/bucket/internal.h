@@ -8,6 +8,7 @@
  * tables.c   the objects below tables/
  * cache.c    local copies of objects
  * partial.c  local copies of parts of objects
+ * damage.c   checking and replacing the metadata objects of a copy
  * prepare.c  checking a prefix and a server before a graph is created
  */
 #ifndef STORE_BUCKET_INTERNAL_H
@@ -170,6 +171,9 @@ sluice_status bk_root_decode(const pf_buffer *bytes, bk_root *ret_root, sluice_e
 /* First moves the largest files to images if the body would be too large. */
 sluice_status bk_body_encode(bk_volume *bucket, pf_buffer *ret_body, sluice_error *err);
 sluice_status bk_body_decode(const pf_buffer *body, bk_tree *ret_tree, sluice_error *err);
+void bk_image_key(const bk_image *image, char ret_key[BK_NAME_BYTES]);
+/* CORRUPT unless the bytes are an intact image. */
+sluice_status bk_image_check(const char *key, const pf_buffer *frame, sluice_error *err);
 /* May refresh the volume. */
 sluice_status bk_image_load(bk_volume *bucket, bk_node *node, sluice_error *err);
 /* In a transaction: uploads the file's content as its new image. */

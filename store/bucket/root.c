@@ -63,7 +63,7 @@ static sluice_status decompress(const char *key, const uint8_t *frame, size_t le
 
 /* ---- images ---- */
 
-static void image_key(const bk_image *image, char ret_key[BK_NAME_BYTES])
+void bk_image_key(const bk_image *image, char ret_key[BK_NAME_BYTES])
 {
     (void)snprintf(ret_key, BK_NAME_BYTES, ST_BUCKET_IMAGES "%" PRIu64 "-%016" PRIx64, image->sequence, image->nonce);
 }
@@ -75,7 +75,7 @@ bool st_bucket_image_is_garbage(const pf_volume *volume, const char *key)
     bk_image image = {.sequence = strtoull(key + strlen(ST_BUCKET_IMAGES), &end, 10)};
 
     image.nonce = *end ? strtoull(end + 1, NULL, 16) : 0;
-    image_key(&image, canonical);
+    bk_image_key(&image, canonical);
     if (strcmp(canonical, key) != 0 || image.sequence > bucket->root.header.sequence)
         return false;
     for (size_t i = 0; i < bucket->tree.count; i++)
@@ -83,6 +83,15 @@ bool st_bucket_image_is_garbage(const pf_volume *volume, const char *key)
             bucket->tree.nodes[i]->image.nonce == image.nonce)
             return false;
     return true;
+}
+
+sluice_status bk_image_check(const char *key, const pf_buffer *frame, sluice_error *err)
+{
+    pf_buffer bytes = {0};
+    const sluice_status status =
+        frame->length ? decompress(key, frame->data, frame->length, &bytes, err) : damaged(key, err);
+    pf_buffer_free(&bytes);
+    return status;
 }
 
 /* Leaves `loaded` NULL if the store has no such object. */
@@ -113,7 +122,7 @@ sluice_status bk_image_load(bk_volume *bucket, bk_node *node, sluice_error *err)
     while (node->image.sequence && !node->loaded) {
         char key[BK_NAME_BYTES];
         const bk_image image = node->image;
-        image_key(&image, key);
+        bk_image_key(&image, key);
         sluice_status status = read_image(bucket, node, key, err);
         if (status == SLUICE_CORRUPT && st_bucket_evict(&bucket->base, key)) {
             pf_error_clear(err);
@@ -149,7 +158,7 @@ static void cache_image(bk_volume *bucket, const bk_image *replaced, const char 
 {
     char old_key[BK_NAME_BYTES];
     bk_incoming incoming = {0};
-    image_key(replaced, old_key);
+    bk_image_key(replaced, old_key);
     (void)st_bucket_evict(&bucket->base, old_key);
     if (bk_cache_begin(bucket, &incoming, NULL) == SLUICE_OK &&
         pf_write(incoming.file, 0, frame->data, frame->length, NULL) == SLUICE_OK)
@@ -180,7 +189,7 @@ sluice_status bk_image_store(bk_volume *bucket, bk_node *node, sluice_error *err
     if (!bytes)
         return pf_fail_memory(err);
     bk_node_read(node, 0, bytes, image.size);
-    image_key(&image, key);
+    bk_image_key(&image, key);
     PF_GOTO(status, done, compress(bytes, image.size, &frame, err));
     PF_GOTO(status, done, pf_objects_put(bucket->objects, key, frame.data, frame.length, err));
     PF_GOTO(status, done, PF_FAILPOINT(BUCKET_AFTER_IMAGE, err));
