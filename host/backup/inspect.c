@@ -13,15 +13,21 @@ static sluice_status ignore_document(void *context, const st_node *document, slu
     return SLUICE_OK;
 }
 
-sluice_status host_copy_verify(const host_archive *archive, const host_record *record, sluice_error *err)
+sluice_status host_verify_graph(const char *path, sluice_error *err)
 {
-    char *copy = host_archive_copy(archive, record->key);
-    op_call call = {.op = &op_verify_def, .path = copy, .each = ignore_document};
-    sluice_status status = copy ? op_run(&call, err) : pf_fail_memory(err);
+    op_call call = {.op = &op_verify_def, .path = path, .each = ignore_document};
+    sluice_status status = op_run(&call, err);
     if (status == SLUICE_CORRUPT && pf_detail(err, "only", &(size_t){0})) { /* a faithful copy of violated rules */
         pf_error_clear(err);
         status = SLUICE_OK;
     }
+    return status;
+}
+
+sluice_status host_copy_verify(const host_archive *archive, const host_record *record, sluice_error *err)
+{
+    char *copy = host_archive_copy(archive, record->key);
+    sluice_status status = copy ? host_verify_graph(copy, err) : pf_fail_memory(err);
     if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND)
         host_hint_at_damaged_copy(record->key, err);
     if (status == SLUICE_OK && record->min_term)

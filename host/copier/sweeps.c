@@ -30,7 +30,7 @@ static void leave_supervisor(void *context)
     sweeps->transfer.config = sweeps->host->config;
 }
 
-static sluice_status join_archive(host_transfer *transfer, sluice_error *err)
+sluice_status host_join_own_archive(host_transfer *transfer, sluice_error *err)
 {
     host_archive *archive = &transfer->archive;
     const char *path = transfer->config.backup.destination;
@@ -74,7 +74,7 @@ static sluice_status run_sweep(void *context, const co_sweep *sweep, pf_versions
     if (!versions && !sweep->deletes_copy && sweep->garbage.marking.sequence == 0)
         return SLUICE_OK;
     if (!sweeps->has_joined)
-        sweeps->join_status = join_archive(&sweeps->transfer, err);
+        sweeps->join_status = host_join_own_archive(&sweeps->transfer, err);
     sweeps->has_joined = true;
     PF_TRY(sweeps->join_status);
     pf_id_text(&sweep->key, key);

@@ -6,7 +6,7 @@
 #define HOST_COPIER_SWEEPS_H
 
 #include "coord/backup/sweeper.h"
-#include "host/base/host.h"
+#include "host/backup/archive.h"
 
 #define HOST_SWEEP_HEAD ((pf_id){{1}}) /* no graph has this id, which lacks a UUID's version */
 
@@ -14,5 +14,8 @@
 void host_sweeps_request(host_server *host, const co_sweep *sweep, const char *keys, size_t key_bytes, bool at_once);
 void host_sweeps_tick(host_server *host);
 void host_sweeps_stop(host_server *host); /* before the role or the destination changes */
+
+/* In a child whose `config` is set: opens the archive for writing. FENCED unless it is this host's. */
+sluice_status host_join_own_archive(host_transfer *transfer, sluice_error *err);
 
 #endif
