@@ -14,8 +14,9 @@
 #include "platform/s3/s3.h"
 #include <stdio.h>
 
-const char *const host_fault_names[HOST_FAULTS] = {"graph", "settings", "store",  "reload",  "backup",  "directory",
-                                                   "entry", "copy",     "fenced", "primary", "standby", "failover"};
+const char *const host_fault_names[HOST_FAULTS] = {"graph",     "settings", "store", "reload", "backup",
+                                                   "directory", "entry",    "copy",  "fenced", "primary",
+                                                   "standby",   "failover", "disk",  "scrub"};
 
 #define LATE_SECONDS 10 /* beyond twice the configured lag, a copy counts as failing */
 
@@ -61,12 +62,15 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
     counts[HOST_FAULT_PRIMARY] = presence.primary_is_silent;
     counts[HOST_FAULT_STANDBY] = presence.lacks_standby;
     counts[HOST_FAULT_FAILOVER] = presence.obstacle != NULL;
+    counts[HOST_FAULT_DISK] = host->space.is_full;
+    counts[HOST_FAULT_SCRUB] = 0;
     uint32_t graphs = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         graphs += !graph->leaving;
         counts[HOST_FAULT_GRAPH] += !graph->leaving && !graph->ready && !graph->change;
         counts[HOST_FAULT_STORE] += !graph->leaving && graph->store_failed;
         counts[HOST_FAULT_COPY] += is_behind(host, graph);
+        counts[HOST_FAULT_SCRUB] += !graph->leaving && graph->copy.damage.files > 0;
     }
     if (counts[HOST_FAULT_COPY] == 0)
         counts[HOST_FAULT_COPY] = is_behind(host, NULL);
@@ -97,7 +101,9 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
         {"another host has taken over"},
         {"the primary is silent"},
         {"no standby follows any more"},
-        {"automatic failover is not armed"}};
+        {"automatic failover is not armed"},
+        {"a disk is full"},
+        {"files of ", "differ from the copy, and cannot be repaired"}};
     uint32_t counts[HOST_FAULTS], graphs = host_faults(host, counts);
     size_t length = 0;
     *text = '\0';
@@ -110,6 +116,17 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
                                        phrases[fault][0], phrases[fault][1] ? part : "");
     }
     return length > 0;
+}
+
+/* An operator reloads to revoke a token or to set a quota, which neither a full disk nor a damaged copy prevents. */
+bool host_fails_reload(const host_server *host, char text[HOST_FAULTS_TEXT])
+{
+    uint32_t counts[HOST_FAULTS];
+    (void)host_faults(host, counts);
+    for (unsigned fault = 0; fault < HOST_FAULTS; fault++)
+        if (counts[fault] > 0 && fault != HOST_FAULT_DISK && fault != HOST_FAULT_SCRUB)
+            return host_is_degraded(host, text);
+    return false;
 }
 
 void host_stores_tick(host_server *host, int64_t now)

@@ -3,7 +3,7 @@
  *
  * What a graph's processes did comes from its tallies (platform/process/tally.h), which they add to when it happens; what the
  * supervisor did itself from its own counters. Labels are numbers, ids and words of ours: no name, path, key or value.
- * Every graph has four series, and a bounded number of graphs have the rest (host_graph_is_detailed).
+ * Every graph has a few series, and a bounded number of graphs have the rest (host_graph_is_detailed).
  * A histogram's count is the sum of its cells as they
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
@@ -389,6 +389,38 @@ static void put_supervisor(pf_buffer *page, const host_server *host)
             (double)host->renderings);
 }
 
+static void put_space(pf_buffer *page, const host_server *host)
+{
+    put_one(page, "sluice_disk_free_bytes", "gauge", "Free space of the fullest disk that holds graphs.",
+            (double)host->space.free_bytes);
+    put_one(page, "sluice_disk_size_bytes", "gauge", "Size of that disk; 0 if there is none.",
+            (double)host->space.size_bytes);
+}
+
+static void put_graph_copies(pf_buffer *page, const host_server *host)
+{
+    put_head(page, "sluice_graph_copy_lag_seconds", "gauge", "Age of the graph's oldest change that is not copied.");
+    for (const host_graph *graph = host->graphs; graph && host_has_copy(host); graph = graph->next)
+        PUT("sluice_graph_copy_lag_seconds{%s} %.3f\n", graph_labels(graph, true), host_copy_lag(host, graph));
+    put_head(page, "sluice_graph_unrepaired_files", "gauge", "Files that scrubbing cannot repair, if there are any.");
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+        if (graph->copy.damage.files > 0)
+            PUT("sluice_graph_unrepaired_files{%s} %llu\n", graph_labels(graph, true),
+                (unsigned long long)graph->copy.damage.files);
+}
+
+static void put_scrubbing(pf_buffer *page, const host_scrub_totals *totals)
+{
+    put_one(page, "sluice_scrub_requests_total", "counter", "Budget that checks of the copy have used.",
+            (double)totals->requests);
+    put_one(page, "sluice_scrub_repairs_total", "counter", "Lost or damaged files of the copy that were written again.",
+            (double)totals->repairs);
+    put_one(page, "sluice_scrub_failures_total", "counter", "Checks of the copy that could not be completed.",
+            (double)totals->failures);
+    put_one(page, "sluice_scrub_last_pass_timestamp_seconds", "gauge",
+            "When the last reading of the entire copy ended; 0 if none is known.", (double)totals->completed_us / 1e6);
+}
+
 static void put_health(pf_buffer *page, const host_server *host)
 {
     uint32_t counts[HOST_FAULTS];
@@ -449,6 +481,9 @@ void host_metrics_put(pf_buffer *page, const host_server *host)
     put_processes(page, host);
     put_heaps(page, host);
     put_inventory(page, host);
+    put_space(page, host);
+    put_graph_copies(page, host);
+    put_scrubbing(page, &host->scrubbed);
     put_graphs(page, host, "sluice_jobs_queued", "Waiting jobs.", queued_of);
     put_graphs(page, host, "sluice_jobs_running", "Running jobs.", running_of);
     put_refusals(page, host);

@@ -45,6 +45,8 @@ typedef enum host_fault {
     HOST_FAULT_PRIMARY,
     HOST_FAULT_STANDBY,
     HOST_FAULT_FAILOVER,
+    HOST_FAULT_DISK,
+    HOST_FAULT_SCRUB,
     HOST_FAULTS
 } host_fault;
 extern const char *const host_fault_names[HOST_FAULTS];
@@ -55,6 +57,8 @@ bool host_has_own_fault(const host_server *host); /* one that no other host can 
 bool host_is_following(const host_server *host);  /* a standby that is not loading, failing or late */
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS]); /* returns the number of graphs */
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT]); /* the text names no graph */
+bool host_fails_reload(const host_server *host,
+                       char text[HOST_FAULTS_TEXT]); /* degraded, in a way that fails `reload` */
 /* The age in seconds of the oldest change that the continuous copy lacks; `only` NULL: of any graph. */
 double host_copy_lag(const host_server *host, const host_graph *only);
 bool host_has_copy(const host_server *host); /* so its role, term and lag are reported */

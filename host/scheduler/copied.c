@@ -8,7 +8,7 @@
  * HOST_COPYING, and has neither a runner nor a worker slot. If it cannot wait any longer, its output is discarded:
  *
  *   the host is fenced           FENCED; the outcome is unknown, since the store's last reply may have been lost
- *   rounds fail, or take long    IO; committed but not acknowledged. It is not retryable without its operation id
+ *   rounds fail, or take long    IO; committed but not acknowledged. Only its operation id makes it retryable
  *   its graph is being removed   the same, since a later round may copy only the removal
  *
  * Nothing here is durable. After a restart a retry runs again, finds its commit, and waits like the first attempt.
@@ -119,8 +119,11 @@ static void replace_result(const host_server *host, host_job *job, bool copied)
         pf_fail(error, SLUICE_IO, "%s not in the host's copy yet, and would be lost with this machine",
                 committed == SLUICE_FALSE ? "the state that this request read is" : "the change is");
         pf_details(error, "{\"copied\":false}");
-        pf_hint(error, of_entry ? "the host keeps trying; its health check shows when the copy has caught up"
-                                : "retry with the same operation id, which succeeds once the copy has caught up");
+        pf_hint(
+            error,
+            of_entry
+                ? "the host keeps trying; repeat the request when its health check shows that the copy has caught up"
+                : "retry with the same operation id, which succeeds once the copy has caught up");
     } else if (committed != SLUICE_FALSE) {
         committed = SLUICE_UNKNOWN;
         pf_hint(error, "repeat the request at the primary host%s", of_entry ? "" : ", with the same operation id");
@@ -227,6 +230,7 @@ void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int
     if (error)
         return;
     copy->copied = changes;
+    copy->dated = 0;
     copy->behind_since_ns = changes == copy->changes ? 0 : began_ns;
     host_copy_answer(host);
 }

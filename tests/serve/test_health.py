@@ -1,0 +1,180 @@
+#!/usr/bin/env python3
+"""A host reports a full disk and its true lag, stays manageable, and gives advice that is safe to follow."""
+
+import contextlib
+import glob
+import json
+import os
+import re
+import threading
+import time
+from collections.abc import Iterator
+
+from copy_work import CopyTest
+from machines import Machine
+from managed import sluice
+from serving import insert
+from support import disk
+from support.program import main
+
+
+def gauge(host: Machine, name: str) -> float:
+    return max(map(float, re.findall(rf"^sluice_{name}\S* (.*)", host.fetch("/metrics")[1], re.MULTILINE)))
+
+
+@contextlib.contextmanager
+def kept_full(small: disk.SmallDisk) -> Iterator[None]:
+    done = threading.Event()
+
+    def take_each_block() -> None:
+        with open(small.folder + "/ballast", "ab", buffering=0) as file:
+            while not done.wait(0.002):
+                with contextlib.suppress(OSError):
+                    while file.write(bytes(1024)):
+                        pass
+
+    small.fill()
+    filler = threading.Thread(target=take_each_block)
+    filler.start()
+    try:
+        yield
+    finally:
+        done.set()
+        filler.join()
+
+
+class FullDisk(CopyTest):
+    def small_machine(self, folder: str = "tenants", acknowledge: str = "copied") -> tuple[Machine, disk.SmallDisk]:
+        if disk.possible():
+            self.skipTest(disk.possible())
+        machine = self.machine(lag_seconds=0.1, acknowledge=acknowledge)
+        try:
+            small = disk.SmallDisk(machine.path("image"), machine.path(folder), 16)
+        except OSError as error:
+            self.skipTest(f"no small disk can be mounted: {error}")
+        self.addCleanup(small.unmount)
+        self.addCleanup(machine.leave_nobody)
+        return machine, small
+
+    def test_full_hosts_revoke_tokens_restart_and_fence_themselves(self) -> None:
+        (self.host, own), (standby, other) = self.small_machine(), self.small_machine()
+        host = self.host
+        host.boot()
+        host.tenant("t", 1)
+        tokens = {name: host.operator.grant("t", name)["token"] for name in "ab"}
+        standby.boot("--standby")
+        self.wait("the standby", lambda: standby.fetch("/healthz")[0] == 200 and standby.accepts("t", tokens["b"]))
+        with kept_full(own), kept_full(other):
+            self.wait("the report", lambda: "degraded: a disk is full" in host.fetch("/healthz")[1])
+            self.assertLess(gauge(host, "disk_free_bytes"), gauge(host, "disk_size_bytes") / 10)
+            self.assertIn("level=error event=disk-full", host.read("log"))
+            self.act("reload")
+            for quota in range(100, 126):  # more often than there are spares
+                host.operator.update("t", quota=f"{quota}M")
+            for name, token in tokens.items():
+                host.operator.revoke("t", name)
+                self.assertFalse(host.accepts("t", token))
+                self.wait("the revocation", lambda token=token: not standby.accepts("t", token))
+                host.kill()
+                host.boot()
+            self.machine(lag_seconds=0.1).run_host("restore", "--take-over")
+            host.fails("FENCED", host.operator.update, "t", quota="1G")
+            self.assertEqual(json.loads(host.read("tenants/term.json"))["role"], "fenced")
+            self.wait("the fence", lambda: glob.glob(host.path("tenants/*/cache/fenced")))
+        own.give_back()
+        self.wait("the recovery", lambda: gauge(host, 'degraded{reason="disk"}') == 0)
+
+    def test_a_revocation_is_copied_although_a_full_cache_stops_the_rounds(self) -> None:
+        host, small = self.small_machine("cache", "local")
+        self.host = host
+        host.boot()
+        host.tenant("t", 1)
+        host.operator.grant("t", "leaked")
+        record = f"/{self.bucket}/backup/records/{host.operator.show('t')['entry']}.json"
+        self.wait("the copy", lambda: gauge(host, "copy_lag_seconds") == 0)
+        self.assertIn(b"leaked", self.server.checked("GET", record))
+        small.fill()
+        self.load()
+        self.wait("the failure", lambda: "code=NO_SPACE" in host.read("log"))
+        with contextlib.closing(host.connect()) as connection:  # the reply waits for a complete round
+            connection.send_params("revoke_token", {"graph": "t", "request": {"name": "leaked"}}, 1, ())
+            self.wait("the record", lambda: b"leaked" not in self.server.checked("GET", record))
+
+    def test_a_killed_exchange_leaves_the_old_or_the_new_entry(self) -> None:
+        self.begin(lag_seconds=None, acknowledge=None)
+        host = self.host
+        token = host.operator.grant("t", "leaked")["token"]
+        host.kill()
+        host.environment["SLUICE_TEST_TIGHT_BYTES"] = "-1"
+        for point, accepted in ("catalog.before_exchange", True), ("catalog.after_exchange", False):
+            host.boot(failpoint=point + "=kill")
+            self.assertRaises(sluice.SluiceError, host.operator.revoke, "t", "leaked")
+            host.reap(-9)
+            host.boot()
+            self.assertEqual(host.accepts("t", token), accepted)
+            host.kill()
+
+
+class Unreachable(CopyTest):
+    def cut_off(self) -> None:
+        os.rename(self.path("backup"), self.path("away"))
+        self.write("backup", "")
+
+    def test_the_lag_after_a_restart_is_the_age_of_the_oldest_uncopied_commit(self) -> None:
+        self.begin(destination=self.path("backup"))
+        graph = "tenants/" + self.host.operator.show("t")["entry"]
+        self.host.kill()
+        self.cut_off()
+        before = time.time()
+        self.host.command("query", graph, "CREATE (:P {id: 1})")
+        after = time.time()
+        self.host.command("query", graph, "CREATE (:P {id: 2})")
+        self.host.boot()
+        for name in "copy_lag_seconds", "graph_copy_lag_seconds":
+            self.wait(name, lambda name=name: time.time() - after <= gauge(self.host, name))
+            self.assertLessEqual(gauge(self.host, name), time.time() - before + 0.002)
+
+    def advice(self, host: Machine, keyed: bool) -> list[tuple[str, bool, str]]:
+        """What each front end says about a write."""
+
+        def write(id_name: str) -> tuple[str, dict[str, str]]:
+            self.key += 1
+            return f"CREATE (:P {{id: {self.key}}})", {id_name: f"write {self.key}"} if keyed else {}
+
+        text, named = write("Idempotency-Key")
+        errors = [host.ask("POST", "mutate", insert(self.key), named, self.token, "t").document["error"]]
+        text, named = write("op_id")
+        with contextlib.closing(host.connect()) as connection:
+            connection.submit("t", "query", {"query": text, **named})
+            errors.append(connection.receive()["error"]["data"])
+        for graph, env in ("t", {"SLUICE_SOCKET": host.socket_path}), (host.url("t"), {"SLUICE_TOKEN": self.token}):
+            text, named = write("--op-id")
+            code = 1 if host is self.host else 5
+            error = host.command("query", graph, text, *sum(named.items(), ()), "--json", env=env, code=code).error
+            self.assertEqual(error["hint"].startswith("retry"), error["retryable"])
+            errors.append(error)
+        with sluice.connect(host.url("t"), token=self.token) as remote:
+            text, named = write("operation")
+            with self.assertRaises(sluice.SluiceError) as single:
+                remote.query(text, **named)
+            text, named = write("operation")
+            with self.assertRaises(sluice.SluiceError) as several, remote.transaction(**named) as transaction:
+                transaction.query(text)
+        errors += vars(single.exception), vars(several.exception)
+        return [(error["code"], error["retryable"], error["action"]) for error in errors]
+
+    def test_a_write_is_retryable_only_if_that_cannot_double_it(self) -> None:
+        self.begin(destination=self.path("backup"))
+        standby = self.start_standby()
+        self.wait("the tenant", standby.names)
+        self.assertEqual(self.advice(standby, False), [("FENCED", True, "retry")] * 6)
+        self.host.kill()
+        self.cut_off()
+        self.host.serve(env={"SLUICE_TEST_COPY_WAIT": "0"})
+        self.assertEqual(self.advice(self.host, True), [("IO", True, "retry")] * 6)
+        self.assertEqual(self.advice(self.host, False), [("IO", False, "fix")] * 6)
+
+
+if __name__ == "__main__":
+    disk.possible()  # a process with threads cannot enter a mount namespace
+    main()
