@@ -15,6 +15,7 @@
 #include "host/copier/presence.h"
 #include "host/copier/schedule.h"
 #include "host/disk/bucket.h"
+#include "host/disk/space.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
@@ -139,6 +140,7 @@ static void tick(host_server *host)
     host_regions_tick(host, now);
     host_clients_tick(host, now);
     host_samples_tick(host, now);
+    host_space_tick(host, now);
     host_usage_tick(host, now);
     host_http_tick(host, now);
     host_gateway_tick(host, now);

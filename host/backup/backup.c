@@ -65,6 +65,21 @@ static sluice_status write_record(host_transfer *transfer, host_record *record, 
     return SLUICE_OK;
 }
 
+/* A revocation must reach the standbys even if a full disk stops the rounds. The retry of a round has read `old`. */
+static sluice_status run_round(host_transfer *transfer, const host_record *record, host_record *old, const char *path,
+                               sluice_error *err)
+{
+    const sluice_status status = host_transfer_round(transfer, record, path, err);
+    sluice_error error = {0};
+    if (status == SLUICE_NO_SPACE && old->state == HOST_COPIED && !old->listed &&
+        (read_entry(transfer->catalog, old->key, &old->entry, &error) != SLUICE_OK ||
+         write_record(transfer, old, &error) != SLUICE_OK)) {
+        *err = error;
+        return error.code;
+    }
+    return status;
+}
+
 /* `listed`: NULL for a created graph. Its entry is read last, so that a token that was revoked before the rows' cut is
  * never in the backup. */
 static sluice_status back_up(host_transfer *transfer, const char *key, const char *path,
@@ -79,7 +94,7 @@ static sluice_status back_up(host_transfer *transfer, const char *key, const cha
     record.time_us = pf_wall_us();
     record.min_term = old.min_term;
     if (transfer->link)
-        PF_GOTO(status, done, host_transfer_round(transfer, &record, path, err));
+        PF_GOTO(status, done, run_round(transfer, &record, &old, path, err));
     else if (host_transfer_copy(transfer, &record, path, listed, &failure) != SLUICE_OK && !transfer->complete)
         goto copied;
     PF_GOTO(status, done, PF_FAILPOINT(HOST_BACKUP_AFTER_COPY, err));

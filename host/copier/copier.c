@@ -1,5 +1,6 @@
 /* See host/copier/copier.h. */
 #include "host/copier/copier.h"
+#include "host/copier/lag.h"
 #include "host/copier/removals.h"
 #include "host/failover/failover.h"
 #include "host/failover/withdraw.h"
@@ -148,7 +149,10 @@ static sluice_status run_key(copier_state *state, sluice_error *err)
     transfer->changed = transfer->relists = transfer->repaired = transfer->condemned = false;
     PF_TRY(host_transfer_lock(transfer, key, err));
     char *path = host_transfer_path(transfer, key);
+    const int64_t began_us = pf_wall_us();
     sluice_status status = path ? copy_key(state, key, path, err) : pf_fail_memory(err);
+    if (status == SLUICE_OK && transfer->link->follower)
+        host_lag_note_round(path, state->role == HOST_STANDBY ? pf_wall_us() : began_us);
     if (status == SLUICE_OK && transfer->link->follower)
         tidy(state, key);
     /* No tidying follows a fetch that found nothing new, though it has downloaded the logs. */

@@ -9,6 +9,8 @@
 #include "host/backup/backup.h"
 #include "host/copier/census.h"
 #include "host/copier/follow.h"
+#include "host/copier/lag.h"
+#include "host/copier/scrubs.h"
 #include "host/copier/sweeps.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/failpoint.h"
@@ -136,12 +138,16 @@ void host_backups_tick(host_server *host, int64_t now)
         (own->requested || (host->config.backup.every_seconds != 0 && now >= own->due_ns)))
         start(host, now);
     host_sweeps_tick(host);
+    host_scrubs_tick(host, now);
+    host_lag_tick(host);
 }
 
 void host_backups_stop(host_server *host)
 {
     backup_result result;
     host_sweeps_stop(host);
+    host_scrubs_stop(host);
+    host_lag_stop(host);
     if (host->backups.child.pid == 0)
         return;
     pf_child_kill(&host->backups.child);

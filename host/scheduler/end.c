@@ -77,7 +77,9 @@ void host_job_end(host_server *host, host_job *job, int exit, const sluice_error
     host_step_ended(job);
     job->runner = NULL;
     if (exit != 0 || failed)
-        host_log(failed && !host_job_is_cancelled(job) ? "warn" : "info",
+        host_log(job->code == SLUICE_NO_SPACE || job->code == SLUICE_CORRUPT ? "error"
+                 : failed && !host_job_is_cancelled(job)                     ? "warn"
+                                                                             : "info",
                  host_job_is_cancelled(job) ? "job-cancelled" : "job-failed",
                  "graph=%u exit=%d attempts=%u code=%s by=%s", job->graph->number,
                  failed ? host_exit_status(failed->code) : exit, job->attempts,

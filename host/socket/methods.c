@@ -458,7 +458,7 @@ static void reload(const rpc_request *request)
         host_caller caller = host_client_caller(request->client);
         host_audit(caller, "reload", NULL, NULL, host_reload(request->host, &error));
     }
-    if (error.code == SLUICE_OK && host_has_own_fault(request->host) && host_is_degraded(request->host, faults)) {
+    if (error.code == SLUICE_OK && host_fails_reload(request->host, faults)) {
         (void)pf_fail_for(&error, SLUICE_IO, PF_REASON_HOST_DEGRADED,
                           "the configuration was reloaded, but the host is degraded: %s", faults);
         pf_hint(&error, "the host's log has the cause");

@@ -53,10 +53,10 @@ class Catalog(ServeTest):
         return sorted(graph["name"] for graph in self.status()["graphs"] if graph["state"] != "leaving")
 
     def entries(self):
-        return sorted(name[36:] for name in os.listdir(self.path("graphs")) if name not in ("lock", "reserve"))
+        return sorted(name[36:] for name in set(os.listdir(self.path("graphs"))) - {"lock", "reserve", ".spare"})
 
     def only_directory(self):
-        return "graphs/" + min(os.listdir(self.path("graphs")))
+        return "graphs/" + min(set(os.listdir(self.path("graphs"))) - {".spare"})
 
     def reload(self):
         before = self.read("log").count("event=reloaded")
