@@ -8,6 +8,7 @@
 #include "platform/process/process.h"
 #include "platform/s3/s3.h"
 #include "platform/test_switch.h"
+#include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -96,6 +97,37 @@ static sluice_status read_gateway(const config_parser *parser, const st_node *ob
     return config_copy_text(parser, address->text, &api->listen);
 }
 
+static sluice_status expect_host_and_port(const config_parser *parser, const st_node *node, size_t room)
+{
+    uint64_t port = 0;
+    PF_TRY(config_expect(parser, node, ST_NODE_STRING));
+    const char *colon = strrchr(node->text, ':');
+    if (!colon || colon == node->text || strcspn(node->text, "/, \t\r\n") != node->length ||
+        st_parse_u64(colon + 1, strlen(colon + 1), &port) != ST_PARSE_OK || port == 0 || port > UINT16_MAX)
+        return config_fault(parser, node, "\"%s\" is not HOST:PORT, such as a.example.com:7687", node->text);
+    return node->length + 2 <= room ? SLUICE_OK : config_plain_fault(parser, node, "the addresses are too long");
+}
+
+/* "peers" may include this host, so that all hosts can have the same list. */
+static sluice_status read_peers(const config_parser *parser, const st_node *object, host_api_config *bolt)
+{
+    const st_node *own = st_node_member(object, "advertise"), *peers = st_node_member(object, "peers");
+    if (!own && !peers)
+        return SLUICE_OK;
+    if (!own || !peers)
+        return config_plain_fault(parser, object, "\"advertise\" and \"peers\" must be set together");
+    PF_TRY(expect_host_and_port(parser, own, sizeof bolt->advertise));
+    PF_TRY(config_expect(parser, peers, ST_NODE_ARRAY));
+    memcpy(bolt->advertise, own->text, own->length);
+    for (const st_node *peer = peers->first; peer; peer = peer->next) {
+        const size_t used = strlen(bolt->peers);
+        PF_TRY(expect_host_and_port(parser, peer, sizeof bolt->peers - used));
+        if (strcmp(peer->text, own->text) != 0)
+            *(char *)mempcpy(bolt->peers + used, peer->text, peer->length) = '\n';
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status read_api(const config_parser *parser, const st_node *object, host_api_config *api)
 {
     static const char *const names[] = {
@@ -116,8 +148,9 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
 static sluice_status read_bolt(const config_parser *parser, const st_node *object, const host_api_config *api,
                                host_api_config *bolt)
 {
-    static const char *const names[] = {
-        "listen", "tls", "proxy", "server_agent", "max_results", "connections", "idle_seconds", "access_log", NULL};
+    static const char *const names[] = {"listen",      "tls",          "proxy",      "server_agent", "max_results",
+                                        "connections", "idle_seconds", "access_log", "advertise",    "peers",
+                                        NULL};
     const st_node *agent;
     if (!object)
         return SLUICE_OK;
@@ -129,6 +162,7 @@ static sluice_status read_bolt(const config_parser *parser, const st_node *objec
                               .idle_seconds = api->idle_seconds};
     PF_TRY(config_expect_members(parser, object, names));
     PF_TRY(read_gateway(parser, object, api, bolt));
+    PF_TRY(read_peers(parser, object, bolt));
     if (st_node_member(object, "server_agent")) {
         PF_TRY(config_require_text(parser, object, "server_agent", &agent));
         if (agent->length >= sizeof bolt->server_agent)

@@ -107,6 +107,8 @@ typedef struct host_api_config {
     char *origins;           /* of pages that may call it, each ending with a newline; "*": any; NULL: none */
     bool proxy, access_log;
     char server_agent[64];  /* of Bolt */
+    char advertise[256];    /* of Bolt: this host's address in routing tables; or empty */
+    char peers[2048];       /* and those of the other hosts, each ending with a newline */
     uint64_t max_body;      /* of Bolt: "max_results" */
     uint64_t max_statement; /* the host's setting, also without `listen` */
     uint32_t connections, requests_per_second, idle_seconds;
