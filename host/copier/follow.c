@@ -32,6 +32,7 @@
 #define IDLE_NS     (90000 * MS)   /* then a copier exits */
 #define QUIET_POLLS 30u            /* after so many without a change, a standby polls only once per lag */
 #define POLL_SHARE  40             /* fingerprints take at most 1/40 of the supervisor's time */
+#define ASKED_NS    (100 * MS)     /* clients cause at most one check of host.json in this time */
 #define CHANGES_MS  60000u         /* a change stays published so long, plus the lag */
 
 enum { HEAD_SLOT, FIRST_REGULAR, FIRST_CHECKER = FIRST_REGULAR + 8, FIRST_SPARE = FIRST_CHECKER + 8, SLOTS = 32 };
@@ -72,6 +73,7 @@ typedef struct host_follow {
     int64_t listed_us; /* on a primary: when every key was last wanted, */
     bool complete;     /* and whether each graph has been copied since */
     host_changes changes;
+    int64_t checked_ns; /* see host_head_check */
     uint64_t last_change;
     host_owner owner;                  /* of term.json */
     bool doubted;                      /* that this owner is the primary, though term.json may say so */
@@ -334,6 +336,7 @@ static void take_view(host_server *host, const host_copy_result *result, const c
     follow->connected = true;
     follow->doubted = false;
     follow->view = result->view;
+    follow->checked_ns = follow->slots[HEAD_SLOT].began_ns;
     follow->quiet_polls = result->key_bytes > 0 ? 0 : follow->quiet_polls + (follow->quiet_polls < QUIET_POLLS);
     follow->relists |=
         result->listed && host->role == HOST_STANDBY; /* a promotion that lost may have fetched entries */
@@ -834,6 +837,34 @@ int64_t host_follow_behind_since(const host_server *host)
 bool host_follow_is_loading(const host_server *host)
 {
     return is_on(host) && host->role == HOST_STANDBY && !host->follow->loaded;
+}
+
+host_head_check host_follow_last_check(const host_server *host)
+{
+    return is_on(host) ? (host_head_check){true, host->follow->checked_ns, host->follow->view.time_us}
+                       : (host_head_check){0};
+}
+
+void host_follow_request_check(host_server *host)
+{
+    host_followed *head = &host->follow->head;
+    if (head->running || head->failures > 0)
+        return;
+    const int64_t due_ns = head->ended_ns + ASKED_NS;
+    if (!head->wanted || host->role == HOST_STANDBY)
+        host->follow->pass_ns = earlier(host->follow->pass_ns, due_ns);
+    head->wanted = true;
+    if (host->role == HOST_STANDBY && pf_monotonic_ns() >= due_ns) /* a primary keeps its gap for promotions */
+        head->began_ns = 0;
+}
+
+uint64_t host_follow_request_fetch(host_server *host, host_graph *graph)
+{
+    if (!graph->copy.followed)
+        return 0;
+    want(graph->copy.followed, false);
+    host->follow->pass_ns = pf_monotonic_ns();
+    return graph->copy.changes;
 }
 
 bool host_follow_is_drained(const host_server *host)

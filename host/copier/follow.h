@@ -33,4 +33,15 @@ bool host_follow_allows_backup(const host_server *host);
 bool host_follow_is_drained(const host_server *host); /* the rest is copied, or cannot be */
 void host_follow_close(host_server *host);
 
+typedef struct host_head_check { /* of host.json, in the current role */
+    bool is_on;                  /* the host has a continuous copy; else the rest is zero */
+    int64_t began_ns;            /* of the last check that succeeded; 0: none did */
+    int64_t complete_us;         /* the archive has every commit before this time of its owner; 0: unknown */
+} host_head_check;
+host_head_check host_follow_last_check(const host_server *host);
+/* These need a continuous copy. Repeat the first until the last check is recent enough. */
+void host_follow_request_check(host_server *host);
+/* Returns the value that copy.copied reaches after a fetch that has not begun yet; 0 if the graph is not followed. */
+uint64_t host_follow_request_fetch(host_server *host, host_graph *graph);
+
 #endif
