@@ -11,6 +11,7 @@
 #include "host/catalog/catalog.h"
 #include "host/control/control.h"
 #include "host/copier/census.h"
+#include "host/copier/bookmarks.h"
 #include "host/copier/follow.h"
 #include "host/copier/presence.h"
 #include "host/copier/schedule.h"
@@ -178,7 +179,9 @@ static sluice_status turn(host_server *host, sluice_error *err)
     if (pf_monotonic_ns() >= host->http_due_ns)
         host_http_run(host);
     host_share_processors(host);
+    host_bookmarks_turn(host);
     host_dispatch(host);
+    host_gateway_publish(host);
     host_clients_flush(host);
     host_graphs_sweep(host);
     host_follow_turn(host);
@@ -259,6 +262,7 @@ static void close_host(host_server *host)
             host_runner_ended(host, i);
         }
     }
+    host_bookmarks_close(host);
     host_gateway_close(host);
     host_presence_close(host);
     host_follow_close(host);

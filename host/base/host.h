@@ -177,6 +177,7 @@ struct host_job {
     bool carried;              /* it is a running companion */
     host_statement statement;
     host_step step;
+    struct host_bookmark_wait *bookmarks; /* it cannot start before this is NULL (host/copier/bookmarks.h) */
     host_hold hold;
     uint64_t branch; /* a hash of its name */
     bool commits;    /* it is a small job that makes a commit */
@@ -457,6 +458,10 @@ typedef enum host_protocol { HOST_HTTP, HOST_BOLT, HOST_PROTOCOLS } host_protoco
 
 typedef struct api_shared { /* by the supervisor, which sets the flags, and its gateways, which count */
     _Atomic bool log_json, access_log;
+    _Atomic bool may_fail_over; /* the host writes or follows a continuous copy */
+    _Atomic unsigned role;      /* a host_server_role */
+    _Atomic uint64_t term;
+    _Atomic int64_t turn_ns; /* of the supervisor's last turn, which shows that it is not frozen */
     _Atomic uint64_t responses[API_STATUSES];
 } api_shared;
 
@@ -518,6 +523,7 @@ struct host_server {
     int http_epoll;
     int64_t http_due_ns; /* when the HTTP server must run even without an event */
     host_http_held http_held[HOST_HTTP_MAX];
+    struct host_bookmarks *bookmarks; /* host/copier/bookmarks.c; NULL until the first one */
     host_gateway gateways[HOST_PROTOCOLS];
     host_graph *graphs, *active;
     uint32_t graph_count, active_count, leaving;

@@ -139,7 +139,8 @@ static bool is_same(const host_gateway *gateway, const host_api_config *old, con
         api->key ? tls[0].size && tls[1].size && memcmp(tls, gateway->tls, sizeof tls) == 0 : !old->key;
     return same_tls && api->max_body == old->max_body && api->max_statement == old->max_statement &&
            api->connections == old->connections && api->idle_seconds == old->idle_seconds &&
-           strcmp(api->server_agent, old->server_agent) == 0 &&
+           strcmp(api->server_agent, old->server_agent) == 0 && strcmp(api->advertise, old->advertise) == 0 &&
+           strcmp(api->peers, old->peers) == 0 &&
            strcmp(api->origins ? api->origins : "", old->origins ? old->origins : "") == 0;
 }
 
@@ -169,6 +170,20 @@ static void stop(host_gateway *gateway)
     pf_descriptor_close(&gateway->listener);
 }
 
+void host_gateway_publish(const host_server *host)
+{
+    const int64_t now = pf_monotonic_ns();
+    for (unsigned protocol = 0; protocol < HOST_PROTOCOLS; protocol++) {
+        api_shared *shared = host->gateways[protocol].shared.address;
+        if (!shared)
+            continue;
+        shared->may_fail_over = host->config.backup.lag_ms > 0 || host->role != HOST_PRIMARY;
+        shared->role = host->role;
+        shared->term = host->term;
+        shared->turn_ns = now;
+    }
+}
+
 sluice_status host_gateway_apply(host_server *host, host_protocol protocol, host_api_config *api, sluice_error *err)
 {
     host_gateway *gateway = &host->gateways[protocol];
@@ -181,6 +196,7 @@ sluice_status host_gateway_apply(host_server *host, host_protocol protocol, host
     api_shared *shared = gateway->shared.address;
     shared->log_json = host->config.log_json;
     shared->access_log = api->access_log;
+    host_gateway_publish(host);
     if (api->listen)
         status = replace(host, protocol, api, err);
     else
