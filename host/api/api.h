@@ -29,6 +29,8 @@
 
 #define API_GRAPHS     "/v1/graphs/"
 #define API_OPENAPI    "/v1/openapi.json"
+#define API_BOOKMARK   "Sluice-Bookmark"
+#define API_ROLE       "Sluice-Role"
 #define API_JSON       "application/json"
 #define API_JSON_LINES "application/x-ndjson"
 #define API_BYTES      "application/octet-stream"
@@ -100,6 +102,7 @@ typedef struct api_request {
     const char *allow;     /* for a 405 */
     const char *origins;   /* that are configured, as in host_api_config */
     uint32_t idle_seconds; /* likewise */
+    const api_shared *shared;
     bool preflight;
     bool posted;
     bool framed, chunks;   /* the client accepts OP_EVENTS_TYPE; and chunked encoding */
@@ -130,6 +133,7 @@ typedef struct api_request {
     char secret[HOST_SECRET_BYTES], digest[PF_SHA256_TEXT]; /* of a token that this request creates */
 
     /* relay.c */
+    char bookmark[PF_ID_TEXT]; /* of a write that has succeeded; or empty */
     bool running, explained;
     pf_scratch *file; /* that the job writes as its output file; or NULL */
     bool sends_file;  /* the job is done, and `running` means that `file` is being sent */

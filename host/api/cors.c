@@ -37,7 +37,8 @@ enum MHD_Result api_add_cors(const api_request *request, struct MHD_Response *re
     const char *const headers[][2] = {
         {"Vary", request->origins ? "Origin" : NULL},
         {"Access-Control-Allow-Origin", origin},
-        {"Access-Control-Expose-Headers", origin && !preflight ? "Retry-After, Allow, WWW-Authenticate" : NULL},
+        {"Access-Control-Expose-Headers",
+         origin && !preflight ? "Retry-After, Allow, WWW-Authenticate, " API_BOOKMARK ", " API_ROLE : NULL},
         {"Access-Control-Allow-Methods", preflight ? "GET, HEAD, POST, PUT, PATCH, DELETE" : NULL},
         {"Access-Control-Allow-Headers", wanted && *wanted ? wanted : NULL},
         {"Access-Control-Max-Age", preflight ? PREFLIGHT_SECONDS : NULL},

@@ -83,6 +83,10 @@ static void put_parameters(st_json *json, const api_route *route, bool in_body)
         put_constant(json, NULL,
                      "{'name':'Idempotency-Key','in':'header','description':'the operation id: a UUID or any text',"
                      "'schema':{'type':'string','minLength':1,'maxLength':255}}");
+    if (route->op->run)
+        put_constant(json, NULL,
+                     "{'name':'" API_BOOKMARK "','in':'header','description':'the bookmarks of the writes that the "
+                     "request must see, with commas between them','schema':{'type':'string'}}");
     /* Required, so that generated clients send it: most of them read only JSON, yet accept any type. */
     if (api_returns_list(route))
         put_constant(json, NULL,
@@ -190,6 +194,10 @@ static void put_responses(st_json *json, const api_route *route)
     op_put_object(json, strcmp(route->verb, "PUT") == 0 ? "201" : "200");
     op_put_text(json, "description",
                 is_list ? "The result. In JSON Lines, each line is an item of the document's rows" : "The result");
+    if (route->op->run && (route->op->traits & OP_WRITES || host_is_statement(route->op)))
+        put_constant(json, "headers",
+                     "{'" API_BOOKMARK
+                     "':{'description':'of a write, on a host with a backup','schema':{'type':'string'}}}");
     op_put_object(json, "content");
     if (route->one_document || is_list)
         put_json_content(json, api_result_shape(op_name(route->op, name)));

@@ -4,12 +4,14 @@
  */
 #include "host/api/api.h"
 #include "ops/advice.h"
+#include "host/request/bookmark.h"
 #include "ops/summary.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include "platform/net/local_socket.h"
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #define FIRST_STEP 16384u
 #define READ_STEP  (UINT32_C(512) << 10)
@@ -67,10 +69,22 @@ static bool is_read(const api_request *request)
     return request->call.op->run && !(request->call.op->traits & OP_WRITES);
 }
 
+static enum MHD_Result take_bookmarks(void *list, enum MHD_ValueKind kind, const char *name, size_t name_length,
+                                      const char *text, size_t length)
+{
+    (void)kind, (void)name_length;
+    if (text && strcasecmp(name, API_BOOKMARK) == 0)
+        host_bookmarks_parse(list, text, length);
+    return MHD_YES;
+}
+
 static void put_job(const api_request *request, st_json *json)
 {
     const op_call *call = &request->call;
     char name[OP_NAME_BYTES];
+    host_bookmark_list bookmarks = {0};
+    (void)mhd.get_connection_values_n(request->http, MHD_HEADER_KIND, take_bookmarks, &bookmarks);
+    host_bookmarks_put(json, &bookmarks);
     op_put_text(json, "operation", op_name(call->op, name));
     st_json_name(json, "request");
     op_request_encode(call, json);
@@ -254,6 +268,8 @@ static sluice_status take_result(api_request *request, const st_node *result, sl
         PF_TRY(st_node_write(result, ST_JSON_DEPTH, &request->held, err));
         PF_TRY(pf_buffer_append(&request->held, "\n", 1, err));
     } else {
+        const char *bookmark = op_member_text(result, "bookmark");
+        (void)snprintf(request->bookmark, sizeof request->bookmark, "%s", bookmark ? bookmark : "");
         if (op_member_number(result, "attempts") != request->attempt)
             forget_attempt(request);
         PF_TRY(take_text(request, 1, op_member(result, "stdout"), err));
@@ -354,6 +370,8 @@ void api_put_end(api_request *request)
     st_json_begin(&json, &line);
     st_json_object(&json);
     op_put_text(&json, "event", request->error.code == SLUICE_OK ? "end" : "error");
+    if (request->bookmark[0]) /* the headers may have been sent before the commit */
+        op_put_text(&json, "bookmark", request->bookmark);
     if (request->error.code != SLUICE_OK) {
         api_spell_error(request);
         op_put_advised_error(&json, &request->error, op_is_idempotent(&request->call));

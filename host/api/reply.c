@@ -53,14 +53,18 @@ static bool is_live(const api_request *request)
 static enum MHD_Result queue(api_request *request, struct MHD_Response *response)
 {
     unsigned status = status_of(request);
-    char media[96];
+    char media[96], role[64];
     if (!response)
         return MHD_NO;
     request->answered = status;
     (void)snprintf(media, sizeof media, "%s%s", request->media,
                    strncmp(request->media, "text/", 5) == 0 ? "; charset=utf-8" : "");
+    (void)snprintf(role, sizeof role, "%s; term=%llu", host_server_role_names[request->shared->role],
+                   (unsigned long long)request->shared->term);
     const char *const headers[][2] = {
         {"Content-Type", request->preflight ? NULL : media},
+        {API_BOOKMARK, request->bookmark[0] ? request->bookmark : NULL},
+        {API_ROLE, request->shared->may_fail_over ? role : NULL},
         {"Cache-Control", "no-store"},
         {"X-Content-Type-Options", "nosniff"},
         {"X-Accel-Buffering", request->running && is_live(request) ? "no" : NULL},

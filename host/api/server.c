@@ -187,6 +187,7 @@ static enum MHD_Result on_head(struct MHD_Connection *http, const char *path, co
     request->stream = -1;
     request->media = API_JSON;
     request->idle_seconds = server.config->idle_seconds;
+    request->shared = server.shared;
     request->origins = server.config->origins;
     request->chunks = strcmp(version, MHD_HTTP_VERSION_1_0) != 0;
     lock();

@@ -23,6 +23,7 @@ static const struct {
     {SLUICE_READ_SET_CHANGED, .code = TRANSIENT("Transaction.Outdated")},
     {SLUICE_REBASE_EXHAUSTED, .code = TRANSIENT("Transaction.Outdated")},
     {SLUICE_LIVE_WRITER_CONTENTION, .code = TRANSIENT("Transaction.LockAcquisitionTimeout")},
+    {SLUICE_WRITER_BUSY, .detail = "role", .value = "standby", .code = TRANSIENT("Transaction.BookmarkTimeout")},
     {SLUICE_WRITER_BUSY, .code = TRANSIENT("General.DatabaseUnavailable")},
     {SLUICE_FENCED, .detail = "role", .code = CLIENT("Cluster.NotALeader")},
     {SLUICE_QUEUE_FULL, .code = TRANSIENT("Request.NoThreadsAvailable")},

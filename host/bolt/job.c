@@ -133,6 +133,8 @@ static sluice_status encode_job(const bolt_session *session, bolt_job kind, cons
     op_put_text(&json, "token", session->token);
     op_put_text(&json, "operation", "query");
     host_put_effect(&json, statement->op);
+    if (transaction->count == 0)
+        host_bookmarks_put(&json, transaction->bookmarks);
     op_put_bool(&json, kind == BOLT_ROLLBACK ? "wait" : "stream", kind != BOLT_ROLLBACK);
     host_statement_put_inputs(&json, &statement->inputs);
     op_put_object(&json, "request");
@@ -160,6 +162,7 @@ void bolt_transaction_end(bolt_session *session)
     host_spool_free(&transaction->statements);
     free(transaction->kept);
     free(transaction->message);
+    free(transaction->bookmarks);
     free_statement(&transaction->statement);
     *transaction = (bolt_transaction){0};
 }

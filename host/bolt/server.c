@@ -21,6 +21,7 @@
 #define REST_MS      20 /* without input, after which a connection releases its memory: most of a driver's pool is idle */
 #define BUSY_MS      500 /* how often a connection with a transaction checks the time */
 #define FETCH_FACTOR 20  /* times `idle_seconds` between fetches: a driver's caller first works through 1,000 rows */
+#define HEARTBEATS   4   /* per `idle_seconds`, while a job runs */
 #define HELD_FACTOR  32u /* times `max_statement` in the temporary files of one graph */
 
 typedef struct connection {
@@ -119,11 +120,18 @@ done:
     return status;
 }
 
+static int64_t supervisor_silence_ms(void)
+{
+    return (pf_monotonic_ns() - server.shared->turn_ns) / 1000000;
+}
+
 static sluice_status log_on(bolt_session *session)
 {
     connection *c = (connection *)session;
     bool full = false;
     c->graph_number = 0;
+    if (session->expects_heartbeats && supervisor_silence_ms() > server.config->idle_seconds * INT64_C(1000))
+        return pf_fail(&session->error, SLUICE_WRITER_BUSY, "the host's supervisor does not respond");
     PF_TRY(authorize(c, &session->home, &session->error));
     return api_peer_admit(&c->peer, session->home.graph, server.config->connections, &full, &session->error);
 }
@@ -209,16 +217,35 @@ static sluice_status take_messages(connection *c, job *j, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* An empty chunk. None is sent for a frozen supervisor, so that the driver gives up and looks for another host. */
+static sluice_status send_heartbeat(connection *c, int64_t pause_ms)
+{
+    if (supervisor_silence_ms() > pause_ms)
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append(&c->session.out, (uint8_t[2]){0}, 2, &c->session.error));
+    const sluice_status status = flush(&c->session);
+    if (status != SLUICE_OK)
+        c->session.state = BOLT_CLOSED;
+    return status;
+}
+
 /* A cancelled job is still awaited, because only its reply shows whether it has committed. */
 static sluice_status await_job(connection *c, job *j, sluice_error *err)
 {
     const bolt_session *session = &c->session;
     const pf_deadline deadline = session->transaction.deadline;
+    const int64_t pause_ms = server.config->idle_seconds * INT64_C(1000) / HEARTBEATS;
+    pf_deadline beat = session->expects_heartbeats ? pf_deadline_in_ms(pause_ms) : PF_FOREVER;
     for (bool cancelled = false; !j->ended;) {
+        if (pf_deadline_passed(beat)) {
+            PF_TRY(send_heartbeat(c, pause_ms));
+            beat = pf_deadline_in_ms(pause_ms);
+        }
+        const pf_deadline wake = cancelled || beat.monotonic_ns < deadline.monotonic_ns ? beat : deadline;
         const int descriptors[] = {co_call_descriptor(c->peer.link),
                                    session->in.length - session->taken < AHEAD_MAX ? c->peer.socket : -1};
-        const int64_t left_ms = (deadline.monotonic_ns - pf_monotonic_ns()) / 1000000 + 1;
-        const int timeout_ms = cancelled || left_ms > INT32_MAX ? -1 : left_ms > 0 ? (int)left_ms : 0;
+        const int64_t left_ms = (wake.monotonic_ns - pf_monotonic_ns()) / 1000000 + 1;
+        const int timeout_ms = left_ms > INT32_MAX ? -1 : left_ms > 0 ? (int)left_ms : 0;
         bool ready[2];
         if (!pf_await_input(descriptors, c->peer.socket, timeout_ms, ready) || (ready[1] && !receive(c))) {
             c->session.state = BOLT_CLOSED;
@@ -316,6 +343,16 @@ static bool is_revoked(connection *c)
     return c->peer.graph[0] && is_over(c->checked_ns, 1) && authorize(c, &c->session.home, &error) == SLUICE_PERMISSION;
 }
 
+/* Returns false for a connection that a driver's table still counts as the primary's. Closing one makes the driver
+ * discard its whole pool, whereas NotALeader would cost it one retry for each connection. */
+static bool adopt_role(bolt_session *session, bool busy)
+{
+    const bool was_primary = session->role == HOST_PRIMARY;
+    session->role = (host_server_role)server.shared->role;
+    session->may_fail_over = server.shared->may_fail_over;
+    return busy || !session->routes || !was_primary || session->role == HOST_PRIMARY;
+}
+
 /* Returns false when the connection is to be closed. */
 static bool take_turn(connection *c)
 {
@@ -334,7 +371,7 @@ static bool take_turn(connection *c)
         session->active_ns = pf_monotonic_ns();
     else if (is_over(session->active_ns, bolt_session_awaits_fetch(session) && !server.stopping ? FETCH_FACTOR : 1))
         bolt_session_expire(session);
-    if (ready[0] ? !receive(c) : ready[1])
+    if ((ready[0] ? !receive(c) : ready[1]) || !adopt_role(session, busy))
         return false;
     bolt_session_serve(session);
     if (c->peer.held[API_HOLDS_DATA] > 0)

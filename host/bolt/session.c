@@ -1,12 +1,12 @@
 #include "host/bolt/session.h"
 #include "host/access/access.h"
+#include "platform/reason.h"
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 #define HANDSHAKE_BYTES 20u /* a magic number and four offers */
 #define MINOR_MAX       4u
-#define ROUTE_SECONDS   300u
 
 enum {
     GOODBYE = 0x02,
@@ -35,11 +35,22 @@ static sluice_status send_reply(bolt_session *session, uint8_t tag)
     return bolt_send(session, tag, (const char *)session->reply_text.data, session->reply_text.length);
 }
 
+/* Only a new connection follows a name or a load balancer to the new primary. A client that has chosen a standby by
+ * bolt:// keeps its connection, and so does one that merely waits for a standby to catch up. */
+static bool needs_other_host(const bolt_session *session)
+{
+    const sluice_error *error = &session->error;
+    if (session->role == HOST_STANDBY)
+        return session->routes && error->code == SLUICE_FENCED;
+    return pf_has_detail(error, "role", NULL);
+}
+
 static void send_failure(bolt_session *session)
 {
     const char *code = session->code ? session->code : bolt_code_of(&session->error, session->transaction.keyed);
     const bool goes_on = (session->state == BOLT_READY || session->state == BOLT_FAILED) &&
                          strcmp(code, BOLT_INVALID) != 0 && strcmp(code, BOLT_UNAUTHORIZED) != 0;
+    session->must_reconnect |= needs_other_host(session);
     bolt_transaction_end(session);
     if (session->state == BOLT_CLOSED)
         return;
@@ -72,6 +83,13 @@ static sluice_status hello(bolt_session *session)
     op_put_text(&session->reply, "server", session->config->server_agent);
     op_put_text(&session->reply, "connection_id", id);
     session->mute = bolt_read_mute(session->fields[0], (bolt_mute){0});
+    session->routes = bolt_member(session->fields[0], "routing", QY_MAP).kind == QY_MAP;
+    session->expects_heartbeats = session->routes && session->may_fail_over;
+    if (session->expects_heartbeats) { /* without a limit, a driver waits for a frozen host for ever */
+        op_put_object(&session->reply, "hints");
+        op_put_number(&session->reply, "connection.recv_timeout_seconds", session->config->idle_seconds);
+        st_json_object_end(&session->reply);
+    }
     session->state = BOLT_LOGON;
     return session->minor == 0 ? log_on(session) : SLUICE_OK;
 }
@@ -88,38 +106,6 @@ static sluice_status reset(bolt_session *session)
     bolt_transaction_end(session);
     session->expired = false;
     session->state = BOLT_READY;
-    return SLUICE_OK;
-}
-
-/* This server has every role, at the address by which the client knows it. */
-static sluice_status route(bolt_session *session)
-{
-    static const char *const roles[] = {"ROUTE", "READ", "WRITE"};
-    const qy_value name = bolt_member(session->fields[2], "db", QY_STRING);
-    qy_value address = bolt_member(session->fields[0], "address", QY_STRING);
-    st_json *json = &session->reply;
-    bolt_database database;
-    address = address.length > 0 ? address : qy_cstring(session->config->listen);
-    PF_TRY(bolt_choose_database(session, session->fields[2], &database));
-    op_put_object(json, "rt");
-    op_put_number(json, "ttl", ROUTE_SECONDS);
-    if (name.length > 0) { /* a driver looks the table up by the name that it gave */
-        st_json_name(json, "db");
-        st_json_bytes_text(json, name.text, name.length);
-    } else {
-        bolt_put_database(session, &database);
-    }
-    op_put_array(json, "servers");
-    for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
-        st_json_object(json);
-        op_put_text(json, "role", roles[i]);
-        op_put_array(json, "addresses");
-        st_json_bytes_text(json, address.text, address.length);
-        st_json_array_end(json);
-        st_json_object_end(json);
-    }
-    st_json_array_end(json);
-    st_json_object_end(json);
     return SLUICE_OK;
 }
 
@@ -150,7 +136,7 @@ static const struct request {
     {0x01, AT_HELLO, "m", hello, NULL},
     {0x6A, AT_LOGON, "m", log_on, "logon"},
     {LOGOFF, AT_REST, "", log_off, NULL},
-    {0x66, AT_REST, "m??", route, NULL},
+    {0x66, AT_REST, "m??", bolt_route, NULL},
     {0x54, AT_REST, "?", ignore, NULL}, /* TELEMETRY */
 };
 
@@ -213,7 +199,7 @@ static void answer(bolt_session *session)
     /* A RESET overtakes earlier messages, but never leaves the connection with a token that it has given up. */
     if (session->state == BOLT_READY && tag != LOGOFF && bolt_session_sees_reset(session))
         session->state = BOLT_FAILED;
-    if (tag == GOODBYE) {
+    if (tag == GOODBYE || (tag == RESET && session->must_reconnect)) { /* by now the client has read the failure */
         session->state = BOLT_CLOSED;
     } else if (session->state == BOLT_FAILED && tag != RESET) {
         session->state = bolt_send(session, IGNORED, NULL, 0) == SLUICE_OK ? BOLT_FAILED : BOLT_CLOSED;

@@ -3,6 +3,7 @@
  *
  *   session.c      framing, the states, and the messages that concern the connection
  *   transaction.c  the messages that run statements and fetch their rows
+ *   routing.c      the routing table
  *   job.c          a statement as a job of the host
  *   message.c      what they all use
  *   errors.c       Neo4j's codes for our errors
@@ -16,9 +17,10 @@
 #define HOST_BOLT_SESSION_H
 
 #include "host/api/peers.h"
-#include "host/base/config.h"
+#include "host/base/host.h"
 #include "host/bolt/packstream.h"
 #include "host/bolt/result.h"
+#include "host/request/bookmark.h"
 #include "host/request/statement.h"
 #include "ops/document.h"
 #include "platform/clock.h"
@@ -62,6 +64,7 @@ typedef struct bolt_transaction { /* also of a single statement; zeroed when the
     bolt_mute mute;
     bolt_database database;
     pf_deadline deadline;
+    host_bookmark_list *bookmarks; /* for its first statement; or NULL */
     pf_id operation;
     char at[PF_ID_TEXT];      /* the commit that its first statement read; "": none yet */
     char *kept;               /* the id under which a runner keeps it; or NULL */
@@ -97,6 +100,12 @@ struct bolt_session { /* zero it, then set the first three fields */
     const host_api_config *config;
     uint64_t number;
 
+    host_server_role role; /* of the host; the server keeps these two current */
+    bool may_fail_over;
+
+    bool routes;             /* the client uses routing tables */
+    bool expects_heartbeats; /* it gives up after `idle_seconds` of silence */
+    bool must_reconnect;     /* the connection ends at the next RESET */
     bolt_state state;
     unsigned minor;
     pf_buffer in, out;  /* plain bytes of the connection */
@@ -161,7 +170,7 @@ sluice_status bolt_explain_failure(bolt_session *session, bolt_job kind); /* com
 sluice_status bolt_check_deadline(bolt_session *session);
 
 typedef sluice_status bolt_handler(bolt_session *session);
-bolt_handler bolt_begin, bolt_run, bolt_pull, bolt_discard, bolt_commit;
+bolt_handler bolt_begin, bolt_run, bolt_pull, bolt_discard, bolt_commit, bolt_route;
 void bolt_transaction_end(bolt_session *session);
 
 const char *bolt_code_of(const sluice_error *error, bool keyed);

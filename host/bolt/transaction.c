@@ -6,6 +6,7 @@
  */
 #include "host/bolt/session.h"
 #include "ops/query/statement.h"
+#include "platform/array.h"
 #include "query/explained.h"
 #include <stdio.h>
 
@@ -63,7 +64,17 @@ static sluice_status take_defer_unique(bolt_session *session, qy_value metadata)
     return SLUICE_OK;
 }
 
-/* Bookmarks are ignored: every statement sees all acknowledged commits. */
+static sluice_status take_bookmarks(bolt_session *session, qy_value list)
+{
+    if (list.length == 0 || !session->may_fail_over)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(session->transaction.bookmarks, 1, &session->error));
+    for (uint32_t i = 0; i < list.length; i++)
+        if (list.items[i].kind == QY_STRING)
+            host_bookmarks_parse(session->transaction.bookmarks, list.items[i].text, list.items[i].length);
+    return SLUICE_OK;
+}
+
 static sluice_status open_transaction(bolt_session *session, qy_value extra)
 {
     bolt_transaction *transaction = &session->transaction;
@@ -74,6 +85,7 @@ static sluice_status open_transaction(bolt_session *session, qy_value extra)
     transaction->reads_only = has_text(extra, "mode", "r");
     transaction->mute = bolt_read_mute(extra, session->mute);
     transaction->deadline = timeout_ms > 0 && timeout_ms < TIMEOUT_MS_MAX ? pf_deadline_in_ms(timeout_ms) : PF_FOREVER;
+    PF_TRY(take_bookmarks(session, bolt_member(extra, "bookmarks", QY_LIST)));
     PF_TRY(take_operation(session, metadata));
     PF_TRY(take_defer_unique(session, metadata));
     if (message.length > MESSAGE_MAX)

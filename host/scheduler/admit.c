@@ -1,6 +1,7 @@
 /*
  * Admission: a client's job is queued or refused before it has a process.
  */
+#include "host/request/bookmark.h"
 #include "host/request/files.h"
 #include "host/scheduler/scheduler.h"
 
@@ -12,7 +13,7 @@ static uint32_t count_waiting(const host_graph *graph, bool reads)
 {
     uint32_t count = 0;
     for (const host_job *job = graph->queue; job; job = job->queued_next)
-        count += !job->low && (!host_is_serial(graph) || job->reads == reads);
+        count += !job->low && job->command != &host_find_commits_def && (!host_is_serial(graph) || job->reads == reads);
     return count;
 }
 

@@ -62,7 +62,7 @@ static host_job *first_waiting(const host_graph *graph, bool low, host_lane lane
     bool serial = host_is_serial(graph), blocked = serial && graph->writing > 0;
     const uint32_t beside = host_jobs_counted(graph);
     for (host_job *job = graph->queue; job; job = job->queued_next) {
-        if (job->low != low)
+        if (job->low != low || job->bookmarks)
             continue;
         bool writer = serial && !job->reads;
         if (job->lane == lane && held_until(job) <= now &&

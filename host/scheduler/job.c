@@ -16,6 +16,8 @@ void host_job_drop_request(host_job *job)
 {
     free(job->line);
     job->line = NULL;
+    free(job->bookmarks);
+    job->bookmarks = NULL;
     for (uint32_t i = 0; i < job->descriptor_count; i++)
         pf_descriptor_close(&job->descriptors[i]);
     job->descriptor_count = 0;

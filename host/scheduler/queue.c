@@ -4,6 +4,7 @@
 #include "coord/pool/memory.h"
 #include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
+#include "platform/check.h"
 
 #define STRIDE (UINT64_C(1) << 20)
 
@@ -64,6 +65,7 @@ static void charge(host_server *host, host_job *job)
 
 void host_job_begin(host_server *host, host_job *job)
 {
+    PF_ASSERT(!job->bookmarks);
     host->changes++;
     host_job_dequeue(job);
     charge(host, job);

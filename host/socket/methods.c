@@ -9,8 +9,10 @@
 #include "host/access/access.h"
 #include "host/base/audit.h"
 #include "host/control/control.h"
+#include "host/copier/bookmarks.h"
 #include "host/manage/manage.h"
 #include "host/monitor/monitor.h"
+#include "host/request/bookmark.h"
 #include "host/request/operation.h"
 #include "host/request/statement.h"
 #include "host/scheduler/scheduler.h"
@@ -236,6 +238,12 @@ static sluice_status find_or_admit(const rpc_request *request, rpc_order *order,
         return SLUICE_OK;
     PF_TRY(make_job(request, graph, order, ret_job, err));
     (*ret_job)->request = digest;
+    const sluice_status status =
+        host_bookmarks_hold(request->host, *ret_job, op_member_text(request->params, "bookmarks"), err);
+    if (status != SLUICE_OK) {
+        host_job_free(*ret_job);
+        return status;
+    }
     return host_job_admit(request->host, *ret_job, err);
 }
 
@@ -358,8 +366,8 @@ static void list(const rpc_request *request)
     st_json_name(&json, "jobs");
     st_json_array(&json);
     for (const host_job *job = request->host->oldest; job; job = job->next) {
-        if (job->graph && !job->hold.manages && !job->unrequested && (!only || job->graph == only) &&
-            host_may_use(request->client, job->graph))
+        if (job->graph && !job->hold.manages && !job->unrequested && job->command != &host_find_commits_def &&
+            (!only || job->graph == only) && host_may_use(request->client, job->graph))
             put_listed(&json, request->client, job);
     }
     st_json_array_end(&json);

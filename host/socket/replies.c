@@ -1,6 +1,7 @@
 /*
  * What a client learns of a job: its description, its output as it comes, and the reply when it has ended.
  */
+#include "host/copier/bookmarks.h"
 #include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/rpc.h"
@@ -128,6 +129,9 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
         if (job->state == HOST_ENDED) {
             st_json_name(&json, "exit");
             st_json_number(&json, job->exit);
+            const pf_id *bookmark = host_bookmarks_issue(host, job);
+            if (bookmark)
+                op_put_id(&json, "bookmark", bookmark);
         }
         if (job->state == HOST_ENDED && with_output) {
             put_output(&json, "stdout", job->output[0].data, job->output[0].length, waiter->binary);

@@ -72,8 +72,10 @@ static uint64_t converse(const uint8_t *data, size_t size, size_t step)
 {
     static const bolt_port port = {log_on, log_on, submit, notify, flush, record, log_on, set_converting};
     static char address[] = "127.0.0.1:1";
-    bolt_session session = {
-        .port = &port, .config = &(host_api_config){.listen = address, .server_agent = "S", .max_statement = 1 << 20}};
+    bolt_session session = {.port = &port,
+                            .may_fail_over = true,
+                            .config =
+                                &(host_api_config){.listen = address, .server_agent = "S", .max_statement = 1 << 20}};
     responses = 0;
     for (size_t at = 0; at < size && session.state != BOLT_CLOSED; at += step) {
         fuzz_demand(pf_buffer_append(&session.in, data + at, step, NULL) == SLUICE_OK);
