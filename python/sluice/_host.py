@@ -71,6 +71,14 @@ class Host(abc.ABC):
     def close(self) -> None:
         self.closed = True
 
+    def locate(self) -> str | None:
+        """The graph's URL on the host that gets the next request; None for a socket."""
+        return None
+
+    def locate_primary(self) -> str | None:
+        """The same after asking the hosts for their roles: for the command, which takes one address."""
+        return None
+
     @abc.abstractmethod
     def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
         """Yields the output, and returns the last event, "end" or "error"."""

@@ -7,26 +7,25 @@ import functools
 import http.client
 import json
 import os
-import selectors
 import shutil
 import socket
 import ssl
 import urllib.parse
 import uuid
-from typing import IO, Generator, Union
+from typing import IO, Generator, Sequence, Union
 
+from ._addresses import Address, Addresses, Attempts
 from ._cancel import aborted_by
 from ._host import Host, inputs_of_plan, lost, open_input, scratch_file
-from ._operation import Operation
+from ._operation import Operation, new_operation_id
 from ._sources import OPEN_INPUTS, Input
 from ._values import Document, Path, to_json
-from .errors import refusal, unreachable
+from .errors import SluiceError, from_document, refusal
 
 _EVENTS = "application/vnd.sluice.events"
 _GRAPHS = "/v1/graphs/"
-_CONNECT_SECONDS = 30
+_BOOKMARKS = 100  # in a request, so that its header fits a proxy's limit
 _BLOCK = 1 << 20
-_Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)  # select() has a limit, except on Windows
 _Body = list[Union[bytes, IO[bytes]]]
 
 
@@ -114,47 +113,43 @@ def _frames(response: http.client.HTTPResponse, operation: Operation) -> Generat
     raise http.client.HTTPException("the response is truncated")
 
 
+def authorization(token: str) -> dict[str, str]:
+    if not (token.isascii() and token.isprintable()):
+        raise ValueError("a token has only printable ASCII characters")
+    return {"Authorization": "Bearer " + token}
+
+
+def _path_of(url: str) -> str:
+    parts = urllib.parse.urlsplit(url)
+    prefix, _, name = parts.path.rstrip("/").rpartition("/")
+    if parts.scheme not in ("http", "https") or not parts.hostname or not name or parts.query or parts.fragment:
+        raise ValueError(f"the URL of a graph looks like https://HOST:PORT{_GRAPHS}NAME")
+    return urllib.parse.quote(prefix + ("/" if _GRAPHS in parts.path else _GRAPHS) + name, "/%")
+
+
 class HttpHost(Host):
-    def __init__(self, url: str, token: str, ca_file: Path | None) -> None:
-        parts = urllib.parse.urlsplit(url)
-        prefix, _, name = parts.path.rstrip("/").rpartition("/")
-        if parts.scheme not in ("http", "https") or not parts.hostname or not name or parts.query or parts.fragment:
-            raise ValueError(f"the URL of a graph looks like https://HOST:PORT{_GRAPHS}NAME")
-        if not (token.isascii() and token.isprintable()):
-            raise ValueError("a token has only printable ASCII characters")
-        self._address = parts.hostname, parts.port or (443 if parts.scheme == "https" else 80)
-        self._path = urllib.parse.quote(prefix + ("/" if _GRAPHS in parts.path else _GRAPHS) + name, "/%")
-        self._tls = ssl.create_default_context(cafile=ca_file) if parts.scheme == "https" else None
-        self._headers = {"Authorization": "Bearer " + token, "Accept": _EVENTS + "; progress=true; spelling=python"}
-        self._idle: list[tuple[int, http.client.HTTPConnection]] = []  # with the process that opened each
+    def __init__(self, urls: Sequence[str], token: str, ca_file: Path | None, failover_seconds: float) -> None:
+        self._paths = {url: _path_of(url) for url in urls}
+        if len({path.rpartition("/")[2] for path in self._paths.values()}) > 1:
+            raise ValueError("the URLs must name the same graph on each host")
+        self._addresses = Addresses([Address(url, path.rpartition(_GRAPHS)[0], ca_file)
+                                     for url, path in self._paths.items()], failover_seconds)
+        self._headers = {**authorization(token), "Accept": _EVENTS + "; progress=true; spelling=python"}
+        self._bookmarks: set[str] = set()  # of the latest writes, which are several if threads have made them
         super().__init__({"SLUICE_TOKEN": token, **({"SSL_CERT_FILE": os.fspath(ca_file)} if ca_file else {})})
 
     def close(self) -> None:
         super().close()
-        with contextlib.suppress(IndexError):
-            while True:
-                self._idle.pop()[1].close()
+        for address in self._addresses.all:
+            address.close()
 
-    def _connection(self) -> http.client.HTTPConnection:
-        with contextlib.suppress(IndexError):
-            while True:
-                pid, connection = self._idle.pop()
-                with _Selector() as hung_up:
-                    hung_up.register(connection.sock, selectors.EVENT_READ)
-                    if pid == os.getpid() and not hung_up.select(0):
-                        return connection
-                connection.close()
-        connection = (http.client.HTTPSConnection(*self._address, timeout=_CONNECT_SECONDS, context=self._tls)
-                      if self._tls else http.client.HTTPConnection(*self._address, timeout=_CONNECT_SECONDS))
-        try:
-            connection.connect()
-        except OSError as error:
-            connection.close()
-            untrusted = isinstance(error, ssl.SSLCertVerificationError)
-            hint = "ca_file= names a private authority" if untrusted else "check the URL and that the host is running"
-            raise unreachable(error, hint) from error
-        connection.sock.settimeout(None)  # a job may take long
-        return connection
+    def locate(self) -> str:
+        return self._addresses.choose().url
+
+    def locate_primary(self) -> str:
+        if self._addresses.several:
+            self._addresses.survey()
+        return self.locate()
 
     def _abort(self, operation: Operation, connected: socket.socket) -> None:
         """A read ends with its connection. A write does not, so its job is cancelled."""
@@ -165,20 +160,49 @@ class HttpHost(Host):
             if job["operation_id"] == operation.request["op_id"]:
                 self.run(Operation("cancel", {"job": job["job"]}))
 
-    def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
-        query, content_type, body = _encode(operation, files)
-        target = f"{self._path}/{operation.name}?{urllib.parse.urlencode(query, doseq=True)}"
-        connection, last = self._connection(), None
+    def _attempt(self, address: Address, operation: Operation, query: Document, content_type: str,
+                 body: _Body) -> Generator[bytes, None, None]:
+        target = f"{self._paths[address.url]}/{operation.name}?{urllib.parse.urlencode(query, doseq=True)}"
+        headers, bookmarks = {**self._headers, "Content-Type": content_type}, sorted(self._bookmarks.copy())
+        if bookmarks:
+            headers["Sluice-Bookmark"] = ",".join(bookmarks[-_BOOKMARKS:])
+        connection, last = self._addresses.connect(address), None
         try:
-            with aborted_by(functools.partial(self._abort, operation, connection.sock)):
-                _send(connection, target, {**self._headers, "Content-Type": content_type}, body)
+            with aborted_by(functools.partial(self._abort, operation, connection.sock)), \
+                    self._addresses.watching(address, connection.sock):
+                _send(connection, target, headers, body)
                 with connection.getresponse() as response:
                     last = yield from _frames(response, operation)
         except (ConnectionError, TimeoutError, ssl.SSLError, http.client.HTTPException) as error:
             raise lost(operation, error) from error
         finally:
             if last and last["event"] == "end" and connection.sock and not self.closed:
-                self._idle.append((os.getpid(), connection))
+                address.keep(connection)
             else:
                 connection.close()
-        return last
+        if last["event"] == "error":
+            raise from_document(last)
+        if "bookmark" in last:  # ids sort by time; a retry returns an old one, which must not replace later ones
+            self._bookmarks.add(last["bookmark"])
+            self._bookmarks.difference_update([each for each in bookmarks if each < last["bookmark"]])
+
+    def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
+        if self._addresses.several and operation.name == "query" and "call" in operation.request["query"].lower():
+            operation.request.setdefault("op_id", new_operation_id())  # a procedure may write
+        request = _encode(operation, files)  # once, since a stream cannot be read again
+        attempts = Attempts(self._addresses, not operation.writes or "op_id" in operation.fields)
+        rejects = len(operation.rejects) if isinstance(operation.rejects, list) else 0
+        while True:
+            address = self._addresses.choose()
+            is_final = operation.request.get("query") == "ROLLBACK"  # no other host has the transaction
+            try:
+                with contextlib.closing(self._attempt(address, operation, *request)) as output:
+                    for piece in output:
+                        is_final |= bool(piece)  # the caller would get it twice
+                        yield piece
+                return {"event": "end"}
+            except SluiceError as error:
+                if is_final or self.closed or not attempts.prepare_retry(address, error):
+                    raise
+            if isinstance(operation.rejects, list):
+                del operation.rejects[rejects:]

@@ -7,9 +7,11 @@ import http.client
 import json
 import socket
 import urllib.parse
-from typing import Callable
+from typing import Callable, Sequence
 
-from ._http import HttpHost
+from ._addresses import Address, Addresses, Attempts
+from ._http import authorization
+from ._operation import new_operation_id
 from ._socket import socket_address
 from ._values import Document, Path, to_json
 from .errors import SluiceError, from_document, unreachable
@@ -44,23 +46,22 @@ def over_socket(path: Path) -> Send:
     return send
 
 
-def over_http(url: str, token: str, ca_file: Path | None) -> Send:
+def _address_of(url: str, ca_file: Path | None) -> Address:
     parts = urllib.parse.urlsplit(url)
-    if parts.scheme not in ("http", "https") or "/v1/graphs" in parts.path or parts.query or parts.fragment:
+    if (parts.scheme not in ("http", "https") or not parts.hostname or "/v1/graphs" in parts.path or parts.query
+            or parts.fragment):
         raise ValueError("the URL of a host looks like https://HOST:PORT")
-    host = HttpHost(url.rstrip("/") + "/v1/graphs/-", token, ca_file)  # only for its connections
-    headers = {"Authorization": "Bearer " + token, "Content-Type": "application/json"}
+    return Address(url, parts.path.rstrip("/"), ca_file)
 
-    def send(_: str, verb: str, path: str, params: Document) -> Document:
-        target = parts.path.rstrip("/") + path.format(urllib.parse.quote(params["graph"], ""))
-        body = params.get("settings", params.get("request"))
-        if "schema" in params:
-            body = {**params["settings"], "schema": params["schema"]}
-        if verb == "DELETE":  # a proxy may drop its body
-            target, body = target + "?" + urllib.parse.urlencode(params["request"]), None
-        with contextlib.closing(host._connection()) as connection:
+
+def over_http(urls: Sequence[str], token: str, ca_file: Path | None, failover_seconds: float) -> Send:
+    addresses = Addresses([_address_of(url, ca_file) for url in urls], failover_seconds)
+    common_headers = {**authorization(token), "Content-Type": "application/json"}
+
+    def ask(address: Address, verb: str, target: str, body: bytes | None, headers: dict[str, str]) -> Document:
+        with contextlib.closing(addresses.connect(address)) as connection, addresses.watching(address, connection.sock):
             try:
-                connection.request(verb, target, None if body is None else to_json(body).encode(), headers)
+                connection.request(verb, address.root + target, body, headers)
                 response = connection.getresponse()
                 reply = dict(json.loads(response.read()))
                 if response.status >= 300:
@@ -68,5 +69,30 @@ def over_http(url: str, token: str, ca_file: Path | None) -> Send:
             except (OSError, ValueError, KeyError, TypeError, http.client.HTTPException) as error:
                 raise _lost(verb, error) from error
         return reply
+
+    def send(_: str, verb: str, path: str, params: Document) -> Document:
+        target = path.format(urllib.parse.quote(params["graph"], ""))
+        body = params.get("settings", params.get("request"))
+        if "schema" in params:
+            body = {**params["settings"], "schema": params["schema"]}
+        if verb == "DELETE":  # a proxy may drop its body
+            target, body = target + "?" + urllib.parse.urlencode(params["request"]), None
+        headers = dict(common_headers)
+        if addresses.several and verb == "PUT":
+            headers["Idempotency-Key"] = new_operation_id()
+        if addresses.several and verb != "GET":  # a fenced host would accept a revocation, but only for itself
+            addresses.survey()
+        attempts = Attempts(addresses, idempotent=verb in ("GET", "PUT", "PATCH"))
+        while True:
+            address = addresses.choose()
+            try:
+                if verb != "GET" and address.role == "fenced":
+                    raise from_document({"code": "FENCED", "message": "none of the hosts is the primary",
+                                         "hint": "promote a standby", "details": {"role": address.role},
+                                         "committed": False, "acknowledged": False})
+                return ask(address, verb, target, None if body is None else to_json(body).encode(), headers)
+            except SluiceError as error:
+                if not attempts.prepare_retry(address, error):
+                    raise
 
     return send

@@ -37,21 +37,29 @@ _POLL_SECONDS = 0.25
 _READ_AHEAD = 1000
 
 
-def connect(url: str, *, token: str | None = None, ca_file: Path | None = None, socket: Path | None = None) -> Graph:
+def connect(url: str | Sequence[str], *, token: str | None = None, ca_file: Path | None = None,
+            socket: Path | None = None, failover_seconds: float = 60) -> Graph:
     """Opens the graph at https://HOST:PORT/v1/graphs/NAME. The default token is SLUICE_TOKEN.
 
     `ca_file` holds the certificates to trust instead of the system's. On the host's machine, `url` may be the graph's
     name instead, with the control socket in `socket` or SLUICE_SOCKET; that needs no token.
+
+    With a list of the graph's URLs on a primary and its standbys, requests go to whichever is the primary. One that
+    fails because of its host is repeated for up to `failover_seconds`, and never commits twice.
     """
     from ._http import HttpHost  # their imports would slow down every `import sluice`
     from ._socket import SocketHost
 
     socket = socket or os.environ.get("SLUICE_SOCKET")
     token = token or os.environ.get("SLUICE_TOKEN")
-    if socket and "://" not in url:
+    urls = [url] if isinstance(url, (str, os.PathLike)) else list(url)
+    if not urls:
+        raise ValueError("the list of URLs is empty")
+    url = urls[0]
+    if socket and "://" not in url and len(urls) == 1:
         graph: RemoteGraph = SocketGraph(SocketHost(socket, url), url)
     elif token:
-        graph = RemoteGraph(HttpHost(url, token, ca_file), url)
+        graph = RemoteGraph(HttpHost(urls, token, ca_file, failover_seconds), url)
     elif os.path.isdir(url):
         raise refusal("PERMISSION", "connect takes the URL of a graph on a host", "Graph.open opens a directory")
     else:
@@ -83,6 +91,9 @@ class RemoteGraph(Graph):
             raise ValueError("the graph is closed")
         return self._host
 
+    def _locate_primary(self) -> str:
+        return self._open_host().locate_primary() or self.path
+
     @property
     def id(self) -> str:
         return str(self.status()["graph_id"])
@@ -99,7 +110,7 @@ class RemoteGraph(Graph):
         if not self._needs_command(operation):
             return self._open_host().run(operation)
         with rows_in_files(operation):
-            _command.run(operation, self.path, self._open_host().environment)
+            _command.run(operation, self._locate_primary(), self._open_host().environment)
         return operation
 
     def _needs_command(self, operation: Operation) -> bool:
@@ -110,7 +121,7 @@ class RemoteGraph(Graph):
 
     def _import(self, operation: Operation, workers: int | None) -> None:
         if _command.find() is not None:
-            _command.run(operation, self.path, self._open_host().environment)
+            _command.run(operation, self._locate_primary(), self._open_host().environment)
             return
         for given in operation.inputs:  # only the command knows which files belong to an export
             path = given.rows if isinstance(given.rows, str) and not given.type else None
@@ -129,7 +140,7 @@ class RemoteGraph(Graph):
                           "pip builds it on Linux with a C compiler")
         flags = ["--" + field.replace("_", "-") + ("" if value is True else f"={value}")
                  for field, value in operation.fields.items()]
-        words = [command, name, "--json", *flags, "--", self.path, destination]
+        words = [command, name, "--json", *flags, "--", self._locate_primary(), destination]
         with tempfile.TemporaryFile() as output:
             with _command.started(words, None, output, [], self._open_host().environment, cwd) as process:
                 for line in process.stderr or ():
@@ -283,15 +294,23 @@ class RemoteTransaction(Transaction):
         if defer_unique:
             self._record["defer_unique"] = True
         self._statements: list[Document] = []
+        self._location: str | None = None  # of the host that ran its first statement
         self._kept: str | None = None  # its id in a runner
         self._open, self._failed, self._must_commit = True, False, retry and operation is not None
         self._guard = None if operation is None else RowGuard()
         self.receipt = None
 
+    def _check_host(self) -> None:
+        if self._statements and self._host.locate() != self._location:
+            self._kept = None
+            raise refusal("WRITE_CONFLICT", "the transaction's host was lost or replaced, and nothing was committed",
+                          "run the whole transaction again")
+
     def _request(self, text: str, parameters: Mapping[str, Any] | None, **fields: Any) -> Document:
         self._open = self._open and not self._host.closed
         self._check_active()
         self._failed = True  # until the request has succeeded
+        self._check_host()
         return query_request(text, parameters, branch=self._branch, **fields)
 
     def _run(self, request: Document, **record: Any) -> Operation:
@@ -323,6 +342,8 @@ class RemoteTransaction(Transaction):
         if text.upper() == "ROLLBACK":
             raise refusal("INPUT_SYNTAX", "ROLLBACK is not a statement: call rollback()")
         result = Result(self._step(request).output)
+        self._check_host()
+        self._location = self._host.locate()
         summary = result._summarized()
         if self._record["at"] == "head":
             self._record["at"] = summary["at"]

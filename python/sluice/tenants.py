@@ -45,17 +45,19 @@ class Operator:
     Without a URL it uses the control socket in `socket` or SLUICE_SOCKET, as the host's user. Results are the
     documents of `sluice tenant --json`. A change is durable and in force when its method returns. Threads may share
     the object, and it needs no closing.
+
+    With the URLs of a primary and its standbys, it follows a failover as `connect` does.
     """
 
-    def __init__(self, url: str | None = None, *, token: str | None = None, ca_file: Path | None = None,
-                 socket: Path | None = None) -> None:
+    def __init__(self, url: str | Sequence[str] | None = None, *, token: str | None = None,
+                 ca_file: Path | None = None, socket: Path | None = None, failover_seconds: float = 60) -> None:
         from ._manage import over_http, over_socket  # their imports would slow down every `import sluice`
 
         socket = socket or os.environ.get("SLUICE_SOCKET")
         token = token or os.environ.get("SLUICE_TOKEN")
         self._send: Callable[[str, str, str, Document], Document]
         if url and token:
-            self._send = over_http(url, token, ca_file)
+            self._send = over_http([url] if isinstance(url, str) else url, token, ca_file, failover_seconds)
         elif socket and not url:
             self._send = over_socket(socket)
         else:
