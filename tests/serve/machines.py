@@ -11,16 +11,20 @@
             b.run_host("promote")
 """
 
+import base64
 import contextlib
+import hashlib
 import os
+import re
 import shutil
 import signal
 import time
 
 import managed
 import sluice
+from support.ports import free_port
 from support.program import TIMEOUT, descendants, end_of_orphans, process_state
-from support.s3 import S3Test, without_aws
+from support.s3 import S3Test, send, sign, without_aws
 from support.s3_proxy import FaultProxy
 
 
@@ -36,6 +40,13 @@ def await_states(pids, *states):
     while any(process_state(pid) not in ("", "Z", *states) for pid in pids):
         assert time.monotonic() < deadline, {pid: process_state(pid) for pid in pids}
         time.sleep(0.002)
+
+
+def print_warnings(machines):
+    for number, machine in enumerate(machines):
+        lines = machine.read("log").splitlines() if machine.server else []
+        warnings = [line for line in lines if "role-changed" in line or not re.search("level=info|event=refused", line)]
+        print(f"machine {number}:", *warnings[-12:], sep="\n")
 
 
 class Machine(managed.ManagedTest):
@@ -76,6 +87,13 @@ class Machine(managed.ManagedTest):
             stopped |= found
         return stopped
 
+    def cut(self):
+        """Cuts the machine off from the store, until `proxy.rule` is set again."""
+        self.proxy.rule = lambda request: (403, "AccessDenied")
+
+    def await_role(self, role):
+        self.until(f"its role is {role}", lambda: self.status()["role"] == role)
+
     def wake(self):
         signal_each([*descendants(self.server.pid), self.server.pid], signal.SIGCONT)
 
@@ -110,6 +128,32 @@ class MachinesTest(S3Test):
         super().setUp()
         self.addCleanup(lambda: self.assertEqual(end_of_orphans(), []))
 
+    def lock_objects(self) -> None:
+        """Replaces the test's bucket with one that retains each version for a day."""
+        self.bucket += "-locked"
+        body = (
+            b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"
+            b"<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"
+        )
+        for query, content in ("", b""), ("?object-lock=", body):
+            headers = {
+                "host": f"127.0.0.1:{self.server.port}",
+                "x-amz-bucket-object-lock-enabled": "true",
+                "content-md5": base64.b64encode(hashlib.md5(content).digest()).decode(),
+            }
+            target = f"/{self.bucket}{query}"
+            self.assertEqual(send(self.server.port, "PUT", target, sign("PUT", target, headers), content)[0], 200)
+
     def machine(self, host=None, **backup):
         """A configured host that does not run yet. `backup` and `host` are members of its configuration."""
         return Machine(self, {"destination": self.url("backup"), **backup}, host or {})
+
+    def peers(self, count, bolt=None, **backup):
+        """Machines that serve Bolt at their `bolt_port`, and name each other in their routing tables."""
+        ports, machines = [free_port() for _ in range(count)], []
+        addresses = [f"127.0.0.1:{port}" for port in ports]
+        for port, own in zip(ports, addresses):
+            settings = {"listen": own, "advertise": own, "peers": addresses, **(bolt or {})}
+            machines.append(self.machine({"bolt": {k: v for k, v in settings.items() if v is not None}}, **backup))
+            machines[-1].bolt_port = port
+        return machines

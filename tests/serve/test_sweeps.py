@@ -1,10 +1,8 @@
 #!/usr/bin/env python3
 """Sweeps keep a host's copy and its caches small, and no round waits for them."""
 
-import base64
 import collections
 import glob
-import hashlib
 import os
 import re
 import threading
@@ -12,7 +10,7 @@ from pathlib import Path
 
 from copy_work import CopyTest
 from support.program import TIMEOUT, main
-from support.s3 import ON_CEPH, send, sign
+from support.s3 import ON_CEPH
 from support.s3_proxy import Request
 
 
@@ -191,22 +189,6 @@ class Versioned(CopyTest):
         for target in self.version_deletions():  # as if they arrived only now
             self.server.checked("DELETE", target)
         self.assertIn(file, self.server.sizes(self.bucket))
-
-    def lock_objects(self) -> None:
-        """Replaces the test's bucket with one that retains each version for a day."""
-        self.bucket += "-locked"
-        body = (
-            b"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>"
-            b"<Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>"
-        )
-        for query, content in ("", b""), ("?object-lock=", body):
-            headers = {
-                "host": f"127.0.0.1:{self.server.port}",
-                "x-amz-bucket-object-lock-enabled": "true",
-                "content-md5": base64.b64encode(hashlib.md5(content).digest()).decode(),
-            }
-            target = f"/{self.bucket}{query}"
-            self.assertEqual(send(self.server.port, "PUT", target, sign("PUT", target, headers), content)[0], 200)
 
     def test_most_locked_versions_are_not_tried(self) -> None:
         self.lock_objects()
