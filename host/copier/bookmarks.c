@@ -40,6 +40,7 @@ typedef struct host_bookmark_wait {
     int64_t asked_ns;     /* since when it needs a contact with the archive; 0: not yet */
     uint64_t fetch;       /* the copy.copied that it waits for; 0: none */
     bool is_searching;
+    int64_t missed_ns; /* when its first search ended; 0: not yet */
     uint32_t count;
     pf_id unsettled[];
 } host_bookmark_wait;
@@ -153,6 +154,8 @@ static void take_search(host_server *host, host_job *search)
     if (!job || !job->bookmarks)
         return;
     job->bookmarks->is_searching = false;
+    if (!job->bookmarks->missed_ns)
+        job->bookmarks->missed_ns = pf_monotonic_ns();
     host_bookmarks_parse(&found, (const char *)search->output[0].data, search->output[0].length);
     settle_bookmarks(host, job->graph, found.ids, found.count);
 }
@@ -235,7 +238,7 @@ static void fail_wait(host_server *host, host_job *job)
 static void advance_wait(host_server *host, host_job *job)
 {
     host_bookmark_wait *wait = job->bookmarks;
-    const int64_t waited_ms = (pf_monotonic_ns() - job->submitted_ns) / MS;
+    const int64_t waited_ms = wait->missed_ns ? (pf_monotonic_ns() - wait->missed_ns) / MS : 0;
     PF_ASSERT(job->state == HOST_WAITING && job->attempts == 0);
     if (wait->is_searching) /* on a busy host that takes as long as any job, which is no reason to fail */
         return;
