@@ -370,7 +370,8 @@ void api_put_end(api_request *request)
     st_json_begin(&json, &line);
     st_json_object(&json);
     op_put_text(&json, "event", request->error.code == SLUICE_OK ? "end" : "error");
-    if (request->bookmark[0]) /* the headers may have been sent before the commit */
+    /* The headers may have been sent before the commit. Only on request, as the command compares this line exactly. */
+    if (request->bookmark[0] && strstr(api_header(request, "Accept"), "bookmark=true"))
         op_put_text(&json, "bookmark", request->bookmark);
     if (request->error.code != SLUICE_OK) {
         api_spell_error(request);

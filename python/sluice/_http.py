@@ -134,7 +134,7 @@ class HttpHost(Host):
             raise ValueError("the URLs must name the same graph on each host")
         self._addresses = Addresses([Address(url, path.rpartition(_GRAPHS)[0], ca_file)
                                      for url, path in self._paths.items()], failover_seconds)
-        self._headers = {**authorization(token), "Accept": _EVENTS + "; progress=true; spelling=python"}
+        self._headers = {**authorization(token), "Accept": _EVENTS + "; progress=true; spelling=python; bookmark=true"}
         self._bookmarks: set[str] = set()  # of the latest writes, which are several if threads have made them
         super().__init__({"SLUICE_TOKEN": token, **({"SSL_CERT_FILE": os.fspath(ca_file)} if ca_file else {})})
 
