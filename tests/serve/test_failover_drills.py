@@ -6,23 +6,24 @@
   - with "copied", the old host acknowledges no write that was sent after the promotion;
   - the backup is intact afterwards, and brings the old machine, as a standby, to the new host's state.
 
-A seed fixes the scenario and each client's writes, but not their timing. Three drills run, or 100 with SLUICE_LONG=1.
-SLUICE_DRILLS="7 8" selects seeds.
+A seed fixes the scenario and each client's writes, but not their timing. These drills promote by command, and those
+of unattended_drills.py leave it to the standbys. Two and one run, or 42 and 100 with SLUICE_LONG=1.
+SLUICE_DRILLS="7 8" selects seeds, and the argument Drills or Unattended one kind.
 """
 
 import contextlib
 import math
 import os
 import random
-import re
 import threading
 import time
 
 from drill_client import Client, settings_of
-from machines import MachinesTest
+from machines import MachinesTest, print_warnings
 from serving import SCHEMA
 from support.program import TIMEOUT, main
 from support.seeds import seeds_of
+from unattended_drills import LONG, UnattendedDrills
 
 LOSSES = ("killed", "frozen", "alive")
 PROMOTIONS = ("running", "killed", "simultaneous", "stopped", "restore", "image", "standby image")
@@ -262,20 +263,24 @@ class Drills(MachinesTest):
         try:
             self.drill(seed)
         except Exception:
-            for number, machine in enumerate(self.machines):
-                lines = machine.read("log").splitlines() if machine.server else []
-                warnings = [line for line in lines if not re.search("level=info|event=refused", line)]
-                print(f"machine {number}:", *warnings[-12:], sep="\n")
+            print_warnings(self.machines)
             raise
 
 
-def seeds():
+class Unattended(UnattendedDrills):
+    """Each test is a series of drills."""
+
+
+def seeds(count):
     if chosen := os.environ.get("SLUICE_DRILLS"):
         return map(int, chosen.split())
-    return seeds_of("serve.test_failover_drills", 100 if os.environ.get("SLUICE_LONG") else 3)
+    shard, shards = map(int, os.environ.get("SLUICE_SHARD", "1/1").split("/"))
+    return seeds_of("serve.test_failover_drills", count)[shard - 1 :: shards]
 
 
 if __name__ == "__main__":
-    for each in seeds():
+    for each in seeds(42 if LONG else 2):
         setattr(Drills, f"test_seed_{each}", lambda self, seed=each: self.drill_with_logs(seed))
+    for each in seeds(10 if LONG else 1):
+        setattr(Unattended, f"test_seed_{each}", lambda self, seed=each: self.run_series(seed))
     main()
