@@ -12,10 +12,11 @@ METHODS = (b"GET /", b"PUT /", b"HEAD /", b"POST /", b"DELETE /")
 
 
 class Replies(asyncio.Protocol):
-    def __init__(self, client: asyncio.Transport) -> None:
-        self.client = client
+    def __init__(self, client: asyncio.Transport, relay: Relay) -> None:
+        self.client, self.relay = client, relay
 
     def data_received(self, data: bytes) -> None:
+        self.relay.fetched.value += len(data)
         if not self.client.is_closing():
             self.client.write(data)
 
@@ -29,7 +30,8 @@ class Requests(asyncio.Protocol):
         self.held: collections.deque[bytes] = collections.deque()  # timers that are due together fire in any order
 
     def connection_made(self, client: Any) -> None:
-        connecting = self.loop.create_connection(lambda: Replies(client), "127.0.0.1", self.relay.upstream)
+        connecting = self.loop.create_connection(
+            lambda: Replies(client, self.relay), "127.0.0.1", self.relay.upstream)
         self.server = self.loop.create_task(connecting)
 
     def data_received(self, data: bytes) -> None:
@@ -49,11 +51,15 @@ class Requests(asyncio.Protocol):
 
 
 class Relay:
-    """Runs in its own process. `seconds.value` sets the delay, and `requests.value` counts."""
+    """Runs in its own process. `seconds.value` sets the delay, and `requests.value` counts.
+
+    `fetched.value` counts the bytes of the replies, with their headers.
+    """
 
     def __init__(self, upstream: int) -> None:
         context = multiprocessing.get_context("fork")
         self.upstream, self.seconds, self.requests = upstream, context.RawValue("d", 0), context.RawValue("q", 0)
+        self.fetched = context.RawValue("q", 0)
         with socket.create_server(("127.0.0.1", 0), backlog=1024) as listener:
             listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.endpoint = f"http://127.0.0.1:{listener.getsockname()[1]}"

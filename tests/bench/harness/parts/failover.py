@@ -5,6 +5,11 @@ tenant that is furthest behind. As a check on it, the host is killed under load,
 
 A worker compacts far more often during its first 256 commits, and each compaction adds three uploads. Commits are
 therefore compared both just after a start and later. The samples of the lag cover both periods.
+
+In the unattended failover, the primary is killed with uncopied commits, and a standby promotes itself. Its successor
+then loads rows, and the old primary rejoins. The bytes that differ are those of the files that the successor has and
+the old primary lacks, and the changed parts of the others. The fetched bytes are all replies of the store, with their
+headers, so they include the cost of checking each unchanged tenant.
 """
 
 from __future__ import annotations
@@ -15,12 +20,14 @@ import contextlib
 import itertools
 import json
 import os
+import random
 import selectors
 import signal
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any
 
 from bench_tenants import SCHEMA, Client
@@ -33,7 +40,13 @@ DELAY, LAG_SECONDS, CLIENTS, PATIENCE = 0.025, 1, 64, 180
 MANY, TAKEOVER, ONE = "tenants, of which 5% write", "takeover", f"{CLIENTS} clients of one graph"
 FOLLOWED, ALONE = f"lag_seconds {LAG_SECONDS}", "without a copy"
 LATER, WARM_COMMITS = "later commits", 256
+UNATTENDED, PROMOTE_AFTER, REJOIN = "unattended failover", 3, "rejoining"
+AUTOMATIC, FIRST, ALL = f"--promote-after {PROMOTE_AFTER}", "the first tenant writes", "every tenant has written"
 BARS = [
+    *(Bar(f"from the kill until {figure}, {AUTOMATIC}", "",
+          ("failover", UNATTENDED, AUTOMATIC, figure), None, PROMOTE_AFTER + 5, unit=" s") for figure in (FIRST, ALL)),
+    Bar("bytes that rejoining fetches", "the bytes that differ",
+        ("failover", UNATTENDED, REJOIN, "fetched"), ("failover", UNATTENDED, REJOIN, "differing"), 1.2),
     Bar(f"p99 of the lag, {FOLLOWED}", "",
         ("failover", MANY, FOLLOWED, "p99 of the lag"), None, 2 * LAG_SECONDS, unit=" s"),
     Bar(f"commits, {FOLLOWED}", ALONE,
@@ -45,6 +58,7 @@ BARS = [
     Bar(f"commits of {CLIENTS} clients, acknowledged when copied", "a hosted graph on S3",
         ("failover", ONE, "copied", "commits"), ("failover", ONE, "on S3", "commits"), 20, least=True),
 ]
+LOADED_ROWS = 20_000
 KEYS = itertools.count()
 
 
@@ -62,9 +76,24 @@ def until(state: str, condition: Callable[[], object]) -> None:
         time.sleep(0.2)
 
 
+def count_differing_bytes(old: Path, new: Path, since: float) -> int:
+    """Of the tenants' logs and data files. A log is padded with zeros.
+
+    Files from before `since` are left out: the old primary has them, unless they are orphans of an earlier failover.
+    """
+    total = 0
+    for path in itertools.chain(new.glob("*/branches/*/log/*"), new.glob("*/tables/**/*")):
+        if path.is_file() and path.stat().st_mtime >= since:
+            twin = old / path.relative_to(new)
+            ours, theirs = path.read_bytes().rstrip(b"\0"), twin.read_bytes().rstrip(b"\0") if twin.exists() else b""
+            total += 0 if ours == theirs else len(ours) - len(os.path.commonprefix([ours, theirs]))
+    return total
+
+
 class Host:
     def __init__(self, part: Part, name: str, **config: Any) -> None:
         self.part, self.socket = part, f"{part.sockets}/{name}"
+        self.directory, self.variables = Path(part.bench.path(f"failover/{name}")), part.variables
         self.config = part.bench.path(f"failover/{name}.json")
         self.acknowledged: dict[str, list[float]] = collections.defaultdict(list)  # the times of each graph's commits
         with open(self.config, "w") as file:
@@ -73,7 +102,7 @@ class Host:
     @contextlib.contextmanager
     def running(self, *flags: str) -> Iterator[Host]:
         words = [self.part.bench.program, "serve", "--config", self.config, *flags]
-        with subprocess.Popen(words, env=os.environ | self.part.variables, stderr=subprocess.DEVNULL) as self.process:
+        with subprocess.Popen(words, env=os.environ | self.variables, stderr=subprocess.DEVNULL) as self.process:
             try:
                 self.client = self.connect()
                 yield self
@@ -101,6 +130,21 @@ class Host:
 
     def count(self, name: str) -> int:
         return json.loads(checked(self.client.ask("submit", graph=name, operation="count", request={}))["stdout"])["P"]
+
+    def try_write(self, name: str) -> bool:
+        """False if the host does not take the tenant's writes yet."""
+        client, text = self.connect(), '{"op": "insert", "node": "P", "set": {"id": %d, "v": "x"}}' % next(KEYS)
+        client.send("submit", graph=name, operation="mutate", request={"text": text})
+        reply = json.loads(client.answers.readline())
+        if "error" in reply and reply["error"]["data"]["code"] in ("FENCED", "WRITER_BUSY", "QUEUE_FULL"):
+            return False
+        return bool(checked(reply.get("result", reply)))
+
+    def load(self, names: list[str], rows: int) -> None:
+        path, dice = self.part.bench.path("failover/rows.csv"), random.Random(next(KEYS))
+        Path(path).write_text("id,v\n" + "".join(f"{next(KEYS)},{dice.randbytes(50).hex()}\n" for _ in range(rows)))
+        for name in names:
+            self.part.bench.run(self.part.bench.program, "load", name, "P=" + path, env={"SLUICE_SOCKET": self.socket})
 
     def lag(self) -> float:
         return self.client.ask("status").get("lag_seconds", 0)
@@ -196,6 +240,50 @@ class Part:
         self.bench.remove("failover/cache")
         self.transfer(Host(self, "restored", backup=self.backup), "restore")
 
+    def resume_writes(self, old: Host, new: Host) -> None:
+        def write(name: str) -> None:
+            until(f"{name} takes writes", lambda: new.try_write(name))
+
+        self.relay.seconds.value = DELAY
+        old.write(self.writers, self.seconds / 3)
+        killed = time.monotonic()
+        old.kill()
+        write(self.tenants[-1])  # an idle one, which a promotion has no reason to prefer
+        self.add(UNATTENDED, AUTOMATIC, FIRST, "s", time.monotonic() - killed)
+        for figure, began in ((ALL, killed), ("the same writes without a failover", None)):
+            began = began or time.monotonic()
+            with concurrent.futures.ThreadPoolExecutor(CLIENTS) as threads:
+                list(threads.map(write, self.tenants))
+            self.add(UNATTENDED, AUTOMATIC, figure, "s", time.monotonic() - began)
+            until("the copy is current", lambda: not new.lag())
+        self.relay.seconds.value = 0
+
+    def rejoin(self, old: Host, new: Host, since: float) -> None:
+        new.load(self.writers, LOADED_ROWS)
+        until("the copy is current", lambda: not new.lag())
+        expected = {name: new.count(name) for name in self.writers}
+        self.add(UNATTENDED, REJOIN, "differing", "B", count_differing_bytes(old.directory, new.directory, since))
+        with contextlib.closing(Relay(self.relay.upstream)) as own:  # and an empty cache, so that every byte counts
+            old.variables = {**s3.s3.environment(own.endpoint), "SLUICE_CACHE_DIR": self.bench.path("failover/cold")}
+            with old.running("--standby"):
+                until("the old primary has rejoined", lambda: not old.lag() and all(
+                    old.count(name) == rows for name, rows in expected.items()))
+            self.add(UNATTENDED, REJOIN, "fetched", "B", own.fetched.value)
+
+    def unattended(self) -> None:
+        """The two machines of many_tenants change places again."""
+        backup = {**self.backup, "heartbeat_seconds": 1, "accept_loss": True}
+        old, new = Host(self, "standby", backup=backup), Host(self, "primary", backup=backup)
+        self.relay.seconds.value = 0
+        with old.running():
+            old.load(self.writers, 4 * LOADED_ROWS)  # which rejoining must not fetch again
+            until("all tenants are copied", lambda: not old.lag())
+            with new.running("--standby", "--promote-after", str(PROMOTE_AFTER)):
+                until("the standby is current", lambda: not new.lag())
+                since = time.time()
+                self.resume_writes(old, new)
+                self.rejoin(old, new, since)
+
     def one_graph(self) -> None:
         schema = self.bench.path("failover/schema.json")
         with open(schema, "w") as file:
@@ -223,4 +311,5 @@ def run(bench: Any) -> None:
         part = Part(bench, server.make_bucket(), relay, sockets)
         part.many_tenants()
         part.one_graph()
+        part.unattended()
     bench.remove("failover")
