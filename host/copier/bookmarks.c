@@ -1,6 +1,7 @@
 /* See host/copier/bookmarks.h. */
 #include "host/copier/bookmarks.h"
 #include "host/copier/follow.h"
+#include "host/copier/presence.h"
 #include "host/disk/change.h"
 #include "host/request/bookmark.h"
 #include "host/scheduler/scheduler.h"
@@ -193,6 +194,8 @@ static bool is_copy_due(host_server *host, const host_job *job)
         const pf_id *id = &job->bookmarks->unsettled[i];
         const bool is_old = pf_id_time_ms(id) + SKEW_MS < host_follow_last_check(host).complete_us / 1000 ||
                             pf_id_time_ms(id) + lag_ms + ANCIENT_MS < pf_wall_us() / 1000;
+        if (!is_old && host_presence_get(host).primary_is_silent) /* it may be cut off, and still acknowledge writes */
+            return false;
         if (!is_old && (pf_monotonic_ns() - remember_bookmark(host, job->graph, id)->seen_ns) / MS < patience_ms)
             return false;
     }
