@@ -9,12 +9,14 @@
  * file once, whichever try of a share copied it.
  */
 #include "coord/backup/backup_job.h"
+#include "coord/backup/survey.h"
 #include "coord/recovery/audit.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
 #include "platform/sabotage.h"
 #include "platform/volume/donor.h"
+#include "platform/volume/free_space.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/upload.h"
 #include "store/graph/features.h"
@@ -88,6 +90,8 @@ static sluice_status write_copy(co_backup_job *job, const char *path, const char
     return pf_close(file, err);
 failed:
     (void)pf_close(file, NULL);
+    if (job->hooks.fetches) /* the host's other graphs need the room */
+        (void)pf_remove(job->to, name, NULL);
     return status;
 }
 
@@ -395,11 +399,19 @@ static sluice_status sync_folders(co_backup_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* A graph that cannot fit must not fill the disk that it shares with the host's other graphs. */
+static sluice_status check_room(const co_backup_job *job, uint64_t bytes, sluice_error *err)
+{
+    const uint64_t free_bytes = job->hooks.fetches && bytes > 0 ? pf_volume_free_bytes(job->to) : UINT64_MAX;
+    return co_check_room(bytes, free_bytes, err);
+}
+
 static sluice_status copy_objects(co_backup_job *job, sluice_error *err)
 {
     uint64_t files = 0, bytes = 0;
     bool ran = false;
     PF_TRY(find_missing(job, &files, &bytes, err));
+    PF_TRY(check_room(job, bytes, err));
     PF_TRY(run_in_pool(job, bytes, &ran, err));
     PF_TRY(ran ? count_copied(job, files, bytes, err) : copy_share(job, err));
     return PF_SABOTAGE(backup_names_not_synced) ? SLUICE_OK : sync_folders(job, err);
@@ -465,6 +477,17 @@ static sluice_status copy_new_schema(co_backup_job *job, const pf_sha256 *identi
     return on_schema(&(folder_copy){job, ST_SCHEMA_FOLDER}, path + sizeof ST_SCHEMA_FOLDER, PF_KIND_FILE, err);
 }
 
+static uint64_t sum_missing_bytes(const co_backup_job *job, const st_path_set *objects)
+{
+    uint64_t bytes = 0;
+    pf_stat stat;
+    for (uint64_t i = 0; i < objects->room; i++) /* copying reports a file that cannot be examined */
+        if (objects->paths[i] && pf_stat_path(job->to, objects->paths[i], &stat, NULL) != SLUICE_OK &&
+            pf_stat_path(st_graph_volume(job->source), objects->paths[i], &stat, NULL) == SLUICE_OK)
+            bytes += stat.size;
+    return bytes;
+}
+
 static sluice_status copy_new_object(co_backup_job *job, upload_batch *batch, const char *path, sluice_error *err)
 {
     char folder[160];
@@ -487,6 +510,8 @@ sluice_status co_backup_copy_listed(co_backup_job *job, const pf_sha256 *schemas
 {
     bool has_new_schema = false;
     job->report->all_files = objects->count;
+    if (job->hooks.fetches)
+        PF_TRY(check_room(job, sum_missing_bytes(job, objects), err));
     for (size_t i = 0; i < schema_count; i++)
         PF_TRY(copy_new_schema(job, &schemas[i], &has_new_schema, err));
     PF_TRY(pf_sync_dir(job->to, ST_SCHEMA_FOLDER, err)); /* also for the files of a round that died */
