@@ -144,6 +144,8 @@
     X(HOST_HEARTBEAT_BEFORE_DELETE, "host_heartbeat.before_delete")                                                    \
     X(HOST_TERM_BEFORE_SWAP, "host_term.before_swap")                                                                  \
     X(HOST_TERM_AFTER_SWAP, "host_term.after_swap")                                                                    \
+    X(HOST_PENDING_AFTER_MARK, "host_pending.after_mark")                                                              \
+    X(HOST_PENDING_AFTER_CLEAR, "host_pending.after_clear")                                                            \
     X(HOST_PROMOTE_AFTER_RAISE, "host_promote.after_raise")                                                            \
     X(HOST_PROMOTE_BEFORE_ADMIT, "host_promote.before_admit")                                                          \
     X(HOST_STANDBY_AFTER_COPY, "host_standby.after_copy")                                                              \

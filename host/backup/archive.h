@@ -162,6 +162,8 @@ typedef struct host_transfer { /* a backup or a restore */
     bool relists;       /* a graph of the directory has appeared, gone or been replaced, or its entry has */
     bool condemned;     /* a round has left the deletion of its copy to a sweep */
     co_garbage garbage; /* of the current graph's copy, to be swept without the key's lock */
+    bool yields;        /* it uses few workers, because the host's clients wait for the same store */
+    void *context;      /* of a host_key_fn */
 } host_transfer;
 
 /* `given`, or else the configured destination. */
@@ -176,7 +178,6 @@ sluice_status host_transfer_lock_directory(host_transfer *transfer, sluice_error
 /* One process of a machine at a time works on a key. This lock follows the directory's, and precedes all others. */
 sluice_status host_transfer_lock(const host_transfer *transfer, const char *key, sluice_error *err);
 void host_transfer_unlock(const host_transfer *transfer, const char *key);
-pf_id host_listed_key(const char *name);
 const host_graph_config *host_transfer_listed(const host_transfer *transfer, const char *key); /* or NULL */
 char *host_transfer_path(const host_transfer *transfer, const char *key); /* of the graph, malloc'd; NULL: no memory */
 /* host_transfer_copy through the transfer's link, which it opens if necessary. */
@@ -204,6 +205,8 @@ sluice_status host_transfer_ask(const host_transfer *transfer, const char *metho
 
 /* ---- inspect.c ---- */
 
+/* Has a sweep deleted this record, or begun to, since it was listed? */
+bool host_record_has_expired(host_archive *archive, const char *key);
 /* The earliest time of which the copy keeps a state; 0: none. */
 sluice_status host_copy_kept_since(const host_archive *archive, const char *key, int64_t *ret_us, sluice_error *err);
 sluice_status host_verify_graph(const char *path, sluice_error *err);
@@ -252,6 +255,8 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err);
 sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sluice_error *err);
 
 sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err); /* the last step of a promotion */
+/* Ends the pending state of a key (host/disk/pending.h), whose lock the caller holds. */
+sluice_status host_term_admit_key(const host_transfer *transfer, const char *key, sluice_error *err);
 sluice_status host_term_fence(const host_transfer *transfer, sluice_error *err); /* if the directory is the primary */
 
 /* ---- writers.c ---- */

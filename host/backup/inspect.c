@@ -49,7 +49,7 @@ sluice_status host_copy_kept_since(const host_archive *archive, const char *key,
 }
 
 /* A sweep may delete the copy of a removed graph at any time after the listing. The rest of the backup is then still there. */
-static bool has_expired(host_archive *archive, const char *key)
+bool host_record_has_expired(host_archive *archive, const char *key)
 {
     host_record record;
     sluice_error error = {0};
@@ -69,7 +69,7 @@ static void inspect_record(host_transfer *transfer, const char *key, bool verifi
     if (status == SLUICE_OK && document.tree && verifies)
         status = host_copy_verify(&transfer->archive, &record, &error);
     if (status != SLUICE_OK) {
-        if (!has_expired(&transfer->archive, key))
+        if (!host_record_has_expired(&transfer->archive, key))
             host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
     } else if (document.tree) {
         transfer->call->report.graphs++;

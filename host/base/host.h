@@ -331,6 +331,7 @@ struct host_graph {
     bool leaving;    /* not in the configuration any more: gone when its jobs have ended */
     bool ready;
     bool lost;            /* not ready, because its directory went away or was replaced while it was hosted */
+    bool pending;         /* not ready, because it has not been taken over (host/disk/pending.h) */
     bool store_failed;    /* its object store failed or denied the last job that tried it */
     int64_t probe_due_ns; /* when that store is checked next */
     sluice_error problem; /* not ready: why */

@@ -111,6 +111,7 @@ static sluice_status copy_key(copier_state *state, const char *key, const char *
     }
     PF_ALWAYS(state->task.view.owner.term > 0);
     transfer->archive.writer = state->task.view.owner;
+    PF_TRY(host_take_over_pending(transfer, key, err));
     state->result.fingerprint = host_fingerprint(path);
     /* Rewriting the record renews its time, and voids a swap of a failed task that is still on its way. */
     if (state->task.tidies || state->task.retries) {

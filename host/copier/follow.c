@@ -46,8 +46,10 @@ typedef struct host_followed {
     uint64_t routine;     /* up to this count, its graph's changes are only checks */
     bool wanted;          /* it needs a task, whatever its graph counts */
     bool running;
-    unsigned failures; /* in a row */
-    uint32_t home;     /* the slot of its last task */
+    unsigned failures;  /* in a row */
+    sluice_status code; /* of the last failure, */
+    char message[sizeof((sluice_error *)0)->message];
+    uint32_t home; /* the slot of its last task */
     int64_t began_ns, ended_ns, tidy_ns, due_ns;
 } host_followed;
 
@@ -190,6 +192,8 @@ static void link_graphs(host_server *host, int64_t now)
     for (size_t i = 0; i < follow->items.count; i++) {
         host_followed *item = follow->items.items[i];
         const uint32_t number = item->graph ? item->graph->number : 0;
+        if (number != item->number && host->role == HOST_PRIMARY) /* a removal need not wait for a retry */
+            item->failures = 0;
         if (number != item->number)
             item->routine = 0;
         if (number != item->number && item->graph && !item->graph->created) /* they may know its predecessor's path */
@@ -277,6 +281,8 @@ static void change_role(host_server *host, host_server_role role)
     PF_ALWAYS(!host->sweeps);
     host_set_role(host, role);
     host->follow->promoted = role == HOST_PRIMARY && host->listener >= 0;
+    if (host->follow->promoted)
+        host_graphs_suspend_pending(host);
     if (host->follow->promoted)
         relist(host);
 }
@@ -410,6 +416,8 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
         return;
     }
     if (graph)
+        host_graph_review_pending(host, graph);
+    if (graph)
         host_copy_ended(host, graph, slot->changes, slot->began_ns, failed ? &result->error : NULL);
     if (result->error.code == SLUICE_FENCED) /* only the head can tell whether the host is */
         follow->head.began_ns = 0;
@@ -455,6 +463,8 @@ static void task_ended(host_server *host, copier_slot *slot, const host_copy_res
     slot->item = NULL;
     item->running = false;
     item->wanted |= failed;
+    item->code = result->error.code;
+    memcpy(item->message, result->error.message, sizeof item->message);
     item->failures = failed ? item->failures + 1 : 0;
     item->ended_ns = host->follow->pass_ns = pf_monotonic_ns();
     host->changes++;
@@ -506,6 +516,10 @@ static int64_t due_at(const host_server *host, const host_followed *item)
     if (host->role == HOST_FENCED ? !is_head && (!item->wanted || !item->graph || item->graph->writing > 0)
                                   : !is_head && !host->follow->connected)
         return NEVER;
+    if (item->failures > 2 && item->graph && item->graph->pending &&
+        !item->graph->leaving) /* a retry may download much */
+        return item->ended_ns + (100 * MS << earlier(item->failures, 6)) +
+               earlier(4 * (item->ended_ns - item->began_ns), OWNER_NS);
     if (item->failures > 0)
         return item->ended_ns + (100 * MS << earlier(item->failures, is_awaited(item) || is_head ? 3 : 6));
     if (!is_behind(item))
@@ -624,7 +638,8 @@ static void pass(host_server *host, int64_t now)
         /* A revocation is stored before the files are fetched, and must not wait for them. */
         follow->relists |= host->role == HOST_STANDBY && item->graph && item->running &&
                            now - item->began_ns > LONG_NS && now - follow->relist_ns > 2 * LONG_NS;
-        busy |= (item->running || is_behind(item)) && (item->failures < 2 || item->ended_ns < follow->drain_ns);
+        if (!item->graph || !item->graph->pending || item->graph->leaving) /* else it has nothing to copy */
+            busy |= (item->running || is_behind(item)) && (item->failures < 2 || item->ended_ns < follow->drain_ns);
         item->due_ns = due_at(host, item);
         if (item->due_ns <= now)
             follow->due.items[follow->due.count++] = item;
@@ -819,6 +834,47 @@ void host_follow_recopy(host_graph *graph)
     item->home = HEAD_SLOT; /* so its copier opens the copy again */
     item->tidy_ns = pf_monotonic_ns();
     want(item, false);
+}
+
+uint32_t host_follow_count_failures(const host_server *host)
+{
+    uint32_t count = 0;
+    for (size_t i = 0; is_on(host) && host->role == HOST_STANDBY && i < host->follow->items.count; i++)
+        count += host->follow->items.items[i]->failures > 0;
+    return count;
+}
+
+void host_follow_put_failures(st_json *json, const host_server *host)
+{
+    if (!is_on(host) || host->role != HOST_STANDBY || !host->follow->loaded || !host->follow->connected)
+        return;
+    op_put_array(json, "unfetched");
+    for (size_t i = 0; i < host->follow->items.count; i++) {
+        const host_followed *item = host->follow->items.items[i];
+        if (item->failures == 0)
+            continue;
+        sluice_error error = {0};
+        pf_fail(&error, item->code, "%s", item->message);
+        st_json_object(json);
+        op_put_id(json, "entry", &item->key);
+        op_put_error(json, &error);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+}
+
+void host_follow_interrupt(host_server *host, const host_graph *graph)
+{
+    host_followed *item = graph->copy.followed;
+    if (!item)
+        return;
+    if (item->running) {
+        host_copier_stop(host, &host->follow->slots[item->home].copier);
+        host->follow->slots[item->home].item = NULL;
+    }
+    item->running = false;
+    item->wanted = true;
+    item->failures = 0;
 }
 
 bool host_follow_allows_backup(const host_server *host)

@@ -29,6 +29,11 @@ sluice_status host_follow_rejoin(host_server *host, sluice_error *err);
 const pf_id *host_follow_key(const host_graph *graph); /* NULL: it is not copied */
 /* Requests a round, with a tidying, that relies on nothing that earlier rounds saw. The graph must have a key. */
 void host_follow_recopy(host_graph *graph);
+/* The keys that a standby fails to fetch, which a promotion would not take over. */
+uint32_t host_follow_count_failures(const host_server *host);
+/* Puts them as the member "unfetched", if the host is a standby that has tried each key. */
+void host_follow_put_failures(st_json *json, const host_server *host);
+void host_follow_interrupt(host_server *host, const host_graph *graph); /* kills its task, and makes the next one due */
 bool host_follow_allows_backup(const host_server *host);
 bool host_follow_is_drained(const host_server *host); /* the rest is copied, or cannot be */
 void host_follow_close(host_server *host);

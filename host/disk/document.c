@@ -149,3 +149,11 @@ void host_document_free(host_document *document)
     host_graph_config_free(&document->config);
     *document = (host_document){0};
 }
+
+/* The key does not depend on the graph's id, so the copy refuses another graph that has taken the place of a lost one. */
+pf_id host_listed_key(const char *name)
+{
+    char text[320];
+    (void)snprintf(text, sizeof text, "listed/%s", name);
+    return op_id_of_text(text);
+}

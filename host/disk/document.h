@@ -8,6 +8,7 @@
 #define HOST_DISK_DOCUMENT_H
 
 #include "host/base/config.h"
+#include "platform/ids.h"
 #include "platform/volume/volume.h"
 
 typedef struct host_document {
@@ -27,5 +28,7 @@ sluice_status host_document_parse(const char *file, const pf_buffer *text, host_
 sluice_status host_document_read(pf_volume *catalog, const char *id, const char *suffix, host_document *ret_document,
                                  sluice_error *err);
 void host_document_free(host_document *document); /* safe on a zeroed one */
+
+pf_id host_listed_key(const char *name); /* in a backup, of a graph that the configuration lists */
 
 #endif

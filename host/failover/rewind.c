@@ -55,8 +55,10 @@ sluice_status host_require_standby(const host_transfer *transfer, sluice_error *
 {
     host_standing standing;
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    return standing.role == HOST_STANDBY ? SLUICE_OK
-                                         : pf_fail(err, SLUICE_CANCELLED, "the host is no longer a standby");
+    /* An owner fetches only keys that it has not admitted. */
+    return standing.role == HOST_STANDBY || transfer->archive.writer.term
+               ? SLUICE_OK
+               : pf_fail(err, SLUICE_CANCELLED, "the host is no longer a standby");
 }
 
 /* ---- the draft ---- */

@@ -223,9 +223,8 @@ static sluice_status revive(void *context, const host_entry *entry, sluice_error
                                             host_removed_suffix(entry->removed_until, suffix), HOST_LIVE, err);
 }
 
-/* `current`: the directory's entry, which is empty if there is none. */
-static sluice_status write_entry(host_transfer *transfer, const host_record *record, const pf_buffer *current,
-                                 sluice_error *err)
+sluice_status host_standby_write_entry(host_transfer *transfer, const host_record *record, const pf_buffer *current,
+                                       sluice_error *err)
 {
     host_document document;
     pf_buffer reduced = {0};
@@ -293,6 +292,10 @@ static sluice_status raise_copy(const host_archive *archive, const host_record *
     sluice_status status = copy ? co_copy_raise_term(copy, archive->writer.term, record->min_term, path, ret_state, err)
                                 : pf_fail_memory(err);
     free(copy);
+    if (record->state == HOST_REMOVED && (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND)) {
+        pf_error_clear(err); /* that may be why it was removed, and its record keeps the old owner out */
+        status = SLUICE_OK;
+    }
     return status == SLUICE_OK ? PF_FAILPOINT(HOST_PROMOTE_AFTER_RAISE, err) : status;
 }
 
@@ -314,7 +317,7 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
     sluice_status status = host_entry_read(transfer->catalog, record->key, HOST_ENTRY_MAX, &text, err);
     const bool exists = status == SLUICE_OK;
     if (exists && record->state == HOST_COPIED && !host_entry_equal(&text, &record->entry))
-        status = write_entry(transfer, record, &text, err);
+        status = host_standby_write_entry(transfer, record, &text, err);
     pf_buffer_free(&text);
     if (status != (exists ? SLUICE_OK : SLUICE_NOT_FOUND))
         return status;
@@ -327,7 +330,7 @@ static sluice_status fetch_created(host_transfer *transfer, const host_record *r
         PF_TRY(host_entries_each(transfer->catalog, revive, &(revival){transfer->catalog, record->key}, err));
     if (!current || !exists)
         PF_TRY(fetch_files(transfer, record, path, err));
-    return exists ? SLUICE_OK : write_entry(transfer, record, &(pf_buffer){0}, err);
+    return exists ? SLUICE_OK : host_standby_write_entry(transfer, record, &(pf_buffer){0}, err);
 }
 
 /* Takes up what a crash or the role "fenced" has left. A withdrawn tenant grants no access, so it may have its entry back. */
@@ -370,7 +373,7 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     co_copy_state state = CO_COPY_DIFFERS;
     host_standing standing;
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    if (standing.held)
+    if (standing.held && !archive->writer.term)
         return SLUICE_OK;
     PF_TRY(host_require_standby(transfer, err));
     char *path = host_transfer_path(transfer, key);
@@ -380,6 +383,8 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     bool missing = false;
     sluice_status status;
     PF_GOTO(status, done, read_record(transfer, key, &record, &missing, err));
+    if (missing && archive->time_us != 0)
+        PF_GOTO(status, done, host_check_record_deleted(archive, key, err));
     if (archive->writer.term && !missing && record.state != HOST_DELETING)
         PF_GOTO(status, done, raise_copy(archive, &record, local ? path : NULL, &state, err));
     if (local && !transfer->link->follower)

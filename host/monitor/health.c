@@ -115,6 +115,11 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
             length += (size_t)snprintf(text + length, HOST_FAULTS_TEXT - length, "%s%s%s", length ? "; " : "",
                                        phrases[fault][0], phrases[fault][1] ? part : "");
     }
+    const uint32_t unfetched = host_follow_count_failures(host);
+    if (unfetched > 0 && length < HOST_FAULTS_TEXT)
+        length +=
+            (size_t)snprintf(text + length, HOST_FAULTS_TEXT - length, "%sa promotion would not take over %u graph%s",
+                             length ? "; " : "", unfetched, unfetched == 1 ? "" : "s");
     return length > 0;
 }
 
