@@ -1,11 +1,13 @@
 /*
  * The backup of a host (host/backup/backup.h): copies each graph, then expires the copies of removed graphs.
  * A graph that is gone without a recorded removal is lost: its copy stays, and the backup fails.
+ * So does the copy of a pending graph (host/disk/pending.h).
  */
 #include "coord/backup/sweeper.h"
 #include "host/backup/archive.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/s3/s3.h"
@@ -50,6 +52,7 @@ static sluice_status read_entry(pf_volume *catalog, const char *id, pf_buffer *t
 static sluice_status write_record(host_transfer *transfer, host_record *record, sluice_error *err)
 {
     host_link *link = transfer->link;
+    PF_ALWAYS(!transfer->restores && (record->state == HOST_COPIED || record->state == HOST_REMOVED));
     uint64_t stamp = link ? 0 : (uint64_t)pf_monotonic_ns();
     if (link)
         PF_TRY(pf_read(transfer->lock, 0, &stamp, sizeof stamp, &(size_t){0}, err));
@@ -88,6 +91,10 @@ static sluice_status back_up(host_transfer *transfer, const char *key, const cha
     host_record old = {0}, record = {.state = HOST_COPIED, .listed = listed != NULL};
     sluice_error failure = {0};
     sluice_status status;
+    host_pending pending;
+    PF_TRY(host_pending_read(transfer->catalog, key, &pending, err));
+    if (pending.marked)
+        return host_pending_refuse(&pending, err);
     memcpy(record.key, key, sizeof record.key);
     if (!transfer->link || !transfer->link->recorded)
         PF_GOTO(status, done, begin_record(transfer, key, record.listed, &old, err));
@@ -198,8 +205,31 @@ static sluice_status report_lost(sluice_error *err)
     return SLUICE_NOT_FOUND;
 }
 
+/* Reads the record of a graph without an entry. An operator's removal of a pending graph outranks any record of the
+ * previous owner, and replaces a lost one, so that the copy expires. */
+static sluice_status read_gone_record(host_transfer *transfer, const char *key, host_record *ret_record,
+                                      host_pending *ret_pending, sluice_error *err)
+{
+    PF_TRY(host_pending_read(transfer->catalog, key, ret_pending, err));
+    if (ret_pending->marked && !ret_pending->removed)
+        return host_pending_refuse(ret_pending, err);
+    const sluice_status status = host_record_read(&transfer->archive, key, ret_record, err);
+    ret_pending->marked &= !host_backup_is_elsewhere(&transfer->config, transfer->call);
+    if (!ret_pending->marked || (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT))
+        return status;
+    if (status == SLUICE_OK)
+        return host_revision_adopt(transfer->catalog, ret_record, err);
+    pf_error_clear(err);
+    ret_record->state = HOST_COPIED;
+    ret_record->listed = false;
+    ret_record->revision = (host_revision){0};
+    ret_record->entry.length = 0;
+    return host_entry_read_last(transfer->catalog, key, true, &ret_record->entry, &(bool){false}, err);
+}
+
 /* Copies of listed graphs stay, as their files do. */
-static sluice_status expire(host_transfer *transfer, host_record *record, sluice_error *err)
+static sluice_status expire(host_transfer *transfer, host_record *record, const host_pending *pending,
+                            sluice_error *err)
 {
     int64_t now = pf_wall_us();
     bool removed = false, has_files = false;
@@ -213,14 +243,18 @@ static sluice_status expire(host_transfer *transfer, host_record *record, sluice
     if (!removed) /* a new record has no copy to restore, and the graph may have come back meanwhile */
         return record->state == HOST_NEW || !is_gone(transfer->catalog, record->key) ? SLUICE_OK : report_lost(err);
     PF_TRY(host_revision_check(transfer->catalog, record, err));
+    PF_ALWAYS(!pending->marked || pending->removed);
     if (record->state == HOST_COPIED) {
         record->state = HOST_REMOVED;
         record->time_us = now;
         PF_TRY(write_record(transfer, record, err));
         PF_TRY(host_archive_evict(&transfer->archive, record->key, err));
     }
-    if (record->state == HOST_REMOVED &&
-        now - record->time_us < (int64_t)transfer->config.backup.keep_removed * 1000000)
+    const bool keeps_copy = record->state == HOST_REMOVED &&
+                            now - record->time_us < (int64_t)transfer->config.backup.keep_removed * 1000000;
+    if (pending->marked && !(keeps_copy && has_files)) /* no older files can replace a newer copy any more */
+        PF_TRY(host_term_admit_key(transfer, record->key, err));
+    if (keeps_copy)
         return SLUICE_OK;
     PF_TRY(host_revision_note_deleted(transfer, record->revision.number, err));
     PF_ALWAYS(removed && !record->listed && !transfer->restores);
@@ -235,9 +269,10 @@ static sluice_status expire(host_transfer *transfer, host_record *record, sluice
 static sluice_status read_and_expire(host_transfer *transfer, const char *key, host_record *ret_record,
                                      sluice_error *err)
 {
-    const sluice_status status = host_record_read(&transfer->archive, key, ret_record, err);
+    host_pending pending;
+    const sluice_status status = read_gone_record(transfer, key, ret_record, &pending, err);
     if (status != SLUICE_NOT_FOUND)
-        return status == SLUICE_OK ? expire(transfer, ret_record, err) : status;
+        return status == SLUICE_OK ? expire(transfer, ret_record, &pending, err) : status;
     pf_error_clear(err); /* a sweep has deleted it since the listing */
     return SLUICE_OK;
 }
@@ -253,7 +288,8 @@ static sluice_status expire_all(host_transfer *transfer, sluice_error *err)
         status = host_transfer_lock(transfer, key, err);
         if (status != SLUICE_OK)
             break;
-        if (is_gone(transfer->catalog, key) && read_and_expire(transfer, key, &record, &error) != SLUICE_OK) {
+        if (!host_transfer_listed(transfer, key) && is_gone(transfer->catalog, key) &&
+            read_and_expire(transfer, key, &record, &error) != SLUICE_OK) {
             host_document document = {0};
             if (record.entry.length > 0)
                 (void)host_document_parse(key, &record.entry, &document, NULL); /* only for its name */
@@ -294,12 +330,13 @@ sluice_status host_backup_key(host_transfer *transfer, const char *key, int64_t 
         pf_error_clear(err);
     }
     host_link_close(transfer->link);
-    sluice_status status = host_record_read(&transfer->archive, key, &record, err);
+    host_pending pending;
+    sluice_status status = read_gone_record(transfer, key, &record, &pending, err);
     transfer->changed = record.state == HOST_COPIED;
-    if (status == SLUICE_OK && record.state == HOST_COPIED && !record.listed)
+    if (status == SLUICE_OK && record.state == HOST_COPIED && !record.listed && !pending.marked)
         copy_last_commits(transfer, &record);
     if (status == SLUICE_OK) {
-        status = expire(transfer, &record, err);
+        status = expire(transfer, &record, &pending, err);
     } else if (status == SLUICE_NOT_FOUND) {
         pf_error_clear(err);
         status = host_archive_check_writer(&transfer->archive, err);
@@ -345,9 +382,11 @@ static sluice_status run(host_transfer *transfer, sluice_error *err)
     if (age_us >= 0 && age_us < (int64_t)transfer->call->fresh_seconds * 1000000)
         return SLUICE_OK;
     PF_TRY(host_backup_describe(transfer, err));
-    PF_TRY(host_archive_save(&transfer->archive, HOST_SAVE_TIME, err));
-    if (transfer->lost_head) /* without a term, remains would refuse it, and a replaced host could take the archive */
-        PF_TRY(host_term_begin(transfer, HOST_PRIMARY, err));
+    /* A lost host.json returns with its owner in one step. Without one, a replaced host could take the archive. */
+    PF_TRY(transfer->lost_head ? host_term_begin(transfer, HOST_PRIMARY, err)
+                               : host_archive_save(&transfer->archive, HOST_SAVE_TIME, err));
+    PF_ALWAYS(transfer->archive.writer.term == transfer->archive.owner.term &&
+              (!transfer->lost_head || transfer->archive.owner.term > 0));
     /* Only a start distinguishes a directory from its disk image. The copiers tidy after that. */
     transfer->shares_term =
         transfer->archive.writer.term && transfer->config.backup.lag_ms && !transfer->call->supervised &&

@@ -27,6 +27,8 @@ typedef struct host_backup_call {
     uint64_t fresh_seconds;    /* backup: do nothing if a complete one began less than this long ago */
     const char *graph, *name;  /* restore: only this graph, and its new name; each may be NULL */
     int64_t at_us;             /* restore: that graph as it was at this time; 0: its newest state */
+    const char *from;          /* restore: that graph's files are in this directory of a host; NULL: in the archive */
+    uint64_t degraded;         /* set by a promotion: the failed graphs that it has left pending */
     uint64_t revoked;          /* set by restore: the backup's tokens that it has omitted */
     uint64_t term, set_aside;  /* set by a promotion; a restore sets the term of another owner */
     host_backup_report report; /* set also on failure */
@@ -34,7 +36,7 @@ typedef struct host_backup_call {
 
 /* If graphs fail, both return the code of the first. */
 sluice_status host_backup(host_backup_call *call, sluice_error *err);
-/* Never replaces a graph, and can be repeated. Restores the configuration file too, if that is missing. */
+/* Replaces no graph but a pending one, and can be repeated. Restores the configuration file too, if that is missing. */
 sluice_status host_restore(host_backup_call *call, sluice_error *err);
 /* USAGE if `path` is inside the host's `directory`. Either may be NULL. */
 sluice_status host_backup_check(const char *directory, const char *path, sluice_error *err);

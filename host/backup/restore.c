@@ -6,11 +6,15 @@
  * A running host is then asked to serve the graph.
  *
  * The host's own records outrank the backup: a removed graph returns only by name, and a revoked token does not return.
+ *
+ * Only a pending graph (host/disk/pending.h) is ever replaced, and only by name. Its successor gets a new id, and is complete
+ * before the pending graph is removed, so the copy of that stays as it is. A repetition after the removal is a plain restore.
  */
 #include "host/backup/archive.h"
 #include "host/disk/ancestry.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/files/user_tree.h"
@@ -88,6 +92,12 @@ static sluice_status notify_host(const host_transfer *transfer, const char *name
     return status;
 }
 
+/* Is another state wanted than the copy's newest? */
+static bool chooses_state(const host_backup_call *call)
+{
+    return call->at_us || call->from;
+}
+
 static sluice_status copy_back(host_transfer *transfer, const host_record *record, const char *path,
                                const host_graph_config *listed, sluice_error *err)
 {
@@ -113,9 +123,10 @@ static sluice_status restore_files(host_transfer *transfer, const host_record *r
     *ret_copied = !published;
     if (status == SLUICE_OK && (!published || strcmp(id, record->key) != 0))
         status = copy_back(transfer, record, path, NULL, err);
-    if (is_new && status == SLUICE_NOT_FOUND && transfer->call->at_us) /* no repetition would complete it */
-        (void)st_remove_tree(transfer->catalog, id, NULL);             /* else the host reports the directory */
-    if (published && status == SLUICE_ALREADY_EXISTS && transfer->call->at_us) {
+    /* No repetition would complete it. */
+    if (is_new && (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) && strcmp(id, record->key) != 0)
+        (void)st_remove_tree(transfer->catalog, id, NULL); /* else the host reports the directory */
+    if (published && status == SLUICE_ALREADY_EXISTS && chooses_state(transfer->call)) {
         pf_hint(err, "an earlier restore has left a later state under this name: choose another with --as");
     } else if (published && (status == SLUICE_OK || status == SLUICE_ALREADY_EXISTS)) {
         pf_error_clear(err);
@@ -132,6 +143,10 @@ static sluice_status complete_graph(host_transfer *transfer, const host_record *
 {
     bool copied = false;
     host_document current;
+    host_pending pending;
+    PF_TRY(host_pending_read(transfer->catalog, record->key, &pending, err));
+    if (pending.marked && !pending.removed)
+        return host_pending_refuse(&pending, err);
     /* Read again, because it may have been removed while other graphs were copied. */
     bool gone = host_document_read(transfer->catalog, record->key, NULL, &current, NULL) == SLUICE_NOT_FOUND;
     host_document_free(&current);
@@ -184,7 +199,7 @@ static void choose_id(const host_transfer *transfer, const host_known_entry *own
         steps++;
     } while (host_transfer_find(transfer, ret_id, NULL));
     bool continues = steps == 1 && !host_backup_is_elsewhere(&transfer->config, transfer->call);
-    if (!transfer->call->name && !transfer->call->at_us &&
+    if (!transfer->call->name && !chooses_state(transfer->call) &&
         (own->trace == HOST_IN_ARCHIVE || (own->trace == HOST_IN_TOMBSTONE && continues)))
         memcpy(ret_id, own->id, PF_ID_TEXT);
 }
@@ -197,8 +212,20 @@ static bool must_keep_history(const host_config *config, const host_record *reco
            (!original || original->stated & HOST_SET_RETENTION || !original->maintenance.gc.on);
 }
 
+/* Its files are kept like its copy, since they may hold what the successor lacks. */
+static sluice_status remove_pending(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    const uint64_t until = (uint64_t)(pf_wall_us() / 1000000) + 1 + transfer->config.backup.keep_removed;
+    host_entry_name suffix;
+    PF_ALWAYS(transfer->lock_held && transfer->call->graph);
+    PF_TRY(host_entry_settle(transfer->catalog, key, err));
+    PF_TRY(host_pending_set_removed(transfer->catalog, key, true, err));
+    return host_entry_move(transfer->catalog, key, HOST_LIVE, host_removed_suffix(until, suffix), err);
+}
+
+/* `replaced`: the key of a pending graph with this name, or NULL. */
 static sluice_status restore_created(host_transfer *transfer, const host_record *record, const host_document *document,
-                                     const char *name, sluice_error *err)
+                                     const char *name, const char *replaced, sluice_error *err)
 {
     host_document checked = {0};
     static const char no_retention[] = "{\"retention\": false}";
@@ -212,7 +239,7 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
         return pf_fail(err, SLUICE_USAGE, "the configuration has no \"directory\" for this graph");
     const host_known_entry *own = host_transfer_find(transfer, record->key, NULL);
     PF_ALWAYS(own); /* at least from the archive */
-    if (own->trace != HOST_IN_ARCHIVE && !transfer->call->at_us &&
+    if (own->trace != HOST_IN_ARCHIVE && !chooses_state(transfer->call) && !replaced &&
         (!transfer->call->graph || (!transfer->call->name && strcmp(own->name, name) == 0)))
         return complete_graph(transfer, record, own->name, err);
     if (must_keep_history(&transfer->config, record, document->config.name)) {
@@ -223,7 +250,7 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     }
     PF_GOTO(status, done, host_document_encode(name, settings, NULL, &entry, err));
     PF_GOTO(status, done, host_document_parse("--as", &entry, &checked, err));
-    if (host_transfer_find(transfer, NULL, name) || find_listed(&transfer->config, name))
+    if ((host_transfer_find(transfer, NULL, name) && !replaced) || find_listed(&transfer->config, name))
         PF_GOTO(status, done, refuse_name(err));
     choose_id(transfer, own, name, strcmp(name, document->config.name) != 0, id);
     PF_GOTO(status, done, restore_files(transfer, record, id, &copied, err));
@@ -231,6 +258,9 @@ static sluice_status restore_created(host_transfer *transfer, const host_record 
     PF_GOTO(status, done, host_revocations_find(transfer, record->key, document, &patch, err));
     entry.length = 0;
     PF_GOTO(status, done, host_document_encode(name, settings, st_tree_root(patch), &entry, err));
+    PF_ALWAYS(!replaced || strcmp(id, replaced) != 0);
+    if (replaced)
+        PF_GOTO(status, done, remove_pending(transfer, replaced, err));
     PF_GOTO(status, done, host_entry_restore(transfer->catalog, id, &entry, err));
     PF_GOTO(status, done, note(transfer, id, name, HOST_IN_CATALOG, err));
     PF_GOTO(status, done, notify_host(transfer, name, id, err));
@@ -243,18 +273,65 @@ done:
     return status;
 }
 
+/* The previous owner must not acknowledge writes to a graph that has a successor. A lost or damaged record stops it too,
+ * since only the owner in host.json may replace one. */
+static sluice_status lock_out_previous_owner(const host_transfer *transfer, const char *key, sluice_error *err)
+{
+    host_archive archive;
+    host_standing standing;
+    host_record record = {0};
+    sluice_status status;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    if (!transfer->config.backup.destination || !standing.stored)
+        return SLUICE_OK;
+    PF_GOTO(status, done, host_archive_open(transfer->config.backup.destination, PF_WRITE, &archive, err));
+    archive.writer = standing.owner;
+    PF_GOTO(status, done, host_archive_check_writer(&archive, err));
+    status = host_record_raise(&archive, key, &record, err);
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) {
+        pf_error_clear(err);
+        status = SLUICE_OK;
+    }
+done:
+    pf_buffer_free(&record.entry);
+    host_archive_close(&archive);
+    return status;
+}
+
+/* The key's lock keeps the host from taking the pending graph over meanwhile. */
+static sluice_status restore_or_replace(host_transfer *transfer, const host_record *record,
+                                        const host_document *document, const char *name, sluice_error *err)
+{
+    const host_known_entry *holder = transfer->call->graph ? host_transfer_find(transfer, NULL, name) : NULL;
+    host_pending pending = {0};
+    char key[PF_ID_TEXT];
+    if (holder)
+        PF_TRY(host_pending_read(transfer->catalog, holder->id, &pending, err));
+    if (!holder || pending.cause.code == SLUICE_OK || strcmp(name, document->config.name) != 0)
+        return restore_created(transfer, record, document, name, NULL, err);
+    memcpy(key, holder->id, sizeof key);
+    PF_TRY(host_transfer_lock(transfer, key, err));
+    sluice_status status = host_pending_read(transfer->catalog, key, &pending, err);
+    if (status == SLUICE_OK && pending.marked)
+        status = lock_out_previous_owner(transfer, key, err);
+    if (status == SLUICE_OK)
+        status = restore_created(transfer, record, document, name, pending.marked ? key : NULL, err);
+    host_transfer_unlock(transfer, key);
+    return status;
+}
+
 static sluice_status restore_record(host_transfer *transfer, const host_record *record, const host_document *document,
                                     sluice_error *err)
 {
     const char *name = transfer->call->name;
-    if (record->listed && !name && transfer->call->at_us) {
+    if (record->listed && !name && chooses_state(transfer->call)) {
         pf_fail(err, SLUICE_USAGE, "an earlier state of a listed graph cannot continue its backup");
         pf_hint(err, "restore it into the host's directory with --as NAME");
         return SLUICE_USAGE;
     }
     return record->listed && !name
                ? restore_listed(transfer, record, document->config.name, err)
-               : restore_created(transfer, record, document, name ? name : document->config.name, err);
+               : restore_or_replace(transfer, record, document, name ? name : document->config.name, err);
 }
 
 static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
@@ -267,7 +344,7 @@ static sluice_status restore_all(host_transfer *transfer, const pf_buffer *keys,
         sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
         if (status == SLUICE_OK && record.state == HOST_COPIED)
             status = restore_record(transfer, &record, &document, &error);
-        if (status != SLUICE_OK)
+        if (status != SLUICE_OK && (record.state == HOST_COPIED || !host_record_has_expired(&transfer->archive, key)))
             host_transfer_fail(transfer, key, document.config.name ? document.config.name : key, &error);
         host_document_free(&document);
         pf_buffer_free(&record.entry);
@@ -318,16 +395,17 @@ static sluice_status find_record(host_transfer *transfer, const pf_buffer *keys,
         host_record record;
         host_document document;
         sluice_error error = {0};
-        if (host_record_load(&transfer->archive, key, &record, &document, &error) != SLUICE_OK) {
-            unread = error;
-        } else if (document.tree && (strcmp(document.config.name, wanted) == 0 || strcmp(key, wanted) == 0)) {
-            if (rank_record(transfer, &record, &rank, &error) != SLUICE_OK) {
-                unread = error;
-            } else if (!*ret_key || outranks(&rank, &best)) {
+        sluice_status status = host_record_load(&transfer->archive, key, &record, &document, &error);
+        if (status == SLUICE_OK && document.tree &&
+            (strcmp(document.config.name, wanted) == 0 || strcmp(key, wanted) == 0)) {
+            status = rank_record(transfer, &record, &rank, &error);
+            if (status == SLUICE_OK && (!*ret_key || outranks(&rank, &best))) {
                 *ret_key = key;
                 best = rank;
             }
         }
+        if (status != SLUICE_OK && !host_record_has_expired(&transfer->archive, key))
+            unread = error;
         host_document_free(&document);
         pf_buffer_free(&record.entry);
     }
@@ -338,18 +416,50 @@ static sluice_status find_record(host_transfer *transfer, const pf_buffer *keys,
     return *ret_key ? SLUICE_OK : pf_fail(err, SLUICE_NOT_FOUND, "the backup has no graph of this name");
 }
 
+/* False if `from` has no such entry, as a single graph's directory does not. */
+static bool read_source_entry(const char *from, const char *key, pf_buffer *entry)
+{
+    pf_volume *source = NULL;
+    const bool found = from && pf_volume_open(from, PF_READ, &source, NULL) == SLUICE_OK &&
+                       host_entry_read(source, key, HOST_ENTRY_MAX, entry, NULL) == SLUICE_OK;
+    pf_volume_close(source);
+    return found;
+}
+
+/* The entry of a pending graph stands in for its record, which may be what is lost. */
+static sluice_status load_wanted(host_transfer *transfer, const pf_buffer *keys, host_record *record,
+                                 host_document *document, sluice_error *err)
+{
+    const host_known_entry *own = host_transfer_find(transfer, NULL, transfer->call->graph);
+    host_pending pending = {0};
+    const char *key = NULL;
+    if (own && !host_backup_is_elsewhere(&transfer->config, transfer->call))
+        PF_TRY(host_pending_read(transfer->catalog, own->id, &pending, err));
+    if (!own || !pending.marked) {
+        PF_TRY(find_record(transfer, keys, &key, err));
+        return host_record_load(&transfer->archive, key, record, document, err);
+    }
+    const sluice_status status = host_record_read(&transfer->archive, own->id, record, err);
+    if (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
+        return status;
+    pf_error_clear(err);
+    record->entry.length = 0;
+    /* Only the old primary knows the revocations that were lost with the record. */
+    if (status == SLUICE_OK || !read_source_entry(transfer->call->from, own->id, &record->entry))
+        PF_TRY(host_entry_read(transfer->catalog, own->id, HOST_ENTRY_MAX, &record->entry, err));
+    return host_document_parse(own->id, &record->entry, document, err);
+}
+
 static sluice_status restore_one(host_transfer *transfer, const pf_buffer *keys, sluice_error *err)
 {
-    const char *key = NULL;
-    host_record record;
-    host_document document;
-    PF_TRY(find_record(transfer, keys, &key, err));
-    sluice_status status = host_record_load(&transfer->archive, key, &record, &document, err);
+    host_record record = {0};
+    host_document document = {0};
+    sluice_status status = load_wanted(transfer, keys, &record, &document, err);
     if (status == SLUICE_OK)
         status = document.tree ? restore_record(transfer, &record, &document, err)
                                : pf_fail(err, SLUICE_NOT_FOUND, "the graph's copy has just expired");
     transfer->archive.time_us = record.state == HOST_COPIED ? record.time_us : 0;
-    if (transfer->call->at_us)
+    if (chooses_state(transfer->call))
         transfer->archive.time_us = transfer->call->at_us;
     host_document_free(&document);
     pf_buffer_free(&record.entry);

@@ -11,6 +11,7 @@
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
 #include "platform/reason.h"
+#include "platform/check.h"
 #include "store/fragment/table_files.h"
 
 #define NOTE_MAX 256u
@@ -86,6 +87,7 @@ sluice_status host_revision_assign(const host_transfer *transfer, host_record *r
     PF_TRY(note.revision.term && note.hash == hash_of(record)
                ? pf_sync_dir(transfer->catalog, HOST_REVISIONS, err) /* its writer may have died before that */
                : raise_note(transfer->catalog, record, next, &note, err));
+    PF_ALWAYS(note.revision.term > 0 && note.hash == hash_of(record));
     record->revision = note.revision;
     return SLUICE_OK;
 }

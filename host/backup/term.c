@@ -13,17 +13,21 @@
  *
  * A primary that is started as a standby may be the original, with uncopied commits, or its twin. So it is *held*: it fetches
  * nothing until the archive has another owner, or changes that it lacks. Until then its promotion is only a claim.
+ *
+ * While a graph is pending (host/disk/pending.h), term.json has format 2, which releases that would serve the graph refuse.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
 #include "platform/sabotage.h"
 
-#define FORMAT       "sluice-host-term/1"
-#define STANDING     "term"
-#define STANDING_MAX (UINT32_C(64) << 10)
+#define FORMAT         "sluice-host-term/1"
+#define FORMAT_PENDING "sluice-host-term/2"
+#define STANDING       "term"
+#define STANDING_MAX   (UINT32_C(64) << 10)
 
 static const char *destination_of(const host_config *config)
 {
@@ -34,7 +38,8 @@ static sluice_status decode(const cJSON *document, const host_config *config, ho
                             sluice_error *err)
 {
     const char *role = NULL, *destination = NULL;
-    PF_TRY(st_json_check_format(document, FORMAT, err));
+    if (st_json_check_format(document, FORMAT_PENDING, NULL) != SLUICE_OK)
+        PF_TRY(st_json_check_format(document, FORMAT, err));
     PF_TRY(st_json_get_text(document, "destination", &destination, err));
     PF_TRY(st_json_get_text(document, "role", &role, err));
     PF_TRY(st_json_get_id(document, "owner", &standing->owner.id, err));
@@ -73,14 +78,23 @@ sluice_status host_standing_read(pf_volume *catalog, const host_config *config, 
     return SLUICE_OK;
 }
 
-sluice_status host_standing_write(const host_transfer *transfer, const host_standing *standing, sluice_error *err)
+static bool fetches_all(const host_standing *standing)
+{
+    return standing->role == HOST_STANDBY && !standing->held;
+}
+
+/* The caller holds the lock STANDING. */
+static sluice_status store_standing(const host_transfer *transfer, const host_standing *standing, sluice_error *err)
 {
     pf_buffer text = {0};
     st_json json;
-    PF_TRY(host_transfer_lock(transfer, STANDING, err));
+    bool pending = false;
+    PF_ALWAYS(!standing->held || standing->role == HOST_STANDBY);
+    if (!fetches_all(standing))
+        PF_TRY(host_pending_any(transfer->catalog, &pending, err));
     st_json_begin(&json, &text);
     st_json_object(&json);
-    op_put_text(&json, "format", FORMAT);
+    op_put_text(&json, "format", pending ? FORMAT_PENDING : FORMAT);
     op_put_text(&json, "destination", destination_of(&transfer->config));
     op_put_text(&json, "role", host_server_role_names[standing->role]);
     st_json_name(&json, "owner");
@@ -93,8 +107,53 @@ sluice_status host_standing_write(const host_transfer *transfer, const host_stan
     sluice_status status = st_json_end(&json, true, err);
     if (status == SLUICE_OK)
         status = host_entry_write(transfer->catalog, STANDING, &text, err);
-    host_transfer_unlock(transfer, STANDING);
     pf_buffer_free(&text);
+    return status;
+}
+
+sluice_status host_standing_write(const host_transfer *transfer, const host_standing *standing, sluice_error *err)
+{
+    host_standing old;
+    sluice_status status;
+    PF_TRY(host_transfer_lock(transfer, STANDING, err));
+    PF_GOTO(status, done, host_standing_read(transfer->catalog, &transfer->config, &old, err));
+    PF_GOTO(status, done, store_standing(transfer, standing, err));
+    if (fetches_all(standing) && !fetches_all(&old))
+        status = host_pending_clear_all(transfer->catalog, err);
+done:
+    host_transfer_unlock(transfer, STANDING);
+    return status;
+}
+
+/* An earlier attempt may have died before its sync. */
+static sluice_status sync_revisions(pf_volume *catalog, sluice_error *err)
+{
+    bool has_notes = false;
+    PF_TRY(pf_is_there(catalog, HOST_REVISIONS, &has_notes, err));
+    return has_notes ? pf_sync_dir(catalog, HOST_REVISIONS, err) : SLUICE_OK;
+}
+
+/* The fence goes first, because a running host admits writes as soon as the mark is gone. */
+sluice_status host_term_admit_key(const host_transfer *transfer, const char *key, sluice_error *err)
+{
+    host_standing standing;
+    bool pending = false;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    char *path = host_transfer_path(transfer, key);
+    sluice_status status = path ? host_writers_fence_at(path, standing.role != HOST_PRIMARY, err) : pf_fail_memory(err);
+    free(path);
+    PF_TRY(status);
+    PF_TRY(sync_revisions(transfer->catalog, err));
+    PF_TRY(pf_sync_dir(transfer->catalog, "", err)); /* likewise for the entry */
+    PF_TRY(host_pending_clear(transfer->catalog, key, err));
+    PF_TRY(host_pending_any(transfer->catalog, &pending, err));
+    if (pending)
+        return SLUICE_OK;
+    PF_TRY(host_transfer_lock(transfer, STANDING, err));
+    status = host_standing_read(transfer->catalog, &transfer->config, &standing, err);
+    if (status == SLUICE_OK && standing.stored)
+        status = store_standing(transfer, &standing, err);
+    host_transfer_unlock(transfer, STANDING);
     return status;
 }
 
@@ -113,13 +172,13 @@ sluice_status host_term_fence(const host_transfer *transfer, sluice_error *err)
 sluice_status host_term_admit(const host_transfer *transfer, sluice_error *err)
 {
     PF_ALWAYS(transfer->lock_held && transfer->archive.writer.term > 0);
-    PF_ALWAYS(transfer->call->report.failed == 0); /* every key is raised and fetched */
+    PF_ALWAYS(transfer->archive.writer.term == transfer->archive.owner.term &&
+              pf_id_equal(&transfer->archive.writer.id, &transfer->archive.owner.id));
+    PF_ALWAYS(transfer->call->report.failed == transfer->call->degraded); /* every key is fetched or pending */
+    PF_TRY(host_pending_sync(transfer->catalog, err));
     PF_TRY(PF_FAILPOINT(HOST_PROMOTE_BEFORE_ADMIT, err));
-    bool has_notes = false;
     PF_TRY(host_revision_note_deleted(transfer, transfer->archive.deleted, err));
-    PF_TRY(pf_is_there(transfer->catalog, HOST_REVISIONS, &has_notes, err));
-    if (has_notes) /* an earlier attempt may have died before its sync */
-        PF_TRY(pf_sync_dir(transfer->catalog, HOST_REVISIONS, err));
+    PF_TRY(sync_revisions(transfer->catalog, err));
     PF_TRY(host_writers_fence(transfer->catalog, &transfer->config, false, err));
     return host_standing_write(transfer, &(host_standing){.role = HOST_PRIMARY, .owner = transfer->archive.writer},
                                err);
@@ -192,6 +251,8 @@ sluice_status host_term_begin(host_transfer *transfer, host_server_role role, sl
     PF_TRY(PF_FAILPOINT(HOST_TERM_BEFORE_SWAP, err));
     PF_ALWAYS(standing.owner.term > archive->owner.term && !pf_id_is_nil(&standing.owner.id));
     PF_ALWAYS(transfer->lock_held && role != HOST_FENCED);
+    PF_ALWAYS(standing.owner.previous == 0 || role == HOST_PRIMARY); /* only a claim stores its term later */
+    PF_ALWAYS(archive->configuration && !pf_id_is_nil(&archive->directory));
     archive->writer = standing.owner;
     archive->nonce = pf_id_new();
     PF_TRY(host_archive_save(archive, HOST_SAVE_OWNER, err));

@@ -7,6 +7,7 @@
 #include "host/request/files.h"
 #include "ops/admin/backup.h"
 #include "ops/indexes.h"
+#include "platform/check.h"
 #include "platform/s3/s3.h"
 #include "platform/volume/allowance.h"
 #include "store/bucket/owner.h"
@@ -158,14 +159,6 @@ void host_transfer_unlock(const host_transfer *transfer, const char *key)
         (void)pf_unlock(transfer->lock, host_lock_byte(key), 1, NULL); /* else closing does */
 }
 
-/* The key does not depend on the graph's id, so the copy refuses another graph that has taken the place of a lost one. */
-pf_id host_listed_key(const char *name)
-{
-    char text[320];
-    (void)snprintf(text, sizeof text, "listed/%s", name);
-    return op_id_of_text(text);
-}
-
 const host_graph_config *host_transfer_listed(const host_transfer *transfer, const char *key)
 {
     for (uint32_t i = 0; i < transfer->config.graph_count; i++) {
@@ -213,13 +206,21 @@ static co_owner_check owner_check(host_transfer *transfer)
                             &transfer->archive};
 }
 
+/* The path always has the key, so that a mistake cannot give one tenant the rows of another. Malloc'd; NULL: no memory. */
+static char *find_source(const char *from, const char *key)
+{
+    char *path = NULL;
+    return strstr(from, key) ? strdup(from) : asprintf(&path, "%s/%s", from, key) < 0 ? NULL : path;
+}
+
 /* A graph's own AWS profile applies to its side of the copy only. */
 sluice_status host_transfer_copy(host_transfer *transfer, const host_record *record, const char *path,
                                  const host_graph_config *listed, sluice_error *err)
 {
     const bool restores = transfer->restores;
     const char *key = record->key, *profile = listed ? listed->aws_profile : NULL;
-    char *copy = host_archive_copy(&transfer->archive, key);
+    const char *from = transfer->call->from;
+    char *copy = from ? find_source(from, key) : host_archive_copy(&transfer->archive, key);
     op_backup_watch watch = {.hooks = {.compact = !listed, .shares_term = transfer->shares_term}};
     op_call call = {.op = &op_backup_watched_def, .path = restores ? copy : path, .context = &watch};
     watch.hooks.term = transfer->archive.writer.term;
@@ -240,18 +241,20 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
     pf_s3_use_profile(restores ? profile : NULL);
     if (status != SLUICE_OK && !restores)
         host_hint_at_restore(err);
+    else if (status == SLUICE_NOT_FOUND && from)
+        pf_hint(err, "--from needs the \"directory\" of a host, with this graph in %s/", key);
     else if (status == SLUICE_NOT_FOUND)
         pf_hint(err, "the backup lacks this copy: if the host has the graph, back up again");
     if (status == SLUICE_OK && restores)
         status = st_bucket_require_term(st_graph_volume(call.graph), record->min_term, err);
     if (status == SLUICE_OK)
         status = op_run(&call, err);
-    if (status == SLUICE_OK && restores && transfer->archive.objects) /* no later call needs these downloads */
+    if (status == SLUICE_OK && restores && !from && transfer->archive.objects) /* no later call needs these downloads */
         status = st_bucket_evict_graph(st_graph_volume(call.graph), err);
     pf_s3_use_profile(NULL);
     st_graph_close(call.graph);
     free(copy);
-    if (status == SLUICE_CORRUPT && restores)
+    if (status == SLUICE_CORRUPT && restores && !from)
         host_hint_at_damaged_copy(key, err);
     else if (status == SLUICE_CORRUPT && watch.complete)
         pf_hint(err, "copy them back from graphs/%s of the backup, or remove the graph and restore it with --graph",
@@ -290,6 +293,7 @@ sluice_status host_transfer_round(host_transfer *transfer, const host_record *re
 {
     host_link *link = transfer->link;
     co_backup_report report = {0};
+    PF_ALWAYS(transfer->restores || transfer->archive.writer.term > 0); /* only an owner copies in rounds */
     if (link->source && !transfer->restores &&
         pf_volume_check_identity(st_graph_volume(link->source), NULL) != SLUICE_OK)
         host_link_close(link);
@@ -345,7 +349,8 @@ void host_transfer_index(const host_transfer *transfer, const host_record *recor
 
 void host_transfer_fail(host_transfer *transfer, const char *key, const char *name, sluice_error *error)
 {
-    if (transfer->call->report.failed++ == 0)
+    /* A failure that degrades only its graph must not hide one that ends a promotion. */
+    if (transfer->call->report.failed++ == transfer->call->degraded || transfer->first.code == SLUICE_OK)
         transfer->first = *error;
     transfer->call->failed(key, name, error);
     pf_error_clear(error);

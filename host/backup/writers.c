@@ -1,11 +1,12 @@
 /*
- * Keeps direct writers out of the graphs of a host that is not the primary (host/backup/archive.h).
+ * Keeps direct writers out of the graphs of a host that is not the primary, and out of pending graphs (host/backup/archive.h).
  *
  * The graphs' fences (store/graph/term.h) are derived from the directory's role, and are not synced: each change of the role
  * and each start sets all of them again. A commit that slips past one is set aside like any other uncopied commit.
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "host/request/call.h"
 #include "platform/files/user_tree.h"
 #include "platform/s3/s3.h"
@@ -37,7 +38,7 @@ sluice_status host_check_not_shared(const host_config *config, const char *path,
 sluice_status host_writers_fence_at(const char *path, bool fenced, sluice_error *err)
 {
     pf_volume *volume = NULL;
-    if (pf_volume_open(path, PF_WRITE, &volume, NULL) != SLUICE_OK) /* nor can a writer */
+    if (pf_is_s3_url(path) || pf_volume_open(path, PF_WRITE, &volume, NULL) != SLUICE_OK) /* nor can a writer */
         return SLUICE_OK;
     const sluice_status status = st_fence_set(volume, fenced, err);
     pf_volume_close(volume);
@@ -45,9 +46,20 @@ sluice_status host_writers_fence_at(const char *path, bool fenced, sluice_error 
 }
 
 typedef struct fencing {
+    pf_volume *catalog;
     const char *directory;
     bool fenced;
 } fencing;
+
+static sluice_status fence_graph(const fencing *all, const char *key, const char *path, sluice_error *err)
+{
+    host_pending pending;
+    PF_TRY(host_pending_read(all->catalog, key, &pending, err));
+    if (!pending.marked)
+        return host_writers_fence_at(path, all->fenced, err);
+    (void)host_writers_fence_at(path, true, &(sluice_error){0}); /* its directory may be the very cause */
+    return SLUICE_OK;
+}
 
 static sluice_status fence_created(void *context, const host_entry *entry, sluice_error *err)
 {
@@ -57,17 +69,21 @@ static sluice_status fence_created(void *context, const host_entry *entry, sluic
         return SLUICE_OK;
     if (asprintf(&path, "%s/%s", all->directory, entry->id) < 0)
         return pf_fail_memory(err);
-    const sluice_status status = host_writers_fence_at(path, all->fenced, err);
+    const sluice_status status = fence_graph(all, entry->id, path, err);
     free(path);
     return status;
 }
 
 sluice_status host_writers_fence(pf_volume *catalog, const host_config *config, bool fenced, sluice_error *err)
 {
+    fencing all = {catalog, config->directory, fenced};
     for (uint32_t i = 0; i < config->graph_count; i++) {
         const char *path = config->graphs[i].path;
+        const pf_id id = host_listed_key(config->graphs[i].name);
+        char key[PF_ID_TEXT];
+        pf_id_text(&id, key);
         if (!pf_is_s3_url(path) && host_check_not_shared(config, path, &(sluice_error){0}) == SLUICE_OK)
-            PF_TRY(host_writers_fence_at(path, fenced, err));
+            PF_TRY(fence_graph(&all, key, path, err));
     }
-    return host_entries_each(catalog, fence_created, &(fencing){config->directory, fenced}, err);
+    return host_entries_each(catalog, fence_created, &all, err);
 }

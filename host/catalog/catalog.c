@@ -6,6 +6,7 @@
  *   lock       held by the supervisor
  *   reserve    lent to the graph that runs gc or recover, since these graphs have none of their own
  *   backup.*   the lock and the identity for backups of the host (host/backup/backup.h)
+ *   .pending/  the graphs that a promotion has not taken over (host/disk/pending.h)
  *   term.json  its role towards the backup (host/backup/term.c)
  *
  * Creating and removing are jobs, because they wait for the disk.
@@ -110,7 +111,15 @@ static void list_entry(host_server *host, const char *id, const char *path, host
         status = pf_fail(&error, SLUICE_ALREADY_EXISTS, "another graph has the same name");
     if (status == SLUICE_OK && !(entry.config.path = strdup(path)))
         status = pf_fail_memory(&error);
-    if (status == SLUICE_OK) {
+    if (status == SLUICE_OK && !graph) {
+        graph = host_graph_add(host, &entry.config);
+        if (graph) {
+            graph->created = true; /* which decides its key */
+            host_graph_open(host, graph);
+        } else {
+            host_log("error", "graph-not-hosted", "code=RESOURCE_LIMIT");
+        }
+    } else if (status == SLUICE_OK) {
         graph = host_graph_list(host, &entry.config);
     } else {
         if (taken && graph && graph->ready) { /* it drains, and is listed as failed from the next reload on */
@@ -149,7 +158,8 @@ static sluice_status take_entry(void *context, const host_entry *entry, sluice_e
     if (!path)
         return pf_fail_memory(err);
     host_graph *graph = host_graph_at(host, path);
-    if (entry->unsettled && host->role == HOST_PRIMARY)          /* else a copier may be writing it */
+    if (entry->unsettled && host->role == HOST_PRIMARY &&
+        !(graph && graph->pending))                              /* else a copier may be writing it */
         (void)host_entry_settle(host->catalog, entry->id, NULL); /* else the next writer does */
     if (entry->live) {                                           /* beside it, an editor's copy is no garbage */
         if (!graph || !graph->listed)

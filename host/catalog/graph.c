@@ -1,9 +1,12 @@
 /*
  * The graphs that a supervisor hosts (see host/base/host.h). They come from the configuration and from the catalog.
  */
+#include "host/access/access.h"
 #include "host/catalog/catalog.h"
 #include "host/disk/change.h"
+#include "host/disk/document.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "host/disk/usage.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/reason.h"
@@ -32,10 +35,75 @@ static void leave_hint(const host_server *host, const host_graph *graph)
     host_log("warn", "host-not-kept", "graph=%u code=%s", graph->number, sluice_status_name(status));
 }
 
+/* ---- pending graphs ---- */
+
+/* A mark that cannot be read counts. */
+static bool read_pending(const host_server *host, host_graph *graph)
+{
+    char key[PF_ID_TEXT];
+    host_pending pending;
+    if (!host->catalog || host->role == HOST_STANDBY || pf_is_s3_url(graph->config.path))
+        return false;
+    const pf_id listed = host_listed_key(graph->config.name);
+    pf_id_text(&listed, key);
+    if (host_pending_read(host->catalog, graph->created ? host_catalog_id(graph) : key, &pending, &graph->problem) !=
+        SLUICE_OK)
+        return true;
+    if (pending.marked)
+        (void)host_pending_refuse(&pending, &graph->problem);
+    return pending.marked;
+}
+
+void host_graphs_suspend_pending(host_server *host)
+{
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+        if (graph->leaving || !read_pending(host, graph))
+            continue;
+        graph->ready = false;
+        graph->pending = graph->lost = true; /* its takeover may replace the directory */
+        host_runners_retire(host, graph);
+    }
+}
+
+void host_graph_review_pending(host_server *host, host_graph *graph)
+{
+    host_entry_name id;
+    pf_buffer text = {0};
+    if (!graph->pending || graph->leaving || graph->change)
+        return;
+    const bool pending = read_pending(host, graph); /* first, since the entry is final once the mark is gone */
+    const bool removed =
+        graph->created && host_entry_read(host->catalog, host_entry_file(host_catalog_id(graph), "", id),
+                                          HOST_ENTRY_MAX, &text, NULL) == SLUICE_NOT_FOUND;
+    pf_buffer_free(&text);
+    if (pending && !removed)
+        return;
+    graph->pending = false;
+    if (removed) {
+        host_graph_set_leaving(host, graph, true);
+        host->next_purge = 1; /* its files may be kept */
+    } else if (graph->created) {
+        (void)host_catalog_adopt(host, id, &graph, &(sluice_error){0}); /* a failure is the graph's problem */
+    } else {
+        host_graph_open(host, graph);
+    }
+    host_access_revoke(host);
+    host_status_forget(host);
+}
+
+void host_graphs_review_pending(host_server *host)
+{
+    for (host_graph *graph = host->graphs; graph; graph = graph->next)
+        host_graph_review_pending(host, graph);
+}
+
 /* ---- coming and going ---- */
 
 void host_graph_open(host_server *host, host_graph *graph)
 {
+    /* Only a review ends the state, because the entry must be read after the mark. */
+    if (graph->pending || (graph->pending = read_pending(host, graph)))
+        return;
     graph->problem = (sluice_error){0};
     graph->ready = true;
     if (host_graph_activate(host, graph, HOST_ALWAYS, &graph->problem) != SLUICE_OK) {

@@ -14,7 +14,11 @@
  *
  * Until step 5, any directory in the previous term may claim again: this one after a crash, or the original whose write has made
  * this one outdated. So a failed claim does not leave both fenced.
+ *
+ * A key whose own objects fail is passed over, so that the others are copied. That is safe because each of its rounds
+ * raises its terms too, and refuses a copy or record that is ahead. A pending key is left to its takeover (tenant.c).
  */
+#include "host/disk/pending.h"
 #include "host/failover/failover.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -43,7 +47,7 @@ static sluice_status excuse_damage(sluice_status status, sluice_error *err)
 }
 
 /* If the archive has a writer, it first raises the terms. */
-static sluice_status compare_key(host_transfer *transfer, const char *key, sluice_error *err)
+static sluice_status compare_record_and_rows(host_transfer *transfer, const char *key, sluice_error *err)
 {
     host_archive *archive = &transfer->archive;
     host_record record;
@@ -57,7 +61,25 @@ static sluice_status compare_key(host_transfer *transfer, const char *key, sluic
     if (record.state == HOST_DELETING)
         return SLUICE_OK;
     PF_TRY(excuse_damage(compare_rows(transfer, &record, err), err));
-    return archive->writer.term ? PF_FAILPOINT(HOST_PROMOTE_AFTER_RAISE, err) : SLUICE_OK;
+    return SLUICE_OK;
+}
+
+/* Only a comparison can show that the directory is outdated, so one that an outage has interrupted is repeated. */
+static sluice_status compare_key(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    enum { TRIES = 2 };
+    host_pending pending;
+    PF_TRY(host_pending_read(transfer->catalog, key, &pending, err));
+    for (unsigned tries = 0; !pending.marked && tries < TRIES; tries++) {
+        const sluice_status status = compare_record_and_rows(transfer, key, err);
+        if (status == SLUICE_OK)
+            break;
+        if (status == SLUICE_WRITER_BUSY || status == SLUICE_LIVE_WRITER_CONTENTION) /* a twin is at work */
+            return status;
+        PF_TRY(host_check_key_at_fault(transfer, err));
+        pf_error_clear(err);
+    }
+    return transfer->archive.writer.term ? PF_FAILPOINT(HOST_PROMOTE_AFTER_RAISE, err) : SLUICE_OK;
 }
 
 static void ignore_failure(const char *key, const char *name, const sluice_error *error)
@@ -72,6 +94,7 @@ static sluice_status compare_keys(const host_transfer *transfer, pass_kind kind,
     host_backup_call call = {.failed = ignore_failure}; /* the first is returned */
     host_transfer pass = *transfer;
     pass.call = &call;
+    PF_ALWAYS(kind != RAISE_ALL || (transfer->lock_held && transfer->archive.writer.term > 0));
     if (kind != RAISE_ALL)
         pass.archive.writer = (host_owner){0};
     PF_TRY((kind == READ_CHANGED ? host_keys_each_changed : host_keys_each)(&pass, compare_key, err));

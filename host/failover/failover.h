@@ -8,8 +8,28 @@
 
 /* ---- promote.c ---- */
 
-/* Makes the directory the owner of the archive, with the archive's state. It must be a standby, unless `restores`. Repeatable. */
+/* Makes the directory the owner of the archive, with the archive's state. It must be a standby, unless `restores`. Repeatable.
+ * If some graphs fail, the host is promoted all the same: it returns the code of the first, with `committed` true. */
 sluice_status host_promote(host_backup_call *call, bool restores, sluice_error *err);
+/* The error with which host_promote would refuse this directory. */
+sluice_status host_promotion_check(const host_transfer *transfer, bool restores, sluice_error *err);
+
+/* ---- forecast.c ---- */
+
+/* Puts the members that say what a promotion would lose or fail to take over. It changes neither the archive nor the directory.
+ * Unless `examines`, it relies on what a running standby knows, and sends no request for a graph. */
+sluice_status host_promotion_forecast(const host_backup_call *call, bool examines, st_json *json, sluice_error *err);
+
+/* ---- tenant.c; the caller holds the key's lock ---- */
+
+/* Raises the key's terms and fetches it. After a failure of that key alone, it is pending and counts as degraded. */
+sluice_status host_take_over_key(host_transfer *transfer, const char *key, sluice_error *err);
+/* The same for a primary, if the key is pending. Success ends that state, unless its graph is removed. */
+sluice_status host_take_over_pending(host_transfer *transfer, const char *key, sluice_error *err);
+/* OK if the failure is that of one key. Else the archive as a whole fails or has another owner, and `failure` says so. */
+sluice_status host_check_key_at_fault(const host_transfer *transfer, sluice_error *failure);
+/* For a key without a record: NOT_FOUND if its copy shows that the record was lost. */
+sluice_status host_check_record_deleted(const host_archive *archive, const char *key, sluice_error *err);
 
 /* ---- claim.c ---- */
 
@@ -23,6 +43,10 @@ sluice_status host_claim(host_transfer *transfer, bool *ret_outdated,
 /* Calls `each` for host_standby_keys, in worker processes and under the key's lock. Its failures count in the transfer. */
 typedef sluice_status host_key_fn(host_transfer *transfer, const char *key, sluice_error *err);
 sluice_status host_keys_each(host_transfer *transfer, host_key_fn *each, sluice_error *err);
+/* Likewise for these keys. */
+sluice_status host_keys_each_of(host_transfer *transfer, const pf_buffer *keys, host_key_fn *each, sluice_error *err);
+/* Likewise for the copies that have neither a record nor an entry. It lists every object of the archive. */
+sluice_status host_keys_each_unrecorded(host_transfer *transfer, host_key_fn *each, sluice_error *err);
 /* Likewise, but only for the keys of the archive's changes. */
 sluice_status host_keys_each_changed(host_transfer *transfer, host_key_fn *each, sluice_error *err);
 
@@ -32,6 +56,9 @@ sluice_status host_keys_each_changed(host_transfer *transfer, host_key_fn *each,
 sluice_status host_standby_enter(host_transfer *transfer, host_standing *ret_standing, sluice_error *err);
 /* Stores the role of a standby, held or not. */
 sluice_status host_standby_hold(const host_transfer *transfer, host_standing *standing, bool held, sluice_error *err);
+/* Applies the record's entry. `current`: the directory's, which is empty if there is none. */
+sluice_status host_standby_write_entry(host_transfer *transfer, const host_record *record, const pf_buffer *current,
+                                       sluice_error *err);
 /* The keys of the archive and of the directory, each once, as host_record_keys gives them. */
 sluice_status host_standby_keys(host_transfer *transfer, pf_buffer *keys, sluice_error *err);
 /* Gives the directory the archive's state of a key, whose lock the caller holds. If the archive has a writer, it first raises the terms. */

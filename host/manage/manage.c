@@ -2,13 +2,14 @@
  * The operator's methods (host/manage/manage.h), and those of them that list graphs or restore removed ones.
  */
 #include "host/manage/manage.h"
-#include "host/backup/backup.h"
+#include "host/backup/archive.h"
 #include "host/base/audit.h"
 #include "host/catalog/catalog.h"
 #include "host/copier/follow.h"
 #include "host/copier/schedule.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "host/disk/usage.h"
 #include "host/failover/withdraw.h"
 #include "host/monitor/monitor.h"
@@ -41,6 +42,8 @@ static void put_graph(st_json *json, const host_graph *graph)
     op_put_number(json, "refused", graph->refused);
     op_put_number(json, "commits", graph->shared->tallies.counts[PF_TALLY_COMMITS]);
     op_put_number(json, "job_milliseconds", (uint64_t)(graph->took.sum * 1000));
+    if (graph->pending)
+        op_put_text(json, "problem", graph->problem.message);
     if (host_grows_without_retention(graph))
         op_put_bool(json, "retention_missing", true);
 }
@@ -102,6 +105,22 @@ static sluice_status create_graph(host_managing *request, sluice_error *err)
     return host_catalog_create(request->host, request->params, &request->job, err);
 }
 
+/* A takeover must neither run during the removal, nor undo it later. */
+static sluice_status give_up_takeover(host_server *host, host_graph *graph, sluice_error *err)
+{
+    const char *key = host_catalog_id(graph);
+    pf_file *lock = NULL;
+    host_follow_interrupt(host, graph);
+    PF_TRY(host_lock_open(host->catalog, HOST_BACKUP_LOCK, &lock, err));
+    sluice_status status = pf_lock(lock, host_lock_byte(key), 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err);
+    if (status == SLUICE_LIVE_WRITER_CONTENTION)
+        status = pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
+    if (status == SLUICE_OK)
+        status = host_pending_set_removed(host->catalog, key, true, err);
+    (void)pf_close(lock, NULL); /* only locked */
+    return status;
+}
+
 static sluice_status remove_graph(host_managing *request, sluice_error *err)
 {
     const char *given = op_text(&request->call, "keep");
@@ -112,6 +131,8 @@ static sluice_status remove_graph(host_managing *request, sluice_error *err)
     if (!host_graph_named(request->host, request->name))
         PF_TRY(host_follow_check_removed(request->host, request->name, err));
     PF_TRY(host_managed_graph(request, true, err));
+    if (request->graph->pending)
+        PF_TRY(give_up_takeover(request->host, request->graph, err));
     return host_catalog_remove(request->host, request->graph, keep, &request->job, err);
 }
 
@@ -256,6 +277,7 @@ static sluice_status adopt_graph(host_managing *request, sluice_error *err)
 {
     char id[PF_ID_TEXT];
     host_graphs_check(request->host);
+    host_graphs_review_pending(request->host); /* it may have replaced one */
     if (op_given(&request->call, "entry") && request->host->catalog) {
         pf_id_text(&op_arg(&request->call, "entry")->id, id);
         PF_TRY(host_catalog_reopen(request->host, err));
@@ -271,7 +293,10 @@ static sluice_status show_backup(host_managing *request, sluice_error *err)
 {
     (void)err;
     host_backups_refresh(request->host);
+    host_graphs_review_pending(request->host);
     host_backups_put(&request->json, request->host);
+    if (op_member_bool(request->params, "restoring"))
+        host_follow_put_failures(&request->json, request->host);
     return SLUICE_OK;
 }
 
@@ -422,7 +447,7 @@ sluice_status host_manage(const host_management *method, host_managing *request,
         st_json_object_end(&request->json);
         status = st_json_end(&request->json, false, err);
     }
-    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || is_local)
+    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || is_local || request->graph->pending)
         return status;
     host_copy_changed(request->graph);
     return waits_for_copy(method, request) ? hold_reply(request, status, result, err) : status;

@@ -37,6 +37,10 @@ static sluice_status read_entry(host_managing *request, host_document *ret_entry
 {
     *ret_entry = (host_document){0};
     PF_TRY(host_managed_graph(request, true, err));
+    if (request->graph->pending) { /* its takeover would replace the entry */
+        *err = request->graph->problem;
+        return err->code;
+    }
     PF_TRY(host_catalog_require(request->host, err));
     PF_TRY(host_document_read(request->host->catalog, host_catalog_id(request->graph), NULL, ret_entry, err));
     if (strcmp(ret_entry->config.name, request->name) == 0)

@@ -8,6 +8,7 @@
 
 #include "coord/branch/branch.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "host/failover/failover.h"
 #include "host/failover/uncopied.h"
 #include "platform/failpoint.h"
@@ -108,7 +109,7 @@ sluice_status each_key(host_transfer *transfer, host_key_fn *each, sluice_error 
 
 /* ---- hosts ---- */
 
-typedef enum verb { BACK_UP, TAKE_OVER, START } verb;
+typedef enum verb { BACK_UP, TAKE_OVER, START, RETRY } verb;
 
 static void ignore_failure(const char *key, const char *name, const sluice_error *error)
 {
@@ -131,6 +132,20 @@ done:
     return status;
 }
 
+/* The first step of a primary's task for a key. */
+static sluice_status retry(host_backup_call *call, sluice_error *err)
+{
+    host_link link = {0};
+    host_transfer transfer = {.call = call, .link = &link};
+    sluice_status status;
+    PF_GOTO(status, done, host_transfer_begin(&transfer, err));
+    PF_GOTO(status, done, host_term_resume(&transfer, err));
+    status = host_take_over_pending(&transfer, KEY, err);
+done:
+    host_transfer_end(&transfer);
+    return status;
+}
+
 static sluice_status run(const char *host, verb action, sluice_error *err)
 {
     char path[4096];
@@ -142,6 +157,8 @@ static sluice_status run(const char *host, verb action, sluice_error *err)
                   host);
     assert_int_equal(fclose(file), 0);
     host_backup_call call = {.config_file = path, .failed = ignore_failure, .supervised = action == BACK_UP};
+    if (action == RETRY)
+        return retry(&call, err);
     if (action == START)
         return start(&call, err);
     return action == BACK_UP ? host_backup(&call, err) : host_promote(&call, true, err);
@@ -213,7 +230,7 @@ static sluice_status count_uncopied(void *count, const char *name, pf_kind kind,
     return SLUICE_OK;
 }
 
-/* Returns whether the host is the primary of a new term. */
+/* Returns whether the host serves the graph as the primary of a new term. */
 static bool check(const char *host)
 {
     sluice_error err = {0};
@@ -232,7 +249,9 @@ static bool check(const char *host)
     ASSERT_OK(st_term_read(copy, &term, &err));
     assert_true(term.number <= archive.owner.term);
     assert_true(archive.owner.term == 1 || host_standing_owns(&standing, &archive.owner));
-    const bool admitted = standing.role == HOST_PRIMARY && standing.owner.term > 1;
+    host_pending pending;
+    ASSERT_OK(host_pending_read(catalog, KEY, &pending, &err));
+    const bool admitted = standing.role == HOST_PRIMARY && standing.owner.term > 1 && !pending.marked;
     if (admitted) {
         host_record record;
         (void)snprintf(path, sizeof path, PREFIX "%s/" KEY, host);
@@ -269,12 +288,49 @@ static void on_release(void *context)
     (void)context;
 }
 
+static void move_record(const char *from, const char *to)
+{
+    sluice_error err = {0};
+    pf_volume *records = actor_at("/sim/copy/records");
+    ASSERT_OK(host_entry_move(records, KEY, from, to, &err));
+    pf_volume_close(records);
+}
+
+/* Host a is promoted while the record is lost. Wherever the power fails, it does not serve its outdated graph. */
+static void degrade_graph(const pf_sim_turns *turns)
+{
+    sluice_error err = {0};
+    move_record(HOST_LIVE, ".lost");
+    pf_sim_disk *base = disk;
+    for (unsigned call = 1;; call++) {
+        sluice_error outcome = {0};
+        ASSERT_OK(pf_sim_disk_clone(base, call, &disk, &err));
+        pf_sim_set_turns(disk, turns);
+        crash.way = 1 + call % 2;
+        crash.left = call;
+        assert_int_not_equal(run("a", TAKE_OVER, &outcome), SLUICE_OK);
+        const bool struck = crash.struck;
+        crash.struck = false;
+        crash.left = 0;
+        pf_sim_power_loss(disk, PF_SIM_LOSE_ALL);
+        assert_false(check("a"));
+        assert_true(struck || outcome.committed == SLUICE_TRUE);
+        if (!struck)
+            break;
+        pf_sim_disk_free(disk);
+    }
+    pf_sim_disk_free(base);
+    move_record(".lost", HOST_LIVE);
+}
+
 static void strike_every_call(const char *host, verb action)
 {
     static const pf_sim_turns turns = {.call = on_call, .released = on_release};
     sluice_error err = {0};
     folder = test_folder_make();
     set_up();
+    if (action == RETRY)
+        degrade_graph(&turns);
     pf_sim_disk *base = disk;
     bool struck = true;
     for (unsigned trial = 0; struck; trial++) {
@@ -294,7 +350,7 @@ static void strike_every_call(const char *host, verb action)
         if (action == BACK_UP) /* it must not take its own record for another directory's */
             ASSERT_OK(run(host, BACK_UP, &err));
         if (struck || action == BACK_UP)
-            ASSERT_OK(run(host, action == START ? START : TAKE_OVER, &err));
+            ASSERT_OK(run(host, action == BACK_UP ? TAKE_OVER : action, &err));
         pf_sim_power_loss(disk, PF_SIM_LOSE_ALL);
         assert_true(check(host));
         pf_sim_disk_free(disk);
@@ -370,6 +426,16 @@ static void a_deletion_of_uncopied_commits_may_die_at_any_call(void **state)
     test_folder_remove(folder);
 }
 
+static void a_graph_is_pending_until_it_is_fetched(void **state)
+{
+    static bool passed[PF_FAILPOINT_COUNT];
+    (void)state;
+    pf_failpoints_watch(note_passage, passed);
+    strike_every_call("a", RETRY);
+    pf_failpoints_watch(NULL, NULL);
+    assert_true(passed[PF_FP_HOST_PENDING_AFTER_MARK] && passed[PF_FP_HOST_PENDING_AFTER_CLEAR]);
+}
+
 static void a_claim_may_die_at_any_call(void **state)
 {
     (void)state;
@@ -387,6 +453,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_takeover_may_die_at_any_call),
                                        cmocka_unit_test(a_deletion_of_uncopied_commits_may_die_at_any_call),
+                                       cmocka_unit_test(a_graph_is_pending_until_it_is_fetched),
                                        cmocka_unit_test(a_claim_may_die_at_any_call),
                                        cmocka_unit_test(a_revision_is_durable_before_its_record)};
     return cmocka_run_group_tests(tests, NULL, NULL);
