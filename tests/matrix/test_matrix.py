@@ -45,6 +45,8 @@ DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/
                          "host_backup.after_delete", "host_restore.after_copy", "host_restore.after_entry"),
                         "needs a host's directory: tests/serve/test_host_backup.py strikes here"),
         "host_heartbeat.before_delete": "needs two hosts: tests/serve/test_automatic.py strikes here",
+        **dict.fromkeys(("host_pending.after_mark", "host_pending.after_clear"),
+                        "needs two hosts: tests/serve/test_degraded_tenants.py strikes here"),
         **dict.fromkeys(("host_term.before_swap", "host_term.after_swap", "host_promote.after_raise", "host_promote.before_admit",
                          "host_standby.after_copy", "host_standby.after_set_aside"),
                         "needs two hosts: tests/serve/test_standby.py strikes here"),
