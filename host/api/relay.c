@@ -3,8 +3,8 @@
  * control socket. The job's reply follows its last output, and only that reply makes a response complete.
  */
 #include "host/api/api.h"
-#include "ops/advice.h"
 #include "host/request/bookmark.h"
+#include "ops/advice.h"
 #include "ops/summary.h"
 #include "ops/table.h"
 #include "platform/check.h"

@@ -10,8 +10,8 @@
  */
 #include "host/backup/archive.h"
 #include "host/disk/entry.h"
-#include "platform/reason.h"
 #include "platform/check.h"
+#include "platform/reason.h"
 #include "store/fragment/table_files.h"
 
 #define NOTE_MAX 256u

@@ -16,9 +16,9 @@
  * and a repetition takes the next term. A repetition on the primary retries the pending keys.
  * A running standby goes on fetching meanwhile, under the same locks of keys.
  */
-#include "host/failover/announce.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
+#include "host/failover/announce.h"
 #include "host/failover/failover.h"
 #include "platform/check.h"
 #include "platform/s3/store_failure.h"

@@ -7,8 +7,8 @@
  * A histogram's count is the sum of its cells as they
  * were read, so a line that is read in the middle of an event still agrees with the others.
  */
-#include "host/copier/presence.h"
 #include "host/copier/census.h"
+#include "host/copier/presence.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"

@@ -3,8 +3,8 @@
  * them (see host/base/host.h). A look, not a promise: what is counted elsewhere may have moved on.
  */
 #include "host/access/access.h"
-#include "host/copier/presence.h"
 #include "host/copier/census.h"
+#include "host/copier/presence.h"
 #include "host/disk/usage.h"
 #include "host/monitor/monitor.h"
 #include "host/scheduler/scheduler.h"
