@@ -309,7 +309,7 @@ typedef struct host_copy {
     bool failed;                    /* the last round did */
     uint32_t waiting;               /* replies; the graph is not freed while there are any */
     uint64_t uncopied;              /* on a fenced host: commits that the copy lacks */
-    struct host_followed *followed; /* host/copier/follow.c; or NULL */
+    struct host_followed *followed; /* host/copier/follow_state.h; or NULL */
 } host_copy;
 
 struct host_graph {

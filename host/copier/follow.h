@@ -20,9 +20,8 @@ sluice_status host_follow_check_removed(const host_server *host, const char *nam
 int64_t host_follow_behind_since(const host_server *host);
 /* A standby that has yet to try each graph of the archive once. If that is unreachable, any graph of its own will do. */
 bool host_follow_is_loading(const host_server *host);
-bool host_follow_is_connected(const host_server *host);      /* its last task for host.json has succeeded */
-uint64_t host_follow_count_failing(const host_server *host); /* keys whose last task has failed */
-void host_follow_check_owner(host_server *host);             /* soon, because the archive seems to have a new one */
+bool host_follow_is_connected(const host_server *host);  /* its last task for host.json has succeeded */
+void host_follow_check_owner(host_server *host);         /* soon, because the archive seems to have a new one */
 void host_follow_abort_stalled(const host_server *host); /* fails the long tasks, which releases their keys' locks */
 /* Makes a fenced host a standby, as a restart with --standby would. No write may be running or await its reply. */
 sluice_status host_follow_rejoin(host_server *host, sluice_error *err);

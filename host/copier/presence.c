@@ -230,7 +230,7 @@ static uint64_t hash_destination(const host_server *host)
 static host_sentinel_report make_report(const host_server *host, bool is_following)
 {
     const host_presence *own = host->presence;
-    const uint64_t failing = host_follow_count_failing(host);
+    const uint64_t failing = host_follow_count_failures(host);
     return (host_sentinel_report){.role = host->role,
                                   .term = host->term,
                                   .interval_ms =
