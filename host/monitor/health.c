@@ -14,9 +14,31 @@
 #include "platform/s3/s3.h"
 #include <stdio.h>
 
-const char *const host_fault_names[HOST_FAULTS] = {"graph",     "settings", "store", "reload", "backup",
-                                                   "directory", "entry",    "copy",  "fenced", "primary",
-                                                   "standby",   "failover", "disk",  "scrub"};
+static const struct {
+    const char *name;
+    const char *before, *after; /* "N of M graphs"; without `after`, the text has no count */
+    bool fails_reload; /* an operator reloads to revoke a token or set a quota, which the other faults do not prevent */
+} faults[HOST_FAULTS] = {
+    [HOST_FAULT_GRAPH] = {"graph", "", "are not hosted", true},
+    [HOST_FAULT_SETTINGS] = {"settings", "the settings of ", "could not be reloaded", true},
+    [HOST_FAULT_STORE] = {"store", "the object store of ", "fails or denies access, or lacks the graph", true},
+    [HOST_FAULT_RELOAD] = {"reload", "the last reload failed, and earlier settings apply", NULL, true},
+    [HOST_FAULT_BACKUP] = {"backup", "the last backup failed", NULL, true},
+    [HOST_FAULT_DIRECTORY] = {"directory", "the host's directory is gone or was replaced", NULL, true},
+    [HOST_FAULT_ENTRY] = {"entry", "a graph's directory has no entry", NULL, true},
+    [HOST_FAULT_COPY] = {"copy", "the continuous copy fails or is late", NULL, true},
+    [HOST_FAULT_FENCED] = {"fenced", "another host has taken over", NULL, true},
+    [HOST_FAULT_PRIMARY] = {"primary", "the primary is silent", NULL, false},
+    [HOST_FAULT_STANDBY] = {"standby", "no standby follows any more", NULL, false},
+    [HOST_FAULT_FAILOVER] = {"failover", "automatic failover is not armed", NULL, false},
+    [HOST_FAULT_DISK] = {"disk", "a disk is full", NULL, false},
+    [HOST_FAULT_SCRUB] = {"scrub", "files of ", "differ from the copy, and cannot be repaired", false},
+};
+
+const char *host_fault_name(host_fault fault)
+{
+    return faults[fault].name;
+}
 
 #define LATE_SECONDS 10 /* beyond twice the configured lag, a copy counts as failing */
 
@@ -46,7 +68,8 @@ static bool is_behind(const host_server *host, const host_graph *graph)
 
 bool host_is_following(const host_server *host)
 {
-    return host->role == HOST_STANDBY && !host_follow_is_loading(host) && !is_behind(host, NULL);
+    return host->role == HOST_STANDBY && !host_follow_is_loading(host) && !is_behind(host, NULL) &&
+           !host->space.is_full;
 }
 
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
@@ -77,43 +100,18 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
     return graphs;
 }
 
-bool host_has_own_fault(const host_server *host)
-{
-    uint32_t counts[HOST_FAULTS], total = 0;
-    (void)host_faults(host, counts);
-    counts[HOST_FAULT_PRIMARY] = counts[HOST_FAULT_STANDBY] = counts[HOST_FAULT_FAILOVER] = 0;
-    for (unsigned fault = 0; fault < HOST_FAULTS; fault++)
-        total += counts[fault];
-    return total > 0;
-}
-
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
 {
-    static const char *const phrases[HOST_FAULTS][2] = {
-        {"", "are not hosted"},
-        {"the settings of ", "could not be reloaded"},
-        {"the object store of ", "fails or denies access, or lacks the graph"},
-        {"the last reload failed, and earlier settings apply"},
-        {"the last backup failed"},
-        {"the host's directory is gone or was replaced"},
-        {"a graph's directory has no entry"},
-        {"the continuous copy fails or is late"},
-        {"another host has taken over"},
-        {"the primary is silent"},
-        {"no standby follows any more"},
-        {"automatic failover is not armed"},
-        {"a disk is full"},
-        {"files of ", "differ from the copy, and cannot be repaired"}};
     uint32_t counts[HOST_FAULTS], graphs = host_faults(host, counts);
     size_t length = 0;
     *text = '\0';
     for (unsigned fault = 0; fault < HOST_FAULTS; fault++) {
         char part[96];
         (void)snprintf(part, sizeof part, "%u of %u graphs %s", counts[fault], graphs,
-                       phrases[fault][1] ? phrases[fault][1] : "");
+                       faults[fault].after ? faults[fault].after : "");
         if (counts[fault] > 0 && length < HOST_FAULTS_TEXT)
             length += (size_t)snprintf(text + length, HOST_FAULTS_TEXT - length, "%s%s%s", length ? "; " : "",
-                                       phrases[fault][0], phrases[fault][1] ? part : "");
+                                       faults[fault].before, faults[fault].after ? part : "");
     }
     const uint32_t unfetched = host_follow_count_failures(host);
     if (unfetched > 0 && length < HOST_FAULTS_TEXT)
@@ -123,13 +121,12 @@ bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT])
     return length > 0;
 }
 
-/* An operator reloads to revoke a token or to set a quota, which neither a full disk nor a damaged copy prevents. */
 bool host_fails_reload(const host_server *host, char text[HOST_FAULTS_TEXT])
 {
     uint32_t counts[HOST_FAULTS];
     (void)host_faults(host, counts);
     for (unsigned fault = 0; fault < HOST_FAULTS; fault++)
-        if (counts[fault] > 0 && fault != HOST_FAULT_DISK && fault != HOST_FAULT_SCRUB)
+        if (counts[fault] > 0 && faults[fault].fails_reload)
             return host_is_degraded(host, text);
     return false;
 }

@@ -427,7 +427,7 @@ static void put_health(pf_buffer *page, const host_server *host)
     (void)host_faults(host, counts);
     put_head(page, "sluice_degraded", "gauge", "Faults that the health check reports, by reason.");
     for (unsigned fault = 0; fault < HOST_FAULTS; fault++)
-        PUT("sluice_degraded{reason=\"%s\"} %u\n", host_fault_names[fault], counts[fault]);
+        PUT("sluice_degraded{reason=\"%s\"} %u\n", host_fault_name(fault), counts[fault]);
     put_head(page, "sluice_backup_last_success_timestamp_seconds", "gauge",
              "When the last complete backup began; 0 if none is known.");
     PUT("sluice_backup_last_success_timestamp_seconds %lld\n", (long long)(host->backups.last.time_us / 1000000));

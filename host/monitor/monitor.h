@@ -49,12 +49,11 @@ typedef enum host_fault {
     HOST_FAULT_SCRUB,
     HOST_FAULTS
 } host_fault;
-extern const char *const host_fault_names[HOST_FAULTS];
+const char *host_fault_name(host_fault fault);
 
 #define HOST_FAULTS_TEXT 512u
 
-bool host_has_own_fault(const host_server *host); /* one that no other host can have caused by its absence */
-bool host_is_following(const host_server *host);  /* a standby that is not loading, failing or late */
+bool host_is_following(const host_server *host); /* a standby that is not loading, failing, late or full */
 uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS]); /* returns the number of graphs */
 bool host_is_degraded(const host_server *host, char text[HOST_FAULTS_TEXT]); /* the text names no graph */
 bool host_fails_reload(const host_server *host,
