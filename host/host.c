@@ -247,7 +247,8 @@ static void send_last_words(host_server *host)
 
 static void close_host(host_server *host)
 {
-    if (host->draining && !host->over)
+    const bool has_drained = host->draining && !host->over;
+    if (has_drained)
         host_clients_end_input(host);
     if (host->watch)
         send_last_words(host);
@@ -264,7 +265,7 @@ static void close_host(host_server *host)
     }
     host_bookmarks_close(host);
     host_gateway_close(host);
-    host_presence_close(host);
+    host_presence_close(host, has_drained);
     host_follow_close(host);
     host_graphs_close(host);
     host_backups_stop(host);

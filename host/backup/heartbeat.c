@@ -63,6 +63,8 @@ static sluice_status decode(const cJSON *document, host_heartbeat *beat, sluice_
     PF_TRY(st_json_get_u64(document, "grace_ms", &beat->grace_ms, err));
     PF_TRY(st_json_get_u64(document, "local_graphs", &beat->local_graphs, err));
     PF_TRY(st_json_get_u64(document, "missing_graphs", &beat->missing_graphs, err));
+    PF_TRY(st_json_get_u64(document, "wait_ms", &beat->wait_ms, err));
+    PF_TRY(st_json_get_u64(document, "crashes", &beat->crashes, err));
     PF_TRY(st_json_get_bool(document, "armed", &beat->armed, err));
     beat->time_us = (int64_t)(time_us & INT64_MAX);
     for (host_heartbeat_state each = HOST_BEAT_PRIMARY; each <= HOST_BEAT_STOPPED; each++)
@@ -141,7 +143,8 @@ static sluice_status encode(const host_heartbeat *beat, pf_buffer *text, sluice_
         uint64_t value;
     } numbers[] = {{"nonce", pf_random_u64() | 1},       {"time", (uint64_t)pf_wall_us()},
                    {"interval_ms", beat->interval_ms},   {"grace_ms", beat->grace_ms},
-                   {"local_graphs", beat->local_graphs}, {"missing_graphs", beat->missing_graphs}};
+                   {"local_graphs", beat->local_graphs}, {"missing_graphs", beat->missing_graphs},
+                   {"wait_ms", beat->wait_ms},           {"crashes", beat->crashes}};
     st_json json;
     st_json_begin(&json, text);
     st_json_object(&json);

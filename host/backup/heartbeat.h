@@ -4,7 +4,8 @@
  *   hosts/term-N.json       written by the owner of term N
  *   hosts/standby-ID.json   written by a standby, under an id that is new at each start
  *
- * Each has {"format", "state", "nonce", "time", "interval_ms", "grace_ms", "local_graphs", "missing_graphs", "armed"}.
+ * Each has {"format", "state", "nonce", "time", "interval_ms", "grace_ms", "local_graphs", "missing_graphs", "wait_ms",
+ * "crashes", "armed"}.
  * An owner promises heartbeats by "heartbeat_ms" in host.json, in the very swap that begins its term. So an owner that
  * dies before its first heartbeat differs from one that never sends any.
  *
@@ -35,8 +36,16 @@ typedef struct host_heartbeat {
     uint64_t grace_ms;       /* that a stopped owner asks for its restart */
     uint64_t local_graphs;   /* whose writes an owner acknowledges before they are copied */
     uint64_t missing_graphs; /* that a standby fails to fetch */
+    uint64_t wait_ms;        /* a standby's --promote-after, or the shortest that an owner knows of; 0: none */
+    uint64_t crashes;        /* of an owner, in a row and each soon after its start */
     bool armed;              /* a standby would promote itself */
 } host_heartbeat;
+
+/* Such an owner is never silent for long, but standbys replace it all the same. */
+static inline bool host_heartbeat_shows_crash_loop(const host_heartbeat *beat)
+{
+    return beat->crashes >= 3;
+}
 
 typedef struct host_sender { /* one of the two is zero */
     uint64_t term;

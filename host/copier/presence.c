@@ -29,6 +29,9 @@ typedef struct host_presence {
     int64_t start_ms;     /* the earliest time for the next sentinel */
     host_findings findings;
     uint64_t local_graphs;
+    int64_t local_ns; /* when the settings last had any, or were first seen to have none */
+    bool has_local_settings;
+    int64_t logged_wait_ms;
     const char *logged;          /* the last obstacle in the log, or "" for none; NULL: nothing is logged yet */
     unsigned failures;           /* of promotions, in a row */
     int64_t retry_ms, rejoin_ms; /* the earliest times for the next attempts */
@@ -70,6 +73,21 @@ static uint64_t count_local_graphs(const host_server *host)
     return count;
 }
 
+/* After a change to "copied", the commits that were acknowledged before it are at risk until they are copied. */
+static void update_local_graphs(host_server *host)
+{
+    host_presence *own = host->presence;
+    uint64_t count = count_local_graphs(host);
+    if (count > 0 || own->has_local_settings)
+        own->local_ns = pf_monotonic_ns();
+    own->has_local_settings = count > 0;
+    if (count == 0 && own->local_graphs > 0 && host->role == HOST_PRIMARY)
+        for (const host_graph *graph = host->graphs; graph; graph = graph->next)
+            count +=
+                graph->copy.followed && graph->copy.behind_since_ns && graph->copy.behind_since_ns <= own->local_ns;
+    own->local_graphs = count;
+}
+
 static bool wants_promotion(const host_server *host)
 {
     return host->promote_after_ms && host->role == HOST_STANDBY;
@@ -95,22 +113,23 @@ static const char *find_obstacle(const host_server *host)
                "backup.accept_loss";
     if (own->failures > 0 && now_ms() < own->retry_ms)
         return "its last promotion failed, so other standbys may try first";
-    return found->yields ? "it cannot fetch every tenant, and yields to a standby that has more of them" : NULL;
+    return found->yields ? "it is late or cannot fetch every tenant, and yields to a standby that has more" : NULL;
 }
 
 static void log_arming(host_server *host, const char *obstacle)
 {
     host_presence *own = host->presence;
     const bool is_prolonged = own->findings.wait_ms > (int64_t)host->promote_after_ms;
-    if (own->logged && strcmp(own->logged, obstacle ? obstacle : "") == 0)
+    if (own->logged && strcmp(own->logged, obstacle ? obstacle : "") == 0 &&
+        (obstacle || own->logged_wait_ms == own->findings.wait_ms))
         return;
+    own->logged_wait_ms = own->findings.wait_ms;
     own->logged = obstacle ? obstacle : "";
     if (obstacle)
         host_log("warn", "failover-unarmed", "reason=\"%s\"", obstacle);
     else
         host_log(is_prolonged ? "warn" : "info", "failover-armed", "wait_ms=%lld%s", (long long)own->findings.wait_ms,
-                 is_prolonged ? " hint=\"it waits for three heartbeats: lower the primary's backup.heartbeat_seconds\""
-                              : "");
+                 is_prolonged ? " hint=\"it waits for three heartbeats until the primary sends them faster\"" : "");
 }
 
 /* ---- changes of the role ---- */
@@ -135,6 +154,7 @@ static _Noreturn void become_promoter(host_server *host)
     sluice_error error = {0};
     leave_supervisor(host, -1);
     sluice_status status = host_copier_configure(host, &config, &error);
+    config.backup.heartbeat_ms = host_silence_fit_interval_ms(config.backup.heartbeat_ms, host->promote_after_ms);
     if (status == SLUICE_OK)
         status = host_promote(&call, false, &error);
     if (status == SLUICE_OK)
@@ -149,11 +169,11 @@ static _Noreturn void become_promoter(host_server *host)
     pf_leave(withdrew ? PROMOTER_WITHDREW : PROMOTER_FAILED);
 }
 
-/* The pause after a failure outlasts the wait of the other standbys. */
+/* The pause after a failure outlasts the wait of the other standbys. Any other only outlasts the old findings. */
 static void delay_retry(host_presence *own, bool failed)
 {
     own->failures = failed ? own->failures + (own->failures < MAX_DOUBLINGS) : 0;
-    own->retry_ms = now_ms() + (own->findings.wait_ms << own->failures) + (failed ? SLACK_MS : 0);
+    own->retry_ms = now_ms() + (failed ? own->findings.wait_ms << own->failures : FRESH_MS) + SLACK_MS;
 }
 
 static void start_promotion(host_server *host)
@@ -161,9 +181,9 @@ static void start_promotion(host_server *host)
     host_presence *own = host->presence;
     bool in_child = false;
     PF_ALWAYS(wants_promotion(host) && own->findings.is_due && own->findings.term > 0 && own->promoter.pid == 0);
-    host_log("warn", "promotion-started", "silent_term=%llu silence_ms=%lld resumes=%d",
+    host_log("warn", "promotion-started", "silent_term=%llu silence_ms=%lld resumes=%d crashes=%llu",
              (unsigned long long)own->findings.term, (long long)(now_ms() - own->findings.heard_ms),
-             own->findings.resumes);
+             own->findings.resumes, (unsigned long long)own->findings.beat.crashes);
     host_follow_abort_stalled(host); /* waiting for one would keep the other standbys from trying too */
     const sluice_status status = pf_fork(&own->promoter, &in_child, NULL);
     if (in_child)
@@ -342,7 +362,7 @@ void host_presence_tick(host_server *host, bool is_following)
     if (!own)
         return;
     if (host->config.backup.heartbeat_ms)
-        own->local_graphs = count_local_graphs(host);
+        update_local_graphs(host);
     if (own->sentinel.pid != 0) {
         const bool runs = receive_findings(host);
         const host_sentinel_report report = make_report(host, is_following);
@@ -381,6 +401,7 @@ host_presence_view host_presence_get(const host_server *host)
         view.hears_primary = true;
         view.silence_seconds = (double)silence_ms / 1000;
         view.primary_is_silent =
+            host->promote_after_ms &&
             silence_ms > (int64_t)(HOST_MISSED_BEATS * found->interval_ms + found->beat.grace_ms) + SLACK_MS;
     }
     if (wants_promotion(host)) {
@@ -391,7 +412,7 @@ host_presence_view host_presence_get(const host_server *host)
     return view;
 }
 
-void host_presence_close(host_server *host)
+void host_presence_close(host_server *host, bool has_drained)
 {
     host_presence *own = host->presence;
     if (!own)
@@ -399,7 +420,7 @@ void host_presence_close(host_server *host)
     host_sentinel_report report = make_report(host, false);
     report.is_stopping = true;
     stop_child(&own->promoter, 0);
-    const bool takes_leave = own->sentinel.pid != 0 && host->draining && !host->over && send_report(own, &report);
+    const bool takes_leave = own->sentinel.pid != 0 && has_drained && send_report(own, &report);
     stop_sentinel(own, takes_leave ? LEAVE_MS : 0);
     free(own);
     host->presence = NULL;

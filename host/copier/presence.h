@@ -13,8 +13,8 @@
 typedef struct host_presence_view {
     bool hears_primary; /* it is a standby, and its primary promises heartbeats */
     double silence_seconds;
-    bool primary_is_silent;
-    bool counts_standbys; /* it is a primary with heartbeats */
+    bool primary_is_silent; /* only with --promote-after: a script that promotes may require "ok" of the standby */
+    bool counts_standbys;   /* it is a primary with heartbeats */
     uint32_t standbys;
     bool lacks_standby;
     const char *failover; /* on a standby with --promote-after: "armed", "promoting" or "unarmed"; else NULL */
@@ -27,6 +27,7 @@ sluice_status host_presence_check(const host_config *config, sluice_error *err);
 sluice_status host_presence_open(host_server *host, sluice_error *err); /* before the host claims its copy */
 void host_presence_tick(host_server *host, bool is_following);          /* the flag concerns a standby */
 host_presence_view host_presence_get(const host_server *host);
-void host_presence_close(host_server *host); /* after a drain, it asks the standbys to wait for a restart */
+/* After a drain, but not after a failure, it asks the standbys to wait for a restart. */
+void host_presence_close(host_server *host, bool has_drained);
 
 #endif

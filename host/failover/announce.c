@@ -8,7 +8,8 @@ static sluice_status confirm_silence(const host_transfer *transfer, sluice_error
 {
     host_heartbeat beat;
     PF_TRY(host_heartbeat_read(&transfer->archive, &beat, err));
-    return transfer->archive.owner.term == transfer->call->silent_term && beat.nonce == transfer->call->silent_nonce
+    return transfer->archive.owner.term == transfer->call->silent_term &&
+                   (beat.nonce == transfer->call->silent_nonce || host_heartbeat_shows_crash_loop(&beat))
                ? SLUICE_OK
                : pf_fail(err, SLUICE_CANCELLED, "a primary has been heard since the promotion began");
 }

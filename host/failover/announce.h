@@ -10,7 +10,7 @@
 #include "host/backup/archive.h"
 
 /* host_term_begin for a standby, followed by heartbeats. An automatic promotion is CANCELLED instead, unless the owner
- * that it would replace is the silent one, and is still silent. */
+ * that it would replace is the silent one, and is still silent or crashing. */
 sluice_status host_announce_term(host_transfer *transfer, sluice_error *err);
 /* Ends those heartbeats, if any. A host that is `promoted` but does not run gets the grace period of a restart. */
 void host_announce_end(host_transfer *transfer, bool promoted);

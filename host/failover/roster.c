@@ -10,6 +10,11 @@ static bool has_missed(const host_roster *roster, const host_peer *peer, int64_t
     return roster->updated_ms - peer->heard_ms > beats * (int64_t)peer->beat.interval_ms + SLACK_MS;
 }
 
+static bool is_gone(const host_roster *roster, const host_peer *peer)
+{
+    return peer->beat.state == HOST_BEAT_STOPPED || has_missed(roster, peer, EXPIRED_BEATS);
+}
+
 static sluice_status add_sender(void *context, host_sender sender, sluice_error *err)
 {
     host_roster *roster = context;
@@ -57,7 +62,7 @@ sluice_status host_roster_sweep(const host_roster *roster, host_contact *contact
     if (roster->oldest_term && roster->oldest_term < term)
         PF_TRY(host_heartbeat_delete(&contact->archive, term, (host_sender){.term = roster->oldest_term}, err));
     for (const host_peer *peer = roster->peers; peer < roster->peers + roster->count; peer++)
-        if (peer->beat.state == HOST_BEAT_STOPPED || has_missed(roster, peer, EXPIRED_BEATS))
+        if (is_gone(roster, peer))
             PF_TRY(host_heartbeat_delete(&contact->archive, term, (host_sender){.standby = peer->id}, err));
     return SLUICE_OK;
 }
@@ -68,6 +73,15 @@ uint32_t host_roster_count(const host_roster *roster, host_heartbeat_state state
     for (const host_peer *peer = roster->peers; peer < roster->peers + roster->count; peer++)
         count += peer->beat.state == state && peer->has_changed && !has_missed(roster, peer, HOST_MISSED_BEATS);
     return count;
+}
+
+uint64_t host_roster_find_shortest_wait(const host_roster *roster)
+{
+    uint64_t wait_ms = 0;
+    for (const host_peer *peer = roster->peers; peer < roster->peers + roster->count; peer++)
+        if (peer->beat.wait_ms && (!wait_ms || peer->beat.wait_ms < wait_ms) && !is_gone(roster, peer))
+            wait_ms = peer->beat.wait_ms;
+    return wait_ms;
 }
 
 bool host_roster_has_better(const host_roster *roster, uint64_t missing_graphs)

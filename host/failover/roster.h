@@ -31,6 +31,7 @@ sluice_status host_roster_update(host_roster *roster, host_contact *contact, uin
 sluice_status host_roster_sweep(const host_roster *roster, host_contact *contact, uint64_t term, uint64_t interval_ms,
                                 sluice_error *err);
 uint32_t host_roster_count(const host_roster *roster, host_heartbeat_state state); /* of those that are alive */
+uint64_t host_roster_find_shortest_wait(const host_roster *roster); /* 0: no standby has --promote-after */
 /* Is there an armed standby that lacks fewer graphs, and is not known to be silent? */
 bool host_roster_has_better(const host_roster *roster, uint64_t missing_graphs);
 

@@ -4,25 +4,30 @@
 #include "host/failover/silence.h"
 #include "platform/check.h"
 
-#define HUNG_MS      10000 /* a supervisor that sends no report for so long has hung; a reload can take seconds */
-#define START_MS     60000 /* the same while it opens its graphs */
-#define READ_ONLY_MS 60000 /* between the heartbeats that a standby without the right to write attempts */
-#define UNREAD_BEATS 12    /* after so long a silence, no primary reads or sweeps a standby's heartbeats */
+#define HUNG_MS        10000 /* a supervisor that sends no report for so long has hung; a reload can take seconds */
+#define START_MS       60000 /* the same while it opens its graphs */
+#define READ_ONLY_MS   60000 /* between the heartbeats that a standby without the right to write attempts */
+#define STABLE_MS      60000 /* a host that has run for so long forgets its crashes */
+#define RECALLED_TERMS 4u    /* are searched for the last heartbeat, since a start may die before it sends one */
+#define UNREAD_BEATS   12    /* after so long a silence, no primary reads or sweeps a standby's heartbeats */
 
 typedef struct sentinel {
     const host_config *config;
     int channel;
     host_sentinel_report report;
-    int64_t reported_ms;
+    int64_t started_ms, reported_ms;
     host_contact reader, writer; /* a standby may be unable to open the second */
     pf_volume *catalog;
     host_findings findings;
     host_silence silence;
     host_roster roster;
     sluice_status roster_status;
-    uint64_t owned_term; /* 0: the directory is not the primary */
-    int64_t sent_ms;     /* when it last tried to send a standby's heartbeat; 0: never */
-    int64_t followed_ms; /* when a standby last followed, or first appeared; 0: none is expected */
+    uint64_t owned_term;    /* 0: the directory is not the primary */
+    int64_t sent_ms;        /* when it last tried to send a standby's heartbeat; 0: never */
+    int64_t followed_ms;    /* when a standby last followed; 0: none is expected */
+    uint64_t asked_wait_ms; /* the shortest of this owner's standbys; 0: none */
+    bool has_recalled;
+    host_heartbeat recalled; /* the last that this directory sent as the owner, before this process began */
 } sentinel;
 
 static int64_t now_ms(void)
@@ -38,20 +43,49 @@ static void note_status(sluice_status *last, sluice_status status, const char *e
     *last = status;
 }
 
+static uint64_t choose_owner_interval(const sentinel *self)
+{
+    return host_silence_fit_interval_ms(self->report.interval_ms, self->asked_wait_ms);
+}
+
+static uint64_t count_crashes(const sentinel *self)
+{
+    return self->recalled.state == HOST_BEAT_PRIMARY && now_ms() - self->started_ms < STABLE_MS
+               ? self->recalled.crashes + 1
+               : 0;
+}
+
 static void send_heartbeat(sentinel *self, host_heartbeat_state state, uint64_t interval_ms)
 {
     const host_sentinel_report *report = &self->report;
     const bool stops = state == HOST_BEAT_STOPPED;
     const host_sender sender =
         self->owned_term ? (host_sender){.term = self->owned_term} : (host_sender){.standby = self->roster.own};
+    /* A starting host has yet to count its graphs, which may have uncopied commits from its last run. */
+    const uint64_t local_graphs = report->is_starting ? self->recalled.local_graphs : report->local_graphs;
     const host_heartbeat beat = {.state = state,
                                  .interval_ms = interval_ms,
                                  .grace_ms = stops && self->owned_term ? report->restart_ms : 0,
-                                 .local_graphs = report->local_graphs,
+                                 .local_graphs = local_graphs,
                                  .missing_graphs = report->missing_graphs,
+                                 .wait_ms = self->owned_term ? self->asked_wait_ms : report->promote_after_ms,
+                                 .crashes = state == HOST_BEAT_PRIMARY ? count_crashes(self) : 0,
                                  .armed = report->is_armed && !stops};
     note_status(&self->findings.write_status, host_contact_send(&self->writer, sender, &beat, &(sluice_error){0}),
                 "heartbeat-not-sent");
+}
+
+/* The claim of this start may already have raised the term. */
+static sluice_status recall_last_run(sentinel *self, sluice_error *err)
+{
+    const host_archive *archive = &self->reader.archive;
+    const uint64_t term = archive->owner.term;
+    for (uint64_t age = 0; age < RECALLED_TERMS && age < term && self->recalled.state == HOST_BEAT_NONE; age++) {
+        PF_TRY(host_contact_prepare(&self->reader, self->report.interval_ms, err));
+        PF_TRY(host_heartbeat_read_from(archive, (host_sender){.term = term - age}, &self->recalled, err));
+    }
+    self->asked_wait_ms = self->recalled.wait_ms;
+    return SLUICE_OK;
 }
 
 /* term.json is read last, because a new term is stored there first. */
@@ -61,9 +95,14 @@ static sluice_status read_owner(sentinel *self, host_standing *ret_standing, slu
     if (!self->catalog)
         PF_TRY(pf_volume_open(self->config->directory, PF_READ, &self->catalog, err));
     PF_TRY(pf_volume_check_identity(self->catalog, err)); /* a host without its directory should be replaced */
-    PF_TRY(host_contact_prepare(&self->reader, self->report.interval_ms, err));
+    PF_TRY(host_contact_prepare(&self->reader, choose_owner_interval(self), err));
     PF_TRY(host_archive_refresh(&self->reader.archive, err));
     PF_TRY(host_standing_read(self->catalog, self->config, ret_standing, err));
+    if (!host_standing_owns(ret_standing, owner))
+        self->recalled.state = HOST_BEAT_NONE; /* a replaced host forgets its crashes */
+    else if (!self->has_recalled && self->report.interval_ms)
+        PF_TRY(recall_last_run(self, err));
+    self->has_recalled = true;
     const bool owns = ret_standing->role == HOST_PRIMARY && host_standing_owns(ret_standing, owner);
     self->owned_term = owns && self->report.role != HOST_FENCED ? owner->term : 0;
     self->findings.term = owner->term;
@@ -80,7 +119,7 @@ static void count_standbys(sentinel *self)
     self->findings.standbys = host_roster_count(roster, HOST_BEAT_FOLLOWING);
     if (host_roster_count(roster, HOST_BEAT_STOPPED) > 0)
         self->followed_ms = 0;
-    if (self->findings.standbys > 0 || (!self->followed_ms && host_roster_count(roster, HOST_BEAT_BEHIND) > 0))
+    if (self->findings.standbys > 0 && (self->followed_ms || self->asked_wait_ms || self->report.promote_after_ms))
         self->followed_ms = roster->updated_ms;
     self->findings.lacks_standby = self->followed_ms && roster->updated_ms - self->followed_ms >
                                                             HOST_MISSED_BEATS * (int64_t)self->report.interval_ms;
@@ -88,7 +127,7 @@ static void count_standbys(sentinel *self)
 
 static void act_as_owner(sentinel *self)
 {
-    const uint64_t interval_ms = self->report.interval_ms;
+    const uint64_t interval_ms = choose_owner_interval(self);
     sluice_error error = {0};
     host_silence_interrupt(&self->silence);
     self->findings.interval_ms = 0;
@@ -96,8 +135,10 @@ static void act_as_owner(sentinel *self)
     if (self->findings.write_status != SLUICE_OK)
         return;
     sluice_status status = host_roster_update(&self->roster, &self->reader, interval_ms, &error);
-    if (status == SLUICE_OK)
+    if (status == SLUICE_OK) {
+        self->asked_wait_ms = host_roster_find_shortest_wait(&self->roster);
         status = host_roster_sweep(&self->roster, &self->writer, self->owned_term, interval_ms, &error);
+    }
     note_status(&self->roster_status, status, "heartbeats-not-swept");
 }
 
@@ -138,7 +179,8 @@ static void judge_silence(sentinel *self, const host_standing *standing)
     const int64_t needed_ms = !found->resumes                          ? found->wait_ms + (int64_t)found->beat.grace_ms
                               : found->beat.state == HOST_BEAT_STOPPED ? 0
                                                                        : least_ms;
-    found->is_due = asked_ms && found->interval_ms && silence->proven_ms >= needed_ms;
+    const bool is_crashing = !standing->held && host_heartbeat_shows_crash_loop(&found->beat);
+    found->is_due = asked_ms && found->interval_ms && (is_crashing || silence->proven_ms >= needed_ms);
     found->heard_ms = silence->heard_ms;
     /* Only the owner's clock can date a silence that began before this process. */
     const int64_t dated_ms = now_ms() - (pf_wall_us() - found->beat.time_us) / 1000;
@@ -167,6 +209,8 @@ static sluice_status act_as_standby(sentinel *self, const host_standing *standin
     PF_TRY(host_contact_prepare(&self->reader, report->interval_ms, err));
     if (promised_ms)
         PF_TRY(host_heartbeat_read_from(archive, (host_sender){.term = found->term}, &beat, err));
+    if (beat.state == HOST_BEAT_NONE || beat.state == HOST_BEAT_PROMOTING) /* it says nothing about the graphs */
+        beat.local_graphs = found->beat.local_graphs;
     found->beat = beat;
     found->interval_ms = beat.state == HOST_BEAT_NONE ? promised_ms : beat.interval_ms;
     if (found->term)
@@ -186,7 +230,7 @@ static int64_t run_round(sentinel *self)
 {
     host_findings *found = &self->findings;
     const int64_t began_ms = now_ms();
-    const uint64_t retries = count_retries(self);
+    const uint64_t retries = count_retries(self), last_interval_ms = choose_owner_interval(self);
     host_standing standing = {0};
     sluice_error error = {0};
     found->is_due = found->is_replaced = false;
@@ -207,8 +251,14 @@ static int64_t run_round(sentinel *self)
     }
     found->time_ms = now_ms();
     found->role = self->owned_term ? HOST_PRIMARY : self->report.role;
-    if (!is_standby)
-        return began_ms + (failed || !found->term ? HOST_CONTACT_RETRY_MS : (int64_t)self->report.interval_ms);
+    if (!is_standby) {
+        /* A policy may deny heartbeats for ever, so haste is only for a standby that waits for one. */
+        const bool is_denied = status == SLUICE_PERMISSION || found->write_status == SLUICE_PERMISSION;
+        if (last_interval_ms != choose_owner_interval(self)) /* the new one holds only once it is announced */
+            return began_ms;
+        return began_ms + (!found->term || (failed && (!is_denied || self->asked_wait_ms)) ? HOST_CONTACT_RETRY_MS
+                                                                                           : (int64_t)last_interval_ms);
+    }
     const int64_t interval_ms = choose_standby_interval(self),
                   check_ms = host_silence_check_interval_ms(found->wait_ms);
     return began_ms +
@@ -223,7 +273,7 @@ static _Noreturn void take_leave(sentinel *self)
                     "heartbeats-not-read");
     if (self->owned_term ? self->reader.archive.heartbeat_ms > 0
                          : self->sent_ms && self->findings.write_status == SLUICE_OK)
-        send_heartbeat(self, HOST_BEAT_STOPPED, self->report.interval_ms);
+        send_heartbeat(self, HOST_BEAT_STOPPED, choose_owner_interval(self));
     pf_leave(0);
 }
 
@@ -239,7 +289,7 @@ static bool receive_report(sentinel *self)
             pf_leave(1);
     self->reported_ms = now_ms();
     return report->role != last.role || report->term != last.term || report->interval_ms != last.interval_ms ||
-           !report->local_graphs != !last.local_graphs;
+           !report->local_graphs != !last.local_graphs || report->is_starting != last.is_starting;
 }
 
 static bool is_supervisor_alive(const sentinel *self)
@@ -252,6 +302,7 @@ _Noreturn void host_sentinel_run(const host_config *config, const host_sentinel_
     sentinel self = {.config = config,
                      .channel = channel,
                      .report = *first,
+                     .started_ms = now_ms(),
                      .reported_ms = now_ms(),
                      .reader = {.path = config->backup.destination, .access = PF_READ},
                      .writer = {.path = config->backup.destination, .access = PF_WRITE},

@@ -32,7 +32,7 @@ typedef struct host_findings {
     /* On a primary: */
     bool is_replaced;
     uint32_t standbys;  /* that follow */
-    bool lacks_standby; /* none follows, though one runs or has vanished */
+    bool lacks_standby; /* none follows, though one did while automatic failover was in use */
 
     /* On a standby: */
     host_heartbeat beat;  /* of the owner */

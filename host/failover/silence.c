@@ -2,7 +2,9 @@
 #include "host/failover/silence.h"
 #include "platform/check.h"
 
-#define RECOVERY_MS 500 /* for the owner to notice that its request is overdue, and to send the next */
+#define BEATS_PER_WAIT  5u
+#define INTERVAL_MIN_MS 100u
+#define RECOVERY_MS     500 /* for the owner to notice that its request is overdue, and to send the next */
 
 static int64_t clamp(int64_t value, int64_t least, int64_t most)
 {
@@ -17,6 +19,13 @@ int64_t host_silence_request_limit_ms(int64_t interval_ms)
 int64_t host_silence_check_interval_ms(int64_t wait_ms)
 {
     return clamp(wait_ms / 8, 50, 500);
+}
+
+uint64_t host_silence_fit_interval_ms(uint64_t configured_ms, uint64_t wait_ms)
+{
+    const uint64_t share_ms = wait_ms / BEATS_PER_WAIT;
+    const uint64_t needed_ms = share_ms > INTERVAL_MIN_MS ? share_ms : INTERVAL_MIN_MS;
+    return wait_ms && needed_ms < configured_ms ? needed_ms : configured_ms;
 }
 
 void host_silence_interrupt(host_silence *silence)

@@ -37,5 +37,7 @@ void host_silence_interrupt(host_silence *silence);
 /* After this time, a sender with that interval abandons a request. */
 int64_t host_silence_request_limit_ms(int64_t interval_ms);
 int64_t host_silence_check_interval_ms(int64_t wait_ms);
+/* An owner's interval: the configured one, or less if a standby's wait needs that. wait_ms 0: none waits. */
+uint64_t host_silence_fit_interval_ms(uint64_t configured_ms, uint64_t wait_ms);
 
 #endif

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """Hosts learn of each other by heartbeats, and an armed standby replaces a primary only if that is silent."""
 
+import ctypes
 import json
 import os
 import shutil
 import signal
+import socket
 import threading
 import time
 import unittest
@@ -21,6 +23,8 @@ from test_fencing import write
 
 FIXTURE = Path(__file__).resolve().parent / "fixtures/heartbeats"
 ARMED = ("--standby", "--promote-after", "1.5")
+PATIENT = ("--standby", "--promote-after", "600")
+PTRACE_ATTACH, PTRACE_DETACH = 16, 17
 DENIED = (403, "AccessDenied")
 slow = unittest.skipUnless(os.environ.get("SLUICE_LONG"), "waits for several silences")
 
@@ -67,11 +71,13 @@ class Hosts(CopyTest):
         requests.clear()
         self.poll(machine, "checks", lambda: sum("hosts/term-" in each.key for each in requests) >= count)
 
-    def reconfigure(self, machine: Machine, **backup: Any) -> None:
+    def reconfigure(self, machine: Machine, signals: bool = False, **backup: Any) -> None:
         config = json.loads(machine.read("c.json"))
         members = {name: value for name, value in {**config["backup"], **backup}.items() if value is not None}
         machine.write("c.json", {**config, "backup": members})
-        if machine.server.poll() is None:
+        if signals:  # the command fails on a degraded host
+            machine.server.send_signal(signal.SIGHUP)
+        elif machine.server.poll() is None:
             machine.command("reload", env={"SLUICE_SOCKET": machine.socket_path})
 
     def heartbeats(self) -> list[str]:
@@ -80,7 +86,7 @@ class Hosts(CopyTest):
 
 class Heartbeats(Hosts):
     def test_each_side_reports_the_loss_of_the_other(self) -> None:
-        a, b = self.primary(), self.standby(("--standby",))
+        a, b = self.primary(), self.standby(PATIENT)
         self.expect(a, "standbys=1")
         self.assertRegex(a.fetch("/metrics")[1], r"\nsluice_standbys [01]\b")
         b.proxy.rule = lambda request: DENIED if "/graphs/" in request.key else None
@@ -88,12 +94,30 @@ class Heartbeats(Hosts):
         self.expect(a, "degraded: no standby follows")
         self.assertEqual((a.status()["standbys"], a.fetch("/healthz")[0]), (0, 200))
         self.reconfigure(a)  # another host's trouble does not fail a reload
-        b.proxy.rule = deny_writes
+        b.proxy.rule = None
         self.expect(b, "ok\n")
         a.proxy.rule = lambda request: DENIED
         self.expect(b, "degraded: the primary is silent")
         self.assertRegex(b.fetch("/metrics")[1], r"\nsluice_primary_silence_seconds [1-9]")
         self.assertEqual((b.ids("t", self.token), b.fetch("/healthz?role=standby")[0]), ([1, 2], 200))
+
+    def test_without_automatic_failover_the_loss_of_the_other_side_is_no_fault(self) -> None:
+        a, b = self.primary(), self.standby(("--standby",))
+        self.expect(a, "standbys=1")
+        b.proxy.rule = deny_writes
+        self.expect(a, "standbys=0")
+        self.await_checks(a, 6)
+        self.assertRegex(health(a), "^ok\nrole=primary")
+        a.kill()
+        self.stays_standby(b, 1.7)
+        self.assertRegex(health(b), "^ok\nrole=standby")
+
+    def test_the_primary_beats_as_fast_as_its_standbys_need(self) -> None:
+        settings = {"destination": self.path("copy"), "heartbeat_seconds": 2}
+        a, b = self.primary(**settings), self.standby(("--standby", "--promote-after", "5"), **settings)
+        self.expect(b, "promote_after_seconds=5.000")
+        b.end()
+        self.poll(a, "slower beat", lambda: '"interval_ms":"2000"' in self.read("copy/hosts/term-1.json"))
 
     def test_stored_heartbeats_are_read_and_swept(self) -> None:
         shutil.copytree(FIXTURE, self.path("copy"))
@@ -105,8 +129,10 @@ class Heartbeats(Hosts):
         self.assertIn("sentinel-died", b.read("log"))
         stored = json.loads((FIXTURE / "hosts/term-1.json").read_text())
         b.end()
-        self.assertEqual({**json.loads(self.read("copy/hosts/term-2.json")), "nonce": 0, "time": 0},
-                         {**stored, "nonce": 0, "time": 0})
+        self.assertEqual(
+            {**json.loads(self.read("copy/hosts/term-2.json")), "nonce": 0, "time": 0, "wait_ms": "0"},
+            {**stored, "nonce": 0, "time": 0},
+        )
 
     def test_invalid_settings_are_refused(self) -> None:
         check = ("serve", "--config", "c.json", "--check")
@@ -118,7 +144,7 @@ class Heartbeats(Hosts):
     @slow
     def test_long_an_idle_host_sweeps_versions_and_vanished_standbys(self) -> None:
         self.set_versioning("Enabled")
-        a, b = self.primary(keep_seconds=1), self.standby(("--standby",))
+        a, b = self.primary(keep_seconds=1), self.standby(PATIENT)
         self.expect(a, "standbys=1")
         b.kill()
         self.expect(a, "no standby follows")
@@ -142,8 +168,8 @@ class Heartbeats(Hosts):
 
 class Promotion(Hosts):
     def test_one_of_two_standbys_replaces_a_frozen_supervisor_which_then_rejoins(self) -> None:
-        flags = ARMED[1:]  # one command line for all machines
-        a, pair = self.primary(*flags), [self.standby(flags), self.standby()]
+        flags = ("--promote-after", "4")  # long enough that a busy machine causes no second promotion
+        a, pair = self.primary(*flags), [self.standby(flags), self.standby(("--standby", *flags))]
         a.server.send_signal(signal.SIGSTOP)
         self.poll(pair[0], "primary", lambda: any("role=primary" in health(each) for each in pair))
         winner, loser = sorted(pair, key=lambda each: each.status()["role"])
@@ -163,11 +189,70 @@ class Promotion(Hosts):
         a.proxy.rule = b.proxy.rule = deny_writes
         self.expect(b, "cannot write to the copy")
         self.stays_standby(b, 3.5)
-        b.proxy.rule = None
-        self.expect(b, "failover=armed")
-        a.proxy.rule = None
+        a.proxy.rule = b.proxy.rule = None
         self.expect(b, "ok\n")
         self.assertNotIn("promotion-started", b.read("log"))
+
+    def crash_repeatedly(self, *flags: str) -> None:
+        a, b = self.primary(destination=self.path("copy")), self.standby(PATIENT, destination=self.path("copy"))
+        for crashes in 1, 2:
+            a.kill()
+            a.boot(*flags)
+            beat, text = Path(self.path(f"copy/hosts/term-{crashes + 1}.json")), f'"crashes":"{crashes}"'
+            self.poll(a, text, lambda beat=beat, text=text: beat.exists() and text in beat.read_text())
+        self.assertNotIn("promotion-started", b.read("log"))
+        a.kill()
+        a.boot(*flags)
+        self.expect(b, "role=primary")
+        self.assertEqual((write(b, self.token, 2), b.ids("t", self.token)), ("ok", [1, 2]))
+
+    @slow
+    def test_long_a_primary_in_a_crash_loop_is_replaced(self) -> None:
+        self.crash_repeatedly()
+
+    def test_a_primary_whose_starts_fail_gets_no_grace_period(self) -> None:
+        a, b = self.primary(), self.standby(PATIENT)
+        a.kill()
+
+        def is_replaced_after_start() -> bool:
+            self.assertIn("cannot listen", a.finish(a.start("serve", "--config", "c.json")).err)
+            time.sleep(0.5)  # as a service manager pauses
+            return "role=primary" in health(b)
+
+        with socket.create_server(("127.0.0.1", a.port)):
+            self.poll(b, "promotion", is_replaced_after_start)
+
+    @slow
+    def test_long_a_primary_that_resumes_in_a_crash_loop_is_replaced(self) -> None:
+        self.crash_repeatedly(*PATIENT)
+
+    @slow
+    def test_long_a_primary_whose_supervisor_hangs_is_replaced(self) -> None:
+        a, b = self.primary(), self.standby()
+        ptrace = ctypes.CDLL(None).ptrace  # a traced process does not count as stopped
+        self.assertEqual(ptrace(PTRACE_ATTACH, a.server.pid, None, None), 0)
+        self.addCleanup(ptrace, PTRACE_DETACH, a.server.pid, None, None)
+        os.waitpid(a.server.pid, 0)
+        self.expect(b, "role=primary term=2")
+
+    @slow
+    def test_long_uncopied_local_commits_disarm_the_standby_across_a_restart_and_a_reload(self) -> None:
+        a, b = self.primary(acknowledge="local"), self.make()
+        b.boot(*PATIENT)
+        self.expect(b, "backup.accept_loss")
+        a.kill()
+        beats: list[bytes] = []
+        a.proxy.rule = lambda request: beats.append(request.body) if "hosts/term-" in request.key else None
+        a.boot()
+        self.poll(a, "claim", lambda: "term=2 lag_seconds=0.000" in health(a) and any(beats))
+        self.assertEqual({json.loads(beat)["local_graphs"] for beat in beats if beat}, {"1"})
+        a.proxy.rule = lambda request: DENIED if "/graphs/" in request.key else None
+        self.assertEqual(write(a, self.token, 2), "ok")
+        self.reconfigure(a, signals=True, acknowledge="copied")
+        self.await_checks(b, 5)
+        self.assertNotIn("failover-armed", b.read("log"))
+        a.proxy.rule = None
+        self.expect(b, "failover=armed")
 
     def test_a_local_tenant_disarms_the_standby_unless_the_loss_is_accepted(self) -> None:
         a, b = self.primary(destination=self.path("copy")), self.standby(destination=self.path("copy"))
