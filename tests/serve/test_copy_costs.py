@@ -40,6 +40,27 @@ class Costs(CopyTest):
                 self.assertEqual(counts, [int(cell) for cell in row[:3]])
                 self.assertAlmostEqual(sent / 1000, int(row[3]), delta=int(row[3]) / 2)
 
+    def test_a_heartbeat_costs_a_put_a_listing_and_a_get_and_a_denied_one_is_not_hurried(self) -> None:
+        self.begin(keep_seconds=86400, lag_seconds=3600, heartbeat_seconds=0.5)
+        proxy = self.host.proxy
+
+        def find_heartbeats() -> list[int]:
+            return [at for at, each in enumerate(proxy.requests) if each.method == "PUT" and "hosts/" in each.key]
+
+        def has_quiet_round() -> bool:
+            places = find_heartbeats()
+            return any(after - before == 3 for before, after in zip(places, places[1:]))
+
+        proxy.requests.clear()
+        self.wait("a round of three requests", has_quiet_round)
+        proxy.rule = lambda request: (403, "AccessDenied") if "hosts/" in request.key else None
+        began = time.monotonic()
+        proxy.requests.clear()
+        self.wait("denials", lambda: len(find_heartbeats()) >= 5)
+        self.assertLessEqual(len(find_heartbeats()), (time.monotonic() - began) / 0.5 + 2)
+        self.commit()
+        self.assertRegex(self.host.fetch("/healthz")[1], "^ok\n")
+
     def test_an_idle_standby_reads_one_object_per_lag(self) -> None:
         self.begin(keep_seconds=86400)
         self.host.end()

@@ -165,6 +165,7 @@ class Hosted(machines.MachinesTest):
         self.hosts = {"primary": self.primary, "standby": self.standby}
         for machine in self.hosts.values():
             machine.environment.update(self.server.environment)  # the proxy would only cost time
+            del machine.environment["SLUICE_TEST_HEARTBEAT_MS"]
         self.primary.boot()
         self.primary.operator.create("t", SCHEMA)
         self.token = self.primary.operator.grant("t", "app", role="write")["token"]

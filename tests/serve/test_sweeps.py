@@ -204,6 +204,16 @@ class Versioned(CopyTest):
         self.assertIn(len(self.version_deletions()), range(32, 65))
         self.assertEqual(list(self.server.sizes(self.bucket)), ["backup/host.json"])
 
+    def test_heartbeats_go_on_under_a_lock_and_their_versions_are_rarely_tried(self) -> None:
+        self.lock_objects()
+        self.begin(heartbeat_seconds=0.1)
+        self.wait("the refusal", lambda: "copy-versions-kept" in self.host.read("log"))
+        self.host.proxy.requests.clear()
+        versions = len(self.old_versions())
+        self.wait("more heartbeats", lambda: len(self.old_versions()) > versions + 25)
+        self.assertLessEqual(len(self.version_deletions()), 64)
+        self.assertRegex(self.host.fetch("/healthz")[1], "^ok\n")
+
     def test_gc_skips_the_versions_within_the_default_retention(self) -> None:
         self.lock_objects()
         self.host = self.machine()
