@@ -103,6 +103,8 @@ static sluice_status copy_key(copier_state *state, const char *key, const char *
 {
     host_transfer *transfer = &state->transfer;
     transfer->link->unindexed &= !state->task.tidies;
+    if (state->task.withdraws)
+        return host_withdraw_tokens(transfer, key, err);
     if (state->role == HOST_STANDBY)
         return host_standby_fetch(transfer, key, err);
     if (state->role == HOST_FENCED) {

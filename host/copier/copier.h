@@ -34,6 +34,7 @@ typedef struct host_copy_task {
     bool claimed;   /* the view's owner began its term while this supervisor ran */
     bool awaited;   /* a reply waits for it */
     bool tidies;
+    bool withdraws; /* a standby only withdraws access, and fetches nothing */
 } host_copy_task;
 
 typedef struct host_copy_result {

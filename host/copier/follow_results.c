@@ -88,8 +88,8 @@ static void withdrawal_ended(host_follow *follow, const host_copy_result *result
     if (result->error.code != SLUICE_OK)
         return;
     follow->view = result->view;
-    if (result->listed)
-        follow->list_ns = pf_id_is_nil(&result->view.cursor.epoch) ? pf_monotonic_ns() + RELIST_NS : NEVER;
+    if (result->listed) /* a record that was damaged may be repaired without a published change */
+        follow->list_ns = pf_monotonic_ns() + RELIST_NS;
 }
 
 static void key_ended(host_server *host, host_followed *item, const copier_slot *slot, const host_copy_result *result)
@@ -155,6 +155,12 @@ void host_follow_end_task(host_server *host, copier_slot *slot, const host_copy_
     PF_ALWAYS(item->running);
     slot->item = NULL;
     item->running = false;
+    if (slot->withdraws) { /* the fetch reads the same record, and reports any failure */
+        item->wanted = true;
+        host->follow->relists |= result->relists;
+        host->follow->pass_ns = pf_monotonic_ns();
+        return;
+    }
     item->wanted |= failed;
     item->code = result->error.code;
     memcpy(item->message, result->error.message, sizeof item->message);

@@ -73,6 +73,14 @@ static copier_slot *choose_slot(host_follow *follow, const host_followed *item, 
     return idle ? idle : find_idle(follow, FIRST_SPARE, SLOTS, false);
 }
 
+/* An old primary with more tenants than copiers first withdraws access from each, so that no revocation waits for another
+ * tenant's files. Keys that have had no task are due before all others. */
+static bool withdraws_first(const host_server *host, const host_followed *item)
+{
+    return host->role == HOST_STANDBY && host->follow->owner.term > 0 && item->began_ns == 0 && item->graph &&
+           item->graph->created && host->graph_count > FIRST_SPARE - FIRST_CHECKER;
+}
+
 void host_follow_try_start(host_server *host, host_followed *item, int64_t now)
 {
     host_follow *follow = host->follow;
@@ -90,6 +98,7 @@ void host_follow_try_start(host_server *host, host_followed *item, int64_t now)
                            .connected = follow->connected,
                            .claimed = follow->connected || follow->promoted,
                            .awaited = is_awaited(item),
+                           .withdraws = withdraws_first(host, item),
                            .closes = number >= FIRST_CHECKER,
                            .tidies = now >= item->tidy_ns && !host->draining};
     if (number == HEAD_SLOT && host->role == HOST_PRIMARY) {
@@ -105,6 +114,7 @@ void host_follow_try_start(host_server *host, host_followed *item, int64_t now)
                           .changes = item->graph ? item->graph->copy.changes : 0,
                           .checks = task.tidies ? !is_behind(item) : is_check(item),
                           .tidies = task.tidies,
+                          .withdraws = task.withdraws,
                           .was_wanted = item->wanted,
                           .removes = !item->graph || item->graph->leaving};
     item->running = true;

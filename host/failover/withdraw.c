@@ -184,7 +184,10 @@ sluice_status host_withdraw_access(host_transfer *transfer, const pf_buffer *key
         const char *key = (const char *)keys->data + at;
         sluice_error error = {0};
         PF_TRY(host_transfer_lock(transfer, key, err));
-        if (withdraw(transfer, key, true, &error) != SLUICE_OK) {
+        const sluice_status outcome = withdraw(transfer, key, true, &error);
+        if (outcome == SLUICE_CORRUPT) { /* the next listing tries again; each retry would read every record */
+            host_log("error", "copy-failed", "key=%s code=%s", key, sluice_status_name(outcome));
+        } else if (outcome != SLUICE_OK) {
             *err = error;
             status = error.code;
         }
