@@ -11,6 +11,7 @@
 #include "platform/join.h"
 #include "store/graph/format.h"
 #include "store/graph/internal.h"
+#include "store/graph/sharing.h"
 #include "store/index/files.h"
 #include <stdio.h>
 
@@ -184,6 +185,17 @@ static sluice_status begin_job(rewinding *job, sluice_error *err)
     return recover_draft(job, err);
 }
 
+/* The draft may have filled the disk, and the marks would keep earlier releases out of a graph that shares nothing. */
+static sluice_status abandon_job(rewinding *job, sluice_error *err)
+{
+    pf_volume *graph = NULL;
+    PF_TRY(recover_draft(job, err));
+    PF_TRY(pf_volume_open(job->path, PF_WRITE, &graph, err));
+    const sluice_status status = st_sharing_end(graph, err);
+    pf_volume_close(graph);
+    return status;
+}
+
 sluice_status host_rewind(host_transfer *transfer, const host_record *record, const char *path, sluice_error *err)
 {
     rewinding job = {
@@ -199,9 +211,8 @@ sluice_status host_rewind(host_transfer *transfer, const host_record *record, co
     PF_GOTO(status, done, rename_graph(&job, err));
     status = publish_draft(&job, err);
 done:
-    if (status != SLUICE_OK &&
-        job.parent) /* the draft may have filled the disk; if this fails, the next try repeats it */
-        (void)recover_draft(&job, &(sluice_error){0});
+    if (status != SLUICE_OK && job.parent)
+        (void)abandon_job(&job, &(sluice_error){0}); /* the next try repeats it */
     end_job(&job);
     return status;
 }

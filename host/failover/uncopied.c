@@ -296,7 +296,7 @@ static sluice_status remove_named(host_transfer *transfer, host_asides *asides, 
         if (aside->is_unwanted)
             st_json_lossy_text(json, aside->path, strlen(aside->path));
     }
-    if (transfer->catalog) {
+    if (is_found && transfer->catalog) {
         PF_TRY(host_uncopied_delete(transfer, asides, err));
         /* This updates the gauge of a running host, which otherwise does so within a minute. */
         (void)host_transfer_ask(transfer, "show_backup", NULL, NULL, &reply, &result, &(sluice_error){0});
