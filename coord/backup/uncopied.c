@@ -2,7 +2,7 @@
  * The commits that a copy lacks (coord/backup/follower.h). A new owner reuses the numbers of generations and branches,
  * so records are compared by digest. A digest covers all earlier records, so the first match ends a branch's walk.
  */
-#include "coord/backup/follower.h"
+#include "coord/backup/uncopied.h"
 #include "store/graph/format.h"
 #include "store/log/horizon.h"
 #include "store/state/state.h"
@@ -99,6 +99,13 @@ static bool is_unfinished(const char *directory)
                             pf_stat_path(volume, ST_FORMAT_FILE, &(pf_stat){0}, NULL) == SLUICE_NOT_FOUND;
     pf_volume_close(volume);
     return unfinished;
+}
+
+sluice_status co_graph_list_uncopied(st_graph *graph, st_graph *copy, co_uncopied_fn *each, void *context,
+                                     sluice_error *err)
+{
+    comparison walk = {.graph = graph, .copy = copy, .each = each, .context = context};
+    return st_ref_list(graph, compare_branch, &walk, err);
 }
 
 sluice_status co_copy_list_uncopied(st_graph *graph, const char *copy, co_uncopied_fn *each, void *context,

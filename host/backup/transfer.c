@@ -10,6 +10,7 @@
 #include "platform/check.h"
 #include "platform/s3/s3.h"
 #include "platform/volume/allowance.h"
+#include "store/bucket/bucket.h"
 #include "store/bucket/owner.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -278,8 +279,11 @@ static sluice_status open_link(host_transfer *transfer, const host_record *recor
     host_link *link = transfer->link;
     char *copy = host_archive_copy(&transfer->archive, record->key);
     const char *from = restores ? copy : path;
-    sluice_status status =
-        copy ? op_graph_open(from, restores ? PF_READ : PF_WRITE, &link->source, err) : pf_fail_memory(err);
+    sluice_status status = copy ? SLUICE_OK : pf_fail_memory(err);
+    if (copy && restores && link->source) /* the caller has just opened it, so the round need not read ROOT again */
+        st_bucket_set_fresh(st_graph_volume(link->source), true);
+    else if (copy)
+        status = op_graph_open(from, restores ? PF_READ : PF_WRITE, &link->source, err);
     if (status == SLUICE_OK && restores)
         status = st_bucket_require_term(st_graph_volume(link->source), record->min_term, err);
     if (status == SLUICE_OK)

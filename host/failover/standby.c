@@ -6,6 +6,7 @@
  * files. A missing record is a removal only in an archive that has been complete, since a lost one is written again.
  * Even then the graph stays restorable for a while. Every step can be repeated after a crash.
  */
+#include "coord/backup/uncopied.h"
 #include "host/disk/entry.h"
 #include "host/failover/failover.h"
 #include "host/failover/rewind.h"
@@ -143,7 +144,7 @@ static sluice_status examine(const host_transfer *transfer, const char *key, con
 {
     st_graph *graph = NULL;
     st_cut stamp = {0};
-    uint64_t uncopied = 0;
+    uncopied_count count = {transfer->call->supervised ? key : NULL, 0};
     char *format = NULL;
     if (asprintf(&format, "%s/" ST_FORMAT_FILE, path) < 0)
         return pf_fail_memory(err);
@@ -160,8 +161,10 @@ static sluice_status examine(const host_transfer *transfer, const char *key, con
     PF_TRY(status);
     if (st_cut_read(st_graph_volume(graph), ST_BACKUP_FILE, &stamp, NULL) != SLUICE_OK ||
         st_cut_check_untouched(graph, &stamp, NULL) != SLUICE_OK) {
-        status = host_count_uncopied(transfer, key, graph, transfer->call->supervised, &uncopied, err);
-        *ret_state = uncopied > 0 ? LOCAL_AHEAD : LOCAL_WRITTEN;
+        st_graph *copy = transfer->link->source;
+        status = copy ? co_graph_list_uncopied(graph, copy, count_commit, &count, err)
+                      : host_count_uncopied(transfer, key, graph, count.key != NULL, &count.commits, err);
+        *ret_state = count.commits > 0 ? LOCAL_AHEAD : LOCAL_WRITTEN;
     }
     st_cut_free(&stamp);
     st_graph_close(graph);
@@ -180,6 +183,25 @@ static sluice_status remove_stamp(const char *path, sluice_error *err)
     return status;
 }
 
+/* A copy on S3 stays open in the link for the round, since ROOT is nearly all that an unchanged tenant costs. */
+static sluice_status prepare_round(host_transfer *transfer, const char *key, const char *path, local_state *ret_state,
+                                   sluice_error *err)
+{
+    char *copy = host_archive_copy(&transfer->archive, key);
+    sluice_status status = copy ? SLUICE_OK : pf_fail_memory(err);
+    PF_ALWAYS(!transfer->link->source);
+    if (copy && pf_is_s3_url(copy))
+        status = op_graph_open(copy, PF_READ, &transfer->link->source, err);
+    free(copy);
+    if (status == SLUICE_OK)
+        status = examine(transfer, key, path, ret_state, err);
+    if (status == SLUICE_OK && *ret_state == LOCAL_WRITTEN)
+        status = remove_stamp(path, err);
+    if (status != SLUICE_OK || *ret_state == LOCAL_AHEAD)
+        host_link_close(transfer->link);
+    return status;
+}
+
 static sluice_status fetch_files(host_transfer *transfer, const host_record *record, const char *path,
                                  sluice_error *err)
 {
@@ -187,9 +209,7 @@ static sluice_status fetch_files(host_transfer *transfer, const host_record *rec
     if (record->listed)
         PF_TRY(host_check_not_shared(&transfer->config, path, err));
     if (!transfer->link->follower)
-        PF_TRY(examine(transfer, record->key, path, &state, err));
-    if (state == LOCAL_WRITTEN)
-        PF_TRY(remove_stamp(path, err));
+        PF_TRY(prepare_round(transfer, record->key, path, &state, err));
     sluice_status status =
         state == LOCAL_AHEAD ? SLUICE_ALREADY_EXISTS : host_transfer_round(transfer, record, path, err);
     if (status == SLUICE_ALREADY_EXISTS && state != LOCAL_ABSENT) {

@@ -31,6 +31,7 @@ ALLOWED = {
         "co_find_fate": "gets a handle that was just opened",
         "co_copy_compare": "gets a handle that was just opened",
         "co_copy_list_uncopied": "gets a handle that was just opened",
+        "co_graph_list_uncopied": "gets handles that were just opened",
         "st_cut_check_untouched": "gets a handle that was just opened",
         "co_follower_open": "each round refreshes it",
         "co_backup_with_cut": "is called by an operation",
