@@ -1,6 +1,8 @@
 """An old primary stops admitting what its successor has revoked or removed."""
 
+import os
 import threading
+import unittest
 from typing import Any
 
 from bolting import FAILURE, HELLO, LOGON, RUN, SUCCESS, Bare
@@ -53,6 +55,31 @@ class Withdrawn(MachinesTest):  # type: ignore[misc]
         kept = {item["graph"]: item["commits"] for item in a.run_host("uncopied").document["uncopied"]}
         self.assertEqual((a.names(), kept), (["G", "restored"], {"late": 2, "removed": 1}))
 
+    @unittest.skipUnless(os.getuid() == 0, "needs root, to be somebody else")
+    def test_an_open_socket_connection_loses_access_despite_a_damaged_record(self) -> None:
+        a, b = (self.machine({"socket_mode": "0666"}, destination=self.path("backup"), lag_seconds=0.1) for _ in "ab")
+        a.boot()
+        a.tenant("G", uids=[7001])
+        a.tenant("damaged")
+        damaged = a.operator.show("damaged")["entry"]
+        a.end()
+        b.run_host("restore", "--take-over")
+        self.write(f"backup/records/{damaged}.json", "damage")
+        a.boot()
+        a.until("the warning", lambda: f"key={damaged} code=CORRUPT" in a.read("log"))
+        os.chmod(a.sockets, 0o755)
+        os.seteuid(7001)
+        try:
+            user = a.connect()
+        finally:
+            os.seteuid(0)
+        self.addCleanup(user.close)
+        self.assertIn("result", user.ask("submit", graph="G", command="count", words=["G"]))
+        b.boot()
+        b.operator.update("G", uids=[7002])
+        a.until("the withdrawal", lambda: not user.ask("status")["result"]["graphs"])
+        self.assertIn("error", user.ask("submit", graph="G", command="count", words=["G"]))
+
     def test_a_revocation_does_not_wait_for_the_rewind(self) -> None:
         a, b = self.machine(lag_seconds=0.1), self.machine(lag_seconds=0.1)
         a.boot()
@@ -76,6 +103,32 @@ class Withdrawn(MachinesTest):  # type: ignore[misc]
         a.until("the revocation", lambda: not a.operator.show("G").get("tokens"))
         self.assertNotEqual(a.ask("GET", "jobs", graph="G", token=token).status, 200)
         self.assertNotRegex(a.read("log"), "copy-failed|graph-set-aside")
+
+    def test_a_revocation_does_not_wait_for_other_tenants(self) -> None:
+        a, b = self.machine(lag_seconds=0.1), self.machine(lag_seconds=0.1)
+        a.boot()
+        tokens = {f"t{number}": a.tenant(f"t{number}") for number in range(9)}  # one more than is checked at a time
+        a.end()
+        b.run_host("restore", "--take-over")
+        b.boot()
+        for name in tokens:
+            b.operator.revoke(name, "app")
+        b.end()
+        keys: list[str] = []
+        gate = threading.Event()
+        self.addCleanup(gate.set)
+
+        def hold_fetches(request: Any) -> None:
+            keys.append(request.key)
+            if "/records/" in request.key and keys.count(request.key) > 1:
+                gate.wait(TIMEOUT)
+
+        a.proxy.rule = hold_fetches
+        a.boot("--standby")
+        a.until("the revocations", lambda: not any(a.operator.show(name).get("tokens") for name in tokens))
+        self.assertEqual([key for key in keys if "/graphs/" in key], [])
+        gate.set()
+        a.until("the fetches", lambda: len({key for key in keys if key.endswith("/ROOT")}) == len(tokens))
 
 
 if __name__ == "__main__":

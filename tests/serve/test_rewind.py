@@ -12,6 +12,7 @@ from typing import Any
 
 import support.package  # noqa: F401
 from machines import MachinesTest
+from support import disk
 from support.program import main
 
 import sluice
@@ -188,6 +189,62 @@ class Rewind(MachinesTest):  # type: ignore[misc]
         self.a.run_host("uncopied", "--remove", "all")
         self.assertEqual(negative_ids(self.a, self.old), [-1])
         self.a.command("verify", self.old)
+
+    def test_a_full_disk_leaves_the_graph_as_it_was(self) -> None:
+        if disk.possible():
+            self.skipTest(disk.possible())
+        self.fork_small()
+        add(self.new, 100000, rows=2000, size=4000)
+        self.b.run_host("backup")
+        os.rename(self.a.path("tenants"), self.a.path("moved"))
+        try:
+            small = disk.SmallDisk(self.a.path("image"), self.a.path("tenants"), 40)
+        except OSError as error:
+            self.skipTest(f"no small disk can be mounted: {error}")
+        self.addCleanup(small.unmount)
+        shutil.copytree(self.a.path("moved"), small.folder, dirs_exist_ok=True)
+        small.fill(left=3 << 20)
+        self.a.boot("--standby")
+        self.a.until("the failure", lambda: re.search("copy-failed.*NO_SPACE", self.a.read("log")))
+        self.a.until("the marks are gone", lambda: Path(self.old, "FORMAT").read_text().endswith("\n"))
+        self.assertEqual(negative_ids(self.a, self.old), [-1])
+        small.give_back()
+        await_gauge(self.a, 1)
+        self.a.end()
+        self.check_both()
+
+    def test_a_tenant_that_is_only_behind_costs_one_read_of_root(self) -> None:
+        self.begin()
+        self.b.run_host("restore", "--take-over")
+        add(self.new, -2)
+        self.b.run_host("backup")
+        keys: list[str] = []
+        self.a.proxy.rule = lambda request: keys.append(request.key)
+        self.a.boot("--standby")
+        self.a.until("the fetch", lambda: self.a.ids("t", self.token) == [-2])
+        self.assertEqual(sum(key.endswith("/ROOT") for key in keys), 1)
+
+    def test_a_deleted_branch_is_uncertain_and_expires_in_every_role(self) -> None:
+        self.begin(destination=self.path("backup"))
+        a, b = self.a, self.b
+        a.command("branch", "create", self.old, "side")
+        a.command("query", self.old, "CREATE (:P {id: 9})", "--branch", "side")
+        self.fork()
+        b.command("branch", "delete", self.new, "side")
+        b.run_host("backup")
+        config = json.loads(a.read("c.json"))
+        config["backup"]["keep_uncopied"] = "1d"
+        Path(a.path("c.json")).write_text(json.dumps(config))
+        expired = Path(a.path(f"tenants/.{os.path.basename(self.old)}.uncopied-0"))
+        for role, flags in ("fenced", []), ("standby", ["--standby"]):
+            shutil.copytree(FIXTURE, expired)
+            a.boot(*flags)
+            a.until(role, lambda role=role: a.status()["role"] == role and not glob.glob(f"{expired}*"))
+            if flags:
+                a.until("the rewind", lambda: a.status().get("uncopied_directories") == 1)
+            a.end()
+        kept = self.check_both()
+        self.assertEqual((kept["uncertain"], kept["new_branches"]), (True, ["side"]))
 
     def test_directories_are_listed_until_a_retention_expires_them(self) -> None:
         self.fork_small()
