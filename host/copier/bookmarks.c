@@ -147,12 +147,19 @@ sluice_status host_bookmarks_hold(host_server *host, host_job *job, const char *
 
 /* ---- searching the graph ---- */
 
+/* The job that a search is for; NULL if that has ended. */
+static host_job *find_waiting_job(host_server *host, const host_job *search)
+{
+    host_job *job = host_job_find(host, &search->operation);
+    return job && job->bookmarks ? job : NULL;
+}
+
 /* A search that has failed is in the log, and has found only what it printed. */
 static void take_search(host_server *host, host_job *search)
 {
     host_bookmark_list found = {0};
-    host_job *job = host_job_find(host, &search->operation);
-    if (!job || !job->bookmarks)
+    host_job *job = find_waiting_job(host, search);
+    if (!job)
         return;
     job->bookmarks->is_searching = false;
     if (!job->bookmarks->missed_ns)
@@ -272,6 +279,9 @@ void host_bookmarks_turn(host_server *host)
     for (host_job *job = host->oldest; job; job = job->next) {
         if (job->bookmarks)
             advance_wait(host, job);
+        /* The queue's limit does not count searches, so they must not outlast their jobs there. */
+        if (job->command == &host_find_commits_def && job->state == HOST_WAITING && !find_waiting_job(host, job))
+            (void)host_job_cancel(host, job, NULL); /* never refused for a waiting job */
         host->bookmarks->has_waits |= job->bookmarks != NULL;
     }
 }
