@@ -41,6 +41,7 @@ class Address:
         parts = urllib.parse.urlsplit(url)
         self.url, self.root = url, root
         self.role: str | None = None
+        self._silent_since = math.inf
         self._place = parts.hostname or "", parts.port or (443 if parts.scheme == "https" else 80)
         self._tls = ssl.create_default_context(cafile=ca_file) if parts.scheme == "https" else None
         self._idle: list[tuple[int, http.client.HTTPConnection]] = []  # with the process that opened each
@@ -77,6 +78,10 @@ class Address:
     def keep(self, connection: http.client.HTTPConnection) -> None:
         self._idle.append((os.getpid(), connection))
 
+    def is_silent_for(self, seconds: float) -> bool:
+        """Whether all probes have failed for that long. A busy host may miss a single one."""
+        return time.monotonic() - self._silent_since > seconds
+
     def probe(self) -> int:
         """Sets `role`, and returns the term of a primary, or else -1. It sends no token."""
         try:
@@ -84,8 +89,9 @@ class Address:
                 connection.request("HEAD", self.root + "/v1/openapi.json")
                 found = re.match(r"(\w+); term=(\d+)", connection.getresponse().getheader("Sluice-Role", ""))
         except (OSError, http.client.HTTPException):
-            self.role = "unreachable"
+            self.role, self._silent_since = "unreachable", min(self._silent_since, time.monotonic())
             return -1
+        self._silent_since = math.inf
         self.role = found[1] if found else None
         return int(found[2]) if found and self.role == "primary" else -1
 
@@ -105,18 +111,20 @@ class Addresses:
         """Moves to the primary and returns it, if one answers."""
         term, best = max(((each.probe(), each) for each in self.all),
                          key=lambda found: (found[0], found[1] is self.current))
-        self._surveyed = time.monotonic()
+        is_first, self._surveyed = self._surveyed == -math.inf, time.monotonic()
         if term >= self._term:
             self._term, self.current = term, best
             return best
-        if self.current.role == "unreachable":
-            self.leave(self.current)
+        current = self.current
+        is_lost = current.role == "unreachable" and (is_first or current.is_silent_for(_PROBE_SECONDS))
+        if is_lost or current.role == "fenced":
+            self.leave(current)
         return None
 
     def leave(self, address: Address) -> None:
         place = self.all.index(address) + 1
         others = [*self.all[place:], *self.all[:place]]
-        self.current = next((each for each in others if each.role != "unreachable"), others[0])
+        self.current = min(others, key=lambda each: (each.role == "unreachable", each.role == "fenced"))
 
     def choose(self) -> Address:
         if self.several and time.monotonic() - self._surveyed > 3 * _SURVEY_SECONDS:
@@ -150,8 +158,8 @@ class Addresses:
             primary = self.survey() if slow or time.monotonic() - self._surveyed > _SURVEY_SECONDS else None
             for connected, address, began in slow:
                 is_replaced = primary not in (None, address) and address.role != "standby"
-                is_silent = address.role == "unreachable" and time.monotonic() - began > self.failover_seconds
-                if is_replaced or is_silent:
+                is_silent = address.is_silent_for(self.failover_seconds)
+                if is_replaced or (is_silent and time.monotonic() - began > self.failover_seconds):
                     with contextlib.suppress(OSError):  # the request has ended meanwhile
                         socket.socket.shutdown(connected, socket.SHUT_RDWR)
             self._watcher = None  # first, so that a request that the next line misses starts another thread
@@ -176,6 +184,9 @@ class Attempts:
             if self._doubt and error.committed is False:
                 error.committed = error.acknowledged = None
                 error.operation_id = self._doubt.operation_id
+                if error.retryable and error.code != "WRITE_CONFLICT":  # a new call may get a new operation id
+                    error.retryable, error.action = False, "fix"
+                    error.hint = "retry with this error's operation_id to learn the outcome"
             return False
         if error.committed is not False:
             self._doubt = error

@@ -182,8 +182,9 @@ class HttpHost(Host):
                 connection.close()
         if last["event"] == "error":
             raise from_document(last)
-        if "bookmark" in last:  # ids sort by time; a retry returns an old one, which must not replace later ones
+        if "bookmark" in last and self._addresses.several:
             self._bookmarks.add(last["bookmark"])
+            # Ids sort by time. A retry returns an old one, which must not replace later ones.
             self._bookmarks.difference_update([each for each in bookmarks if each < last["bookmark"]])
 
     def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:
