@@ -120,9 +120,12 @@ done:
     return status;
 }
 
-static int64_t supervisor_silence_ms(void)
+static sluice_status require_live_supervisor(bolt_session *session)
 {
-    return (pf_monotonic_ns() - server.shared->turn_ns) / 1000000;
+    if (pf_monotonic_ns() - server.shared->turn_ns <= server.config->idle_seconds * INT64_C(1000000000))
+        return SLUICE_OK;
+    session->must_reconnect = true;
+    return pf_fail(&session->error, SLUICE_WRITER_BUSY, "the host's supervisor does not respond");
 }
 
 static sluice_status log_on(bolt_session *session)
@@ -130,8 +133,8 @@ static sluice_status log_on(bolt_session *session)
     connection *c = (connection *)session;
     bool full = false;
     c->graph_number = 0;
-    if (session->expects_heartbeats && supervisor_silence_ms() > server.config->idle_seconds * INT64_C(1000))
-        return pf_fail(&session->error, SLUICE_WRITER_BUSY, "the host's supervisor does not respond");
+    if (session->expects_heartbeats)
+        PF_TRY(require_live_supervisor(session));
     PF_TRY(authorize(c, &session->home, &session->error));
     return api_peer_admit(&c->peer, session->home.graph, server.config->connections, &full, &session->error);
 }
@@ -217,11 +220,11 @@ static sluice_status take_messages(connection *c, job *j, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* An empty chunk. None is sent for a frozen supervisor, so that the driver gives up and looks for another host. */
-static sluice_status send_heartbeat(connection *c, int64_t pause_ms)
+/* An empty chunk. A frozen supervisor fails the job instead: after mere silence, some drivers would repeat a commit
+ * that may still succeed. */
+static sluice_status send_heartbeat(connection *c)
 {
-    if (supervisor_silence_ms() > pause_ms)
-        return SLUICE_OK;
+    PF_TRY(require_live_supervisor(&c->session));
     PF_TRY(pf_buffer_append(&c->session.out, (uint8_t[2]){0}, 2, &c->session.error));
     const sluice_status status = flush(&c->session);
     if (status != SLUICE_OK)
@@ -238,7 +241,7 @@ static sluice_status await_job(connection *c, job *j, sluice_error *err)
     pf_deadline beat = session->expects_heartbeats ? pf_deadline_in_ms(pause_ms) : PF_FOREVER;
     for (bool cancelled = false; !j->ended;) {
         if (pf_deadline_passed(beat)) {
-            PF_TRY(send_heartbeat(c, pause_ms));
+            PF_TRY(send_heartbeat(c));
             beat = pf_deadline_in_ms(pause_ms);
         }
         const pf_deadline wake = cancelled || beat.monotonic_ns < deadline.monotonic_ns ? beat : deadline;
@@ -349,7 +352,7 @@ static bool adopt_role(bolt_session *session, bool busy)
 {
     const bool was_primary = session->role == HOST_PRIMARY;
     session->role = (host_server_role)server.shared->role;
-    session->may_fail_over = server.shared->may_fail_over;
+    session->may_fail_over = server.shared->may_fail_over && server.config->advertise[0];
     return busy || !session->routes || !was_primary || session->role == HOST_PRIMARY;
 }
 

@@ -101,7 +101,7 @@ struct bolt_session { /* zero it, then set the first three fields */
     uint64_t number;
 
     host_server_role role; /* of the host; the server keeps these two current */
-    bool may_fail_over;
+    bool may_fail_over;    /* it has a continuous copy, and "peers" */
 
     bool routes;             /* the client uses routing tables */
     bool expects_heartbeats; /* it gives up after `idle_seconds` of silence */

@@ -64,9 +64,11 @@ static sluice_status take_defer_unique(bolt_session *session, qy_value metadata)
     return SLUICE_OK;
 }
 
+/* Drivers send bookmarks unasked, also those of other databases. A primary that checks them needs its object store to
+ * answer a read, so it does that only if the configuration has "peers". */
 static sluice_status take_bookmarks(bolt_session *session, qy_value list)
 {
-    if (list.length == 0 || !session->may_fail_over)
+    if (list.length == 0 || (session->role == HOST_PRIMARY && !session->may_fail_over))
         return SLUICE_OK;
     PF_TRY(PF_NEW(session->transaction.bookmarks, 1, &session->error));
     for (uint32_t i = 0; i < list.length; i++)

@@ -6,8 +6,10 @@ import os
 import signal
 import subprocess
 from typing import Any
+from unittest import mock
 
 import neo4j
+import pyarrow
 from bolting import CLIENTS, FAILURE, HELLO, LOGON, RESET, RUN, SUCCESS, Bare, message
 from gateway import Reply
 from machines import MachinesTest
@@ -15,6 +17,7 @@ from serving import SCHEMA, insert
 from support.program import TIMEOUT, main
 
 import sluice
+from sluice._addresses import Address
 from sluice._operation import new_operation_id
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
@@ -37,10 +40,10 @@ class Following(MachinesTest):  # type: ignore[misc]
         return self.enterContext(neo4j.GraphDatabase.driver(
             f"{scheme}://127.0.0.1:{machine.bolt_port}", auth=("G", self.token), initial_retry_delay=0.05, **options))
 
-    def bare(self, machine: Any) -> Bare:
+    def bare(self, machine: Any, has_peers: bool = True) -> Bare:
         client = Bare(machine.bolt_port)
         self.addCleanup(client.close)
-        self.assertIn(b"connection.recv_timeout_seconds", client.ask(HELLO, {"routing": {}})[1])
+        self.assertEqual(b"connection.recv_timeout_seconds" in client.ask(HELLO, {"routing": {}})[1], has_peers)
         self.assertEqual(client.ask(LOGON, {"credentials": self.token})[0], SUCCESS)
         return client
 
@@ -72,7 +75,7 @@ class Following(MachinesTest):  # type: ignore[misc]
         strangers = deleted, new_operation_id(), "FB:kcwQ", ""
         self.assertEqual([self.count(b, *strangers, self.add(a, 4)), self.count(a, *strangers)], [4, 4])
 
-        client = self.bare(b)  # without peers, only a new connection can lead to the primary
+        client = self.bare(b, has_peers=False)  # only a new connection can lead to the primary
         self.assertEqual([client.ask(RUN, APPEND, {}, {})[0], client.ask(RESET)[0]], [FAILURE, None])
         urls = [a.url(), b.url()]
         with sluice.connect(urls, token=self.token) as graph:
@@ -188,6 +191,51 @@ class Following(MachinesTest):  # type: ignore[misc]
         self.assertIs(caught.exception.committed, False)
         for urls in [], [a.url(), b.url("other")]:
             self.assertRaises(ValueError, sluice.connect, urls, token=self.token)
+
+    def test_the_python_client_survives_lost_replies_and_a_missed_probe(self) -> None:
+        a, b = self.pair()
+        graph = self.enterContext(sluice.connect([a.url(), b.url()], token=self.token))
+        addresses, attempt, failures = graph._host._addresses, graph._host._attempt, []
+
+        def lose_reply(*arguments: Any) -> Any:
+            output = list(attempt(*arguments))
+            if failures and arguments[1].writes:
+                raise sluice.SluiceError({"message": "lost", **failures.pop(0)})
+            yield from output
+
+        unknown = {"code": "WRITER_BUSY", "committed": None}
+        with mock.patch.object(graph._host, "_attempt", lose_reply):
+            failures.append(unknown)
+            graph.load({"P": pyarrow.table({"id": [2, 3]}).to_reader()})  # a stream, which can be read only once
+            self.assertEqual((failures, graph.count("P")), ([], 3))
+            failures += [unknown, {"code": "QUEUE_FULL", "committed": False}]
+            error = a.fails("QUEUE_FULL", lambda: graph.query(APPEND))
+            self.assertEqual((error.committed, error.retryable), (None, False))
+
+        with graph.transaction() as transaction:
+            transaction.query("CREATE (:P {id: 4})")
+            with mock.patch.object(Address, "_make_connection", side_effect=TimeoutError):
+                addresses.survey()
+        self.assertEqual(self.count(a), 4)
+
+    def test_a_primary_without_peers_needs_no_store_for_a_drivers_bookmark(self) -> None:
+        (a,) = self.peers(1, ALONE, lag_seconds=0.1, acknowledge="local")
+        a.serve()
+        self.token = a.tenant("G", 1)
+        a.cut()
+        with self.driver(a).session(bookmarks=neo4j.Bookmarks.from_raw_values([str(new_operation_id())])) as session:
+            self.assertEqual(session.run(COUNT).value(), [1])
+
+    def test_a_commit_at_a_frozen_supervisor_fails_so_that_no_driver_repeats_it(self) -> None:
+        (a,) = self.peers(1, {"idle_seconds": 3}, lag_seconds=0.1, acknowledge="copied")
+        a.serve()
+        self.token = a.tenant("G", 1)
+        with self.driver(a).session() as session:
+            transaction = session.begin_transaction()
+            transaction.run("CREATE (:P {id: 2})").consume()
+            a.server.send_signal(signal.SIGSTOP)
+            with self.assertRaisesRegex(neo4j.exceptions.DatabaseError, "may have been committed"):
+                transaction.commit()
 
     def test_wrong_peers_are_refused(self) -> None:
         for bolt, text in ({"advertise": None}, "together"), ({"peers": ["127.0.0.1"]}, "HOST:PORT"):
