@@ -111,7 +111,10 @@
     X(GC_AFTER_SCHEMAS, "gc.after_schemas")                                                                            \
     X(DROP_AFTER_CONTROL, "drop.after_control")                                                                        \
     X(DROP_AFTER_HORIZON, "drop.after_horizon")                                                                        \
+    X(DROP_AFTER_FORGET, "drop.after_forget")                                                                          \
     X(DROP_AFTER_FILE, "drop.after_file")                                                                              \
+    X(NOTE_AFTER_EVICTION, "note.after_eviction")                                                                      \
+    X(NOTE_AFTER_WRITE, "note.after_write")                                                                            \
     X(PURGE_AFTER_REWRITE, "purge.after_rewrite")                                                                      \
     X(PURGE_AFTER_FRAME, "purge.after_frame")                                                                          \
     X(PURGE_AFTER_SEGMENT, "purge.after_segment")                                                                      \

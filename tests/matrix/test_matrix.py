@@ -19,7 +19,8 @@ from support.program import main, seed_of_run
 # The ledger: failpoints that neither a writer of the table nor init passes, and why. Checked both ways.
 DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/test_gc.py strikes here",
         "gc.after_segment": "likewise",
-        **dict.fromkeys(("drop.after_control", "drop.after_horizon", "drop.after_file"),
+        **dict.fromkeys(("drop.after_control", "drop.after_horizon", "drop.after_file",
+                         "drop.after_forget", "note.after_eviction", "note.after_write"),
                         "needs a long history: tests/cli/test_disk_space.py strikes here"),
         **dict.fromkeys(("publish.after_line", "publish.after_take"), "needs a commit queue: tests/coord/test_group.c strikes here"),
         **dict.fromkeys(("index.before_publish", "index.after_publish"), "needs an index: tests/index/test_upkeep.py strikes here"),

@@ -109,7 +109,7 @@ const char *sim_plan_why_not(pf_failpoint point)
         return "required features have their own simulation (tests/coord/test_required_features.c)";
     if (point == PF_FP_SCHEMA_AFTER_BASE || point == PF_FP_TABLE_AFTER_DIRECTORIES || point == PF_FP_GC_AFTER_SCHEMAS)
         return "large schemas have their own simulation (tests/statements/test_large_schema_crash.c)";
-    if (point >= PF_FP_DROP_AFTER_CONTROL && point <= PF_FP_DROP_AFTER_FILE)
+    if (point >= PF_FP_DROP_AFTER_CONTROL && point <= PF_FP_NOTE_AFTER_WRITE)
         return "dropping segments has its own simulation (tests/coord/test_drop.c)";
     if (point == PF_FP_SCHEMA_AFTER_REWRITE)
         return "a rewrite has its own simulation (tests/coord/test_schema_rewrite.c)";
