@@ -153,19 +153,27 @@ static sluice_status load_tail(st_graph *graph, st_log *log, st_view **ret_view,
 }
 
 /* Keeps the branches that this branch has merged and main has not, because a merge base may lie in one of them.
- * Branches that main has merged are no longer needed for that. */
-static sluice_status add_merged(st_graph *graph, st_log *log, const st_fork *fork, co_roots *roots, sluice_error *err)
+ * Branches that main has merged are no longer needed for that.
+ *
+ * `synced` maps each root whose history was read to its last merge of main. A branch that was forked from it later, and
+ * has merged nothing itself, adds no root. */
+static sluice_status add_merged(st_graph *graph, st_log *log, const st_fork *fork, co_roots *roots,
+                                pf_number_map *synced, sluice_error *err)
 {
     st_view *view = NULL;
     st_history history = {0};
     st_reach *reaches = NULL;
     uint32_t count = 0;
+    uint64_t of_main = 0;
     sluice_status status;
     PF_GOTO(status, done, load_tail(graph, log, &view, err));
-    if (view->merge == 0 || st_merges_are_of_main(view, fork))
+    if (view->merge == 0 || st_merges_are_of_main(view, fork) ||
+        (view->merge <= fork->generation && pf_number_map_find(synced, fork->incarnation) < fork->generation))
         goto done;
+    PF_GOTO(status, done, st_last_merge_of_main(graph, view, &of_main, err));
+    PF_GOTO(status, done, pf_number_map_add(synced, view->incarnation, (size_t)of_main, err));
     PF_GOTO(status, done, st_history_of(graph, view, &history, err));
-    PF_GOTO(status, done, st_history_reduce(graph, &history, &reaches, &count, err));
+    PF_GOTO(status, done, st_history_reduce(graph, &history, NULL, &reaches, &count, err));
     for (uint32_t i = 0; i < count; i++) /* one that is gone went before this branch began to need it */
         PF_GOTO(status, done, add_if_there(graph, roots, reaches[i].incarnation, err));
 done:
@@ -186,7 +194,7 @@ static sluice_status restore_watermark(st_graph *graph, uint64_t incarnation, sl
 
 /* Everything that a root was forked from or has merged, until none is new. Who makes a branch keeps the one that it
  * forks from. */
-static sluice_status add_parents(st_graph *graph, co_roots *roots, sluice_error *err)
+static sluice_status add_parents(st_graph *graph, co_roots *roots, pf_number_map *synced, sluice_error *err)
 {
     for (uint32_t i = 0; i < roots->count; i++) {
         st_log *log = NULL;
@@ -200,7 +208,7 @@ static sluice_status add_parents(st_graph *graph, co_roots *roots, sluice_error 
         if (status == SLUICE_OK)
             status = st_log_fork(log, &fork, &local);
         if (status == SLUICE_OK)
-            status = add_merged(graph, log, &fork, roots, &local);
+            status = add_merged(graph, log, &fork, roots, synced, &local);
         /* it may be whole for all that */
         bool unknown = status == SLUICE_IO || status == SLUICE_TIMEOUT || status == SLUICE_RESOURCE_LIMIT;
         if (unknown || (status != SLUICE_OK && !co_roots_may_be_half_made(roots, i))) {
@@ -257,7 +265,11 @@ static sluice_status collect(st_graph *graph, const st_cut *durable, co_roots *r
     PF_TRY(st_branch_list(graph, on_folder, &pins, err));
     PF_TRY(co_leases_list_pins(graph, on_leased, &pins, err));
     PF_TRY(add_checkpoints(graph, roots, err));
-    return add_parents(graph, roots, err);
+    roots->held_end = roots->count;
+    pf_number_map synced = {0};
+    const sluice_status status = add_parents(graph, roots, &synced, err);
+    pf_number_map_free(&synced);
+    return status;
 }
 
 sluice_status co_roots_find(st_graph *graph, co_roots *ret_roots, sluice_error *err)

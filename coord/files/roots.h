@@ -3,7 +3,7 @@
  *
  * Roots are every branch behind a ref, every branch that an intent makes (its ref may come by recovery), every branch
  * with a pinned reader, every branch with a checkpoint, whatever any of these was forked from (their state and history
- * lie in its log), and what it has merged and main has not (its next merge may begin there). A folder
+ * lie in its log), and what it has merged and main has not (its next merge may begin there), unless gc has forgotten it. A folder
  * branches/<incarnation> that is none of these is litter of a dead creator, or a deleted branch that nothing leads into
  * any more.
  */
@@ -18,6 +18,7 @@ typedef struct co_roots {
     uint32_t count, room;
     pf_number_map positions;
     uint32_t made, made_end; /* [made, made_end) have no ref yet: an intent makes them, and they may not be whole */
+    uint32_t held_end;       /* the later ones are roots only because another was forked from them or has merged them */
 } co_roots;
 void co_roots_free(co_roots *roots); /* safe on a zeroed one */
 /* CORRUPT when a ref, or the log of a root, cannot be read: then nothing may be called unreachable. */

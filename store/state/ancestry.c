@@ -4,7 +4,23 @@
 #include "store/state/ancestry.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/graph/internal.h"
 #include <stdlib.h>
+#include <string.h>
+
+bool st_is_forgotten(const st_control *control, uint64_t incarnation)
+{
+    return st_boundary_dropped(st_control_find_boundary(control, ST_BRANCH_BOUNDARY), incarnation);
+}
+
+uint64_t st_forgotten_count(const st_graph *graph)
+{
+    const st_boundary *boundary = st_control_find_boundary(&graph->now, ST_BRANCH_BOUNDARY);
+    uint64_t count = boundary ? boundary->below : 0;
+    for (uint32_t i = 0; boundary && i < boundary->kept_count; i++)
+        count -= boundary->kept[i].last - boundary->kept[i].first + 1;
+    return count;
+}
 
 void st_history_free(st_history *history)
 {
@@ -75,19 +91,19 @@ static sluice_status add_lineage(st_history *history, st_graph *graph, st_log *l
 
 /* ---- merges ---- */
 
-/* Adds what the merges of one generation name; *ret_before leads to the merge before. */
-static sluice_status add_generation(st_history *history, st_graph *graph, st_log *log, uint64_t number, uint32_t last,
-                                    uint64_t *ret_before, sluice_error *err)
+/* Adds what the merges of one generation name and `control` has not forgotten; *ret_before leads to the merge before. */
+static sluice_status add_generation(st_history *history, const st_control *control, st_log *log, uint64_t number,
+                                    uint32_t last, uint64_t *ret_before, sluice_error *err)
 {
     st_record record = {0};
     st_generation generation = {0};
     sluice_status status;
-    (void)graph;
     PF_GOTO(status, done, st_generation_read_unless_dropped(log, number, &record, &generation, err));
     *ret_before = generation.merge;
     for (uint32_t i = 0; i < generation.commit_count && (last == ST_INDEX_LAST || i <= last); i++)
         for (uint32_t k = 0; k < generation.commits[i].merged_count; k++)
-            PF_GOTO(status, done, add(history, &generation.commits[i].merged[k], err));
+            if (!st_is_forgotten(control, generation.commits[i].merged[k].incarnation))
+                PF_GOTO(status, done, add(history, &generation.commits[i].merged[k], err));
 done:
     st_generation_free(&generation);
     st_record_free(&record);
@@ -96,16 +112,28 @@ done:
                                       : status;
 }
 
+/* History stays readable if control/ is damaged. Writers and gc read it themselves, and fail. */
+static sluice_status refresh_forgotten(st_graph *graph, sluice_error *err)
+{
+    const sluice_status status = st_control_refresh(graph, err);
+    if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 /* The merges of the lineage from generation `merge` back, down to above `floor`. */
 static sluice_status add_merges(st_history *history, st_graph *graph, st_log *log, uint64_t merge, uint64_t floor,
                                 sluice_error *err)
 {
+    if (merge > floor && !graph->damaged)
+        PF_TRY(refresh_forgotten(graph, err));
     while (merge > floor) {
         st_log *at = NULL;
         uint32_t last = ST_INDEX_LAST;
         uint64_t before = 0;
         PF_TRY(st_lineage_log(graph, log, merge, &at, &last, err));
-        PF_TRY(add_generation(history, graph, at, merge, last, &before, err));
+        PF_TRY(add_generation(history, &graph->now, at, merge, last, &before, err));
         if (before >= merge)
             return pf_fail(err, SLUICE_CORRUPT, "a pointer to a merge leads forward");
         merge = before;
@@ -182,21 +210,29 @@ failed:
     return status;
 }
 
-/* Adds how far main has merged a branch that began at generation `fork`. A merge of the branch itself reaches further
- * than all earlier merges, or it would have had nothing to do. */
-static sluice_status add_reach_into(st_history *history, st_graph *graph, const st_view *main, uint64_t branch,
-                                    uint64_t fork, sluice_error *err)
+typedef struct merge_search { /* through the merges of one log, newest first */
+    uint64_t branch;          /* 0: none */
+    st_reach reach;           /* the furthest into that branch; zeroed if there is none */
+    uint64_t of_main;         /* the generation at which it stopped because another log's merge names main; else 0 */
+} merge_search;
+
+/* A merge of the branch itself reaches further than all earlier merges, or it would have had nothing to do. */
+static sluice_status search_merges(st_graph *graph, const st_view *view, uint64_t floor, merge_search *search,
+                                   sluice_error *err)
 {
     st_log *log = NULL;
-    bool is_furthest = false;
-    PF_TRY(st_graph_log(graph, main->incarnation, &log, err));
-    for (uint64_t merge = main->merge, before = 0; merge > fork && !is_furthest; merge = before) {
+    bool is_over = false;
+    PF_TRY(st_graph_log(graph, view->incarnation, &log, err));
+    for (uint64_t merge = view->merge, before = 0; merge > floor && merge >= st_log_first(log) && !is_over;
+         merge = before) {
         st_history named = {0};
-        sluice_status status = add_generation(&named, graph, log, merge, ST_INDEX_LAST, &before, err);
-        const st_reach *reach = find(&named, branch);
-        if (status == SLUICE_OK && reach)
-            status = add(history, reach, err);
-        is_furthest = reach && reach == named.items;
+        const sluice_status status = add_generation(&named, &(st_control){0}, log, merge, ST_INDEX_LAST, &before, err);
+        const st_reach *reach = find(&named, search->branch);
+        if (reach && compare(reach, &search->reach) > 0)
+            search->reach = *reach;
+        if (view->incarnation != ST_MAIN_INCARNATION && find(&named, ST_MAIN_INCARNATION))
+            search->of_main = merge;
+        is_over = search->of_main || (reach && reach == named.items);
         st_history_free(&named);
         PF_TRY(status);
         if (before >= merge)
@@ -205,17 +241,36 @@ static sluice_status add_reach_into(st_history *history, st_graph *graph, const 
     return SLUICE_OK;
 }
 
+sluice_status st_last_merge_of_main(st_graph *graph, const st_view *view, uint64_t *ret_generation, sluice_error *err)
+{
+    merge_search search = {0};
+    PF_TRY(search_merges(graph, view, 0, &search, err));
+    *ret_generation = search.of_main;
+    return SLUICE_OK;
+}
+
 sluice_status st_histories_for_merge(st_graph *graph, const st_view *source, const st_view *target,
                                      st_history *ret_source, st_history *ret_target, sluice_error *err)
 {
     st_log *log = NULL;
     st_fork fork;
+    merge_search search = {.branch = source->incarnation};
     PF_TRY(st_graph_log(graph, source->incarnation, &log, err));
     PF_TRY(st_log_fork(log, &fork, err));
-    const bool is_plain = target->incarnation == ST_MAIN_INCARNATION && st_merges_are_of_main(source, &fork);
+    PF_TRY(st_graph_log(graph, target->incarnation, &log, err));
+    const bool returns = fork.incarnation == target->incarnation && source->merge <= fork.generation &&
+                         fork.generation >= st_log_first(log) && target->generation >= st_log_first(log);
+    if (returns)
+        PF_TRY(search_merges(graph, target, fork.generation, &search, err));
+    const bool is_plain = returns && !search.of_main; /* a position in main may imply a reach into the source */
     PF_TRY(st_history_since(graph, source, is_plain ? source->merge : 0, ret_source, err));
     PF_TRY(st_history_since(graph, target, is_plain ? target->merge : 0, ret_target, err));
-    return is_plain ? add_reach_into(ret_target, graph, target, source->incarnation, fork.generation, err) : SLUICE_OK;
+    if (!is_plain)
+        return SLUICE_OK;
+    const st_reach *parent = find(ret_source, target->incarnation);
+    PF_ALWAYS(parent);
+    ret_source->count = (uint32_t)(parent - ret_source->items) + 1; /* the fork implies the rest of the lineage */
+    return search.reach.incarnation ? add(ret_target, &search.reach, err) : SLUICE_OK;
 }
 
 sluice_status st_view_place(st_graph *graph, const st_view *view, st_reach *ret_place, sluice_error *err)
@@ -275,8 +330,8 @@ failed:
     return status;
 }
 
-sluice_status st_history_reduce(st_graph *graph, const st_history *history, st_reach **ret_reaches, uint32_t *ret_count,
-                                sluice_error *err)
+sluice_status st_history_reduce(st_graph *graph, const st_history *history, const st_history *target,
+                                st_reach **ret_reaches, uint32_t *ret_count, sluice_error *err)
 {
     const st_reach *main = find(history, ST_MAIN_INCARNATION);
     st_history implied = {0};
@@ -292,7 +347,8 @@ sluice_status st_history_reduce(st_graph *graph, const st_history *history, st_r
     for (uint32_t i = 0; i < history->count && status == SLUICE_OK; i++) {
         const st_reach *reach = &history->items[i];
         bool is_head = reach->incarnation == history->head.incarnation;
-        if (!is_head && (reach == main || !st_history_has(&implied, reach)))
+        bool is_known = target && reach->incarnation != target->head.incarnation && st_history_has(target, reach);
+        if (!is_head && !is_known && (reach == main || !st_history_has(&implied, reach)))
             reaches[count++] = *reach;
     }
     st_history_free(&implied);
@@ -354,6 +410,9 @@ sluice_status st_history_bases(st_graph *graph, const st_history *one, const st_
     }
     qsort(commons, count, sizeof(*commons), by_place);
     sluice_status status = keep_newest(graph, commons, &count, err);
+    for (uint32_t i = count; i-- > 0;) /* gc may have forgotten a branch since the histories were read */
+        if (st_is_forgotten(&graph->now, commons[i].incarnation))
+            memmove(commons + i, commons + i + 1, (--count - i) * sizeof *commons);
     if (status == SLUICE_OK && count == 0)
         status = pf_fail(err, SLUICE_CORRUPT, "two branches without a common history");
     if (status != SLUICE_OK) {
