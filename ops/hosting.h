@@ -19,6 +19,7 @@ typedef struct op_hosting {
     struct op_kept *kept; /* the open transactions on call->graph (ops/query/kept.h); NULL: none are kept */
     bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */
     bool lacks_retention; /* status warns that the graph grows */
+    bool keeps_merged;    /* a gc that no setting asks for must not change what `log --all` lists */
     /* Applies the quota to a statement that writes. `frees`: it only deletes. */
     sluice_status (*admit)(op_call *call, bool frees, sluice_error *err);
 } op_hosting;

@@ -7,7 +7,6 @@
 #include "host/base/host.h"
 #include "host/request/files.h"
 #include "host/runner/quota.h"
-#include "ops/admin/hosted_gc.h"
 #include "ops/document.h"
 #include "ops/operation.h"
 #include "ops/query/statement.h"
@@ -161,11 +160,10 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     sluice_status status = task->foreign ? check_files(task, call, err) : SLUICE_OK;
     pf_allowance_set(&(pf_allowance){.quota = task->quota}); /* counts nothing; `status` reports it */
     task->hosting.admit = admit_statement;
+    task->hosting.keeps_merged = task->unrequested;
     call->hosting = &task->hosting;
     if (status == SLUICE_OK && call->op->fields != op_query_def.fields)
         status = check_quota(task, call, false, &records, err);
-    if (status == SLUICE_OK && task->unrequested)
-        status = op_protect_merged_history(call, err);
     if (status == SLUICE_OK)
         status = op_run(call, err);
     if (status == SLUICE_OK)

@@ -183,7 +183,7 @@ static void finish_death(host_server *host, host_runner *runner)
         (void)snprintf(how, sizeof how, "signal %d", WTERMSIG(runner->wait_status));
     else
         (void)snprintf(how, sizeof how, "exit status %d", WEXITSTATUS(runner->wait_status));
-    if (!job->reads || !job->cancelled)
+    if (!(job->reads || job->unrequested) || !job->cancelled)
         host_log("warn", "runner-died", "graph=%u attempt=%u how=\"%s\"", job->graph->number, job->attempts, how);
     host_job_lost(host, job, co_is_crash(runner->wait_status, runner->memory_kills), how);
 }

@@ -276,6 +276,22 @@ static bool is_at_work(const host_server *host, const host_graph *graph)
     return false;
 }
 
+/* A user's gc would wait for the claim of one that no setting has asked for. A gc may be killed at any point. */
+static void yield_to_user(host_server *host, host_graph *graph)
+{
+    const host_job *own = graph->maintenance.job;
+    if (!own || !own->unrequested || own->cancelled)
+        return;
+    for (const host_job *job = host->newest; job && job != own; job = job->previous) {
+        if (job->graph == graph && job->state != HOST_ENDED && job->command == own->command) {
+            if (own->runner && own->fates == 0) /* it polls for interrupts only while it deletes */
+                host_runner_kill(own->runner);
+            host_maintenance_stop(host, graph);
+            return;
+        }
+    }
+}
+
 static bool is_filling_up(const host_graph *graph)
 {
     const uint64_t quota = graph->config.quota;
@@ -333,6 +349,7 @@ static bool open_if_due(host_server *host, host_graph *graph, int64_t now)
     host_maintenance *own = &graph->maintenance;
     const bool scheduled = has_schedule(&graph->config);
     own->full_ns = !is_full(graph) ? 0 : own->full_ns ? own->full_ns : now;
+    yield_to_user(host, graph);
     if (own->job || !graph->ready || graph->leaving)
         return true;
     if (!has_tasks(&graph->config) || !(scheduled || own->changed || own->failures > 0)) {

@@ -85,7 +85,7 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     host_graph *graph = job->graph;
     sluice_error error = {0};
     host_group_end(host, job, NULL, 0);
-    graph->restarts += !job->reads || !job->cancelled;
+    graph->restarts += !(job->reads || job->unrequested) || !job->cancelled;
     job->in_doubt |= !job->reads && !host_is_change(job->command);
     if (job->fates > 0) {
         look_for_fate(host, job);

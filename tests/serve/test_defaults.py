@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The host's defaults for its graphs, the maintenance that needs no setting, and the warning about growth."""
 
+import glob
 import os
 import shutil
 import signal
@@ -183,12 +184,31 @@ class Defaults(ManagedTest):
             graph.delete_branch("merged")
             before = read_history()
             self.await_round("t")
-            self.assertEqual(self.graph_status("t")["maintenance"]["gc"], {"done": 1, "nothing": 1, "failed": 0})
+            self.assertEqual(self.graph_status("t")["maintenance"]["gc"], {"done": 2, "nothing": 0, "failed": 0})
             self.assertEqual(read_history(), before)
-            self.operator.update("t", maintenance={"gc": {"bytes": "1M"}})
+            self.operator.update("t", maintenance={"gc": {"bytes": "1K"}})
             self.await_round("t")
             self.assertNotEqual(read_history(), before)
         self.assertEqual((self.count_collections("off"), self.graph_status("off")["maintenance"]["state"]), (0, "off"))
+        self.end()
+
+    def test_the_gc_without_settings_yields_to_a_user(self) -> None:
+        self.manage()
+        token = self.tenant("t", 1)
+        self.end()
+        [directory] = glob.glob(self.path("tenants/*/cache"))  # where a confined runner can write
+        trace = self.write(directory + "/trace", "")
+        self.restart("gc.before_boundary=sleep:600000", {"SLUICE_FAILPOINT_TRACE": trace})
+        with sluice.connect(self.url("t"), token=token) as graph:
+            graph.create_branch("abandoned")
+            graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="abandoned")
+            graph.delete_branch("abandoned")
+        self.until("a round is planned", lambda: "next_in_seconds" in self.graph_status("t")["maintenance"])
+        self.clock.skip(1000)
+        self.until("gc holds its claim", lambda: "sleep" in self.read(trace))
+        collected = self.command("gc", "t", "--json", env={"SLUICE_SOCKET": self.socket_path})
+        self.assertEqual(collected.document["damaged"], 0)
+        self.assertEqual(self.graph_status("t")["maintenance"]["gc"], {"done": 0, "nothing": 0, "failed": 0})
         self.end()
 
     def test_growth_without_a_retention_is_a_warning(self) -> None:
