@@ -3,11 +3,14 @@
 
 #include "platform/bytes.h"
 #include "platform/check.h"
+#include "platform/failpoint.h"
 #include "platform/join.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
 #include "store/graph/control_log.h"
+#include "store/graph/fingerprints.h"
 #include "store/log/horizon.h"
+#include "store/state/writers.h"
 #include <string.h>
 
 #define PREFIX     "copied-"
@@ -66,6 +69,7 @@ static sluice_status open_note(pf_volume *volume, const char *destination, pf_fi
     if (notes.count >= FILES_MAX) {
         PF_ALWAYS(strncmp(notes.oldest, "cache/" PREFIX, strlen("cache/" PREFIX)) == 0);
         PF_TRY(pf_remove_if_there(volume, notes.oldest, err));
+        PF_TRY(PF_FAILPOINT(NOTE_AFTER_EVICTION, err));
     }
     return pf_create(volume, path, ret_file, err);
 }
@@ -88,8 +92,9 @@ void co_backup_note_tails(const co_backup_job *job)
     pf_buffer bytes = {0};
     pf_file *file = NULL;
     if (can_note(job) && encode_note(job, &bytes, NULL) == SLUICE_OK &&
-        open_note(st_graph_volume(job->source), job->hooks.destination, &file, NULL) == SLUICE_OK)
-        (void)pf_write(file, 0, bytes.data, bytes.length, NULL);
+        open_note(st_graph_volume(job->source), job->hooks.destination, &file, NULL) == SLUICE_OK &&
+        pf_write(file, 0, bytes.data, bytes.length, NULL) == SLUICE_OK)
+        (void)PF_FAILPOINT(NOTE_AFTER_WRITE, NULL);
     (void)pf_close(file, NULL);
     pf_buffer_free(&bytes);
 }
@@ -122,37 +127,44 @@ static sluice_status fail_unproven(sluice_error *err)
     return SLUICE_ALREADY_EXISTS;
 }
 
-static sluice_status check_branch(const co_backup_job *job, const st_log_cut *tail, sluice_error *err)
+static sluice_status prove_branch(st_graph *source, st_graph *copy, const st_log_cut *tail, bool *ret_proven,
+                                  sluice_error *err)
 {
     st_log *log = NULL;
-    bool is_proven = false;
-    PF_TRY(st_graph_log(job->view, tail->incarnation, &log, err));
-    if (st_log_dropped_count(log) == 0)
+    PF_TRY(st_graph_log(source, tail->incarnation, &log, err));
+    *ret_proven = st_log_dropped_count(log) == 0;
+    if (!*ret_proven)
+        PF_TRY(st_log_digest_at(log, tail->number, ret_proven, &(pf_sha256){0}, err));
+    if (*ret_proven)
         return SLUICE_OK;
-    PF_TRY(st_log_digest_at(log, tail->number, &is_proven, &(pf_sha256){0}, err));
+    PF_TRY(st_graph_log(copy, tail->incarnation, &log, err));
+    return st_writers_prove_prefix(source, log, tail->number, ret_proven, err);
+}
+
+/* If even the fingerprint is gone, it suffices that the copy would lose no branch and no checkpoint. */
+static sluice_status prove_control(st_graph *source, st_graph *copy, const st_log_cut *tail, bool *ret_proven,
+                                   sluice_error *err)
+{
+    st_log *log = NULL;
+    PF_TRY(st_control_log(source, &log, err));
+    *ret_proven = tail->number + 1 >= st_log_first(log);
+    if (!*ret_proven)
+        PF_TRY(st_fingerprints_match_control(source, tail, &(bool){false}, ret_proven, err));
+    return *ret_proven ? SLUICE_OK : st_control_has_names(source, copy, ret_proven, err);
+}
+
+static sluice_status check_tail(const co_backup_job *job, const st_log_cut *tail, sluice_error *err)
+{
+    st_graph *copy = NULL;
+    bool is_proven = false;
+    PF_TRY(st_graph_at(job->to, &job->before, &copy, err));
+    const sluice_status status =
+        (tail->incarnation ? prove_branch : prove_control)(job->view, copy, tail, &is_proven, err);
+    st_graph_close(copy);
+    PF_TRY(status);
     if (!is_proven)
         PF_TRY(is_noted(job, tail, &is_proven, err));
     return is_proven ? SLUICE_OK : fail_unproven(err);
-}
-
-/* Every gc drops control records, so a missing note alone must not stop a backup that has always worked. It counts only
- * where one is expected: a host that has taken over has none, and neither has a source that cannot write them. */
-static sluice_status check_control(const co_backup_job *job, const st_log_cut *tail, sluice_error *err)
-{
-    st_log *log = NULL;
-    st_graph *copy = NULL;
-    bool is_proven = false, is_suspect = false;
-    PF_TRY(st_control_log(job->view, &log, err));
-    if (tail->number + 1 >= st_log_first(log))
-        return SLUICE_OK;
-    PF_TRY(is_noted(job, tail, &is_proven, err));
-    if (is_proven)
-        return SLUICE_OK;
-    PF_TRY(st_graph_at(job->to, &job->before, &copy, err));
-    const sluice_status status = st_control_check_continues(job->view, copy, &is_suspect, err);
-    st_graph_close(copy);
-    PF_TRY(status);
-    return is_suspect && can_note(job) && job->hooks.term == 0 ? fail_unproven(err) : SLUICE_OK;
 }
 
 sluice_status co_backup_check_dropped_tails(co_backup_job *job, sluice_error *err)
@@ -160,7 +172,7 @@ sluice_status co_backup_check_dropped_tails(co_backup_job *job, sluice_error *er
     for (uint32_t i = 0; i < job->before.log_count; i++) {
         const st_log_cut *tail = &job->before.logs[i], *own = st_cut_find_log(&job->cut, tail->incarnation);
         if (own && own->segment != tail->segment && own->number != tail->number)
-            PF_TRY(tail->incarnation ? check_branch(job, tail, err) : check_control(job, tail, err));
+            PF_TRY(check_tail(job, tail, err));
     }
     return SLUICE_OK;
 }

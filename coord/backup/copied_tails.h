@@ -2,8 +2,9 @@
  * Recognizes a graph's own copies after gc has dropped the records at which they end.
  *
  * A backup continues a copy only if each of its logs is a prefix of the source's, which the digest of its tail proves.
- * A source that has dropped that record cannot tell its own copy from a fork's. So before a backup commits, the source
- * notes the copy's old and new tails in cache/, in one file for each destination.
+ * A source that has dropped that record still has its fingerprint (store/graph/fingerprints.h), but not for ever. So before
+ * a backup commits, a source that can do so also notes the copy's old and new tails in cache/, in one file for each
+ * destination.
  *
  * Invariant: each noted digest is that of an acknowledged record in this graph's history. That remains true if the
  * directory is moved, copied or rolled back.

@@ -142,7 +142,7 @@ static sluice_status drop_records(gc_job *gc, st_log *log, const st_log_segment 
         return SLUICE_OK;
     if (!gc->options->dry_run) {
         PF_TRY(lk_claim_check(gc->claim, err));
-        PF_TRY(st_control_restart(gc->graph, pf_deadline_in_ms(CO_WAIT_MS), err));
+        PF_TRY(st_control_restart(gc->graph, NULL, pf_deadline_in_ms(CO_WAIT_MS), err));
         return PF_FAILPOINT(DROP_AFTER_CONTROL, err);
     }
     for (size_t i = 0; i < count; i++, gc->report.segments++) {

@@ -19,6 +19,7 @@
 #include "platform/failpoint.h"
 #include "store/format/json.h"
 #include "store/graph/features.h"
+#include "store/graph/fingerprints.h"
 #include "store/graph/term.h"
 #include "store/graph/transaction.h"
 #include "store/log/horizon.h"
@@ -358,20 +359,27 @@ sluice_status st_control_permit_deltas(st_graph *graph, pf_deadline deadline, sl
     return st_graph_transact(graph, lock_and_permit, &update, deadline, err);
 }
 
-sluice_status st_control_restart(st_graph *graph, pf_deadline deadline, sluice_error *err)
+sluice_status st_control_restart(st_graph *graph, const pf_buffer *writers, pf_deadline deadline, sluice_error *err)
 {
+    st_fingerprints prints = {0};
     next_opening next = {.graph = graph};
     st_log *log = NULL;
     sluice_status status;
     PF_TRY(lock_log(graph, deadline, &log, err));
     PF_GOTO(status, done, prepare_change(graph, err));
     PF_GOTO(status, done, st_receipts_to_carry(graph, &next.notes.carried, &next.notes.carried_count, err));
+    PF_GOTO(status, done, st_fingerprints_extend(graph, writers, &prints, err));
+    next.notes.digests = prints.digests.data;
+    next.notes.digest_bytes = (uint32_t)prints.digests.length;
+    next.notes.writers = prints.writers.data;
+    next.notes.writer_bytes = (uint32_t)prints.writers.length;
     PF_GOTO(status, done, st_fence_check(graph->volume, err));
     PF_GOTO(status, done, st_receipt_index_remove(graph, err));
     status = st_log_restart(log, &(st_opening_source){&next, encode_opening}, err);
 done:
     lk_release(graph->control_locks, LK_BYTE_PUBLISH);
     free(next.notes.carried);
+    st_fingerprints_free(&prints);
     return status;
 }
 

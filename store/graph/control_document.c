@@ -7,6 +7,7 @@
 #include "platform/array.h"
 #include "store/format/fields.h"
 #include "store/graph/features.h"
+#include "store/graph/fingerprints.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -135,21 +136,37 @@ static const st_field notes_fields[] = {
     ST_FIELD_FORMAT("sluice-control-notes/1"),
     ST_FIELD_BOOL(st_control_notes, permits_deltas, "deltas"),
     ST_FIELD_LIST(st_control_notes, carried, carried_count, "receipts", .fields = carried_fields),
+    ST_FIELD_U64(st_control_notes, digest_bytes, "digests", .presence = ST_OPTIONAL),
+    ST_FIELD_U64(st_control_notes, writer_bytes, "writers", .presence = ST_OPTIONAL),
     {0},
 };
 
 sluice_status st_control_notes_encode(const st_control_notes *notes, pf_buffer *buffer, sluice_error *err)
 {
-    return notes->permits_deltas || notes->carried_count > 0 ? st_fields_encode(notes_fields, notes, buffer, err)
-                                                             : SLUICE_OK;
+    if (!notes->permits_deltas && notes->carried_count == 0 && notes->digest_bytes == 0 && notes->writer_bytes == 0)
+        return SLUICE_OK;
+    PF_TRY(st_fields_encode(notes_fields, notes, buffer, err));
+    PF_TRY(pf_buffer_append(buffer, notes->digests, notes->digest_bytes, err));
+    return pf_buffer_append(buffer, notes->writers, notes->writer_bytes, err);
 }
 
 sluice_status st_control_notes_decode(const st_record *opening, st_control_notes *ret_notes, sluice_error *err)
 {
     *ret_notes = (st_control_notes){0};
-    return opening->attachments_length > 0
-               ? st_fields_decode(notes_fields, opening->attachments, opening->attachments_length, ret_notes, err)
-               : SLUICE_OK;
+    if (opening->attachments_length == 0)
+        return SLUICE_OK;
+    const uint8_t *start = opening->attachments, *end = memchr(start, '\n', opening->attachments_length);
+    const size_t line = end ? (size_t)(end - start) + 1 : opening->attachments_length;
+    PF_TRY(st_fields_decode(notes_fields, start, line, ret_notes, err));
+    if ((uint64_t)ret_notes->digest_bytes + ret_notes->writer_bytes != opening->attachments_length - line ||
+        ret_notes->digest_bytes % ST_DIGEST_PRINT_BYTES != 0 || ret_notes->writer_bytes % ST_WRITER_PRINT_BYTES != 0) {
+        st_fields_free(notes_fields, ret_notes);
+        *ret_notes = (st_control_notes){0};
+        return pf_fail(err, SLUICE_CORRUPT, "control: the fingerprints have the wrong length");
+    }
+    ret_notes->digests = start + line;
+    ret_notes->writers = ret_notes->digests + ret_notes->digest_bytes;
+    return SLUICE_OK;
 }
 
 /* ---- checking successive states ---- */

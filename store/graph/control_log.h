@@ -23,11 +23,10 @@ sluice_status st_control_permit_deltas(st_graph *graph, pf_deadline deadline, sl
 /* Should the feature be required now? An attempt that has not finished is due again every ST_DELTAS_FROM generations,
  * or at once with `repeats`. */
 sluice_status st_control_wants_deltas(st_graph *graph, bool repeats, bool *ret_wants, sluice_error *err);
-/* Drops all records, and deletes no file. CORRUPT if a receipt that may be needed is unreadable. */
-sluice_status st_control_restart(st_graph *graph, pf_deadline deadline, sluice_error *err);
-/* ALREADY_EXISTS if `later` should still have the copy's newest receipt, and lacks it. Unlike digests, receipts survive a
- * restart. Both graphs are opened as of a cut. *ret_suspect: the receipts are too old to tell, the copy has a branch or a
- * checkpoint that `later` lacks, and its graph was created or upgraded by a release that notes its copies. */
-sluice_status st_control_check_continues(st_graph *later, st_graph *copy, bool *ret_suspect, sluice_error *err);
+/* Drops all records but for their fingerprints (fingerprints.h), and deletes no file. `writers` has those of commits that
+ * are about to be dropped, or is NULL. CORRUPT if a receipt that may be needed is unreadable. */
+sluice_status st_control_restart(st_graph *graph, const pf_buffer *writers, pf_deadline deadline, sluice_error *err);
+/* Has `later` each branch and checkpoint of the copy? Both graphs are opened as of a cut. */
+sluice_status st_control_has_names(st_graph *later, st_graph *copy, bool *ret_has, sluice_error *err);
 
 #endif

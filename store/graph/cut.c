@@ -6,6 +6,7 @@
  * a pass that finds none moved was a moment at which all of them stood.
  */
 #include "store/graph/cut.h"
+#include "store/graph/fingerprints.h"
 #include "store/graph/internal.h"
 
 #include "locks/held.h"
@@ -297,15 +298,20 @@ sluice_status st_cut_check_continues(st_graph *later, const st_cut *before, slui
             continue;
         PF_TRY(open_log(later, had->incarnation, &log, err));
         PF_TRY(st_log_digest_at(log, had->number, &known, &digest, err));
-        if (known && !pf_sha256_equal(&digest, &had->digest))
+        bool same = known && pf_sha256_equal(&digest, &had->digest);
+        if (!known && had->incarnation == 0)
+            PF_TRY(st_fingerprints_match_control(later, had, &known, &same, err));
+        if (known && !same)
             return diverged(err);
     }
     return SLUICE_OK;
 }
 
-static bool has_names_of(const st_graph *later, const st_graph *copy)
+sluice_status st_control_has_names(st_graph *later, st_graph *copy, bool *ret_has, sluice_error *err)
 {
     bool has_all = true;
+    PF_TRY(st_control_refresh(later, err));
+    PF_TRY(st_control_refresh(copy, err));
     for (uint32_t i = 0; has_all && i < copy->cut->ref_count; i++) {
         const st_cut_ref *own = st_cut_find_ref(later->cut, copy->cut->refs[i].name);
         has_all = own && own->incarnation == copy->cut->refs[i].incarnation;
@@ -314,24 +320,8 @@ static bool has_names_of(const st_graph *later, const st_graph *copy)
         const st_checkpoint *own = st_control_find_checkpoint(&later->now, copy->now.checkpoints[i].name);
         has_all = own && pf_id_equal(&own->commit, &copy->now.checkpoints[i].commit);
     }
-    return has_all;
-}
-
-sluice_status st_control_check_continues(st_graph *later, st_graph *copy, bool *ret_suspect, sluice_error *err)
-{
-    *ret_suspect = false;
-    PF_TRY(st_control_refresh(later, err));
-    PF_TRY(st_control_refresh(copy, err));
-    if (copy->now.receipt_count == 0)
-        return SLUICE_OK;
-    const st_control_receipt *newest = &copy->now.receipts[copy->now.receipt_count - 1];
-    if (st_control_find_receipt(&later->now, &newest->operation, &newest->ref))
-        return SLUICE_OK;
-    const bool may_be_evicted =
-        later->now.receipt_count == ST_CONTROL_RECEIPTS_MAX && later->now_at - copy->now_at >= ST_CONTROL_RECEIPTS_MAX;
-    if (!may_be_evicted)
-        return diverged(err);
-    return has_names_of(later, copy) ? SLUICE_OK : st_control_read_permission(copy->control, ret_suspect, err);
+    *ret_has = has_all;
+    return SLUICE_OK;
 }
 
 sluice_status st_cut_check_untouched(st_graph *graph, const st_cut *stamp, sluice_error *err)

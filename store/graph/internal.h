@@ -163,6 +163,8 @@ typedef struct st_control_notes { /* the attachment of an opening record, which 
     bool permits_deltas;
     st_control_receipt *carried; /* by a restart, oldest first; only `kind`, `ref`, `incarnation` and `generation` */
     uint32_t carried_count;
+    const uint8_t *digests, *writers; /* fingerprints.h; borrowed from the record or the caller */
+    uint32_t digest_bytes, writer_bytes;
 } st_control_notes;
 sluice_status st_control_notes_encode(const st_control_notes *notes, pf_buffer *buffer, sluice_error *err);
 /* The caller frees `carried`. */

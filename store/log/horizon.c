@@ -104,6 +104,38 @@ sluice_status st_log_select_dropped(st_log *log, uint64_t *segments, size_t *cou
     return SLUICE_OK;
 }
 
+static sluice_status append_digests(st_segment *segment, uint64_t *next, uint64_t last, size_t length,
+                                    pf_buffer *digests, sluice_error *err)
+{
+    PF_TRY(st_segment_index_back(segment, st_segment_first(segment), err));
+    for (; *next <= last; ++*next) {
+        const st_entry *entry = st_segment_find(segment, *next);
+        if (!entry)
+            return st_segment_corrupt(segment, "a record is missing", err);
+        PF_TRY(pf_buffer_append(digests, entry->own.bytes, length, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status st_log_list_digests(st_log *log, size_t length, pf_buffer *digests, sluice_error *err)
+{
+    st_stop *stops = NULL;
+    size_t count = 0;
+    uint64_t next = st_log_first(log);
+    PF_ASSERT(log->incarnation == 0 && length <= sizeof(pf_sha256));
+    sluice_status status = st_log_stops(log, &stops, &count, err);
+    for (size_t i = 0; i < count && status == SLUICE_OK; i++) {
+        st_segment segment = {0};
+        status = st_log_open_stop(log, &stops[i].at, stops[i].last, &segment, err);
+        if (status == SLUICE_OK)
+            status = append_digests(&segment, &next, stops[i].last, length, digests, err);
+        st_segment_close(&segment);
+    }
+    free(stops);
+    PF_TRY(status);
+    return append_digests(&log->active, &next, st_segment_end_number(&log->active), length, digests, err);
+}
+
 sluice_status st_log_drop(st_log *log, uint64_t horizon, const uint64_t *spared, size_t spared_count,
                           const st_opening_source *opening, sluice_error *err)
 {

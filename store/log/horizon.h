@@ -33,6 +33,8 @@ sluice_status st_log_select_dropped(st_log *log, uint64_t *segments, size_t *cou
 
 /* ---- under the publish lock of a settled log ---- */
 
+/* Appends the first `length` bytes of the digest of each generation of control/, oldest first. */
+sluice_status st_log_list_digests(st_log *log, size_t length, pf_buffer *digests, sluice_error *err);
 /* Moves a branch's horizon to the start of segment `horizon`. `spared` lists, ascending, the earlier segments that stay.
  * The graph must have the feature dropped-metadata. */
 sluice_status st_log_drop(st_log *log, uint64_t horizon, const uint64_t *spared, size_t spared_count,

@@ -28,6 +28,11 @@ class Dropped(GraphTest):  # type: ignore[misc]
         followers = [test_follower.Follower(self, graph, copy, 1)]
         followers[0]()
         followers.append(test_follower.Follower(self, copy, "standby"))
+        self.done("load", graph, self.people(1, 2))
+        followers[0]()
+        laggard = test_follower.Follower(self, copy, "laggard")
+        laggard()
+        self.done("backup", graph, "old")
         counts = []
         for _ in range(4):
             clock.skip(31 * 86400)
@@ -41,7 +46,9 @@ class Dropped(GraphTest):  # type: ignore[misc]
         self.assertEqual(len(os.listdir(self.path("standby/control/log"))), 1)
         log = self.done("log", graph, "--json").out
         self.assertNotIn('"init"', log)
-        for place in (graph, copy, "standby"):
+        laggard()
+        self.done("backup", graph, "old")
+        for place in (graph, copy, "standby", "laggard", "old"):
             self.assertEqual(self.done("log", place, "--json").out, log)
             self.done("verify", place)
 
