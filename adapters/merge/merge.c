@@ -133,12 +133,12 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
     return job->result->conflicts_found > 0 ? SLUICE_OK : mrg_warn_of_remaining(job, err);
 }
 
-static sluice_status add_lineage(mrg_job *job, co_write *write, sluice_error *err)
+static sluice_status add_lineage(mrg_job *job, co_write *write, const st_history *target, sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
     write->lineage = true;
     commit->parents[1] = st_snapshot_view(job->source.snapshot)->head;
-    return st_history_reduce(job->graph, &job->source_history, &commit->merged, &commit->merged_count, err);
+    return st_history_reduce(job->graph, &job->source_history, target, &commit->merged, &commit->merged_count, err);
 }
 
 /* The source goes after the commit: the intent says which one, so that recovery completes it. */
@@ -170,8 +170,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
     PF_TRY(mrg_put_schema(job, err));
     PF_TRY(declare_follow_up(job, write, err));
     PF_TRY(mrg_put_rows(job, err));
-    PF_TRY(mrg_put_reads(job, err));
-    return add_lineage(job, write, err);
+    return mrg_put_reads(job, err);
 }
 
 static sluice_status align_sides(mrg_job *job, sluice_error *err)
@@ -238,47 +237,60 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     PF_TRY(ahead ? prepare_fast_forward(job, err) : align_sides(job, err));
     PF_TRY(mrg_open_tables(job, err));
     PF_TRY(plan_rows(job, write, err));
+    PF_TRY(add_lineage(job, write, target, err));
     job->result->outcome = ahead ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED; /* by ancestry, as for a retry */
     return SLUICE_OK;
 }
 
 /* A drop removes deleted branches from every history at once. If a plan compared a history from before it with one from
  * after it, such a branch would seem to be a merge base, or to belong to one side only. */
-static sluice_status plan_on_one_horizon(mrg_job *job, co_write *write, st_history *target, sluice_error *err)
+static sluice_status plan_on_one_horizon(mrg_job *job, co_write *write, bool *ret_stale, sluice_error *err)
 {
     st_log *log = NULL;
     PF_TRY(st_graph_log(job->graph, ST_MAIN_INCARNATION, &log, err));
     if (job->target.incarnation != ST_MAIN_INCARNATION && job->source_incarnation != ST_MAIN_INCARNATION)
         PF_TRY(st_log_refresh(log, err));
-    const uint64_t dropped = st_log_dropped_count(log);
+    const uint64_t dropped = st_log_dropped_count(log) + st_forgotten_count(job->graph);
+    st_history target = {0};
     st_history_free(&job->source_history);
-    PF_TRY(st_histories_for_merge(job->graph, st_snapshot_view(job->source.snapshot), st_snapshot_view(write->base),
-                                  &job->source_history, target, err));
-    const sluice_status status = plan_merge(job, write, target, err);
+    sluice_status status = st_histories_for_merge(job->graph, st_snapshot_view(job->source.snapshot),
+                                                  st_snapshot_view(write->base), &job->source_history, &target, err);
+    if (status == SLUICE_OK)
+        status = plan_merge(job, write, &target, err);
+    st_history_free(&target);
     PF_TRY(st_graph_log(job->graph, ST_MAIN_INCARNATION, &log, err));
-    if (st_log_dropped_count(log) == dropped)
-        return status;
-    pf_error_clear(err);
-    mrg_conflicts_drop(job->result);
-    pf_fail(err, SLUICE_READ_SET_CHANGED, "gc dropped metadata while the merge was reading it");
-    pf_hint(err, "nothing has changed; run the merge again");
-    return SLUICE_READ_SET_CHANGED;
+    *ret_stale = status != SLUICE_CANCELLED && st_log_dropped_count(log) + st_forgotten_count(job->graph) != dropped;
+    return status;
+}
+
+static sluice_status plan_until_current(mrg_job *job, co_write *write, sluice_error *err)
+{
+    for (;;) {
+        bool is_stale = false;
+        const sluice_status status = plan_on_one_horizon(job, write, &is_stale, err);
+        if (!is_stale)
+            return status;
+        pf_error_clear(err);
+        drop_plan(job);
+        free(write->effects);
+        write->effects = NULL;
+        write->effect_count = 0;
+        PF_TRY(co_write_begin_plan_again(write, err));
+    }
 }
 
 sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
 {
     mrg_job *job = context;
     const st_view *view = st_snapshot_view(write->base);
-    st_history target = {0};
     drop_plan(job);
     job->write = write;
     job->graph = write->graph;
     job->target = (st_reach){view->incarnation, view->generation, view->index};
     job->target_schema = view->schema_identity;
     PF_TRY(capture_source(job, err));
-    sluice_status status = plan_on_one_horizon(job, write, &target, err);
+    sluice_status status = plan_until_current(job, write, err);
     job->is_reusable = status == SLUICE_OK && job->large && job->base_count == 1 && !job->retyped && !job->aligned;
-    st_history_free(&target);
     return status;
 }
 

@@ -14,7 +14,7 @@
  *
  * The same search answers the other questions of merge_history.h.
  *
- * Of main's expired commits, gc may keep only the newest of each class (coord/gc/gc_metadata.c). A judge that tells other
+ * Of the expired commits, gc may keep only the newest of each class (coord/gc/gc_merges.h). A judge that tells other
  * commits apart needs a class there.
  */
 #include "adapters/merge/merge_history.h"
@@ -109,11 +109,6 @@ static sluice_status collect_reverted(search *s, const st_record *record, const 
     return PF_ARRAY_PUSH(s->parents, err, parent);
 }
 
-static bool skips_dropped(const st_log *log)
-{
-    return st_log_incarnation(log) == ST_MAIN_INCARNATION;
-}
-
 static sluice_status search_generation(search *s, st_log *log, uint64_t number, const st_history *own,
                                        const st_history *other, sluice_error *err)
 {
@@ -121,9 +116,7 @@ static sluice_status search_generation(search *s, st_log *log, uint64_t number, 
     st_generation generation = {0};
     s->log = log;
     s->generation = number;
-    sluice_status status = skips_dropped(log)
-                               ? st_generation_read_unless_dropped(log, number, &record, &generation, err)
-                               : st_generation_read(log, number, &record, &generation, err);
+    sluice_status status = st_generation_read_unless_dropped(log, number, &record, &generation, err);
     for (uint32_t i = 0; status == SLUICE_OK && s->found != CERTAIN && i < generation.commit_count; i++) {
         const st_commit *commit = &generation.commits[i];
         const st_reach at = {st_log_incarnation(log), number, i};
@@ -148,7 +141,7 @@ static sluice_status search_log(search *s, const st_reach *reach, const st_histo
     PF_GOTO(status, failed, st_graph_log(graph, reach->incarnation, &log, &cause));
     PF_GOTO(status, failed, st_log_refresh(log, &cause));
     for (uint64_t number = reach->generation; number >= st_log_first(log) && s->found != CERTAIN;
-         number = skips_dropped(log) ? st_log_known_until(log, number - 1) : number - 1) {
+         number = st_log_known_until(log, number - 1)) {
         PF_GOTO(status, failed, search_generation(s, log, number, own, other, &cause));
         if (st_history_has(other, &(st_reach){reach->incarnation, number, 0}))
             break;

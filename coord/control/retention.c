@@ -442,7 +442,8 @@ sluice_status co_retention_apply(st_graph *graph, const co_retention *plan, st_c
         char folder[64];
         pf_stat stat;
         st_branch_folder(control->boundaries[i].incarnation, folder);
-        if (!find(plan, control->boundaries[i].incarnation) &&
+        if (control->boundaries[i].incarnation != ST_BRANCH_BOUNDARY &&
+            !find(plan, control->boundaries[i].incarnation) &&
             pf_stat_path(st_graph_volume(graph), folder, &stat, NULL) == SLUICE_NOT_FOUND)
             st_control_drop_boundary(control, control->boundaries[i].incarnation);
     }

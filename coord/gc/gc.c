@@ -271,6 +271,8 @@ static sluice_status mark_log(gc_job *gc, uint64_t incarnation, sluice_error *er
 {
     if (gc_is_past(gc, incarnation)) /* pinned by a restore; control/ may have dropped its boundary */
         return SLUICE_OK;
+    if (gc_is_removed(gc, incarnation))
+        return SLUICE_OK;
     size_t i = pf_number_map_find(&gc->log_positions, incarnation);
     if (i < gc->log_count)
         return co_objects_mark(gc->graph, &gc->objects, incarnation, gc->logs[i].end, &gc->logs[i].end, err);
@@ -304,6 +306,21 @@ static sluice_status mark_all(gc_job *gc, sluice_error *err)
     }
     co_roots_free(&roots);
     return status;
+}
+
+/* Marks a branch that is no root but stays. It may be incomplete, if its creation or an earlier gc was under way. */
+static sluice_status mark_spared(void *context, uint64_t incarnation, sluice_error *err)
+{
+    gc_job *gc = context;
+    if (pf_number_map_find(&gc->log_positions, incarnation) != PF_NO_POSITION || gc_is_removed(gc, incarnation))
+        return SLUICE_OK;
+    const sluice_status status =
+        co_objects_mark_kept(gc->graph, &gc->objects, &gc->records, incarnation,
+                             st_control_find_boundary(&gc->control, incarnation), UINT64_MAX, &(uint64_t){0}, err);
+    if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
 }
 
 /* ---- the move ---- */
@@ -474,6 +491,8 @@ static sluice_status pass(gc_job *gc, sluice_error *err)
     PF_GOTO(status, done, find_the_dead(gc, err));
     PF_GOTO(status, done, read_intents(gc, err));
     PF_GOTO(status, done, mark_all(gc, err));
+    if (gc->options->keeps_merged)
+        PF_GOTO(status, done, st_branch_list(gc->graph, mark_spared, gc, err));
     PF_GOTO(status, done, gc_mark_past(gc, err));
     PF_GOTO(status, done, remove_objects(gc, err));
     PF_GOTO(status, done, gc_indexes(gc, err));
@@ -541,6 +560,7 @@ done:
     st_control_free(&gc.control);
     PF_ARRAY_FREE(&gc.past_logs);
     pf_number_map_free(&gc.past_positions);
+    pf_number_map_free(&gc.removed_branches);
     lk_claim_release(gc.claim);
     lk_lockfile_close(gc.graph_locks);
     return status;
@@ -549,6 +569,7 @@ done:
 sluice_status co_gc_with(st_graph *graph, const co_gc_options *options, co_gc_report *ret_report, sluice_error *err)
 {
     *ret_report = (co_gc_report){0};
+    PF_ALWAYS(!options->keeps_merged || (!options->keep && !options->age_given));
     if (st_graph_access(graph) != PF_WRITE)
         return pf_fail(err, SLUICE_PERMISSION, "collection needs a graph that is open for writing");
     sluice_status status = collect(graph, options, ret_report, err);

@@ -28,6 +28,7 @@ typedef struct co_gc_options {
     int64_t age_us;
     bool drop_metadata;    /* of expired commits that nothing needs (gc_metadata.c) */
     bool files_only;       /* expire no history, so that no log is written to */
+    bool keeps_merged;     /* the deleted branches that main has merged stay, since `log --all` lists their commits */
     uint64_t keep_seconds; /* for which a backup keeps earlier states (coord/control/past.h) */
     /* Each file that goes, or in a dry run would; NULL allowed. */
     sluice_status (*each)(void *context, const char *path, uint64_t bytes, sluice_error *err);

@@ -9,6 +9,7 @@
 #include "coord/gc/gc_job.h"
 #include "locks/held.h"
 #include "platform/check.h"
+#include "store/state/ancestry.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 typedef struct sweeping {
     gc_job *job;
     co_roots roots;
+    st_history merged; /* of main, if its branches stay */
     uint64_t *dead;
     uint32_t dead_count;
 } sweeping;
@@ -73,11 +75,40 @@ static sluice_status on_trash(void *context, const char *name, pf_kind kind, slu
 
 /* ---- what is dead ---- */
 
+bool gc_is_removed(const gc_job *gc, uint64_t incarnation)
+{
+    return pf_number_map_find(&gc->removed_branches, incarnation) != PF_NO_POSITION;
+}
+
+sluice_status gc_report_branch(gc_job *gc, uint64_t incarnation, sluice_error *err)
+{
+    char folder[64];
+    PF_ALWAYS(gc->options->dry_run);
+    st_branch_folder(incarnation, folder);
+    PF_TRY(pf_number_map_add(&gc->removed_branches, incarnation, 0, err));
+    return remove_tree(&(sweeping){.job = gc}, folder, 0, &(bool){false}, err);
+}
+
+static sluice_status read_main_history(st_graph *graph, st_history *ret_history, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_view *view = NULL;
+    PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));
+    PF_TRY(co_settled_view(graph, log, &view, err));
+    const sluice_status status = st_history_of(graph, view, ret_history, err);
+    st_view_free(view);
+    return status;
+}
+
 static sluice_status on_branch(void *context, uint64_t incarnation, sluice_error *err)
 {
     sweeping *gc = context;
     if (co_roots_have(&gc->roots, incarnation) || gc_is_past(gc->job, incarnation))
         return SLUICE_OK;
+    if (st_history_has(&gc->merged, &(st_reach){.incarnation = incarnation})) {
+        gc->job->spares_branches = true;
+        return SLUICE_OK;
+    }
     uint64_t *grown = realloc(gc->dead, ((size_t)gc->dead_count + 1) * sizeof *grown);
     if (!grown)
         return pf_fail_memory(err);
@@ -106,13 +137,12 @@ static sluice_status move_dead(sweeping *gc, sluice_error *err)
     if (gc->dead_count == 0)
         return SLUICE_OK;
     for (uint32_t i = 0; i < gc->dead_count; i++) {
-        bool left = false;
         PF_ALWAYS(lk_holds(gc->job->graph_locks, LK_GRAPH_REFS));
         PF_ALWAYS(!co_roots_have(&gc->roots, gc->dead[i]) && !gc_is_past(gc->job, gc->dead[i]));
         st_branch_folder(gc->dead[i], folder);
         (void)snprintf(target, sizeof target, GC_TRASH "/branch-%llu", (unsigned long long)gc->dead[i]);
         if (gc->job->options->dry_run)
-            PF_TRY(remove_tree(gc, folder, 0, &left, err));
+            PF_TRY(gc_report_branch(gc->job, gc->dead[i], err));
         else
             PF_TRY(move_folder(gc, folder, target, err));
     }
@@ -126,6 +156,8 @@ static sluice_status find_and_move(sweeping *gc, sluice_error *err)
 {
     PF_TRY(co_roots_find(gc->job->graph, &gc->roots, err));
     PF_TRY(gc_expire_past(gc->job, &gc->roots, err));
+    if (gc->job->options->keeps_merged)
+        PF_TRY(read_main_history(gc->job->graph, &gc->merged, err));
     PF_TRY(st_branch_list(gc->job->graph, on_branch, gc, err));
     return move_dead(gc, err);
 }
@@ -139,6 +171,7 @@ sluice_status gc_branches(gc_job *job, sluice_error *err)
     if (status == SLUICE_OK)
         status = pf_list(job->volume, GC_TRASH, on_trash, &gc, err);
     co_roots_free(&gc.roots);
+    st_history_free(&gc.merged);
     free(gc.dead);
     return status;
 }

@@ -144,7 +144,7 @@ static sluice_status keep_leased(void *context, const pf_id *attempt, int64_t ta
 static sluice_status mark_branch(void *context, uint64_t incarnation, sluice_error *err)
 {
     gc_job *gc = context;
-    if (gc_is_past(gc, incarnation))
+    if (gc_is_past(gc, incarnation) || gc_is_removed(gc, incarnation))
         return SLUICE_OK;
     gc_log *logs = reallocarray(gc->logs, (size_t)gc->log_count + 1, sizeof *logs);
 
@@ -156,17 +156,6 @@ static sluice_status mark_branch(void *context, uint64_t incarnation, sluice_err
     PF_TRY(co_objects_mark_shards(gc->graph, &gc->objects, incarnation, err));
     return co_objects_mark_kept(gc->graph, &gc->objects, &gc->records, incarnation,
                                 st_control_find_boundary(&gc->control, incarnation), UINT64_MAX, &log->recorded, err);
-}
-
-/* A dry run has removed no branch, and its boundaries are only in gc->control. */
-static sluice_status mark_roots(gc_job *gc, sluice_error *err)
-{
-    co_roots roots = {0};
-    sluice_status status = co_roots_find(gc->graph, &roots, err);
-    for (uint32_t i = 0; status == SLUICE_OK && i < roots.count; i++)
-        status = mark_branch(gc, roots.incarnations[i], err);
-    co_roots_free(&roots);
-    return status;
 }
 
 /* Every branch that exists counts, with or without a name: a write that has pinned it may still commit. */
@@ -183,8 +172,8 @@ static sluice_status mark(void *context, sluice_error *err)
     PF_TRY(co_leases_list(gc->graph, keep_leased, all, err));
     PF_TRY(gc_mark_past(gc, err));
     all->marked = st_bucket_sequence(gc->volume);
-    if (all->options->dry_run)
-        return mark_roots(gc, err);
+    if (all->options->dry_run) /* its boundaries are only in gc->control */
+        return st_branch_list(gc->graph, mark_branch, gc, err);
     PF_TRY(st_bucket_check_term(gc->volume, err));
     st_control_free(&gc->control);
     PF_TRY(st_control_read(gc->graph, &gc->control, err));

@@ -54,20 +54,35 @@ static sluice_status decide(gc_job *gc, sluice_error *err)
         PF_GOTO(status, done, PF_FAILPOINT(GC_AFTER_BOUNDARY, err));
         status = st_control_read(gc->graph, &gc->control, err);
     }
-    gc->report.generations = publishing_.dropped;
+    gc->report.generations += publishing_.dropped;
 done:
     co_retention_free(&plan);
     return status;
 }
 
-sluice_status gc_let_go(gc_job *gc, sluice_error *err)
+static sluice_status lock_and_decide(gc_job *gc, sluice_error *err)
 {
-    if (gc->options->files_only)
-        return st_control_read(gc->graph, &gc->control, err);
     PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_REFS, PF_LOCK_EXCLUSIVE, gc->deadline, err));
     sluice_status status = decide(gc, err);
     lk_release(gc->graph_locks, LK_GRAPH_REFS);
     return status;
+}
+
+sluice_status gc_let_go(gc_job *gc, sluice_error *err)
+{
+    if (gc->options->files_only || gc->spares_branches) /* a plan would not keep the forks of those branches */
+        return st_control_read(gc->graph, &gc->control, err);
+    for (;;) {
+        bool changed = false;
+        PF_TRY(lock_and_decide(gc, err));
+        if (gc->options->drop_metadata && !gc->options->keeps_merged)
+            PF_TRY(gc_forget_branches(gc, &changed, err));
+        if (!changed)
+            return SLUICE_OK;
+        st_control_free(&gc->control);
+        gc->deadline = pf_deadline_in_ms(CO_WAIT_MS);
+        PF_TRY(gc_branches(gc, err));
+    }
 }
 
 /* ---- segments ---- */

@@ -5,6 +5,7 @@
  *   gc_branch.c   folders of branches that nothing leads to
  *   gc_bucket.c   one run on an object store
  *   gc_dropped.c  old records of control/, and the files of dropped segments
+ *   gc_forget.c   the decision which deleted branches leave all histories
  *   gc_history.c  letting go of generations (the boundary), and of log segments that nothing kept points into
  *   gc_indexes.c  index files
  *   gc_metadata.c the decision which commits lose their metadata
@@ -56,6 +57,8 @@ typedef struct gc_job {
     pf_number_map log_positions; /* by incarnation */
     PF_ARRAY(gc_log) past_logs;  /* of the branches that only earlier states have */
     pf_number_map past_positions;
+    pf_number_map removed_branches; /* those that a dry run would have removed */
+    bool spares_branches;           /* that are no roots, because of co_gc_options.keeps_merged */
     co_gc_report report;
 } gc_job;
 
@@ -67,6 +70,12 @@ sluice_status gc_discarded(gc_job *gc, sluice_error *err);
 /* gc_branch.c: moves branches/<incarnation> of every branch that is no root (coord/files/roots.h) to trash/, and empties and
  * removes what lies in trash/ of such. */
 sluice_status gc_branches(gc_job *gc, sluice_error *err);
+/* For a dry run: reports the files of a branch that would be removed. */
+sluice_status gc_report_branch(gc_job *gc, uint64_t incarnation, sluice_error *err);
+bool gc_is_removed(const gc_job *gc, uint64_t incarnation);
+
+/* gc_forget.c: after the boundaries have been published. *ret_changed: control/ has changed, so repeat both. */
+sluice_status gc_forget_branches(gc_job *gc, bool *ret_changed, sluice_error *err);
 
 /* gc_bucket.c: all of a run but taking the claim. */
 sluice_status gc_bucket(gc_job *gc, sluice_error *err);

@@ -3,54 +3,46 @@
  *
  * A branch's horizon stays at or before each of these:
  *   1. its boundary and its oldest pin, so that only expired generations are dropped;
- *   2. its oldest commit that has a receipt, because a retry reads the commit;
- *   3. except in main, its newest commit that every branch has, because a merge examines those that only one side has.
+ *   2. its oldest commit that has a receipt, because a retry reads the commit.
  *
  * Before the horizon, a segment is spared in these cases:
- *   4. Its file remains, because a checkpoint, a fork, a merge base or a table's rows need it.
- *   5. A receipt in control/ refers to one of its commits.
- *   6. It has the merge through which a retained commit reaches furthest into a branch that still matters. So the history
+ *   3. Its file remains, because a checkpoint, a fork, a merge base or a table's rows need it.
+ *   4. A receipt in control/ refers to one of its commits.
+ *   5. It has the merge through which a retained commit reaches furthest into a branch that still matters. So the history
  *      of each retained commit stays the same in those branches, and with it each merge base (store/state/ancestry.h).
- *   7. In main, it has the last commit of a class between two retained commits. A merge searches from one retained commit
- *      back to another, and judges an expired commit only by its class (adapters/merge/merge_replaced.c). So it finds the
- *      same evidence, and an idle branch keeps a bounded number of segments.
+ *   6. It has the last commit of a class between two retained commits (gc_merges.h). A merge searches from one retained
+ *      commit back to another. So it finds the same evidence, and an idle branch keeps a bounded number of segments.
  *
  * A merge leaves out what its position in main implies. So main also treats each position that another branch's merge
  * names as retained, and each branch that such a merge names as one that matters.
  *
  * Lock rule: the plan needs no lock but gc's claim. A new branch, checkpoint or merge starts from a retained commit.
+ *
+ * Crash rule: the fingerprints of the commits are durable in control/ before the horizon moves.
  */
 #include "coord/commit/append.h"
 #include "coord/commit/durable.h"
 #include "coord/commit/require.h"
-#include "coord/gc/gc_job.h"
+#include "coord/gc/gc_merges.h"
 #include "coord/recovery/audit.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/join.h"
+#include "store/graph/control_log.h"
 #include "store/graph/term.h"
 #include "store/log/horizon.h"
 #include "store/state/ancestry.h"
 #include "store/state/receipt_window.h"
-#include <string.h>
-
-typedef PF_ARRAY(uint64_t) numbers;
-
-typedef struct merge_edge { /* one reach that a merge names */
-    uint64_t generation;    /* of the merge */
-    st_reach reach;
-} merge_edge;
-typedef PF_ARRAY(merge_edge) merge_edges;
+#include "store/state/writers.h"
 
 typedef struct survey { /* of the graph; made when the first log has something to drop */
     gc_job *gc;
-    numbers named; /* incarnations */
+    gc_numbers named; /* incarnations */
     bool is_complete;
     co_roots roots;
-    st_history common;       /* the reaches that all branches have; generation 0: one of them lacks that log */
-    numbers main_positions;  /* that the merges of other branches name */
-    numbers live_positions;  /* those of them that a retained commit may still have as its own */
-    pf_number_map mentioned; /* the incarnations that those merges name */
+    gc_numbers main_positions; /* that the merges of other branches name */
+    gc_edges live;             /* those edges of all roots that a retained commit may still have as its furthest */
+    pf_number_map mentioned;   /* the incarnations that the merges of other branches than main name */
 } survey;
 
 typedef struct drop_plan { /* of one log */
@@ -58,29 +50,11 @@ typedef struct drop_plan { /* of one log */
     st_log_segment *segments;
     size_t count, horizon; /* the horizon is a position in `segments` */
     bool *is_spared;       /* by position */
-    numbers retained;      /* generations whose history must stay the same */
-    numbers searched;      /* in main: those at which the search of a merge can begin or end */
+    gc_numbers retained;   /* generations whose history must stay the same */
+    gc_numbers searched;   /* those at which the search of a merge can begin or end */
 } drop_plan;
 
 /* ---- the graph ---- */
-
-/* The merges in the log's own known generations, newest first. */
-static sluice_status list_merges(st_log *log, merge_edges *edges, sluice_error *err)
-{
-    sluice_status status = SLUICE_OK;
-    for (uint64_t at = st_log_end(log).number; at >= st_log_first(log) && status == SLUICE_OK;) {
-        st_record record = {0};
-        st_generation generation = {0};
-        status = st_generation_read(log, at, &record, &generation, err);
-        for (uint32_t i = 0; i < generation.commit_count; i++)
-            for (uint32_t k = 0; k < generation.commits[i].merged_count && status == SLUICE_OK; k++)
-                status = PF_ARRAY_PUSH(edges, err, (merge_edge){at, generation.commits[i].merged[k]});
-        at = st_log_known_until(log, generation.merge);
-        st_generation_free(&generation);
-        st_record_free(&record);
-    }
-    return status;
-}
 
 static bool retains_any(const st_boundary *boundary, uint64_t first, uint64_t last)
 {
@@ -93,56 +67,29 @@ static bool retains_any(const st_boundary *boundary, uint64_t first, uint64_t la
 static sluice_status note_mentions(survey *all, uint64_t incarnation, sluice_error *err)
 {
     st_log *log = NULL;
-    merge_edges edges = {0};
+    gc_edges edges = {0};
     const st_boundary *boundary = st_control_find_boundary(&all->gc->control, incarnation);
-    const merge_edge *next = NULL; /* the following merge that names main */
     uint64_t floor = 0;
     sluice_status status;
     PF_TRY(co_retention_floor(all->gc->graph, incarnation, &floor, err));
     PF_TRY(st_graph_log(all->gc->graph, incarnation, &log, err));
-    PF_GOTO(status, done, list_merges(log, &edges, err));
-    for (size_t i = 0; i < edges.count; i++) {
+    PF_GOTO(status, done, gc_list_merges(all->gc, log, &edges, err));
+    for (size_t i = 0; i < edges.count && incarnation != ST_MAIN_INCARNATION; i++) {
         const st_reach *reach = &edges.items[i].reach;
         PF_GOTO(status, done, pf_number_map_add(&all->mentioned, reach->incarnation, 0, err));
-        if (reach->incarnation != ST_MAIN_INCARNATION)
-            continue;
-        PF_GOTO(status, done, PF_ARRAY_PUSH(&all->main_positions, err, reach->generation));
-        if (!next || next->reach.generation < reach->generation || next->generation >= floor ||
-            retains_any(boundary, edges.items[i].generation, next->generation))
-            PF_GOTO(status, done, PF_ARRAY_PUSH(&all->live_positions, err, reach->generation));
-        next = &edges.items[i];
+        if (reach->incarnation == ST_MAIN_INCARNATION)
+            PF_GOTO(status, done, PF_ARRAY_PUSH(&all->main_positions, err, reach->generation));
+    }
+    PF_ARRAY_SORT(&edges, gc_compare_edges);
+    for (const gc_edge *edge = edges.items, *next; edge && edge < edges.items + edges.count; edge = next) {
+        const uint64_t until = gc_find_successor(edge, edges.items + edges.count, &next);
+        if (edge->reach.incarnation != incarnation &&
+            (until >= floor || retains_any(boundary, edge->merge.generation, until)))
+            PF_GOTO(status, done, PF_ARRAY_PUSH(&all->live, err, *edge));
     }
 done:
     PF_ARRAY_FREE(&edges);
     return status;
-}
-
-static uint64_t reach_into(const st_history *history, uint64_t incarnation)
-{
-    const size_t at = pf_number_map_find(&history->positions, incarnation);
-    return at < history->count ? history->items[at].generation : 0;
-}
-
-static sluice_status intersect_history(survey *all, uint64_t incarnation, sluice_error *err)
-{
-    st_log *log = NULL;
-    st_view *head = NULL;
-    st_history history = {0};
-    PF_TRY(st_graph_log(all->gc->graph, incarnation, &log, err));
-    PF_TRY(co_settled_view(all->gc->graph, log, &head, err));
-    const sluice_status status = st_history_of(all->gc->graph, head, &history, err);
-    st_view_free(head);
-    PF_TRY(status);
-    if (all->common.count == 0) {
-        all->common = history;
-        return SLUICE_OK;
-    }
-    for (st_reach *reach = all->common.items; reach < all->common.items + all->common.count; reach++) {
-        const uint64_t own = reach_into(&history, reach->incarnation);
-        reach->generation = own < reach->generation ? own : reach->generation;
-    }
-    st_history_free(&history);
-    return SLUICE_OK;
 }
 
 static sluice_status complete_survey(survey *all, sluice_error *err)
@@ -151,10 +98,8 @@ static sluice_status complete_survey(survey *all, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(co_roots_find(all->gc->graph, &all->roots, err));
     for (uint32_t i = 0; i < all->roots.count; i++)
-        if (all->roots.incarnations[i] != ST_MAIN_INCARNATION && !co_roots_may_be_half_made(&all->roots, i))
+        if (!co_roots_may_be_half_made(&all->roots, i))
             PF_TRY(note_mentions(all, all->roots.incarnations[i], err));
-    for (size_t i = 0; i < all->named.count; i++)
-        PF_TRY(intersect_history(all, all->named.items[i], err));
     all->is_complete = true;
     return SLUICE_OK;
 }
@@ -201,7 +146,7 @@ static void spare_generation(drop_plan *plan, uint64_t generation)
         plan->is_spared[i] |= plan->segments[i].first <= generation && generation <= plan->segments[i].last;
 }
 
-/* Rules 4 and 5. Only a load that creates its branch has both a receipt in control/ and a commit. */
+/* Rules 3 and 4. Only a load that creates its branch has both a receipt in control/ and a commit. */
 static sluice_status spare_referenced(gc_job *gc, drop_plan *plan, sluice_error *err)
 {
     for (size_t i = 0; i < plan->horizon; i++) {
@@ -220,18 +165,6 @@ static sluice_status spare_referenced(gc_job *gc, drop_plan *plan, sluice_error 
     return SLUICE_OK;
 }
 
-static int by_branch_and_time(const void *a, const void *b)
-{
-    const merge_edge *one = a, *two = b;
-    const int order = pf_compare_u64(&one->reach.incarnation, &two->reach.incarnation);
-    return order ? order : pf_compare_u64(&one->generation, &two->generation);
-}
-
-static bool reaches_further(const st_reach *one, const st_reach *two)
-{
-    return one->generation != two->generation ? one->generation > two->generation : one->index > two->index;
-}
-
 static bool branch_matters(const survey *all, uint64_t own, uint64_t other)
 {
     return other != own &&
@@ -239,88 +172,39 @@ static bool branch_matters(const survey *all, uint64_t own, uint64_t other)
             (own == ST_MAIN_INCARNATION && pf_number_map_find(&all->mentioned, other) != PF_NO_POSITION));
 }
 
-/* Rule 6. A merge defines the reach into a branch until a later merge reaches further. `of_removed` receives the
+/* Rule 5. A merge defines the reach into a branch until a later merge reaches further. `of_removed` receives the
  * generations that merge a branch which no longer matters. */
-static sluice_status spare_merges(const survey *all, drop_plan *plan, numbers *of_removed, sluice_error *err)
+static sluice_status spare_merges(const survey *all, drop_plan *plan, gc_numbers *of_removed, sluice_error *err)
 {
     const uint64_t own = st_log_incarnation(plan->log);
-    merge_edges edges = {0};
+    gc_edges edges = {0};
     PF_TRY(PF_ARRAY_PUSH(&plan->retained, err, plan->segments[plan->horizon].first - 1));
-    if (own == ST_MAIN_INCARNATION) {
-        PF_TRY(PF_ARRAY_EXTEND(&plan->searched, plan->retained.items, plan->retained.count, err));
-        PF_TRY(PF_ARRAY_EXTEND(&plan->searched, all->live_positions.items, all->live_positions.count, err));
+    for (size_t i = 0; i < all->live.count; i++)
+        if (all->live.items[i].reach.incarnation == own)
+            PF_TRY(PF_ARRAY_PUSH(&plan->retained, err, all->live.items[i].reach.generation));
+    PF_TRY(PF_ARRAY_EXTEND(&plan->searched, plan->retained.items, plan->retained.count, err));
+    if (own == ST_MAIN_INCARNATION)
         PF_TRY(PF_ARRAY_EXTEND(&plan->retained, all->main_positions.items, all->main_positions.count, err));
-    }
+    else /* the other side of a merge may have nothing of this log */
+        PF_TRY(PF_ARRAY_PUSH(&plan->searched, err, st_log_first(plan->log) - 1));
     PF_ARRAY_SORT(&plan->retained, pf_compare_u64);
-    sluice_status status = list_merges(plan->log, &edges, err);
-    PF_ARRAY_SORT(&edges, by_branch_and_time);
-    for (size_t i = 0, next = 0; i < edges.count; i = next) {
-        const merge_edge *edge = &edges.items[i];
-        uint64_t until = UINT64_MAX;
-        for (next = i + 1; next < edges.count && edges.items[next].reach.incarnation == edge->reach.incarnation; next++)
-            if (reaches_further(&edges.items[next].reach, &edge->reach)) {
-                until = edges.items[next].generation;
-                break;
-            }
-        const size_t at = PF_ARRAY_LOWER_BOUND(&plan->retained, &edge->generation, pf_compare_u64);
+    sluice_status status = gc_list_merges(all->gc, plan->log, &edges, err);
+    PF_ARRAY_SORT(&edges, gc_compare_edges);
+    for (const gc_edge *edge = edges.items, *next; edge && edge < edges.items + edges.count; edge = next) {
+        const uint64_t until = gc_find_successor(edge, edges.items + edges.count, &next);
+        const size_t at = PF_ARRAY_LOWER_BOUND(&plan->retained, &edge->merge.generation, pf_compare_u64);
         if (at < plan->retained.count && plan->retained.items[at] < until &&
             branch_matters(all, own, edge->reach.incarnation))
-            spare_generation(plan, edge->generation);
+            spare_generation(plan, edge->merge.generation);
         if (status == SLUICE_OK && edge->reach.incarnation != own && !branch_matters(all, own, edge->reach.incarnation))
-            status = PF_ARRAY_PUSH(of_removed, err, edge->generation);
+            status = PF_ARRAY_PUSH(of_removed, err, edge->merge.generation);
     }
     PF_ARRAY_FREE(&edges);
     return status;
 }
 
-/* A class is one of these, for all tables or for one to which the commit adds rows. */
-enum { REVERT, SCHEMA, SYNC, LOAD, DELETING_LOAD, MERGE_OF_REMOVED, CLASSES };
-
-static unsigned classify_commit(const st_commit *commit)
-{
-    static const char *const kinds[] = {[REVERT] = "revert", [SCHEMA] = "schema", [SYNC] = "sync", [LOAD] = "load"};
-    for (unsigned kind = 0; kind <= LOAD; kind++)
-        if (strcmp(commit->kind, kinds[kind]) == 0)
-            return kind == LOAD && commit->deleted > 0 ? DELETING_LOAD : kind;
-    return CLASSES;
-}
-
-static sluice_status spare_if_unseen(drop_plan *plan, pf_number_map *seen, uint64_t class, uint64_t generation,
-                                     sluice_error *err)
-{
-    if (pf_number_map_find(seen, class) != PF_NO_POSITION)
-        return SLUICE_OK;
-    spare_generation(plan, generation);
-    return pf_number_map_add(seen, class, 0, err);
-}
-
-static sluice_status spare_classes(drop_plan *plan, pf_number_map *seen, uint64_t number, sluice_error *err)
-{
-    st_record record = {0};
-    st_generation generation = {0};
-    sluice_status status = st_generation_read(plan->log, number, &record, &generation, err);
-    for (uint32_t i = 0; i < generation.commit_count && status == SLUICE_OK; i++) {
-        const st_commit *commit = &generation.commits[i];
-        const unsigned kind = classify_commit(commit);
-        if (kind == REVERT || kind == SCHEMA)
-            status = spare_if_unseen(plan, seen, kind, number, err);
-        for (uint32_t k = 0; k < commit->edit_count && kind != CLASSES && kind != REVERT && status == SLUICE_OK; k++)
-            if (commit->edits[k].rows > 0)
-                status = spare_if_unseen(plan, seen, (commit->edits[k].table + 1) * CLASSES + kind, number, err);
-    }
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
-}
-
-static bool has_between(const numbers *sorted, uint64_t first, uint64_t last)
-{
-    const size_t at = PF_ARRAY_LOWER_BOUND(sorted, &first, pf_compare_u64);
-    return at < sorted->count && sorted->items[at] <= last;
-}
-
-/* Rule 7. A position may lie inside its generation, so the classes are forgotten on both sides of it. */
-static sluice_status spare_evidence(drop_plan *plan, numbers *of_removed, sluice_error *err)
+/* Rule 6. A position may lie inside its generation, so the classes are forgotten on both sides of it. */
+static sluice_status spare_evidence(st_graph *graph, drop_plan *plan, gc_numbers *of_removed, sluice_error *err)
 {
     pf_number_map seen = {0};
     sluice_status status = SLUICE_OK;
@@ -329,11 +213,14 @@ static sluice_status spare_evidence(drop_plan *plan, numbers *of_removed, sluice
     PF_ARRAY_SORT(of_removed, pf_compare_u64);
     for (uint64_t at = st_log_known_until(plan->log, later - 1); at > plan->searched.items[0] && status == SLUICE_OK;
          later = at, at = st_log_known_until(plan->log, at - 1)) {
-        if (has_between(&plan->searched, at, later))
+        if (gc_has_between(&plan->searched, at, later))
             pf_number_map_clear(&seen);
-        status = spare_classes(plan, &seen, at, err);
-        if (status == SLUICE_OK && has_between(of_removed, at, at))
-            status = spare_if_unseen(plan, &seen, MERGE_OF_REMOVED, at, err);
+        const size_t classes = seen.count;
+        status = gc_note_classes(graph, plan->log, at, &seen, err);
+        if (status == SLUICE_OK && gc_has_between(of_removed, at, at))
+            status = gc_note_removed(&seen, err);
+        if (seen.count > classes)
+            spare_generation(plan, at);
     }
     pf_number_map_free(&seen);
     return status;
@@ -367,13 +254,10 @@ static sluice_status make_plan(survey *all, const st_boundary *boundary, drop_pl
     if (!drops_any(plan))
         return SLUICE_OK;
     PF_TRY(complete_survey(all, err));
-    const bool is_main = boundary->incarnation == ST_MAIN_INCARNATION;
-    if (!is_main)
-        keep_from(plan, reach_into(&all->common, boundary->incarnation));
-    numbers of_removed = {0};
-    sluice_status status = drops_any(plan) ? spare_merges(all, plan, &of_removed, err) : SLUICE_OK;
-    if (status == SLUICE_OK && is_main && drops_any(plan))
-        status = spare_evidence(plan, &of_removed, err);
+    gc_numbers of_removed = {0};
+    sluice_status status = spare_merges(all, plan, &of_removed, err);
+    if (status == SLUICE_OK && drops_any(plan))
+        status = spare_evidence(gc->graph, plan, &of_removed, err);
     PF_ARRAY_FREE(&of_removed);
     return status;
 }
@@ -389,10 +273,26 @@ static sluice_status report_plan(gc_job *gc, const drop_plan *plan, sluice_error
     return SLUICE_OK;
 }
 
+static sluice_status keep_fingerprints(gc_job *gc, const drop_plan *plan, sluice_error *err)
+{
+    pf_buffer writers = {0};
+    sluice_status status;
+    for (size_t i = 0; i < plan->horizon; i++)
+        if (!plan->is_spared[i])
+            PF_GOTO(status, done,
+                    st_writers_list(plan->log, plan->segments[i].first, plan->segments[i].last, &writers, err));
+    PF_GOTO(status, done, lk_claim_check(gc->claim, err));
+    PF_GOTO(status, done, st_control_restart(gc->graph, &writers, pf_deadline_in_ms(CO_WAIT_MS), err));
+    status = PF_FAILPOINT(DROP_AFTER_CONTROL, err);
+done:
+    pf_buffer_free(&writers);
+    return status;
+}
+
 static sluice_status publish_plan(gc_job *gc, const st_boundary *boundary, const drop_plan *plan, sluice_error *err)
 {
     lk_lockfile *locks = NULL;
-    numbers spared = {0};
+    gc_numbers spared = {0};
     sluice_status status;
     PF_TRY(co_features_require(gc->graph, ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA), err));
     for (size_t i = 0; i < plan->horizon; i++) {
@@ -402,6 +302,7 @@ static sluice_status publish_plan(gc_job *gc, const st_boundary *boundary, const
             PF_ALWAYS(plan->segments[i].collected &&
                       (plan->segments[i].last < boundary->below || plan->segments[i].last < st_log_horizon(plan->log)));
     }
+    PF_GOTO(status, done, keep_fingerprints(gc, plan, err));
     PF_GOTO(status, done, co_branch_locks(gc->graph, boundary->incarnation, &locks, err));
     PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
     PF_GOTO(status, done, lk_claim_check(gc->claim, err));
@@ -463,9 +364,8 @@ sluice_status gc_drop_metadata(gc_job *gc, sluice_error *err)
     }
     PF_ARRAY_FREE(&all.named);
     PF_ARRAY_FREE(&all.main_positions);
-    PF_ARRAY_FREE(&all.live_positions);
+    PF_ARRAY_FREE(&all.live);
     pf_number_map_free(&all.mentioned);
-    st_history_free(&all.common);
     co_roots_free(&all.roots);
     PF_TRY(status);
     return co_audit_list_expired(gc->volume, gc->options->age_us, drop_audit_row, gc, err);

@@ -3,6 +3,7 @@
  */
 #include "coord/gc/gc.h"
 #include "ops/admin/readers.h"
+#include "ops/hosting.h"
 #include <string.h>
 
 static const op_field fields[] = {
@@ -93,6 +94,7 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
                              .keep = op_number(call, "keep"),
                              .age_given = age != NULL,
                              .drop_metadata = op_given(call, "drop-metadata"),
+                             .keeps_merged = call->hosting && call->hosting->keeps_merged,
                              .each = dry ? list_file : count_file,
                              .context = &listing};
     co_gc_report report = {0};

@@ -148,8 +148,14 @@ class DiskSpace(Session):  # type: ignore[misc]
         self.assertIn("another history", error["message"])
         self.assertEqual(self.rows("P", "other"), self.rows("P", "fork"))
         os.rename(self.path("own"), self.path("moved"))
-        for number in range(63):  # the oldest note makes room
+        for note in pathlib.Path(self.path("G/cache")).glob("copied-*"):
+            note.unlink()
+        for number in range(64):  # the oldest note makes room
             self.write(f"G/cache/copied-{number}", "")
+        old = self.rows("P", "moved")
+        for point in ("note.after_eviction", "note.after_write"):
+            killed = self.run_program("backup", "G", "moved", env={"SLUICE_FAILPOINT": point + "=kill"})
+            self.assertEqual((killed.code, self.rows("P", "moved")), (-signal.SIGKILL, old))
         self.done("backup", "G", "moved")
         self.assertEqual(self.rows("P", "moved"), self.rows("P"))
         self.assertEqual(len(list(pathlib.Path(self.path("G/cache")).glob("copied-*"))), 64)
@@ -178,6 +184,46 @@ class DiskSpace(Session):  # type: ignore[misc]
         self.assertEqual(self.done("log", "G", "--json").out.count('"kind":"load"'), 3)
         self.done("merge", "G", "idle")
         self.assertEqual(len(self.rows("E")), 1)
+
+    def test_merged_history_is_readable_without_the_control_log(self) -> None:
+        self.init(SCHEMA)
+        self.work()
+        log = self.done("log", "G", "--all", "--json").out
+        self.write("G/control/log/1.seg", "damaged")
+        self.assertEqual(self.done("log", "G", "--all", "--json").out, log)
+
+    def test_agents_that_merge_into_another_branch_reach_a_steady_state(self) -> None:
+        """The first agent and main overwrite a table without a key, which the last merge must still learn."""
+        self.init({**SCHEMA, "edges": {"E": {"from": "P", "to": "P", "properties": {"n": "int64"}}}})
+        self.update()
+        self.write("e.csv", "src,dst,n\n1,1,2\n")
+        self.done("branch", "create", "G", "staging")
+        self.done("load", "G", "E=e.csv", "--mode", "overwrite", "--branch", "job", "--create-branch")
+        self.done("load", "G", "E=e.csv", "--mode", "overwrite")
+        merge = ("merge", "G", "job", "--into", "staging", "--delete-source")
+        self.done(*merge)
+        counts = []
+        for agents in (3, 3, 6):
+            for _ in range(agents):
+                self.clock.skip(MONTH)
+                self.done("branch", "create", "G", "job", "--from", "staging")
+                self.update("--branch", "job")
+                self.done(*merge)
+                self.done("optimize", "G", "--purge", "--branch", "staging")
+            planned = self.done("gc", "G", *DROP, "--dry-run", "--json").document["paths"]
+            self.assertGreaterEqual(sum(path.endswith("/CURRENT") for path in planned), agents - 2)
+            killed = self.run_program("gc", "G", *DROP, env={"SLUICE_FAILPOINT": "drop.after_forget=kill"})
+            self.assertEqual(killed.code, -signal.SIGKILL)
+            self.done("gc", "G", *DROP)
+            self.assertEqual([path for path in planned if os.path.exists(self.path("G/" + path))], [])
+            self.done("backup", "G", "copy")
+            counts.append([len(self.sizes(graph)) for graph in ("G", "copy")])
+        self.assertEqual(counts[2], counts[1])
+        for graph in ("G", "copy"):
+            self.assertEqual(len(os.listdir(self.path(graph + "/branches"))), 4)  # with the last load of each type
+            self.done("merge", graph, "staging")
+            self.assertEqual((len(self.rows("E", graph)), self.rows("P", graph)), (1, [{"id": 1, "n": self.value}]))
+            self.done("verify", graph)
 
 
 if __name__ == "__main__":

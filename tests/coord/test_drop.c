@@ -1,12 +1,14 @@
 /* Dropping control records and the metadata of commits, and deltas in control/, on a simulated disk. */
 #include "adapters/merge/merge.h"
-#include "coord/backup/backup.h"
+#include "coord/backup/backup_job.h"
+#include "coord/backup/copied_tails.h"
 #include "coord/branch/branch.h"
 #include "coord/commit/append.h"
 #include "coord/commit/require.h"
 #include "coord/control/checkpoint.h"
 #include "coord/gc/gc.h"
 #include "die.h"
+#include "store/graph/fingerprints.h"
 #include "store/graph/internal.h"
 #include "store/log/horizon.h"
 #include "store/state/ancestry.h"
@@ -260,6 +262,15 @@ static void use_graph(void *disk)
 
 typedef enum event { KILL, LOSE_ALL, LOSE_SOME, FAIL, OTHER_USER, EVENTS } event;
 
+static void schedule_fault(pf_volume *volume, uint64_t call, event kind)
+{
+    if (kind == FAIL)
+        pf_sim_fail_at(volume, call, EIO, 1);
+    else
+        pf_sim_crash_at(volume, call, false, kind == KILL ? PF_SIM_DIE : PF_SIM_POWER_LOSS,
+                        kind == LOSE_ALL ? PF_SIM_LOSE_ALL : PF_SIM_RANDOM);
+}
+
 /* Returns whether the call was reached. */
 static bool interrupt(pf_sim_disk *origin, const co_receipt *kept, uint64_t call, event kind)
 {
@@ -270,11 +281,8 @@ static bool interrupt(pf_sim_disk *origin, const co_receipt *kept, uint64_t call
     const uint64_t start = pf_sim_calls(volume);
     if (kind == OTHER_USER)
         pf_sim_interrupt_at(volume, call, use_graph, disk);
-    else if (kind == FAIL)
-        pf_sim_fail_at(volume, call, EIO, 1);
     else
-        pf_sim_crash_at(volume, call, false, kind == KILL ? PF_SIM_DIE : PF_SIM_POWER_LOSS,
-                        kind == LOSE_ALL ? PF_SIM_LOSE_ALL : PF_SIM_RANDOM);
+        schedule_fault(volume, call, kind);
     assert_true(co_gc_with(graph, &drop, &(co_gc_report){0}, NULL) == SLUICE_OK || kind != OTHER_USER);
     const bool reached = pf_sim_calls(volume) - start >= call;
     st_graph_close(graph);
@@ -371,13 +379,197 @@ static void a_merge_does_not_mix_two_horizons(void **state)
     create_branch(graphs[0], "b", NULL);
     (void)commit(graphs[0], "b");
     ASSERT_OK(toy_write(graphs[0], &toy, &(toy_options){0}, NULL, &err));
-    ASSERT_FAILS(SLUICE_READ_SET_CHANGED, co_merge(graphs[0], &options, &executor, &result, &err));
-    co_merge_result_free(&result);
-    ASSERT_OK(co_merge(graphs[0], &(co_merge_options){.source = "main", .into = "b"}, &executor, &result, &err));
+    ASSERT_OK(co_merge(graphs[0], &options, &executor, &result, &err));
+    assert_int_equal(st_log_dropped_count(log_of(graphs[0], "main")), 2);
+    assert_int_equal(result.inserted, 4);
     assert_int_equal(result.outcome, CO_MERGE_MERGED);
     co_merge_result_free(&result);
     st_graph_close(graphs[0]);
     st_graph_close(graphs[1]);
+}
+
+/* ---- copies that end at dropped records ---- */
+
+/* Without a name, the source notes nothing, like one that is read-only. */
+static sluice_status back_up(st_graph *graph, pf_sim_disk *disk, const char *directory, const char *name)
+{
+    pf_volume *copy = NULL;
+    ASSERT_OK(pf_sim_actor(disk, directory, &copy, &err));
+    return co_backup_run(graph, copy, NULL, (co_backup_hooks){.destination = name}, &(co_backup_report){0}, &err);
+}
+
+static void a_copy_that_lags_is_told_from_a_fork_with_other_names(void **state)
+{
+    pf_sim_disk *other = NULL;
+    ASSERT_OK(pf_sim_disk_clone(*state, 1, &other, &err));
+    st_graph *graph = toy_open(*state), *fork = toy_open(other);
+    create_branch(graph, "b", NULL);
+    create_branch(fork, "b", NULL);
+    ASSERT_OK(back_up(graph, *state, "own", NULL));
+    ASSERT_OK(back_up(fork, *state, "forked", NULL));
+    delete_branch(graph, "b");
+    for (unsigned i = 0; i < 2; i++) {
+        add_receipts(graph, 140);
+        (void)collect(graph, &(co_gc_options){0});
+    }
+    ASSERT_FAILS(SLUICE_ALREADY_EXISTS, back_up(graph, *state, "forked", NULL));
+    ASSERT_OK(back_up(graph, *state, "own", NULL));
+    st_graph_close(fork);
+    st_graph_close(graph);
+    pf_sim_disk_free(other);
+}
+
+static void evict_writers(st_graph *graph)
+{
+    pf_buffer writers = {0};
+    st_fingerprints prints;
+    for (uint64_t writer = 1; writer <= ST_WRITER_PRINTS_MAX; writer++)
+        ASSERT_OK(st_fingerprints_add_writer(&writers, writer, 9, &err));
+    ASSERT_OK(st_fingerprints_add_writer(&writers, 1, 5, &err));
+    ASSERT_OK(st_control_restart(graph, &writers, PF_AT_ONCE, &err));
+    ASSERT_OK(st_fingerprints_read(graph, &prints, &err));
+    assert_int_equal(prints.writers.length, ST_WRITER_PRINTS_MAX * ST_WRITER_PRINT_BYTES);
+    assert_true(st_fingerprints_have_writer(&prints, 1, 9) && !st_fingerprints_have_writer(&prints, 1, 10));
+    st_fingerprints_free(&prints);
+    pf_buffer_free(&writers);
+}
+
+static void a_note_outlives_fingerprints_and_no_fault_makes_it_accept_a_fork(void **state)
+{
+    pf_sim_disk *disk = NULL;
+    ASSERT_OK(pf_sim_disk_clone(*state, 1, &disk, &err));
+    st_graph *graph = toy_open(*state), *fork = toy_open(disk);
+    (void)commit(fork, "main");
+    ASSERT_OK(back_up(fork, *state, "forked", NULL));
+    st_graph_close(fork);
+    pf_sim_disk_free(disk);
+    (void)commit(graph, "main");
+    ASSERT_OK(back_up(graph, *state, "noted", "noted"));
+    (void)commit(graph, "main");
+    ASSERT_OK(back_up(graph, *state, "own", NULL));
+    ASSERT_OK(back_up(graph, *state, "late", NULL));
+    (void)commit(graph, "main");
+    (void)make_history(*state);
+    (void)collect(graph, &drop);
+    ASSERT_FAILS(SLUICE_ALREADY_EXISTS, back_up(graph, *state, "forked", NULL));
+    ASSERT_OK(back_up(graph, *state, "own", NULL));
+    evict_writers(graph);
+    ASSERT_FAILS(SLUICE_ALREADY_EXISTS, back_up(graph, *state, "late", NULL));
+    ASSERT_OK(back_up(graph, *state, "noted", "noted"));
+    for (unsigned i = 1; i < 64; i++) { /* so that the next note evicts one */
+        char path[32];
+        (void)snprintf(path, sizeof path, "cache/copied-%u", i);
+        ASSERT_OK(st_make_file(graph->volume, path, NULL, 0, &err));
+    }
+    st_graph_close(graph);
+    for (event kind = KILL; kind <= FAIL; kind++)
+        for (uint64_t call = 1, reached = 1; reached; call++) {
+            ASSERT_OK(pf_sim_disk_clone(*state, call, &disk, &err));
+            co_backup_job job = {
+                .source = toy_open(disk), .hooks.destination = "new", .report = &(co_backup_report){0}};
+            ASSERT_OK(co_backup_take_cut(&job, &err));
+            const uint64_t start = pf_sim_calls(job.source->volume);
+            schedule_fault(job.source->volume, call, kind);
+            co_backup_note_tails(&job);
+            reached = pf_sim_calls(job.source->volume) - start >= call;
+            assert_true(reached || call > 3);
+            co_backup_end(&job);
+            st_graph_close(job.source);
+            graph = toy_open(disk);
+            ASSERT_FAILS(SLUICE_ALREADY_EXISTS, back_up(graph, disk, "forked", "new"));
+            ASSERT_OK(back_up(graph, disk, "own", "new"));
+            st_graph_close(graph);
+            pf_sim_disk_free(disk);
+        }
+}
+
+/* ---- branches that are merged into another one than main ---- */
+
+/* Returns the outcome, or 100 plus the error. */
+static unsigned merge_branch(st_graph *graph, const char *source, const char *into)
+{
+    co_merge_result result = {0};
+    wk_executor executor = toy_executor();
+    const sluice_status status =
+        co_merge(graph, &(co_merge_options){.source = source, .into = into}, &executor, &result, &err);
+    const unsigned outcome = status == SLUICE_OK ? (unsigned)result.outcome : 100 + (unsigned)status;
+    co_merge_result_free(&result);
+    return outcome;
+}
+
+/* Also merges its work into `also`, unless that is NULL. */
+static unsigned run_agent(st_graph *graph, const char *from, const char *into, const char *also)
+{
+    create_branch(graph, "agent", from);
+    (void)commit(graph, "agent");
+    unsigned outcome = merge_branch(graph, "agent", into);
+    outcome += also ? 1000 * merge_branch(graph, "agent", also) : 0;
+    delete_branch(graph, "agent");
+    return outcome;
+}
+
+static void a_merge_into_a_branch_neither_reads_nor_names_earlier_merges(void **state)
+{
+    st_graph *graph = toy_open(*state);
+    st_snapshot *source = NULL, *target = NULL;
+    st_history histories[2] = {0};
+    create_branch(graph, "staging", NULL);
+    for (unsigned i = 0; i < 10; i++) {
+        st_record record = {0};
+        st_generation generation = {0};
+        assert_int_equal(run_agent(graph, "staging", "staging", NULL), CO_MERGE_FAST_FORWARD);
+        st_log *log = log_of(graph, "staging");
+        ASSERT_OK(st_generation_read(log, st_log_end(log).number, &record, &generation, &err));
+        assert_int_equal(generation.commits->merged_count, 2);
+        st_generation_free(&generation);
+        st_record_free(&record);
+    }
+    create_branch(graph, "last", "staging");
+    (void)commit(graph, "last");
+    ASSERT_OK(st_snapshot_open(graph, "last", NULL, &source, &err));
+    ASSERT_OK(st_snapshot_open(graph, "staging", NULL, &target, &err));
+    ASSERT_OK(st_histories_for_merge(graph, st_snapshot_view(source), st_snapshot_view(target), &histories[0],
+                                     &histories[1], &err));
+    assert_int_equal(histories[0].count + histories[1].count, 4);
+    assert_int_equal(merge_branch(graph, "last", "main"), CO_MERGE_FAST_FORWARD);
+    assert_int_equal(merge_branch(graph, "main", "staging"), CO_MERGE_FAST_FORWARD);
+    assert_int_equal(merge_branch(graph, "last", "staging"), CO_MERGE_UP_TO_DATE);
+    st_history_free(&histories[0]);
+    st_history_free(&histories[1]);
+    st_snapshot_close(source);
+    st_snapshot_close(target);
+    st_graph_close(graph);
+}
+
+static void forgetting_survives_a_fault_at_any_call_and_spares_a_merge_base(void **state)
+{
+    st_graph *graph = toy_open(*state);
+    create_branch(graph, "staging", NULL);
+    create_branch(graph, "other", NULL);
+    (void)run_agent(graph, "staging", "staging", "other");
+    (void)run_agent(graph, "staging", "staging", NULL);
+    (void)commit(graph, "staging");
+    (void)commit(graph, "other");
+    st_graph_close(graph);
+    for (uint64_t call = 1, reached = 1; reached; call += getenv("SLUICE_LONG") ? 1 : 5) {
+        pf_sim_disk *disk = NULL;
+        ASSERT_OK(pf_sim_disk_clone(*state, call, &disk, &err));
+        graph = toy_open(disk);
+        const uint64_t start = pf_sim_calls(graph->volume);
+        schedule_fault(graph->volume, call, (event)(call % (FAIL + 1)));
+        (void)co_gc_with(graph, &drop, &(co_gc_report){0}, NULL);
+        reached = pf_sim_calls(graph->volume) - start >= call;
+        st_graph_close(graph);
+        die_recover(disk);
+        die_expect_whole(disk);
+        graph = toy_open(disk);
+        (void)collect(graph, &drop);
+        assert_int_equal(count_files(graph, "branches"), 4);
+        assert_true(st_is_forgotten(&graph->now, 5));
+        assert_int_equal(merge_branch(graph, "staging", "other"), CO_MERGE_MERGED);
+        st_graph_close(graph);
+        pf_sim_disk_free(disk);
+    }
 }
 
 /* ---- merge bases, compared with a twin that drops nothing ---- */
@@ -410,7 +602,7 @@ static uint64_t sum_bases(st_graph *graph, const char *one, const char *at, cons
 /* Returns the step's outcome. */
 static unsigned take_step(st_graph *graph, uint64_t random, bool drops)
 {
-    const uint64_t kind = fixture_below(&random, 20), at = fixture_below(&random, NAMES);
+    const uint64_t kind = fixture_below(&random, 28), at = fixture_below(&random, NAMES);
     const char *one = names[at], *two = names[(at + 1 + fixture_below(&random, NAMES - 1)) % NAMES];
     if (kind < 3) {
         (void)commit(graph, one);
@@ -423,13 +615,10 @@ static unsigned take_step(st_graph *graph, uint64_t random, bool drops)
     } else if (kind < 8) {
         (void)collect(graph, &(co_gc_options){.keep = 1, .drop_metadata = drops});
         skip_days(31);
+    } else if (kind >= 20) {
+        return run_agent(graph, kind == 20 ? two : one, one, kind == 21 ? two : NULL);
     } else {
-        co_merge_result result = {0};
-        wk_executor executor = toy_executor();
-        const sluice_status status =
-            co_merge(graph, &(co_merge_options){.source = two, .into = one}, &executor, &result, &err);
-        const unsigned outcome = status == SLUICE_OK ? (unsigned)result.outcome : 100 + (unsigned)status;
-        co_merge_result_free(&result);
+        const unsigned outcome = merge_branch(graph, two, one);
         rotate(graph, one);
         return outcome;
     }
@@ -438,7 +627,7 @@ static unsigned take_step(st_graph *graph, uint64_t random, bool drops)
 
 static void merge_bases_stay_the_same(void **state)
 {
-    uint64_t dropped = 0;
+    uint64_t dropped = 0, forgotten = 0;
     for (uint64_t seed = 1; seed <= (getenv("SLUICE_LONG") ? 30u : 2u); seed++) {
         pf_sim_disk *disks[2];
         st_graph *twins[2];
@@ -460,6 +649,7 @@ static void merge_bases_stay_the_same(void **state)
             }
         }
         dropped += st_log_dropped_count(log_of(twins[0], "main"));
+        forgotten += st_forgotten_count(twins[0]);
         die_expect_whole(disks[0]);
         for (unsigned i = 0; i < 2; i++) {
             st_graph_close(twins[i]);
@@ -467,6 +657,7 @@ static void merge_bases_stay_the_same(void **state)
         }
     }
     assert_in_range(dropped, 4, UINT32_MAX);
+    assert_in_range(forgotten, 20, UINT32_MAX);
 }
 
 int main(void)
@@ -478,6 +669,13 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_running_backup_and_an_old_handle_survive_a_drop, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_walk_survives_a_drop, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_merge_does_not_mix_two_horizons, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_copy_that_lags_is_told_from_a_fork_with_other_names, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_note_outlives_fingerprints_and_no_fault_makes_it_accept_a_fork, make_disk,
+                                        free_disk),
+        cmocka_unit_test_setup_teardown(a_merge_into_a_branch_neither_reads_nor_names_earlier_merges, make_disk,
+                                        free_disk),
+        cmocka_unit_test_setup_teardown(forgetting_survives_a_fault_at_any_call_and_spares_a_merge_base, make_disk,
+                                        free_disk),
         cmocka_unit_test_setup_teardown(merge_bases_stay_the_same, make_disk, free_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
