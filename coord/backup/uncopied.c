@@ -6,6 +6,7 @@
 #include "store/graph/format.h"
 #include "store/log/horizon.h"
 #include "store/state/state.h"
+#include "store/state/writers.h"
 
 typedef struct comparison {
     st_graph *graph, *copy; /* `copy` is NULL if there is none */
@@ -60,6 +61,8 @@ static sluice_status compare_branch(void *context, const char *name, uint64_t in
         PF_TRY(st_graph_log(walk->copy, incarnation, &copied, err));
     PF_TRY(st_graph_log(walk->graph, incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
+    if (copied && st_log_known_until(copied, st_log_end(log).number) != st_log_end(log).number)
+        PF_TRY(st_writers_prove_prefix(walk->copy, log, st_log_end(log).number, &done, err));
     for (uint64_t number = st_log_end(log).number; !done && number >= st_log_horizon(log); number--)
         PF_TRY(report_generation(walk, name, log, copied, number, &done, err));
     return SLUICE_OK;
