@@ -270,6 +270,7 @@ sluice_status co_follower_tidy(co_follower *follower, co_garbage *ret_garbage, s
     *ret_garbage = (co_garbage){0};
     follower->has_rounds = true;
     st_graph_close_idle_logs(follower->source); /* else it would keep that of every deleted branch */
+    st_graph_release_history(follower->source);
     sluice_status status = SLUICE_OK;
     if (follower->bucket && follower->hooks.term > 0) /* there may be uploads without a lease */
         status = co_follower_round(follower, &(co_backup_report){0}, err);

@@ -138,6 +138,15 @@ void st_graph_trim(st_graph *graph)
     pf_volume_park(graph->volume);
 }
 
+void st_graph_release_history(st_graph *graph)
+{
+    if (st_is_bucket(graph->volume))
+        return;
+    st_graph_forget(graph, ST_KEPT_RECORDS);
+    st_graph_forget(graph, ST_KEPT_RECEIPTS);
+    st_graph_keep_logs(graph, 0);
+}
+
 sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **ret_graph, sluice_error *err)
 {
     st_graph_info info = {0};

@@ -26,6 +26,7 @@ ALLOWED = {
         "st_graph_begin_call": "drops what is stale",
         "st_graph_close": "reads no state",
         "st_graph_close_idle_logs": "reads no state",
+        "st_graph_release_history": "reads no state",
         "st_graph_id": "reads no state",
         "st_graph_volume": "reads no state",
         "co_find_fate": "gets a handle that was just opened",
