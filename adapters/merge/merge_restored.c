@@ -6,9 +6,11 @@
  * changes, or its edges would lack endpoints, so it is a conflict.
  */
 #include "adapters/merge/merge_job.h"
+#include "store/read/key_pass.h"
 #include "store/schema/merge.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
+#include <stdlib.h>
 #include <string.h>
 
 static bool has_type(const st_snapshot *snapshot, uint64_t table)
@@ -71,6 +73,66 @@ static sluice_status list_holders(st_snapshot *snapshot, uint64_t table, uint64_
     return SLUICE_OK;
 }
 
+typedef struct row_version {
+    uint64_t id; /* first, for pf_compare_u64 */
+    pf_id commit;
+} row_version;
+typedef PF_ARRAY(row_version) row_versions;
+
+static bool is_listed(const pf_buffer *holders, const st_edit_add *add)
+{
+    const size_t length = strlen(add->fragment.name) + 1;
+    char entry[sizeof add->fragment.name + sizeof add->commit];
+    memcpy(entry, add->fragment.name, length);
+    memcpy(entry + length, &add->commit, sizeof add->commit);
+    return memmem(holders->data, holders->length, entry, length + sizeof add->commit) != NULL;
+}
+
+/* Appends the live rows of a fragment. */
+static sluice_status list_versions(st_table_reader *reader, uint32_t fragment, row_versions *rows, sluice_error *err)
+{
+    for (uint64_t position = 0; position < reader->list.fragments[fragment].fragment.rows; position++) {
+        row_version row = {0};
+        if (st_table_reader_row_is_dead(reader, fragment, position))
+            continue;
+        PF_TRY(st_reader_row_id(reader, fragment, position, &row.id, err));
+        PF_TRY(mrg_row_commit(reader, ST_PLACE(fragment, position), &row.commit, err));
+        PF_TRY(PF_ARRAY_PUSH(rows, err, row));
+    }
+    return SLUICE_OK;
+}
+
+/* Each branch may have compacted the rows before it dropped the property. That disturbs nothing if the side's own holders
+ * have only unchanged rows of the base's, and no other fragment has any of those. */
+static sluice_status compare_holders(st_snapshot *base, st_snapshot *side, uint64_t table, const pf_buffer *then,
+                                     const pf_buffer *now, bool *disturbed, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    row_versions moved = {0}, rows = {0};
+    sluice_status status;
+    PF_TRY(st_table_reader_get(base, table, &reader, err));
+    for (uint32_t i = 0; i < reader->list.count; i++)
+        if (is_listed(then, &reader->list.fragments[i]) && !is_listed(now, &reader->list.fragments[i]))
+            PF_GOTO(status, done, list_versions(reader, i, &moved, err));
+    PF_ARRAY_SORT(&moved, pf_compare_u64);
+    PF_GOTO(status, done, st_table_reader_get(side, table, &reader, err));
+    for (uint32_t i = 0; i < reader->list.count && !*disturbed; i++) {
+        const bool holds = is_listed(now, &reader->list.fragments[i]);
+        rows.count = 0;
+        if (!is_listed(then, &reader->list.fragments[i]))
+            PF_GOTO(status, done, list_versions(reader, i, &rows, err));
+        for (size_t k = 0; k < rows.count; k++) {
+            const row_version *old =
+                moved.count ? bsearch(&rows.items[k], moved.items, moved.count, sizeof *old, pf_compare_u64) : NULL;
+            *disturbed |= holds ? !old || !pf_id_equal(&old->commit, &rows.items[k].commit) : old != NULL;
+        }
+    }
+done:
+    PF_ARRAY_FREE(&moved);
+    PF_ARRAY_FREE(&rows);
+    return status;
+}
+
 /* An update or a compaction writes a row again without the property. */
 static sluice_status check_property(const mrg_job *job, st_snapshot *base, st_snapshot *side, const st_step *step,
                                     bool *disturbed, sluice_error *err)
@@ -80,7 +142,10 @@ static sluice_status check_property(const mrg_job *job, st_snapshot *base, st_sn
     sluice_status status;
     PF_GOTO(status, done, list_holders(base, table, property, &then, err));
     PF_GOTO(status, done, list_holders(side, table, property, &now, err));
-    *disturbed |= then.length != now.length || (now.length > 0 && memcmp(then.data, now.data, now.length) != 0);
+    if (then.length == 0 || now.length == 0)
+        *disturbed |= then.length != now.length;
+    else if (then.length != now.length || memcmp(then.data, now.data, now.length) != 0)
+        PF_GOTO(status, done, compare_holders(base, side, table, &then, &now, disturbed, err));
     if (now.length > 0)
         status = seek_change(job, base, side, table, ST_UPDATED, disturbed, err);
 done:
