@@ -26,6 +26,32 @@ uint64_t pf_allowance_left(void)
     return used < allowance.quota ? allowance.quota - used : 0;
 }
 
+static uint64_t subtract_exempt(uint64_t bytes)
+{
+    const uint64_t exempt = allowance.exempt ? __atomic_load_n(allowance.exempt, __ATOMIC_RELAXED) : 0;
+    return exempt < bytes ? bytes - exempt : 0;
+}
+
+uint64_t pf_allowance_spare(void)
+{
+    return subtract_exempt(pf_allowance_left());
+}
+
+bool pf_allowance_is_scheduled(void)
+{
+    return allowance.is_scheduled;
+}
+
+uint64_t pf_allowance_exemption_left(void)
+{
+    return subtract_exempt(allowance.quota);
+}
+
+uint64_t pf_allowance_measure(const char *folder)
+{
+    return pf_folder_charge(folder, allowance.quota, &(uint64_t){0});
+}
+
 void pf_allowance_hold_to_quota(void)
 {
     allowance.limit = allowance.quota;
@@ -61,7 +87,10 @@ sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *
     if (!allowance.used || __atomic_add_fetch(allowance.used, bytes, __ATOMIC_RELAXED) <= allowance.limit ||
         charge != PF_CHARGE_LIMITED)
         return SLUICE_OK;
-    uint64_t used = pf_folder_bytes(allowance.folder);
+    uint64_t exempt = 0;
+    const uint64_t used = pf_folder_charge(allowance.folder, allowance.quota, &exempt);
+    if (allowance.exempt)
+        __atomic_store_n(allowance.exempt, exempt, __ATOMIC_RELAXED);
     bool fits = used <= allowance.limit && bytes <= allowance.limit - used;
     __atomic_store_n(allowance.used, used + (fits ? bytes : 0), __ATOMIC_RELAXED);
     if (fits)

@@ -18,19 +18,28 @@ typedef struct pf_allowance {
     uint64_t limit, quota;      /* the limit may exceed the quota, which messages name */
     const char *folder;         /* an absolute path: what is measured */
     const char *const *limited; /* prefixes of paths below a volume's root; ends with NULL */
+    uint64_t *exempt;           /* shared likewise: the duplicates that the last measurement omitted; may be NULL */
+    bool is_scheduled;          /* the job is the host's own, so the fragments that it rewrites are duplicates */
 } pf_allowance;
 
 /* What makes room. */
 #define PF_QUOTA_HINT                                                                                                  \
-    "delete the rows, branches and checkpoints that you do not need; an admin then frees their space and all history " \
-    "with `sluice gc GRAPH --keep 1`, `sluice optimize GRAPH --purge` and `sluice gc GRAPH --keep 1 "                  \
-    "--drop-metadata`, "                                                                                               \
-    "in this order; or give the graph a larger \"quota\" in the supervisor's configuration"
+    "delete the rows, branches and checkpoints that you do not need, which a write token still can. History keeps "    \
+    "their space until a retention expires it. To give up all history now, an admin token must run "                   \
+    "`sluice gc GRAPH --keep 1`, `sluice optimize GRAPH --purge` (for each branch) and "                               \
+    "`sluice gc GRAPH --keep 1 --drop-metadata`, in this order. Or ask the host's operator for a larger \"quota\""
 
 /* Copied, but not what it points to; NULL: no bound. */
 void pf_allowance_set(const pf_allowance *allowance);
 uint64_t pf_allowance_quota(void); /* 0: none is set */
 uint64_t pf_allowance_left(void);  /* of the quota; UINT64_MAX if nothing is counted */
+/* The same if duplicates (duplicates.h) counted too. */
+uint64_t pf_allowance_spare(void);
+bool pf_allowance_is_scheduled(void);
+/* How many more bytes of duplicates would be exempt. */
+uint64_t pf_allowance_exemption_left(void);
+/* Measures a graph's directory as this process's quota counts it. */
+uint64_t pf_allowance_measure(const char *folder);
 /* Lowers the limit to the quota, for files that the graph can do without. */
 void pf_allowance_hold_to_quota(void);
 typedef enum pf_charge { PF_CHARGE_NONE, PF_CHARGE_COUNTED, PF_CHARGE_LIMITED } pf_charge;

@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DEPTH_MAX   16u
-#define LEAST_SHARE 8u /* of all bytes counts in any case, so that a quota still bounds the disk */
+#define DEPTH_MAX 16u
 
 struct pf_usage_walk {
     DIR *stack[DEPTH_MAX];
     unsigned depth;
+    uint64_t exempt_max;
     bool omits_duplicates;
     bool in_fragments; /* the walk is in tables/<table>/fragments */
     uint64_t table;    /* of the directory at the second level, in tables/ and derived/ */
@@ -53,10 +53,12 @@ pf_usage_walk *pf_usage_open(const char *path)
     return walk;
 }
 
-void pf_usage_omit_duplicates(pf_usage_walk *walk)
+void pf_usage_omit_duplicates(pf_usage_walk *walk, uint64_t most)
 {
-    if (walk)
-        walk->omits_duplicates = true;
+    if (!walk)
+        return;
+    walk->exempt_max = most;
+    walk->omits_duplicates = most > 0;
 }
 
 static void note_entry(pf_usage_walk *walk, const char *name, uint64_t bytes)
@@ -103,20 +105,29 @@ uint64_t pf_usage_total(const pf_usage_walk *walk)
 
 uint64_t pf_usage_close(pf_usage_walk *walk)
 {
-    const uint64_t bytes = pf_usage_total(walk);
-    const uint64_t counted = walk ? bytes - pf_duplicates_finish(&walk->duplicates) : 0;
-    while (walk && walk->depth > 0)
+    if (!walk)
+        return 0;
+    const uint64_t duplicates = pf_duplicates_finish(&walk->duplicates);
+    const uint64_t counted = walk->bytes - (duplicates < walk->exempt_max ? duplicates : walk->exempt_max);
+    while (walk->depth > 0)
         (void)closedir(walk->stack[--walk->depth]);
     free(walk);
-    return counted > bytes / LEAST_SHARE ? counted : bytes / LEAST_SHARE;
+    return counted;
+}
+
+uint64_t pf_folder_charge(const char *path, uint64_t quota, uint64_t *ret_exempt)
+{
+    uint64_t budget = UINT64_MAX;
+    pf_usage_walk *walk = pf_usage_open(path);
+    pf_usage_omit_duplicates(walk, quota);
+    if (walk)
+        (void)pf_usage_step(walk, &budget);
+    const uint64_t total = pf_usage_total(walk), counted = pf_usage_close(walk);
+    *ret_exempt = total - counted;
+    return counted;
 }
 
 uint64_t pf_folder_bytes(const char *path)
 {
-    uint64_t budget = UINT64_MAX;
-    pf_usage_walk *walk = pf_usage_open(path);
-    pf_usage_omit_duplicates(walk);
-    if (walk)
-        (void)pf_usage_step(walk, &budget);
-    return pf_usage_close(walk);
+    return pf_folder_charge(path, 0, &(uint64_t){0});
 }

@@ -7,14 +7,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* As a quota counts them: without the duplicates of compaction (duplicates.h). */
 uint64_t pf_folder_bytes(const char *path);
+/* As a quota counts them: without duplicates (duplicates.h), up to as many bytes as the quota has. */
+uint64_t pf_folder_charge(const char *path, uint64_t quota, uint64_t *ret_exempt);
 
 /* The same in steps, for a process that must stay responsive. */
 typedef struct pf_usage_walk pf_usage_walk;
 pf_usage_walk *pf_usage_open(const char *path); /* NULL: the directory cannot be read */
 /* Before the first step; otherwise the walk counts duplicates too. NULL allowed. */
-void pf_usage_omit_duplicates(pf_usage_walk *walk);
+void pf_usage_omit_duplicates(pf_usage_walk *walk, uint64_t most);
 /* Examines at most *budget entries and subtracts them. True when the walk is complete. */
 bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget);
 uint64_t pf_usage_total(const pf_usage_walk *walk); /* so far, with the duplicates; NULL allowed */

@@ -1,36 +1,37 @@
 /*
- * The bytes that incremental compaction adds to a graph's directory, which a quota does not count.
+ * The bytes that unasked maintenance adds to a graph's directory, which a quota does not count.
  *
- * A merged fragment is a *duplicate* while history still holds the files that it replaced. The last of those is its
- * *witness*: a commit that has the witness also has the rows before it. The fragment's name identifies the witness, so
- * a listing shows all duplicates, in restored copies too, and nothing has to be updated when gc removes files:
+ * A merged fragment is a *duplicate* while history still holds the files that it replaced. Its name has a *mark*, so a
+ * listing shows all duplicates, in restored copies too, and nothing has to be updated when gc removes files:
  *
- *   <stem>.<7 hex digits: hash of the witness's name><3 hex digits: 4 KiB blocks of row ids>.arrow
+ *   <stem>.<4 digits: witness><4 digits: origin><2 digits: 8 KiB blocks of row ids>.arrow      (in base 32)
  *
- * The table's other files with that stem, such as runs, belong to the duplicate. Once the witness is gone they all count,
- * except for the column of row ids, which loaded fragments do not have.
+ * The *witness* is the last replaced file: a commit that has it also has the rows before it. While it exists, the
+ * fragment does not count, nor do the table's other files with that stem, such as runs.
+ *
+ * A checkpoint or branch may hold only the first of the replaced files. The *origin* detects that. It is the origin of the
+ * first replaced file, and an unmarked file is its own origin. While an older file of the same origin exists, the fragment
+ * counts only as far as it exceeds the fragments from that one on.
+ *
+ * The column of row ids never counts, because loaded fragments do not have it. Files are identified by hashes of their
+ * names, and a collision errs in the tenant's favor.
  */
 #ifndef PLATFORM_VOLUME_DUPLICATES_H
 #define PLATFORM_VOLUME_DUPLICATES_H
 
 #include "platform/array.h"
 
-/* Returns false if the name does not fit. */
-bool pf_duplicate_name(const char *stem, const char *witness, uint64_t id_bytes, char *ret_name, size_t room);
+#define PF_MARK_BYTES 12u /* with its leading dot and a terminator */
 
-typedef struct pf_listed_file {
-    uint64_t stem, witness; /* hashes that include the table; witness 0: it is no merged fragment */
-    uint64_t bytes, id_bytes;
-} pf_listed_file;
+/* The mark of a fragment that replaces the files from `first` to `last`. */
+void pf_duplicate_mark(const char *first, const char *last, uint64_t id_bytes, char ret_mark[PF_MARK_BYTES]);
+bool pf_has_duplicate_mark(const char *name);
 
-typedef struct pf_duplicates { /* zeroed at first */
-    PF_ARRAY(pf_listed_file) files;
-    PF_ARRAY(uint64_t) fragments; /* hashed as witnesses */
-} pf_duplicates;
+typedef PF_ARRAY(struct pf_listed_file) pf_duplicates; /* zeroed at first */
 
 /* Notes a file of a table. Returns false if memory is short; then some duplicates may go unnoticed. */
 bool pf_duplicates_add(pf_duplicates *found, uint64_t table, bool is_fragment, const char *name, uint64_t bytes);
-/* Returns the bytes that do not count, and frees the lists. */
+/* Returns the bytes that do not count, and frees the list. */
 uint64_t pf_duplicates_finish(pf_duplicates *found);
 
 #endif

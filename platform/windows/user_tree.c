@@ -74,6 +74,14 @@ uint64_t pf_folder_bytes(const char *path)
     return bytes;
 }
 
+/* No host runs here, so nothing is exempt. */
+uint64_t pf_folder_charge(const char *path, uint64_t quota, uint64_t *ret_exempt)
+{
+    (void)quota;
+    *ret_exempt = 0;
+    return pf_folder_bytes(path);
+}
+
 /* ---- the primitives of platform/files/ntfs_tree.h ---- */
 
 static int set_placeholder_mode(int mode)
