@@ -50,6 +50,7 @@ static sluice_status build_at(op_call *call, own_files *own, bool repairs, uint6
                                       .type_count = (uint32_t)optional(call, "types")->number,
                                       .since_us =
                                           own ? pf_wall_us() - (pf_monotonic_ns() - call->began_ns) / 1000 - 1000 : 0,
+                                      .only_merged = own && pf_allowance_quota() > 0,
                                       .repairs = repairs,
                                       .watch = own ? (st_watch){check_time, own} : (st_watch){check_cancelled, call}};
     st_snapshot *head = NULL;
@@ -121,8 +122,7 @@ void op_follow_statements(op_call *call, st_fragment_totals before, int64_t time
     const st_fragment_totals now = st_fragments_written();
     const st_fragment_info own = {.rows = now.rows - before.rows, .bytes = now.bytes - before.bytes};
     const uint64_t rows = receipt->inserted + receipt->updated;
-    if (receipt->committed && pf_allowance_quota() == 0 &&
-        (rows >= WORKER_ROWS || (own.rows > 0 && st_index_is_wanted(&own))))
+    if (receipt->committed && (rows >= WORKER_ROWS || (own.rows > 0 && st_index_is_wanted(&own))))
         follow(call,
                &(own_files){
                    call,

@@ -19,8 +19,9 @@
 sluice_status op_build_indexes(op_call *call, bool repairs, uint64_t *ret_built, sluice_error *err);
 /* The same after a write, unless it was a dry run or asked not to. A failure is only a warning. */
 void op_follow_commit(op_call *call);
-/* The same after statements, for the fragments that the commit of the call's receipt has left. Not under a quota, whose room
- * later writes need. `before`: from before that commit. No build begins after the timeout, unless that is 0. */
+/* The same after statements, for the fragments that the commit of the call's receipt has left. Under a quota, whose room
+ * later writes need, only for merged ones.
+ * `before`: from before that commit. No build begins after the timeout, unless that is 0. */
 void op_follow_statements(op_call *call, st_fragment_totals before, int64_t timeout_ms);
 /* For the heads of all branches, in this process. */
 sluice_status op_build_all_indexes(const char *path, sluice_error *err);

@@ -282,10 +282,12 @@ typedef struct host_maintenance {
 
 typedef struct host_account { /* shared by a graph's runners; zero at first */
     uint64_t used;            /* measured, plus what they wrote since (platform/volume/allowance.h) */
+    uint64_t exempt;          /* the duplicates that the measurement omitted */
     _Atomic uint64_t quota, ceiling;
     _Atomic int64_t valid_until_ns; /* of the measurement */
 
     _Atomic uint64_t replace_ceiling; /* for overwrites and the like. They can add rows, so no gc raises it */
+    _Atomic uint64_t collections;     /* scheduled runs of gc that have removed something */
 } host_account;
 
 typedef struct host_shared { /* by the supervisor and a graph's runners; zero at first */

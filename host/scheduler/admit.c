@@ -95,6 +95,7 @@ sluice_status host_job_admit(host_server *host, host_job *job, sluice_error *err
         host_job_free(job);
         return status;
     }
+    host_gc_request_copy(job);
     host_job_add(host, job);
     return SLUICE_OK;
 }

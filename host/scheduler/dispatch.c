@@ -29,6 +29,9 @@ static bool has_memory(const host_server *host, const host_graph *graph)
 
 static int64_t held_until(const host_job *job)
 {
+    const int64_t for_copy = host_gc_held_until(job);
+    if (for_copy != 0)
+        return for_copy;
     const host_runner *home = host_step_home(job);
     const int64_t for_home = home && home->job ? job->step.home_until_ns : 0;
     const int64_t for_turn = host_turn_held_until(job), for_group = host_group_held_until(job);

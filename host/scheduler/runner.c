@@ -262,6 +262,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .reads_all = host_access_reads_all(job),
                         .stopped_seconds = host->config.stopped_seconds,
                         .lacks_retention = !host_is_guest(host) && host_grows_without_retention(job->graph),
+                        .is_scheduled = job == job->graph->maintenance.job,
                         .unrequested = job->unrequested,
                         .looks = job->fates > 0};
     memcpy(order.actor, job->actor, sizeof order.actor);

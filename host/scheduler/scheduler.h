@@ -230,6 +230,8 @@ uint64_t host_maintenance_pause(const host_graph *graph); /* in seconds, with wh
 
 /* ---- maintain.c ---- */
 
+void host_gc_request_copy(const host_job *job);  /* for any new job */
+int64_t host_gc_held_until(const host_job *job); /* 0: it is no gc that waits for the copy */
 void host_maintenance_tick(host_server *host, int64_t now);
 void host_maintenance_stop(host_server *host, host_graph *graph); /* takes its job back, if there is one */
 /* Call it before the graph's settings become `next`. */

@@ -8,7 +8,6 @@
 #include "platform/array.h"
 #include "platform/process/watch.h"
 #include "platform/volume/allowance.h"
-#include "platform/volume/disk_usage.h"
 #include "store/labels/source.h"
 
 #define COMMON_FIELDS                                                                                                  \
@@ -71,10 +70,6 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
         const st_type_def *type = st_schema_find_table(schema, result->tables[i].table);
         if (!type) /* dropped since the commit */
             continue;
-        if (call->op->fields == optimize_fields && op_given(call, "no-compress") && op_given(call, "types") &&
-            result->tables[i].after.fragments == 0)
-            op_note(call, "warning: %s is empty, so it cannot record --no-compress; pass that flag to its next load",
-                    type->name);
         op_put_object(json, type->name);
         put_size(json, "before", &result->tables[i].before);
         put_size(json, "after", &result->tables[i].after);
@@ -99,7 +94,7 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
 /* Of a hosted graph. What optimize replaces stays in the history, so it adds to the disk's use until gc. */
 static bool exceeds_quota(const op_call *call)
 {
-    return pf_allowance_quota() > 0 && pf_folder_bytes(call->path) >= pf_allowance_quota();
+    return pf_allowance_quota() > 0 && pf_allowance_measure(call->path) >= pf_allowance_quota();
 }
 
 static sluice_status run_purge(op_call *call, const co_maintain_options *options, co_maintain_result *ret_result,

@@ -7,7 +7,6 @@
 #include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "platform/volume/allowance.h"
-#include "platform/volume/disk_usage.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
 #include <stdio.h>
@@ -380,7 +379,7 @@ static sluice_status report_status(op_call *call, const graph_status *status, sl
     st_json *json = op_begin(call);
     op_put_id(json, "graph_id", st_graph_id(status->graph));
     if (pf_allowance_quota() > 0) { /* in a host's runner */
-        op_put_number(json, "disk_bytes", pf_folder_bytes(call->path));
+        op_put_number(json, "disk_bytes", pf_allowance_measure(call->path));
         op_put_number(json, "quota_bytes", pf_allowance_quota());
     }
     if (call->hosting && call->hosting->lacks_retention)

@@ -15,9 +15,10 @@ sluice_status st_table_compression(st_snapshot *base, uint64_t table, st_compres
     const st_table_entry *entry = st_view_table(base->view, table);
     st_table_reader *reader = NULL;
 
-    if (*compression != ST_COMPRESSION_UNSET || !entry || entry->page_count + entry->edit_count == 0 ||
-        !st_schema_find_table(base->view->schema, table))
+    if (*compression != ST_COMPRESSION_UNSET || !entry || !st_schema_find_table(base->view->schema, table))
         return SLUICE_OK;
+    if (entry->page_count + entry->edit_count == 0)
+        return st_compression_read_note(st_graph_volume(base->graph), table, compression, err);
     sluice_status status = st_table_reader_get(base, table, &reader, err);
     if (status == SLUICE_CORRUPT) { /* an overwrite repairs it, and any writer that reads it reports the damage */
         pf_error_clear(err);
