@@ -3,6 +3,7 @@
 #include "adapters/registry.h"
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
+#include "platform/volume/duplicates.h"
 #include "store/index/files.h"
 #include <stdio.h>
 
@@ -39,6 +40,16 @@ static bool is_older(const st_fragment_info *fragment, int64_t time_us)
     return strcmp(fragment->name, prefix) < 0;
 }
 
+/* The file takes the place of earlier ones, so it costs a tenant no room (platform/volume/duplicates.h). */
+static bool replaces_files(const plan *all, const st_index *index, const st_fragment_info *fragment)
+{
+    char directory[ST_INDEX_PATH];
+    st_index_path(index, NULL, directory);
+    const size_t at = st_index_seek(&all->listing, directory);
+    return pf_has_duplicate_mark(fragment->name) && at < all->listing.count &&
+           strncmp(all->listing.items[at].path, directory, strlen(directory)) == 0;
+}
+
 static sluice_status consider(void *context, const st_index *index, const st_fragment_info *fragment, const char *path,
                               sluice_error *err)
 {
@@ -47,6 +58,8 @@ static sluice_status consider(void *context, const st_index *index, const st_fra
     const bool exists = st_index_listed(&all->listing, path);
 
     if (!is_chosen(all->options, index->type) || (all->options->since_us && is_older(fragment, all->options->since_us)))
+        return SLUICE_OK;
+    if (all->options->only_merged && !replaces_files(all, index, fragment))
         return SLUICE_OK;
     if (exists && all->options->repairs) {
         PF_TRY(st_watch_step(all->options->watch, 0, err));

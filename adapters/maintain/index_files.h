@@ -15,6 +15,7 @@ typedef struct co_index_options {
     const char *const *types; /* none: all */
     uint32_t type_count;
     int64_t since_us; /* only for the fragments of attempts that began at this time or later; 0: all */
+    bool only_merged; /* only for fragments that compaction has merged, and for indexes that have files already */
     bool repairs;     /* also reads the existing files, and replaces those that are damaged */
     st_watch watch;   /* for cancellation */
 } co_index_options;

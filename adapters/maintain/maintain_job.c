@@ -7,6 +7,7 @@
 #include "locks/held.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/volume/allowance.h"
 #include "store/state/fold.h"
 #include "store/state/folding.h"
 #include "store/state/gone.h"
@@ -259,6 +260,9 @@ static sluice_status choose(maintain_job *job, co_write *write, sluice_error *er
             PF_TRY(optimizes ? optimize_choose(job, write->base, type, err)
                              : index_choose(job, write->base, type, err));
     }
+    /* A host purges only a graph that is full already. */
+    if (optimizes && pf_allowance_is_scheduled() && !job->spec->options->purge)
+        PF_TRY(optimize_limit_output(&job->work, write->base, pf_allowance_exemption_left(), err));
     if (optimizes)
         PF_TRY(optimize_split(job, write->base, err));
     return maintain_work_begin(job, &base->head, err);

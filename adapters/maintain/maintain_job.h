@@ -118,11 +118,18 @@ sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, 
 /* optimize_size.c */
 bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two);
 uint64_t optimize_dead_bytes(const st_table_list *list, uint32_t fragment); /* about */
+typedef enum optimize_gain {                                                /* of compression */
+                             OPTIMIZE_GAINS_LITTLE,
+                             OPTIMIZE_PAYS,
+                             OPTIMIZE_GROWS_ANYWAY /* the row ids take clearly more than it saves */
+} optimize_gain;
 /* For a table without a setting. The items from `first` on are what optimize would do to it without compression. */
-sluice_status optimize_compression_pays(const maintain_job *job, uint64_t table, const st_table_list *list,
-                                        size_t first, bool *ret_pays, sluice_error *err);
+sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, size_t first,
+                                     optimize_gain *ret_gain, sluice_error *err);
 /* Would these fragments clearly grow as one, with the compression that they have? Then it is not worth trying. */
 bool optimize_will_grow(const st_table_list *list, const uint32_t *group, uint32_t count);
+/* After all tables are chosen: omits the groups whose new files would exceed `room` bytes in all. */
+sluice_status optimize_limit_output(maintain_work *work, st_snapshot *base, uint64_t room, sluice_error *err);
 typedef struct optimize_sizes {
     double before, after; /* bytes */
 } optimize_sizes;

@@ -28,8 +28,6 @@
 #define SPLIT_ROWS    (UINT64_C(256) << 10) /* of a group whose runs are worth tasks of their own */
 #define DEAD_SHARE    10u                   /* a tenth of the rows deleted is many */
 
-#define SMALL_FRAGMENTS_MAX 32u /* every lookup searches each of them */
-
 typedef struct choosing {
     maintain_job *job;
     st_snapshot *base;
@@ -46,6 +44,7 @@ typedef struct choosing {
     st_compression compression; /* of the new files */
     bool converts;              /* a fragment with another compression is due */
     bool may_grow;
+    bool is_incompressible; /* compression would not make up for the row ids */
 } choosing;
 
 static bool needs_conversion(const choosing *c, const st_fragment_form *form)
@@ -79,7 +78,7 @@ static uint64_t live_rows_of(const st_table_list *list, const uint32_t *group, u
 
 static bool is_futile(const choosing *c, const uint32_t *group, uint32_t count)
 {
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count && !c->is_incompressible; i++)
         if (c->compression != ST_COMPRESSION_OFF && c->forms[group[i]].compression != ST_COMPRESSION_ON)
             return false;
     return !c->may_grow && optimize_will_grow(c->list, group, count);
@@ -249,19 +248,15 @@ static sluice_status read_forms(choosing *c, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Does something matter more than the table's size: an option, or the cost of very many fragments? */
+/* Has the user asked for something that matters more than the table's size? */
 static bool allows_growth(const choosing *c)
 {
     const co_maintain_options *options = c->job->spec->options;
-    uint64_t small = 0;
     bool decompresses = false;
-    for (uint32_t i = 0; i < c->list->count; i++) {
-        small += !c->list->fragments[i].fragment.attached && is_small(c, i);
+    for (uint32_t i = 0; i < c->list->count; i++)
         decompresses |= c->compression == ST_COMPRESSION_OFF && c->forms[i].compression == ST_COMPRESSION_ON;
-    }
     return options->purge || options->compression != ST_COMPRESSION_UNSET || options->keeps_compression ||
-           options->fragment_bytes > 0 || decompresses || small >= SMALL_FRAGMENTS_MAX ||
-           (options->if_fragments > 0 && small >= options->if_fragments);
+           options->fragment_bytes > 0 || decompresses;
 }
 
 static sluice_status choose_groups(choosing *c, sluice_error *err)
@@ -271,6 +266,20 @@ static sluice_status choose_groups(choosing *c, sluice_error *err)
     return end_group(c, err);
 }
 
+/* For a table that will have no file. A flag gives a setting to one that never had any only if the command names it. */
+static sluice_status note_compression(const choosing *c, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(c->job->runner.graph);
+    const st_largest_file largest = st_table_largest_file(c->list);
+    st_compression noted = ST_COMPRESSION_UNSET;
+    if (largest.live_rows > 0 || (!largest.info && c->compression == ST_COMPRESSION_UNSET))
+        return SLUICE_OK;
+    PF_TRY(st_compression_read_note(volume, c->type->table, &noted, err));
+    if (!largest.info && noted == ST_COMPRESSION_UNSET && c->job->spec->options->type_count == 0)
+        return SLUICE_OK;
+    return st_compression_write_note(volume, c->type->table, c->compression, err);
+}
+
 /* Whether compression pays for a table without a setting depends on the groups that it would otherwise get. */
 static sluice_status choose_with_compression(choosing *c, sluice_error *err)
 {
@@ -278,23 +287,26 @@ static sluice_status choose_with_compression(choosing *c, sluice_error *err)
     maintain_work *work = &c->job->work;
     const size_t items = work->list.count, fragments = work->fragments.count;
     const bool may_convert = options->compression != ST_COMPRESSION_UNSET || !options->keeps_compression;
-    bool pays = false;
+    optimize_gain gain = OPTIMIZE_GAINS_LITTLE;
 
     c->compression = options->compression;
     PF_TRY(st_table_compression(c->base, c->type->table, &c->compression, err));
+    PF_TRY(note_compression(c, err));
     c->may_grow = allows_growth(c);
     c->converts = may_convert && c->compression != ST_COMPRESSION_UNSET;
     if (c->converts || !may_convert)
         return choose_groups(c, err);
     c->compression = ST_COMPRESSION_DECLINED;
     PF_TRY(choose_groups(c, err));
-    PF_TRY(optimize_compression_pays(c->job, c->type->table, c->list, items, &pays, err));
-    if (!pays)
+    PF_TRY(optimize_estimate_gain(c->job, c->type->table, c->list, items, &gain, err));
+    if (gain == OPTIMIZE_GAINS_LITTLE)
         return SLUICE_OK;
     work->list.count = items;
     work->fragments.count = fragments;
-    c->compression = ST_COMPRESSION_ON;
-    c->converts = true;
+    c->is_incompressible = gain == OPTIMIZE_GROWS_ANYWAY && !c->may_grow;
+    c->converts = !c->is_incompressible;
+    if (c->converts)
+        c->compression = ST_COMPRESSION_ON;
     return choose_groups(c, err);
 }
 
@@ -392,7 +404,7 @@ sluice_status optimize_check_disk(maintain_job *job, sluice_error *err)
     if (options->disk_limit == 0)
         return SLUICE_OK;
     PF_TRY(pf_buffer_append_format(&attempts, err, "%s/attempts%c", options->graph_path, '\0'));
-    uint64_t temporary = pf_folder_bytes((const char *)attempts.data), used = pf_folder_bytes(options->graph_path);
+    uint64_t temporary = pf_folder_bytes((const char *)attempts.data), used = pf_allowance_measure(options->graph_path);
     pf_buffer_free(&attempts);
     if (used < options->disk_limit + temporary)
         return SLUICE_OK;

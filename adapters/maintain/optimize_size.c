@@ -74,8 +74,8 @@ bool optimize_will_grow(const st_table_list *list, const uint32_t *group, uint32
     return growth > 0;
 }
 
-sluice_status optimize_compression_pays(const maintain_job *job, uint64_t table, const st_table_list *list,
-                                        size_t first, bool *ret_pays, sluice_error *err)
+sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, size_t first,
+                                     optimize_gain *ret_gain, sluice_error *err)
 {
     const maintain_work *work = &job->work;
     const st_fragment_info *largest = st_table_largest_file(list).info;
@@ -87,15 +87,44 @@ sluice_status optimize_compression_pays(const maintain_job *job, uint64_t table,
             bytes += (double)(list->fragments[i].fragment.bytes - optimize_dead_bytes(list, i));
     for (size_t i = first; i < work->list.count; i++)
         growth += estimate_growth(list, work->fragments.items + work->list.items[i].first, work->list.items[i].count);
-    *ret_pays = growth > SLACK_BYTES / 2.0;
-    if (*ret_pays || !largest || bytes < (double)PAYING_BYTES)
+    const bool grows = growth > SLACK_BYTES / 2.0;
+    *ret_gain = grows ? OPTIMIZE_PAYS : OPTIMIZE_GAINS_LITTLE;
+    if (!largest || bytes < (double)PAYING_BYTES)
         return SLUICE_OK;
     /* Other samples of the same rows must not give the next optimize another opinion. */
     PF_TRY(st_fragment_read_form(job->runner.spool.volume, table, largest, &form, err));
     if (form.compression == ST_COMPRESSION_DECLINED && first == work->list.count)
         return SLUICE_OK;
     PF_TRY(st_compression_estimate(job->runner.spool.volume, table, largest, &ratio, err));
-    *ret_pays = ratio <= PAYING_RATIO;
+    if (ratio <= PAYING_RATIO)
+        *ret_gain = OPTIMIZE_PAYS;
+    else if (grows && bytes * (1 - ratio) < growth / 2) /* else a host would try it in every round */
+        *ret_gain = OPTIMIZE_GROWS_ANYWAY;
+    return SLUICE_OK;
+}
+
+sluice_status optimize_limit_output(maintain_work *work, st_snapshot *base, uint64_t room, sluice_error *err)
+{
+    size_t kept = 0;
+    double left = (double)room;
+
+    for (size_t i = 0; i < work->list.count; i++) {
+        const maintain_item item = work->list.items[i];
+        st_table_reader *reader = NULL;
+        double bytes = 0;
+        PF_TRY(st_table_reader_get(base, item.table, &reader, err));
+        const st_table_list *list = st_table_reader_list(reader);
+        for (uint32_t k = item.first; k < item.first + item.count; k++) {
+            const st_edit_add *add = &list->fragments[work->fragments.items[k]];
+            const double live = (double)(add->fragment.rows - list->dead_count[work->fragments.items[k]]);
+            bytes += live * (count_stored_bytes(add) / (double)add->fragment.rows + ID_BYTES);
+        }
+        if (bytes > left)
+            continue;
+        left -= bytes;
+        work->list.items[kept++] = item;
+    }
+    work->list.count = kept;
     return SLUICE_OK;
 }
 

@@ -13,10 +13,11 @@
  * Crash rule: a fold reaches a delta only when all its files and their names are synced. Until then they are litter.
  */
 #include "coord/base/events.h"
-#include "coord/stages/run.h"
+#include "coord/stages/preserve.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
+#include "platform/volume/allowance.h"
 #include "store/graph/format.h"
 #include "store/schema/grow.h"
 #include "store/state/expired_edits.h"
@@ -79,11 +80,6 @@ static co_attempt bare_attempt(const co_run *run)
     return (co_attempt){.id = pf_id_new(), .incarnation = run->incarnation, .since = run->first_base};
 }
 
-static bool is_shortage(sluice_status status)
-{
-    return status == SLUICE_RESOURCE_LIMIT || status == SLUICE_NO_SPACE || status == SLUICE_QUOTA;
-}
-
 static sluice_status fold_table(co_run *run, st_delta *delta, uint64_t table, bool merge, const char *stem,
                                 sluice_error *err)
 {
@@ -111,7 +107,9 @@ static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entr
     sluice_status status = expired ? fold_table(run, delta, expired->id, true, stem, &cause)
                                    : st_delta_add_folds(run->write.graph, base, delta, stem, take_table, run, &cause);
     const bool complete = status == SLUICE_OK;
-    if (is_shortage(status) || status == SLUICE_CORRUPT) {
+    if (complete && pf_allowance_spare() == 0)
+        co_event_compaction_skipped(run->write.graph, &run->request, SLUICE_QUOTA);
+    if (co_is_shortage(status) || status == SLUICE_CORRUPT) {
         /* The write needs none of the merged files. Folding the edits alone bounds them, and postpones the next merge. */
         co_event_compaction_skipped(run->write.graph, &run->request, status);
         pf_error_clear(&cause);
@@ -123,7 +121,8 @@ static sluice_status add_folds(co_run *run, st_delta *delta, const st_table_entr
     own->only_this_plan = unprotected && !attempt->litter && complete;
     own->unpublished = !unprotected;
     attempt->litter |= unprotected || !complete;
-    if (status == SLUICE_OK || is_shortage(status) || (status == SLUICE_NOT_FOUND && unprotected)) /* gc was faster */
+    if (status == SLUICE_OK || co_is_shortage(status) ||
+        (status == SLUICE_NOT_FOUND && unprotected)) /* gc was faster */
         return SLUICE_OK;
     if (expired && status == SLUICE_CORRUPT) /* the write does not need that table */
         return SLUICE_OK;
@@ -165,7 +164,7 @@ static sluice_status stage_slice(co_run *run, co_ripening *ripening, sluice_erro
     sluice_status status =
         st_folding_advance(ripening->folding, (uint64_t)SLICE_EFFORT * (run->group->guest_count + 1), &cause);
     pf_postpone_syncs(run->volume, NULL);
-    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || is_shortage(status)) {
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || co_is_shortage(status)) {
         co_ripening_drop(ripening); /* gc may have been faster; a lasting fault is reported once the table is overdue */
         return SLUICE_OK;
     }

@@ -7,6 +7,7 @@
 #include "coord/files/lease.h"
 #include "coord/stages/attach.h"
 #include "coord/stages/outcome.h"
+#include "coord/stages/preserve.h"
 #include "coord/stages/protect.h"
 #include "coord/stages/run.h"
 #include "coord/stages/speculate.h"
@@ -347,6 +348,7 @@ sluice_status co_stage_seal(co_run *run, sluice_error *err)
     PF_ASSERT(run->write.base && run->looked_up && !run->request.dry_run);
     PF_TRY(co_check_protected(&run->write, err));
     PF_TRY(co_write_attach_small(&run->write, err));
+    PF_TRY(co_run_preserve(run, err));
     PF_TRY(co_run_compact(run, err));
     PF_TRY(make_room_for_plan(run, err));
     PF_TRY(collect_tables(run, err));

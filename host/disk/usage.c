@@ -35,7 +35,7 @@ bool host_grows_without_retention(const host_graph *graph)
     const uint64_t commits = graph->shared->tallies.counts[PF_TALLY_COMMITS];
     if (host_expires_history(config))
         return false;
-    if (config->quota > 0 && (growth >= config->quota / GROWTH_PART || graph->disk_bytes >= config->quota))
+    if (config->quota > 0 && (growth >= config->quota / GROWTH_PART || graph->directory_bytes >= config->quota))
         return true;
     return growth >= GROWTH_BYTES || commits >= GROWTH_COMMITS || (commits > 0 && graph->disk_bytes >= LARGE_BYTES);
 }
@@ -63,8 +63,7 @@ void host_usage_tick(host_server *host, int64_t now)
             host->walked->disk_due_ns = now + QUIET_NS;
             pf_usage_exclude(host->walked->created ? ST_RESERVE_FILE : NULL);
             host->walk = pf_usage_open(host->walked->config.path);
-            if (host->walked->config.quota > 0)
-                pf_usage_omit_duplicates(host->walk);
+            pf_usage_omit_duplicates(host->walk, host->walked->config.quota);
         }
         if (host->walk && !pf_usage_step(host->walk, &budget))
             return;

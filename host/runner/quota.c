@@ -38,10 +38,12 @@ static uint64_t measure(host_account *account, uint64_t quota, const op_call *ca
 {
     uint64_t used = __atomic_load_n(&account->used, __ATOMIC_RELAXED);
     int64_t began = pf_monotonic_ns();
-    if (account->quota == quota && used < quota && began < account->valid_until_ns &&
+    if (account->quota == quota && used < quota && began < account->valid_until_ns && !pf_allowance_is_scheduled() &&
         (call->executor || has_many_files(call->path)))
         return used;
-    used = pf_folder_bytes(call->path);
+    uint64_t exempt = 0;
+    used = pf_folder_charge(call->path, quota, &exempt);
+    __atomic_store_n(&account->exempt, exempt, __ATOMIC_RELAXED);
     __atomic_store_n(&account->used, used, __ATOMIC_RELAXED);
     account->valid_until_ns = began + VALID_NS + (pf_monotonic_ns() - began) * VALID_FACTOR;
     if (account->quota != quota) {
@@ -100,8 +102,13 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
     if (quota == 0 || !(op->traits & OP_COMMITS || op == &op_branch_create_def || op == &op_checkpoint_create_def))
         return SLUICE_OK;
     uint64_t used = measure(account, quota, call);
-    pf_allowance allowance = {
-        .used = &account->used, .limit = quota, .quota = quota, .folder = call->path, .limited = staged};
+    pf_allowance allowance = {.used = &account->used,
+                              .limit = quota,
+                              .quota = quota,
+                              .folder = call->path,
+                              .limited = staged,
+                              .exempt = &account->exempt,
+                              .is_scheduled = pf_allowance_is_scheduled()};
     if (op == &op_mutate_def && used + SMALL_BYTES >= quota)
         PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, storage, err));
     if (frees || frees_space(call))
@@ -130,6 +137,6 @@ sluice_status host_quota_review(host_account *account, const op_call *call, slui
         return SLUICE_OK;
     const sluice_status status = op_find_reader(call, &has_reader, err);
     if (status == SLUICE_OK && !has_reader)
-        account->ceiling = choose_ceiling(pf_folder_bytes(call->path), account->quota);
+        account->ceiling = choose_ceiling(pf_allowance_measure(call->path), account->quota);
     return status;
 }

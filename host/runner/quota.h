@@ -1,7 +1,8 @@
 /*
  * A graph's disk quota, as its runners enforce it.
  *
- * Everything in the graph's directory counts, except for the duplicates of compaction (platform/volume/duplicates.h).
+ * Everything in the graph's directory counts, except for the duplicates of maintenance (platform/volume/duplicates.h).
+ * At most a quota's worth of those is exempt, and maintenance writes no more.
  * A write that adds data starts only below the quota, and its staged files
  * stop at it; its log record is never refused, so the graph can pass the quota by a log segment per running write.
  * Work that frees space has to write first, and may go on up to a ceiling: twice the quota, or twice what the graph

@@ -158,7 +158,8 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     if (call->op == &op_sql_def) /* DuckDB's own limit misses some allocations, such as one huge string */
         pf_memory_bound(2 * task->memory + QUERY_ENGINE_BYTES);
     sluice_status status = task->foreign ? check_files(task, call, err) : SLUICE_OK;
-    pf_allowance_set(&(pf_allowance){.quota = task->quota}); /* counts nothing; `status` reports it */
+    /* It counts nothing; `status` reports it. */
+    pf_allowance_set(&(pf_allowance){.quota = task->quota, .is_scheduled = task->is_scheduled && task->quota > 0});
     task->hosting.admit = admit_statement;
     task->hosting.keeps_merged = task->unrequested;
     call->hosting = &task->hosting;

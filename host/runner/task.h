@@ -16,6 +16,7 @@ struct co_host_task {
     st_graph *graph;        /* open for writing, in runners that stay; else NULL */
     wk_executor *executor;  /* likewise */
     const st_node *params;  /* of the submit request */
+    bool is_scheduled;      /* a task of the host's maintenance */
     bool unrequested;       /* a gc that no setting asks for */
     bool terminal;          /* the client's standard error is one */
     bool foreign;           /* the client is another user than the supervisor: no path is opened for it */

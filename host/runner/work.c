@@ -60,6 +60,7 @@ typedef struct work_state {
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
     bool worked_long;
+    uint64_t collections; /* of the account, when the handle last released its history */
 } work_state;
 
 static pf_access access_of(const work_state *worker)
@@ -140,6 +141,16 @@ static void close_graph(work_state *worker)
     op_kept_trim(&worker->kept, NULL, 0);
     st_graph_close(worker->graph);
     worker->graph = NULL;
+}
+
+/* After a gc, most of the history in the handle's caches has expired. Open transactions may still use it. */
+static void release_expired_history(work_state *worker)
+{
+    if (!worker->graph || !worker->place->stays || worker->kept.count > 0 ||
+        worker->collections == worker->place->account->collections)
+        return;
+    worker->collections = worker->place->account->collections;
+    st_graph_release_history(worker->graph);
 }
 
 /* The graph of a runner that stays or is kept. What is wrong with it the command says, when it opens it itself. */
@@ -224,6 +235,7 @@ static int run(work_state *worker, const st_node *params)
                          .fate = worker->order.looks || worker->order.attempt > 1 ? CO_FATE_UNKNOWN : CO_FATE_NOTHING,
                          .terminal = is_true(params, "terminal"),
                          .foreign = foreign,
+                         .is_scheduled = worker->order.is_scheduled != 0,
                          .unrequested = worker->order.unrequested != 0,
                          .admin = worker->order.admin != 0,
                          .output = worker->files.output,
@@ -424,6 +436,7 @@ int host_work(const host_place *place)
             pf_memory_bound_again(PF_MEMORY_UNBOUND); /* not for each statement: that takes longer than a lookup */
             pf_memory_bound(worker.order.memory);
         }
+        release_expired_history(&worker);
         open_graph(&worker);
         uint64_t share = pf_memory_share();
         const int64_t began_ns = pf_monotonic_ns();

@@ -13,7 +13,8 @@ typedef struct host_order {
     uint64_t length;     /* of the parameters */
     uint64_t companions; /* bytes of their orders, which follow those */
     uint64_t memory, quota;
-    uint32_t lacks_retention, unrequested; /* flags, as wide as this to avoid padding */
+    uint32_t lacks_retention;
+    uint16_t is_scheduled, unrequested; /* flags, as wide as this to avoid padding */
     pf_id operation;
     pf_id transaction;     /* the operation id of the one that it belongs to */
     pf_deadline deadline;  /* of a statement */

@@ -12,6 +12,9 @@
  * leaves idle graphs closed.
  *
  * A round begins early when a graph has used up half of the room that the last round left below its quota.
+ *
+ * While the continuous copy reads commits, gc cannot expire them. So where space is short, any gc first waits until the
+ * commits before it are copied, unless the copy fails or takes long.
  */
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
@@ -19,6 +22,7 @@
 #include <string.h>
 
 #define SECOND_NS       INT64_C(1000000000)
+#define COPY_WAIT_NS    (30 * SECOND_NS)
 #define QUOTA_PART      16u /* freeing this part of the quota is always worth a gc */
 #define EARLY_FACTOR    20  /* an early round follows a pause of a second, and so many times the last one's work */
 #define EARLY_DOUBLINGS 5u  /* of that pause, by failures */
@@ -46,6 +50,29 @@ const char *host_maintenance_state(const host_graph *graph, int64_t now)
     if (!has_schedule(&graph->config))
         return "off";
     return own->failures > 0 && own->next_ns > now ? "backing-off" : "idle";
+}
+
+/* ---- gc and the continuous copy ---- */
+
+static bool waits_for_copy(const host_job *job)
+{
+    const host_graph *graph = job->graph;
+    return job->command == &op_gc_def && graph->config.quota > 0 && graph->disk_bytes >= graph->config.quota / 2 &&
+           graph->copy.followed && !graph->copy.failed && graph->copy.behind_since_ns != 0;
+}
+
+void host_gc_request_copy(const host_job *job)
+{
+    if (waits_for_copy(job))
+        job->graph->copy.awaited = job->graph->copy.changes;
+}
+
+int64_t host_gc_held_until(const host_job *job)
+{
+    const host_copy *copy = &job->graph->copy;
+    const bool is_held =
+        waits_for_copy(job) && copy->awaited > copy->copied && copy->behind_since_ns <= job->submitted_ns;
+    return is_held ? job->submitted_ns + COPY_WAIT_NS : 0;
 }
 
 /* ---- the job ---- */
@@ -204,6 +231,8 @@ static void job_ended(host_server *host, host_job *job)
     bool failed = job->failed.code != SLUICE_OK || job->exit != 0;
     host_outcome outcome = failed ? HOST_FAILED : did_something(job) ? HOST_DONE : HOST_NOTHING;
     own->runs[task][outcome]++;
+    if (task == HOST_GC && outcome == HOST_DONE)
+        graph->shared->account.collections++;
     own->busy_ns += job->ended_ns - job->started_ns;
     if (failed)
         fail_round(graph);
@@ -340,6 +369,7 @@ static void start_task(host_server *host, host_graph *graph, int64_t now)
     }
     host_log("debug", "maintenance-started", "graph=%u task=%s", graph->number, host_task_names[own->task]);
     own->job->tell_maker = job_ended;
+    host_gc_request_copy(own->job);
     host_job_add(host, own->job);
 }
 

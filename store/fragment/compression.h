@@ -3,7 +3,10 @@
  *
  * A fragment's footer records the setting under which it was written. A table has the setting of the file that holds most
  * of its live rows, and every writer gives that setting to its own files. So the setting follows the rows through
- * branches, reverts and copies without a field in the log. A table without files has no setting.
+ * branches, reverts and copies without a field in the log.
+ *
+ * A table without files has the setting of its *note*, which is written before its last file goes. All branches share the
+ * note. It is not synced or copied, and a crash may lose it; the table then has no setting.
  *
  * No answer depends on a setting: readers follow the codec of each batch.
  */
@@ -38,6 +41,12 @@ void st_largest_file_offer(st_largest_file *largest, const st_fragment_info *inf
  * revert must be able to replace it. */
 sluice_status st_compression_inherit(pf_volume *volume, uint64_t table, st_largest_file largest,
                                      st_compression *ret_compression, sluice_error *err);
+
+sluice_status st_compression_read_note(pf_volume *volume, uint64_t table, st_compression *ret_compression,
+                                       sluice_error *err);
+/* Does nothing if the note has that setting already. */
+sluice_status st_compression_write_note(pf_volume *volume, uint64_t table, st_compression compression,
+                                        sluice_error *err);
 
 /* Compresses samples of a plain fragment in memory. *ret_ratio is their compressed size over their plain size. */
 sluice_status st_compression_estimate(pf_volume *volume, uint64_t table, const st_fragment_info *info,

@@ -68,11 +68,13 @@ static uint64_t least_of(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* The limits for a write of so many rows. New files count against a quota until the disk is measured again. */
+/* The limits for a write of so many rows. New files count against a quota until the disk is measured again, and they
+ * never take the whole directory beyond it. */
 static st_merge_limits limit_merges(st_graph *graph, const st_view *view, uint64_t table, uint64_t rows)
 {
     const st_type_def *type = st_schema_find_table(view->schema, table);
-    const uint64_t room = least_of(pf_allowance_left(), pf_volume_free_bytes(st_graph_volume(graph))) / ROOM_SHARE;
+    const uint64_t left = least_of(pf_allowance_left(), pf_volume_free_bytes(st_graph_volume(graph)));
+    const uint64_t room = least_of(left / ROOM_SHARE, pf_allowance_spare());
     st_merge_limits limits = {.merges = true, .whole_list = rows > ST_STREAM_ROWS, .group = ST_SMALL_MERGE};
     if (!pf_test_without("compaction"))
         limits.fan_in = is_eager() ? 1 : FAN_IN;
@@ -244,7 +246,7 @@ sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table
     return stage_at_once(folding, ret_fold, err);
 }
 
-static bool is_small(st_graph *graph, const st_view *view, const st_table_entry *entry)
+bool st_entry_is_small(st_graph *graph, const st_view *view, const st_table_entry *entry)
 {
     return entry && entry->page_count == 0 && entry->bytes <= ST_PACK_BYTES && st_graph_is_large(graph, view->schema);
 }
@@ -257,7 +259,7 @@ sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st
     for (uint32_t i = 0; i < delta->fold_count; i++)
         bytes += delta->folds[i].page_count == 0 ? delta->folds[i].bytes_in : 0;
     PF_TRY(st_folding_new(graph, view, table, false, stem, &folding, err));
-    if (bytes < PACKS_BYTES && is_small(graph, view, st_view_table(view, table)))
+    if (bytes < PACKS_BYTES && st_entry_is_small(graph, view, st_view_table(view, table)))
         folding->limits.packs = true;
     return stage_at_once(folding, ret_fold, err);
 }
@@ -431,7 +433,7 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
     fold_bounds bounds = {ST_FOLD_AT, ST_FOLD_EDITS, ST_FOLD_MUST};
     uint64_t writers = 0; /* of the table, in a group */
     fold_tail tail = entry && !edit->replace ? measure_tail(entry) : (fold_tail){0};
-    const bool small = tail.edits > 0 && is_small(graph, view, entry);
+    const bool small = tail.edits > 0 && st_entry_is_small(graph, view, entry);
     if (small && (edit->out_count > 0 || (entry->edit_count < PACK_PLACES && tail.generations < ST_FOLD_AT)))
         return ST_FOLD_NOT_DUE;
     for (uint32_t k = 0; k < delta->edit_count; k++) {

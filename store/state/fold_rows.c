@@ -61,8 +61,8 @@ typedef struct group_writer {
     st_fragment *like[2]; /* the last opened, without and with explicit ids */
     next_row *heap;
     size_t heap_count;
-    st_item *last;            /* of the group, in the list */
-    const st_item *last_file; /* among the sources; NULL: all are attached */
+    st_item *last;                         /* of the group, in the list */
+    const st_item *first_file, *last_file; /* among the sources; NULL: all are attached */
     bool has_adjacency;
     bool has_adjacency_runs; /* adjacency replaces the endpoint runs */
     uint64_t *end_hashes[2]; /* for adjacency: of `from` and `to`, by position */
@@ -166,6 +166,8 @@ static sluice_status collect_source(void *context, st_item *item, sluice_error *
     mover->out.last = item;
     if (!item->add.fragment.attached)
         mover->out.last_file = item;
+    if (!mover->out.first_file)
+        mover->out.first_file = mover->out.last_file;
     mover->out.has_adjacency |= item->add.index.present;
     for (uint32_t i = 0; i < item->add.run_count; i++)
         mover->out.has_adjacency_runs |= st_run_is_adjacency(&item->add.runs[i].info, NULL);
@@ -268,7 +270,7 @@ static sluice_status create_files(st_row_mover *mover, sluice_error *err)
     group_writer *out = &mover->out;
     st_edit_add *add = out->add;
     uint32_t columns[ST_RUN_COLUMNS_MAX];
-    char name[sizeof add->fragment.name];
+    char name[sizeof add->fragment.name], mark[PF_MARK_BYTES] = "";
     st_compression compression;
     st_largest_file largest = {0};
     PF_TRY(find_largest_file(mover->list, &mover->list->root, &largest, err));
@@ -283,8 +285,9 @@ static sluice_status create_files(st_row_mover *mover, sluice_error *err)
         add->runs[add->run_count++] = (st_run_ref){.use = ST_RUN_UNIQUE, .unique = mover->type->uniques[i].id};
     PF_TRY(st_sorter_open(mover->volume, NULL, add->run_count, out->rows, &out->sorter, err));
     const uint64_t id_bytes = compression == ST_COMPRESSION_UNSET ? out->rows * sizeof(uint64_t) : 0;
-    if (!out->last_file ||
-        !pf_duplicate_name(out->stem, out->last_file->add.fragment.name, id_bytes, name, sizeof name))
+    if (out->last_file)
+        pf_duplicate_mark(out->first_file->add.fragment.name, out->last_file->add.fragment.name, id_bytes, mark);
+    if (snprintf(name, sizeof name, "%s%s.arrow", out->stem, mark) >= (int)sizeof name)
         name_file(out, "arrow", name, sizeof name);
     return st_fragment_create(mover->volume, mover->list->table, name, out->specs, mover->layout_count + 2, compression,
                               &out->writer, err);

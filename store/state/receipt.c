@@ -6,6 +6,7 @@
  */
 #include "platform/check.h"
 #include "platform/clock.h"
+#include "store/log/horizon.h"
 #include "store/state/commit_edit.h"
 #include "store/state/manifest.h"
 #include "store/state/receipt_window.h"
@@ -86,13 +87,27 @@ void st_receipts_note(st_graph *graph, const st_generation *generation, const pf
     noted_receipts *place = place_of(graph, generation->incarnation, generation->number);
     if (!place)
         return;
-    st_receipt *items = calloc((size_t)generation->commit_count + 1, sizeof(*items));
+    st_receipt *items = calloc(generation->commit_count ? generation->commit_count : 1, sizeof(*items));
     uint32_t count = 0;
     for (uint32_t i = 0; items && i < generation->commit_count; i++)
         if (!pf_id_is_nil(&generation->commits[i].operation))
             items[count++] = receipt_of(generation, i);
     free(place->items);
     *place = (noted_receipts){generation->incarnation, generation->number, *digest, items, count};
+}
+
+/* The opening record has the receipts of earlier segments, as far as they have not expired. */
+static void release_earlier_notes(st_graph *graph, const st_log *log)
+{
+    noted_table *all = st_graph_kept(graph, ST_KEPT_RECEIPTS)->data;
+    const uint64_t incarnation = st_log_incarnation(log), base = st_log_base(log);
+    for (size_t i = 0; all && i < all->used; i++) {
+        noted_receipts *noted = &all->entries[i];
+        if (noted->incarnation == incarnation && noted->number <= base) {
+            free(noted->items);
+            *noted = (noted_receipts){0};
+        }
+    }
 }
 
 /* NULL: not at hand. */
@@ -162,6 +177,7 @@ typedef struct operation_filter {
     int64_t floor_us;              /* of the table */
     int64_t base_us;               /* the time of `base` */
     uint64_t added;                /* operations since */
+    uint64_t released;             /* the notes up to this generation */
     st_untimed_ids untimed;        /* of the window, up to `base` or an earlier one */
     uint8_t bits[FILTER_BITS / 8];
 } operation_filter;
@@ -290,6 +306,9 @@ static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operat
         PF_TRY(filter_begin(*filter, log, err));
         PF_TRY(filter_follow(*filter, graph, log, err));
     }
+    if ((*filter)->released != st_log_base(log))
+        release_earlier_notes(graph, log);
+    (*filter)->released = st_log_base(log);
     *ret_filter = *filter;
     return SLUICE_OK;
 }

@@ -30,7 +30,7 @@ class Keys(ProgramTest):
         self.write("b.csv", f"from,to\n{least},{late}\n{late},{least + 1}\n")
         self.load("N=n.csv", "E=a.csv", "E=b.csv")
         shutil.copytree(self.path("G"), self.path("H"))
-        for verb, files, *flags in ("index", 2), ("optimize", 4, "--if-fragments", "2"):  # wider keys take more disk
+        for verb, files, *flags in ("index", 2), ("optimize", 4, "--fragment-size", "64M"):  # wider keys take more disk
             self.done(verb, "G", *flags, "--workers", "1")
             self.done(verb, "H", *flags, "--workers", "7", env={"SLUICE_TEST_BULK": "1"})
             self.clean("H")  # compares the adjacency with the fragments

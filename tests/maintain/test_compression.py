@@ -118,11 +118,28 @@ class Compression(ProgramTest):  # type: ignore[misc]
         self.assertIsNone(self.optimize()["commit"])
         self.check_writers("off")
 
-    def test_an_empty_type_warns_that_it_cannot_stay_plain(self) -> None:
+    def test_an_emptied_type_keeps_its_setting(self) -> None:
+        graph = self.create()
+        ways = {
+            "optimize": lambda: (graph.query("MATCH (p:P) DELETE p"), graph.optimize(workers=0)),
+            "purge": lambda: (graph.query("MATCH (p:P) DELETE p"), graph.optimize(workers=0, purge=True)),
+            "overwrite": lambda: self.load(make_rows().slice(0, 0), mode="overwrite"),
+        }
+        for name, empty in ways.items():
+            for flag, setting in ("compress", "on"), ("no_compress", "off"):
+                self.load(make_rows(), mode="overwrite", **{flag: True})
+                empty()
+                graph.gc(keep=1)
+                self.assertEqual(self.files(), set(), name)
+                self.load(make_rows())
+                self.assertEqual(self.settings(), {setting}, name)
+        self.clean()
+
+    def test_an_empty_type_takes_a_setting(self) -> None:
         self.create()
+        self.done("optimize", "G", "P", "--no-compress")
         self.load(make_rows())
-        warnings = self.run_program("optimize", "G", "P", "K", "--no-compress").err
-        self.assertEqual(re.findall(r"(\w+) is empty", warnings), ["K"])
+        self.assertEqual(self.settings(), {"off"})
 
     def test_loads_by_label_keep_compression(self) -> None:
         self.done("init", "G", "--open")
@@ -209,10 +226,20 @@ class Compression(ProgramTest):  # type: ignore[misc]
                     for name, data in numbers.items()
                 }
                 self.load(pyarrow.table(columns), mode=mode, **flags)
-            sizes = self.optimize()["tables"]["P"]
+            sizes = self.optimize(if_fragments=2)["tables"]["P"]
             self.assertEqual(sizes["after"], sizes["before"], flags)
-        self.assertEqual(self.optimize(if_fragments=2)["tables"]["P"]["after"]["fragments"], 1)
+        self.assertEqual(self.optimize(fragment_size="64M")["tables"]["P"]["after"]["fragments"], 1)
         self.clean()
+
+    def test_many_small_fragments_do_not_grow_either(self) -> None:
+        self.create(text="bool?")
+        for first in range(0, 32, 8):  # up to eight inputs get a fragment each
+            for n in range(first, first + 8):
+                self.write(f"{n}.csv", "id\n" + "".join(f"{n * 4000 + i}\n" for i in range(4000)))
+            self.done("load", "G", *(f"P={n}.csv" for n in range(first, first + 8)), "--no-compress")
+        sizes = self.optimize()["tables"]["P"]
+        self.assertGreaterEqual(sizes["before"]["fragments"], 32)
+        self.assertLessEqual(sizes["after"]["bytes"], sizes["before"]["bytes"])
 
     def test_decompressed_columns_leave_a_statement_its_memory(self) -> None:
         self.create()

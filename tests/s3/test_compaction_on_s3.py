@@ -32,6 +32,13 @@ class Compaction(GraphTest):  # type: ignore[misc]
         self.assertEqual((load().code, optimize().code), (0, 0))
         self.expect(loads=9, fragments=2)
 
+    def test_an_emptied_type_stays_plain(self) -> None:
+        self.done("optimize", self.graph, "--no-compress")
+        self.load(self.people(0, 0), "--mode", "overwrite", graph=self.graph)
+        self.load(self.people(0, ROWS), graph=self.graph)
+        self.assertIsNone(self.done("optimize", self.graph, "--no-compress", "--json").document["commit"])
+        self.expect(loads=1, fragments=1)
+
 
 if __name__ == "__main__":
     main()

@@ -123,5 +123,5 @@ def group_by_kind(sizes: dict[str, int]) -> dict[str, tuple[int, int]]:
     """Files and bytes for each pattern of paths."""
     kinds = collections.defaultdict(list)
     for path, size in sizes.items():
-        kinds[re.sub(r"[0-9a-f-]{16,}[^/.]*|\d+", "*", path)].append(size)
+        kinds[re.sub(r"[0-9a-f-]{16,}[^/.]*(?:\.[0-9a-v]{10})?|\d+", "*", path)].append(size)
     return {kind: (len(found), sum(found)) for kind, found in kinds.items()}

@@ -94,13 +94,16 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
         self.clean()
         self.assertEqual(len({os.path.basename(path) for path in glob.glob(self.path("G/tables/*/indexes/*"))}), 4)
 
-    def expect_merge_with_restored_property(self) -> None:
+    def expect_merge_with_restored_property(self, merges_drop: bool = False) -> None:
         """Main drops N.v and restores it. A branch from in between takes enough loads to compact N."""
+        if merges_drop:
+            self.done("branch", "create", "G", "b")
+            self.done("query", "G", "MATCH (n:N {id: 2}) DELETE n", "--branch", "b")
         self.done("checkpoint", "create", "G", "full")
         without = {"key": "id", "properties": {"id": "int64", "name": "string?"}, "unique": [["name"]]}
         self.write("s.json", {**SCHEMA, "nodes": {"N": without}})
         self.done("schema", "apply", "G", "s.json", "--allow-data-loss")
-        self.done("branch", "create", "G", "b")
+        self.done(*(("merge", "G", "main", "--into", "b") if merges_drop else ("branch", "create", "G", "b")))
         self.done("revert", "G", "--to", "full")
         for first in range(ROWS, 10 * ROWS, ROWS):
             self.write("n.csv", "id\n" + "".join(f"{first + i}\n" for i in range(ROWS)))
@@ -118,9 +121,15 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
         self.assertEqual(len(glob.glob(self.path("G/tables/*/fragments/*.*.arrow"))), 1)  # the new rows were merged
 
     def test_rows_in_the_log_keep_it_too(self) -> None:
-        self.done("query", "G", "CREATE (:N {id: 1, v: 7})")
-        self.model[1] = 7
+        for key in range(26):  # so the loads pass the 32nd edit
+            self.done("query", "G", f"CREATE (:N {{id: {key}, v: 7}})")
+            self.model[key] = 7
         self.expect_merge_with_restored_property()
+
+    def test_each_branch_may_have_moved_them_to_a_file_of_its_own(self) -> None:
+        self.done("query", "G", "CREATE (:N {id: 1, v: 7}), (:N {id: 2, v: 8})")
+        self.model[1] = 7
+        self.expect_merge_with_restored_property(merges_drop=True)
 
     def load_wide_rows(self, number: int, width: int, *flags: str, rows: int = ROWS) -> int:
         """Returns the bytes of all fragment files."""

@@ -3,6 +3,8 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/volume/allowance.h"
+#include "platform/volume/duplicates.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/heap.h"
 #include "store/read/table_compression.h"
@@ -44,6 +46,7 @@ typedef struct merge {
     bool bound;       /* one stretch of row ids from `first` on, all of `commit` */
     uint64_t first;
     pf_id commit;
+    char mark[PF_MARK_BYTES];
 } merge;
 
 /* ---- the heap ---- */
@@ -351,6 +354,11 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
     m->list = st_table_reader_list(reader);
     if (!m->run)
         PF_TRY(st_table_compression(compaction->base, compaction->type->table, &setup.compression, err));
+    if (pf_allowance_is_scheduled()) {
+        pf_duplicate_mark(m->list->fragments[compaction->fragments[0]].fragment.name,
+                          m->list->fragments[compaction->fragments[compaction->count - 1]].fragment.name, 0, m->mark);
+        setup.mark = m->mark;
+    }
     setup.expected = living_rows(m);
     PF_TRY(PF_NEW(m->sources, compaction->count, err));
     PF_TRY(find_bound(m, err));

@@ -165,6 +165,9 @@ static sluice_status create_fragment(wk_sink *s, sluice_error *err)
         int length = snprintf(s->name, sizeof s->name, "%s%" PRIu64 "%s.arrow", setup->scratch ? "" : setup->prefix,
                               s->number, setup->scratch ? WK_SCRATCH : "");
         PF_ALWAYS(length > 0 && (size_t)length < sizeof s->name);
+        if (setup->mark && (size_t)length + strlen(setup->mark) < sizeof s->name)
+            PF_ALWAYS(snprintf(s->name, sizeof s->name, "%s%" PRIu64 "%s.arrow", setup->prefix, s->number,
+                               setup->mark) < (int)sizeof s->name);
         if (setup->scratch) {
             wk_spool_path(setup->spool, s->name, path);
             status = st_fragment_create_at(setup->volume, path, setup->type->table, s->specs, setup->count, &s->writer,

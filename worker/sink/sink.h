@@ -46,6 +46,7 @@ typedef struct wk_sink_setup {
     /* If set, the sink writes this run and no fragment. `specs` are the run's columns, in its order. */
     const wk_run_plan *only_run;
     bool scratch; /* it is only read, by wk_fragment_open: a plain file of the spool, without runs, and not synced */
+    const char *mark; /* NULL, or for the fragment's name (platform/volume/duplicates.h); outlives the sink */
 } wk_sink_setup;
 
 typedef struct wk_sink wk_sink;
