@@ -59,7 +59,7 @@ bool pf_has_duplicate_mark(const char *name)
 typedef struct pf_listed_file {
     uint64_t table, stem; /* the stem is hashed */
     uint64_t bytes;
-    uint64_t counted_before; /* of the fragments that precede it */
+    uint64_t counted_before; /* of older fragments, so not of those that the same write has added */
     name_facts name;
     char time[TIME_CHARS];
     bool is_fragment;
@@ -122,12 +122,13 @@ static uint64_t sum_duplicates(pf_duplicates *found, const pf_number_map *names,
         pf_listed_file *file = &found->items[i];
         const size_t oldest = pf_number_map_find(origins, make_key(file->table, file->name.origin));
         uint64_t exempt = file->name.id_bytes;
-        file->counted_before = counted;
+        const bool is_as_old = i > 0 && file[-1].table == file->table && !memcmp(file[-1].time, file->time, TIME_CHARS);
+        file->counted_before = is_as_old ? file[-1].counted_before : counted;
         if (file->name.is_marked &&
             pf_number_map_find(names, make_key(file->table, file->name.witness)) != PF_NO_POSITION)
             exempt = file->bytes;
         else if (file->name.is_marked && oldest < i)
-            exempt += counted - found->items[oldest].counted_before;
+            exempt += file->counted_before - found->items[oldest].counted_before;
         exempt = exempt < file->bytes ? exempt : file->bytes;
         sum += exempt;
         counted += file->bytes - exempt;
