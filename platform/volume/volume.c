@@ -16,6 +16,7 @@
 #include "platform/reason.h"
 #include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
+#include "platform/volume/full_disk.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -232,6 +233,16 @@ sluice_status pf_publish(pf_volume *volume, const char *from, const char *to, sl
     PF_TRY(begin_change(volume, &volume->counters.renames, err));
     PF_TRY(PF_FAILPOINT(VOLUME_PUBLISH, err));
     return volume->ops->publish(volume, from, to, err);
+}
+
+sluice_status pf_exchange(pf_volume *volume, const char *one, const char *other, sluice_error *err)
+{
+    if (!volume->ops->exchange)
+        return pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "this volume cannot exchange files");
+    PF_TRY(check_path(one, err));
+    PF_TRY(check_path(other, err));
+    PF_TRY(allow_change(volume, err));
+    return volume->ops->exchange(volume, one, other, err);
 }
 
 sluice_status pf_remove(pf_volume *volume, const char *path, sluice_error *err)
@@ -466,6 +477,15 @@ void pf_uncache(pf_file *file)
 {
     if (file->volume->ops->uncache && !file->parked)
         file->volume->ops->uncache(file);
+}
+
+sluice_status pf_truncate(pf_file *file, uint64_t size, sluice_error *err)
+{
+    if (!file->volume->ops->shrink)
+        return pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM, "this volume cannot truncate files");
+    PF_TRY(check_range(size, 0, err));
+    PF_TRY(begin_file_change(file, &file->volume->counters.writes, err));
+    return file->volume->ops->shrink(file, size, err);
 }
 
 sluice_status pf_zero_fill(pf_file *file, uint64_t size, sluice_error *err)

@@ -62,6 +62,10 @@ typedef struct pf_volume_ops {
 
     /* donor.h, for two volumes of this kind; NULL if it has no hard links */
     sluice_status (*link)(pf_volume *from, const char *path, pf_volume *to, bool *ret_linked, sluice_error *err);
+
+    /* full_disk.h; NULL if they are not supported */
+    sluice_status (*shrink)(pf_file *file, uint64_t size, sluice_error *err);
+    sluice_status (*exchange)(pf_volume *volume, const char *one, const char *other, sluice_error *err);
 } pf_volume_ops;
 
 struct pf_volume { /* first member of each implementation's own */

@@ -346,4 +346,6 @@ const pf_volume_ops pf_posix_ops = {
     .unpark = pf_posix_unpark,
     .set_aside = pf_posix_set_aside,
     .forget_names = forget_names,
+    .shrink = pf_posix_shrink,
+    .exchange = pf_posix_exchange,
 };

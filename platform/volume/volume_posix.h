@@ -140,6 +140,8 @@ sluice_status pf_posix_write(pf_file *file, uint64_t offset, const void *bytes, 
 sluice_status pf_posix_sync(pf_file *file, sluice_error *err);
 void pf_posix_write_behind(pf_file *file, uint64_t offset, uint64_t length);
 void pf_posix_uncache(pf_file *file);
+sluice_status pf_posix_shrink(pf_file *file, uint64_t size, sluice_error *err);
+sluice_status pf_posix_exchange(pf_volume *volume, const char *one, const char *other, sluice_error *err);
 sluice_status pf_posix_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_written, sluice_error *err);
 sluice_status pf_posix_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error *err);
 sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err);

@@ -408,6 +408,36 @@ static void cut(sim_inode *inode)
         page_set(&inode->durable[i], NULL);
 }
 
+void pf_sim_content_shrink(pf_sim_disk *disk, uint32_t slot, uint64_t size)
+{
+    sim_inode *inode = pf_sim_own(disk, slot);
+    const uint64_t pages = (size + SIM_PAGE - 1) / SIM_PAGE, rest = size % SIM_PAGE;
+    size_t kept = 0;
+
+    PF_ALWAYS(size <= inode->size);
+    for (size_t i = 0; i < inode->write_count; i++) {
+        sim_page_write write = inode->writes[i];
+        write.size_before = write.size_before < size ? write.size_before : size;
+        write.size_after = write.size_after < size ? write.size_after : size;
+        if (write.page < pages)
+            inode->writes[kept++] = write;
+        else
+            pf_sim_page_drop(write.content);
+    }
+    inode->write_count = kept;
+    if (rest > 0 && inode->cached[pages - 1] != NULL)
+        memset(page_own(&inode->cached[pages - 1])->bytes + rest, 0, SIM_PAGE - (size_t)rest);
+    for (uint64_t i = pages; i < inode->page_count; i++) {
+        disk->used -= inode->cached[i] != NULL;
+        inode->allocated -= inode->cached[i] != NULL;
+        page_set(&inode->cached[i], NULL);
+    }
+    inode->size = size;
+    if (inode->durable_size > size)
+        inode->durable_size = size;
+    cut(inode);
+}
+
 void pf_sim_content_lose(pf_sim_disk *disk, uint32_t slot, pf_sim_loss loss, unsigned keep)
 {
     const sim_inode *before = pf_sim_look(disk, slot);

@@ -77,7 +77,8 @@ typedef enum sim_change_kind { SIM_ADD, SIM_DROP, SIM_MOVE } sim_change_kind;
 
 typedef struct sim_change { /* of names, not covered by a sync yet */
     sim_change_kind kind;
-    bool folder; /* the thing is one */
+    bool folder;    /* the thing is one */
+    bool exchanges; /* a move whose target takes the old name */
     uint32_t slot;
     uint32_t from_folder, to_folder; /* SIM_NONE where the kind has none */
     char *from, *to;
@@ -159,6 +160,8 @@ bool pf_sim_page_is_zeros(const sim_page *page); /* a hole, too */
 bool pf_sim_content_write(pf_sim_disk *disk, uint32_t slot, uint64_t offset, const void *bytes, size_t length,
                           uint64_t serial, uint64_t *ret_written);
 bool pf_sim_content_zero(pf_sim_disk *disk, uint32_t slot, uint64_t size, uint64_t serial, uint64_t *ret_written);
+/* The end is lost at once, on the medium too. Unsynced writes before it stay unsynced. */
+void pf_sim_content_shrink(pf_sim_disk *disk, uint32_t slot, uint64_t size);
 size_t pf_sim_content_read(const sim_inode *inode, uint64_t offset, void *bytes, size_t length);
 /* Drops clean cached pages of the range, so that what is read next comes from the medium. */
 void pf_sim_content_forget_clean(pf_sim_disk *disk, uint32_t slot, uint64_t offset, uint64_t length);
@@ -184,6 +187,8 @@ void pf_sim_names_add(pf_sim_disk *disk, uint32_t folder, const char *name, uint
 void pf_sim_names_drop(pf_sim_disk *disk, uint32_t folder, const char *name, uint32_t slot);
 void pf_sim_names_move(pf_sim_disk *disk, uint32_t from_folder, const char *from, uint32_t to_folder, const char *to,
                        uint32_t slot);
+void pf_sim_names_exchange(pf_sim_disk *disk, uint32_t from_folder, const char *from, uint32_t to_folder,
+                           const char *to, uint32_t slot);
 void pf_sim_names_sync(pf_sim_disk *disk, uint32_t folder); /* SIM_NONE: every folder */
 /* Chooses what of the unsynced changes survives a power loss, and makes the durable image the cached one. */
 void pf_sim_names_lose(pf_sim_disk *disk, pf_sim_loss loss, unsigned keep);

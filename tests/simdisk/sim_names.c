@@ -190,6 +190,26 @@ void pf_sim_names_move(pf_sim_disk *disk, uint32_t from_folder, const char *from
     disk->slots[slot].parent = to_folder;
 }
 
+static void exchange_entries(sim_entries *one, const char *name, sim_entries *other, const char *other_name)
+{
+    bool has_one, has_other;
+    const uint32_t at = place_of(one, name, strlen(name), &has_one);
+    const uint32_t other_at = place_of(other, other_name, strlen(other_name), &has_other);
+
+    PF_ALWAYS(has_one && has_other);
+    const uint32_t slot = one->at[at].slot;
+    one->at[at].slot = other->at[other_at].slot;
+    other->at[other_at].slot = slot;
+}
+
+void pf_sim_names_exchange(pf_sim_disk *disk, uint32_t from_folder, const char *from, uint32_t to_folder,
+                           const char *to, uint32_t slot)
+{
+    note_change(disk, SIM_MOVE, slot, from_folder, from, to_folder, to);
+    disk->changes[disk->change_count - 1].exchanges = true;
+    exchange_entries(&pf_sim_own(disk, from_folder)->names, from, &pf_sim_own(disk, to_folder)->names, to);
+}
+
 /* ---- what a change cannot be without ---- */
 
 static bool has_name(const sim_change *change, uint32_t folder, const char *name)
@@ -285,6 +305,11 @@ static bool refuse(size_t at, bool *flags)
 
 static void apply(pf_sim_disk *disk, const sim_change *change)
 {
+    if (change->exchanges) {
+        exchange_entries(&pf_sim_own(disk, change->from_folder)->durable_names, change->from,
+                         &pf_sim_own(disk, change->to_folder)->durable_names, change->to);
+        return;
+    }
     if (change->kind != SIM_ADD)
         pf_sim_entries_drop(&pf_sim_own(disk, change->from_folder)->durable_names, change->from);
     if (change->kind != SIM_DROP) {

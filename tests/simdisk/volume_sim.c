@@ -299,7 +299,7 @@ static sluice_status do_open(pf_volume *volume, const char *path, pf_access acce
     return handle_new(actor, path, access, place.slot, ret_file, err);
 }
 
-static sluice_status do_publish(pf_volume *volume, const char *from, const char *to, sluice_error *err)
+static sluice_status move_name(pf_volume *volume, const char *from, const char *to, bool exchanges, sluice_error *err)
 {
     sim_actor *actor = sim_actor_of(volume);
     sim_place source, target;
@@ -313,13 +313,25 @@ static sluice_status do_publish(pf_volume *volume, const char *from, const char 
         call.error_number = pf_sim_find_place(actor, to, &target);
     if (call.error_number == 0 && source.slot == SIM_NONE)
         call.error_number = ENOENT;
-    if (call.error_number == 0 && target.slot != SIM_NONE)
-        call.error_number = EEXIST;
+    if (call.error_number == 0 && (target.slot != SIM_NONE) != exchanges)
+        call.error_number = exchanges ? ENOENT : EEXIST;
     if (call.error_number != 0)
         status = pf_volume_fail(err, call.error_number, "renaming to", to);
+    else if (exchanges)
+        pf_sim_names_exchange(actor->disk, source.folder, source.name, target.folder, target.name, source.slot);
     else
         pf_sim_names_move(actor->disk, source.folder, source.name, target.folder, target.name, source.slot);
     return pf_sim_end_change(actor, &call, status, err);
+}
+
+static sluice_status do_publish(pf_volume *volume, const char *from, const char *to, sluice_error *err)
+{
+    return move_name(volume, from, to, false, err);
+}
+
+static sluice_status do_exchange(pf_volume *volume, const char *one, const char *other, sluice_error *err)
+{
+    return move_name(volume, one, other, true, err);
 }
 
 static sluice_status remove_entry(pf_volume *volume, const char *path, bool folder, sluice_error *err)
@@ -643,4 +655,6 @@ const pf_volume_ops pf_sim_ops = {
     .lock_wait = pf_sim_op_lock_wait,
     .unlock = pf_sim_op_unlock,
     .lock_is_free = pf_sim_op_lock_is_free,
+    .shrink = pf_sim_op_shrink,
+    .exchange = do_exchange,
 };

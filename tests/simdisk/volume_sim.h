@@ -93,6 +93,7 @@ sluice_status pf_sim_op_read_medium(pf_file *file, uint64_t offset, void *bytes,
 sluice_status pf_sim_op_write(pf_file *file, uint64_t offset, const void *bytes, size_t length, size_t *ret_written,
                               sluice_error *err);
 sluice_status pf_sim_op_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_written, sluice_error *err);
+sluice_status pf_sim_op_shrink(pf_file *file, uint64_t size, sluice_error *err);
 sluice_status pf_sim_op_sync(pf_file *file, sluice_error *err);
 void pf_sim_op_write_behind(pf_file *file, uint64_t offset, uint64_t length);
 sluice_status pf_sim_op_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error *err);

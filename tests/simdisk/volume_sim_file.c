@@ -96,6 +96,20 @@ sluice_status pf_sim_op_zero_fill(pf_file *file, uint64_t size, uint64_t *ret_wr
     return pf_sim_end_change(actor, &call, status, err);
 }
 
+sluice_status pf_sim_op_shrink(pf_file *file, uint64_t size, sluice_error *err)
+{
+    sim_actor *actor = sim_actor_of(file->volume);
+    sluice_status status = SLUICE_OK;
+    sim_call call;
+
+    PF_TRY(pf_sim_begin_change(actor, "truncating", file->path, &call, err));
+    if (call.error_number != 0)
+        status = pf_volume_fail(err, call.error_number, "truncating", file->path);
+    else
+        pf_sim_content_shrink(actor->disk, sim_file_of(file)->slot, size);
+    return pf_sim_end_change(actor, &call, status, err);
+}
+
 sluice_status pf_sim_op_sync(pf_file *file, sluice_error *err)
 {
     sim_actor *actor = sim_actor_of(file->volume);
