@@ -4,7 +4,6 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/test_switch.h"
-#include "platform/volume/free_space.h"
 #include "platform/volume/full_disk.h"
 #include "store/format/document.h"
 #include "store/fragment/table_files.h"
@@ -21,8 +20,9 @@ enum { CONTENT_BYTE, OWNER_BYTE };
 
 typedef struct spare {
     char path[32];
-    pf_file *file; /* NULL: missing, or in use */
+    pf_file *file; /* NULL: missing, or not available */
     pf_stat stat;
+    uint8_t first_byte; /* 0 unless it has held a document */
 } spare;
 
 static bool is_lost_race(sluice_status status)
@@ -30,10 +30,10 @@ static bool is_lost_race(sluice_status status)
     return status == SLUICE_LIVE_WRITER_CONTENTION || status == SLUICE_FENCED; /* a lock checks the file's name */
 }
 
-static sluice_status has_spares(pf_volume *volume, bool *ret_has, sluice_error *err)
+static bool has_less_space(pf_volume *volume, uint64_t bytes)
 {
-    *ret_has = false;
-    return pf_volume_is_sim(volume) ? SLUICE_OK : pf_is_there(volume, FOLDER, ret_has, err);
+    const pf_disk_space disk = pf_disk_space_of(volume);
+    return bytes == UINT64_MAX || (disk.size_bytes > 0 && disk.free_bytes < bytes);
 }
 
 static void release_spare(spare *held)
@@ -47,10 +47,14 @@ static sluice_status claim_spare(pf_volume *volume, unsigned number, spare *ret_
     sluice_status status;
     *ret_spare = (spare){0};
     (void)snprintf(ret_spare->path, sizeof ret_spare->path, FOLDER "/%u", number);
+    PF_GOTO(status, failed, pf_stat_path(volume, ret_spare->path, &ret_spare->stat, err));
+    if (ret_spare->stat.links != 1) /* a snapshot shares it */
+        return SLUICE_OK;
     PF_GOTO(status, failed, pf_open(volume, ret_spare->path, PF_WRITE, &ret_spare->file, err));
     PF_GOTO(status, failed, pf_lock(ret_spare->file, OWNER_BYTE, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
     PF_GOTO(status, failed, pf_lock(ret_spare->file, CONTENT_BYTE, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
     PF_GOTO(status, failed, pf_file_stat(ret_spare->file, &ret_spare->stat, err));
+    PF_GOTO(status, failed, pf_read(ret_spare->file, 0, &ret_spare->first_byte, 1, &(size_t){0}, err));
     return SLUICE_OK;
 failed:
     release_spare(ret_spare);
@@ -83,20 +87,17 @@ static sluice_status create_folder(pf_volume *catalog, sluice_error *err)
     return pf_publish(catalog, PROBE, FOLDER, err);
 }
 
-/* A used spare has a tenant's name, which must not outlast the tenant. */
-static sluice_status restore_spare(pf_volume *catalog, const spare *held, uint64_t size, sluice_error *err)
+/* A used spare has a tenant's name and token hashes. It is not zeroed, because another program may still have it open. */
+static sluice_status delete_if_used(pf_volume *catalog, unsigned number, sluice_error *err)
 {
-    uint8_t first = 0;
-    PF_TRY(pf_read(held->file, 0, &first, 1, &(size_t){0}, err));
-    if (first != 0) {
-        uint8_t *zeros = NULL;
-        PF_TRY(pf_sync_dir(catalog, FOLDER, err));
-        PF_TRY(PF_NEW(zeros, held->stat.size, err));
-        const sluice_status status = pf_write(held->file, 0, zeros, held->stat.size, err);
-        free(zeros);
-        PF_TRY(status);
+    spare held;
+    sluice_status status = claim_spare(catalog, number, &held, err);
+    if (held.file && held.first_byte != 0) {
+        PF_ALWAYS(strncmp(held.path, FOLDER "/", sizeof FOLDER) == 0);
+        status = pf_remove(catalog, held.path, err);
     }
-    return held->stat.size < size ? pf_zero_fill(held->file, size, err) : SLUICE_OK;
+    release_spare(&held);
+    return status;
 }
 
 /* Most documents fit into one block. The largest spare holds an entry with about 1,500 tokens. */
@@ -108,16 +109,18 @@ static uint64_t planned_size(unsigned number)
 sluice_status host_spares_refill(pf_volume *catalog, sluice_error *err)
 {
     bool exists = false;
-    if (pf_volume_free_bytes(catalog) < REFILL_BYTES)
+    if (has_less_space(catalog, REFILL_BYTES))
         return SLUICE_OK;
-    PF_TRY(has_spares(catalog, &exists, err));
+    PF_TRY(pf_is_there(catalog, FOLDER, &exists, err));
     if (!exists)
         PF_TRY(create_folder(catalog, err));
     for (unsigned number = 0; number < SPARES; number++) {
         spare held;
+        PF_TRY(delete_if_used(catalog, number, err));
         PF_TRY(create_if_missing(catalog, FOLDER, number, err));
         PF_TRY(claim_spare(catalog, number, &held, err));
-        const sluice_status status = held.file ? restore_spare(catalog, &held, planned_size(number), err) : SLUICE_OK;
+        const bool is_short = held.file && held.first_byte == 0 && held.stat.size < planned_size(number);
+        const sluice_status status = is_short ? pf_zero_fill(held.file, planned_size(number), err) : SLUICE_OK;
         release_spare(&held);
         PF_TRY(status);
     }
@@ -126,13 +129,21 @@ sluice_status host_spares_refill(pf_volume *catalog, sluice_error *err)
 
 /* ---- replacing ---- */
 
-/* Takes the smallest that fits, since the blocks after the text are lost. The caller releases it, also on failure. */
+/* The smaller one, since the blocks after the text are lost. Of equal ones, no other program has the unused one open. */
+static bool is_better(const spare *one, const spare *other)
+{
+    if (one->stat.allocated != other->stat.allocated)
+        return one->stat.allocated < other->stat.allocated;
+    return one->first_byte == 0 && other->first_byte != 0;
+}
+
+/* The caller releases it, also on failure. */
 static sluice_status choose_spare(pf_volume *volume, size_t length, spare *best, sluice_error *err)
 {
     for (unsigned number = 0; number < SPARES; number++) {
         spare next;
         PF_TRY(claim_spare(volume, number, &next, err));
-        if (next.file && next.stat.allocated >= length && (!best->file || next.stat.allocated < best->stat.allocated)) {
+        if (next.file && next.stat.allocated >= length && (!best->file || is_better(&next, best))) {
             release_spare(best);
             *best = next;
         } else {
@@ -142,11 +153,23 @@ static sluice_status choose_spare(pf_volume *volume, size_t length, spare *best,
     return SLUICE_OK;
 }
 
+/* The other directories are graphs, which hold no documents. */
+static sluice_status sync_if_hidden(void *volume, const char *name, pf_kind kind, sluice_error *err)
+{
+    const sluice_status status = kind == PF_KIND_FOLDER && name[0] == '.' ? pf_sync_dir(volume, name, err) : SLUICE_OK;
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 static sluice_status exchange_with(pf_volume *volume, const spare *held, const char *path, const pf_buffer *text,
                                    sluice_error *err)
 {
-    PF_ALWAYS(held->stat.links == 1 && held->stat.allocated >= text->length);
-    PF_TRY(pf_sync_dir(volume, FOLDER, err));
+    PF_ALWAYS(held->stat.allocated >= text->length);
+    PF_TRY(pf_sync_dir(volume, "", err));
+    if (held->first_byte != 0)
+        PF_TRY(pf_list(volume, "", sync_if_hidden, volume, err));
     PF_TRY(pf_write(held->file, 0, text->data, text->length, err));
     PF_TRY(pf_truncate(held->file, text->length, err));
     PF_TRY(pf_sync(held->file, err));
@@ -162,7 +185,7 @@ sluice_status host_spares_replace(pf_volume *volume, const char *path, const pf_
 {
     spare held = {0};
     *ret_replaced = false;
-    if (pf_volume_free_bytes(volume) >= (uint64_t)pf_test_switch("SLUICE_TEST_TIGHT_BYTES", TIGHT_BYTES))
+    if (!has_less_space(volume, (uint64_t)pf_test_switch("SLUICE_TEST_TIGHT_BYTES", TIGHT_BYTES)))
         return SLUICE_OK;
     sluice_status status = choose_spare(volume, text->length, &held, err);
     if (status == SLUICE_OK && held.file)
@@ -194,7 +217,7 @@ done:
 sluice_status host_spares_read(pf_volume *volume, const char *path, size_t max, pf_buffer *ret_text, sluice_error *err)
 {
     bool exists = false;
-    PF_TRY(has_spares(volume, &exists, err));
+    PF_TRY(pf_is_there(volume, FOLDER, &exists, err));
     if (!exists)
         return st_document_read(volume, path, max, ret_text, err);
     for (unsigned tries = 0; tries < READ_TRIES; tries++) {

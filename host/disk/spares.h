@@ -5,11 +5,12 @@
  * over the blocks of a file in .spare/, which is then exchanged with the document. The old version becomes the spare, so
  * this can be repeated without end.
  *
- * Crash rules: the text is synced before the exchange, which commits. A spare is overwritten only after its name has been
- * synced, since a power loss could otherwise make it a document again. Nothing reads a spare's content.
+ * Crash rules: the text is synced before the exchange, which commits. A used spare is overwritten only after all directories
+ * of documents have been synced. Its last writer may have died before that, and a power loss would make it a document again.
  *
  * Locks, on bytes of the file itself, and never awaited: a writer owns a spare until the exchange. It excludes readers while
- * it writes, because a reader may have opened the file when it was still a document.
+ * it writes, because a reader may have opened the file when it was still a document. Other programs take no locks,
+ * so unused spares are taken first, and a refill replaces the used ones with new files.
  */
 #ifndef HOST_DISK_SPARES_H
 #define HOST_DISK_SPARES_H
