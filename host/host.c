@@ -15,6 +15,7 @@
 #include "host/copier/follow.h"
 #include "host/copier/presence.h"
 #include "host/copier/schedule.h"
+#include "host/copier/scrubs.h"
 #include "host/disk/bucket.h"
 #include "host/disk/space.h"
 #include "host/disk/usage.h"
@@ -36,6 +37,7 @@
 static void drain(host_server *host)
 {
     host->draining = true;
+    host_scrubs_stop(host); /* before the last rounds, which complete its repair */
     host->reads_end_ns = pf_deadline_in_ms(LAST_READS_MS).monotonic_ns;
     pf_notify_manager("STOPPING=1");
     host_log("info", "draining", "clients=%u", host->client_count);

@@ -3,12 +3,13 @@
 #include "coord/backup/scrub.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/bucket/damage.h"
 #include "store/graph/format.h"
 #include "store/graph/internal.h"
-#include "store/read/snapshot.h"
+#include "store/verify/verify.h"
 #include <string.h>
 
 typedef struct metadata_check {
@@ -41,7 +42,7 @@ static sluice_status verify_cut(void *context, const st_cut *cut, sluice_error *
     st_graph *view = NULL;
     PF_TRY(st_cut_encode(cut, &check->cut, err));
     PF_TRY(st_graph_at(check->copy, cut, &view, err));
-    const sluice_status status = st_graph_verify_new(view, skip_data, note_problem, check, &(uint64_t){0}, err);
+    const sluice_status status = st_graph_find_damage(view, skip_data, note_problem, check, err);
     st_graph_close(view);
     check->scrub->is_broken = check->has_problem && !check->has_damaged_list;
     return status;
@@ -94,6 +95,8 @@ sluice_status co_scrub_open_copy(co_scrub *scrub, pf_volume **ret_copy, st_cut *
                                                            : open_directory(scrub, ret_copy, ret_cut, err);
     if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND && status != SLUICE_UNSUPPORTED_FORMAT &&
         status != SLUICE_SUSPECT)
+        return status;
+    if (pf_detail(err, "feature", &(size_t){0})) /* a later release has written it */
         return status;
     pf_error_clear(err);
     scrub->is_broken = true;

@@ -138,6 +138,7 @@ void host_follow_recopy(host_graph *graph)
     item->home = HEAD_SLOT; /* so its copier opens the copy again */
     item->tidy_ns = pf_monotonic_ns();
     host_follow_want(item, false);
+    graph->copy.awaited = graph->copy.changes; /* a cleared copy must not wait for lag_seconds */
 }
 
 uint32_t host_follow_count_failures(const host_server *host)

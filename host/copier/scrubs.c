@@ -263,7 +263,7 @@ static void start_next_check(host_scrubs *scrubs)
 
 void host_scrubs_tick(host_server *host, int64_t now)
 {
-    if (host->role != HOST_PRIMARY || !host->follow || !host->config.backup.lag_ms ||
+    if (host->role != HOST_PRIMARY || host->draining || !host->follow || !host->config.backup.lag_ms ||
         !host->config.backup.scrub_requests) {
         host_scrubs_stop(host);
         return;
@@ -280,16 +280,29 @@ void host_scrubs_tick(host_server *host, int64_t now)
         const check_result *result = scrubs->child.results.address;
         finish_check(scrubs, &result->report, result->finished ? result->status : SLUICE_INTERNAL);
         co_background_end(&scrubs->child);
-    } else if (!scrubs->child.is_running && !host->draining &&
+    } else if (!scrubs->child.is_running &&
                (double)(now - scrubs->checked_ns) / 1e9 >= seconds_of(host, scrubs->owed)) {
         start_next_check(scrubs);
     }
+}
+
+/* The child may have cleared a copy, which only a round writes again. */
+static void interrupt_check(host_scrubs *scrubs)
+{
+    const check_result *result = scrubs->child.results.address;
+    pf_child_kill(&scrubs->child.child);
+    (void)co_background_await(&scrubs->child, PF_FOREVER); /* it cannot survive */
+    host_graph *graph = scrubs->host->follow && scrubs->host->role == HOST_PRIMARY ? find_checked_graph(scrubs) : NULL;
+    if (graph && result->report.needs_round)
+        host_follow_recopy(graph);
 }
 
 void host_scrubs_stop(host_server *host)
 {
     if (!host->scrubs)
         return;
+    if (host->scrubs->child.is_running)
+        interrupt_check(host->scrubs);
     co_background_end(&host->scrubs->child);
     free(host->scrubs);
     host->scrubs = NULL;

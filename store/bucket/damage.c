@@ -1,6 +1,8 @@
 /* See store/bucket/damage.h. */
 #include "store/bucket/damage.h"
+#include "platform/bytes.h"
 #include "platform/check.h"
+#include "platform/digest.h"
 #include "store/bucket/internal.h"
 #include <string.h>
 
@@ -46,6 +48,13 @@ sluice_status st_bucket_read_image(pf_volume *volume, const char *key, bool from
     return SLUICE_OK;
 }
 
+/* With an unknown magic number, this tells a later release's ROOT from a damaged one. */
+static bool has_valid_checksum(const pf_buffer *root)
+{
+    const size_t end = root->length - sizeof(uint64_t);
+    return root->length > sizeof(uint64_t) && pf_get_u64(root->data + end) == pf_xxh64_of(root->data, end);
+}
+
 sluice_status st_bucket_find_damaged_root(pf_objects *objects, char ret_etag[PF_ETAG_BYTES], sluice_error *err)
 {
     pf_buffer bytes = {0};
@@ -55,7 +64,7 @@ sluice_status st_bucket_find_damaged_root(pf_objects *objects, char ret_etag[PF_
     *ret_etag = '\0';
     if (status == SLUICE_OK && get.outcome == PF_OBJECT_DONE) {
         status = bk_root_decode(&bytes, &root, err);
-        if (status == SLUICE_CORRUPT || status == SLUICE_UNSUPPORTED_FORMAT) {
+        if (status == SLUICE_CORRUPT || (status == SLUICE_UNSUPPORTED_FORMAT && !has_valid_checksum(&bytes))) {
             memcpy(ret_etag, get.etag, PF_ETAG_BYTES);
             pf_error_clear(err);
             status = SLUICE_OK;

@@ -98,7 +98,7 @@ sluice_status st_verify_judge(st_verify *verify, const char *object, sluice_stat
         return report_once(verify, verify->each, file, shown + strspn(shown, ": "), err);
     }
     if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND || status == SLUICE_UNSUPPORTED_FORMAT ||
-        status == SLUICE_IO || status == SLUICE_SUSPECT || status == SLUICE_WRITE_CONFLICT)
+        (status == SLUICE_IO && !verify->fails_on_io) || status == SLUICE_SUSPECT || status == SLUICE_WRITE_CONFLICT)
         return st_verify_report(verify, object, err, "%s", found->message);
     if (err)
         *err = *found;
@@ -399,6 +399,8 @@ static sluice_status note_damaged_ref(void *context, const char *file_name, cons
 {
     ref_walk *walk = context;
     walk->verify->checked++;
+    if (cause->code == SLUICE_IO && walk->verify->fails_on_io)
+        return st_verify_judge(walk->verify, "refs", cause->code, cause, err);
     return st_verify_report(walk->verify, "refs", err, "a branch ref cannot be read: refs/%s; %s", file_name,
                             cause->hint[0] ? cause->hint : cause->message);
 }
@@ -564,4 +566,11 @@ sluice_status st_graph_verify_new(st_graph *graph, st_known_fn *known, st_proble
 {
     st_verify verify = {.graph = graph, .known = known, .each = each, .context = context};
     return verify_all(&verify, false, ret_checked, err);
+}
+
+sluice_status st_graph_find_damage(st_graph *graph, st_known_fn *known, st_problem_fn *each, void *context,
+                                   sluice_error *err)
+{
+    st_verify verify = {.graph = graph, .fails_on_io = true, .known = known, .each = each, .context = context};
+    return verify_all(&verify, false, &(uint64_t){0}, err);
 }

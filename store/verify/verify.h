@@ -33,6 +33,7 @@ typedef struct st_verify_share {
 typedef struct st_verify {
     st_graph *graph;
     bool quick;
+    bool fails_on_io; /* instead of reporting a problem */
     st_problem_fn *each;
     st_problem_fn *each_mismatch; /* takes its place for st_verify_report_run, unless NULL */
     void *context;
@@ -47,6 +48,10 @@ typedef struct st_verify {
     st_index_sums index_sums[2]; /* by direction */
     st_verify_share share;       /* zeroed: all rows */
 } st_verify;
+
+/* st_graph_verify_new for a caller that discards what is damaged. An I/O error proves no damage, so it ends the check. */
+sluice_status st_graph_find_damage(st_graph *graph, bool (*known)(void *context, const char *path), st_problem_fn *each,
+                                   void *context, sluice_error *err);
 
 /* Reports a problem of an object. */
 sluice_status st_verify_report(st_verify *verify, const char *object, sluice_error *err, const char *fmt, ...)

@@ -6,6 +6,7 @@
  */
 #include "tests/support/test.h"
 
+#include "coord/backup/scrub.h"
 #include "coord/branch/branch.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
@@ -13,6 +14,7 @@
 #include "host/failover/uncopied.h"
 #include "platform/failpoint.h"
 #include "store/graph/sharing.h"
+#include "store/graph/internal.h"
 #include "store/graph/term.h"
 #include "store/state/init.h"
 #include "tests/simdisk/sim.h"
@@ -359,6 +361,83 @@ static void strike_every_call(const char *host, verb action)
     test_folder_remove(folder);
 }
 
+/* ---- scrubbing ---- */
+
+static sluice_status permit_write(void *context, sluice_error *err)
+{
+    (void)context, (void)err;
+    return SLUICE_OK;
+}
+
+static sluice_status clear_if_broken(bool *ret_broken, sluice_error *err)
+{
+    co_scrub scrub = {
+        .source = "/sim/b/" KEY, .copy = "/sim/copy/graphs/" KEY, .term = 1, .owner = {permit_write, NULL}};
+    const sluice_status status = co_scrub_clear(&scrub, err);
+    *ret_broken = scrub.is_broken;
+    return status;
+}
+
+static void check_that_io_errors_clear_nothing(void)
+{
+#if SLUICE_FAILPOINTS
+    sluice_error err = {0};
+    unsigned failures = 0;
+    sluice_status status = SLUICE_OK;
+    for (unsigned call = 1; call <= 100; call++) {
+        char fault[40];
+        bool broken = false;
+        (void)snprintf(fault, sizeof fault, "volume.open=error@%u", call);
+        assert_int_equal(setenv("SLUICE_FAILPOINT", fault, 1), 0);
+        ASSERT_OK(pf_failpoints_init(&err));
+        status = clear_if_broken(&broken, &(sluice_error){0});
+        failures += status != SLUICE_OK;
+        assert_int_equal(unsetenv("SLUICE_FAILPOINT"), 0);
+        ASSERT_OK(pf_failpoints_init(&err));
+        assert_false(broken);
+    }
+    assert_true(failures > 5 && status == SLUICE_OK);
+#endif
+}
+
+static void only_damage_clears_a_copy_and_that_may_die_at_any_call(void **state)
+{
+    static const pf_sim_turns turns = {.call = on_call, .released = on_release};
+    sluice_error err = {0};
+    bool struck = true, broken = false;
+    (void)state;
+    folder = test_folder_make();
+    set_up();
+    check_that_io_errors_clear_nothing();
+    pf_sim_disk *base = disk;
+    pf_volume *copy = actor_at("/sim/copy/graphs/" KEY);
+    ASSERT_OK(st_remove_tree(copy, "schema", &err));
+    pf_volume_close(copy);
+    for (unsigned trial = 0; struck; trial++) {
+        ASSERT_OK(pf_sim_disk_clone(base, trial, &disk, &err));
+        pf_sim_set_turns(disk, &turns);
+        crash.way = trial % 3;
+        crash.left = 1 + (getenv("SLUICE_LONG") ? trial / 3 : trial);
+        const sluice_status status = clear_if_broken(&broken, &(sluice_error){0});
+        struck = crash.struck;
+        assert_true(struck || (status == SLUICE_OK && broken && trial > 10));
+        crash.struck = false;
+        crash.left = 0;
+        if (run("b", BACK_UP, &(sluice_error){0}) != SLUICE_OK) {
+            ASSERT_OK(clear_if_broken(&broken, &err));
+            ASSERT_OK(run("b", BACK_UP, &err));
+        }
+        pf_sim_power_loss(disk, PF_SIM_LOSE_ALL);
+        ASSERT_OK(clear_if_broken(&broken, &err));
+        assert_true(!broken && has_branch("/sim/copy/graphs/" KEY, "copied"));
+        pf_sim_disk_free(disk);
+    }
+    pf_sim_disk_free(base);
+    test_folder_remove(folder);
+}
+
+/* ---- changes of the owner ---- */
+
 static void note_passage(void *passed, pf_failpoint point)
 {
     ((bool *)passed)[point] = true;
@@ -455,6 +534,7 @@ int main(void)
                                        cmocka_unit_test(a_deletion_of_uncopied_commits_may_die_at_any_call),
                                        cmocka_unit_test(a_graph_is_pending_until_it_is_fetched),
                                        cmocka_unit_test(a_claim_may_die_at_any_call),
+                                       cmocka_unit_test(only_damage_clears_a_copy_and_that_may_die_at_any_call),
                                        cmocka_unit_test(a_revision_is_durable_before_its_record)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
