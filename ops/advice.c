@@ -2,7 +2,7 @@
 #include "ops/advice.h"
 #include "platform/reason.h"
 
-/* NULL unless the request is sound, and repeating it is the remedy. */
+/* NULL unless the request is sound, and repeating it is the remedy. A new case needs a row in test_error_documents.c. */
 static const char *find_retry_hint(const sluice_error *error)
 {
     if (pf_has_detail(error, "connected", "false"))

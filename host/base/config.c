@@ -283,7 +283,7 @@ static sluice_status read_backup(const config_parser *parser, const st_node *obj
     PF_TRY(config_read_duration(parser, st_node_member(object, "keep_removed"), &backup->keep_removed));
     PF_TRY(config_read_duration(parser, st_node_member(object, "keep_uncopied"), &backup->keep_uncopied));
     PF_TRY(read_lag(parser, st_node_member(object, "lag_seconds"), &backup->lag_ms));
-    backup->scrub_requests = 1200;
+    backup->scrub_requests = (uint64_t)pf_test_switch("SLUICE_TEST_SCRUB_REQUESTS", 1200);
     PF_TRY(config_read_number(parser, object, "scrub_requests", 0, 1000000000, &backup->scrub_requests));
     backup->keep_seconds = backup->lag_ms ? 86400 : 0;
     PF_TRY(config_read_number(parser, object, "keep_seconds", 0, 31536000, &backup->keep_seconds));

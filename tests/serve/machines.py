@@ -67,6 +67,7 @@ class Machine(managed.ManagedTest):
             "SLUICE_CACHE_DIR": self.path("cache"),
             # No heartbeats unless "heartbeat_seconds" asks for them, so that a test decides when requests are sent.
             "SLUICE_TEST_HEARTBEAT_MS": os.environ.get("SLUICE_TEST_HEARTBEAT_MS", "0"),
+            "SLUICE_TEST_SCRUB_REQUESTS": "0",  # tests count requests, and damage copies on purpose
         }
         self.configure_api(host={"directory": "tenants", "http": self.http_path, "backup": backup, **host})
         self.operator = sluice.Operator(f"http://127.0.0.1:{self.port}", token="operator")

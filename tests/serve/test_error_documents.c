@@ -53,6 +53,48 @@ static void advice_agrees_for_every_code_and_outcome(void **state)
             }
 }
 
+/* test_health.py checks the Python package against these rows. The last action is for an idempotent request. */
+static void advice_follows_the_table(void **state)
+{
+    (void)state;
+#define ADVICE(code, reason, details, committed, plain, idempotent)                                                    \
+    {                                                                                                                  \
+        SLUICE_##code, PF_REASON_##reason, details, SLUICE_##committed,                                                \
+        {                                                                                                              \
+            SLUICE_ACTION_##plain, SLUICE_ACTION_##idempotent                                                          \
+        }                                                                                                              \
+    }
+    static const struct {
+        sluice_status code;
+        pf_reason reason;
+        const char *details;
+        sluice_truth committed;
+        sluice_action actions[2];
+    } rows[] = {
+        ADVICE(IO, NONE, "{}", FALSE, NONE, NONE),
+        ADVICE(IO, NONE, "{}", TRUE, NONE, NONE),
+        ADVICE(IO, NONE, "{}", UNKNOWN, FIX, RETRY),
+        ADVICE(INTERNAL, NONE, "{}", UNKNOWN, FIX, RETRY),
+        ADVICE(IO, RESPONSE_LOST, "{}", FALSE, RETRY, RETRY),
+        ADVICE(INTERNAL, OUTPUT_INCOMPLETE, "{}", TRUE, FIX, RETRY),
+        ADVICE(NOT_FOUND, NONE, "{\"connected\":false}", FALSE, RETRY, RETRY),
+        ADVICE(IO, NONE, "{\"copied\":false}", FALSE, RETRY, RETRY),
+        ADVICE(IO, NONE, "{\"copied\":false}", TRUE, FIX, RETRY),
+        ADVICE(FENCED, NONE, "{}", UNKNOWN, RECOVER, RECOVER),
+        ADVICE(FENCED, NONE, "{\"role\":\"standby\"}", FALSE, RETRY, RETRY),
+        ADVICE(FENCED, NONE, "{\"role\":\"fenced\"}", UNKNOWN, FIX, RETRY),
+        ADVICE(FENCED, LEASE_LOST, "{}", FALSE, RETRY, RETRY),
+        ADVICE(FENCED, OTHER_OWNER, "{}", FALSE, FIX, FIX),
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        sluice_error error = {.code = rows[i].code, .committed = rows[i].committed};
+        pf_details(&error, "%s", rows[i].details);
+        pf_set_reason(&error, rows[i].reason);
+        assert_int_equal(op_advise(&error, false).action, rows[i].actions[0]);
+        assert_int_equal(op_advise(&error, true).action, rows[i].actions[1]);
+    }
+}
+
 static void a_detail_matches_as_a_whole(void **state)
 {
     (void)state;
@@ -94,6 +136,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_new_failure_resets_the_reason),
         cmocka_unit_test(advice_agrees_for_every_code_and_outcome),
+        cmocka_unit_test(advice_follows_the_table),
         cmocka_unit_test(a_detail_matches_as_a_whole),
         cmocka_unit_test(wording_counts_only_from_a_host_without_reasons),
     };

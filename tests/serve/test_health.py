@@ -6,9 +6,12 @@ import glob
 import json
 import os
 import re
+import shutil
 import threading
 import time
+import unittest
 from collections.abc import Iterator
+from pathlib import Path
 
 from copy_work import CopyTest
 from machines import Machine
@@ -114,6 +117,34 @@ class FullDisk(CopyTest):
             self.assertEqual(host.accepts("t", token), accepted)
             host.kill()
 
+    def test_hard_links_to_the_spares_stop_no_change_and_keep_their_content(self) -> None:
+        host = self.host = self.machine()
+        host.serve(env={"SLUICE_TEST_TIGHT_BYTES": "-1"})
+        host.tenant("t", 1)
+        last = Path(host.path("tenants/.spare/23"))
+        self.wait("the spares", last.exists)
+        host.operator.grant("t", "leaked")
+        snapshot = Path(shutil.copytree(last.parent, self.path("snapshot"), copy_function=os.link))
+        before = {path: path.read_bytes() for path in snapshot.iterdir()}
+        host.operator.revoke("t", "leaked")
+        self.assertEqual({path: path.read_bytes() for path in before}, before)
+
+
+class Advice(unittest.TestCase):
+    def test_python_gives_the_advice_of_the_library(self) -> None:
+        source = Path(__file__).with_name("test_error_documents.c").read_text()
+        rows = re.findall(r"^ +ADVICE\((.*)\),$", source, re.MULTILINE)
+        self.assertGreater(len(rows), 10)
+        for row in rows:
+            code, reason, details, committed, *actions = row.split(", ")
+            document = {"code": code, "message": "", "reason": reason.lower()}
+            document["details"] = json.loads(json.loads(details))
+            document["committed"] = {"FALSE": False, "TRUE": True, "UNKNOWN": None}[committed]
+            for idempotent, action in enumerate(actions):
+                error = sluice.SluiceError(document)
+                sluice.errors.advise(error, bool(idempotent))
+                self.assertEqual((error.retryable, error.action), (action == "RETRY", action.lower()), row)
+
 
 class Unreachable(CopyTest):
     def cut_off(self) -> None:
@@ -133,6 +164,16 @@ class Unreachable(CopyTest):
         for name in "copy_lag_seconds", "graph_copy_lag_seconds":
             self.wait(name, lambda name=name: time.time() - after <= gauge(self.host, name))
             self.assertLessEqual(gauge(self.host, name), time.time() - before + 0.002)
+
+    def test_a_stored_note_of_a_round_dates_the_lag(self) -> None:
+        self.begin(destination=self.path("backup"))
+        note = self.host.path(f"tenants/{self.host.operator.show('t')['entry']}/cache/round")
+        committed = time.time()
+        self.host.kill()
+        self.cut_off()
+        shutil.copy(Path(__file__).parent / "fixtures/health/round", note)  # it precedes all commits
+        self.host.boot()
+        self.wait("the lag", lambda: time.time() - committed <= gauge(self.host, "copy_lag_seconds"))
 
     def advice(self, host: Machine, keyed: bool) -> list[tuple[str, bool, str]]:
         """What each front end says about a write."""

@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 
 from copy_work import CopyTest
+from support.clock import Clock
 from support.program import TIMEOUT, main
 from support.s3_proxy import Request
 
@@ -65,6 +66,12 @@ class ScrubTest(CopyTest):
         self.commit()
         self.assertEqual(self.host.fetch("/healthz")[1][:3], "ok\n")
 
+    def stop_after_clearing(self, pattern: str, **backup: object) -> None:
+        self.start_host("scrub.during_clear=stop", lag_seconds=3600, **backup)
+        key = self.files(pattern)[0]
+        self.put(key, flip(self.get(key), 40))
+        self.wait("the clearing", self.host.stopped)
+
     def check_busy(self) -> None:
         for _ in range(20):
             self.merge_branch()
@@ -94,6 +101,32 @@ class OnS3(ScrubTest):
         def test_a_busy_sound_copy_needs_no_repair(self) -> None:
             self.start_host(keep_seconds=1)
             self.check_busy()
+
+    def test_a_stopping_host_completes_its_repair(self) -> None:
+        self.stop_after_clearing("ROOT")
+        self.host.end()
+        self.host.run_host("verify")
+
+    def test_a_cleared_copy_is_not_restored_as_empty_and_a_start_completes_it(self) -> None:
+        self.stop_after_clearing("ROOT")
+        self.host.kill()
+        other = self.machine(**self.backup)
+        self.assertNotEqual(other.run_program("host", "restore", "--config", "c.json").code, 0)
+        self.host.boot()
+        self.commit()
+        self.host.run_host("verify")
+
+    def test_by_default_a_root_that_is_damaged_at_the_start_is_repaired(self) -> None:
+        self.begin()
+        self.host.kill()
+        [key] = self.files("ROOT")
+        self.put(key, flip(self.get(key), 0))
+        clock = Clock(self.path("clock"))
+        del self.host.environment["SLUICE_TEST_SCRUB_REQUESTS"]
+        self.host.serve(env=clock.environment)
+        self.wait("the failed round", lambda: "event=copy-failed" in self.host.read("log"))
+        clock.skip(121)
+        self.await_sound_copy("scrub_repairs", 1)
 
     def test_a_damaged_original_does_not_replace_the_copy(self) -> None:
         self.start_host()
@@ -145,8 +178,9 @@ class OnS3(ScrubTest):
         self.host.kill()
         first, last = self.files("/tables/")
         _, _, key, path = last.split("/", 3)
-        place = {"key": key, "path": path, "offset": "0", "ended": "0"}
-        self.host.write("tenants/scrub.json", json.dumps({"reading": place}))
+        stored = json.loads((Path(__file__).parent / "fixtures/health/scrub.json").read_text())
+        stored["reading"].update(key=key, path=path)
+        self.host.write("tenants/scrub.json", json.dumps(stored))
         self.host.write("c.json", self.host.read("c.json").replace('"scrub_requests": 0', '"scrub_requests": 360000'))
         self.host.proxy.requests.clear()
         self.host.boot()
