@@ -64,24 +64,54 @@ static bool changes_table(const st_delta *delta, uint64_t table)
     return false;
 }
 
-static sluice_status fold_logged_rows(co_write *write, uint64_t table, sluice_error *err)
+/* A file of the type `before` has all columns that `after` drops, and none that was dropped earlier. Has this fragment? */
+static bool has_same_remains(const st_fragment *fragment, const st_type_def *before, const st_type_def *after)
+{
+    for (uint32_t i = 0; i < before->property_count; i++) {
+        const uint64_t property = before->properties[i].id;
+        if (st_type_find_property_id(after, property) < 0 && st_fragment_find_property(fragment, property) < 0)
+            return false;
+    }
+    return !st_fragment_has_dropped_column(fragment, before);
+}
+
+/* Are there live rows in the log, and would a merge find the same dropped columns after their move? */
+static sluice_status can_move_rows(st_snapshot *base, const st_type_def *before, const st_type_def *after,
+                                   bool *ret_can, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    bool has_live_rows = false;
+    *ret_can = false;
+    PF_TRY(st_table_reader_get(base, before->table, &reader, err));
+    const st_table_list *list = st_table_reader_list(reader);
+    for (uint32_t i = 0; i < list->count; i++) {
+        st_fragment *fragment = NULL;
+        if (!list->fragments[i].fragment.attached)
+            continue;
+        PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
+        if (!has_same_remains(fragment, before, after))
+            return SLUICE_OK;
+        has_live_rows |= list->dead_count[i] < list->fragments[i].fragment.rows;
+    }
+    *ret_can = has_live_rows;
+    return SLUICE_OK;
+}
+
+static sluice_status fold_logged_rows(co_write *write, const st_type_def *before, const st_type_def *after,
+                                      sluice_error *err)
 {
     st_delta *delta = &write->delta;
-    st_table_reader *reader = NULL;
     char id[PF_ID_TEXT], stem[56];
-    bool has_rows = false;
-    PF_TRY(st_table_reader_get(write->base, table, &reader, err));
-    const st_table_list *list = st_table_reader_list(reader);
-    for (uint32_t i = 0; i < list->count; i++)
-        has_rows |= list->fragments[i].fragment.attached;
-    if (!has_rows)
+    bool can_move = false;
+    PF_TRY(can_move_rows(write->base, before, after, &can_move, err));
+    if (!can_move)
         return SLUICE_OK;
     PF_TRY(co_write_need_attempt(write, err));
     write->attempt->litter = true; /* another writer's fold may be faster */
     pf_id_text(&write->attempt->id, id);
     (void)snprintf(stem, sizeof stem, "%s-%uv", id, write->plan_number);
     PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
-    PF_TRY(st_fold_stage(write->graph, st_snapshot_view(write->base), table, false, stem,
+    PF_TRY(st_fold_stage(write->graph, st_snapshot_view(write->base), before->table, false, stem,
                          &delta->folds[delta->fold_count], err));
     delta->fold_count++;
     return SLUICE_OK;
@@ -100,7 +130,7 @@ static sluice_status keep_dropped_values(co_run *run, const st_schema *schema, s
         if (!before || !after || !drops_property(before, after) || adds_unique(before, after) ||
             changes_table(&write->delta, entry->id))
             continue;
-        const sluice_status status = fold_logged_rows(write, entry->id, err);
+        const sluice_status status = fold_logged_rows(write, before, after, err);
         if (co_is_shortage(status) || status == SLUICE_CORRUPT) { /* the commit needs none of these rows */
             co_event_compaction_skipped(write->graph, &run->request, status);
             pf_error_clear(err);

@@ -131,6 +131,45 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
         self.model[1] = 7
         self.expect_merge_with_restored_property(merges_drop=True)
 
+    def keep_properties(self, *names: str, branch: str = "main") -> None:
+        properties = {name: PROPERTIES[name] for name in ("id", *names)}
+        self.write("s.json", {**SCHEMA, "nodes": {"N": {"key": "id", "properties": properties}}})
+        self.done("schema", "apply", "G", "s.json", "--allow-data-loss", "--branch", branch)
+
+    def drop_and_restore(self, *sharing: str) -> None:
+        """Main drops N.v, passes that on to the branch b by the given command, and restores it."""
+        self.done("checkpoint", "create", "G", "full")
+        self.keep_properties("name")
+        self.done(*sharing)
+        self.done("revert", "G", "--to", "full")
+
+    def test_a_drop_over_deleted_rows_causes_no_conflict(self) -> None:
+        self.done("query", "G", "CREATE (:N {id: 1, v: 7})")
+        self.done("branch", "create", "G", "b")
+        self.done("query", "G", "MATCH (n:N) DELETE n", "--branch", "b")
+        self.drop_and_restore("merge", "G", "main", "--into", "b")
+        self.done("merge", "G", "b")
+        self.assertEqual(self.rows("N"), [])
+
+    def test_nor_does_a_drop_over_rows_that_never_had_the_property(self) -> None:
+        self.keep_properties("name")
+        self.done("query", "G", "CREATE (:N {id: 1})")
+        self.keep_properties("name", "v")
+        self.drop_and_restore("branch", "create", "G", "b")
+        self.done("query", "G", "MATCH (n:N) SET n.name = 'a'", "--branch", "b")
+        self.done("merge", "G", "b")
+        self.assertEqual([(row["name"], row["v"]) for row in self.rows("N")], [("a", None)])
+
+    def test_a_second_drop_keeps_the_values_that_the_first_left_in_the_log(self) -> None:
+        self.keep_properties("name")
+        self.done("query", "G", "CREATE (:N {id: 1})")
+        self.keep_properties("name", "v")
+        self.done("query", "G", "CREATE (:N {id: 2, v: 7})")
+        self.drop_and_restore("branch", "create", "G", "b")
+        self.keep_properties(branch="b")
+        self.done("merge", "G", "main", "--into", "b")
+        self.assertEqual({row["id"]: row["v"] for row in self.rows("N", "G", "--branch", "b")}, {1: None, 2: 7})
+
     def load_wide_rows(self, number: int, width: int, *flags: str, rows: int = ROWS) -> int:
         """Returns the bytes of all fragment files."""
         keys = range(number * ROWS, number * ROWS + rows)
