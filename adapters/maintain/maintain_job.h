@@ -118,10 +118,12 @@ sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, 
 /* optimize_size.c */
 bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two);
 uint64_t optimize_dead_bytes(const st_table_list *list, uint32_t fragment); /* about */
-typedef enum optimize_gain {                                                /* of compression */
-                             OPTIMIZE_GAINS_LITTLE,
-                             OPTIMIZE_PAYS,
-                             OPTIMIZE_GROWS_ANYWAY /* the row ids take clearly more than it saves */
+
+/* What compression would do for a table. */
+typedef enum optimize_gain {
+    OPTIMIZE_GAINS_LITTLE,
+    OPTIMIZE_PAYS,
+    OPTIMIZE_GROWS_ANYWAY /* the row ids take clearly more than it saves */
 } optimize_gain;
 /* For a table without a setting. The items from `first` on are what optimize would do to it without compression. */
 sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, size_t first,

@@ -248,14 +248,17 @@ static sluice_status read_forms(choosing *c, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Has the user asked for something that matters more than the table's size? */
+/* Has the user asked for something that matters more than the table's size? So far, only a purge has made
+ * fragments due. */
 static bool allows_growth(const choosing *c)
 {
     const co_maintain_options *options = c->job->spec->options;
-    bool decompresses = false;
-    for (uint32_t i = 0; i < c->list->count; i++)
+    bool purges = false, decompresses = false;
+    for (uint32_t i = 0; i < c->list->count; i++) {
+        purges |= c->due[i];
         decompresses |= c->compression == ST_COMPRESSION_OFF && c->forms[i].compression == ST_COMPRESSION_ON;
-    return options->purge || options->compression != ST_COMPRESSION_UNSET || options->keeps_compression ||
+    }
+    return purges || options->compression != ST_COMPRESSION_UNSET || options->keeps_compression ||
            options->fragment_bytes > 0 || decompresses;
 }
 

@@ -141,6 +141,18 @@ class Compression(ProgramTest):  # type: ignore[misc]
         self.load(make_rows())
         self.assertEqual(self.settings(), {"off"})
 
+    def test_the_note_of_an_empty_type_is_one_byte_that_a_crash_may_lose(self) -> None:
+        self.create()
+        self.done("optimize", "G", "P", "--no-compress")
+        (note,) = pathlib.Path(self.path("G/cache")).glob("compression-*")
+        self.assertEqual(note.read_bytes(), b"0")
+        for content, setting in (b"1", "on"), (b"", "unset"), (b"\0", "unset"):
+            note.write_bytes(content)
+            self.load(make_rows())
+            self.assertEqual(self.settings(), {setting}, content)
+            self.load(make_rows().slice(0, 0), mode="overwrite")
+            self.graph.gc(keep=1)
+
     def test_loads_by_label_keep_compression(self) -> None:
         self.done("init", "G", "--open")
         self.graph = self.enterContext(sluice.Graph.open(self.path("G")))
@@ -228,6 +240,7 @@ class Compression(ProgramTest):  # type: ignore[misc]
                 self.load(pyarrow.table(columns), mode=mode, **flags)
             sizes = self.optimize(if_fragments=2)["tables"]["P"]
             self.assertEqual(sizes["after"], sizes["before"], flags)
+        self.assertEqual(self.graph.optimize(workers=0, purge=True)["tables"]["P"]["after"], sizes["before"])
         self.assertEqual(self.optimize(fragment_size="64M")["tables"]["P"]["after"]["fragments"], 1)
         self.clean()
 
