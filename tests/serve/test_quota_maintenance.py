@@ -15,7 +15,10 @@ from support.clock import Clock
 from support.program import TIMEOUT, descendants, main, process_state
 from support.seeds import noise
 
-SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}}}
+SCHEMA = {
+    "nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}},
+    "edges": {"K": {"from": "P", "to": "P"}},
+}
 QUOTA = 8 << 20
 OPTIMIZE = {"optimize": {"fragments": 4}}
 
@@ -61,9 +64,9 @@ class Maintenance(ManagedTest):
         self.until("it is planned", lambda: "next_in_seconds" in self.graph_status("t")["maintenance"])
         self.clock.skip(601)
 
-    def await_round(self) -> None:
+    def await_round(self, failures: int = 0) -> None:
         self.until("the round ends", lambda: sum(self.graph_status("t")["maintenance"]["gc"].values()))
-        self.assertEqual(self.graph_status("t")["maintenance"]["optimize"]["failed"], 0)
+        self.assertEqual(self.graph_status("t")["maintenance"]["optimize"]["failed"], failures)
 
     def test_a_scheduled_optimize_takes_no_room(self) -> None:
         tenant = self.begin(retention={"keep": 3})
@@ -89,6 +92,29 @@ class Maintenance(ManagedTest):
         tenant.graph.query("CREATE (:P {id: -1})")
         os.kill(find_stopped()[0], signal.SIGCONT)
         self.await_round()
+
+    def test_nor_does_one_that_fails(self) -> None:
+        tenant = self.begin("maintain.after_edits=error")
+        for _ in range(6):
+            tenant.load(800_000, no_compress=True)
+        before = tenant.measure_directory()
+        self.start_round()
+        self.await_round(failures=1)
+        self.assertAlmostEqual(tenant.measure_directory(), before, delta=300_000)
+        tenant.load(800_000)
+
+    def test_nor_does_the_adjacency_that_it_rebuilds(self) -> None:
+        tenant = self.begin(quota="64M")
+        tenant.load(100_000, rows=5000)
+        edges = self.write("k.csv", "from,to\n" + "".join(f"{i % 5000},{i * i % 4999}\n" for i in range(20_000)))
+        for _ in range(4):
+            tenant.graph.load({"K": self.path(edges)})
+        tenant.run("index", "GRAPH")
+        before = tenant.measure_charge()
+        self.start_round()
+        self.await_round()
+        self.assertEqual(tenant.count_merged(), 1)
+        self.assertAlmostEqual(tenant.measure_charge(), before, delta=300_000)
 
     def test_it_writes_no_more_than_is_exempt(self) -> None:
         tenant = self.begin(quota=False)
@@ -123,6 +149,7 @@ class Maintenance(ManagedTest):
             tenant.load(120_000)
         self.assertEqual(tenant.count_merged(), merged)
         self.assertLess(tenant.measure_charge(), QUOTA * 3 // 4)
+        self.until("the host warns", lambda: self.graph_status("t").get("retention_missing"))
         tenant.load(QUOTA - tenant.measure_charge() - 600_000)
 
     def test_a_statement_indexes_the_fragments_that_it_merges(self) -> None:
