@@ -266,7 +266,8 @@ static sluice_status make_plan(forgetting *all, sluice_error *err)
 
 /* ---- publishing ---- */
 
-/* A branch that is no root and that no merge names is forgotten too, which keeps the list of ranges short. */
+/* A branch that is no root and that no merge names is forgotten too, which keeps the list of ranges short.
+ * That includes an incarnation that a load has only reserved, so the load takes another (coord/targets/new_branch.c). */
 static sluice_status apply_plan(void *context, st_control *control, sluice_error *err)
 {
     const forgetting *all = context;

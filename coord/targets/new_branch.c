@@ -22,6 +22,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "store/state/ancestry.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -131,6 +132,13 @@ static sluice_status publish_locked(co_run *run, sluice_error *err)
     if (run->done)
         return give_to_twin(run, err);
     PF_TRY(co_source_check(graph, &run->source, err));
+    /* Until the intent was armed, gc could take the new incarnation for that of a removed branch. */
+    bool is_forgotten = false;
+    PF_TRY(st_graph_is_collected(graph, ST_BRANCH_BOUNDARY, run->made, &is_forgotten, err));
+    if (is_forgotten) {
+        run->restart = CO_RESTART_FREE;
+        return SLUICE_OK;
+    }
     PF_TRY(build(run, err));
     PF_TRY(PF_FAILPOINT(NEW_BRANCH_BEFORE_CONFIRM, err));
     PF_TRY(co_slot_write(&run->slot, &run->intent, CO_PHASE_CONFIRMED, err));
