@@ -105,10 +105,8 @@ static sluice_status on_branch(void *context, uint64_t incarnation, sluice_error
     sweeping *gc = context;
     if (co_roots_have(&gc->roots, incarnation) || gc_is_past(gc->job, incarnation))
         return SLUICE_OK;
-    if (st_history_has(&gc->merged, &(st_reach){.incarnation = incarnation})) {
-        gc->job->spares_branches = true;
+    if (st_history_has(&gc->merged, &(st_reach){.incarnation = incarnation}))
         return SLUICE_OK;
-    }
     uint64_t *grown = realloc(gc->dead, ((size_t)gc->dead_count + 1) * sizeof *grown);
     if (!grown)
         return pf_fail_memory(err);

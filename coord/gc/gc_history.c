@@ -70,12 +70,13 @@ static sluice_status lock_and_decide(gc_job *gc, sluice_error *err)
 
 sluice_status gc_let_go(gc_job *gc, sluice_error *err)
 {
-    if (gc->options->files_only || gc->spares_branches) /* a plan would not keep the forks of those branches */
+    /* Even without limits, a plan expires commits of deleted branches, which may be merge bases. */
+    if (gc->options->files_only || gc->options->keeps_merged)
         return st_control_read(gc->graph, &gc->control, err);
     for (;;) {
         bool changed = false;
         PF_TRY(lock_and_decide(gc, err));
-        if (gc->options->drop_metadata && !gc->options->keeps_merged)
+        if (gc->options->drop_metadata)
             PF_TRY(gc_forget_branches(gc, &changed, err));
         if (!changed)
             return SLUICE_OK;

@@ -58,7 +58,6 @@ typedef struct gc_job {
     PF_ARRAY(gc_log) past_logs;  /* of the branches that only earlier states have */
     pf_number_map past_positions;
     pf_number_map removed_branches; /* those that a dry run would have removed */
-    bool spares_branches;           /* that are no roots, because of co_gc_options.keeps_merged */
     co_gc_report report;
 } gc_job;
 
