@@ -46,6 +46,22 @@ static sluice_status report_generation(const comparison *walk, const char *branc
     return status;
 }
 
+/* Raises *first past the generations that the copy had before it dropped them. The binary search starts with the newest,
+ * since old fingerprints may be gone. */
+static sluice_status skip_shared(st_graph *copy, st_log *copied, st_log *log, uint64_t *first, sluice_error *err)
+{
+    const uint64_t horizon = st_log_horizon(copied), next = st_log_end(log).number + 1;
+    for (uint64_t end = next < horizon ? next : horizon, at = end - 1; *first < end; at = *first + (end - *first) / 2) {
+        bool is_shared = false;
+        PF_TRY(st_writers_prove_prefix(copy, log, at, &is_shared, err));
+        if (is_shared)
+            *first = at + 1;
+        else
+            end = at;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status compare_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
 {
     const comparison *walk = context;
@@ -61,9 +77,10 @@ static sluice_status compare_branch(void *context, const char *name, uint64_t in
         PF_TRY(st_graph_log(walk->copy, incarnation, &copied, err));
     PF_TRY(st_graph_log(walk->graph, incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
-    if (copied && st_log_known_until(copied, st_log_end(log).number) != st_log_end(log).number)
-        PF_TRY(st_writers_prove_prefix(walk->copy, log, st_log_end(log).number, &done, err));
-    for (uint64_t number = st_log_end(log).number; !done && number >= st_log_horizon(log); number--)
+    uint64_t first = st_log_horizon(log);
+    if (copied && st_log_dropped_count(copied) > 0)
+        PF_TRY(skip_shared(walk->copy, copied, log, &first, err));
+    for (uint64_t number = st_log_end(log).number; !done && number >= first; number--)
         PF_TRY(report_generation(walk, name, log, copied, number, &done, err));
     return SLUICE_OK;
 }
