@@ -2,12 +2,14 @@
 #include "adapters/merge/merge.h"
 #include "coord/backup/backup_job.h"
 #include "coord/backup/copied_tails.h"
+#include "coord/backup/uncopied.h"
 #include "coord/branch/branch.h"
 #include "coord/commit/append.h"
 #include "coord/commit/require.h"
 #include "coord/control/checkpoint.h"
 #include "coord/gc/gc.h"
 #include "die.h"
+#include "platform/failpoint.h"
 #include "store/graph/fingerprints.h"
 #include "store/graph/internal.h"
 #include "store/log/horizon.h"
@@ -483,6 +485,58 @@ static void a_note_outlives_fingerprints_and_no_fault_makes_it_accept_a_fork(voi
         }
 }
 
+static sluice_status count_commit(void *count, const co_uncopied *uncopied, sluice_error *unused)
+{
+    (void)uncopied, (void)unused;
+    ++*(unsigned *)count;
+    return SLUICE_OK;
+}
+
+static void commits_that_the_copy_has_dropped_are_not_uncopied(void **state)
+{
+    pf_sim_disk *disk = NULL;
+    st_graph *copy = toy_open(*state);
+    for (unsigned i = 0; i < 5; i++)
+        (void)commit(copy, "main");
+    ASSERT_OK(pf_sim_disk_clone(*state, 1, &disk, &err));
+    st_graph *graph = toy_open(disk);
+    (void)commit(copy, "main");
+    (void)make_history(*state);
+    (void)collect(copy, &drop);
+    assert_int_equal(st_log_known_until(log_of(copy, "main"), 7), 0);
+    for (unsigned own = 0; own < 20; own++) { /* until it is longer than the copy */
+        unsigned count = 0;
+        ASSERT_OK(co_graph_list_uncopied(graph, copy, count_commit, &count, &err));
+        assert_int_equal(count, own);
+        (void)commit(graph, "main");
+    }
+    st_graph_close(graph);
+    st_graph_close(copy);
+    pf_sim_disk_free(disk);
+}
+
+static sluice_status encode_state(void *graph, pf_buffer *manifest, pf_buffer *notes, sluice_error *error)
+{
+    (void)notes;
+    return st_control_encode(&((st_graph *)graph)->now, manifest, error);
+}
+
+static void a_copy_older_than_all_fingerprints_must_lose_no_name(void **state)
+{
+    st_graph *graph = toy_open(*state);
+    ASSERT_OK(set_checkpoint(graph, "kept", true));
+    ASSERT_OK(back_up(graph, *state, "fewer", NULL));
+    ASSERT_OK(set_checkpoint(graph, "gone", true));
+    ASSERT_OK(back_up(graph, *state, "more", NULL));
+    ASSERT_OK(set_checkpoint(graph, "gone", false));
+    ASSERT_OK(st_log_restart(graph->control, &(st_opening_source){graph, encode_state}, &err)); /* keeps none */
+    add_receipts(graph, 2);
+    ASSERT_OK(st_control_restart(graph, NULL, PF_AT_ONCE, &err));
+    ASSERT_FAILS(SLUICE_ALREADY_EXISTS, back_up(graph, *state, "more", NULL));
+    ASSERT_OK(back_up(graph, *state, "fewer", NULL));
+    st_graph_close(graph);
+}
+
 /* ---- branches that are merged into another one than main ---- */
 
 /* Returns the outcome, or 100 plus the error. */
@@ -570,6 +624,67 @@ static void forgetting_survives_a_fault_at_any_call_and_spares_a_merge_base(void
         st_graph_close(graph);
         pf_sim_disk_free(disk);
     }
+}
+
+static void forget_later_branch(void *disk, pf_failpoint point)
+{
+    if (point != PF_FP_ARM_BEFORE_SIDE_FILE)
+        return;
+    pf_failpoints_watch(NULL, NULL);
+    st_graph *graph = toy_open(disk);
+    (void)run_agent(graph, "staging", "staging", NULL);
+    (void)commit(graph, "staging");
+    (void)collect(graph, &drop);
+    assert_true(st_is_forgotten(&graph->now, 4));
+    st_graph_close(graph);
+}
+
+static void a_branch_that_a_load_is_creating_is_not_forgotten(void **state)
+{
+    st_graph *graph = toy_open(*state);
+    toy_writer toy = toy_of("A", 1, 2);
+    ASSERT_OK(co_features_require(graph, ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA), &err));
+    create_branch(graph, "staging", NULL);
+    pf_failpoints_watch(forget_later_branch, *state);
+    ASSERT_OK(toy_write(graph, &toy, &(toy_options){.branch = "new", .creates = true}, NULL, &err));
+    assert_int_equal(merge_branch(graph, "new", "staging"), CO_MERGE_MERGED);
+    assert_int_equal(merge_branch(graph, "new", "staging"), CO_MERGE_UP_TO_DATE);
+    assert_int_equal(toy.plans, 2);
+    st_graph_close(graph);
+    die_expect_whole(*state);
+}
+
+static void a_branch_is_forgotten_only_after_its_last_reader(void **state)
+{
+    st_graph *graph = toy_open(*state), *reader = toy_open(*state);
+    st_snapshot *snapshot = NULL;
+    create_branch(graph, "staging", NULL);
+    create_branch(graph, "agent", "staging");
+    (void)commit(graph, "agent");
+    ASSERT_OK(st_snapshot_open(reader, "agent", NULL, &snapshot, &err));
+    assert_int_equal(merge_branch(graph, "agent", "staging"), CO_MERGE_FAST_FORWARD);
+    delete_branch(graph, "agent");
+    (void)commit(graph, "staging");
+    (void)collect(graph, &drop);
+    assert_false(st_is_forgotten(&graph->now, 3));
+    st_snapshot_close(snapshot);
+    st_graph_close(reader);
+    (void)collect(graph, &drop);
+    assert_int_equal(count_files(graph, "branches"), 2);
+    st_graph_close(graph);
+}
+
+static void a_gc_that_nobody_asked_for_expires_nothing(void **state)
+{
+    st_graph *graph = toy_open(*state);
+    create_branch(graph, "staging", NULL);
+    create_branch(graph, "agent", "staging");
+    (void)commit(graph, "agent");
+    (void)commit(graph, "agent");
+    assert_int_equal(merge_branch(graph, "agent", "staging"), CO_MERGE_FAST_FORWARD);
+    delete_branch(graph, "agent");
+    assert_int_equal(collect(graph, &(co_gc_options){.keeps_merged = true}).generations, 0);
+    st_graph_close(graph);
 }
 
 /* ---- merge bases, compared with a twin that drops nothing ---- */
@@ -676,6 +791,11 @@ int main(void)
                                         free_disk),
         cmocka_unit_test_setup_teardown(forgetting_survives_a_fault_at_any_call_and_spares_a_merge_base, make_disk,
                                         free_disk),
+        cmocka_unit_test_setup_teardown(commits_that_the_copy_has_dropped_are_not_uncopied, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_copy_older_than_all_fingerprints_must_lose_no_name, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_branch_that_a_load_is_creating_is_not_forgotten, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_branch_is_forgotten_only_after_its_last_reader, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_gc_that_nobody_asked_for_expires_nothing, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(merge_bases_stay_the_same, make_disk, free_disk)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
