@@ -19,7 +19,6 @@
 typedef struct sweeping {
     gc_job *job;
     co_roots roots;
-    st_history merged; /* of main, if its branches stay */
     uint64_t *dead;
     uint32_t dead_count;
 } sweeping;
@@ -100,12 +99,45 @@ static sluice_status read_main_history(st_graph *graph, st_history *ret_history,
     return status;
 }
 
+/* An earlier gc may have removed a part of the branch, which then needs no parent. */
+static sluice_status note_parent(st_graph *graph, uint64_t incarnation, pf_number_map *parents, sluice_error *err)
+{
+    st_log *log = NULL;
+    st_fork fork = {0};
+    sluice_status status = st_graph_log(graph, incarnation, &log, err);
+    if (status == SLUICE_OK)
+        status = st_log_fork(log, &fork, err);
+    if (status == SLUICE_OK)
+        return pf_number_map_add(parents, fork.incarnation, 0, err);
+    if (status != SLUICE_CORRUPT && status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+/* Spares the branches that main has merged. Their parents stay too, although one without commits is in no history. */
+static sluice_status spare_merged(sweeping *gc, sluice_error *err)
+{
+    st_history merged = {0};
+    pf_number_map parents = {0};
+    sluice_status status = read_main_history(gc->job->graph, &merged, err);
+    pf_items_sort(gc->dead, gc->dead_count, sizeof *gc->dead, pf_compare_u64);
+    for (uint32_t i = gc->dead_count; status == SLUICE_OK && i-- > 0;) { /* a child before its parent */
+        if (st_history_has(&merged, &(st_reach){.incarnation = gc->dead[i]}) ||
+            pf_number_map_find(&parents, gc->dead[i]) != PF_NO_POSITION) {
+            status = note_parent(gc->job->graph, gc->dead[i], &parents, err);
+            gc->dead[i] = gc->dead[--gc->dead_count];
+        }
+    }
+    pf_number_map_free(&parents);
+    st_history_free(&merged);
+    return status;
+}
+
 static sluice_status on_branch(void *context, uint64_t incarnation, sluice_error *err)
 {
     sweeping *gc = context;
     if (co_roots_have(&gc->roots, incarnation) || gc_is_past(gc->job, incarnation))
-        return SLUICE_OK;
-    if (st_history_has(&gc->merged, &(st_reach){.incarnation = incarnation}))
         return SLUICE_OK;
     uint64_t *grown = realloc(gc->dead, ((size_t)gc->dead_count + 1) * sizeof *grown);
     if (!grown)
@@ -154,9 +186,9 @@ static sluice_status find_and_move(sweeping *gc, sluice_error *err)
 {
     PF_TRY(co_roots_find(gc->job->graph, &gc->roots, err));
     PF_TRY(gc_expire_past(gc->job, &gc->roots, err));
-    if (gc->job->options->keeps_merged)
-        PF_TRY(read_main_history(gc->job->graph, &gc->merged, err));
     PF_TRY(st_branch_list(gc->job->graph, on_branch, gc, err));
+    if (gc->job->options->keeps_merged && gc->dead_count > 0)
+        PF_TRY(spare_merged(gc, err));
     return move_dead(gc, err);
 }
 
@@ -169,7 +201,6 @@ sluice_status gc_branches(gc_job *job, sluice_error *err)
     if (status == SLUICE_OK)
         status = pf_list(job->volume, GC_TRASH, on_trash, &gc, err);
     co_roots_free(&gc.roots);
-    st_history_free(&gc.merged);
     free(gc.dead);
     return status;
 }

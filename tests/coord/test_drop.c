@@ -626,6 +626,7 @@ static void forgetting_survives_a_fault_at_any_call_and_spares_a_merge_base(void
     }
 }
 
+#if SLUICE_FAILPOINTS
 static void forget_later_branch(void *disk, pf_failpoint point)
 {
     if (point != PF_FP_ARM_BEFORE_SIDE_FILE)
@@ -653,6 +654,7 @@ static void a_branch_that_a_load_is_creating_is_not_forgotten(void **state)
     st_graph_close(graph);
     die_expect_whole(*state);
 }
+#endif
 
 static void a_branch_is_forgotten_only_after_its_last_reader(void **state)
 {
@@ -684,6 +686,23 @@ static void a_gc_that_nobody_asked_for_expires_nothing(void **state)
     assert_int_equal(merge_branch(graph, "agent", "staging"), CO_MERGE_FAST_FORWARD);
     delete_branch(graph, "agent");
     assert_int_equal(collect(graph, &(co_gc_options){.keeps_merged = true}).generations, 0);
+    st_graph_close(graph);
+}
+
+static void a_spared_branch_keeps_a_parent_without_commits(void **state)
+{
+    st_graph *graph = toy_open(*state);
+    st_reach *bases = NULL, agent = {.incarnation = 4, .generation = 2};
+    create_branch(graph, "team", NULL);
+    create_branch(graph, "group", "team");
+    assert_int_equal(run_agent(graph, "group", "main", NULL), CO_MERGE_FAST_FORWARD);
+    delete_branch(graph, "group");
+    delete_branch(graph, "team");
+    (void)collect(graph, &(co_gc_options){.keeps_merged = true});
+    st_graph_close(graph);
+    graph = toy_open(*state);
+    ASSERT_OK(st_commit_bases(graph, &agent, 1, &agent, &bases, &(uint32_t){0}, &err));
+    free(bases);
     st_graph_close(graph);
 }
 
@@ -793,9 +812,13 @@ int main(void)
                                         free_disk),
         cmocka_unit_test_setup_teardown(commits_that_the_copy_has_dropped_are_not_uncopied, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_copy_older_than_all_fingerprints_must_lose_no_name, make_disk, free_disk),
+#if SLUICE_FAILPOINTS
         cmocka_unit_test_setup_teardown(a_branch_that_a_load_is_creating_is_not_forgotten, make_disk, free_disk),
+#endif
         cmocka_unit_test_setup_teardown(a_branch_is_forgotten_only_after_its_last_reader, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_gc_that_nobody_asked_for_expires_nothing, make_disk, free_disk),
-        cmocka_unit_test_setup_teardown(merge_bases_stay_the_same, make_disk, free_disk)};
+        cmocka_unit_test_setup_teardown(a_spared_branch_keeps_a_parent_without_commits, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(merge_bases_stay_the_same, make_disk, free_disk)
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
