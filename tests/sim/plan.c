@@ -91,6 +91,8 @@ static const struct {
     {PF_FP_HOST_HEARTBEAT_BEFORE_DELETE, "only a host passes it; tests/serve/test_heartbeat_files.c strikes there"},
     {PF_FP_HOST_TERM_BEFORE_SWAP, promoted},
     {PF_FP_HOST_TERM_AFTER_SWAP, promoted},
+    {PF_FP_HOST_PENDING_AFTER_MARK, promoted},
+    {PF_FP_HOST_PENDING_AFTER_CLEAR, promoted},
     {PF_FP_HOST_PROMOTE_AFTER_RAISE, promoted},
     {PF_FP_HOST_PROMOTE_BEFORE_ADMIT, promoted},
     {PF_FP_HOST_STANDBY_AFTER_COPY, promoted},
