@@ -198,7 +198,7 @@ class Defaults(ManagedTest):
         self.end()
         [directory] = glob.glob(self.path("tenants/*/cache"))  # where a confined runner can write
         trace = self.write(directory + "/trace", "")
-        self.restart("gc.before_boundary=sleep:600000", {"SLUICE_FAILPOINT_TRACE": trace})
+        self.restart("gc.after_move=sleep:600000", {"SLUICE_FAILPOINT_TRACE": trace})
         with sluice.connect(self.url("t"), token=token) as graph:
             graph.create_branch("abandoned")
             graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="abandoned")
