@@ -51,24 +51,38 @@ static sluice_status render_copies(cli_run *run, const st_node *report, sluice_e
                                          {"entry", "{entry}", 0, 0},
                                          {"kept since", "{kept_since?{kept_since}}", 0, 0},
                                          {0}};
-    if (strcmp(run->arguments.operands[0], "verify") == 0)
-        return cli_render(run, "verified {graphs} {graphs=1?graph|graphs}\n", report, err);
     return cli_render_table(run, columns, op_member_first(report, "copies"), err);
 }
 
+typedef struct report_form {
+    cli_run *run;
+    const char *text; /* a template; NULL: the table of copies */
+} report_form;
+
 static sluice_status render(void *context, const st_node *report, sluice_error *err)
 {
-    cli_run *run = context;
-    if (op_member(report, "copies"))
-        return render_copies(run, report, err);
-    if (op_member(report, "term"))
-        return cli_render(run, promoted, report, err);
-    return cli_render(run, strcmp(run->arguments.operands[0], "backup") == 0 ? backed_up : restored, report, err);
+    const report_form *form = context;
+    return form->text ? cli_render(form->run, form->text, report, err) : render_copies(form->run, report, err);
 }
 
-static sluice_status render_forecast(void *run, const st_node *report, sluice_error *err)
+static st_json *begin_report(cli_json *report)
 {
-    return cli_render(run, forecast, report, err);
+    cli_json_begin(report);
+    st_json_object(&report->json);
+    return &report->json;
+}
+
+/* Frees the report. */
+static sluice_status print_report(cli_run *run, cli_json *report, const char *text, sluice_error *err)
+{
+    st_json_object_end(&report->json);
+    if (run->arguments.json)
+        return cli_json_end(run, report, err);
+    sluice_status status = st_json_end(&report->json, false, err);
+    if (status == SLUICE_OK)
+        status = op_with_document(report->buffer.data, report->buffer.length, render, &(report_form){run, text}, err);
+    pf_buffer_free(&report->buffer);
+    return status;
 }
 
 /* With --json, standard output has one document, so a promotion reports on standard error. */
@@ -76,67 +90,133 @@ static sluice_status print_forecast(cli_run *run, const host_backup_call *call, 
 {
     cli_json document;
     sluice_status status;
-    cli_json_begin(&document);
-    st_json_object(&document.json);
+    begin_report(&document);
     if (dry)
         op_put_bool(&document.json, "dry_run", true);
     else
         op_put_text(&document.json, "event", "forecast");
     PF_GOTO(status, done, host_promotion_forecast(call, dry, &document.json, err));
-    st_json_object_end(&document.json);
-    if (run->arguments.json && dry)
-        return cli_json_end(run, &document, err);
-    PF_GOTO(status, done, st_json_end(&document.json, false, err));
-    if (run->arguments.json) {
-        PF_GOTO(status, done, pf_buffer_append(&document.buffer, "", 1, err));
-        cli_say((const char *)document.buffer.data);
-    } else {
-        PF_GOTO(status, done,
-                op_with_document(document.buffer.data, document.buffer.length, render_forecast, run, err));
-        status = pf_output_flush(run->out, err);
+    if (dry || !run->arguments.json) {
+        PF_TRY(print_report(run, &document, forecast, err));
+        return pf_output_flush(run->out, err);
     }
+    st_json_object_end(&document.json);
+    PF_GOTO(status, done, st_json_end(&document.json, false, err));
+    PF_GOTO(status, done, pf_buffer_append(&document.buffer, "", 1, err));
+    cli_say((const char *)document.buffer.data);
 done:
     pf_buffer_free(&document.buffer);
     return status;
 }
 
-static sluice_status run_verb(cli_run *run, const char *verb, host_backup_call *call, sluice_error *err)
+/* ---- the verbs ---- */
+
+static bool is_given(cli_run *run, unsigned option)
 {
-    bool verifies = strcmp(verb, "verify") == 0, inspects = verifies || strcmp(verb, "list") == 0;
-    bool takes_over = cli_option_value(run, HOST_TAKE_OVER)->given,
-         promotes = takes_over || strcmp(verb, "promote") == 0;
-    cli_json document;
-    cli_json_begin(&document);
-    st_json_object(&document.json);
-    sluice_status status = inspects                       ? host_backup_inspect(call, verifies, &document.json, err)
-                           : promotes                     ? host_promote(call, takes_over, err)
-                           : strcmp(verb, "restore") == 0 ? host_restore(call, err)
-                                                          : host_backup(call, err);
-    if (status != SLUICE_OK) {
-        pf_buffer_free(&document.buffer);
-        return status;
-    }
-    if (inspects)
-        op_put_number(&document.json, "graphs", call->report.graphs);
-    else
-        host_backup_put(&document.json, &call->report);
-    if (strcmp(verb, "restore") == 0)
-        op_put_number(&document.json, "revoked_tokens", call->revoked);
-    if (!promotes && call->term && !call->graph)
+    return cli_option_value(run, option)->given;
+}
+
+static sluice_status run_backup(cli_run *run, host_backup_call *call, sluice_error *err)
+{
+    cli_json report;
+    PF_TRY(host_backup(call, err));
+    host_backup_put(begin_report(&report), &call->report);
+    return print_report(run, &report, backed_up, err);
+}
+
+static sluice_status run_promote(cli_run *run, host_backup_call *call, sluice_error *err)
+{
+    const bool restores = is_given(run, HOST_TAKE_OVER);
+    sluice_error unreported = {0}; /* it must not prevent a promotion, which has its own checks */
+    cli_json report;
+    if (is_given(run, HOST_DRY_RUN))
+        return print_forecast(run, call, true, err);
+    if (!restores && print_forecast(run, call, false, &unreported) != SLUICE_OK && unreported.code != SLUICE_USAGE &&
+        unreported.code != SLUICE_FENCED)
+        cli_note("warning: cannot report what the promotion loses: %s", unreported.message);
+    PF_TRY(host_promote(call, restores, err));
+    host_backup_put(begin_report(&report), &call->report);
+    if (restores)
+        op_put_number(&report.json, "revoked_tokens", call->revoked);
+    op_put_number(&report.json, "term", call->term);
+    op_put_number(&report.json, "set_aside", call->set_aside);
+    return print_report(run, &report, promoted, err);
+}
+
+static sluice_status run_restore(cli_run *run, host_backup_call *call, sluice_error *err)
+{
+    cli_json report;
+    if (is_given(run, HOST_TAKE_OVER))
+        return run_promote(run, call, err);
+    PF_TRY(host_restore(call, err));
+    if (call->term && !call->graph)
         cli_note("warning: another host owns this backup; with it as the destination, this host refuses writes until "
                  "`sluice host restore --take-over`");
-    if (promotes) {
-        op_put_number(&document.json, "term", call->term);
-        op_put_number(&document.json, "set_aside", call->set_aside);
+    host_backup_put(begin_report(&report), &call->report);
+    op_put_number(&report.json, "revoked_tokens", call->revoked);
+    return print_report(run, &report, restored, err);
+}
+
+static sluice_status inspect_backup(cli_run *run, host_backup_call *call, bool verifies, sluice_error *err)
+{
+    cli_json report;
+    const sluice_status status = host_backup_inspect(call, verifies, begin_report(&report), err);
+    if (status != SLUICE_OK) {
+        pf_buffer_free(&report.buffer);
+        return status;
     }
-    st_json_object_end(&document.json);
-    if (run->arguments.json)
-        return cli_json_end(run, &document, err);
-    status = st_json_end(&document.json, false, err);
-    if (status == SLUICE_OK)
-        status = op_with_document(document.buffer.data, document.buffer.length, render, run, err);
-    pf_buffer_free(&document.buffer);
-    return status;
+    op_put_number(&report.json, "graphs", call->report.graphs);
+    return print_report(run, &report, verifies ? "verified {graphs} {graphs=1?graph|graphs}\n" : NULL, err);
+}
+
+static sluice_status run_list(cli_run *run, host_backup_call *call, sluice_error *err)
+{
+    return inspect_backup(run, call, false, err);
+}
+
+static sluice_status run_verify(cli_run *run, host_backup_call *call, sluice_error *err)
+{
+    return inspect_backup(run, call, true, err);
+}
+
+static sluice_status run_uncopied(cli_run *run, host_backup_call *call, sluice_error *err)
+{
+    return cli_host_uncopied(run, call->config_file, cli_text_or(run, HOST_REMOVE, NULL), err);
+}
+
+typedef struct host_verb {
+    const char *name;
+    sluice_status (*run)(cli_run *run, host_backup_call *call, sluice_error *err);
+    const char *configured; /* the setting that it uses instead of a PLACE; NULL: it accepts one */
+    bool place_suffices;    /* with a PLACE, it needs no --config */
+} host_verb;
+
+static const host_verb verbs[] = {
+    {.name = "backup", .run = run_backup},
+    {.name = "restore", .run = run_restore},
+    {.name = "promote", .run = run_promote, .configured = "destination"},
+    {.name = "list", .run = run_list, .place_suffices = true},
+    {.name = "verify", .run = run_verify, .place_suffices = true},
+    {.name = "uncopied", .run = run_uncopied, .configured = "directory"},
+};
+
+static const struct {
+    const char *verb; /* the only one that accepts the option; or NULL */
+    bool needs_graph;
+} option_rules[HOST_OPTIONS] = {
+    [HOST_GRAPH] = {.verb = "restore"},   [HOST_AS] = {.needs_graph = true},    [HOST_AT] = {.needs_graph = true},
+    [HOST_FROM] = {.needs_graph = true},  [HOST_DRY_RUN] = {.verb = "promote"}, [HOST_TAKE_OVER] = {.verb = "restore"},
+    [HOST_REMOVE] = {.verb = "uncopied"},
+};
+
+/* ---- the arguments ---- */
+
+static const host_verb *find_verb(const char *name) /* or NULL */
+{
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++)
+        if (strcmp(verbs[i].name, name) == 0)
+            return &verbs[i];
+    return NULL;
 }
 
 static bool parse_time(const char *text, int64_t *ret_us)
@@ -145,49 +225,44 @@ static bool parse_time(const char *text, int64_t *ret_us)
     return (parse == ST_PARSE_OK || parse == ST_PARSE_INEXACT) && *ret_us > 0;
 }
 
+static sluice_status read_arguments(cli_run *run, const host_verb *verb, host_backup_call *call, sluice_error *err)
+{
+    const char *at = cli_text_or(run, HOST_AT, NULL);
+    if (!call->config_file && !(verb->place_suffices && call->archive))
+        return pf_fail(err, SLUICE_USAGE, "host: --config is missing");
+    if (call->archive && verb->configured)
+        return pf_fail(err, SLUICE_USAGE, "host: %s uses the configured %s", verb->name, verb->configured);
+    for (unsigned i = 0; i < HOST_OPTIONS; i++) {
+        if (is_given(run, i) && option_rules[i].needs_graph && !call->graph)
+            return pf_fail(err, SLUICE_USAGE, "host: --%s requires --graph", host_options[i].name);
+        if (is_given(run, i) && option_rules[i].verb && strcmp(option_rules[i].verb, verb->name) != 0)
+            return pf_fail(err, SLUICE_USAGE, "host: --%s requires host %s", host_options[i].name,
+                           option_rules[i].verb);
+    }
+    if (is_given(run, HOST_TAKE_OVER) && call->graph)
+        return pf_fail(err, SLUICE_USAGE, "host: --take-over requires host restore of all graphs");
+    if (at && call->from)
+        return pf_fail(err, SLUICE_USAGE, "host: --from excludes --at");
+    if (at && !parse_time(at, &call->at_us))
+        return pf_fail(err, SLUICE_USAGE, "host: --at needs a time, such as 2026-01-31T12:00:00Z");
+    return SLUICE_OK;
+}
+
 static sluice_status run_host(cli_run *run, sluice_error *err)
 {
-    const char *verb = run->arguments.operands[0];
+    const host_verb *verb = find_verb(run->arguments.operands[0]);
     host_backup_call call = {.config_file = cli_text_or(run, HOST_CONFIG, NULL),
                              .archive = run->arguments.operand_count > 1 ? run->arguments.operands[1] : NULL,
                              .failed = warn,
                              .from = cli_text_or(run, HOST_FROM, NULL),
                              .graph = cli_text_or(run, HOST_GRAPH, NULL),
                              .name = cli_text_or(run, HOST_AS, NULL)};
-    const char *at = cli_text_or(run, HOST_AT, NULL);
-    bool restores = strcmp(verb, "restore") == 0;
-    bool inspects = strcmp(verb, "list") == 0 || strcmp(verb, "verify") == 0;
-    const bool promotes = strcmp(verb, "promote") == 0, dry = cli_option_value(run, HOST_DRY_RUN)->given;
-    const bool is_uncopied = strcmp(verb, "uncopied") == 0;
-    const char *unwanted = cli_text_or(run, HOST_REMOVE, NULL);
-    const char *problem =
-        !restores && !inspects && !is_uncopied && strcmp(verb, "backup") != 0 && strcmp(verb, "promote") != 0
-            ? "the subcommands are backup, restore, promote, list, verify and uncopied"
-        : unwanted && !is_uncopied                         ? "--remove requires host uncopied"
-        : call.archive && is_uncopied                      ? "uncopied uses the configured directory"
-        : !call.config_file && !(inspects && call.archive) ? "--config is missing"
-        : cli_option_value(run, HOST_TAKE_OVER)->given && (!restores || call.graph)
-            ? "--take-over requires host restore of all graphs"
-        : call.archive && strcmp(verb, "promote") == 0 ? "promote uses the configured destination"
-        : call.name && !call.graph                     ? "--as requires --graph"
-        : dry && !promotes                             ? "--dry-run requires host promote"
-        : call.from && (!call.graph || at)             ? "--from requires --graph, and excludes --at"
-        : at && !call.graph                            ? "--at requires --graph"
-        : at && !parse_time(at, &call.at_us)           ? "--at needs a time, such as 2026-01-31T12:00:00Z"
-        : call.graph && !restores                      ? "--graph requires host restore"
-                                                       : NULL;
-    if (problem) {
-        pf_fail(err, SLUICE_USAGE, "host: %s", problem);
-        pf_hint(err, "usage: sluice host %s", run->command->operands);
-        return SLUICE_USAGE;
-    }
-    if (dry)
-        return print_forecast(run, &call, true, err);
-    sluice_error unreported = {0}; /* it must not prevent a promotion, which has its own checks */
-    if (promotes && print_forecast(run, &call, false, &unreported) != SLUICE_OK && unreported.code != SLUICE_USAGE &&
-        unreported.code != SLUICE_FENCED)
-        cli_note("warning: cannot report what the promotion loses: %s", unreported.message);
-    return is_uncopied ? cli_host_uncopied(run, call.config_file, unwanted, err) : run_verb(run, verb, &call, err);
+    if (!verb)
+        pf_fail(err, SLUICE_USAGE, "host: the subcommands are backup, restore, promote, list, verify and uncopied");
+    else if (read_arguments(run, verb, &call, err) == SLUICE_OK)
+        return verb->run(run, &call, err);
+    pf_hint(err, "usage: sluice host %s", run->command->operands);
+    return SLUICE_USAGE;
 }
 
 const cli_command cli_host = {.name = "host",
