@@ -99,6 +99,15 @@ done:
     return status;
 }
 
+/* A round replaces a lost or damaged record, but only after it has written the copy. */
+static bool blocks_rounds(const host_graph *graph, const char *copy)
+{
+    st_graph *opened = NULL;
+    const bool is_damaged = graph->copy.failed && op_graph_open(copy, PF_READ, &opened, NULL) == SLUICE_CORRUPT;
+    st_graph_close(opened);
+    return is_damaged;
+}
+
 sluice_status host_scrub_key(host_transfer *transfer, const host_graph *graph, const char *key, uint64_t budget,
                              host_scrub_report *report, sluice_error *err)
 {
@@ -124,7 +133,7 @@ sluice_status host_scrub_key(host_transfer *transfer, const host_graph *graph, c
     } else if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) {
         pf_error_clear(err);
         report->lacks_record = report->needs_round = true;
-        status = SLUICE_OK;
+        status = blocks_rounds(graph, copy) ? check_copy(&check, &record, &scrub, err) : SLUICE_OK;
     }
     if (status == SLUICE_OK && report->repairs > 0 && graph->created)
         status = delete_if_swept(&check, err);
