@@ -207,11 +207,14 @@ static co_owner_check owner_check(host_transfer *transfer)
                             &transfer->archive};
 }
 
-/* The path always has the key, so that a mistake cannot give one tenant the rows of another. Malloc'd; NULL: no memory. */
-static char *find_source(const char *from, const char *key)
+/* A tenant's path always has its key, so that a mistake cannot give it the rows of another. A listed graph may be anywhere,
+ * but is restored without tokens. Malloc'd; NULL: no memory. */
+static char *find_source(const char *from, const host_record *record)
 {
     char *path = NULL;
-    return strstr(from, key) ? strdup(from) : asprintf(&path, "%s/%s", from, key) < 0 ? NULL : path;
+    if (record->listed || strstr(from, record->key))
+        return strdup(from);
+    return asprintf(&path, "%s/%s", from, record->key) < 0 ? NULL : path;
 }
 
 /* A graph's own AWS profile applies to its side of the copy only. */
@@ -221,7 +224,7 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
     const bool restores = transfer->restores;
     const char *key = record->key, *profile = listed ? listed->aws_profile : NULL;
     const char *from = transfer->call->from;
-    char *copy = from ? find_source(from, key) : host_archive_copy(&transfer->archive, key);
+    char *copy = from ? find_source(from, record) : host_archive_copy(&transfer->archive, key);
     op_backup_watch watch = {.hooks = {.compact = !listed, .shares_term = transfer->shares_term}};
     op_call call = {.op = &op_backup_watched_def, .path = restores ? copy : path, .context = &watch};
     watch.hooks.term = transfer->archive.writer.term;
@@ -242,6 +245,8 @@ sluice_status host_transfer_copy(host_transfer *transfer, const host_record *rec
     pf_s3_use_profile(restores ? profile : NULL);
     if (status != SLUICE_OK && !restores)
         host_hint_at_restore(err);
+    else if (status == SLUICE_NOT_FOUND && from && record->listed)
+        pf_hint(err, "--from needs the path of the graph itself");
     else if (status == SLUICE_NOT_FOUND && from)
         pf_hint(err, "--from needs the \"directory\" of a host, with this graph in %s/", key);
     else if (status == SLUICE_NOT_FOUND)
