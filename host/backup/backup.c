@@ -213,8 +213,10 @@ static sluice_status read_gone_record(host_transfer *transfer, const char *key, 
     PF_TRY(host_pending_read(transfer->catalog, key, ret_pending, err));
     if (ret_pending->marked && !ret_pending->removed)
         return host_pending_refuse(ret_pending, err);
-    const sluice_status status = host_record_read(&transfer->archive, key, ret_record, err);
     ret_pending->marked &= !host_backup_is_elsewhere(&transfer->config, transfer->call);
+    /* Until the term is raised, the previous owner may store a revocation that the removal would overwrite. */
+    const sluice_status status = ret_pending->marked ? host_record_raise(&transfer->archive, key, ret_record, err)
+                                                     : host_record_read(&transfer->archive, key, ret_record, err);
     if (!ret_pending->marked || (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT))
         return status;
     if (status == SLUICE_OK)

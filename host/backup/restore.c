@@ -273,9 +273,30 @@ done:
     return status;
 }
 
+/* The previous owner may have revoked tokens since the last attempt at a takeover. */
+static sluice_status update_pending_entry(host_transfer *transfer, const host_record *record,
+                                          const host_pending *pending, sluice_error *err)
+{
+    host_document document = {0};
+    pf_buffer reduced = {0};
+    bool newer = false;
+    PF_TRY(host_revision_is_newer(transfer->catalog, record, &newer, err));
+    const bool applies = newer && record->state == HOST_COPIED &&
+                         host_document_parse(record->key, &record->entry, &document, NULL) == SLUICE_OK;
+    host_document_free(&document);
+    if (!applies)
+        return SLUICE_OK;
+    sluice_status status = pending->revoked ? host_revocations_apply(transfer, record, &reduced, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = host_entry_write(transfer->catalog, record->key, pending->revoked ? &reduced : &record->entry, err);
+    pf_buffer_free(&reduced);
+    return status;
+}
+
 /* The previous owner must not acknowledge writes to a graph that has a successor. A lost or damaged record stops it too,
  * since only the owner in host.json may replace one. */
-static sluice_status lock_out_previous_owner(const host_transfer *transfer, const char *key, sluice_error *err)
+static sluice_status lock_out_previous_owner(host_transfer *transfer, const char *key, const host_pending *pending,
+                                             sluice_error *err)
 {
     host_archive archive;
     host_standing standing;
@@ -288,7 +309,9 @@ static sluice_status lock_out_previous_owner(const host_transfer *transfer, cons
     archive.writer = standing.owner;
     PF_GOTO(status, done, host_archive_check_writer(&archive, err));
     status = host_record_raise(&archive, key, &record, err);
-    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) {
+    if (status == SLUICE_OK) {
+        status = update_pending_entry(transfer, &record, pending, err);
+    } else if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT) {
         pf_error_clear(err);
         status = SLUICE_OK;
     }
@@ -313,7 +336,7 @@ static sluice_status restore_or_replace(host_transfer *transfer, const host_reco
     PF_TRY(host_transfer_lock(transfer, key, err));
     sluice_status status = host_pending_read(transfer->catalog, key, &pending, err);
     if (status == SLUICE_OK && pending.marked)
-        status = lock_out_previous_owner(transfer, key, err);
+        status = lock_out_previous_owner(transfer, key, &pending, err);
     if (status == SLUICE_OK)
         status = restore_created(transfer, record, document, name, pending.marked ? key : NULL, err);
     host_transfer_unlock(transfer, key);
@@ -426,7 +449,7 @@ static bool read_source_entry(const char *from, const char *key, pf_buffer *entr
     return found;
 }
 
-/* The entry of a pending graph stands in for its record, which may be what is lost. */
+/* The entry of a pending graph stands in for a record that is lost or damaged. */
 static sluice_status load_wanted(host_transfer *transfer, const pf_buffer *keys, host_record *record,
                                  host_document *document, sluice_error *err)
 {
@@ -443,6 +466,10 @@ static sluice_status load_wanted(host_transfer *transfer, const pf_buffer *keys,
     if (status != SLUICE_OK && status != SLUICE_NOT_FOUND && status != SLUICE_CORRUPT)
         return status;
     pf_error_clear(err);
+    if (status == SLUICE_OK && record->state == HOST_COPIED &&
+        host_document_parse(own->id, &record->entry, document, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    host_document_free(document);
     record->entry.length = 0;
     /* Only the old primary knows the revocations that were lost with the record. */
     if (status == SLUICE_OK || !read_source_entry(transfer->call->from, own->id, &record->entry))

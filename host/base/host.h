@@ -334,6 +334,7 @@ struct host_graph {
     bool ready;
     bool lost;            /* not ready, because its directory went away or was replaced while it was hosted */
     bool pending;         /* not ready, because it has not been taken over (host/disk/pending.h) */
+    bool deferred;        /* pending, but no attempt has failed: its requests wait (host/socket/park.c) */
     bool store_failed;    /* its object store failed or denied the last job that tried it */
     int64_t probe_due_ns; /* when that store is checked next */
     sluice_error problem; /* not ready: why */
@@ -376,6 +377,12 @@ struct host_graph {
     host_sample *samples; /* HOST_SAMPLES of them; NULL: the graph is not active */
     host_sample_base sample_base;
 };
+
+/* Such a graph is not ready, but has no fault. A store that fails as a whole leaves no cause in the graph's mark. */
+static inline bool host_awaits_turn(const host_graph *graph)
+{
+    return graph->deferred && !graph->copy.failed;
+}
 
 typedef enum host_runner_state {
     HOST_RUNNER_NONE,
@@ -437,7 +444,9 @@ struct host_client {
     bool reads, writes; /* what it is watched for */
     int64_t tokens_ns;  /* rate: the time at which its allowance was full */
     int64_t stalled_since_ns;
-    int64_t begun_ns; /* the line that has not ended yet; 0: none */
+    int64_t begun_ns;   /* the line that has not ended yet; 0: none */
+    int64_t parked_ns;  /* since when its next line waits for a takeover (host/socket/park.c); 0: it does not */
+    uint32_t parked_on; /* the number of that graph; 0: the line is to be tried again */
 };
 
 typedef struct host_kept { /* an answer to `status` */
@@ -530,7 +539,8 @@ struct host_server {
     host_gateway gateways[HOST_PROTOCOLS];
     host_graph *graphs, *active;
     uint32_t graph_count, active_count, leaving;
-    uint64_t weights; /* of the graphs that are not leaving */
+    uint32_t deferred; /* graphs */
+    uint64_t weights;  /* of the graphs that are not leaving */
     uint64_t descriptor_limit;
     pf_volume *catalog; /* NULL: none */
     pf_file *catalog_lock;

@@ -37,27 +37,50 @@ static void leave_hint(const host_server *host, const host_graph *graph)
 
 /* ---- pending graphs ---- */
 
-/* A mark that cannot be read counts. */
-static bool read_pending(const host_server *host, host_graph *graph)
+static void set_deferred(host_server *host, host_graph *graph, bool deferred)
+{
+    if (graph->deferred == deferred)
+        return;
+    graph->deferred = deferred;
+    host->deferred = deferred ? host->deferred + 1 : host->deferred - 1;
+    for (uint32_t i = 0; host->pending > 0 && i < host->config.connections; i++)
+        if (host->clients[i] && host->clients[i]->parked_on == graph->number)
+            host->clients[i]->parked_on = 0;
+}
+
+/* No round of a pending graph succeeds, so the replies to its revocations wait only for its record. */
+static void release_revocations(const host_server *host, const host_graph *graph)
+{
+    for (host_job *job = host->oldest; job && graph->copy.waiting > 0; job = job->next)
+        if (job->graph == graph && job->state == HOST_COPYING && job->hold.manages && host->role == HOST_PRIMARY)
+            job->hold.awaited = 0;
+}
+
+/* Applies the graph's mark, and returns whether it has one. A mark that cannot be read counts. */
+static bool apply_mark(host_server *host, host_graph *graph)
 {
     char key[PF_ID_TEXT];
-    host_pending pending;
-    if (!host->catalog || host->role == HOST_STANDBY || pf_is_s3_url(graph->config.path))
-        return false;
-    const pf_id listed = host_listed_key(graph->config.name);
-    pf_id_text(&listed, key);
-    if (host_pending_read(host->catalog, graph->created ? host_catalog_id(graph) : key, &pending, &graph->problem) !=
-        SLUICE_OK)
-        return true;
-    if (pending.marked)
+    host_pending pending = {0};
+    sluice_status status = SLUICE_OK;
+    if (host->catalog && host->role != HOST_STANDBY && !pf_is_s3_url(graph->config.path)) {
+        const pf_id listed = host_listed_key(graph->config.name);
+        pf_id_text(&listed, key);
+        status =
+            host_pending_read(host->catalog, graph->created ? host_catalog_id(graph) : key, &pending, &graph->problem);
+    }
+    const bool marked = status == SLUICE_OK && pending.marked;
+    set_deferred(host, graph, marked && pending.cause.code == SLUICE_OK && host->config.backup.lag_ms > 0);
+    if (marked)
         (void)host_pending_refuse(&pending, &graph->problem);
-    return pending.marked;
+    if (marked && !pending.revoked)
+        release_revocations(host, graph);
+    return marked || status != SLUICE_OK;
 }
 
 void host_graphs_suspend_pending(host_server *host)
 {
     for (host_graph *graph = host->graphs; graph; graph = graph->next) {
-        if (graph->leaving || !read_pending(host, graph))
+        if (graph->leaving || !apply_mark(host, graph))
             continue;
         graph->ready = false;
         graph->pending = graph->lost = true; /* its takeover may replace the directory */
@@ -71,14 +94,15 @@ void host_graph_review_pending(host_server *host, host_graph *graph)
     pf_buffer text = {0};
     if (!graph->pending || graph->leaving || graph->change)
         return;
-    const bool pending = read_pending(host, graph); /* first, since the entry is final once the mark is gone */
+    const bool pending = apply_mark(host, graph); /* first, since the entry is final once the mark is gone */
     const bool removed =
         graph->created && host_entry_read(host->catalog, host_entry_file(host_catalog_id(graph), "", id),
                                           HOST_ENTRY_MAX, &text, NULL) == SLUICE_NOT_FOUND;
     pf_buffer_free(&text);
-    if (pending && !removed)
+    if (graph->deferred && !removed)
         return;
-    graph->pending = false;
+    graph->pending = pending && !removed; /* even a failed attempt may have fetched revocations */
+    host_runners_retire(host, graph);     /* of the reads that the standby had admitted */
     if (removed) {
         host_graph_set_leaving(host, graph, true);
         host->next_purge = 1; /* its files may be kept */
@@ -102,7 +126,7 @@ void host_graphs_review_pending(host_server *host)
 void host_graph_open(host_server *host, host_graph *graph)
 {
     /* Only a review ends the state, because the entry must be read after the mark. */
-    if (graph->pending || (graph->pending = read_pending(host, graph)))
+    if (graph->pending || (graph->pending = apply_mark(host, graph)))
         return;
     graph->problem = (sluice_error){0};
     graph->ready = true;
@@ -258,6 +282,7 @@ static void free_graph(host_server *host, host_graph *graph)
     }
     if (graph->ready && !host_is_guest(host) && (graph->volume || host_graph_open_home(graph, NULL) == SLUICE_OK))
         (void)pf_remove(graph->volume, HINT_FILE, NULL);
+    set_deferred(host, graph, false);
     host_graph_deactivate(host, graph);
     host_graph_replace_shared(graph, NULL);
     host_usage_forget(host, graph);

@@ -182,6 +182,18 @@ void host_follow_interrupt(host_server *host, const host_graph *graph)
     item->failures = 0;
 }
 
+bool host_follow_request_takeover(host_server *host, host_graph *graph)
+{
+    if (host->role != HOST_PRIMARY || !is_on(host))
+        return false;
+    if (graph->copy.awaited <= graph->copy.copied) {
+        host_copy_changed(graph);
+        graph->copy.awaited = graph->copy.changes;
+        host->follow->pass_ns = pf_monotonic_ns();
+    }
+    return true;
+}
+
 bool host_follow_allows_backup(const host_server *host)
 {
     if (host->role != HOST_PRIMARY || !is_on(host))

@@ -13,6 +13,7 @@
 
 #define FOLDER      ".pending"
 #define REMOVED     ".removed"
+#define REVOKED     ".revoked"
 #define CLEARED     ".cleared"
 #define CAUSE_BYTES 2048u /* padded with spaces, so that each cause overwrites the last one */
 
@@ -38,6 +39,7 @@ static sluice_status finish_clearing(pf_volume *catalog, const char *key, sluice
         return SLUICE_OK;
     PF_TRY(pf_sync_dir(catalog, FOLDER, err));
     PF_TRY(pf_remove_if_there(catalog, path_of(key, REMOVED, path), err));
+    PF_TRY(pf_remove_if_there(catalog, path_of(key, REVOKED, path), err));
     return pf_remove_if_there(catalog, path_of(key, CLEARED, path), err);
 }
 
@@ -54,6 +56,7 @@ sluice_status host_pending_read(pf_volume *catalog, const char *key, host_pendin
     if (st_document_read(catalog, path, CAUSE_BYTES, &text, NULL) == SLUICE_OK && text.length > 0)
         (void)op_with_document(text.data, text.length, decode_cause, &ret_pending->cause, NULL); /* a hint */
     pf_buffer_free(&text);
+    PF_TRY(pf_is_there(catalog, path_of(key, REVOKED, path), &ret_pending->revoked, err));
     return pf_is_there(catalog, path_of(key, REMOVED, path), &ret_pending->removed, err);
 }
 
@@ -146,13 +149,23 @@ sluice_status host_pending_sync(pf_volume *catalog, sluice_error *err)
     return pf_sync_dir(catalog, "", err);
 }
 
+static sluice_status set_flag(pf_volume *catalog, const char *path, bool on, sluice_error *err)
+{
+    PF_TRY(on ? make_file(catalog, path, NULL, err) : pf_remove_if_there(catalog, path, err));
+    PF_TRY(PF_FAILPOINT(HOST_PENDING_AFTER_MARK, err));
+    return pf_sync_dir(catalog, FOLDER, err);
+}
+
 sluice_status host_pending_set_removed(pf_volume *catalog, const char *key, bool removed, sluice_error *err)
 {
     host_entry_name path;
-    (void)path_of(key, REMOVED, path);
-    PF_TRY(removed ? make_file(catalog, path, NULL, err) : pf_remove_if_there(catalog, path, err));
-    PF_TRY(PF_FAILPOINT(HOST_PENDING_AFTER_MARK, err));
-    return pf_sync_dir(catalog, FOLDER, err);
+    return set_flag(catalog, path_of(key, REMOVED, path), removed, err);
+}
+
+sluice_status host_pending_set_revoked(pf_volume *catalog, const char *key, bool revoked, sluice_error *err)
+{
+    host_entry_name path;
+    return set_flag(catalog, path_of(key, REVOKED, path), revoked, err);
 }
 
 sluice_status host_pending_clear(pf_volume *catalog, const char *key, sluice_error *err)

@@ -4,6 +4,7 @@
  *
  *   .pending/KEY           the mark. Its content is the last failure, if any; that is only a hint, and is not synced
  *   .pending/KEY.removed   an operator has removed the graph since
+ *   .pending/KEY.revoked   an operator has revoked a token in its entry, and the record may still have that token
  *   .pending/KEY.cleared   the former mark, until its removal is durable. A reader that finds it syncs
  *
  * Invariants:
@@ -11,6 +12,7 @@
  *   1. A mark is durable before the directory becomes the primary, and durably gone before its graph is copied.
  *   2. A pending graph serves no request, and no round writes its copy.
  *   3. Its record is marked as removed only if KEY.removed exists.
+ *   4. While KEY.revoked exists, no record adds a token to its entry.
  *
  * Marks mean nothing to a standby. Their writers hold the key's lock, or are the promotion itself.
  */
@@ -21,7 +23,7 @@
 #include "platform/volume/volume.h"
 
 typedef struct host_pending {
-    bool marked, removed;
+    bool marked, removed, revoked;
     sluice_error cause; /* its code and message; SLUICE_OK: no attempt has failed */
 } host_pending;
 
@@ -36,7 +38,8 @@ sluice_status host_pending_any(pf_volume *catalog, bool *ret_any, sluice_error *
 /* `cause` may be NULL. The mark is durable after host_pending_sync. */
 sluice_status host_pending_mark(pf_volume *catalog, const char *key, const sluice_error *cause, sluice_error *err);
 sluice_status host_pending_sync(pf_volume *catalog, sluice_error *err);
-/* These are durable. The first two require the mark. */
+/* These are durable. All but the last require the mark. */
+sluice_status host_pending_set_revoked(pf_volume *catalog, const char *key, bool revoked, sluice_error *err);
 sluice_status host_pending_set_removed(pf_volume *catalog, const char *key, bool removed, sluice_error *err);
 sluice_status host_pending_clear(pf_volume *catalog, const char *key, sluice_error *err);
 sluice_status host_pending_clear_all(pf_volume *catalog, sluice_error *err);

@@ -10,7 +10,7 @@
  *   6. the keys that step 4 has deferred are taken over
  *
  * Step 4 costs four requests for each key. So a running host with many graphs defers the idle ones by marking them as pending.
- * Its copiers take part in step 6, for requested graphs first, and complete it if this process dies.
+ * Its copiers take part in step 6, first for the graphs that requests wait for (host/socket/park.c), and complete it if this process dies.
  *
  * Each graph that is served has all that the old owner ever copied. After a crash before step 5 the directory is still a standby,
  * and a repetition takes the next term. A repetition on the primary retries the pending keys.

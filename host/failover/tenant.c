@@ -8,6 +8,7 @@
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
 #include "host/failover/failover.h"
+#include "host/failover/withdraw.h"
 #include "platform/check.h"
 #include "platform/s3/store_failure.h"
 #include "store/bucket/owner.h"
@@ -78,10 +79,12 @@ done:
 
 static sluice_status degrade(host_transfer *transfer, const char *key, const sluice_error *cause, sluice_error *err)
 {
+    host_pending pending;
+    PF_TRY(host_pending_read(transfer->catalog, key, &pending, err));
     if (cause->code == SLUICE_NO_SPACE || cause->code == SLUICE_QUOTA) /* the other graphs need the room */
         PF_TRY(host_archive_evict(&transfer->archive, key, err));
     PF_TRY(host_pending_mark(transfer->catalog, key, cause, err));
-    return host_transfer_listed(transfer, key) ? SLUICE_OK : provide_entry(transfer, key, err);
+    return pending.revoked || host_transfer_listed(transfer, key) ? SLUICE_OK : provide_entry(transfer, key, err);
 }
 
 /* A fetch would drop a graph whose record is missing or removed. But the record of a degraded graph can only have been lost,
@@ -101,6 +104,29 @@ static sluice_status prepare_retry(host_transfer *transfer, const char *key, con
     if (status == SLUICE_OK && pending->removed)
         status = host_pending_set_removed(transfer->catalog, key, false, err);
 done:
+    pf_buffer_free(&record.entry);
+    return status;
+}
+
+/* Leaves in the record only the access that the entry grants too. The standbys need that even if the copy stays unusable. */
+static sluice_status publish_revocations(host_transfer *transfer, const char *key, sluice_error *err)
+{
+    host_record record;
+    pf_buffer entry = {0};
+    sluice_status status;
+    PF_GOTO(status, done, host_record_raise(&transfer->archive, key, &record, err));
+    if (record.state == HOST_COPIED) {
+        PF_GOTO(status, done, host_withdraw_tokens(transfer, key, err));
+        PF_GOTO(status, done, host_revocations_apply(transfer, &record, &entry, err));
+        PF_GOTO(status, done, host_revision_adopt(transfer->catalog, &record, err));
+        host_record reduced = record;
+        reduced.entry = entry;
+        PF_GOTO(status, done, host_revision_assign(transfer, &reduced, err));
+        PF_GOTO(status, done, host_record_write(&transfer->archive, &reduced, err));
+    }
+    status = host_pending_set_revoked(transfer->catalog, key, false, err);
+done:
+    pf_buffer_free(&entry);
     pf_buffer_free(&record.entry);
     return status;
 }
@@ -129,6 +155,8 @@ static sluice_status retry_key(host_transfer *transfer, const char *key, const h
 {
     if (has_entry && (pending->removed || pending->cause.code != SLUICE_OK) &&
         prepare_retry(transfer, key, pending, err) != SLUICE_OK)
+        return handle_failure(transfer, key, err);
+    if (has_entry && pending->revoked && publish_revocations(transfer, key, err) != SLUICE_OK)
         return handle_failure(transfer, key, err);
     PF_TRY(host_take_over_key(transfer, key, err));
     return host_term_admit_key(transfer, key, err);

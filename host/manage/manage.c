@@ -105,18 +105,41 @@ static sluice_status create_graph(host_managing *request, sluice_error *err)
     return host_catalog_create(request->host, request->params, &request->job, err);
 }
 
-/* A takeover must neither run during the removal, nor undo it later. */
-static sluice_status give_up_takeover(host_server *host, host_graph *graph, sluice_error *err)
+/* Keeps takeovers away from the request's graph, which may turn out to be pending no longer. The caller closes *ret_lock. */
+static sluice_status stop_takeover(host_managing *request, pf_file **ret_lock, sluice_error *err)
 {
-    const char *key = host_catalog_id(graph);
-    pf_file *lock = NULL;
-    host_follow_interrupt(host, graph);
-    PF_TRY(host_lock_open(host->catalog, HOST_BACKUP_LOCK, &lock, err));
-    sluice_status status = pf_lock(lock, host_lock_byte(key), 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err);
+    host_follow_interrupt(request->host, request->graph);
+    PF_TRY(host_lock_open(request->host->catalog, HOST_BACKUP_LOCK, ret_lock, err));
+    const sluice_status status =
+        pf_lock(*ret_lock, host_lock_byte(host_catalog_id(request->graph)), 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err);
     if (status == SLUICE_LIVE_WRITER_CONTENTION)
-        status = pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
+        return pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
+    PF_TRY(status);
+    host_graph_review_pending(request->host, request->graph);
+    return host_managed_graph(request, true, err);
+}
+
+/* A takeover must neither run during the removal, nor undo it later. */
+static sluice_status give_up_takeover(host_managing *request, sluice_error *err)
+{
+    pf_file *lock = NULL;
+    sluice_status status = stop_takeover(request, &lock, err);
+    if (status == SLUICE_OK && request->graph->pending)
+        status = host_pending_set_removed(request->host->catalog, host_catalog_id(request->graph), true, err);
+    (void)pf_close(lock, NULL); /* only locked */
+    return status;
+}
+
+/* The same holds for a revocation. */
+static sluice_status revoke_token(host_managing *request, sluice_error *err)
+{
+    pf_file *lock = NULL;
+    PF_TRY(host_managed_graph(request, true, err));
+    sluice_status status = request->graph->pending ? stop_takeover(request, &lock, err) : SLUICE_OK;
+    if (status == SLUICE_OK && request->graph->pending)
+        status = host_pending_set_revoked(request->host->catalog, host_catalog_id(request->graph), true, err);
     if (status == SLUICE_OK)
-        status = host_pending_set_removed(host->catalog, key, true, err);
+        status = host_revoke_token(request, err);
     (void)pf_close(lock, NULL); /* only locked */
     return status;
 }
@@ -132,7 +155,7 @@ static sluice_status remove_graph(host_managing *request, sluice_error *err)
         PF_TRY(host_follow_check_removed(request->host, request->name, err));
     PF_TRY(host_managed_graph(request, true, err));
     if (request->graph->pending)
-        PF_TRY(give_up_takeover(request->host, request->graph, err));
+        PF_TRY(give_up_takeover(request, err));
     return host_catalog_remove(request->host, request->graph, keep, &request->job, err);
 }
 
@@ -355,7 +378,7 @@ const host_management host_managements[] = {
     {WRITE("purge_graph", entry_fields), "purge", "POST", "purge", false, purge_graph},
     {WRITE("create_token", token_fields), "grant", "POST", "token_create", false, host_create_token},
     {WRITE("expire_token", expire_fields), "expire", "POST", "token_expire", false, host_expire_token},
-    {WRITE("revoke_token", revoke_fields), "revoke", "POST", "token_revoke", false, host_revoke_token},
+    {WRITE("revoke_token", revoke_fields), "revoke", "POST", "token_revoke", false, revoke_token},
     {WRITE("start_backup", op_no_fields), NULL, "POST", "/v1/backup", false, start_backup},
     {READ("show_backup", op_no_fields), NULL, "GET", "/v1/backup", false, show_backup},
     {WRITE("adopt_graph", entry_fields), NULL, NULL, "", false, adopt_graph},
@@ -396,7 +419,7 @@ static sluice_status read_request(const host_management *method, host_managing *
 static bool waits_for_copy(const host_management *method, const host_managing *request)
 {
     const bool withdraws =
-        method->run == host_revoke_token || method->run == host_expire_token || method->run == update_graph;
+        method->run == revoke_token || method->run == host_expire_token || method->run == update_graph;
     return request->host->config.backup.lag_ms > 0 && request->graph->created && method->run != adopt_graph &&
            (withdraws || host_acknowledges_copied(request->host, request->graph));
 }
@@ -428,7 +451,7 @@ sluice_status host_manage(const host_management *method, host_managing *request,
     st_json_object(&request->json);
     sluice_status status = read_request(method, request, err);
     /* A fenced host still serves reads, and may be cut off from the revocations in the copy. */
-    const bool is_local = request->host->role == HOST_FENCED && method->run == host_revoke_token;
+    const bool is_local = request->host->role == HOST_FENCED && method->run == revoke_token;
     if (status == SLUICE_OK && method->op.traits & OP_WRITES && method->run != adopt_graph && !is_local)
         status = host_require_primary(request->host, err);
     pf_file *lock = NULL;
@@ -447,7 +470,8 @@ sluice_status host_manage(const host_management *method, host_managing *request,
         st_json_object_end(&request->json);
         status = st_json_end(&request->json, false, err);
     }
-    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || is_local || request->graph->pending)
+    if (!(method->op.traits & OP_WRITES) || request->job || !request->graph || is_local ||
+        (request->graph->pending && method->run != revoke_token))
         return status;
     host_copy_changed(request->graph);
     return waits_for_copy(method, request) ? hold_reply(request, status, result, err) : status;

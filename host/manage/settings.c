@@ -32,15 +32,21 @@ sluice_status host_managed_graph(host_managing *request, bool created, sluice_er
 
 /* ---- the entry ---- */
 
+/* The takeover of a pending graph would undo any change but a revocation. */
+static sluice_status require_taken_over(host_managing *request, sluice_error *err)
+{
+    PF_TRY(host_managed_graph(request, true, err));
+    if (!request->graph->pending)
+        return SLUICE_OK;
+    *err = request->graph->problem;
+    return err->code;
+}
+
 /* The caller frees *ret_entry, also on failure. */
 static sluice_status read_entry(host_managing *request, host_document *ret_entry, sluice_error *err)
 {
     *ret_entry = (host_document){0};
     PF_TRY(host_managed_graph(request, true, err));
-    if (request->graph->pending) { /* its takeover would replace the entry */
-        *err = request->graph->problem;
-        return err->code;
-    }
     PF_TRY(host_catalog_require(request->host, err));
     PF_TRY(host_document_read(request->host->catalog, host_catalog_id(request->graph), NULL, ret_entry, err));
     if (strcmp(ret_entry->config.name, request->name) == 0)
@@ -85,6 +91,7 @@ sluice_status host_update_settings(host_managing *request, sluice_error *err)
     host_document entry;
     if (!patch || patch->kind != ST_NODE_OBJECT)
         return pf_fail(err, SLUICE_USAGE, "\"settings\" must be an object");
+    PF_TRY(require_taken_over(request, err));
     sluice_status status = read_entry(request, &entry, err);
     if (status == SLUICE_OK)
         status = write_entry(request, &entry, patch, err);
@@ -222,6 +229,7 @@ static sluice_status add_token(token_change *change, sluice_error *err)
 
 sluice_status host_create_token(host_managing *request, sluice_error *err)
 {
+    PF_TRY(require_taken_over(request, err));
     PF_TRY(change_tokens(request, add_token, err));
     const host_tokens *tokens = &request->graph->config.tokens;
     for (uint32_t i = 0; i < tokens->count; i++)
@@ -277,6 +285,7 @@ static sluice_status drop_tokens(token_change *change, sluice_error *err)
 
 sluice_status host_expire_token(host_managing *request, sluice_error *err)
 {
+    PF_TRY(require_taken_over(request, err));
     return change_tokens(request, expire_tokens, err);
 }
 

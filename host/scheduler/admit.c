@@ -69,11 +69,6 @@ static sluice_status admit(host_server *host, host_job *job, sluice_error *err)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the supervisor is shutting down and accepts no more jobs");
     if (!job->reads)
         PF_TRY(admit_write(host, job->graph, err));
-    host_copy *copy = &job->graph->copy;
-    if (job->graph->pending && !copy->failed && copy->awaited <= copy->copied) { /* it is taken over next */
-        host_copy_changed(job->graph);
-        copy->awaited = copy->changes;
-    }
     if (!job->graph->ready) {
         *err = job->graph->problem;
         return job->graph->problem.code;

@@ -147,12 +147,17 @@ static void take_lines(host_server *host, host_client *client)
         pending = lines == HOST_TURN_LINES || client->out.length - unsent > HOST_TURN_BYTES;
         if (pending)
             break;
-        if (!take_token(host, client)) {
+        if (!client->parked_ns && !take_token(host, client)) {
             client->broken = true;
             break;
         }
-        host->requests++;
+        host->requests += !client->parked_ns;
+        client->parked_on = 0;
         host_rpc(host, client, (const char *)from, (size_t)(end - from));
+        pending = client->parked_on != 0;
+        if (pending)
+            break;
+        client->parked_ns = 0;
         start += (size_t)(end - from) + 1;
     }
     if (start > 0) {
@@ -175,7 +180,7 @@ static host_client *find_pending(const host_server *host)
 {
     for (uint32_t i = 1; host->pending > 0 && i <= host->config.connections; i++) {
         host_client *client = host->clients[(host->turn + i) % host->config.connections];
-        if (client && client->pending && !client->broken && !host_client_is_slow(client))
+        if (client && client->pending && !client->parked_on && !client->broken && !host_client_is_slow(client))
             return client;
     }
     return NULL;
@@ -241,8 +246,8 @@ void host_client_event(host_server *host, uint32_t slot, bool readable, bool wri
     (void)writable; /* the flush tries anyway */
     if (!client)
         return;
-    /* After end of input it is not watched for reading, so this event is a hang-up: no answer can reach it. */
-    if (readable && client->closed)
+    /* After end of input, and while parked, it is not watched for reading. So this event is a hang-up: no answer can reach it. */
+    if (readable && (client->closed || client->parked_ns))
         client->broken = true;
     else if (readable && !client->pending)
         read_some(host, client);
@@ -256,6 +261,8 @@ void host_clients_end_input(host_server *host)
         if (!client)
             continue;
         pf_connection_end_input(client->fd);
+        if (client->parked_ns)
+            take_lines(host, client);
         for (size_t at = 0; at <= HOST_LINE_MAX && !client->closed && !client->broken && !client->pending;
              at += READ_STEP)
             read_some(host, client);
@@ -324,6 +331,7 @@ void host_clients_tick(host_server *host, int64_t now)
         host_client *client = host->clients[i];
         if (!client)
             continue;
+        client->parked_on = 0;
         client->broken |= is_over(now, client->stalled_since_ns) || is_over(now, client->begun_ns);
         if (client->broken || client->stalled_since_ns != 0)
             host_client_touch(host, client);

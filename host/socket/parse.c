@@ -55,7 +55,8 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
                                  "a request must be a JSON-RPC 2.0 object with named parameters");
     } else {
         request.params = params;
-        host_rpc_call(&request, method->text);
+        if (!host_rpc_park(&request))
+            host_rpc_call(&request, method->text);
     }
     pf_buffer_free(&request.id);
     st_tree_free(tree);

@@ -46,6 +46,11 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
 /* Replies when the job has ended, which may be now. */
 sluice_status host_rpc_wait_for(const rpc_request *request, host_job *job, bool streams, sluice_error *err);
 
+/* ---- park.c ---- */
+
+/* True if the request must wait for its graph's takeover. Then it has set the client's `parked_on`. */
+bool host_rpc_park(const rpc_request *request);
+
 /* ---- methods.c ---- */
 
 void host_rpc_call(rpc_request *request, const char *method);

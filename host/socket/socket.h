@@ -29,7 +29,7 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
 
 /* ---- parse.c ---- */
 
-/* One line without its end. The client may be broken afterwards, never gone. */
+/* One line without its end. The client may be broken afterwards, never gone. If it is parked, the line is not consumed. */
 void host_rpc(host_server *host, host_client *client, const char *line, size_t length);
 
 #endif
