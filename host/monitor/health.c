@@ -90,7 +90,7 @@ uint32_t host_faults(const host_server *host, uint32_t counts[HOST_FAULTS])
     uint32_t graphs = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
         graphs += !graph->leaving;
-        counts[HOST_FAULT_GRAPH] += !graph->leaving && !graph->ready && !graph->change;
+        counts[HOST_FAULT_GRAPH] += !graph->leaving && !graph->ready && !graph->change && !host_awaits_turn(graph);
         counts[HOST_FAULT_STORE] += !graph->leaving && graph->store_failed;
         counts[HOST_FAULT_COPY] += is_behind(host, graph);
         counts[HOST_FAULT_SCRUB] += !graph->leaving && graph->copy.damage.files > 0;

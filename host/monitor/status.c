@@ -39,13 +39,13 @@ const char *host_server_state(const host_server *host)
 
 const char *host_graph_state(const host_graph *graph, int64_t now)
 {
-    return graph->leaving                       ? "leaving"
-           : graph->change                      ? "creating"
-           : !graph->ready                      ? "failed"
-           : graph->crashes >= HOST_CRASHES_MAX ? "crash-loop" /* until a job comes through */
-           : graph->not_before_ns > now         ? "backing-off"
-           : graph->running > 0                 ? "working"
-                                                : "idle";
+    return graph->leaving                              ? "leaving"
+           : graph->change                             ? "creating"
+           : !graph->ready && !host_awaits_turn(graph) ? "failed"
+           : graph->crashes >= HOST_CRASHES_MAX        ? "crash-loop" /* until a job comes through */
+           : graph->not_before_ns > now                ? "backing-off"
+           : graph->running > 0                        ? "working"
+                                                       : "idle";
 }
 
 /* ---- graphs ---- */
@@ -101,7 +101,7 @@ static void put_graph(st_json *json, const host_server *host, const host_graph *
     put_text(json, "name", graph->config.name);
     put_text(json, "state", host_graph_state(graph, now));
     op_put_id(json, "graph_id", &graph->id);
-    if (!graph->ready) {
+    if (!graph->ready && !host_awaits_turn(graph)) {
         put_text(json, "problem", sluice_status_name(graph->problem.code));
         st_json_name(json, "message");
         st_json_lossy_text(json, graph->problem.message, strlen(graph->problem.message));
