@@ -7,6 +7,7 @@ import os
 import shutil
 import threading
 import unittest
+from collections.abc import Callable
 
 import support.package  # noqa: F401
 from machines import Machine, MachinesTest
@@ -18,6 +19,7 @@ from test_fencing import write
 from test_lost_copy import write_until_copied
 
 FIXTURE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fixtures", "pending")
+PATIENT = {"SLUICE_TEST_COPY_WAIT": str(TIMEOUT * 1000)}
 long_only = unittest.skipUnless(os.environ.get("SLUICE_LONG"), "a variant of a case that always runs")
 
 
@@ -53,6 +55,24 @@ class DegradedTenants(MachinesTest):
     def data_file(self) -> str:
         return next(key for key in self.server.sizes(self.bucket, self.copy) if key.endswith(".arrow"))
 
+    def hold(self, machine: Machine, matches: Callable[[Request], bool]) -> threading.Event:
+        """Delays these requests until the event is set."""
+        released = threading.Event()
+        self.addCleanup(released.set)
+
+        def rule(request: Request) -> None:
+            if matches(request):
+                released.wait(TIMEOUT)
+
+        machine.proxy.rule = rule
+        return released
+
+    def hide_promotions(self) -> threading.Event:
+        return self.hold(self.a, lambda request: request.key.endswith("host.json") and request.method != "HEAD")
+
+    def deny_tenant(self, machine: Machine) -> None:
+        machine.proxy.rule = lambda request: (403, "AccessDenied") if self.key in request.key else None
+
     def assert_degraded(self, cause: str) -> None:
         for reply in (
             self.b.ask("POST", "mutate", insert(9), graph="t", token=self.token),
@@ -87,14 +107,18 @@ class DegradedTenants(MachinesTest):
         self.assertIn("the primary in term 2", said.err)
         self.assert_degraded("CORRUPT")
         b.kill()
-        b.boot()
+        b.serve(env=PATIENT)
         self.assertEqual(write(b, self.sound, 8, "sound"), "ok")
         self.assert_degraded("CORRUPT")
         self.assertEqual(term_format(b), "sluice-host-term/2")
         self.assertIn(os.path.basename(file), b.operator.show("t")["problem"])
         b.fails("WRITER_BUSY", b.operator.grant, "t", "other")
         b.command("query", b.path("tenants/" + self.key), "CREATE (:P {id: 9})", code=5)
+        b.operator.revoke("t", "reader")
+        self.assertNotIn(b"reader", self.server.get(self.bucket, self.record))
         self.server.put(self.bucket, file, content)
+        write_until_copied(b, self.token, 5)
+        self.assertFalse(b.accepts("t", self.reader))
         self.assert_goes_on(1, 2)
         self.assertEqual(term_format(b), "sluice-host-term/1")
 
@@ -104,14 +128,7 @@ class DegradedTenants(MachinesTest):
             (403, "AccessDenied") if self.key in request.key and request.method == "PUT" else None
         )
         b.boot()
-        thawed = threading.Event()
-        self.addCleanup(thawed.set)
-
-        def hide_head(request: Request) -> None:
-            if request.key.endswith("host.json") and request.method != "HEAD":
-                thawed.wait(TIMEOUT)
-
-        a.proxy.rule = hide_head  # so it does not learn of the promotion
+        thawed = self.hide_promotions()
         error = b.run_host("promote", code=2).error
         self.assertEqual((error["committed"], error["details"]), (True, {"promoted": True, "fenced": True}))
         self.assertEqual((write(a, self.token, 3), write(b, self.sound, 8, "sound")), ("ok", "ok"))
@@ -128,7 +145,7 @@ class DegradedTenants(MachinesTest):
     def test_a_failing_store_degrades_no_tenant_and_one_tenant_fails_no_claim(self) -> None:
         a, b = self.a, self.b
         a.end()
-        a.proxy.rule = lambda request: (403, "AccessDenied") if self.key in request.key else None
+        self.deny_tenant(a)
         a.boot()
         self.assertEqual(write(a, self.sound, 8, "sound"), "ok")
         a.kill()
@@ -178,16 +195,9 @@ class DegradedTenants(MachinesTest):
     def test_deferred_tenants_outlive_their_promotion(self) -> None:
         b = self.b
         self.a.kill()
-        b.boot()
+        b.serve(env={"SLUICE_TEST_COPY_WAIT": "1500"})
         b.until("it follows", lambda: b.fetch("/healthz")[1].startswith("ok"))
-        released = threading.Event()
-        self.addCleanup(released.set)
-
-        def hold_tenant(request: Request) -> None:
-            if self.key in request.key and request.method == "PUT":
-                released.wait(TIMEOUT)
-
-        b.proxy.rule = hold_tenant
+        released = self.hold(b, lambda request: self.key in request.key and request.method == "PUT")
         promotion = b.start("host", "promote", "-c", "c.json", env={"SLUICE_TEST_EAGER_KEYS": "0"})
         b.until("the other is served", lambda: write(b, self.sound, 8, "sound") in ("ok", "KEY_CONFLICT"))
         self.assertEqual(write(b, self.token, 9), "WRITER_BUSY")
@@ -198,6 +208,84 @@ class DegradedTenants(MachinesTest):
         b.boot(failpoint="host_pending.after_clear=kill")
         self.assert_goes_on(1, 2)
         self.assertIn("continuous copy died", b.read("log"))
+
+    def test_requests_wait_for_a_deferred_tenant_and_its_feeds_go_on(self) -> None:
+        a, b = self.a, self.b
+        b.serve(env=PATIENT)
+        b.until("it follows", lambda: b.fetch("/healthz")[1].startswith("ok") and b.ids("t", self.token) == [1, 2])
+        feed = b.send("GET", "changes", graph="t", token=self.token, follow="true").getresponse()
+        self.hide_promotions()
+        released = self.hold(b, lambda request: self.key in request.key and request.method == "PUT")
+        promotion = b.start("host", "promote", "-c", "c.json", env={"SLUICE_TEST_EAGER_KEYS": "0"})
+        b.await_role("primary")
+        self.assertEqual(b.graph_status("t")["state"], "working")
+        self.assertEqual(write(a, self.token, 3), "ok")
+        a.operator.revoke("t", "reader")
+        late = a.operator.grant("t", "late")["token"]
+        waiting = [
+            b.send("POST", "mutate", insert(4), graph="t", token=self.token),
+            *(b.send("GET", "count", graph="t", token=token) for token in (late, self.reader)),
+        ]
+        operator, impatient = b.connect(), b.connect()
+        for client in operator, impatient:
+            self.addCleanup(client.close)
+            client.send("update_graph", graph="t", settings={"weight": 2})
+        b.until("the other is served", lambda: write(b, self.sound, 8, "sound") in ("ok", "KEY_CONFLICT"))
+        impatient.close()
+        released.set()
+        self.assertEqual([each.getresponse().status for each in waiting], [200, 200, 401])
+        self.assertIn("result", operator.receive())
+        self.assertEqual(b.finish(promotion).code, 0)
+        keys = iter(lambda: json.loads(feed.readline()).get("key"), 4)
+        self.assertIn(3, list(keys))
+        self.assertEqual(b.ids("t", self.token), [1, 2, 3, 4])
+
+    def test_a_replacement_has_what_the_old_primary_acknowledged_last(self) -> None:
+        a, b = self.a, self.b
+        self.hide_promotions()
+        self.deny_tenant(b)
+        b.run_host("promote", code=2)
+        self.assertEqual(write(a, self.token, 3), "ok")
+        a.operator.revoke("t", "reader")
+        late = a.operator.grant("t", "late")["token"]
+        b.proxy.rule = lambda request: None
+        b.run_host("restore", "--graph", "t", "--from", a.path("tenants"))
+        a.send("POST", "mutate", insert(4), graph="t", token=self.token)
+        a.until("its round fails", lambda: f"copy-failed key={self.key} code=FENCED" in a.read("log"))
+        b.boot()
+        self.assertEqual((b.accepts("t", self.reader), b.ids("t", late)), (False, [1, 2, 3]))
+
+    @long_only
+    def test_long_revocations_of_both_primaries_outlast_kills(self) -> None:
+        a, b = self.a, self.b
+        other = a.operator.grant("t", "other")["token"]
+        b.serve(env={"SLUICE_TEST_COPY_WAIT": "300"})
+        b.until("it follows", lambda: b.accepts("t", other))
+        self.hide_promotions()
+        self.deny_tenant(b)
+        b.run_host("promote", code=2)
+        b.fails("IO", b.operator.revoke, "t", "reader")
+        a.operator.revoke("t", "other")
+        b.kill()
+        b.proxy.rule = lambda request: None
+        b.boot(failpoint="host_pending.after_mark=kill")
+        write_until_copied(b, self.token, 3)
+        self.assertIn("continuous copy died", b.read("log"))
+        self.assertEqual((b.accepts("t", self.reader), b.accepts("t", other)), (False, False))
+
+    @long_only
+    def test_long_a_tenant_stays_pending_through_three_promotions(self) -> None:
+        self.hide_promotions()
+        for row, machine in enumerate((self.b, self.host(), self.b), 10):
+            machine.proxy.rule = lambda request: (
+                (403, "AccessDenied") if self.key in request.key and request.method == "PUT" else None
+            )
+            machine.run_host("restore", "--take-over", code=2)
+            self.assertEqual(write(self.a, self.token, row), "ok")
+        self.b.proxy.rule = lambda request: None
+        self.b.boot()
+        write_until_copied(self.b, self.token, 5)
+        self.assertEqual(self.b.ids("t", self.token), [1, 2, 5, 10, 11, 12])
 
     @long_only
     def test_long_the_standbys_own_state_replaces_a_damaged_root(self) -> None:
@@ -300,6 +388,60 @@ class OneHost(MachinesTest):
             if not words:  # only the search for a removed graph depends on every record
                 a.operator.remove("t")
                 a.run_host("backup")
+
+    def test_a_starting_primary_repairs_a_damaged_root_or_record(self) -> None:
+        a = self.machine(lag_seconds=0.1, acknowledge="copied", scrub_requests=10**9)
+        a.boot()
+        token = a.tenant("t", 1)
+        key = a.operator.show("t")["entry"]
+        root, record = f"backup/graphs/{key}/ROOT", f"backup/records/{key}.json"
+        cases = [(root, record), (root,), (record,)]
+        for row, files in enumerate(cases if os.environ.get("SLUICE_LONG") else cases[:1], 2):
+            a.end()
+            for file in files:
+                self.server.put(self.bucket, file, b"damaged")
+            a.boot()
+            write_until_copied(a, token, row)
+            self.assertEqual(a.run_host("verify").document["graphs"], 1)
+
+    def test_a_dry_run_says_when_the_primary_was_last_heard(self) -> None:
+        a, b = (self.machine(lag_seconds=0.1, heartbeat_seconds=0.2) for _ in range(2))
+        a.boot()
+        a.tenant("t")
+        b.boot("--standby")
+        b.until("it follows", lambda: b.names() == ["t"])
+        heard = {None}
+
+        def count_beats() -> int:
+            heard.add(b.run_host("promote", "--dry-run").document["last_heard"])
+            return len(heard) - 1
+
+        b.until("the time advances", lambda: count_beats() == 2)
+
+    @long_only
+    def test_long_a_pending_listed_graph_is_restored_beside_it_or_continues(self) -> None:
+        a, b = (self.machine({"graphs": [{"path": "G"}]}, lag_seconds=0.1, acknowledge="copied") for _ in range(2))
+        a.graphs("G")
+        a.boot()
+        a.command("query", "G", "CREATE (:P {id: 1})")
+        b.boot("--standby")
+        b.until("it follows", lambda: b.fetch("/healthz")[1].startswith("ok"))
+        b.end()
+        a.command("query", "G", "CREATE (:P {id: 2})")
+        a.end()
+        (root,) = (key for key in self.server.sizes(self.bucket) if key.endswith("/ROOT"))
+        self.server.put(self.bucket, root, b"damaged")
+        b.run_host("promote", code=6)
+        b.command("query", "G", "CREATE (:P {id: 9})", code=5)
+        b.run_host("restore", "--graph", "G", "--as", "found", "--from", a.path("G"))
+        for key in self.server.sizes(self.bucket):
+            if root.split("/")[2] in key:
+                self.server.delete(self.bucket, key)
+        b.boot()
+        self.assertEqual(b.ids("found", b.operator.grant("found", "app")["token"]), [1, 2])
+        b.until("it is taken over", lambda: b.fetch("/healthz")[1].startswith("ok"))
+        b.command("query", "G", "CREATE (:P {id: 3})")
+        self.assertEqual(b.run_host("verify").document["graphs"], 2)
 
     def test_the_stored_marks(self) -> None:
         a = self.machine()
