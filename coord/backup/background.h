@@ -26,4 +26,7 @@ sluice_status co_background_start(co_background *background, co_background_work 
 bool co_background_await(co_background *background, pf_deadline deadline);
 void co_background_end(co_background *background); /* kills a running child, and frees the results */
 
+/* For a child that was forked in another way: prepares it likewise, but keeps `channel` open unless that is -1. */
+void co_background_detach(int channel);
+
 #endif

@@ -16,6 +16,7 @@
 #ifndef HOST_BASE_HOST_H
 #define HOST_BASE_HOST_H
 
+#include "coord/backup/background.h"
 #include "coord/pool/supervisor.h"
 #include "host/base/config.h"
 #include "host/base/spool.h"
@@ -302,11 +303,13 @@ typedef struct host_damage { /* that scrubbing has found in a graph's copy, and 
 
 /* What the continuous copy has of a graph and its entry. A round covers the `changes` counted when it began. */
 typedef struct host_copy {
-    uint64_t changes;        /* counts events that may have changed the graph or its entry, its removal too */
-    uint64_t awaited;        /* a reply waits for so many: until they are copied, a round is due at once */
-    uint64_t copied;         /* covered by the last round that succeeded */
-    int64_t behind_since_ns; /* no uncopied change is older; 0: there is none */
-    unsigned dated;          /* the urgency with which host/copier/lag.c has corrected that time; 0: it has not */
+    uint64_t changes;         /* counts events that may have changed the graph or its entry, its removal too */
+    uint64_t awaited;         /* a reply waits for so many: until they are copied, a round is due at once */
+    uint64_t copied;          /* covered by the last round that succeeded */
+    int64_t behind_since_ns;  /* no uncopied change is older; 0: there is none */
+    unsigned dated;           /* the urgency with which host/copier/lag.c has corrected that time; 0: it has not */
+    int64_t copied_ns;        /* when the last round that succeeded has ended */
+    uint32_t bookmark_source; /* the number of the other graph that last had a bookmark of this one's clients */
     host_damage damage;
     bool failed;                    /* the last round did */
     uint32_t waiting;               /* replies; the graph is not freed while there are any */
@@ -494,8 +497,7 @@ typedef struct host_backup_report { /* of a backup or a restore of a host */
 } host_backup_report;
 
 typedef struct host_backups { /* host/copier/schedule.c */
-    pf_child child;           /* pid 0: none runs */
-    int result;               /* the socket on which it reports */
+    co_background child;
     bool requested;
     unsigned failures; /* in a row */
     int64_t due_ns;

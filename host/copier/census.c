@@ -1,8 +1,10 @@
 /* See host/copier/census.h. */
 #include "host/copier/census.h"
+#include "host/copier/child.h"
+#include "host/copier/copier.h"
 #include "host/failover/uncopied.h"
 #include "host/scheduler/scheduler.h"
-#include "platform/failpoint.h"
+#include "platform/check.h"
 
 #define LIST_NS  INT64_C(60000000000) /* between listings that nothing has requested, and after a failure */
 #define PAUSE_NS INT64_C(2000000)     /* at least, for each directory, so that many rewinds cause few counts */
@@ -10,11 +12,16 @@
 typedef struct census_result {
     host_uncopied_total total;
     sluice_status status;
+    bool finished;
 } census_result;
 
+typedef struct census_order {
+    host_config config;
+    host_asides asides;
+} census_order;
+
 typedef struct host_census {
-    pf_child child; /* pid 0: none */
-    int channel;
+    co_background child;
     host_uncopied_total total;
     uint64_t names;     /* a hash of those that were last counted; 0: none */
     int64_t expires_us; /* the next directory */
@@ -44,45 +51,22 @@ static sluice_status count_commits(const host_transfer *transfer, const host_asi
     return SLUICE_OK;
 }
 
-static _Noreturn void become_census(host_server *host, const host_config *config, const host_asides *asides,
-                                    int channel)
+static void take_census(host_server *host, void *context, void *results)
 {
-    host_transfer transfer = {.config = *config};
-    census_result result = {0};
+    const census_order *order = context;
+    host_transfer transfer = {.config = order->config};
+    census_result *result = results;
     sluice_error error = {0};
-    host_regions_leave(host, NULL, false);
-    pf_close_other_descriptors(&channel, 1);
-    pf_forbid_core();
-    pf_failpoints_pool((int)pf_parent_pid());
-    result.status = pf_volume_open(config->directory, PF_WRITE, &transfer.catalog, &error);
-    if (result.status == SLUICE_OK) {
-        result.status = host_uncopied_delete(&transfer, asides, &error);
-        if (count_commits(&transfer, asides, &result.total, &error) != SLUICE_OK)
-            result.status = error.code;
+    result->status = pf_volume_open(host->config.directory, PF_WRITE, &transfer.catalog, &error);
+    if (result->status == SLUICE_OK) {
+        result->status = host_uncopied_delete(&transfer, &order->asides, &error);
+        if (count_commits(&transfer, &order->asides, &result->total, &error) != SLUICE_OK)
+            result->status = error.code;
     }
-    pf_leave(pf_socket_send(channel, &result, sizeof result, NULL, 0, &(size_t){0}, NULL) != SLUICE_OK);
+    result->finished = true;
 }
 
 /* ---- in the supervisor ---- */
-
-static sluice_status start_child(host_server *host, const host_config *config, const host_asides *asides,
-                                 sluice_error *err)
-{
-    int ends[2] = {-1, -1};
-    bool in_child = false;
-    pf_child child;
-    PF_TRY(pf_socket_pair(ends, err));
-    const sluice_status status = pf_fork(&child, &in_child, err);
-    if (in_child)
-        become_census(host, config, asides, ends[1]);
-    pf_descriptor_close(&ends[1]);
-    if (status == SLUICE_OK)
-        host->census->child = child;
-    else
-        pf_descriptor_close(&ends[0]);
-    host->census->channel = ends[0];
-    return status;
-}
 
 /* Marks the expired directories, and returns whether a child has any work. */
 static bool review_names(host_census *census, host_asides *asides)
@@ -103,19 +87,15 @@ static bool review_names(host_census *census, host_asides *asides)
 
 static sluice_status list_names(host_server *host, sluice_error *err)
 {
-    host_config config = host->config;
-    host_asides asides = {0};
-    PF_TRY(PF_NEW(config.graphs, host->graph_count, err));
-    config.graph_count = 0;
-    for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-        if (!graph->created && !graph->leaving)
-            config.graphs[config.graph_count++] = graph->config;
-    sluice_status status = host_uncopied_find(&config, &asides, err);
-    host->census->earliest_ns = pf_monotonic_ns() + (int64_t)asides.count * PAUSE_NS;
-    if (status == SLUICE_OK && review_names(host->census, &asides))
-        status = start_child(host, &config, &asides, err);
-    host_uncopied_free(&asides);
-    free(config.graphs);
+    census_order order = {0};
+    PF_ALWAYS(host->listener >= 0); /* so the list of graphs is allocated */
+    PF_TRY(host_copier_configure(host, &order.config, err));
+    sluice_status status = host_uncopied_find(&order.config, &order.asides, err);
+    host->census->earliest_ns = pf_monotonic_ns() + (int64_t)order.asides.count * PAUSE_NS;
+    if (status == SLUICE_OK && review_names(host->census, &order.asides))
+        status = host_child_start(host, &host->census->child, take_census, &order, sizeof(census_result), err);
+    host_uncopied_free(&order.asides);
+    free(order.config.graphs);
     return status;
 }
 
@@ -125,23 +105,16 @@ static void note_failure(host_census *census, sluice_status status)
     census->names = UINT64_MAX; /* so the next listing starts a child */
 }
 
-static void reap_child(host_server *host)
+static void take_result(host_server *host)
 {
     host_census *census = host->census;
-    census_result result;
-    bool ended = false;
-    size_t got = 0;
-    if (pf_child_wait(&census->child, PF_AT_ONCE, &ended, &(int){0}, NULL) != SLUICE_OK || !ended)
-        return;
-    if (pf_pipe_read(census->channel, &result, sizeof result, &got, &(bool){false}, NULL) != SLUICE_OK ||
-        got != sizeof result)
-        result = (census_result){census->total, SLUICE_INTERNAL};
-    census->child = (pf_child){0};
-    pf_descriptor_close(&census->channel);
-    census->total = result.total;
+    const census_result *result = census->child.results.address;
+    if (result->finished)
+        census->total = result->total;
+    if (!result->finished || result->status != SLUICE_OK)
+        note_failure(census, result->finished ? result->status : SLUICE_INTERNAL);
+    co_background_end(&census->child);
     host_status_forget(host);
-    if (result.status != SLUICE_OK)
-        note_failure(census, result.status);
 }
 
 void host_census_tick(host_server *host, int64_t now)
@@ -150,9 +123,9 @@ void host_census_tick(host_server *host, int64_t now)
     if (!host->catalog || (!host->census && PF_NEW(host->census, 1, NULL) != SLUICE_OK))
         return;
     host_census *census = host->census;
-    if (census->child.pid != 0)
-        reap_child(host);
-    if (census->child.pid != 0 || host->draining || host->catalog_lost || now < census->earliest_ns ||
+    if (co_background_await(&census->child, PF_AT_ONCE))
+        take_result(host);
+    if (census->child.is_running || host->draining || host->catalog_lost || now < census->earliest_ns ||
         (now < census->due_ns && pf_wall_us() < census->expires_us))
         return;
     census->due_ns = now + LIST_NS;
@@ -177,12 +150,8 @@ host_uncopied_total host_census_total(const host_server *host)
 
 void host_census_stop(host_server *host)
 {
-    host_census *census = host->census;
-    if (census && census->child.pid != 0) {
-        pf_child_kill(&census->child);
-        (void)pf_child_wait(&census->child, PF_FOREVER, &(bool){false}, &(int){0}, NULL); /* it cannot survive */
-        pf_descriptor_close(&census->channel);
-    }
-    free(census);
+    if (host->census)
+        co_background_end(&host->census->child);
+    free(host->census);
     host->census = NULL;
 }

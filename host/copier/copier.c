@@ -1,12 +1,12 @@
 /* See host/copier/copier.h. */
 #include "host/copier/copier.h"
+#include "host/copier/child.h"
 #include "host/copier/lag.h"
 #include "host/copier/removals.h"
 #include "host/failover/failover.h"
 #include "host/failover/withdraw.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
-#include "platform/failpoint.h"
 #include "platform/process/heap.h"
 #include <stdio.h>
 
@@ -346,10 +346,6 @@ sluice_status host_copier_configure(const host_server *host, host_config *ret_co
 
 static _Noreturn void become_copier(host_server *host, int channel)
 {
-    host_regions_leave(host, NULL, false);
-    pf_close_other_descriptors(&channel, 1);
-    pf_forbid_core();
-    pf_failpoints_pool((int)pf_parent_pid());
     copier_state *state = calloc(1, sizeof *state);
     host_config config;
     if (!state || host_copier_configure(host, &config, NULL) != SLUICE_OK)
@@ -373,20 +369,11 @@ static _Noreturn void become_copier(host_server *host, int channel)
 
 static sluice_status start(host_server *host, host_copier *copier, uint32_t number, sluice_error *err)
 {
-    int ends[2] = {-1, -1};
     bool in_child = false;
-    pf_child child;
-    PF_TRY(pf_socket_pair(ends, err));
-    sluice_status status = pf_fork(&child, &in_child, err);
+    PF_TRY(host_child_fork(host, &copier->child, &copier->channel, &in_child, err));
     if (in_child)
-        become_copier(host, ends[1]);
-    pf_descriptor_close(&ends[1]);
-    if (status != SLUICE_OK) {
-        pf_descriptor_close(&ends[0]);
-        return status;
-    }
-    *copier = (host_copier){.child = child, .channel = ends[0]};
-    return pf_watch_descriptor(host->watch, ends[0], HOST_TAG(HOST_TAG_COPIER, number), true, false, err);
+        become_copier(host, copier->channel);
+    return pf_watch_descriptor(host->watch, copier->channel, HOST_TAG(HOST_TAG_COPIER, number), true, false, err);
 }
 
 sluice_status host_copier_send(host_server *host, host_copier *copier, uint32_t number, const host_copy_task *task,
@@ -435,8 +422,7 @@ void host_copier_stop(host_server *host, host_copier *copier)
         return;
     pf_watch_descriptor_forget(host->watch, copier->channel);
     pf_descriptor_close(&copier->channel);
-    pf_child_kill(&copier->child);
-    (void)pf_child_wait(&copier->child, PF_FOREVER, &(bool){false}, &(int){0}, NULL); /* it cannot survive */
+    host_child_stop(&copier->child, PF_AT_ONCE);
     pf_buffer_free(&copier->received);
     *copier = (host_copier){0};
 }

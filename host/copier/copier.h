@@ -63,7 +63,7 @@ sluice_status host_copier_send(host_server *host, host_copier *copier, uint32_t 
 /* False until the result is complete; its keys stay valid until the next task. A copier that has died gives an error. */
 bool host_copier_receive(host_server *host, host_copier *copier, host_copy_result *ret_result, const char **ret_keys);
 void host_copier_stop(host_server *host, host_copier *copier);
-/* In a child of the supervisor: the configuration in force, with its listed graphs. It is never freed. */
+/* The configuration in force, with its listed graphs. Once the host listens, the caller owns the array `graphs`. */
 sluice_status host_copier_configure(const host_server *host, host_config *ret_config, sluice_error *err);
 
 /* A hash of the graph's watermarks and branch names, which changes with each acknowledged write. 0 if it cannot be read. */

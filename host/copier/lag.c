@@ -1,7 +1,7 @@
 /* See host/copier/lag.h. */
 #include "host/copier/lag.h"
-#include "coord/backup/background.h"
 #include "host/backup/archive.h"
+#include "host/copier/child.h"
 #include "host/disk/entry.h"
 #include "host/scheduler/scheduler.h"
 #include "store/fragment/table_files.h"
@@ -51,11 +51,6 @@ static unsigned urgency_of(const host_server *host, const host_graph *graph, int
 }
 
 /* ---- in the child ---- */
-
-typedef struct dating_order {
-    host_server *host;
-    int64_t now;
-} dating_order;
 
 typedef struct commit_search {
     st_graph *graph;
@@ -133,19 +128,14 @@ static int64_t find_oldest_commit(const host_server *host, const host_graph *gra
     return search.oldest_us;
 }
 
-static void leave_supervisor(void *order)
+static void date_graphs(host_server *host, void *context, void *results)
 {
-    host_regions_leave(((dating_order *)order)->host, NULL, false);
-}
-
-static void date_graphs(void *context, void *results)
-{
-    const dating_order *order = context;
+    const int64_t *now = context;
     dated_graph *next = results;
-    for (const host_graph *graph = order->host->graphs; graph; graph = graph->next) {
-        const unsigned urgency = urgency_of(order->host, graph, order->now);
+    for (const host_graph *graph = host->graphs; graph; graph = graph->next) {
+        const unsigned urgency = urgency_of(host, graph, *now);
         if (urgency > graph->copy.dated)
-            *next++ = (dated_graph){graph->number, graph->copy.copied, find_oldest_commit(order->host, graph, urgency)};
+            *next++ = (dated_graph){graph->number, graph->copy.copied, find_oldest_commit(host, graph, urgency)};
     }
 }
 
@@ -166,19 +156,18 @@ static void apply_result(host_server *host, const dated_graph *result)
 /* If no child can start, the graphs stay due. */
 static void start_child(host_server *host)
 {
-    dating_order order = {host, pf_monotonic_ns()};
+    int64_t now = pf_monotonic_ns();
     size_t count = 0;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
-        count += urgency_of(host, graph, order.now) > graph->copy.dated;
+        count += urgency_of(host, graph, now) > graph->copy.dated;
     if (count == 0 || (!host->dating && PF_NEW(host->dating, 1, NULL) != SLUICE_OK))
         return;
-    const co_background_work work = {&order, count * sizeof(dated_graph), leave_supervisor, date_graphs};
-    if (co_background_start(&host->dating->child, work, NULL) != SLUICE_OK)
+    if (host_child_start(host, &host->dating->child, date_graphs, &now, count * sizeof(dated_graph), NULL) != SLUICE_OK)
         return;
     host->dating->count = count;
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
-        if (urgency_of(host, graph, order.now) > graph->copy.dated)
-            graph->copy.dated = urgency_of(host, graph, order.now);
+        if (urgency_of(host, graph, now) > graph->copy.dated)
+            graph->copy.dated = urgency_of(host, graph, now);
 }
 
 void host_lag_tick(host_server *host)

@@ -1,5 +1,6 @@
 /* See host/copier/presence.h. */
 #include "host/copier/presence.h"
+#include "host/copier/child.h"
 #include "host/copier/copier.h"
 #include "host/copier/follow.h"
 #include "host/copier/sweeps.h"
@@ -8,9 +9,7 @@
 #include "host/failover/silence.h"
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
-#include "platform/failpoint.h"
 #include "platform/s3/s3.h"
-#include <sys/wait.h>
 
 #define RESTART_MS    1000 /* between two starts of a sentinel */
 #define LEAVE_MS      3000 /* for its last heartbeat */
@@ -19,10 +18,16 @@
 #define REJOIN_MS     5000 /* between two attempts */
 #define MAX_DOUBLINGS 4u   /* of the pause after a failed promotion */
 
-enum { PROMOTER_SUCCEEDED, PROMOTER_FAILED, PROMOTER_WITHDREW }; /* exit statuses */
+typedef enum promoter_outcome {
+    PROMOTER_DIED,
+    PROMOTER_SUCCEEDED,
+    PROMOTER_FAILED,
+    PROMOTER_WITHDREW
+} promoter_outcome;
 
 typedef struct host_presence {
-    pf_child sentinel, promoter; /* pid 0: none */
+    co_background promoter; /* with a promoter_outcome */
+    pf_child sentinel;      /* pid 0: none */
     int channel;
     uint64_t destination; /* a hash of the last sentinel's */
     bool has_withdrawn;   /* it was told that no heartbeats follow */
@@ -40,25 +45,6 @@ typedef struct host_presence {
 static int64_t now_ms(void)
 {
     return pf_monotonic_ns() / 1000000;
-}
-
-static void stop_child(pf_child *child, int64_t patience_ms)
-{
-    bool ended = false;
-    if (child->pid != 0 &&
-        (pf_child_wait(child, pf_deadline_in_ms(patience_ms), &ended, &(int){0}, NULL) != SLUICE_OK || !ended)) {
-        pf_child_kill(child);
-        (void)pf_child_wait(child, PF_FOREVER, &ended, &(int){0}, NULL); /* it cannot survive */
-    }
-    *child = (pf_child){0};
-}
-
-static void leave_supervisor(host_server *host, int channel)
-{
-    host_regions_leave(host, NULL, false);
-    pf_close_other_descriptors(&channel, channel >= 0);
-    pf_forbid_core();
-    pf_failpoints_pool((int)pf_parent_pid());
 }
 
 /* ---- arming ---- */
@@ -141,7 +127,7 @@ static void log_graph_failure(const char *key, const char *name, const sluice_er
              error->message);
 }
 
-static _Noreturn void become_promoter(host_server *host)
+static promoter_outcome promote_host(host_server *host)
 {
     const host_findings *found = &host->presence->findings;
     host_config config;
@@ -152,21 +138,26 @@ static _Noreturn void become_promoter(host_server *host)
                              .silent_term = found->term,
                              .silent_nonce = found->beat.nonce};
     sluice_error error = {0};
-    leave_supervisor(host, -1);
     sluice_status status = host_copier_configure(host, &config, &error);
     config.backup.heartbeat_ms = host_silence_fit_interval_ms(config.backup.heartbeat_ms, host->promote_after_ms);
     if (status == SLUICE_OK)
         status = host_promote(&call, false, &error);
     if (status == SLUICE_OK)
-        pf_leave(PROMOTER_SUCCEEDED);
+        return PROMOTER_SUCCEEDED;
     if (call.term) { /* the host is the primary nonetheless */
         host_log("error", "promotion-incomplete", "code=%s message=\"%s\"", sluice_status_name(status), error.message);
-        pf_leave(PROMOTER_SUCCEEDED);
+        return PROMOTER_SUCCEEDED;
     }
     const bool withdrew = status == SLUICE_CANCELLED || status == SLUICE_FENCED;
     host_log(withdrew ? "info" : "error", withdrew ? "promotion-withdrawn" : "promotion-failed",
              "code=%s message=\"%s\"", sluice_status_name(status), error.message);
-    pf_leave(withdrew ? PROMOTER_WITHDREW : PROMOTER_FAILED);
+    return withdrew ? PROMOTER_WITHDREW : PROMOTER_FAILED;
+}
+
+static void run_promoter(host_server *host, void *context, void *outcome)
+{
+    (void)context;
+    *(promoter_outcome *)outcome = promote_host(host);
 }
 
 /* The pause after a failure outlasts the wait of the other standbys. Any other only outlasts the old findings. */
@@ -179,18 +170,15 @@ static void delay_retry(host_presence *own, bool failed)
 static void start_promotion(host_server *host)
 {
     host_presence *own = host->presence;
-    bool in_child = false;
-    PF_ALWAYS(wants_promotion(host) && own->findings.is_due && own->findings.term > 0 && own->promoter.pid == 0);
+    PF_ALWAYS(wants_promotion(host) && own->findings.is_due && own->findings.term > 0 && !own->promoter.is_running);
     host_log("warn", "promotion-started", "silent_term=%llu silence_ms=%lld resumes=%d crashes=%llu",
              (unsigned long long)own->findings.term, (long long)(now_ms() - own->findings.heard_ms),
              own->findings.resumes, (unsigned long long)own->findings.beat.crashes);
     host_follow_abort_stalled(host); /* waiting for one would keep the other standbys from trying too */
-    const sluice_status status = pf_fork(&own->promoter, &in_child, NULL);
-    if (in_child)
-        become_promoter(host);
+    const sluice_status status =
+        host_child_start(host, &own->promoter, run_promoter, NULL, sizeof(promoter_outcome), NULL);
     if (status == SLUICE_OK)
         return;
-    own->promoter = (pf_child){0};
     host_log("error", "promotion-failed", "code=%s", sluice_status_name(status));
     delay_retry(own, true);
 }
@@ -198,16 +186,14 @@ static void start_promotion(host_server *host)
 static void reap_promoter(host_server *host)
 {
     host_presence *own = host->presence;
-    bool ended = false;
-    int status = 0;
-    if (own->promoter.pid == 0 || pf_child_wait(&own->promoter, PF_AT_ONCE, &ended, &status, NULL) != SLUICE_OK ||
-        !ended)
+    if (!co_background_await(&own->promoter, PF_AT_ONCE))
         return;
-    own->promoter = (pf_child){0};
+    const promoter_outcome outcome = *(promoter_outcome *)own->promoter.results.address;
+    co_background_end(&own->promoter);
     host_follow_refresh(host);
-    if (!WIFEXITED(status))
+    if (outcome == PROMOTER_DIED)
         host_log("error", "promotion-failed", "code=INTERNAL message=\"its process died\"");
-    delay_retry(own, host->role == HOST_STANDBY && !(WIFEXITED(status) && WEXITSTATUS(status) == PROMOTER_WITHDREW));
+    delay_retry(own, host->role == HOST_STANDBY && outcome != PROMOTER_WITHDREW);
 }
 
 static void promote_if_due(host_server *host)
@@ -227,7 +213,7 @@ static void promote_if_due(host_server *host)
 static void rejoin_if_idle(host_server *host)
 {
     sluice_error error = {0};
-    if (host->copying > 0 || host->backups.child.pid != 0 || host->presence->promoter.pid != 0 ||
+    if (host->copying > 0 || host->backups.child.is_running || host->presence->promoter.is_running ||
         now_ms() < host->presence->rejoin_ms)
         return;
     for (const host_graph *graph = host->graphs; graph; graph = graph->next)
@@ -268,7 +254,7 @@ static host_sentinel_report make_report(const host_server *host, bool is_followi
 
 static void stop_sentinel(host_presence *own, int64_t patience_ms)
 {
-    stop_child(&own->sentinel, patience_ms);
+    host_child_stop(&own->sentinel, pf_deadline_in_ms(patience_ms));
     pf_descriptor_close(&own->channel);
     own->findings = (host_findings){0};
 }
@@ -284,24 +270,14 @@ static bool needs_sentinel(const host_server *host)
 static sluice_status start_sentinel(host_server *host, sluice_error *err)
 {
     host_presence *own = host->presence;
-    int ends[2] = {-1, -1};
     bool in_child = false;
     own->start_ms = now_ms() + RESTART_MS;
     own->destination = hash_destination(host);
     const host_sentinel_report first = make_report(host, false);
-    PF_TRY(pf_socket_pair(ends, err));
-    const sluice_status status = pf_fork(&own->sentinel, &in_child, err);
-    if (in_child) {
-        leave_supervisor(host, ends[1]);
-        host_sentinel_run(&host->config, &first, ends[1]);
-    }
-    pf_descriptor_close(&ends[1]);
-    own->channel = ends[0];
+    const sluice_status status = host_child_fork(host, &own->sentinel, &own->channel, &in_child, err);
+    if (in_child)
+        host_sentinel_run(&host->config, &first, own->channel);
     own->has_withdrawn = status == SLUICE_OK && !first.interval_ms;
-    if (status != SLUICE_OK) {
-        own->sentinel = (pf_child){0};
-        stop_sentinel(own, 0);
-    }
     return status;
 }
 
@@ -380,7 +356,7 @@ void host_presence_tick(host_server *host, bool is_following)
         rejoin_if_idle(host);
     if (!wants_promotion(host))
         own->logged = NULL;
-    else if (own->promoter.pid == 0 && !host->draining)
+    else if (!own->promoter.is_running && !host->draining)
         promote_if_due(host);
 }
 
@@ -405,8 +381,8 @@ host_presence_view host_presence_get(const host_server *host)
             silence_ms > (int64_t)(HOST_MISSED_BEATS * found->interval_ms + found->beat.grace_ms) + SLACK_MS;
     }
     if (wants_promotion(host)) {
-        view.obstacle = own->promoter.pid ? NULL : find_obstacle(host);
-        view.failover = own->promoter.pid ? "promoting" : view.obstacle ? "unarmed" : "armed";
+        view.obstacle = own->promoter.is_running ? NULL : find_obstacle(host);
+        view.failover = own->promoter.is_running ? "promoting" : view.obstacle ? "unarmed" : "armed";
         view.wait_seconds = (double)(found->wait_ms + (int64_t)found->beat.grace_ms) / 1000;
     }
     return view;
@@ -419,7 +395,7 @@ void host_presence_close(host_server *host, bool has_drained)
         return;
     host_sentinel_report report = make_report(host, false);
     report.is_stopping = true;
-    stop_child(&own->promoter, 0);
+    co_background_end(&own->promoter);
     const bool takes_leave = own->sentinel.pid != 0 && has_drained && send_report(own, &report);
     stop_sentinel(own, takes_leave ? LEAVE_MS : 0);
     free(own);

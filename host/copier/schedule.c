@@ -8,12 +8,12 @@
 #include "host/copier/schedule.h"
 #include "host/backup/backup.h"
 #include "host/copier/census.h"
+#include "host/copier/child.h"
 #include "host/copier/follow.h"
 #include "host/copier/lag.h"
 #include "host/copier/scrubs.h"
 #include "host/copier/sweeps.h"
 #include "host/scheduler/scheduler.h"
-#include "platform/failpoint.h"
 #include <string.h>
 
 #define SECOND_NS     INT64_C(1000000000)
@@ -22,6 +22,7 @@
 typedef struct backup_result {
     host_backup_report report;
     sluice_error error;
+    bool finished;
 } backup_result;
 
 static void log_failure(const char *key, const char *name, const sluice_error *error)
@@ -30,7 +31,7 @@ static void log_failure(const char *key, const char *name, const sluice_error *e
     host_log("error", "graph-not-backed-up", "key=%s code=%s", key, sluice_status_name(error->code));
 }
 
-static _Noreturn void become_backup(host_server *host, int channel)
+static void run_backup(host_server *host, void *context, void *results)
 {
     const host_backup_config *config = &host->config.backup;
     host_backup_call call = {.config_file = host->config_file,
@@ -40,16 +41,12 @@ static _Noreturn void become_backup(host_server *host, int channel)
                              .scheduled = !host->backups.requested,
                              .fresh_seconds =
                                  host->backups.requested || host->backup_failed ? 0 : config->every_seconds};
-    backup_result result = {0};
-    size_t done = 0;
-    host_regions_leave(host, NULL, false);
-    pf_close_other_descriptors(&channel, 1);
-    pf_forbid_core();
-    pf_failpoints_pool((int)pf_parent_pid());
-    if (host_backup(&call, &result.error) == SLUICE_OK)
-        pf_error_clear(&result.error);
-    result.report = call.report;
-    pf_leave(pf_socket_send(channel, &result, sizeof result, NULL, 0, &done, NULL) != SLUICE_OK);
+    backup_result *result = results;
+    (void)context;
+    if (host_backup(&call, &result->error) == SLUICE_OK)
+        pf_error_clear(&result->error);
+    result->report = call.report;
+    result->finished = true;
 }
 
 static void finish(host_server *host, const backup_result *result, int64_t now)
@@ -83,39 +80,22 @@ static void start(host_server *host, int64_t now)
 {
     host_backups *own = &host->backups;
     backup_result failure = {0};
-    int ends[2] = {-1, -1};
-    bool in_child = false;
-    sluice_status status = pf_socket_pair(ends, &failure.error);
-    if (status == SLUICE_OK)
-        status = pf_fork(&own->child, &in_child, &failure.error);
-    if (in_child)
-        become_backup(host, ends[1]);
-    pf_descriptor_close(&ends[1]);
-    own->result = ends[0];
+    const sluice_status status = host_child_start(host, &own->child, run_backup, NULL, sizeof failure, &failure.error);
     own->requested = false;
-    if (status == SLUICE_OK)
-        return;
-    own->child = (pf_child){0};
-    pf_descriptor_close(&own->result);
-    finish(host, &failure, now);
+    if (status != SLUICE_OK)
+        finish(host, &failure, now);
 }
 
-/* False while the child runs. */
-static bool reap(host_backups *own, pf_deadline deadline, backup_result *ret_result)
+static void take_result(host_server *host, int64_t now)
 {
-    bool ended = false, again = false;
-    int status = 0;
-    size_t got = 0;
-    if (pf_child_wait(&own->child, deadline, &ended, &status, NULL) != SLUICE_OK || !ended)
-        return false;
-    if (pf_pipe_read(own->result, ret_result, sizeof *ret_result, &got, &again, NULL) != SLUICE_OK ||
-        got != sizeof *ret_result) {
-        *ret_result = (backup_result){0};
-        pf_fail(&ret_result->error, SLUICE_INTERNAL, "the process of the backup died");
-    }
-    own->child = (pf_child){0};
-    pf_descriptor_close(&own->result);
-    return true;
+    const backup_result *shared = host->backups.child.results.address;
+    backup_result result = {0};
+    if (shared->finished)
+        result = *shared;
+    else
+        pf_fail(&result.error, SLUICE_INTERNAL, "the process of the backup died");
+    co_background_end(&host->backups.child);
+    finish(host, &result, now);
 }
 
 void host_backups_refresh(host_server *host)
@@ -131,10 +111,9 @@ void host_backups_refresh(host_server *host)
 void host_backups_tick(host_server *host, int64_t now)
 {
     host_backups *own = &host->backups;
-    backup_result result;
-    if (own->child.pid != 0 && reap(own, PF_AT_ONCE, &result))
-        finish(host, &result, now);
-    if (own->child.pid == 0 && !host->draining && host_follow_allows_backup(host) &&
+    if (co_background_await(&own->child, PF_AT_ONCE))
+        take_result(host, now);
+    if (!own->child.is_running && !host->draining && host_follow_allows_backup(host) &&
         (own->requested || (host->config.backup.every_seconds != 0 && now >= own->due_ns)))
         start(host, now);
     host_sweeps_tick(host);
@@ -144,14 +123,10 @@ void host_backups_tick(host_server *host, int64_t now)
 
 void host_backups_stop(host_server *host)
 {
-    backup_result result;
     host_sweeps_stop(host);
     host_scrubs_stop(host);
     host_lag_stop(host);
-    if (host->backups.child.pid == 0)
-        return;
-    pf_child_kill(&host->backups.child);
-    (void)reap(&host->backups, PF_FOREVER, &result);
+    co_background_end(&host->backups.child);
 }
 
 void host_backups_apply(host_server *host, host_backup_config *config)
@@ -187,10 +162,10 @@ void host_backups_put(st_json *json, const host_server *host)
 {
     const host_backups *own = &host->backups;
     op_put_text(json, "state",
-                !host->config.backup.destination        ? "off"
-                : own->child.pid != 0 || own->requested ? "running"
-                : host->backup_failed                   ? "failed"
-                                                        : "idle");
+                !host->config.backup.destination          ? "off"
+                : own->child.is_running || own->requested ? "running"
+                : host->backup_failed                     ? "failed"
+                                                          : "idle");
     host_backup_put(json, &own->last);
     if (!host->backup_failed)
         return;

@@ -1,7 +1,7 @@
 /* See host/copier/scrubs.h. */
 #include "host/copier/scrubs.h"
-#include "coord/backup/background.h"
 #include "host/backup/scrub.h"
+#include "host/copier/child.h"
 #include "host/copier/follow.h"
 #include "host/copier/sweeps.h"
 #include "host/disk/entry.h"
@@ -143,13 +143,6 @@ static sluice_status store_passes(const host_scrubs *scrubs, pf_volume *catalog,
     return status;
 }
 
-static void leave_supervisor(void *context)
-{
-    const host_scrubs *scrubs = context;
-    PF_ALWAYS(scrubs->host->role == HOST_PRIMARY);
-    host_regions_leave(scrubs->host, NULL, false);
-}
-
 static sluice_status check_key(const host_scrubs *scrubs, host_transfer *transfer, host_scrub_report *report,
                                sluice_error *err)
 {
@@ -165,12 +158,13 @@ static sluice_status check_key(const host_scrubs *scrubs, host_transfer *transfe
     return host_scrub_key(transfer, find_checked_graph(scrubs), key, budget, report, err);
 }
 
-static void run_check(void *context, void *shared)
+static void run_check(host_server *host, void *context, void *shared)
 {
     host_scrubs *scrubs = context;
     check_result *result = shared;
-    host_transfer transfer = {.config = scrubs->host->config};
+    host_transfer transfer = {.config = host->config};
     sluice_error error = {0};
+    PF_ALWAYS(host->role == HOST_PRIMARY);
     result->status = check_key(scrubs, &transfer, &result->report, &error);
     result->report.cost += transfer.archive.objects ? pf_objects_counts(transfer.archive.objects).tries : 2;
     result->finished = true;
@@ -235,8 +229,8 @@ static bool start_check(host_scrubs *scrubs, pass_kind kind)
     scrubs->key = *host_follow_key(graph);
     scrubs->copied = graph->copy.copied;
     scrubs->is_last = !find_graph(scrubs->host, &scrubs->key, false, kind == OUT_OF_TURN);
-    const co_background_work work = {scrubs, sizeof(check_result), leave_supervisor, run_check};
-    const sluice_status status = co_background_start(&scrubs->child, work, NULL);
+    const sluice_status status =
+        host_child_start(scrubs->host, &scrubs->child, run_check, scrubs, sizeof(check_result), NULL);
     if (status != SLUICE_OK)
         finish_check(scrubs, &(host_scrub_report){0}, status);
     return true;

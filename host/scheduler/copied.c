@@ -230,6 +230,7 @@ void host_copy_ended(host_server *host, host_graph *graph, uint64_t changes, int
     if (error)
         return;
     copy->copied = changes;
+    copy->copied_ns = pf_monotonic_ns();
     copy->dated = 0;
     copy->behind_since_ns = changes == copy->changes ? 0 : began_ns;
     host_copy_answer(host);

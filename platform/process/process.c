@@ -13,6 +13,7 @@
 #include "platform/linux/cgroup.h"
 #include "platform/linux/kernel.h"
 #include "platform/process/thread.h"
+#include "platform/process/withhold.h"
 #include "platform/test_clock.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -196,6 +197,13 @@ fail:
         (void)munmap(address, length);
     (void)close(fd);
     return pf_fail_errno(err, error_number == ENOSPC ? ENOMEM : error_number, "creating shared memory");
+}
+
+sluice_status pf_shared_memory_withhold(const pf_shared_memory *memory, sluice_error *err)
+{
+    if (madvise(memory->address, memory->length, MADV_DONTFORK) != 0)
+        return pf_fail_call(err, errno, "madvise", "protecting shared memory");
+    return SLUICE_OK;
 }
 
 void pf_shared_memory_free(pf_shared_memory *memory)

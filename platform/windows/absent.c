@@ -7,6 +7,7 @@
 #include "platform/linux/lock_holder.h"
 #include "platform/net/http_client.h"
 #include "platform/process/watch.h"
+#include "platform/process/withhold.h"
 #include "platform/s3/cache_directory.h"
 #include "platform/s3/s3_files.h"
 #include "platform/s3/versions.h"
@@ -107,6 +108,7 @@ NEEDS_CHILD(void pf_child_kill(const pf_child *child))
 NEEDS_CHILD(pid_t pf_parent_pid(void))
 NEEDS_CHILD(void pf_close_other_descriptors(const int *keep, uint32_t count))
 NEEDS_CHILD(void pf_forbid_core(void))
+NEEDS_CHILD(sluice_status pf_shared_memory_withhold(const pf_shared_memory *memory, sluice_error *err))
 NEEDS_CHILD(_Noreturn void pf_leave(int status))
 
 void pf_volume_leave_to_parent(pf_volume *volume)
