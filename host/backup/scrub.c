@@ -1,6 +1,7 @@
 /* See host/backup/scrub.h. */
 #include "host/backup/scrub.h"
 #include "host/disk/entry.h"
+#include "host/disk/pending.h"
 #include "platform/check.h"
 
 #define LOGGED_MAX 20u /* files of one check, of each outcome */
@@ -113,6 +114,10 @@ sluice_status host_scrub_key(host_transfer *transfer, const host_graph *graph, c
 {
     key_check check = {transfer, graph, key, report};
     host_record record;
+    host_pending pending;
+    PF_TRY(host_pending_read(transfer->catalog, key, &pending, err));
+    if (pending.marked) /* the supervisor skips such a graph too, since its files may be older than the copy */
+        return host_pending_refuse(&pending, err);
     char *copy = host_archive_copy(&transfer->archive, key);
     if (!copy)
         return pf_fail_memory(err);

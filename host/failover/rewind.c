@@ -2,6 +2,7 @@
 #include "host/failover/rewind.h"
 #include "adapters/registry.h"
 #include "coord/backup/donor.h"
+#include "host/disk/pending.h"
 #include "host/failover/uncopied.h"
 #include "host/failover/withdraw.h"
 #include "platform/check.h"
@@ -52,14 +53,29 @@ static const char *join_path(const char *directory, const char *name, char path[
     return path;
 }
 
-sluice_status host_require_standby(const host_transfer *transfer, sluice_error *err)
+/* The copy outranks the directory on a standby, and elsewhere for a key that is pending and not removed. */
+static sluice_status read_follows_copy(const host_transfer *transfer, const char *key, bool *ret_follows,
+                                       sluice_error *err)
 {
     host_standing standing;
+    host_pending pending = {0};
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
-    /* An owner fetches only keys that it has not admitted. */
-    return standing.role == HOST_STANDBY || transfer->archive.writer.term
-               ? SLUICE_OK
-               : pf_fail(err, SLUICE_CANCELLED, "the host is no longer a standby");
+    if (standing.role != HOST_STANDBY)
+        PF_TRY(host_pending_read(transfer->catalog, key, &pending, err));
+    *ret_follows = standing.role == HOST_STANDBY || (pending.marked && !pending.removed);
+    return SLUICE_OK;
+}
+
+sluice_status host_check_may_fetch(const host_transfer *transfer, const char *key, sluice_error *err)
+{
+    host_standing standing;
+    bool follows = false;
+    PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
+    if (standing.role == HOST_STANDBY)
+        return SLUICE_OK;
+    if (transfer->archive.writer.term) /* only a takeover may fetch a pending key */
+        PF_TRY(read_follows_copy(transfer, key, &follows, err));
+    return follows ? SLUICE_OK : pf_fail(err, SLUICE_CANCELLED, "the host is no longer a standby");
 }
 
 /* ---- the draft ---- */
@@ -112,15 +128,14 @@ static sluice_status publish_draft(rewinding *job, sluice_error *err)
 static sluice_status recover_draft(rewinding *job, sluice_error *err)
 {
     char format[PATH_BYTES];
-    host_standing standing;
-    bool has_draft = false, has_graph = false, is_complete = false;
+    bool follows = false, has_draft = false, has_graph = false, is_complete = false;
     PF_TRY(pf_is_there(job->parent, job->draft, &has_draft, err));
     if (!has_draft)
         return SLUICE_OK;
-    PF_TRY(host_standing_read(job->transfer->catalog, &job->transfer->config, &standing, err));
+    PF_TRY(read_follows_copy(job->transfer, job->key, &follows, err));
     PF_TRY(pf_is_there(job->parent, job->name, &has_graph, err));
     PF_TRY(pf_is_there(job->parent, join_path(job->draft, ST_FORMAT_FILE, format), &is_complete, err));
-    if (is_complete && !has_graph && standing.role == HOST_STANDBY) {
+    if (is_complete && !has_graph && follows) {
         PF_TRY(pf_sync_dir(job->parent, "", err)); /* the graph's new name comes first */
         return publish_draft(job, err);
     }
@@ -131,9 +146,9 @@ static sluice_status recover_draft(rewinding *job, sluice_error *err)
     return pf_sync_dir(job->parent, "", err);
 }
 
-sluice_status host_rewind_recover(host_transfer *transfer, const char *path, sluice_error *err)
+sluice_status host_rewind_recover(host_transfer *transfer, const char *key, const char *path, sluice_error *err)
 {
-    rewinding job = {.transfer = transfer, .path = path};
+    rewinding job = {.transfer = transfer, .key = key, .path = path};
     sluice_status status;
     PF_GOTO(status, done, find_paths(&job, err));
     if (!pf_path_exists(job.draft_path))
@@ -164,7 +179,7 @@ static sluice_status rename_graph(const rewinding *job, sluice_error *err)
 {
     char name[256];
     sluice_error warning = {0};
-    PF_TRY(host_require_standby(job->transfer, err));
+    PF_TRY(host_check_may_fetch(job->transfer, job->key, err));
     (void)snprintf(name, sizeof name, ".%.*s" HOST_UNCOPIED_INFIX "%lld", HOST_STEM_MAX, job->name,
                    (long long)(pf_wall_us() / 1000));
     PF_TRY(pf_publish(job->parent, job->name, name, err));
@@ -179,7 +194,7 @@ static sluice_status rename_graph(const rewinding *job, sluice_error *err)
 
 static sluice_status begin_job(rewinding *job, sluice_error *err)
 {
-    PF_TRY(host_require_standby(job->transfer, err));
+    PF_TRY(host_check_may_fetch(job->transfer, job->key, err));
     PF_TRY(find_paths(job, err));
     PF_TRY(pf_volume_open(job->directory, PF_WRITE, &job->parent, err));
     return recover_draft(job, err);

@@ -20,11 +20,12 @@
 #define HOST_DRAFT_SUFFIX ".rewind"
 
 sluice_status host_rewind(host_transfer *transfer, const host_record *record, const char *path, sluice_error *err);
-/* Applies the crash rule. Only a standby puts a draft in place. */
-sluice_status host_rewind_recover(host_transfer *transfer, const char *path, sluice_error *err);
+/* Applies the crash rule. It puts a draft in place only on a standby, or for a pending key. */
+sluice_status host_rewind_recover(host_transfer *transfer, const char *key, const char *path, sluice_error *err);
 /* Keeps a graph for which the archive has no replacement. */
 sluice_status host_set_aside(host_transfer *transfer, const char *key, const char *path, sluice_error *err);
-/* CANCELLED unless the directory is a standby. A copier may outlive the promotion of its host by a moment. */
-sluice_status host_require_standby(const host_transfer *transfer, sluice_error *err);
+/* CANCELLED unless the directory is a standby, or its owner takes a pending key over.
+ * A copier may outlive the promotion of its host by a moment. */
+sluice_status host_check_may_fetch(const host_transfer *transfer, const char *key, sluice_error *err);
 
 #endif

@@ -295,7 +295,7 @@ static sluice_status drop(host_transfer *transfer, const host_record *record, co
     if (removed) /* the supervisor deletes it when its time is over */
         return SLUICE_OK;
     PF_TRY(examine(transfer, key, path, &state, err));
-    PF_TRY(state == LOCAL_AHEAD ? host_set_aside(transfer, key, path, err) : host_require_standby(transfer, err));
+    PF_TRY(state == LOCAL_AHEAD ? host_set_aside(transfer, key, path, err) : host_check_may_fetch(transfer, key, err));
     transfer->relists = true;
     PF_TRY(host_entry_settle(transfer->catalog, key, err));
     if (has_entry && (state == LOCAL_FETCHED || state == LOCAL_WRITTEN) && record->state == HOST_NEW &&
@@ -363,7 +363,7 @@ static sluice_status resume_key(host_transfer *transfer, const char *key, const 
     transfer->relists |= is_withdrawn;
     if (is_withdrawn)
         PF_TRY(host_entry_move(transfer->catalog, key, suffix, HOST_LIVE, err));
-    return host_rewind_recover(transfer, path, err);
+    return host_rewind_recover(transfer, key, path, err);
 }
 
 /* A missing record counts as new. Such a record is read again after host.json, whose time then applies to it. */
@@ -395,7 +395,7 @@ sluice_status host_standby_fetch(host_transfer *transfer, const char *key, sluic
     PF_TRY(host_standing_read(transfer->catalog, &transfer->config, &standing, err));
     if (standing.held && !archive->writer.term)
         return SLUICE_OK;
-    PF_TRY(host_require_standby(transfer, err));
+    PF_TRY(host_check_may_fetch(transfer, key, err));
     char *path = host_transfer_path(transfer, key);
     if (!path)
         return pf_fail_memory(err);

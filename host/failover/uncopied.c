@@ -166,9 +166,10 @@ static sluice_status delete_aside(host_transfer *transfer, const host_aside *asi
 {
     PF_TRY(host_transfer_lock(transfer, aside->key, err));
     char *graph = host_transfer_path(transfer, aside->key);
-    const sluice_status status = !graph                            ? pf_fail_memory(err)
-                                 : aside->kind == HOST_ASIDE_DRAFT ? host_rewind_recover(transfer, graph, err)
-                                                                   : delete_directory(aside, err);
+    const sluice_status status = !graph ? pf_fail_memory(err)
+                                 : aside->kind == HOST_ASIDE_DRAFT
+                                     ? host_rewind_recover(transfer, aside->key, graph, err)
+                                     : delete_directory(aside, err);
     host_transfer_unlock(transfer, aside->key);
     free(graph);
     return status;
