@@ -3,6 +3,7 @@
 #include "host/copier/follow.h"
 #include "host/copier/presence.h"
 #include "host/disk/change.h"
+#include "host/disk/pending.h"
 #include "host/request/bookmark.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
@@ -16,6 +17,7 @@
 #define GRACE_MS   20000   /* beyond the lag, in which a primary is expected to copy a commit */
 #define ANCIENT_MS 3600000 /* likewise, but counted from an id's own time, which precedes a long write's commit */
 #define SKEW_MS    5000    /* between the clocks of two hosts */
+#define CHECK_MS   1000    /* between checks for changes of other graphs, however long the lag is */
 #define SETS       1024u
 #define WAYS       8u
 
@@ -24,7 +26,8 @@ typedef struct known_bookmark {
     int64_t seen_ns; /* first */
     uint32_t graph;  /* its number; 0 on a primary, where a bookmark is settled for all graphs */
     bool settled;
-    uint64_t round; /* but only once the graph's copy.copied has reached this */
+    uint64_t round;  /* but only once the graph's copy.copied has reached this */
+    bool is_foreign; /* another graph has the commit */
 } known_bookmark;
 
 typedef struct host_bookmarks {
@@ -34,6 +37,15 @@ typedef struct host_bookmarks {
     known_bookmark known[SETS][WAYS];
 } host_bookmarks;
 
+/* A pass through the other graphs that may have got a commit, in the order of their numbers, which wraps around. */
+typedef struct foreign_pass {
+    int64_t began_ns; /* 0: none has begun */
+    int64_t since_ns; /* it skips the graphs that were last fetched before this time */
+    uint32_t origin;  /* the number at which it began, */
+    uint64_t covered; /* and how many numbers it has passed */
+    bool is_first, is_searching;
+} foreign_pass;
+
 typedef struct host_bookmark_wait {
     host_server_role role; /* for which the next four hold */
     bool has_searched;
@@ -42,6 +54,7 @@ typedef struct host_bookmark_wait {
     uint64_t fetch;       /* the copy.copied that it waits for; 0: none */
     bool is_searching;
     int64_t missed_ns; /* when its first search ended; 0: not yet */
+    foreign_pass pass;
     uint32_t count;
     pf_id unsettled[];
 } host_bookmark_wait;
@@ -161,30 +174,114 @@ static void take_search(host_server *host, host_job *search)
     host_job *job = find_waiting_job(host, search);
     if (!job)
         return;
+    host_bookmarks_parse(&found, (const char *)search->output[0].data, search->output[0].length);
+    if (search->graph != job->graph) {
+        job->bookmarks->pass.is_searching = false;
+        for (uint32_t i = 0; i < found.count; i++)
+            remember_bookmark(host, job->graph, &found.ids[i])->is_foreign = true;
+        if (found.count > 0)
+            job->graph->copy.bookmark_source = search->graph->number;
+        return;
+    }
     job->bookmarks->is_searching = false;
     if (!job->bookmarks->missed_ns)
         job->bookmarks->missed_ns = pf_monotonic_ns();
-    host_bookmarks_parse(&found, (const char *)search->output[0].data, search->output[0].length);
     settle_bookmarks(host, job->graph, found.ids, found.count);
 }
 
-static void start_search(host_server *host, const host_job *job)
+/* False if there is no memory; the next turn tries again. */
+static bool submit_search(host_server *host, const host_job *job, host_graph *graph)
 {
-    host_bookmark_wait *wait = job->bookmarks;
     char text[HOST_BOOKMARKS_TEXT];
     op_call call = {.op = &host_find_commits_def};
-    host_bookmarks_format(wait->unsettled, wait->count, text);
+    host_bookmarks_format(job->bookmarks->unsettled, job->bookmarks->count, text);
     op_set_text(&call, "commits", text);
-    host_job *search = host_job_make_own(job->graph, &call);
-    if (!search) /* the next turn tries again */
-        return;
+    host_job *search = host_job_make_own(graph, &call);
+    if (!search)
+        return false;
     search->low = false;
     search->lane = HOST_SMALL;
     search->operation = job->id;
     search->tell_maker = take_search;
+    host_job_add(host, search);
+    return true;
+}
+
+static void search_own_graph(host_server *host, const host_job *job)
+{
+    host_bookmark_wait *wait = job->bookmarks;
+    if (!submit_search(host, job, job->graph))
+        return;
     wait->is_searching = wait->has_searched = true;
     wait->searched_at = job->graph->copy.copied;
-    host_job_add(host, search);
+}
+
+/* ---- searching the other graphs ---- */
+
+/* The earliest time at which this host can have fetched one of the commits. */
+static int64_t find_earliest_fetch(const host_bookmark_wait *wait)
+{
+    const int64_t now_ms = pf_wall_us() / 1000;
+    int64_t oldest_ms = now_ms;
+    for (uint32_t i = 0; i < wait->count; i++)
+        if (pf_id_time_ms(&wait->unsettled[i]) < oldest_ms)
+            oldest_ms = pf_id_time_ms(&wait->unsettled[i]);
+    return pf_monotonic_ns() - (now_ms - oldest_ms + SKEW_MS) * MS;
+}
+
+static void begin_pass(const host_job *job)
+{
+    const int64_t last_ns = job->bookmarks->pass.began_ns;
+    job->bookmarks->pass = (foreign_pass){.began_ns = pf_monotonic_ns(),
+                                          .since_ns = last_ns ? last_ns : find_earliest_fetch(job->bookmarks),
+                                          .origin = job->graph->copy.bookmark_source,
+                                          .is_first = !last_ns};
+}
+
+/* NULL at the end of the pass. A graph on an object store is never fetched, and has had its commits from the start. */
+static host_graph *find_next_graph(const host_server *host, const host_job *job)
+{
+    const foreign_pass *pass = &job->bookmarks->pass;
+    host_graph *next = NULL;
+    for (host_graph *graph = host->graphs; graph; graph = graph->next) {
+        const uint32_t distance = graph->number - pass->origin;
+        if (graph == job->graph || !graph->ready || graph->leaving || graph->change || graph->store_failed)
+            continue;
+        if ((graph->copy.followed ? graph->copy.copied_ns >= pass->since_ns : pass->is_first) &&
+            distance >= pass->covered && (!next || distance < next->number - pass->origin))
+            next = graph;
+    }
+    return next;
+}
+
+/* A driver may share its bookmarks among graphs, and then each retry brings a new one that waiting would never settle.
+ * A graph's jobs have one such search at a time, so that they cannot crowd other tenants' queues. */
+static void search_other_graphs(host_server *host, const host_job *job)
+{
+    foreign_pass *pass = &job->bookmarks->pass;
+    for (const host_job *each = job->graph->queue; each; each = each->queued_next)
+        if (each->bookmarks && each->bookmarks->pass.is_searching)
+            return;
+    host_graph *graph = pass->began_ns ? find_next_graph(host, job) : NULL;
+    if (!graph) {
+        begin_pass(job);
+        graph = find_next_graph(host, job);
+    }
+    if (pf_monotonic_ns() - host_follow_last_check(host).began_ns > CHECK_MS * MS)
+        host_follow_request_check(host);
+    if (!graph)
+        return;
+    pass->covered = (uint64_t)(graph->number - pass->origin) + 1;
+    /* A graph that cannot be searched has found nothing. */
+    pass->is_searching = host_graph_activate(host, graph, HOST_FOR_USER, &(sluice_error){0}) == SLUICE_OK &&
+                         submit_search(host, job, graph);
+}
+
+/* The graph's own commits normally arrive within this time, also those that a foreign bookmark has replaced. */
+static int64_t choose_foreign_delay_ms(const host_server *host)
+{
+    const int64_t usual_ms = (int64_t)host->config.backup.lag_ms * 3 / 2;
+    return usual_ms < WAIT_MS / 2 ? usual_ms : WAIT_MS / 2;
 }
 
 /* ---- asking the archive ---- */
@@ -201,12 +298,26 @@ static bool is_copy_due(host_server *host, const host_job *job)
         const pf_id *id = &job->bookmarks->unsettled[i];
         const bool is_old = pf_id_time_ms(id) + SKEW_MS < host_follow_last_check(host).complete_us / 1000 ||
                             pf_id_time_ms(id) + lag_ms + ANCIENT_MS < pf_wall_us() / 1000;
-        if (!is_old && host_presence_get(host).primary_is_silent) /* it may be cut off, and still acknowledge writes */
+        const known_bookmark *known = remember_bookmark(host, job->graph, id);
+        if (is_old || known->is_foreign)
+            continue;
+        if (host_presence_get(host).primary_is_silent) /* it may be cut off, and still acknowledge writes */
             return false;
-        if (!is_old && (pf_monotonic_ns() - remember_bookmark(host, job->graph, id)->seen_ns) / MS < patience_ms)
+        if ((pf_monotonic_ns() - known->seen_ns) / MS < patience_ms)
             return false;
     }
     return true;
+}
+
+/* A primary that is restarted as a standby keeps its marks, and its fetches do nothing. An unreadable mark counts. */
+static bool has_pending_mark(const host_server *host, const host_graph *graph)
+{
+    char key[PF_ID_TEXT];
+    host_pending pending;
+    if (!host_follow_key(graph))
+        return false;
+    pf_id_text(host_follow_key(graph), key);
+    return host_pending_read(host->catalog, key, &pending, &(sluice_error){0}) != SLUICE_OK || pending.marked;
 }
 
 /* Takes the next step towards proving that the archive has nothing more for the job, and returns true once that holds.
@@ -226,7 +337,8 @@ static bool confirm_with_archive(host_server *host, const host_job *job)
     }
     if (host->role == HOST_STANDBY && !wait->fetch)
         wait->fetch = host_follow_request_fetch(host, job->graph);
-    return host->role == HOST_PRIMARY || (wait->fetch && job->graph->copy.copied >= wait->fetch);
+    return host->role == HOST_PRIMARY ||
+           (wait->fetch && job->graph->copy.copied >= wait->fetch && !has_pending_mark(host, job->graph));
 }
 
 /* ---- waiting ---- */
@@ -267,7 +379,9 @@ static void advance_wait(host_server *host, host_job *job)
                waited_ms >= pf_test_switch("SLUICE_TEST_BOOKMARK_WAIT", WAIT_MS)) {
         fail_wait(host, job);
     } else if (!wait->has_searched || (host->role == HOST_STANDBY && wait->searched_at != job->graph->copy.copied)) {
-        start_search(host, job);
+        search_own_graph(host, job);
+    } else if (host->role == HOST_STANDBY && !wait->asked_ns && waited_ms >= choose_foreign_delay_ms(host)) {
+        search_other_graphs(host, job);
     }
 }
 

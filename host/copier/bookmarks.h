@@ -7,8 +7,11 @@
  *
  *   primary            it issued the bookmark, or it has owned the archive at a later time
  *   standby, "copied"  it has fetched the graph since the request arrived: the copy has every acknowledged commit
- *   standby, "local"   the same, but the fetch began after the primary has had ample time to copy the commit
+ *   standby, "local"   the same, but the fetch began after the primary has had ample time to copy the commit,
+ *                      or after the commit was found in another graph
  *   fenced             it owned the archive at a later time
+ *
+ * Waiting proves nothing for a pending graph (host/disk/pending.h), whose copy may be ahead in any role.
  *
  * A job runs only when all its bookmarks are settled. Otherwise it fails, with WRITER_BUSY and the detail "bookmark".
  * Nothing here is durable, and forgetting a settled bookmark only costs time.

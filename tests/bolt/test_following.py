@@ -102,6 +102,16 @@ class Following(MachinesTest):  # type: ignore[misc]
         self.assertEqual([Reply(each.getresponse()).document["P"] for each in waiting], [2] * 5)
         b.end()
 
+    def test_graphs_may_share_their_bookmarks(self) -> None:
+        a, b = self.pair({**PATIENT, "SLUICE_TEST_BOOKMARK_GRACE": "3600000"}, ALONE, acknowledge="local")
+        tokens = {name: a.tenant(name, 1) for name in "HI"}
+        reader = self.driver(b, "bolt")
+        for key, name in enumerate("IIH", 2):
+            other = a.ok("POST", "mutate", insert(key), graph=name, token=tokens[name]).headers[HEADER]
+            with reader.session(bookmarks=neo4j.Bookmarks.from_raw_values([other, self.add(a, key)])) as session:
+                self.assertEqual(session.run(COUNT).value(), [key])
+        b.end()
+
     def test_a_lost_commit_blocks_no_session_and_a_replaced_host_serves_no_stale_read(self) -> None:
         a, b = self.pair({"SLUICE_TEST_BOOKMARK_WAIT": "200", "SLUICE_TEST_BOOKMARK_GRACE": "0"}, acknowledge="local")
 
