@@ -364,6 +364,10 @@ static void advance_wait(host_server *host, host_job *job)
     PF_ASSERT(job->state == HOST_WAITING && job->attempts == 0);
     if (wait->is_searching) /* on a busy host that takes as long as any job, which is no reason to fail */
         return;
+    if (job->graph->pending) { /* the job was admitted before the promotion */
+        host_job_end(host, job, 0, &job->graph->problem);
+        return;
+    }
     if (wait->role != host->role) {
         wait->role = host->role;
         wait->has_searched = false;
