@@ -238,7 +238,7 @@ static void begin_pass(const host_job *job)
                                           .is_first = !last_ns};
 }
 
-/* NULL at the end of the pass. A graph on an object store is never fetched, and has had its commits from the start. */
+/* NULL at the end of the pass. A graph without a fetch, being new or on an object store, is searched once. */
 static host_graph *find_next_graph(const host_server *host, const host_job *job)
 {
     const foreign_pass *pass = &job->bookmarks->pass;
@@ -247,7 +247,7 @@ static host_graph *find_next_graph(const host_server *host, const host_job *job)
         const uint32_t distance = graph->number - pass->origin;
         if (graph == job->graph || !graph->ready || graph->leaving || graph->change || graph->store_failed)
             continue;
-        if ((graph->copy.followed ? graph->copy.copied_ns >= pass->since_ns : pass->is_first) &&
+        if ((graph->copy.copied_ns ? graph->copy.copied_ns >= pass->since_ns : pass->is_first) &&
             distance >= pass->covered && (!next || distance < next->number - pass->origin))
             next = graph;
     }

@@ -105,6 +105,7 @@ class Following(MachinesTest):  # type: ignore[misc]
     def test_graphs_may_share_their_bookmarks(self) -> None:
         a, b = self.pair({**PATIENT, "SLUICE_TEST_BOOKMARK_GRACE": "3600000"}, ALONE, acknowledge="local")
         tokens = {name: a.tenant(name, 1) for name in "HI"}
+        b.until("it has them", lambda: b.names() == ["G", "H", "I"])
         reader = self.driver(b, "bolt")
         for key, name in enumerate("IIH", 2):
             other = a.ok("POST", "mutate", insert(key), graph=name, token=tokens[name]).headers[HEADER]
