@@ -5,9 +5,9 @@
 #include "ops/operation.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/join.h"
 #include "store/format/document.h"
 #include "store/fragment/table_files.h"
-#include "store/graph/internal.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -178,8 +178,21 @@ sluice_status host_pending_clear(pf_volume *catalog, const char *key, sluice_err
     return finish_clearing(catalog, key, err);
 }
 
+static sluice_status remove_mark(void *catalog, const char *name, pf_kind kind, sluice_error *err)
+{
+    char path[320];
+    (void)kind;
+    PF_ALWAYS(PF_JOIN(path, sizeof path, FOLDER "/", name));
+    return pf_remove_if_there(catalog, path, err);
+}
+
 sluice_status host_pending_clear_all(pf_volume *catalog, sluice_error *err)
 {
-    PF_TRY(st_remove_tree(catalog, FOLDER, err));
-    return pf_sync_dir(catalog, "", err);
+    PF_TRY(pf_list_if_there(catalog, FOLDER, remove_mark, catalog, err));
+    return host_pending_sync(catalog, err);
+}
+
+sluice_status host_pending_prepare(pf_volume *catalog, sluice_error *err)
+{
+    return st_directory_make(catalog, FOLDER, err);
 }

@@ -44,4 +44,7 @@ sluice_status host_pending_set_removed(pf_volume *catalog, const char *key, bool
 sluice_status host_pending_clear(pf_volume *catalog, const char *key, sluice_error *err);
 sluice_status host_pending_clear_all(pf_volume *catalog, sluice_error *err);
 
+/* Makes their directory in advance. It then stays, because a full disk has room only for empty files. */
+sluice_status host_pending_prepare(pf_volume *catalog, sluice_error *err);
+
 #endif

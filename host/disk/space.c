@@ -1,5 +1,6 @@
 /* See host/disk/space.h. */
 #include "host/disk/space.h"
+#include "host/disk/pending.h"
 #include "host/disk/spares.h"
 #include "platform/s3/s3.h"
 #include "platform/volume/full_disk.h"
@@ -53,7 +54,9 @@ void host_space_tick(host_server *host, int64_t now)
         measure_disks(host);
     if (now < space->refill_ns || !host->catalog || host->catalog_lost)
         return;
-    const sluice_status status = host_spares_refill(host->catalog, NULL);
+    sluice_status status = host_spares_refill(host->catalog, NULL);
+    if (status == SLUICE_OK && (host->config.backup.lag_ms || host->role != HOST_PRIMARY))
+        status = host_pending_prepare(host->catalog, NULL);
     if (status != SLUICE_OK && !space->lacks_spares)
         host_log("warn", "spares-not-kept", "code=%s", sluice_status_name(status));
     space->lacks_spares = status != SLUICE_OK;
