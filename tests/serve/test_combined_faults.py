@@ -1,0 +1,197 @@
+#!/usr/bin/env python3
+"""Failovers in which several mechanisms meet: pending tenants, rewinds, scrubbing, bookmarks, gc and full disks."""
+
+import contextlib
+import glob
+import os
+import re
+from typing import Any
+
+import support.package  # noqa: F401
+from gateway import Reply
+from machines import MachinesTest
+from serving import insert
+from support import disk
+from support.clock import Clock
+from support.program import TIMEOUT, main
+from test_health import gauge
+from test_lost_copy import write_until_copied
+from test_rewind import add, await_gauge, listed, negative_ids
+
+HEADER = "Sluice-Bookmark"
+
+
+class CombinedFaults(MachinesTest):  # type: ignore[misc]
+    def setUp(self) -> None:
+        super().setUp()
+        self.a, self.b = (self.machine(lag_seconds=0.1, acknowledge="copied", scrub_requests=10**9) for _ in range(2))
+
+    def begin(self) -> None:
+        """The primary a and its standby b both run, and have row 1 of the tenant t, at `old` and `new`."""
+        self.a.boot()
+        self.token, self.sound = self.a.tenant("t", 1), self.a.tenant("sound", 7)
+        self.key = self.a.operator.show("t")["entry"]
+        self.old, self.new = (each.path("tenants/" + self.key) for each in (self.a, self.b))
+        self.b.serve("--standby", env={"SLUICE_TEST_BOOKMARK_WAIT": str(1000 * int(TIMEOUT))})
+        self.b.until("it follows", lambda: self.b.names() == ["sound", "t"])
+
+    def add_data_file(self) -> str:
+        """Adds row 2, and returns the key of an object that the tenant now needs."""
+        self.a.command("optimize", self.old)
+        write_until_copied(self.a, self.token, 2)
+        return next(k for k in self.server.sizes(self.bucket, f"backup/graphs/{self.key}/") if k.endswith(".arrow"))
+
+    def deny_tenant(self, machine: Any) -> None:
+        machine.proxy.rule = lambda request: (403, "AccessDenied") if self.key in request.key else None
+
+    def await_count(self, machine: Any, rows: int) -> None:
+        def has_rows() -> bool:
+            reply = machine.ask("GET", "count", graph="t", token=self.token)
+            return bool(reply.status == 200 and reply.document["P"] == rows)
+
+        machine.until(f"it has {rows} rows", has_rows)
+
+    def test_a_bookmark_gets_no_stale_read_from_a_tenant_that_becomes_pending(self) -> None:
+        self.begin()
+        a, b = self.a, self.b
+        self.deny_tenant(b)
+        headers = {HEADER: a.ok("POST", "mutate", insert(2), graph="t", token=self.token).headers[HEADER]}
+        waiting = b.send("GET", "count", graph="t", token=self.token, headers=headers)
+        b.until("it waits", lambda: b.graph_status("t")["queued"] > 0)
+        b.run_host("promote", code=2)
+        self.assertEqual(Reply(waiting.getresponse()).outcome, (503, "WRITER_BUSY"))
+        b.end()
+        b.proxy.rule = None
+        b.serve("--standby", env={"SLUICE_TEST_BOOKMARK_WAIT": "500"})  # it is held, and fetches nothing
+        self.assertEqual(b.ask("GET", "count", graph="t", token=self.token, headers=headers).status, 503)
+
+    def test_a_rejoined_primary_supplies_the_file_that_the_copy_has_lost(self) -> None:
+        self.begin()
+        a, b = self.a, self.b
+        b.end()
+        file = self.add_data_file()
+        a.end()
+        add(self.old, -1)
+        self.server.delete(self.bucket, file)
+        b.run_host("promote", code=6)
+        b.boot()
+        a.boot("--standby")
+        a.until("its rewind fails", lambda: f"copy-failed key={self.key}" in a.read("log"))
+        b.until("a pass", lambda: gauge(b, "scrub_last_pass_timestamp_seconds") > 0)
+        self.assertEqual([gauge(b, f"scrub_{name}_total") for name in ("repairs", "failures")], [0, 0])
+        b.run_host("restore", "--graph", "t", "--from", a.path("tenants"))
+        write_until_copied(b, self.token, 5)
+        self.assertEqual(b.ids("t", self.token), [-1, 1, 2, 5])
+        self.await_count(a, 4)
+        a.until("it is healthy", lambda: a.fetch("/healthz")[1].startswith("ok"))
+
+    def test_scrubbing_lets_a_rewind_finish(self) -> None:
+        self.begin()
+        file = self.add_data_file()
+        self.a.end()
+        add(self.old, -1)
+        self.b.run_host("promote")
+        self.b.end()
+        self.server.delete(self.bucket, file)
+        self.a.boot("--standby")
+        self.a.until("its rewind fails", lambda: f"copy-failed key={self.key}" in self.a.read("log"))
+        self.b.boot()
+        await_gauge(self.a, 1)
+        self.await_count(self.a, 2)
+
+    def test_the_rewind_of_a_pending_tenant_may_be_killed(self) -> None:
+        self.begin()
+        a = self.a
+        a.end()
+        add(self.old, -1)
+        self.b.run_host("promote")
+        write_until_copied(self.b, self.token, -2)
+        self.b.end()
+        self.deny_tenant(a)
+        a.run_host("restore", "--take-over", code=2)
+        a.proxy.rule = None
+        a.run_host("promote", env={"SLUICE_FAILPOINT": "host_standby.after_set_aside=kill"}, code=1)
+        self.assertEqual((len(glob.glob(a.path("tenants/.*.rewind"))), os.path.exists(self.old)), (1, False))
+        self.assertEqual(a.run_host("promote").document["copied"]["bytes"], 0)
+        self.assertEqual([negative_ids(a, path) for path in (self.old, listed(a)[0]["path"])], [[-2], [-1]])
+        a.boot()
+        write_until_copied(a, self.token, 5)
+
+    def drop_history(self, primary: Any, path: str, key: int) -> None:
+        """Adds three rows, and drops the commit at which the other host ends. No round pins it meanwhile."""
+        primary.end()
+        tail = re.findall(r'"commit": ?"([^"]+)"', primary.command("log", path, "--json").out)[0]
+        for each in key, key + 1:
+            primary.command("query", path, f"CREATE (:P {{id: {each}}})")
+            primary.command("optimize", path, "--purge")  # which starts a segment
+            self.clock.skip(31 * 86400)
+        primary.command("gc", path, "--keep", "1", "--drop-metadata")
+        self.assertNotIn(tail, primary.command("log", path, "--json").out)
+        primary.boot()
+        write_until_copied(primary, self.token, key + 2)
+
+    def test_hosts_lag_behind_dropped_metadata(self) -> None:
+        a, b = self.a, self.b
+        self.clock = Clock(self.path("clock"))
+        for machine in a, b:
+            machine.environment.update(self.clock.environment)
+        self.begin()
+        self.deny_tenant(b)
+        self.drop_history(a, self.old, 10)
+        b.proxy.rule = None
+        self.await_count(b, 4)
+        a.end()
+        b.run_host("promote")
+        self.drop_history(b, self.new, 20)
+        a.boot("--standby")
+        self.await_count(a, 7)
+        self.assertEqual((listed(a), listed(b)), ([], []))
+
+        b.end()
+        b.command("query", self.new, "CREATE (:P {id: -1})")
+        a.run_host("promote")
+        self.drop_history(a, self.old, 30)
+        b.boot("--standby")
+        self.await_count(b, 10)
+        (kept,) = listed(b)
+        self.assertEqual((kept["commits"], negative_ids(b, kept["path"])), (1, [-1]))
+        self.assertEqual(gauge(a, "scrub_repairs_total"), 0)
+        b.command("verify", self.new)
+
+    def mount_small_disk(self, machine: Any) -> Any:
+        if disk.possible():
+            self.skipTest(disk.possible())
+        try:
+            small = disk.SmallDisk(machine.path("image"), machine.path("tenants"), 24)
+        except OSError as error:
+            self.skipTest(f"no small disk can be mounted: {error}")
+        self.addCleanup(small.unmount)
+        self.addCleanup(machine.leave_nobody)
+        return small
+
+    def test_full_hosts_take_over_withdraw_tokens_and_rejoin(self) -> None:
+        a, b = self.a, self.b
+        disks = [self.mount_small_disk(each) for each in (a, b)]
+        self.begin()
+        tokens = [a.operator.grant("sound", name)["token"] for name in ("first", "second")]
+        b.until("the tokens", lambda: b.accepts("sound", tokens[1]))
+        disks[1].fill()
+        self.add_data_file()
+        disks[0].fill()
+        self.assertEqual(b.run_host("promote", code=10).error["details"], {"promoted": True, "fenced": True})
+        a.fails("FENCED", a.operator.update, "t", weight=2)
+        with contextlib.closing(b.connect()) as connection:  # the reply waits for a first round, which needs room
+            connection.send_params("revoke_token", {"graph": "sound", "request": {"name": "first"}}, 1, ())
+            a.until("the withdrawal", lambda: not a.accepts("sound", tokens[0]))
+        disks[1].give_back()
+        a.end()
+        a.boot("--standby")
+        b.operator.revoke("sound", "second")
+        a.until("the revocation", lambda: not a.accepts("sound", tokens[1]))
+        disks[0].give_back()
+        write_until_copied(b, self.token, 5)
+        self.await_count(a, 3)
+
+
+if __name__ == "__main__":
+    main()
