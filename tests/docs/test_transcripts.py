@@ -8,7 +8,7 @@ shown cannot be the same twice it is matched by its form: ids, digests, times, d
 any lines (`test_transcripts.py --write DOCUMENT` puts what is printed in its place). ```python blocks run in the same folder, ```sh blocks in a test that is named behind them. Other commands of sluice, in the text and in blocks, are held against `sluice help`.
 
 A page that links to the "example host" first runs the first block of the hosting guide. On these pages the runner replaces fixed ports by
-free ones, waits for the host to answer, and stops it at the end.
+free ones, waits for the host to answer, and stops it at the end. Hosts with "peers" get free ports too.
 """
 
 import glob
@@ -134,7 +134,7 @@ def script_of(document):
         script += "%s\nprintf '\\n\\001%%d\\n' $?\n" % command
         if has_host and re.fullmatch(r"sluice serve .*&", command):
             script += AWAIT_HOST
-    return steps, with_free_ports(script) if has_host else script
+    return steps, with_free_ports(script) if has_host or '"peers"' in script else script
 
 
 def run(document, root=SOURCE):
