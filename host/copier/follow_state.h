@@ -47,7 +47,7 @@ typedef struct copier_slot {
     int64_t began_ns;
     uint32_t number;  /* of the item's graph when the task began, */
     uint64_t changes; /* and its changes */
-    bool checks, tidies, removes, was_wanted, withdraws;
+    bool checks, tidies, removes, was_wanted, was_awaited, withdraws;
     bool outdated; /* it has an old configuration */
 } copier_slot;
 

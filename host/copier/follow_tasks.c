@@ -115,6 +115,7 @@ void host_follow_try_start(host_server *host, host_followed *item, int64_t now)
                           .checks = task.tidies ? !is_behind(item) : is_check(item),
                           .tidies = task.tidies,
                           .withdraws = task.withdraws,
+                          .was_awaited = task.awaited,
                           .was_wanted = item->wanted,
                           .removes = !item->graph || item->graph->leaving};
     item->running = true;
@@ -132,7 +133,23 @@ static int by_due(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* Starts what is due, oldest first, and forgets the keys that need nothing more. */
+/* A key that a client awaits overtakes the older ones, but only for every other task of a copier, so that none starves. */
+static void start_due_keys(host_server *host, int64_t now)
+{
+    host_follow *follow = host->follow;
+    PF_ARRAY_SORT(&follow->due, by_due);
+    for (size_t i = 0; i < follow->due.count; i++) {
+        host_followed *item = follow->due.items[i];
+        const copier_slot *slot = is_awaited(item) ? choose_slot(follow, item, now) : NULL;
+        if (slot && !slot->was_awaited)
+            host_follow_try_start(host, item, now);
+    }
+    for (size_t i = 0; i < follow->due.count; i++)
+        if (due_at(host, follow->due.items[i]) <= now)
+            host_follow_try_start(host, follow->due.items[i], now);
+}
+
+/* Starts what is due, and forgets the keys that need nothing more. */
 static void pass(host_server *host, int64_t now)
 {
     host_follow *follow = host->follow;
@@ -175,9 +192,7 @@ static void pass(host_server *host, int64_t now)
         pf_error_clear(&host->copy_error);
     follow->drained = follow->drain_ns && (!busy || now - follow->drain_ns > DRAIN_NS ||
                                            (follow->head.failures > 1 && follow->head.ended_ns > follow->drain_ns));
-    PF_ARRAY_SORT(&follow->due, by_due);
-    for (size_t i = 0; i < follow->due.count; i++)
-        host_follow_try_start(host, follow->due.items[i], now);
+    start_due_keys(host, now);
     if (due_at(host, &follow->head) <= now)
         host_follow_try_start(host, &follow->head, now);
     for (size_t i = FIRST_REGULAR; i < SLOTS; i++)
