@@ -22,6 +22,7 @@
 #define RECORDS      "records"
 #define GRAPHS       "graphs"
 #define DELETE_BATCH 64u
+#define LARGE_HEAD   8192u /* bytes */
 #define DOCUMENT_MAX (UINT32_C(64) << 20)
 
 static const char *const states[] = {
@@ -221,12 +222,30 @@ static sluice_status decode_head(const cJSON *document, host_archive *head, slui
     return head->configuration ? SLUICE_OK : pf_fail_memory(err);
 }
 
+/* Hosts poll host.json, which grows with the number of changed keys. So a large one is downloaded only if it has changed. */
+static sluice_status fetch_head(const host_archive *archive, host_archive *head, sluice_error *err)
+{
+    if (archive->objects && head->head_text.length > LARGE_HEAD && *head->head_etag) {
+        pf_object_request probe = {.verb = PF_OBJECT_HEAD, .key = HEAD HOST_LIVE};
+        PF_TRY(pf_objects_run(archive->objects, &probe, 1, err));
+        if (probe.outcome == PF_OBJECT_DONE && strcmp(probe.etag, head->head_etag) == 0)
+            return SLUICE_OK;
+    }
+    pf_buffer_free(&head->head_text);
+    return fetch(archive, HEAD, &head->head_text, head->head_etag, err);
+}
+
 static sluice_status read_head(const host_archive *archive, host_archive *head, sluice_error *err)
 {
+    pf_buffer *text = &head->head_text;
     cJSON *document = NULL;
-    sluice_status status = read_document(archive, HEAD, &document, err);
+    sluice_status status = fetch_head(archive, head, err);
+    if (status == SLUICE_OK)
+        status = st_json_parse(text->data ? text->data : (const uint8_t *)"", text->length, &document, err);
     if (status == SLUICE_OK)
         status = decode_head(document, head, err);
+    if (status != SLUICE_OK)
+        pf_buffer_free(text);
     st_json_free(document);
     return blame(HEAD, status, err);
 }
@@ -479,6 +498,7 @@ void host_archive_close(host_archive *archive)
     free(archive->path);
     free(archive->configuration);
     free(archive->changes.items);
+    pf_buffer_free(&archive->head_text);
     *archive = (host_archive){0};
 }
 

@@ -64,6 +64,8 @@ typedef struct host_archive {
     host_changes changes;
     uint64_t heartbeat_ms;     /* the interval of heartbeats that the owner promises, as last read; 0: none */
     uint64_t own_heartbeat_ms; /* that the writer promises */
+    pf_buffer head_text;       /* host.json as last refreshed; empty: unknown */
+    char head_etag[PF_ETAG_BYTES];
 } host_archive;
 
 /* For PF_WRITE a missing or empty place becomes an archive at the first host_archive_save. The caller closes

@@ -1,13 +1,17 @@
 #!/usr/bin/env python3
 """The table of a continuous copy's costs in docs/reference/copies.md is true."""
 
+import os
 import re
+import threading
 import time
+import unittest
 from collections.abc import Callable
 from pathlib import Path
 
 from copy_work import CopyTest
-from support.program import main
+from serving import insert
+from support.program import TIMEOUT, main
 from support.s3_proxy import Request
 
 MANUAL = Path(__file__).resolve().parents[2] / "docs/reference/copies.md"
@@ -60,6 +64,39 @@ class Costs(CopyTest):
         self.assertLessEqual(len(find_heartbeats()), (time.monotonic() - began) / 0.5 + 2)
         self.commit()
         self.assertRegex(self.host.fetch("/healthz")[1], "^ok\n")
+
+    def test_a_large_host_json_is_downloaded_only_after_a_change(self) -> None:
+        self.host = self.machine(lag_seconds=0.1, acknowledge="copied")
+        self.host.write("c.json", self.host.read("c.json").replace("{", "{" + " " * 9000, 1))  # which it contains
+        self.host.boot()
+        standby = self.machine(lag_seconds=0.1)
+        standby.boot("--standby")
+        requests = standby.proxy.requests
+        self.wait("polls without a download", lambda: [each.method for each in requests[-5:]] == ["HEAD"] * 5)
+        self.host.tenant("t")
+        self.wait("the tenant", standby.names)
+
+    @unittest.skipUnless(os.environ.get("SLUICE_LONG"), "needs more tenants than there are copiers")
+    def test_long_an_awaited_round_overtakes_a_backlog(self) -> None:
+        self.begin(keep_seconds=86400)
+        entry, passes, order = self.host.operator.show("t")["entry"], threading.Event(), []
+        tokens = {f"n{number}": self.host.tenant(f"n{number}", acknowledge="local") for number in range(80)}
+        self.wait("the copies", lambda: self.host.status()["lag_seconds"] == 0)
+        self.addCleanup(passes.set)
+
+        def hold(request: Request) -> None:
+            if request.key.endswith("/ROOT") and request.method == "PUT":
+                passes.wait(TIMEOUT)
+                order.append(request.key.split("/")[2])
+
+        self.host.proxy.rule = hold
+        for name, token in tokens.items():
+            self.host.ok("POST", "mutate", insert(1), graph=name, token=token)
+        connection = self.host.send("POST", "mutate", insert(1), graph="t", token=self.token)
+        self.wait("the commit", lambda: self.host.ids("t", self.token) == [0, 1])
+        passes.set()
+        self.assertEqual(connection.getresponse().status, 200)
+        self.assertLess(len(set(order[: order.index(entry)])), 55)
 
     def test_an_idle_standby_reads_one_object_per_lag(self) -> None:
         self.begin(keep_seconds=86400)
