@@ -268,11 +268,15 @@ static int64_t run_round(sentinel *self)
 static _Noreturn void take_leave(sentinel *self)
 {
     host_standing standing;
+    unsigned repeats = 2;
     if (!self->owned_term || self->owned_term != self->report.term)
         note_status(&self->findings.read_status, read_owner(self, &standing, &(sluice_error){0}),
                     "heartbeats-not-read");
     if (self->owned_term ? self->reader.archive.heartbeat_ms > 0
                          : self->sent_ms && self->findings.write_status == SLUICE_OK)
+        send_heartbeat(self, HOST_BEAT_STOPPED, choose_owner_interval(self));
+    /* One slow request must not cost a restart its grace period. The supervisor limits the wait. */
+    while (self->owned_term && self->asked_wait_ms && self->findings.write_status == SLUICE_IO && repeats-- > 0)
         send_heartbeat(self, HOST_BEAT_STOPPED, choose_owner_interval(self));
     pf_leave(0);
 }
