@@ -7,7 +7,7 @@
   - the backup is intact afterwards, and brings the old machine, as a standby, to the new host's state.
 
 A seed fixes the scenario and each client's writes, but not their timing. These drills promote by command, and those
-of unattended_drills.py leave it to the standbys. Two and one run, or 42 and 100 with SLUICE_LONG=1.
+of unattended_drills.py leave it to the standbys. Two and one run, or 100 of each with SLUICE_LONG=1.
 SLUICE_DRILLS="7 8" selects seeds, and the argument Drills or Unattended one kind.
 """
 
@@ -271,16 +271,22 @@ class Unattended(UnattendedDrills):
     """Each test is a series of drills."""
 
 
-def seeds(count):
+def seeds(count, half):
+    """The first half of the shards shares the unattended drills, and the second half the others."""
     if chosen := os.environ.get("SLUICE_DRILLS"):
         return map(int, chosen.split())
     shard, shards = map(int, os.environ.get("SLUICE_SHARD", "1/1").split("/"))
-    return seeds_of("serve.test_failover_drills", count)[shard - 1 :: shards]
+    chosen = seeds_of("serve.test_failover_drills", count)
+    if shards == 1:
+        return chosen
+    assert shards % 2 == 0, "tests/long.txt must name an even number of shards"
+    own_half, place = divmod(shard - 1, shards // 2)
+    return chosen[place :: shards // 2] if own_half == half else []
 
 
 if __name__ == "__main__":
-    for each in seeds(42 if LONG else 2):
+    for each in seeds(100 if LONG else 2, half=1):
         setattr(Drills, f"test_seed_{each}", lambda self, seed=each: self.drill_with_logs(seed))
-    for each in seeds(10 if LONG else 1):
+    for each in seeds(10 if LONG else 1, half=0):
         setattr(Unattended, f"test_seed_{each}", lambda self, seed=each: self.run_series(seed))
     main()

@@ -7,7 +7,8 @@ Each write appends its number to its client's row, so a lost or doubled one show
   - the primary has every acknowledged write once, and so has each standby that is given the bookmark;
   - no term had two acknowledging hosts, and none acknowledged a write that was sent after a later term's first.
 
-An outage of the store must also leave the term unchanged.
+An outage of the store must also leave the term unchanged. At other times a starved primary may be replaced, which is
+one more failover and fails nothing. After a series, the hosts' graphs and the copy pass `verify`.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ import sluice
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 TENANTS = ("s0", "s1")
-PROMOTE_AFTER = 1
+PROMOTE_AFTER = 2
 APPEND = "MERGE (p:P {id: %d}) SET p.v = coalesce(p.v, '') + '%d,'"
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
 
@@ -105,14 +106,18 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
         return bool(self.disks) and "NO_SPACE" in str(error)
 
     def sender_to(self, machine: Any) -> Callable[[str], bool]:
+        term = 0  # its last own one: a delayed reply may leave a host that already follows the next
+
         def send(text: str) -> bool:
+            nonlocal term
             sent = time.monotonic()
             try:
                 reply = machine.ask("POST", "query", text, None, "s0", "s0")
             except (OSError, http.client.HTTPException):
                 return False
             if reply.status == 200:
-                term = int(reply.headers["Sluice-Role"].partition("term=")[2])
+                role, _, number = reply.headers["Sluice-Role"].partition("; term=")
+                term = term if role == "standby" else int(number)
                 self.acknowledgements.append(Acknowledgement(term, machine.port, sent, time.monotonic()))
             return bool(reply.status == 200)
 
@@ -132,11 +137,21 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
             writer.start()
 
     def await_writes(self) -> None:
-        """Two each, since the first may have been answered before the fault."""
+        """Two each, since the first may have been answered before the fault. A bare client's write dates the term."""
+        began = time.monotonic()
+        self.until("a host acknowledges", lambda: any(each.sent > began for each in self.acknowledgements))
         for writer, count in [(writer, len(writer.acknowledged) + 2) for writer in self.followers]:
             self.until(f"the client of {writer.tenant} writes",
                        lambda w=writer, count=count: len(w.acknowledged) >= count or not w.is_alive())
         self.assertTrue(all(writer.is_alive() for writer in self.writers), "a client has failed")
+
+    @contextlib.contextmanager
+    def refusing_a_write(self, replaced: Any) -> Iterator[None]:
+        """The write arrives before the host can learn of its successor. Its bare client is still stuck in an older one."""
+        connection = replaced.send("POST", "query", APPEND % (-2, 0), None, "s0", "s0")
+        yield
+        reply = connection.getresponse()
+        self.assertRegex(f"{reply.status} {reply.read().decode()}", r'^[45].*("FENCED"|"copied":false)')
 
     # ---- faults: each lasts until its `yield`, at which the clients must be able to write ----
 
@@ -174,13 +189,15 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
     def freeze(self, primary: Any, standbys: list[Any]) -> Iterator[None]:
         primary.freeze()
         yield
-        primary.wake()
+        with self.refusing_a_write(primary):
+            primary.wake()
 
     def cut(self, primary: Any, standbys: list[Any]) -> Iterator[None]:
         """Its requests reach the store only after the promotion."""
         primary.proxy.rule = lambda request: "late"
         yield
-        self.reconnect(primary)
+        with self.refusing_a_write(primary):
+            self.reconnect(primary)
 
     def reconnect(self, *machines: Any) -> None:
         for machine in machines:
@@ -218,8 +235,10 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
         self.server.delete(self.bucket, max(sizes, key=sizes.get))
         self.reconnect(*standbys)
         yield
-        for machine in standbys:  # which would serve it without an acknowledged load
-            self.assertNotEqual(machine.ask("POST", "query", APPEND % (0, 0), None, "victim", "victim").status, 200)
+        replies = [each.ask("POST", "query", APPEND % (0, 0), None, "victim", "victim") for each in standbys]
+        self.assertNotIn(200, [reply.status for reply in replies], "it is served without an acknowledged load")
+        self.assertIn({"taken_over": False, "cause": "CORRUPT"},
+                      [reply.document["error"].get("details") for reply in replies])
         sluice.Operator([f"http://127.0.0.1:{each.port}" for each in standbys], token="operator").remove("victim")
         self.start_standby(primary)
 
@@ -248,11 +267,12 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
         return sorted(self.random.sample(self.machines, 3), key=lambda machine: found[machine]["role"])
 
     def insist(self, machine: Any, tenant: str, text: str, headers: dict[str, str]) -> Any:
+        """The machine None is whichever is the primary."""
         replies = []
 
         def is_answered() -> bool:
-            replies.append(machine.ask("POST", "query", text, headers, tenant, tenant))
-            return replies[-1].status not in (401, 503)
+            replies.append((machine or self.await_roles()[0]).ask("POST", "query", text, headers, tenant, tenant))
+            return replies[-1].status not in (401, 503) and b'"FENCED"' not in replies[-1].body
 
         self.until(f"it serves {tenant}", is_answered)
         self.assertEqual(replies[-1].status, 200, replies[-1].body)
@@ -260,7 +280,7 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
 
     def check_writes(self, tenant: str) -> None:
         promised = {writer.key: set(writer.acknowledged) for writer in self.writers if writer.tenant == tenant}
-        bookmark = self.insist(self.await_roles()[0], tenant, APPEND % (-1, 0), {}).headers["Sluice-Bookmark"]
+        bookmark = self.insist(None, tenant, APPEND % (-1, 0), {}).headers["Sluice-Bookmark"]
         for machine in self.machines:
             reply = self.insist(machine, tenant, "MATCH (p:P) RETURN p.id, p.v", {"Sluice-Bookmark": bookmark})
             values = {row["p.id"]: row["p.v"] for row in reply.lines}
@@ -275,6 +295,17 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
             self.assertEqual(first.setdefault(each.term, each).port, each.port, "two hosts have one term")
             rivals = [other for other in first.values() if other.term > each.term and other.received < each.sent]
             self.assertEqual(rivals, [], f"a replaced host has acknowledged a write: {each}")
+
+    def check_files(self) -> None:
+        for machine, tenant in itertools.product(self.machines, TENANTS):
+            self.assertEqual(machine.ok("GET", "verify", graph=tenant, token=tenant).document["problems"], [])
+        for machine in reversed(self.await_roles()):
+            machine.end()
+        result = self.machines[0].say(self.machines[0].start("host", "verify", "--config", "c.json"))
+        if LONG:  # the copy keeps the removed tenant, with its damage
+            self.assertRegex(result.err, r"(?s)victim.*1 of 3 graphs")
+        else:
+            self.assertEqual(result.code, 0, result.err)
 
     # ---- a series ----
 
@@ -304,7 +335,7 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
             self.lock_objects()
         faults = [*[self.kill] * 2, self.kill_a_promotion_too, self.freeze, self.cut, self.promote_by_command,
                   self.lose_a_file, self.stop_the_store,
-                  *([self.fill_the_primary, self.fill_a_standby] if fills else [self.kill, self.promote_by_command])]
+                  *([self.fill_the_primary, self.fill_a_standby] if fills else [self.freeze, self.cut])]
         self.start_machines(fills)
         try:
             self.start_clients()
@@ -320,8 +351,11 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
             for writer in self.writers:
                 writer.stopping.set()
                 writer.join(TIMEOUT)
-            for machine, tenant in itertools.product(self.machines, TENANTS):
-                self.assertEqual(machine.ok("GET", "verify", graph=tenant, token=tenant).document["problems"], [])
+                self.assertFalse(writer.is_alive(), "a write hangs")
+            for tenant in TENANTS:
+                self.check_writes(tenant)
+            self.check_terms()
+            self.check_files()
         except Exception:
             print_warnings(self.machines)
             raise
