@@ -5,11 +5,6 @@ tenant that is furthest behind. As a check on it, the host is killed under load,
 
 A worker compacts far more often during its first 256 commits, and each compaction adds three uploads. Commits are
 therefore compared both just after a start and later. The samples of the lag cover both periods.
-
-In the unattended failover, the primary is killed with uncopied commits, and a standby promotes itself. Its successor
-then loads rows, and the old primary rejoins. The bytes that differ are those of the files that the successor has and
-the old primary lacks, and the changed parts of the others. The fetched bytes are all replies of the store, with their
-headers, so they include the cost of checking each unchanged tenant.
 """
 
 from __future__ import annotations
@@ -40,13 +35,7 @@ DELAY, LAG_SECONDS, CLIENTS, PATIENCE = 0.025, 1, 64, 180
 MANY, TAKEOVER, ONE = "tenants, of which 5% write", "takeover", f"{CLIENTS} clients of one graph"
 FOLLOWED, ALONE = f"lag_seconds {LAG_SECONDS}", "without a copy"
 LATER, WARM_COMMITS = "later commits", 256
-UNATTENDED, PROMOTE_AFTER, REJOIN = "unattended failover", 3, "rejoining"
-AUTOMATIC, FIRST, ALL = f"--promote-after {PROMOTE_AFTER}", "the first tenant writes", "every tenant has written"
 BARS = [
-    *(Bar(f"from the kill until {figure}, {AUTOMATIC}", "",
-          ("failover", UNATTENDED, AUTOMATIC, figure), None, PROMOTE_AFTER + 5, unit=" s") for figure in (FIRST, ALL)),
-    Bar("bytes that rejoining fetches", "the bytes that differ",
-        ("failover", UNATTENDED, REJOIN, "fetched"), ("failover", UNATTENDED, REJOIN, "differing"), 1.2),
     Bar(f"p99 of the lag, {FOLLOWED}", "",
         ("failover", MANY, FOLLOWED, "p99 of the lag"), None, 2 * LAG_SECONDS, unit=" s"),
     Bar(f"commits, {FOLLOWED}", ALONE,
@@ -58,7 +47,6 @@ BARS = [
     Bar(f"commits of {CLIENTS} clients, acknowledged when copied", "a hosted graph on S3",
         ("failover", ONE, "copied", "commits"), ("failover", ONE, "on S3", "commits"), 20, least=True),
 ]
-LOADED_ROWS = 20_000
 KEYS = itertools.count()
 
 
@@ -74,20 +62,6 @@ def until(state: str, condition: Callable[[], object]) -> None:
         if time.monotonic() > deadline:
             raise measure.Failed(f"waited {PATIENCE} s until {state}")
         time.sleep(0.2)
-
-
-def count_differing_bytes(old: Path, new: Path, since: float) -> int:
-    """Of the tenants' logs and data files. A log is padded with zeros.
-
-    Files from before `since` are left out: the old primary has them, unless they are orphans of an earlier failover.
-    """
-    total = 0
-    for path in itertools.chain(new.glob("*/branches/*/log/*"), new.glob("*/tables/**/*")):
-        if path.is_file() and path.stat().st_mtime >= since:
-            twin = old / path.relative_to(new)
-            ours, theirs = path.read_bytes().rstrip(b"\0"), twin.read_bytes().rstrip(b"\0") if twin.exists() else b""
-            total += 0 if ours == theirs else len(ours) - len(os.path.commonprefix([ours, theirs]))
-    return total
 
 
 class Host:
@@ -240,50 +214,6 @@ class Part:
         self.bench.remove("failover/cache")
         self.transfer(Host(self, "restored", backup=self.backup), "restore")
 
-    def resume_writes(self, old: Host, new: Host) -> None:
-        def write(name: str) -> None:
-            until(f"{name} takes writes", lambda: new.try_write(name))
-
-        self.relay.seconds.value = DELAY
-        old.write(self.writers, self.seconds / 3)
-        killed = time.monotonic()
-        old.kill()
-        write(self.tenants[-1])  # an idle one, which a promotion has no reason to prefer
-        self.add(UNATTENDED, AUTOMATIC, FIRST, "s", time.monotonic() - killed)
-        for figure, began in ((ALL, killed), ("the same writes without a failover", None)):
-            began = began or time.monotonic()
-            with concurrent.futures.ThreadPoolExecutor(CLIENTS) as threads:
-                list(threads.map(write, self.tenants))
-            self.add(UNATTENDED, AUTOMATIC, figure, "s", time.monotonic() - began)
-            until("the copy is current", lambda: not new.lag())
-        self.relay.seconds.value = 0
-
-    def rejoin(self, old: Host, new: Host, since: float) -> None:
-        new.load(self.writers, LOADED_ROWS)
-        until("the copy is current", lambda: not new.lag())
-        expected = {name: new.count(name) for name in self.writers}
-        self.add(UNATTENDED, REJOIN, "differing", "B", count_differing_bytes(old.directory, new.directory, since))
-        with contextlib.closing(Relay(self.relay.upstream)) as own:  # and an empty cache, so that every byte counts
-            old.variables = {**s3.s3.environment(own.endpoint), "SLUICE_CACHE_DIR": self.bench.path("failover/cold")}
-            with old.running("--standby"):
-                until("the old primary has rejoined", lambda: not old.lag() and all(
-                    old.count(name) == rows for name, rows in expected.items()))
-            self.add(UNATTENDED, REJOIN, "fetched", "B", own.fetched.value)
-
-    def unattended(self) -> None:
-        """The two machines of many_tenants change places again."""
-        backup = {**self.backup, "heartbeat_seconds": 1, "accept_loss": True}
-        old, new = Host(self, "standby", backup=backup), Host(self, "primary", backup=backup)
-        self.relay.seconds.value = 0
-        with old.running():
-            old.load(self.writers, 4 * LOADED_ROWS)  # which rejoining must not fetch again
-            until("all tenants are copied", lambda: not old.lag())
-            with new.running("--standby", "--promote-after", str(PROMOTE_AFTER)):
-                until("the standby is current", lambda: not new.lag())
-                since = time.time()
-                self.resume_writes(old, new)
-                self.rejoin(old, new, since)
-
     def one_graph(self) -> None:
         schema = self.bench.path("failover/schema.json")
         with open(schema, "w") as file:
@@ -299,7 +229,7 @@ class Part:
                     raise measure.Failed(f"the rows of {name} are not those that were acknowledged")
 
 
-def run(bench: Any) -> None:
+def run_on_store(bench: Any, work: Callable[[Part], None]) -> None:
     if not (server := s3.start_server(bench)):
         return
     os.mkdir(bench.path("failover"))
@@ -308,8 +238,13 @@ def run(bench: Any) -> None:
         contextlib.closing(Relay(server.port)) as relay,
         tempfile.TemporaryDirectory(dir="/tmp") as sockets,  # the path of a socket is bounded
     ):
-        part = Part(bench, server.make_bucket(), relay, sockets)
+        work(Part(bench, server.make_bucket(), relay, sockets))
+    bench.remove("failover")
+
+
+def run(bench: Any) -> None:
+    def work(part: Part) -> None:
         part.many_tenants()
         part.one_graph()
-        part.unattended()
-    bench.remove("failover")
+
+    run_on_store(bench, work)
