@@ -298,7 +298,8 @@ class Promotion(Hosts):
         self.expect(b, "failover=armed")
 
     def test_a_local_tenant_disarms_the_standby_unless_the_loss_is_accepted(self) -> None:
-        a, b = self.primary(destination=self.path("copy"), acknowledge="local"), self.make(destination=self.path("copy"))
+        a = self.primary(destination=self.path("copy"), acknowledge="local")
+        b = self.make(destination=self.path("copy"))
         b.boot(*ARMED)  # its own file says "copied"
         self.expect(b, "backup.accept_loss")
         a.kill()

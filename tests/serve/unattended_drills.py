@@ -147,7 +147,7 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
 
     @contextlib.contextmanager
     def refusing_a_write(self, replaced: Any) -> Iterator[None]:
-        """The write arrives before the host can learn of its successor. Its bare client is still stuck in an older one."""
+        """The write arrives before the host can learn of its successor. Its bare client is stuck in an older one."""
         connection = replaced.send("POST", "query", APPEND % (-2, 0), None, "s0", "s0")
         yield
         reply = connection.getresponse()

@@ -1,10 +1,10 @@
 """A failover without an operator, with the tenants and the delayed store of the part "failover".
 
-The primary is killed with uncopied commits, and its standby promotes itself. The busy tenants and one idle tenant, whose
-writes wait for the copy, then retry until they can write. After them, every tenant writes once.
+The primary is killed with uncopied commits, and its standby promotes itself. The busy tenants and one idle tenant,
+whose writes wait for the copy, then retry until they can write. After them, every tenant writes once.
 
-The successor then loads rows, and the old primary rejoins. The bytes that differ are those that this adds to its logs and
-data files, since the successor also has files that it compacted before they were copied. The fetched bytes are all
+The successor then loads rows, and the old primary rejoins. The bytes that differ are those that this adds to its logs
+and data files, since the successor also has files that it compacted before they were copied. The fetched bytes are all
 replies of the store, with their headers. They include a cost for each tenant, which a second start shows by itself.
 """
 
@@ -42,7 +42,7 @@ def add_figure(part: Part, subject: str, name: str, unit: str, value: float) -> 
 
 def read_files(host: Host) -> Iterator[tuple[Path, bytes]]:
     """The tenants' logs, without their padding, and their data files."""
-    for path in itertools.chain(host.directory.glob("[!.]*/branches/*/log/*"), host.directory.glob("[!.]*/tables/**/*")):
+    for path in itertools.chain(*map(host.directory.glob, ("[!.]*/branches/*/log/*", "[!.]*/tables/**/*"))):
         if path.is_file():
             yield path, path.read_bytes().rstrip(b"\0")
 
