@@ -47,23 +47,31 @@ bool host_has_copy(const host_server *host)
     return host->config.backup.lag_ms > 0 || host->role != HOST_PRIMARY;
 }
 
-double host_copy_lag(const host_server *host, const host_graph *only)
+static double measure_lag(const host_server *host, const host_graph *only, bool skips_pending)
 {
     int64_t oldest_ns = only ? INT64_MAX : host_follow_behind_since(host);
     for (const host_graph *graph = only ? only : host->graphs; graph; graph = only ? NULL : graph->next)
-        if (graph->copy.behind_since_ns && graph->copy.behind_since_ns < oldest_ns && !pf_is_s3_url(graph->config.path))
+        if (graph->copy.behind_since_ns && graph->copy.behind_since_ns < oldest_ns &&
+            !pf_is_s3_url(graph->config.path) && !(skips_pending && graph->pending))
             oldest_ns = graph->copy.behind_since_ns;
     const int64_t lag_ms =
         host_has_copy(host) && oldest_ns < INT64_MAX ? (pf_monotonic_ns() - oldest_ns) / 1000000 + 1 : 0;
     return (double)lag_ms / 1000;
 }
 
-/* `graph`: NULL for the host, which may also lack graphs or wait for the store. */
+double host_copy_lag(const host_server *host, const host_graph *only)
+{
+    return measure_lag(host, only, false);
+}
+
+/* `graph`: NULL for the host, which may also lack graphs or wait for the store. A graph that a primary has yet to take
+ * over has no commit at risk, and must not make a load balancer drop that host. */
 static bool is_behind(const host_server *host, const host_graph *graph)
 {
     return host_has_copy(host) && host->role != HOST_FENCED &&
            ((graph ? graph->copy.failed : host->copy_error.code != SLUICE_OK) ||
-            host_copy_lag(host, graph) > 2 * (double)host->config.backup.lag_ms / 1000 + LATE_SECONDS);
+            measure_lag(host, graph, host->role == HOST_PRIMARY) >
+                2 * (double)host->config.backup.lag_ms / 1000 + LATE_SECONDS);
 }
 
 bool host_is_following(const host_server *host)

@@ -363,6 +363,24 @@ class Promotion(Hosts):
         self.stays_standby(b, 3)
 
     @slow
+    def test_long_a_deferred_tenant_does_not_make_the_copy_late(self) -> None:
+        a, b, ended = self.primary(), self.make(), threading.Event()
+        self.addCleanup(ended.set)
+        b.environment["SLUICE_TEST_EAGER_KEYS"] = "0"
+
+        def hold_takeovers(request: Request) -> None:
+            if request.method == "PUT" and "records/" in request.key:
+                ended.wait(TIMEOUT)
+
+        b.proxy.rule = hold_takeovers
+        b.boot(*ARMED)
+        self.expect(b, "failover=armed")
+        a.kill()
+        self.expect(b, "role=primary")
+        self.poll(b, "lag", lambda: b.status()["lag_seconds"] > 11)
+        self.assertNotIn("is late", health(b))
+
+    @slow
     def test_long_a_frozen_fetch_does_not_block_the_promotion(self) -> None:
         a, b = self.primary(), self.standby()
         began, ended = threading.Event(), threading.Event()
