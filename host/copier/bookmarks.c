@@ -364,8 +364,11 @@ static void advance_wait(host_server *host, host_job *job)
     PF_ASSERT(job->state == HOST_WAITING && job->attempts == 0);
     if (wait->is_searching) /* on a busy host that takes as long as any job, which is no reason to fail */
         return;
-    if (job->graph->pending) { /* the job was admitted before the promotion */
-        host_job_end(host, job, 0, &job->graph->problem);
+    if (job->graph->pending) { /* it was admitted by the standby, and the copy may still have more than the directory */
+        wait->has_searched = false;
+        if (!job->graph->deferred || host->draining || !host_follow_request_takeover(host, job->graph) ||
+            (pf_monotonic_ns() - job->submitted_ns) / MS >= pf_test_switch("SLUICE_TEST_BOOKMARK_WAIT", WAIT_MS))
+            host_job_end(host, job, 0, &job->graph->problem);
         return;
     }
     if (wait->role != host->role) {
