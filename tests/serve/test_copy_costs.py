@@ -82,6 +82,7 @@ class Costs(CopyTest):
         entry, passes, order = self.host.operator.show("t")["entry"], threading.Event(), []
         tokens = {f"n{number}": self.host.tenant(f"n{number}", acknowledge="local") for number in range(80)}
         self.wait("the copies", lambda: self.host.status()["lag_seconds"] == 0)
+        self.commit()  # so its last round is the newest
         self.addCleanup(passes.set)
 
         def hold(request: Request) -> None:
@@ -92,8 +93,8 @@ class Costs(CopyTest):
         self.host.proxy.rule = hold
         for name, token in tokens.items():
             self.host.ok("POST", "mutate", insert(1), graph=name, token=token)
-        connection = self.host.send("POST", "mutate", insert(1), graph="t", token=self.token)
-        self.wait("the commit", lambda: self.host.ids("t", self.token) == [0, 1])
+        connection = self.host.send("POST", "mutate", insert(2), graph="t", token=self.token)
+        self.wait("the commit", lambda: self.host.ids("t", self.token) == [0, 1, 2])
         passes.set()
         self.assertEqual(connection.getresponse().status, 200)
         self.assertLess(len(set(order[: order.index(entry)])), 55)

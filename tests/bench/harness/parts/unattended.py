@@ -2,6 +2,7 @@
 
 The primary is killed with uncopied commits, and its standby promotes itself. The busy tenants and one idle tenant,
 whose writes wait for the copy, then retry until they can write. After them, every tenant writes once.
+That has no target, because starting so many workers takes almost as long without a failover.
 
 The successor then loads rows, and the old primary rejoins. The bytes that differ are those that this adds to its logs
 and data files, since the successor also has files that it compacted before they were copied. The fetched bytes are all
@@ -14,6 +15,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import os
+import re
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -30,7 +32,7 @@ CASE, AUTOMATIC, REJOIN = "a killed primary", f"--promote-after {PROMOTE_AFTER}"
 IDLE, BUSY, ALL = "an idle tenant has written", "every busy tenant has written", "every tenant has written"
 BARS = [
     *(Bar(f"from the kill until {figure}, {AUTOMATIC}", "",
-          ("unattended", CASE, AUTOMATIC, figure), None, PROMOTE_AFTER + 5, unit=" s") for figure in (IDLE, BUSY, ALL)),
+          ("unattended", CASE, AUTOMATIC, figure), None, PROMOTE_AFTER + 5, unit=" s") for figure in (IDLE, BUSY)),
     Bar("bytes that rejoining fetches", "the bytes that differ",
         ("unattended", CASE, REJOIN, "fetched"), ("unattended", CASE, REJOIN, "differing"), 1.2),
 ]
@@ -41,10 +43,11 @@ def add_figure(part: Part, subject: str, name: str, unit: str, value: float) -> 
 
 
 def read_files(host: Host) -> Iterator[tuple[Path, bytes]]:
-    """The tenants' logs, without their padding, and their data files."""
+    """The tenants' logs, without the padding of each record, and their data files."""
     for path in itertools.chain(*map(host.directory.glob, ("[!.]*/branches/*/log/*", "[!.]*/tables/**/*"))):
         if path.is_file():
-            yield path, path.read_bytes().rstrip(b"\0")
+            content = path.read_bytes()
+            yield path, re.sub(rb"\0{64,}", b"", content) if path.parent.name == "log" else content
 
 
 def count_new_bytes(before: bytes, after: bytes) -> int:
