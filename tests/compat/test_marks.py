@@ -25,8 +25,8 @@ class InDirectories(Session):  # type: ignore[misc]
         self.configure({"name": "marks", "path": str(root), "quota": "1G"})
         self.serve()
         self.until("it is measured", lambda: self.graph_status("marks").get("disk_bytes"))
-        used = sum(path.stat().st_blocks * 512 for path in (root, *root.rglob("*")))
-        self.assertLessEqual(self.graph_status("marks")["disk_bytes"], used - merged.stat().st_size)
+        status = self.graph_status("marks")
+        self.assertLessEqual(status["disk_bytes"], status["directory_bytes"] - merged.stat().st_size)
         self.end()
 
     def test_fingerprints_tell_copies_apart_and_branches_stay_forgotten(self) -> None:

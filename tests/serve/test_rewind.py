@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """An old primary rejoins by rewinding, and what it sets aside is listed, read and deleted."""
 
+import contextlib
 import glob
 import json
 import os
@@ -31,8 +32,13 @@ def add(path: str, first: int, commits: int = 1, rows: int = 1, size: int = 8) -
 
 
 def allocated(*directories: str) -> int:
-    stats = [path.stat() for directory in directories for path in Path(directory).rglob("*")]
-    return sum({stat.st_ino: stat.st_blocks * 512 for stat in stats}.values())
+    sizes = {}
+    for directory in directories:
+        for path in glob.glob(directory + "/**/*", recursive=True, include_hidden=True):
+            with contextlib.suppress(FileNotFoundError):  # the host may be removing it
+                stat = os.stat(path)
+                sizes[stat.st_ino] = stat.st_blocks * 512
+    return sum(sizes.values())
 
 
 def listed(machine: Any) -> Any:

@@ -31,6 +31,7 @@ ALLOWED = {
         "st_graph_volume": "reads no state",
         "co_find_fate": "gets a handle that was just opened",
         "co_copy_compare": "gets a handle that was just opened",
+        "co_copy_survey": "gets a handle that was just opened",
         "co_copy_list_uncopied": "gets a handle that was just opened",
         "co_graph_list_uncopied": "gets handles that were just opened",
         "st_cut_check_untouched": "gets a handle that was just opened",
@@ -38,6 +39,11 @@ ALLOWED = {
         "co_backup_with_cut": "is called by an operation",
         "co_combine_bring": "queues writes for an operation",
     },
+}
+# Files that read a graph's logs themselves.
+LOG_READERS = {
+    "host/copier/lag.c": {"st_graph_open", "st_graph_log", "st_ref_list"},  # opens its own handle each time
+    "host/request/bookmark.c": {"st_graph_log", "st_ref_list"},  # defines an operation, which op_run calls
 }
 DEFINITION = re.compile(r"^(?!static)\w[\w *]*?(\w+)\(([^{};]*)\)\n\{", re.MULTILINE)
 
@@ -49,6 +55,8 @@ def take_graphs(source: str) -> set[str]:
 def bypasses(user: str, symbol: str, definer: str, graph_takers: set[str]) -> bool:
     front_end = user[: user.index("/") + 1]
     if front_end not in ALLOWED or definer.startswith(front_end) or symbol in ALLOWED[front_end]:
+        return False
+    if symbol in LOG_READERS.get(user, ()):
         return False
     # The engine's co_ functions open graphs by path, too.
     return symbol in graph_takers or (front_end == "lib/" and symbol.startswith("co_"))
