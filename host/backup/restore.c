@@ -11,6 +11,7 @@
  * before the pending graph is removed, so the copy of that stays as it is. A repetition after the removal is a plain restore.
  */
 #include "host/backup/archive.h"
+#include "host/backup/reduce.h"
 #include "host/disk/ancestry.h"
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
@@ -281,10 +282,12 @@ static sluice_status update_pending_entry(host_transfer *transfer, const host_re
     pf_buffer reduced = {0};
     bool newer = false;
     PF_TRY(host_revision_is_newer(transfer->catalog, record, &newer, err));
-    const bool applies = newer && record->state == HOST_COPIED &&
-                         host_document_parse(record->key, &record->entry, &document, NULL) == SLUICE_OK;
+    const bool usable =
+        record->entry.length > 0 && host_document_parse(record->key, &record->entry, &document, NULL) == SLUICE_OK;
     host_document_free(&document);
-    if (!applies)
+    if (usable && (pending->removed || (newer && pending->revoked))) /* a removal adopts the record's revision */
+        PF_TRY(host_reduce_to_record(transfer, record, err));
+    if (!usable || !newer || record->state != HOST_COPIED)
         return SLUICE_OK;
     sluice_status status = pending->revoked ? host_revocations_apply(transfer, record, &reduced, err) : SLUICE_OK;
     if (status == SLUICE_OK)

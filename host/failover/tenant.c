@@ -96,6 +96,9 @@ static sluice_status prepare_retry(host_transfer *transfer, const char *key, con
     sluice_status status = host_record_read(&transfer->archive, key, &record, err);
     if (status == SLUICE_NOT_FOUND && !pf_is_store_failure(err))
         status = fail_lost_record(key, err);
+    /* The removal has adopted the record's revision without applying its entry. */
+    if (status == SLUICE_OK && pending->removed && (record.state == HOST_COPIED || record.state == HOST_REMOVED))
+        status = host_reduce_to_record(transfer, &record, err);
     if (status == SLUICE_OK && pending->removed && record.state == HOST_REMOVED) {
         record.state = HOST_COPIED;
         PF_GOTO(status, done, host_revision_assign(transfer, &record, err));

@@ -1,86 +1,6 @@
 /* See host/failover/withdraw.h. */
 #include "host/failover/withdraw.h"
-#include "host/access/access.h"
 #include "host/disk/entry.h"
-#include "platform/check.h"
-
-#define LOCK_MS 5000
-
-static bool covers_patterns(const char *granted, const char *own)
-{
-    return !granted || (own && strcmp(granted, own) == 0);
-}
-
-static bool is_still_granted(const host_token *own, const host_tokens *tokens)
-{
-    const host_token *granted = host_token_find(tokens, &own->digest);
-    return granted && granted->role >= own->role && granted->expires_us >= own->expires_us &&
-           covers_patterns(granted->branches, own->branches) &&
-           covers_patterns(granted->write_branches, own->write_branches);
-}
-
-/* Both of these return whether they have omitted any. */
-static bool put_tokens(st_json *json, const host_document *own, const host_graph_config *granted)
-{
-    bool omits = false;
-    uint32_t i = 0;
-    op_put_array(json, "tokens");
-    for (const st_node *token = op_member_first(own->settings, "tokens"); token; token = token->next, i++) {
-        PF_ALWAYS(i < own->config.tokens.count); /* they were parsed in this order */
-        if (is_still_granted(&own->config.tokens.items[i], &granted->tokens))
-            op_put_node(json, token);
-        else
-            omits = true;
-    }
-    st_json_array_end(json);
-    return omits;
-}
-
-static bool put_users(st_json *json, const char *name, const host_users *own, const host_users *granted,
-                      const host_users *writers)
-{
-    bool omits = false;
-    if (own->count == 0)
-        return false;
-    op_put_array(json, name);
-    for (uint32_t i = 0; i < own->count; i++) {
-        if (host_is_among(granted, own->uids[i]) || host_is_among(writers, own->uids[i]))
-            st_json_number(json, own->uids[i]);
-        else
-            omits = true;
-    }
-    st_json_array_end(json);
-    return omits;
-}
-
-static sluice_status reduce_entry(host_transfer *transfer, const char *key, const host_document *own,
-                                  const host_graph_config *granted, sluice_error *err)
-{
-    pf_buffer text = {0}, entry = {0};
-    st_tree *patch = NULL;
-    const char *problem = NULL;
-    st_json json;
-    sluice_status status;
-    st_json_begin(&json, &text);
-    st_json_object(&json);
-    bool omits = put_tokens(&json, own, granted);
-    omits |= put_users(&json, "uids", &own->config.users, &granted->users, &granted->users);
-    omits |= put_users(&json, "readers", &own->config.readers, &granted->readers, &granted->users);
-    st_json_object_end(&json);
-    PF_GOTO(status, done, st_json_end(&json, false, err));
-    if (!omits)
-        goto done;
-    PF_GOTO(status, done,
-            st_tree_parse((const char *)text.data, text.length, HOST_NODES_MAX, &patch, &problem, &(uint64_t){0}, err));
-    PF_GOTO(status, done, host_document_encode(own->config.name, own->settings, st_tree_root(patch), &entry, err));
-    transfer->relists = true;
-    status = host_entry_write(transfer->catalog, key, &entry, err);
-done:
-    st_tree_free(patch);
-    pf_buffer_free(&text);
-    pf_buffer_free(&entry);
-    return status;
-}
 
 sluice_status host_withdraw_refresh(host_transfer *transfer, sluice_error *err)
 {
@@ -119,22 +39,14 @@ static sluice_status read_change(host_transfer *transfer, const char *key, host_
     return SLUICE_OK;
 }
 
-sluice_status host_withdraw_lock(pf_volume *catalog, pf_file **ret_lock, sluice_error *err)
-{
-    PF_TRY(host_lock_open(catalog, HOST_BACKUP_LOCK, ret_lock, err));
-    return pf_lock(*ret_lock, host_lock_byte("withdrawal"), 1, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(LOCK_MS), err);
-}
-
 static sluice_status change_entry(host_transfer *transfer, const char *key, const host_graph_config *granted,
                                   bool removes, sluice_error *err)
 {
-    host_document own = {0};
     host_entry_name suffix;
     pf_file *lock = NULL;
     sluice_status status;
     PF_GOTO(status, done, host_withdraw_lock(transfer->catalog, &lock, err));
-    PF_GOTO(status, done, host_document_read(transfer->catalog, key, NULL, &own, err));
-    PF_GOTO(status, done, reduce_entry(transfer, key, &own, granted, err));
+    PF_GOTO(status, done, host_reduce_entry(transfer, key, granted, err));
     if (removes) {
         transfer->relists = true;
         PF_GOTO(status, done, host_entry_settle(transfer->catalog, key, err));
@@ -143,7 +55,6 @@ static sluice_status change_entry(host_transfer *transfer, const char *key, cons
     }
 done:
     (void)pf_close(lock, NULL); /* only locked */
-    host_document_free(&own);
     return status;
 }
 

@@ -12,13 +12,10 @@
 #ifndef HOST_FAILOVER_WITHDRAW_H
 #define HOST_FAILOVER_WITHDRAW_H
 
-#include "host/backup/archive.h"
+#include "host/backup/reduce.h"
 
 #define HOST_WITHDRAWN_UNTIL UINT64_C(253402300799) /* the end of the year 9999 */
 
-/* Orders these changes and an operator's own revocations. It follows the key's lock, and is never held during a request to
- * the store. The caller closes *ret_lock, also after an error. */
-sluice_status host_withdraw_lock(pf_volume *catalog, pf_file **ret_lock, sluice_error *err);
 /* Reads host.json again. ALREADY_EXISTS if the archive is that of another directory. */
 sluice_status host_withdraw_refresh(host_transfer *transfer, sluice_error *err);
 /* For a fenced host. `keys` are as host_record_keys gives them, and each is locked. One failure does not stop the others. */

@@ -255,6 +255,38 @@ class DegradedTenants(MachinesTest):
         b.boot()
         self.assertEqual((b.accepts("t", self.reader), b.ids("t", late)), (False, [1, 2, 3]))
 
+    def withdraw_unseen(self) -> None:
+        """The tenant is pending on b, which has not seen that the token `reader` has expired."""
+        self.b.serve(env={"SLUICE_TEST_COPY_WAIT": "300"})
+        self.deny_tenant(self.b)
+        self.b.until("it follows", lambda: self.b.accepts("t", self.reader))
+        self.a.operator.expire("t", "reader", self.before)
+        self.a.kill()
+        self.b.run_host("promote", code=2)
+
+    def test_a_replacement_has_the_withdrawals_of_both_primaries(self) -> None:
+        b = self.b
+        self.withdraw_unseen()
+        b.fails("IO", b.operator.revoke, "t", "app")
+        b.kill()
+        b.proxy.rule = lambda request: None
+        b.run_host("restore", "--graph", "t", "--at", self.before)
+        b.boot()
+        self.assertEqual(b.names(), ["sound", "t"])
+        self.assertEqual((b.accepts("t", self.reader), b.accepts("t", self.token)), (False, False))
+
+    def test_an_undone_removal_has_the_old_primarys_withdrawals(self) -> None:
+        b = self.b
+        self.withdraw_unseen()
+        b.fails("IO", lambda: b.operator.remove("t", keep="1h"))
+        b.kill()
+        b.proxy.rule = lambda request: None
+        b.serve(env=PATIENT)
+        b.until("it is removed", lambda: json.loads(self.server.get(self.bucket, self.record))["state"] == "removed")
+        b.fails("WRITER_BUSY", b.operator.restore, "t")
+        write_until_copied(b, self.token, 5)
+        self.assertFalse(b.accepts("t", self.reader))
+
     @long_only
     def test_long_revocations_of_both_primaries_outlast_kills(self) -> None:
         a, b = self.a, self.b
