@@ -196,7 +196,8 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
                                                    : op_member_number(op_member(request->params, "request"), "workers");
     job->workers = workers < HOST_WORKERS_MAX ? (uint32_t)workers : HOST_WORKERS_MAX;
     uint64_t within = host_rpc_number_of(request, "start_within_ms");
-    job->start_by_ns = within > 0 && within < 86400000 ? pf_monotonic_ns() + (int64_t)within * 1000000 : INT64_MAX;
+    const int64_t arrived_ns = request->client->parked_ns ? request->client->parked_ns : pf_monotonic_ns();
+    job->start_by_ns = within > 0 && within < 86400000 ? arrived_ns + (int64_t)within * 1000000 : INT64_MAX;
     job->end_by_ns = INT64_MAX;
     memcpy(job->descriptors, order->descriptors, order->descriptor_count * sizeof(int));
     job->descriptor_count = order->descriptor_count;
