@@ -1,9 +1,11 @@
 /*
  * Bearer tokens. The supervisor looks a token up at every request, so revocation and expiry apply at once. It sees only digests
- * of random secrets, so the time of a comparison reveals nothing. An unknown graph and a wrong token get the same error.
+ * of random secrets, so the time of a comparison reveals nothing. An unknown graph and a wrong token get the same error,
+ * except while a promotion has yet to fetch the graph's latest tokens.
  */
 #include "host/access/access.h"
 #include "host/disk/ancestry.h"
+#include "host/disk/pending.h"
 #include "host/manage/manage.h"
 #include "host/socket/socket.h"
 #include <string.h>
@@ -76,12 +78,17 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
         return host_fail_unauthenticated("the token is not valid for this graph", err);
     const host_graph *graph = host_graph_named(host, name);
     host_token *token = graph ? host_token_find(&graph->config.tokens, &digest) : NULL;
-    if (!token && strcmp(method, "authorize") == 0 && op_member_bool(params, "any_graph"))
+    const bool searches = !token && strcmp(method, "authorize") == 0 && op_member_bool(params, "any_graph");
+    const bool may_be_outdated =
+        host->role == HOST_PRIMARY && (searches ? host->deferred > 0 : graph && graph->deferred);
+    if (searches)
         PF_TRY(find_only_graph(host, &digest, &graph, &token, err));
     if (!token) {
         graph = NULL;
         token = host_token_find(&host->config.api.operators, &digest);
     }
+    if (may_be_outdated && (!token || host_token_has_expired(token))) /* no client retries a failed authentication */
+        return host_pending_refuse(&(host_pending){.marked = true}, err);
     PF_TRY(host_token_check_valid(token, err));
     PF_TRY(check_rate(token, host->config.api.requests_per_second, strcmp(method, "authorize") != 0, err));
     PF_TRY(check_method(token, method, err));

@@ -55,7 +55,7 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
                                  "a request must be a JSON-RPC 2.0 object with named parameters");
     } else {
         request.params = params;
-        if (!host_rpc_park(&request))
+        if (!host_rpc_park(&request, method->text))
             host_rpc_call(&request, method->text);
     }
     pf_buffer_free(&request.id);

@@ -49,7 +49,7 @@ sluice_status host_rpc_wait_for(const rpc_request *request, host_job *job, bool 
 /* ---- park.c ---- */
 
 /* True if the request must wait for its graph's takeover. Then it has set the client's `parked_on`. */
-bool host_rpc_park(const rpc_request *request);
+bool host_rpc_park(const rpc_request *request, const char *method);
 
 /* ---- methods.c ---- */
 

@@ -23,7 +23,8 @@ void host_clients_go_on(host_server *host);
 
 /* ---- grant.c ---- */
 
-/* The rights of a request with "token" (its SHA-256) and "graph". PERMISSION, or QUEUE_FULL beyond the token's rate. */
+/* The rights of a request with "token" (its SHA-256) and "graph". PERMISSION, or QUEUE_FULL beyond the token's rate.
+ * WRITER_BUSY for an invalid token that the takeover of a deferred graph may make valid. */
 sluice_status host_access_grant(host_server *host, const char *method, const st_node *params, host_grant *ret_grant,
                                 sluice_error *err);
 

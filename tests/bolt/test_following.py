@@ -5,6 +5,7 @@ import logging
 import os
 import signal
 import subprocess
+import threading
 from typing import Any
 from unittest import mock
 
@@ -59,6 +60,52 @@ class Following(MachinesTest):  # type: ignore[misc]
         with self.driver(machine, "bolt").session(bookmarks=neo4j.Bookmarks.from_raw_values([bookmark])) as session:
             with self.assertRaisesRegex(neo4j.exceptions.TransientError, code):
                 session.run(COUNT)
+
+    def defer(self, env: Any) -> Any:
+        """Returns a promoted host, a token that it has not fetched, and the event that lets it take G over."""
+        a, b = self.pair(env, ALONE)
+        b.until("it is current", lambda: b.fetch("/healthz")[1].startswith("ok"))
+        key, released = a.operator.show("G")["entry"], threading.Event()
+        self.addCleanup(released.set)
+
+        def hold(matches: bool) -> None:
+            if matches:
+                released.wait(TIMEOUT)
+
+        a.proxy.rule = lambda request: hold(request.key.endswith("host.json") and request.method != "HEAD")
+        b.proxy.rule = lambda request: hold(key in request.key and request.method == "PUT")
+        promotion = b.start("host", "promote", "-c", "c.json", env={"SLUICE_TEST_EAGER_KEYS": "0"})
+        self.addCleanup(b.finish, promotion)
+        self.addCleanup(released.set)
+        b.await_role("primary")
+        return b, a.operator.grant("G", "late")["token"], released
+
+    def test_a_deferred_tenant_lets_known_tokens_wait_and_others_retry(self) -> None:
+        b, late, released = self.defer({})
+        known, unknown = Bare(b.bolt_port), Bare(b.bolt_port)
+        for client in known, unknown:
+            self.addCleanup(client.close)
+            client.ask(HELLO, {})
+        self.assertIn(b"TransientError", unknown.ask(LOGON, {"principal": "neo4j", "credentials": late})[1])
+        self.assertEqual(known.ask(LOGON, {"principal": "G", "credentials": self.token})[0], SUCCESS)
+        known.socket.sendall(message(RUN, APPEND, {}, {}))
+        self.assertEqual(b.ask("GET", "count", token=late).outcome, (503, "WRITER_BUSY"))
+        released.set()
+        self.assertEqual(known.receive()[0], SUCCESS)
+        self.assertEqual((b.accepts("G", late), b.accepts("G", "wrong")), (True, False))
+
+    def test_few_unknown_tokens_wait_for_a_deferred_tenant(self) -> None:
+        b, _, released = self.defer({"SLUICE_TEST_COPY_WAIT": str(1000 * int(TIMEOUT))})
+        clients = [b.connect() for _ in range(17)]
+        for client in clients:
+            self.addCleanup(client.close)
+            client.send("authorize", graph="G", token="0" * 64)
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            replies = [pool.submit(client.receive) for client in clients]
+            next(concurrent.futures.as_completed(replies))
+            released.set()
+        codes = sorted(reply.result()["error"]["data"]["code"] for reply in replies)
+        self.assertEqual(codes, ["PERMISSION"] * 16 + ["WRITER_BUSY"])
 
     def test_a_bookmark_makes_a_standby_fetch(self) -> None:
         a, b = self.pair(bolt=ALONE, lag_seconds=3600)  # so that no poll brings a commit
