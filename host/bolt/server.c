@@ -13,6 +13,7 @@
 #include "platform/check.h"
 #include "platform/net/connection.h"
 #include "platform/process/heap.h"
+#include "platform/reason.h"
 #include <stdio.h>
 
 #define READ_STEP    16384u
@@ -142,8 +143,9 @@ static sluice_status log_on(bolt_session *session)
 /* A host that is stopping, or a token's rate, does not withhold the rows of a statement that has run. */
 static sluice_status check_token(bolt_session *session)
 {
-    if (authorize((connection *)session, &session->transaction.database, &session->error) == SLUICE_PERMISSION)
-        return SLUICE_PERMISSION;
+    const sluice_status status = authorize((connection *)session, &session->transaction.database, &session->error);
+    if (status == SLUICE_PERMISSION || pf_has_detail(&session->error, "taken_over", NULL)) /* the token is invalid */
+        return status;
     pf_error_clear(&session->error);
     return SLUICE_OK;
 }
