@@ -223,7 +223,10 @@ void host_graphs_check(host_server *host)
                     "the graph's directory is gone or was replaced");
         pf_hint(&graph->problem, LOST_HINT);
         host_runners_retire(host, graph);
-        host_log("error", "graph-lost", "graph=%u", graph->number);
+        if (host->role == HOST_STANDBY && !lost && !pf_folder_is_missing(graph->config.path)) /* as by a rewind */
+            host_log("info", "graph-replaced", "graph=%u", graph->number);
+        else
+            host_log("error", "graph-lost", "graph=%u", graph->number);
     }
 }
 
