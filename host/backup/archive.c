@@ -68,17 +68,6 @@ sluice_status host_fail_taken_over(uint64_t term, sluice_error *err)
     return SLUICE_FENCED;
 }
 
-sluice_status host_lock_open(pf_volume *volume, const char *name, pf_file **ret_file, sluice_error *err)
-{
-    return pf_create(volume, name, ret_file, NULL) == SLUICE_OK ? SLUICE_OK
-                                                                : pf_open(volume, name, PF_WRITE, ret_file, err);
-}
-
-uint64_t host_lock_byte(const char *name)
-{
-    return 1 + (pf_xxh64_of(name, strlen(name)) >> 2);
-}
-
 static void put_u64(st_json *json, const char *name, uint64_t value)
 {
     st_json_name(json, name);

@@ -19,12 +19,17 @@ host_graph *host_graph_list(host_server *host, host_graph_config *config);
 /* Takes `defaults` over, and applies them to every graph, even one whose entry has become invalid. */
 void host_graphs_set_defaults(host_server *host, host_graph_config *defaults);
 void host_graph_open(host_server *host, host_graph *graph); /* makes it ready, or sets its problem */
+void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving);
+/* Applies the graph's mark (host/disk/pending.h), and returns whether it has one. A mark that cannot be read counts. */
+bool host_graph_apply_mark(host_server *host, host_graph *graph);
+
+/* ---- takeover.c ---- */
+
 /* After a promotion: stops serving the graphs that are pending (host/disk/pending.h). */
 void host_graphs_suspend_pending(host_server *host);
 /* Serves a pending graph if it has been taken over, drops it if it is removed, or else renews its problem. */
 void host_graph_review_pending(host_server *host, host_graph *graph);
 void host_graphs_review_pending(host_server *host);
-void host_graph_set_leaving(host_server *host, host_graph *graph, bool leaving);
 
 /* ---- catalog.c ---- */
 

@@ -26,10 +26,14 @@ sluice_status host_promotion_forecast(const host_backup_call *call, bool examine
 sluice_status host_take_over_key(host_transfer *transfer, const char *key, sluice_error *err);
 /* The same for a primary, if the key is pending. Success ends that state, unless its graph is removed. */
 sluice_status host_take_over_pending(host_transfer *transfer, const char *key, sluice_error *err);
+
+/* ---- diagnose.c ---- */
+
 /* OK if the failure is that of one key. Else the archive as a whole fails or has another owner, and `failure` says so. */
 sluice_status host_check_key_at_fault(const host_transfer *transfer, sluice_error *failure);
 /* For a key without a record: NOT_FOUND if its copy shows that the record was lost. */
 sluice_status host_check_record_deleted(const host_archive *archive, const char *key, sluice_error *err);
+sluice_status host_fail_lost_record(const char *key, sluice_error *err);
 
 /* ---- claim.c ---- */
 

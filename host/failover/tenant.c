@@ -11,44 +11,6 @@
 #include "host/failover/withdraw.h"
 #include "platform/check.h"
 #include "platform/s3/store_failure.h"
-#include "store/bucket/owner.h"
-#include "store/graph/format.h"
-
-sluice_status host_check_key_at_fault(const host_transfer *transfer, sluice_error *failure)
-{
-    const host_archive *archive = &transfer->archive;
-    host_archive probe = {0};
-    sluice_error error = {0};
-    if (failure->code == SLUICE_FENCED || failure->code == SLUICE_CANCELLED)
-        return failure->code;
-    const sluice_status status = archive->writer.term ? host_archive_check_writer(archive, &error)
-                                                      : host_archive_open(archive->path, PF_READ, &probe, &error);
-    host_archive_close(&probe);
-    if (status != SLUICE_OK)
-        *failure = error;
-    return status;
-}
-
-static sluice_status fail_lost_record(const char *key, sluice_error *err)
-{
-    return pf_fail(err, SLUICE_NOT_FOUND, "the backup has lost its records/%s.json", key);
-}
-
-/* A deletion removes the record last, and no late swap brings a CLAIM back. */
-sluice_status host_check_record_deleted(const host_archive *archive, const char *key, sluice_error *err)
-{
-    host_entry_name copy, marker;
-    bool remains = false;
-    (void)host_entry_file("graphs/", key, copy);
-    if (archive->volume) {
-        PF_TRY(pf_is_there(archive->volume, host_entry_file(copy, "/" ST_FORMAT_FILE, marker), &remains, err));
-    } else {
-        pf_object_request probe = {.verb = PF_OBJECT_HEAD, .key = host_entry_file(copy, "/" ST_BUCKET_CLAIM, marker)};
-        PF_TRY(pf_objects_run(archive->objects, &probe, 1, err));
-        remains = probe.outcome == PF_OBJECT_DONE;
-    }
-    return remains ? fail_lost_record(key, err) : SLUICE_OK;
-}
 
 /* The entry reserves the graph's name, and lets its clients and its operator see the failure. Without a usable record,
  * a graph that the directory has never seen is named by its key. */
@@ -95,7 +57,7 @@ static sluice_status prepare_retry(host_transfer *transfer, const char *key, con
     host_record record;
     sluice_status status = host_record_read(&transfer->archive, key, &record, err);
     if (status == SLUICE_NOT_FOUND && !pf_is_store_failure(err))
-        status = fail_lost_record(key, err);
+        status = host_fail_lost_record(key, err);
     /* The removal has adopted the record's revision without applying its entry. */
     if (status == SLUICE_OK && pending->removed && (record.state == HOST_COPIED || record.state == HOST_REMOVED))
         status = host_reduce_to_record(transfer, &record, err);
