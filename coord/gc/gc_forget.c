@@ -279,6 +279,7 @@ static sluice_status apply_plan(void *context, st_control *control, sluice_error
     PF_GOTO(status, done, PF_ARRAY_EXTEND(&known, all->roots.incarnations, all->roots.count, err));
     for (size_t i = 0; i < all->edges.count; i++)
         PF_GOTO(status, done, PF_ARRAY_PUSH(&known, err, all->edges.items[i].reach.incarnation));
+    PF_ALWAYS(known.items && known.count > 0); /* main is a root */
     PF_ARRAY_SORT(&known, pf_compare_u64);
     for (size_t i = 0; i < known.count; i++) {
         const uint64_t branch = known.items[i];

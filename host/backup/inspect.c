@@ -28,7 +28,13 @@ sluice_status host_copy_verify(const host_archive *archive, const host_record *r
 {
     char *copy = host_archive_copy(archive, record->key);
     sluice_status status = copy ? host_verify_graph(copy, err) : pf_fail_memory(err);
-    if (status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND)
+    const bool is_damaged = status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND;
+    if (is_damaged && record->state == HOST_REMOVED)
+        pf_hint(err,
+                "graphs/%s is the copy of a removed or replaced graph, and expires after the backup's keep_removed; to "
+                "recover its rows before that, try the command salvage on it",
+                record->key);
+    else if (is_damaged)
         host_hint_at_damaged_copy(record->key, err);
     if (status == SLUICE_OK && record->min_term)
         status = co_copy_claim(copy, 0, record->min_term, NULL, &(bool){false}, err);

@@ -73,9 +73,9 @@ sluice_status host_pending_refuse(const host_pending *pending, sluice_error *err
     }
     pf_fail(err, SLUICE_WRITER_BUSY, "the host could not take this graph over: %.210s", cause->message);
     pf_details(err, "{\"taken_over\":false,\"cause\":\"%s\"}", sluice_status_name(cause->code));
-    pf_hint(err,
-            "retry later; the host's operator must remove the cause, or run `sluice host restore --graph NAME` with "
-            "--at or --from");
+    pf_hint(err, "retry later; the host's operator must remove the cause, or run `sluice host restore --config FILE "
+                 "--graph NAME` with "
+                 "--at or --from");
     return SLUICE_WRITER_BUSY;
 }
 

@@ -202,7 +202,8 @@ static sluice_status finish_promotion(host_transfer *transfer, const pf_buffer *
         pf_hint(
             err,
             "this host is the primary in term %llu for all other graphs. Remove the cause and run the command again, "
-            "restore each failed graph with `sluice host restore --graph NAME` and --at or --from, or remove it",
+            "restore each failed graph with `sluice host restore --config FILE --graph NAME` and --at or --from, or "
+            "remove it",
             (unsigned long long)call->term);
     return status;
 }

@@ -267,7 +267,7 @@ static sluice_status restore_graph(host_managing *request, sluice_error *err)
     sluice_error unused = {0};
     sluice_status status = move_removed(request, HOST_LIVE, &entry, err);
     if (status == SLUICE_NOT_FOUND && request->host->config.backup.destination && !request->host->catalog_lost)
-        pf_hint(err, "the backup may have it: run `sluice host restore --graph NAME`");
+        pf_hint(err, "the backup may have it: run `sluice host restore --config FILE --graph NAME`");
     if (status != SLUICE_OK) {
         if (entry.id[0] &&
             pf_is_there(request->host->catalog, host_entry_file(entry.id, HOST_LIVE, live), &exists, NULL) ==

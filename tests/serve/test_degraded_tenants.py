@@ -190,6 +190,8 @@ class DegradedTenants(MachinesTest):
         b.until("it is back", lambda: json.loads(self.server.get(self.bucket, self.record))["state"] == "copied")
         self.assert_degraded("CORRUPT")
         b.run_host("restore", "--graph", "t", "--at", self.before)
+        b.until("it is replaced", lambda: json.loads(self.server.get(self.bucket, self.record))["state"] == "removed")
+        self.assertIn("a removed or replaced graph", b.run_host("verify", code=6).error["hint"])
         self.assert_goes_on(1)
 
     def test_deferred_tenants_outlive_their_promotion(self) -> None:
