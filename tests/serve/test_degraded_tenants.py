@@ -191,7 +191,7 @@ class DegradedTenants(MachinesTest):
         self.assert_degraded("CORRUPT")
         b.run_host("restore", "--graph", "t", "--at", self.before)
         b.until("it is replaced", lambda: json.loads(self.server.get(self.bucket, self.record))["state"] == "removed")
-        self.assertIn("a removed or replaced graph", b.run_host("verify", code=6).error["hint"])
+        self.assertIn("a removed or replaced graph", b.command("host", "verify", "-c", "c.json", code=6).err)
         self.assert_goes_on(1)
 
     def test_deferred_tenants_outlive_their_promotion(self) -> None:
