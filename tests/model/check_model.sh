@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # check_model.sh NAME [SPIN_OPTION...]: the model NAME.pml keeps its invariants in every state, and each planted defect breaks one.
 # Each of its definitions of a number is a defect, which the variable DEFECT selects.
-# With LARGE set, the verifier is optimized and no defect is tried.
+# With LARGE set, the verifier is optimized, states are stored compressed, and no defect is tried.
 set -euo pipefail
 model="$SLUICE_SOURCE_DIR/tests/model/$1.pml"
 if ! command -v spin >/dev/null || ! command -v gcc >/dev/null; then
@@ -12,10 +12,10 @@ directory=$(mktemp -d -p "${SLUICE_TEST_DIR:-$SLUICE_BUILD_DIR}" model-XXXXXX)
 trap 'rm -rf "$directory"' EXIT
 cd "$directory"
 spin "${@:2}" -a "$model"
-gcc -w ${LARGE:+-O2} -DSAFETY -DMEMLIM=1500 -o pan pan.c
+gcc -w ${LARGE:+-O2 -DCOLLAPSE} -DSAFETY -DMEMLIM=3000 -o pan pan.c
 
 expect() {
-  DEFECT=$1 ./pan -n -w22 >output || true
+  DEFECT=$1 ./pan -n -w22 ${LARGE:+-w26} >output || true
   grep -q "$2" output || { echo "defect $1: expected $2" && cat output && exit 1; }
 }
 
