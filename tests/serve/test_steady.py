@@ -31,8 +31,8 @@ from support.clock import Clock
 from support.program import SANITIZED, ProgramTest, descendants, main
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
-SAMPLES, CYCLES, BATCHES = (3, 30, 20) if LONG else (1, 3, 5)  # in a tenth; before a sample; of measured operations
-HOSTED_CYCLES = 15 if LONG else CYCLES  # each costs several times as much
+SAMPLES, CYCLES, BATCHES = (5, 18, 20) if LONG else (1, 3, 5)  # in a tenth; before a sample; of measured operations
+HOSTED_CYCLES = 9 if LONG else CYCLES  # each costs several times as much
 LIMIT = 1.2
 SLACK = {} if LONG else {"files": 40, "bytes": 1 << 20}  # of a place
 MINUTE, HOUR, DAY = 60, 3600, 86400
@@ -207,8 +207,8 @@ class Hosted(machines.MachinesTest):
             if self.writer.cycles % 15 == 1:
                 self.primary.operator.remove("visitor")
                 self.primary.tenant("visitor", 1)
-        if self.writer.cycles % 15 == 0:
-            self.pass_time(2 * HISTORY)
+            if self.writer.cycles % 15 == 0:
+                self.pass_time(2 * HISTORY)
 
     def list_places(self) -> Places:
         places = {"copy": self.server.sizes(self.bucket)}
