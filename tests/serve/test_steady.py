@@ -100,6 +100,8 @@ def find_growth(work: Callable[[], None], take_sample: Callable[[], Sample]) -> 
         slack = SLACK.get(unit, 0) if subject in samples[0][1] else 0
         if is_asserted(name) and late[name] > before * LIMIT + slack:
             grown.append(f"{name}: {before:.0f} -> {late[name]:.0f}")
+    for name in samples[0][0]:
+        print(f"{name}, by sample:", *(round(figures[name]) for figures, _ in samples))
     print_growth(samples[SAMPLES - 1][1], samples[-1][1])
     return grown
 
@@ -235,11 +237,22 @@ class Hosted(machines.MachinesTest):
         status = self.primary.status(detail=True)
         [number] = (graph["number"] for graph in status["graphs"] if graph["name"] == "t")
         pids = [process["pid"] for process in status["processes"] if process["graph"] == number]
+        self.metered.add(frozenset(pids))
         labels = (("graph", str(number)),)
         return {
             "bytes": values["sluice_read_bytes_total", labels] + values["sluice_written_bytes_total", labels],
             "CPU time": sum(int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) for pid in pids) / 1000,
         }
+
+    def measure_costs(self, directory: str) -> Figures:
+        """A host replaces a runner after many jobs. That loses its CPU time and adds an open, so the sample is void."""
+        for _ in range(3):
+            self.metered: set[frozenset[int]] = set()
+            self.writer.read()
+            costs = self.writer.measure_costs(self.meter_runners, directory, BATCHES)
+            if len(self.metered) == 1:
+                break
+        return costs
 
     def measure_idle_memory(self) -> Figures:
         """Of each host's largest process. A copier may be in a round, so the lowest of several readings counts."""
@@ -260,8 +273,7 @@ class Hosted(machines.MachinesTest):
         drain_log(self.writer, self.pass_time)
         places = self.settle()
         directory = self.primary.path("tenants/" + self.primary.operator.show("t")["entry"])
-        self.writer.read()
-        return {**self.writer.measure_costs(self.meter_runners, directory, BATCHES), **memory}, places
+        return {**self.measure_costs(directory), **memory}, places
 
     def check_earlier_state(self) -> None:
         """The copy restores a state until keep_seconds after it was replaced, although the graph has expired it."""
