@@ -244,16 +244,6 @@ class Hosted(machines.MachinesTest):
             "CPU time": sum(int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) for pid in pids) / 1000,
         }
 
-    def measure_costs(self, directory: str) -> Figures:
-        """A host replaces a runner after many jobs. That loses its CPU time and adds an open, so the sample is void."""
-        for _ in range(3):
-            self.metered: set[frozenset[int]] = set()
-            self.writer.read()
-            costs = self.writer.measure_costs(self.meter_runners, directory, BATCHES)
-            if len(self.metered) == 1:
-                break
-        return costs
-
     def measure_idle_memory(self) -> Figures:
         """Of each host's largest process. A copier may be in a round, so the lowest of several readings counts."""
         readings: dict[str, list[int]] = {name: [] for name in self.hosts}
@@ -270,10 +260,17 @@ class Hosted(machines.MachinesTest):
             self.writer.update()
             self.pass_time(2 * HISTORY)
         memory = self.measure_idle_memory()
-        drain_log(self.writer, self.pass_time)
-        places = self.settle()
         directory = self.primary.path("tenants/" + self.primary.operator.show("t")["entry"])
-        return {**self.measure_costs(directory), **memory}, places
+        # A host replaces a runner after many jobs. That loses its CPU time and adds an open, so the sample is repeated.
+        for _ in range(2 if LONG else 1):
+            drain_log(self.writer, self.pass_time)
+            places = self.settle()
+            self.writer.read()
+            self.metered: set[frozenset[int]] = set()
+            costs = self.writer.measure_costs(self.meter_runners, directory, BATCHES)
+            if len(self.metered) == 1:
+                break
+        return {**costs, **memory}, places
 
     def check_earlier_state(self) -> None:
         """The copy restores a state until keep_seconds after it was replaced, although the graph has expired it."""
