@@ -25,6 +25,14 @@ class ScrubTest(CopyTest):
     def start_host(self, failpoint: str = "", **backup: object) -> None:
         self.begin(failpoint, **{"scrub_requests": 10**9, "keep_seconds": 3600, **backup})
         self.load()
+        if self.backup["scrub_requests"]:
+            self.await_rest()
+
+    def await_rest(self) -> None:
+        """A check that overlaps a change of tokens asks for a full round, which would restore a lost file before the
+        scrub misses it. The next check starts only after that round."""
+        for _ in range(2):
+            self.await_metric("scrub_requests", self.metric("scrub_requests") + 1)
 
     def files(self, pattern: str) -> list[str]:
         return sorted(key for key in self.server.sizes(self.bucket) if re.search(pattern, key))
