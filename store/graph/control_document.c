@@ -73,16 +73,29 @@ static const st_field feature_fields[] = {
     {0},
 };
 
+/* Every open decodes the state, so a receipt is searched for only if an earlier one has the same hash. */
+static bool has_distinct_receipts(const st_control *control)
+{
+    bool seen[16 * ST_CONTROL_RECEIPTS_MAX] = {0};
+    for (uint32_t i = 0; i < control->receipt_count; i++) {
+        const st_control_receipt *receipt = &control->receipts[i];
+        const st_control earlier = {.receipts = control->receipts, .receipt_count = i};
+        const size_t slot = pf_xxh64_of(&receipt->operation, sizeof receipt->operation) % (sizeof seen / sizeof *seen);
+        if (seen[slot] && st_control_find_receipt(&earlier, &receipt->operation, &receipt->ref))
+            return false;
+        seen[slot] = true;
+    }
+    return true;
+}
+
 static sluice_status check_control(void *value, sluice_error *err)
 {
     const st_control *control = value;
-    bool valid = true;
+    bool valid = has_distinct_receipts(control);
     for (uint32_t i = 1; i < control->boundary_count; i++)
         valid &= control->boundaries[i - 1].incarnation < control->boundaries[i].incarnation;
     for (uint32_t i = 1; i < control->checkpoint_count; i++)
         valid &= strcmp(control->checkpoints[i - 1].name, control->checkpoints[i].name) < 0;
-    for (const st_control_receipt *one = control->receipts; one < control->receipts + control->receipt_count; one++)
-        valid &= st_control_find_receipt(control, &one->operation, &one->ref) == one;
     return valid ? SLUICE_OK : pf_fail(err, SLUICE_CORRUPT, "control: a list is out of order or has duplicates");
 }
 
@@ -253,9 +266,8 @@ sluice_status st_control_add_voided(st_control *control, const pf_id *epoch, slu
 const st_control_receipt *st_control_find_receipt(const st_control *control, const pf_id *operation,
                                                   const pf_sha256 *ref)
 {
-    for (uint32_t i = control->receipt_count; i-- > 0;) /* memcmp is inlined, and decoding compares all pairs */
-        if (memcmp(&control->receipts[i].operation, operation, sizeof *operation) == 0 &&
-            pf_sha256_equal(&control->receipts[i].ref, ref))
+    for (uint32_t i = control->receipt_count; i-- > 0;)
+        if (pf_id_equal(&control->receipts[i].operation, operation) && pf_sha256_equal(&control->receipts[i].ref, ref))
             return &control->receipts[i];
     return NULL;
 }
