@@ -9,7 +9,7 @@ from pathlib import Path
 
 from ctest_results import Results
 from select_tests import TESTS, tests_of
-from test_plan import SAMPLES, SENSES_SANITIZER, mentions, read_plan
+from test_plan import BOUNDS_MEMORY, SAMPLES, SENSES_SANITIZER, mentions, read_plan
 
 
 def main(ordinary: str, sanitized: str) -> None:
@@ -18,7 +18,7 @@ def main(ordinary: str, sanitized: str) -> None:
     in_full = {test for test, row in read_plan().items() if row.sanitized == "full"}
     for test in tests_of(Path(ordinary)):
         was_sampled = test not in in_full and mentions(test, SAMPLES)
-        if test not in passed or was_sampled or mentions(test, SENSES_SANITIZER):
+        if test not in passed or was_sampled or mentions(test, SENSES_SANITIZER) or mentions(test, BOUNDS_MEMORY):
             print(test)
 
 

@@ -27,7 +27,8 @@ HEAD = """\
 """
 ALWAYS_SANITIZED = "fuzz."  # a kept input guards against a memory error, whichever lines it reaches
 SAMPLES = re.compile(r"test_is_sampled|sanitized_sample|SAMPLED|\bsome\(")
-SENSES_SANITIZER = re.compile(r'SANITIZED|"sanitizers"|asan\b|jemalloc|JEMALLOC|ifndef __SANITIZE')
+SENSES_SANITIZER = re.compile(r'SANITIZED|\["sanitizers"\]|asan\b|jemalloc|JEMALLOC|ifndef __SANITIZE')
+BOUNDS_MEMORY = re.compile(r'"--memory"|--memory \d|"memory":|\bmemory=')  # a sanitized build ignores such a bound
 
 
 class Row(NamedTuple):

@@ -42,7 +42,6 @@ class Cells(ProgramTest):
         if not build["failpoints"]:
             self.skipTest("a build without failpoints")
         self.environment["SLUICE_SOURCE_DIR"] = os.environ["SLUICE_SOURCE_DIR"]  # for driver/methods.py
-        self.sanitizers = build["sanitizers"]
         for name, content in FILES.items():
             self.write(name, content)
         for key, name in (RIVAL, NEXT):

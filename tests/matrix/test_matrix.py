@@ -14,7 +14,7 @@ import shutil
 
 from matrix.cells import RECOVERERS, Cells
 from matrix.writers import WRITERS
-from support.program import main, seed_of_run
+from support.program import SANITIZED, main, seed_of_run
 
 # The ledger: failpoints that neither a writer of the table nor init passes, and why. Checked both ways.
 DARK = {"gc.after_lineage": "a segment goes only behind many commits: tests/cli/test_gc.py strikes here",
@@ -76,7 +76,7 @@ class Matrix(Cells):
         dice = random.Random(seed)
         kinds = [("error", "writer"), ("stop", "writer"), ("kill", None)] + [("killpool", r) for r in RECOVERERS]
         first = dice.randrange(len(WRITERS))
-        for i in range(10 if self.sanitizers else len(WRITERS)):
+        for i in range(10 if SANITIZED else len(WRITERS)):
             writer = WRITERS[(first + i) % len(WRITERS)]
             action, recoverer = kinds[(i + first) % len(kinds)]
             cells = list(self.cells_of(writer))
@@ -101,7 +101,7 @@ class Matrix(Cells):
             with self.subTest(cell=self.name(writer, cell)):
                 self.run_cell(writer, *cell)
         print("%d cells, %d with a write in between" % (len(cells), self.rivals_in_between), flush=True)
-        if shard == 1 and not self.sanitizers and not os.environ.get("SLUICE_MATRIX"):
+        if shard == 1 and not SANITIZED and not os.environ.get("SLUICE_MATRIX"):
             self.kill_at_the_rest(random.Random(seed), {cell[0] for _, cell in cells if cell[2].startswith("kill")})
 
     def kill_at_the_rest(self, dice, struck):
@@ -144,7 +144,7 @@ class Matrix(Cells):
         if not os.environ.get("SLUICE_LONG"):
             dice = random.Random(seed_of_run())
             cells = [dice.choice([cell for cell in cells if cell[0] == point]) for point in sorted(windows)]
-            cells = dice.sample(cells, 4) if self.sanitizers else cells
+            cells = dice.sample(cells, 4) if SANITIZED else cells
             cells.append(("volume.open", windows["volume.open"], "error"))  # it stands by then, and cannot be looked at
         for point, passage, action in cells:
             with self.subTest(point=point, passage=passage, action=action):

@@ -80,10 +80,6 @@ class ServeTest(ProgramTest):
             self.server.communicate()
         end_of_orphans()
 
-    def sanitized(self):
-        """The sanitizers' own memory is far beyond any bound."""
-        return bool(json.loads(self.say(self.start("version", "--json")).out)["build"]["sanitizers"])
-
     def graphs(self, *names):
         for name in names:
             if not self.made:

@@ -11,7 +11,7 @@ import tarfile
 
 from serve import prometheus
 from serve.serving import SCHEMA, ServeTest, insert, workers
-from support.program import end_of_orphans, main
+from support.program import SANITIZED, end_of_orphans, main
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 MIB = 1 << 20
@@ -262,7 +262,7 @@ class Catalog(ServeTest):
             flush=True,
         )
         self.assertLessEqual(descriptors, limit)
-        self.assertTrue(self.sanitized() or whole <= 500 * MIB)
+        self.assertTrue(SANITIZED or whole <= 500 * MIB)
         self.assertLess(len(text), 4 * MIB)
         values = prometheus.parse(text)[1]
         self.assertEqual(sum(value for (name, _), value in values.items() if name == "sluice_graph_up"), count)

@@ -8,7 +8,7 @@ import resource
 import signal
 
 from serve.serving import ServeTest, insert
-from support.program import main
+from support.program import SANITIZED, main
 
 ROWS = 100_000
 SCHEMA = {
@@ -37,7 +37,7 @@ class HostedMemory(ServeTest):
         return answer
 
     def test_jobs_keep_to_their_memory(self):
-        if self.sanitized():
+        if SANITIZED:
             self.skipTest("the sanitizers' own memory is far beyond any bound")
         self.fill(ROWS)
         self.configure({"path": "G", "memory": "256M"})
@@ -57,7 +57,7 @@ class HostedMemory(ServeTest):
         self.clean()
 
     def test_a_client_holds_no_large_mutation_in_memory(self):
-        if self.sanitized():
+        if SANITIZED:
             self.skipTest("the sanitizers' own memory is far beyond any bound")
         self.init(SCHEMA)
         self.configure("G")

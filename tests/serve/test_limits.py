@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 from serve.serving import ServeTest, insert
-from support.program import main
+from support.program import SANITIZED, main
 from support.seeds import noise
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
@@ -102,7 +102,7 @@ class Limits(ServeTest):
         self.end()
 
     def test_a_job_beyond_its_memory_fails_and_its_process_goes_on(self):
-        if self.sanitized():
+        if SANITIZED:
             self.skipTest("the sanitizers' own memory is far beyond any bound")
         self.graphs("G")
         self.configure({"path": "G", "memory": "64M", "quota": "16M"})  # which leaves too little room to spill
@@ -116,7 +116,7 @@ class Limits(ServeTest):
         self.end()
 
     def test_many_tenants_in_little_memory_wait_and_nobody_is_killed(self):  # R228
-        group = None if self.sanitized() else Group(512 * MIB)
+        group = None if SANITIZED else Group(512 * MIB)
         if not group or not group.path:
             self.skipTest("no control group can be made here")
         self.addCleanup(lambda: (self.leave_nobody(), group.leave()))

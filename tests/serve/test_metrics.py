@@ -9,7 +9,7 @@ import unittest
 
 from serve import prometheus
 from serve.serving import ServeTest, insert
-from support.program import main
+from support.program import SANITIZED, main
 
 SECRET = ("Geheimnis", "Vertraulich")
 
@@ -205,7 +205,7 @@ class Metrics(ServeTest):
             there[family] = (self.families[family][0], tuple(sorted({label for label, _ in labels} - {"le"})))
         self.assertEqual(set(self.families), set(listed))
         del listed["sluice_graph_copy_lag_seconds"], listed["sluice_graph_unrepaired_files"]  # this host has no copy
-        if self.sanitized():  # no jemalloc, whose figures these are
+        if SANITIZED:  # no jemalloc, whose figures these are
             listed = {name: family for name, family in listed.items() if "_heap_" not in name}
         self.assertEqual(there, listed)
         self.end()

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from serve import prometheus
 from serve.serving import ServeTest, insert
-from support.program import main, process_state
+from support.program import SANITIZED, main, process_state
 from support.seeds import noise
 
 MIB = 1 << 20
@@ -107,7 +107,7 @@ class Sharing(ServeTest):
         self.assertEqual(self.submit("G", "sql", query="SELECT count(*) FROM P"), "OK")
         for query in (
             ()
-            if self.sanitized()
+            if SANITIZED
             else (
                 "SELECT length(repeat('x', 600000000 + range)) FROM range(1)",
                 "SELECT len(range(range + 100000000)) FROM range(1)",

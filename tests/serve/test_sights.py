@@ -15,7 +15,7 @@ import unittest
 
 from serve import prometheus
 from serve.serving import Connection, ServeTest, insert, process_state, workers
-from support.program import main
+from support.program import SANITIZED, main
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 SECONDS = float(os.environ.get("SLUICE_SIGHT_SECONDS", 600 if LONG else 2))  # of the first sight
@@ -267,7 +267,7 @@ class Sights(ServeTest):
         early, late = samples[:SAMPLES * 2 // 5], samples[-SAMPLES * 2 // 5:]
         before, after = ({name: max(sample.get(name, 0) for sample in part) for name in set().union(*part)} for part in (early, late))
         figure("peaks of the first and the last %d jobs, in KiB or descriptors: %s and %s", len(early) * each, before, after)
-        if not self.sanitized():
+        if not SANITIZED:
             self.assertEqual(len(after), 10)
             for (process, kind), most in after.items():
                 bound = 1024 if (process, kind) == ("supervisor", "anonymous") else 2048 if kind == "allocated" else 8192

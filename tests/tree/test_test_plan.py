@@ -13,7 +13,7 @@ from changed_files import SETTINGS, affected, changed_since, includes_of  # noqa
 from line_coverage import Run, union  # noqa: E402
 from make_plan import add_cheapest, choose_sanitized, cover  # noqa: E402
 from select_tests import tests_of, unsharded  # noqa: E402
-from test_plan import SAMPLES, SENSES_SANITIZER, Row, checksum, choose, mentions, read_plan  # noqa: E402
+from test_plan import BOUNDS_MEMORY, SAMPLES, SENSES_SANITIZER, Row, checksum, choose, mentions, read_plan  # noqa: E402
 
 
 def names(runs):
@@ -64,6 +64,12 @@ class Plan(unittest.TestCase):
         for test in "recovery.test_kills_under_pressure", "fragment.test_deletion":
             self.assertTrue(mentions(test, SENSES_SANITIZER), test)
         self.assertFalse(mentions("tree.test_rules", SAMPLES) or mentions("search.test_analyzer", SENSES_SANITIZER))
+
+    def test_no_common_helper_makes_all_tests_of_its_area_run_twice(self):
+        for test in "serve.test_scrub", "matrix.test_retries":
+            self.assertFalse(mentions(test, SENSES_SANITIZER) or mentions(test, BOUNDS_MEMORY), test)
+        self.assertTrue(mentions("serve.test_limits", SENSES_SANITIZER))
+        self.assertTrue(mentions("serve.test_statement_spilling", BOUNDS_MEMORY))
 
     def test_no_planned_test_has_gone(self):
         """Its lines may have been those of no other planned test. The coverage run is about to replace the plan."""
