@@ -24,9 +24,10 @@
 typedef enum st_ipc_part { ST_IPC_MESSAGE, ST_IPC_BUFFER, ST_IPC_FOOTER } st_ipc_part;
 
 typedef struct st_ipc_options {
-    bool file;         /* with magic and footer; else a stream */
-    bool compress;     /* zstd */
-    bool compress_ids; /* without `compress`: row ids and commit ids are compressed all the same */
+    bool file;             /* with magic and footer; else a stream */
+    bool compress;         /* zstd */
+    bool compress_ids;     /* without `compress`: row ids and commit ids are compressed all the same */
+    bool compress_commits; /* commit ids are compressed in the first batch too */
     bool packed; /* lists and vectors stay packed (list.h), as in fragments; else they become Arrow's nested types */
     const bool *local; /* per column: its timestamps have no time zone; NULL: all are in UTC */
     void *context;

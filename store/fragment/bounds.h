@@ -25,6 +25,7 @@ typedef struct st_bounds { /* 0 and ST_RANK_MAX: unknown. least > greatest: ther
 st_rank st_rank_of(st_type type, st_datum value);
 /* Appends the text of the bounds of a column's first rows. `column` NULL: unknown ones. */
 sluice_status st_bounds_append(const st_column *column, uint64_t rows, pf_buffer *text, sluice_error *err);
+sluice_status st_bounds_format(st_bounds bounds, pf_buffer *text, sluice_error *err); /* appends given ones */
 /* False unless the text has exactly `count` of them. */
 bool st_bounds_parse(const char *text, size_t length, st_bounds *ret_bounds, size_t count);
 /* Are all values of the column within them? */

@@ -27,6 +27,7 @@ typedef struct st_fragment_info {
     pf_sha256 footer;  /* digest of the footer */
     bool explicit_ids; /* has columns _row_id and _commit (else ids are bound: first id + position) */
     bool attached;     /* no file: it is an attachment of the record that publishes it */
+    bool as_lender;    /* never stored: only the columns in this file are shown, and `explicit_ids` is unknown */
     uint8_t *content;  /* attached: its bytes, the st_edit_add's that this stands in; NULL while not at hand */
 } st_fragment_info;
 void st_fragment_drop_content(st_fragment_info *info);
@@ -80,7 +81,7 @@ void st_fragment_close(st_fragment *fragment); /* NULL allowed */
  * are handed out as they lie in it. */
 void st_fragment_hold(st_fragment *fragment);
 /* Reading a column replaces a damaged cached copy through the volume that opened the fragment. Set NULL while that volume
- * may not be used. */
+ * may not be used. A column whose lender is not open yet is then CORRUPT (st_fragment_open_lenders). */
 void st_fragment_set_volume(st_fragment *fragment, pf_volume *volume);
 /* About the bytes that it holds in memory of compressed columns that were read. */
 uint64_t st_fragment_unpacked(const st_fragment *fragment);
@@ -106,7 +107,7 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
 /* Which batch and row within it a position is. Positions come from runs and deletions, so they may be anything: one
  * beyond the last row gives a batch for which st_fragment_column answers CORRUPT. */
 void st_fragment_locate(const st_fragment *fragment, uint64_t position, uint32_t *ret_batch, uint64_t *ret_row);
-/* Checks every byte (verify). */
+/* Checks every byte of its own file, and none of a lender (borrows.h). */
 sluice_status st_fragment_verify(st_fragment *fragment, sluice_error *err);
 
 #endif

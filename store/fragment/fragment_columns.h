@@ -19,6 +19,7 @@ typedef struct st_column_choice {
     bool (*wants_batch)(const void *context, const st_fragment *fragment,
                         uint32_t batch); /* by its bounds; NULL: all */
     bool wants_form;                     /* st_fragment_get_form will be called */
+    bool wants_sizes;                    /* st_fragment_column_bytes will be called */
 } st_column_choice;
 
 sluice_status st_fragment_open_columns(pf_volume *volume, uint64_t table, const st_fragment_info *info,
@@ -27,6 +28,12 @@ sluice_status st_fragment_open_columns(pf_volume *volume, uint64_t table, const 
 sluice_status st_fragments_prefetch(pf_volume *volume, uint64_t table, const st_fragment_info *const *infos,
                                     size_t count, const st_column_choice *choice, sluice_error *err);
 bool st_fragment_is_partial(const st_fragment *fragment);
+/* Opens those lenders of a thin fragment (borrows.h) that have a chosen column; `choice` NULL: any column. Otherwise a
+ * lender is opened, and downloaded whole, when its first column is read. */
+sluice_status st_fragment_open_lenders(pf_volume *volume, st_fragment *fragment, const st_column_choice *choice,
+                                       sluice_error *err);
+/* The stored size of a column in all batches. Opens no lender. */
+sluice_status st_fragment_column_bytes(st_fragment *fragment, uint32_t column, uint64_t *ret_bytes, sluice_error *err);
 
 /* ---- from fragment_read.c, for fragment_columns.c ---- */
 

@@ -65,6 +65,7 @@ const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_LARGE_SCHEMAS] = {"large-schemas", .readers = true, .used_by = is_large},
     [ST_FEATURE_CONTROL_DELTAS] = {"control-deltas", .readers = true},
     [ST_FEATURE_DROPPED_METADATA] = {"dropped-metadata", .readers = true},
+    [ST_FEATURE_BORROWED_COLUMNS] = {"borrowed-columns", .readers = true},
 };
 _Static_assert(ST_FEATURE_COUNT <= 8 * sizeof(st_feature_set), "a set has a bit for each feature");
 

@@ -66,7 +66,7 @@ st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_de
         words[count++] = type->properties[extras].id;
         words[count++] = hash_text(type->properties[def->properties[0]].name);
     }
-    return (st_index){graph, type, def, pf_xxh128_of(words, count * sizeof *words)};
+    return (st_index){.graph = graph, .type = type, .def = def, .digest = pf_xxh128_of(words, count * sizeof *words)};
 }
 
 typedef struct build {

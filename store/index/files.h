@@ -20,6 +20,7 @@
 
 /* Smaller fragments, and rows in the log, are read faster than a file could be opened. */
 bool st_index_is_wanted(const st_fragment_info *fragment);
+bool st_index_wants_file(const st_index *index, const st_fragment_info *fragment); /* the same, perhaps of its lender */
 /* `fragment` NULL: the directory of the definition's files, with a final slash. */
 void st_index_path(const st_index *index, const char *fragment, char ret_path[ST_INDEX_PATH]);
 bool st_index_is_path(const char *path); /* of a file, or of a temporary one */

@@ -11,7 +11,7 @@
 #ifndef STORE_INDEX_INDEX_H
 #define STORE_INDEX_INDEX_H
 
-#include "store/fragment/fragment.h"
+#include "store/fragment/borrows.h"
 #include "store/graph/graph.h"
 #include "store/schema/indexes.h"
 
@@ -46,9 +46,13 @@ typedef struct st_index { /* a definition with the identity of its files; borrow
     st_graph *graph;
     const st_type_def *type;
     const st_index_def *def;
-    pf_xxh128 digest; /* of kind, layout, fingerprint, option, and the properties' ids, types and initial values */
+    pf_xxh128 digest;      /* of kind, layout, fingerprint, option, and the properties' ids, types and initial values */
+    st_lender_file lender; /* st_index_for; without a name: the file is the fragment's own */
 } st_index;
 st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_def *def);
+/* The index as it applies to one fragment; every function that takes a fragment needs this form. A thin fragment that
+ * borrows all indexed properties shares the file of the newest lender among theirs. */
+st_index st_index_for(const st_index *index, const st_borrows *borrows);
 
 typedef struct st_index_file st_index_file;
 typedef struct st_index_part {

@@ -130,7 +130,8 @@ sluice_status st_table_reach(st_table_reader *reader, const st_filter *filter, u
 sluice_status st_fetch_reach(st_table_reader *reader, const st_filter *filter, uint32_t i, sluice_error *err)
 {
     const st_fragment_info *info = &reader->list.fragments[i].fragment;
-    const st_column_choice choice = {wants_column, &(reach){filter, reader->type}, wants_batch, false};
+    const st_column_choice choice = {
+        .wants = wants_column, .context = &(reach){filter, reader->type}, .wants_batch = wants_batch};
     uint64_t rows = info->rows;
     if (reader->opened[i].fragment && st_fragment_is_partial(reader->opened[i].fragment))
         PF_TRY(st_fragment_reach(reader, filter, i, NULL, &rows, err));

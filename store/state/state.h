@@ -9,6 +9,7 @@
 #define STORE_STATE_STATE_H
 
 #include "platform/ids.h"
+#include "store/fragment/borrows.h"
 #include "store/fragment/deletion.h" /* st_dead_ref */
 #include "store/fragment/fragment.h"
 #include "store/fragment/run.h"
@@ -34,6 +35,7 @@ typedef struct st_index_ref {
 
 typedef struct st_edit_add {
     st_fragment_info fragment;
+    st_borrows borrows; /* of a thin fragment, whose runs may also be those of older ones */
     st_run_ref *runs;
     uint32_t run_count;
     st_index_ref index;
@@ -385,7 +387,7 @@ sluice_status st_record_objects(st_graph *graph, const st_record *record, bool s
                                 void *context, sluice_error *err);
 /* Is called for each record that a state needs, of an edit or of what is attached to one (store/state/seen.h). */
 typedef sluice_status st_place_fn(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err);
-/* st_record_objects for one edit: its fragments, runs and deletion sets. */
+/* st_record_objects for one edit: its fragments, their lenders, runs and deletion sets. Older commits may name them too. */
 sluice_status st_edit_objects(const st_edit *edit, st_object_fn *each, void *context, sluice_error *err);
 /* Finds a commit of a branch by id, newest first, through the chain; NOT_FOUND. Follows the fork into parents. */
 sluice_status st_commit_find(st_graph *graph, st_log *log, const pf_id *commit, uint64_t *ret_generation,
