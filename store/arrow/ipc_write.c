@@ -397,6 +397,8 @@ static bool compresses_commits(const st_ipc_writer *writer)
         all += part->length;
         commits += part->content == COMMITS ? part->length : 0;
     }
+    if (writer->options.compress_commits)
+        return commits >= IDS_BYTES;
     return writer->options.packed && writer->block_count > 0 && commits >= COMMITS_BYTES &&
            commits >= all / COMMITS_SHARE;
 }

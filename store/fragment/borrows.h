@@ -37,7 +37,6 @@ typedef struct st_borrows { /* owns its lists; zeroed: the fragment is not thin 
     uint32_t count, own_count;
 } st_borrows;
 
-extern const struct st_field st_borrows_fields[];
 void st_borrows_free(st_borrows *borrows); /* its lists; safe on a zeroed one */
 sluice_status st_borrows_copy(const st_borrows *from, st_borrows *ret_to, sluice_error *err); /* zeroed on failure */
 bool st_borrows_equal(const st_borrows *a, const st_borrows *b);

@@ -146,7 +146,11 @@ static char *put_rank(char *to, st_rank rank, char after)
 
 sluice_status st_bounds_append(const st_column *column, uint64_t rows, pf_buffer *text, sluice_error *err)
 {
-    const st_bounds bounds = column ? measure(column, rows, true) : unknown;
+    return st_bounds_format(column ? measure(column, rows, true) : unknown, text, err);
+}
+
+sluice_status st_bounds_format(st_bounds bounds, pf_buffer *text, sluice_error *err)
+{
     char room[2 * sizeof bounds + 2] = ",";
     const char *end = is_unknown(bounds) ? room + 1 : put_rank(put_rank(room, bounds.least, '-'), bounds.greatest, ',');
     return pf_buffer_append(text, room, (size_t)(end - room), err);

@@ -32,6 +32,10 @@ bool st_fragment_is_partial(const st_fragment *fragment);
  * lender is opened, and downloaded whole, when its first column is read. */
 sluice_status st_fragment_open_lenders(pf_volume *volume, st_fragment *fragment, const st_column_choice *choice,
                                        sluice_error *err);
+/* Downloads in parallel what that would for each of at most ST_PREFETCH_MAX thin fragments. */
+sluice_status st_lenders_prefetch(pf_volume *volume, uint64_t table, const st_fragment_info *const *infos, size_t count,
+                                  const st_column_choice *choice, sluice_error *err);
+uint64_t st_fragment_mapped_bytes(const st_fragment *fragment); /* with the lenders that are open */
 /* The stored size of a column in all batches. Opens no lender. */
 sluice_status st_fragment_column_bytes(st_fragment *fragment, uint32_t column, uint64_t *ret_bytes, sluice_error *err);
 

@@ -7,6 +7,7 @@
 #include "store/fragment/fragment.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
+#include "store/fragment/thin_footer.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -54,7 +55,8 @@ static sluice_status take(const char *path, uint64_t table, const st_arrow_foote
     char text[24];
     uint32_t length = 0;
     (void)snprintf(text, sizeof text, "%" PRIu64, table);
-    if (!text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_FORM, ST_FRAGMENT_FORMAT) ||
+    if ((!text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_FORM, ST_FRAGMENT_FORMAT) &&
+         !text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_FORM, ST_THIN_FORMAT)) ||
         !text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_TABLE, text))
         return st_sealed_damaged(err, path, "it is not a fragment of this table");
     const char *rows = st_arrow_pairs_find(&footer->metadata, ST_FRAGMENT_KEY_ROWS, &length);

@@ -5,17 +5,12 @@
  * which the footer names follow each other without gaps. A batch's message is checked and decoded when its first column
  * is asked for, a buffer when its own column is, in touch(), which every way to its bytes goes through; the column is
  * then kept. Bytes behind a right digest may still be anything: all that is relied on is checked once more as
- * structure.
+ * structure. A lender (borrows.h) is opened when the first of its columns is read.
  */
 #include "platform/bytes.h"
-#include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
-#include "store/fragment/bounds.h"
-#include "store/fragment/compression.h"
-#include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
-#include "store/fragment/row_block.h"
-#include "store/fragment/sealed.h"
+#include "store/fragment/fragment_impl.h"
 #include "store/fragment/unpacked.h"
 
 #include <inttypes.h>
@@ -26,45 +21,6 @@
 
 #define EVICTIONS_MAX   3u
 #define PLAIN_BYTES_MAX (UINT64_C(1) << 40) /* a footer that claims more is not believed, so sums cannot overflow */
-
-typedef struct column_state {
-    bool ready;
-    bool is_owned;     /* it needs memory of `owned` */
-    uint8_t evictions; /* EVICTIONS_MAX: it is read into `spilled` */
-} column_state;
-
-typedef struct stored_batch {
-    st_arrow_block block;
-    uint64_t first_row, rows;
-    st_arrow_batch layout; /* once it is `decoded` */
-    bool decoded;
-} stored_batch;
-
-struct st_fragment {
-    unsigned holds;    /* besides the first */
-    pf_volume *volume; /* to replace a damaged cached copy; NULL: that is not tried */
-    pf_map map;
-    pf_map partial;  /* the copy that it was opened from, if any; columns may lie in it until the end */
-    bool is_partial; /* `map` shows that copy */
-    uint8_t *copy;   /* of one that is attached: what `map` shows, aligned */
-    uint64_t footer_at, rows;
-    st_fragment *like; /* not NULL: held, and owns `specs`, `nodes` and `buffers` */
-    st_column_spec *specs;
-    uint32_t *nodes, *buffers; /* the first one of each column within a batch */
-    uint32_t columns, buffers_per_batch;
-    stored_batch *batches;
-    uint32_t batch_count;
-    pf_xxh128 *messages;  /* of the schema, then of each batch */
-    pf_xxh128 *checksums; /* of each buffer of each batch */
-    st_column *cache;     /* of each column of each batch, where it is ready */
-    st_bounds *bounds;    /* of the same; NULL: the footer has none */
-    column_state *states;
-    st_ipc_owned owned, spilled;
-    uint32_t owned_first, owned_end; /* the batches that may have columns in `owned` */
-    bool is_streamed;                /* its reader frees decompressed columns as it goes */
-    st_fragment_form form;           /* as the footer says */
-    char path[ST_PATH_MAX];
-};
 
 /* Gives an error from below the file's name; `inner` is what was said there. */
 static sluice_status blame(const st_fragment *fragment, sluice_status status, const sluice_error *inner,
@@ -106,13 +62,18 @@ static bool text_is(const st_arrow_pairs *pairs, const char *key, const char *ex
     return value && length == strlen(expected) && memcmp(value, expected, length) == 0;
 }
 
+static bool is_thin(const st_arrow_footer *footer)
+{
+    return text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_FORM, ST_THIN_FORMAT);
+}
+
 static sluice_status check_identity(const st_fragment *fragment, const st_arrow_footer *footer, uint64_t table,
                                     sluice_error *err)
 {
     char text[24];
 
     (void)snprintf(text, sizeof text, "%" PRIu64, table);
-    if (!text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_FORM, ST_FRAGMENT_FORMAT))
+    if (!text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_FORM, ST_FRAGMENT_FORMAT) && !is_thin(footer))
         return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "%s is not a fragment of a known version", fragment->path);
     if (!text_is(&footer->schema.metadata, ST_FRAGMENT_KEY_TABLE, text))
         return st_sealed_damaged(err, fragment->path, "it belongs to another table");
@@ -126,6 +87,7 @@ static sluice_status index_columns(st_fragment *fragment, sluice_error *err)
 {
     uint32_t node = 0;
 
+    fragment->own_columns = fragment->columns;
     fragment->nodes = calloc((size_t)fragment->columns + 1, sizeof *fragment->nodes);
     fragment->buffers = calloc((size_t)fragment->columns + 1, sizeof *fragment->buffers);
     if (!fragment->nodes || !fragment->buffers)
@@ -217,15 +179,16 @@ static sluice_status take_batches(st_fragment *fragment, const st_arrow_footer *
     return SLUICE_OK;
 }
 
-static sluice_status take_bounds(st_fragment *fragment, const st_arrow_footer *footer, sluice_error *err)
+static sluice_status take_bounds(const st_fragment *fragment, const st_arrow_footer *footer, const char *key,
+                                 uint32_t columns, st_bounds **ret_bounds, sluice_error *err)
 {
     uint32_t length;
-    const char *text = st_arrow_pairs_find(&footer->metadata, ST_BOUNDS_KEY, &length);
-    const uint64_t count = (uint64_t)footer->batch_count * fragment->columns;
+    const char *text = st_arrow_pairs_find(&footer->metadata, key, &length);
+    const uint64_t count = (uint64_t)footer->batch_count * columns;
 
-    if (text && count <= length && !(fragment->bounds = calloc(count + 1, sizeof *fragment->bounds)))
+    if (text && count <= length && !(*ret_bounds = calloc(count + 1, sizeof **ret_bounds)))
         return pf_fail_memory(err);
-    if (text && (count > length || !st_bounds_parse(text, length, fragment->bounds, count)))
+    if (text && (count > length || !st_bounds_parse(text, length, *ret_bounds, count)))
         return st_sealed_damaged(err, fragment->path, "the bounds of its batches are malformed");
     return SLUICE_OK;
 }
@@ -245,11 +208,6 @@ static void take_form(st_fragment *fragment, const st_arrow_pairs *pairs)
             (st_fragment_form){ST_COMPRESSION_ON, strtoull(text + strlen(ST_FRAGMENT_ON), NULL, 10), false};
 }
 
-static bool is_row_block(const st_fragment *fragment)
-{
-    return fragment->copy && fragment->map.length > 0 && fragment->copy[0] == ST_ROW_BLOCK_TAG;
-}
-
 static bool has_same_schema(const st_fragment *fragment, const st_fragment *like)
 {
     if (!like || !like->copy || !fragment->copy || like->batch_count == 0)
@@ -266,7 +224,7 @@ static void share_columns(st_fragment *fragment, st_fragment *like)
     fragment->specs = like->specs;
     fragment->nodes = like->nodes;
     fragment->buffers = like->buffers;
-    fragment->columns = like->columns;
+    fragment->columns = fragment->own_columns = like->columns;
     fragment->buffers_per_batch = like->buffers_per_batch;
 }
 
@@ -297,7 +255,13 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
     PF_GOTO(status, done,
             take_checksums(fragment, &footer.metadata, ST_FRAGMENT_KEY_SUMS,
                            (uint64_t)footer.batch_count * fragment->buffers_per_batch, &fragment->checksums, err));
-    PF_GOTO(status, done, take_bounds(fragment, &footer, err));
+    PF_GOTO(status, done, take_bounds(fragment, &footer, ST_BOUNDS_KEY, fragment->own_columns, &fragment->bounds, err));
+    if (!shares && is_thin(&footer) && !info->as_lender) {
+        PF_GOTO(status, done, fg_thin_parse(fragment, &footer.metadata, table, err));
+        PF_GOTO(status, done,
+                take_bounds(fragment, &footer, ST_THIN_KEY_BOUNDS, fragment->thin->footer.column_count,
+                            &fragment->thin->bounds, err));
+    }
     take_form(fragment, &footer.metadata);
     status = take_batches(fragment, &footer, err);
 done:
@@ -328,7 +292,7 @@ static sluice_status finish_opening(st_fragment *fragment, const st_fragment_inf
     size_t columns;
     bool explicit_ids = st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID) >= 0 &&
                         st_fragment_find_name(fragment, ST_FRAGMENT_COMMIT) >= 0;
-    if (fragment->rows != info->rows || explicit_ids != info->explicit_ids)
+    if (fragment->rows != info->rows || (explicit_ids != info->explicit_ids && !info->as_lender))
         return st_sealed_damaged(err, fragment->path, "it contradicts the edit");
     if (!pf_mul_size(fragment->batch_count, fragment->columns, &columns))
         return pf_fail_memory(err);
@@ -407,11 +371,6 @@ sluice_status st_fragment_open_partial(pf_map *map, const char *path, uint64_t t
     return status;
 }
 
-bool st_fragment_is_partial(const st_fragment *fragment)
-{
-    return fragment->is_partial;
-}
-
 /* Does this status call for the whole file? A partial copy fails a check wherever it was not fetched. */
 static bool needs_whole_file(const st_fragment *fragment, sluice_status status)
 {
@@ -436,6 +395,9 @@ static sluice_status map_whole_file(st_fragment *fragment, sluice_error *err)
 void st_fragment_set_volume(st_fragment *fragment, pf_volume *volume)
 {
     fragment->volume = fragment->copy ? NULL : volume;
+    for (uint32_t i = 0; i < fg_lender_count(fragment); i++)
+        if (fragment->thin->lenders[i])
+            fragment->thin->lenders[i]->volume = volume;
 }
 
 sluice_status st_fragment_open_at(pf_volume *volume, const char *path, uint64_t table, const st_fragment_info *info,
@@ -462,6 +424,22 @@ sluice_status st_fragment_open(pf_volume *volume, uint64_t table, const st_fragm
                                st_fragment **ret_fragment, sluice_error *err)
 {
     return st_fragment_open_like(volume, table, info, NULL, ret_fragment, err);
+}
+
+sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_error *err)
+{
+    st_fragment *file = NULL;
+
+    if (fragment->thin->lenders[lender])
+        return SLUICE_OK;
+    if (!fragment->volume) /* as for a column that a partial copy lacks */
+        return pf_fail(err, SLUICE_CORRUPT, "a lender of %s cannot be opened on this thread", fragment->path);
+    const st_fragment_info info = fg_lender_info(fragment, lender);
+    PF_TRY(st_fragment_open(fragment->volume, fragment->thin->table, &info, &file, err));
+    const sluice_status status = fg_lender_bind(fragment, lender, file, err);
+    if (status != SLUICE_OK)
+        st_fragment_close(file);
+    return status;
 }
 
 void st_fragment_hold(st_fragment *fragment)
@@ -520,6 +498,9 @@ void st_fragment_close(st_fragment *fragment)
 {
     if (!fragment || __atomic_fetch_sub(&fragment->holds, 1, __ATOMIC_ACQ_REL) > 0)
         return;
+    for (uint32_t i = 0; i < fg_lender_count(fragment); i++)
+        st_fragment_close(fragment->thin->lenders[i]);
+    fg_thin_free(fragment->thin);
     if (fragment->like) {
         st_fragment_close(fragment->like);
     } else {
@@ -564,8 +545,10 @@ uint64_t st_fragment_batch_rows(const st_fragment *fragment, uint32_t batch)
 st_bounds st_fragment_bounds(const st_fragment *fragment, uint32_t batch, uint32_t column)
 {
     PF_ASSERT(batch < fragment->batch_count && column < fragment->columns);
-    return fragment->bounds ? fragment->bounds[(size_t)batch * fragment->columns + column]
-                            : (st_bounds){0, ST_RANK_MAX};
+    const size_t own = fragment->own_columns;
+    if (column >= own && fragment->thin->bounds)
+        return fragment->thin->bounds[batch * (fragment->columns - own) + column - own];
+    return column < own && fragment->bounds ? fragment->bounds[batch * own + column] : (st_bounds){0, ST_RANK_MAX};
 }
 
 uint32_t st_fragment_columns(const st_fragment *fragment)
@@ -643,8 +626,8 @@ bool st_fragment_is_message(const st_fragment *fragment, uint32_t batch, const v
                            fragment->messages[batch + 1]);
 }
 
-static sluice_status check_message(const st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length,
-                                   sluice_error *err)
+sluice_status fg_check_message(const st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length,
+                               sluice_error *err)
 {
     if (!has_checksum(fragment, fragment->map.data + at, length, fragment->messages[number]))
         return st_sealed_damaged(err, fragment->path, "message %u is not what was written", number);
@@ -678,14 +661,14 @@ static sluice_status decode_layout(const st_fragment *fragment, const stored_bat
     if (message->header != ST_ARROW_RECORD_BATCH || message->body_length != in->block.body_length ||
         message->batch.length != in->rows)
         return pf_fail(err, SLUICE_CORRUPT, "a batch does not match the footer");
-    PF_TRY(st_ipc_check_batch(&message->batch, in->block.body_length, fragment->specs, fragment->columns, err));
+    PF_TRY(st_ipc_check_batch(&message->batch, in->block.body_length, fragment->specs, fragment->own_columns, err));
     if (!layout_is_dense(&message->batch, in->block.body_length))
         return pf_fail(err, SLUICE_CORRUPT, "the buffers of a batch leave gaps");
     return SLUICE_OK;
 }
 
 /* Checks and decodes the message of a batch, once. */
-static sluice_status decode_batch(st_fragment *fragment, uint32_t number, sluice_error *err)
+sluice_status fg_decode_batch(st_fragment *fragment, uint32_t number, sluice_error *err)
 {
     stored_batch *in = &fragment->batches[number];
     st_arrow_message message = {0};
@@ -694,9 +677,9 @@ static sluice_status decode_batch(st_fragment *fragment, uint32_t number, sluice
     if (in->decoded)
         return SLUICE_OK;
     const st_byte_range range = st_fragment_message_range(fragment, number);
-    sluice_status status = check_message(fragment, number + 1, range.offset, range.length, err);
+    sluice_status status = fg_check_message(fragment, number + 1, range.offset, range.length, err);
     if (needs_whole_file(fragment, status) && (status = map_whole_file(fragment, err)) == SLUICE_OK)
-        status = check_message(fragment, number + 1, range.offset, range.length, err);
+        status = fg_check_message(fragment, number + 1, range.offset, range.length, err);
     PF_TRY(status);
     status = decode_layout(fragment, in, range.offset, &message, &inner);
     if (status == SLUICE_OK) {
@@ -711,11 +694,11 @@ static sluice_status decode_batch(st_fragment *fragment, uint32_t number, sluice
 sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, uint32_t column, st_byte_range *ret_range,
                                        sluice_error *err)
 {
-    PF_ASSERT(batch < fragment->batch_count && column < fragment->columns);
-    PF_TRY(decode_batch(fragment, batch, err));
+    PF_ASSERT(batch < fragment->batch_count && column < fragment->own_columns);
+    PF_TRY(fg_decode_batch(fragment, batch, err));
     const stored_batch *in = &fragment->batches[batch];
     uint32_t first = fragment->buffers[column];
-    uint32_t end = column + 1 < fragment->columns ? fragment->buffers[column + 1] : fragment->buffers_per_batch;
+    uint32_t end = column + 1 < fragment->own_columns ? fragment->buffers[column + 1] : fragment->buffers_per_batch;
 
     *ret_range = (st_byte_range){0};
     if (first == end)
@@ -743,9 +726,13 @@ sluice_status st_fragment_get_form(st_fragment *fragment, st_fragment_form *ret_
     *ret_form = fragment->form;
     if (ret_form->plain_bytes < fragment->map.length || ret_form->plain_bytes > PLAIN_BYTES_MAX)
         ret_form->plain_bytes = fragment->map.length;
-    if (ret_form->compression != ST_COMPRESSION_UNSET || fragment->batch_count == 0)
+    if (fragment->thin) {
+        ret_form->plain_bytes += fragment->thin->footer.plain_bytes;
+        ret_form->has_large_batches = fragment->thin->footer.has_large_batches;
+    }
+    if (fragment->thin || ret_form->compression != ST_COMPRESSION_UNSET || fragment->batch_count == 0)
         return SLUICE_OK;
-    PF_TRY(decode_batch(fragment, 0, err)); /* releases up to 0.4.0 record no setting */
+    PF_TRY(fg_decode_batch(fragment, 0, err)); /* releases up to 0.4.0 record no setting */
     if (fragment->batches[0].layout.codec == ST_ARROW_ZSTD)
         *ret_form =
             (st_fragment_form){ST_COMPRESSION_ON, fragment->map.length, fragment->rows > ST_COMPRESSED_BATCH_ROWS};
@@ -757,8 +744,10 @@ uint64_t st_fragment_memory(const st_fragment *fragment)
     uint64_t column = sizeof(st_column) + sizeof(column_state) + sizeof(st_bounds),
              buffer = sizeof(pf_xxh128) + 2 * sizeof(st_arrow_buffer);
     uint64_t batch = sizeof(stored_batch) + fragment->columns * column + fragment->buffers_per_batch * buffer;
+    uint64_t file =
+        sizeof *fragment + fragment->columns * (sizeof(st_column_spec) + 64) + fragment->batch_count * batch;
 
-    return sizeof *fragment + fragment->columns * (sizeof(st_column_spec) + 64) + fragment->batch_count * batch;
+    return file * (1 + fg_lender_count(fragment));
 }
 
 /* ---- columns ---- */
@@ -779,10 +768,22 @@ static sluice_status touch(void *context, uint32_t i, const uint8_t *bytes, uint
     return SLUICE_OK;
 }
 
-static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_t column, st_ipc_owned *owned,
-                                 st_column *ret_column, sluice_error *err)
+/* Replaces a borrowed column by its lender and its number there. Decodes that file's message of the batch. */
+static sluice_status resolve_column(st_fragment **file, uint32_t batch, uint32_t *column, sluice_error *err)
 {
-    PF_TRY(decode_batch(fragment, number, err));
+    if (*column >= (*file)->own_columns) {
+        const fg_origin *origin = &(*file)->thin->origins[*column - (*file)->own_columns];
+        PF_TRY(fg_lender_open(*file, origin->lender, err));
+        *file = (*file)->thin->lenders[origin->lender];
+        *column = origin->column;
+    }
+    return fg_decode_batch(*file, batch, err);
+}
+
+sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t column, st_ipc_owned *owned,
+                             st_column *ret_column, sluice_error *err)
+{
+    PF_TRY(resolve_column(&fragment, number, &column, err));
     const stored_batch *from = &fragment->batches[number];
     touching context = {fragment, number};
     st_ipc_body body = {.bytes = fragment->map.data + from->block.offset + from->block.metadata_length,
@@ -807,7 +808,7 @@ static sluice_status read_into_memory(st_fragment *fragment, uint32_t batch, uin
     const size_t at = (size_t)batch * fragment->columns + column;
     const st_ipc_owned before = fragment->owned;
 
-    sluice_status status = read_column(fragment, batch, column, &fragment->owned, &fragment->cache[at], err);
+    sluice_status status = fg_read_column(fragment, batch, column, &fragment->owned, &fragment->cache[at], err);
     st_unpacked_add(fragment->owned.unpacked - before.unpacked);
     PF_TRY(status);
     fragment->states[at].ready = true;
@@ -820,11 +821,11 @@ static sluice_status read_into_memory(st_fragment *fragment, uint32_t batch, uin
 }
 
 /* A reader that frees each batch before the next needs no temporary file, however much the others hold. */
-static bool must_spill(const st_fragment *fragment, uint32_t batch)
+static bool must_spill(const st_fragment *fragment, const st_fragment *file, uint32_t batch)
 {
     const bool holds_others =
         fragment->owned.unpacked > 0 && (fragment->owned_first < batch || fragment->owned_end > batch + 1);
-    return fragment->batches[batch].layout.codec == ST_ARROW_ZSTD && (holds_others || !fragment->is_streamed) &&
+    return file->batches[batch].layout.codec == ST_ARROW_ZSTD && (holds_others || !fragment->is_streamed) &&
            st_unpacked_must_spill();
 }
 
@@ -836,65 +837,18 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
         return pf_fail(err, SLUICE_CORRUPT, "a run or a deletion names a row that %s does not have", fragment->path);
     size_t at = (size_t)batch * fragment->columns + column;
     column_state *state = &fragment->states[at];
+    st_fragment *file = fragment;
     if (!state->ready)
-        PF_TRY(decode_batch(fragment, batch, err));
-    if (!state->ready && (state->evictions == EVICTIONS_MAX || must_spill(fragment, batch))) {
+        PF_TRY(resolve_column(&file, batch, &(uint32_t){column}, err));
+    if (!state->ready && (state->evictions == EVICTIONS_MAX || must_spill(fragment, file, batch))) {
         fragment->spilled.spills = true;
         state->ready =
-            read_column(fragment, batch, column, &fragment->spilled, &fragment->cache[at], NULL) == SLUICE_OK;
+            fg_read_column(fragment, batch, column, &fragment->spilled, &fragment->cache[at], NULL) == SLUICE_OK;
         if (!state->ready) /* memory is used instead, and damage is met again there */
             state->evictions = 0;
     }
     if (!state->ready)
         PF_TRY(read_into_memory(fragment, batch, column, err));
     *ret_column = fragment->cache[at];
-    return SLUICE_OK;
-}
-
-/* ---- verify ---- */
-
-static sluice_status verify_start(const st_fragment *fragment, sluice_error *err)
-{
-    static const uint8_t start[ST_IPC_FILE_START] = ST_IPC_MAGIC;
-    uint64_t end = fragment->batch_count ? fragment->batches[0].block.offset : fragment->footer_at - ST_IPC_PREFIX;
-
-    if (memcmp(fragment->map.data, start, sizeof start) != 0)
-        return st_sealed_damaged(err, fragment->path, "it does not begin as an Arrow file");
-    return check_message(fragment, 0, ST_IPC_FILE_START, end - ST_IPC_FILE_START, err);
-}
-
-static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice_error *err)
-{
-    const stored_batch *in = &fragment->batches[number];
-    const uint8_t *body = fragment->map.data + in->block.offset + in->block.metadata_length;
-
-    if (!is_row_block(fragment))
-        PF_TRY(check_message(fragment, number + 1, in->block.offset, in->block.metadata_length, err));
-    PF_TRY(decode_batch(fragment, number, err));
-    for (uint32_t i = 0; i < fragment->columns; i++) {
-        st_ipc_owned owned = {0}; /* of this column only, so that verify needs little memory */
-        st_column column;
-        sluice_status status = read_column(fragment, number, i, &owned, &column, err);
-        if (status == SLUICE_OK && !st_bounds_hold(st_fragment_bounds(fragment, number, i), &column))
-            status = st_sealed_damaged(err, fragment->path, "batch %u has a value outside its bounds", number);
-        st_ipc_owned_free(&owned);
-        PF_TRY(status);
-    }
-    for (uint32_t i = 0; !is_row_block(fragment) && i < in->layout.buffer_count; i++) {
-        const st_arrow_buffer *buffer = &in->layout.buffers[i];
-        uint64_t end = buffer->offset + buffer->length, padding = (0 - end) & (ST_IPC_ALIGNMENT - 1);
-        if (!st_all_zero(body + end, padding))
-            return st_sealed_damaged(err, fragment->path, "the padding of batch %u is not zero", number);
-    }
-    return SLUICE_OK;
-}
-
-sluice_status st_fragment_verify(st_fragment *fragment, sluice_error *err)
-{
-    PF_ASSERT(!fragment->is_partial);
-    if (!is_row_block(fragment))
-        PF_TRY(verify_start(fragment, err));
-    for (uint32_t i = 0; i < fragment->batch_count; i++)
-        PF_TRY(verify_batch(fragment, i, err));
     return SLUICE_OK;
 }

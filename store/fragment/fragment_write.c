@@ -10,6 +10,7 @@
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
+#include "store/fragment/thin_footer.h"
 #include "store/fragment/written.h"
 
 #include <inttypes.h>
@@ -25,7 +26,8 @@ struct st_fragment_writer {
     pf_buffer rows;                /* of the batches */
     pf_buffer type;                /* as st_fragment_describe said */
     pf_buffer bounds;
-    pf_buffer bounded; /* for each column of a file: is it a property? */
+    pf_buffer bounded;        /* for each column of a file: is it a property? */
+    const st_thin_file *thin; /* NULL: it borrows nothing */
     st_fragment_info info;
     uint32_t columns;
     st_compression compression;
@@ -95,16 +97,17 @@ static sluice_status begin(st_fragment_writer *writer, uint64_t table, const st_
                               .packed = true,
                               .compress = compresses(writer),
                               .compress_ids = writer->compression != ST_COMPRESSION_UNSET,
+                              .compress_commits = writer->thin != NULL,
                               .context = writer,
                               .put = put,
                               .see = see};
+    const char *format = writer->thin ? ST_THIN_FORMAT : ST_FRAGMENT_FORMAT;
     st_arrow_pairs metadata = {0};
     sluice_status status;
     char text[24];
 
     int length = snprintf(text, sizeof text, "%" PRIu64, table);
-    PF_GOTO(status, done,
-            st_arrow_pairs_add(&metadata, ST_FRAGMENT_KEY_FORM, ST_FRAGMENT_FORMAT, strlen(ST_FRAGMENT_FORMAT), err));
+    PF_GOTO(status, done, st_arrow_pairs_add(&metadata, ST_FRAGMENT_KEY_FORM, format, strlen(format), err));
     PF_GOTO(status, done, st_arrow_pairs_add(&metadata, ST_FRAGMENT_KEY_TABLE, text, (size_t)length, err));
     status = st_ipc_writer_new(&options, specs, count, &metadata, &writer->ipc, err);
 done:
@@ -115,7 +118,7 @@ done:
 /* `volume` NULL: in memory. `name` may be empty. */
 static sluice_status create(pf_volume *volume, const char *path, uint64_t table, const char *name,
                             const st_column_spec *specs, uint32_t count, st_compression compression,
-                            st_fragment_writer **ret_writer, sluice_error *err)
+                            const st_thin_file *thin, st_fragment_writer **ret_writer, sluice_error *err)
 {
     sluice_status status;
     st_fragment_writer *writer;
@@ -130,6 +133,7 @@ static sluice_status create(pf_volume *volume, const char *path, uint64_t table,
     writer->info.explicit_ids =
         has_column(specs, count, ST_FRAGMENT_ROW_ID) && has_column(specs, count, ST_FRAGMENT_COMMIT);
     writer->info.attached = volume == NULL;
+    writer->thin = thin;
     writer->columns = count;
     writer->compression = compression;
     for (uint32_t i = 0; volume && i < count; i++)
@@ -152,13 +156,24 @@ sluice_status st_fragment_create(pf_volume *volume, uint64_t table, const char *
 
     *ret_writer = NULL;
     PF_TRY(st_sealed_path(table, ST_FRAGMENT_FOLDER, name, path, err));
-    return create(volume, path, table, name, specs, count, compression, ret_writer, err);
+    return create(volume, path, table, name, specs, count, compression, NULL, ret_writer, err);
+}
+
+sluice_status st_fragment_create_thin(pf_volume *volume, uint64_t table, const st_thin_file *file,
+                                      st_fragment_writer **ret_writer, sluice_error *err)
+{
+    char path[ST_PATH_MAX];
+
+    PF_ASSERT(volume);
+    *ret_writer = NULL;
+    PF_TRY(st_sealed_path(table, ST_FRAGMENT_FOLDER, file->name, path, err));
+    return create(volume, path, table, file->name, file->specs, file->count, file->compression, file, ret_writer, err);
 }
 
 sluice_status st_fragment_create_at(pf_volume *volume, const char *path, uint64_t table, const st_column_spec *specs,
                                     uint32_t count, st_fragment_writer **ret_writer, sluice_error *err)
 {
-    PF_TRY(create(volume, path, table, "", specs, count, ST_COMPRESSION_UNSET, ret_writer, err));
+    PF_TRY(create(volume, path, table, "", specs, count, ST_COMPRESSION_UNSET, NULL, ret_writer, err));
     (*ret_writer)->output.scratch = true; /* no edit names it */
     return SLUICE_OK;
 }
@@ -186,7 +201,8 @@ sluice_status st_fragment_write(st_fragment_writer *writer, const st_column *col
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
     for (uint64_t first = 0, count; first < rows && writer->failed == SLUICE_OK; first += count) {
-        count = compresses(writer) ? st_compression_batch_rows(columns, writer->columns, first, rows) : rows;
+        count = compresses(writer) && !writer->thin ? st_compression_batch_rows(columns, writer->columns, first, rows)
+                                                    : rows;
         writer->failed = write_batch(writer, columns, (st_ipc_rows){first, count, rows}, err);
     }
     writer->info.rows += rows;
@@ -209,18 +225,23 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
 {
     static char rows[] = ST_FRAGMENT_KEY_ROWS, heads[] = ST_FRAGMENT_KEY_HEADS, sums[] = ST_FRAGMENT_KEY_SUMS,
                 type[] = ST_FRAGMENT_KEY_TYPE, bounds[] = ST_BOUNDS_KEY, compression[] = ST_FRAGMENT_KEY_COMPRESSION;
+    static char thin[] = ST_THIN_KEY, thin_bounds[] = ST_THIN_KEY_BOUNDS;
     char setting[32];
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
     if (writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length >= UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
-    st_arrow_pair pairs[6] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
+    st_arrow_pair pairs[8] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
                               pair_of(sums, &writer->checksums)};
     uint32_t count = 3;
     if (writer->type.length > 0)
         pairs[count++] = pair_of(type, &writer->type);
     if (writer->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)
         pairs[count++] = pair_of(bounds, &writer->bounds);
+    if (writer->thin)
+        pairs[count++] = pair_of(thin, &writer->thin->footer);
+    if (writer->thin && writer->thin->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)
+        pairs[count++] = pair_of(thin_bounds, &writer->thin->bounds);
     if (writer->compression != ST_COMPRESSION_UNSET) {
         const char *plain = writer->compression == ST_COMPRESSION_OFF ? ST_FRAGMENT_OFF : ST_FRAGMENT_DECLINED;
         const int length = compresses(writer) ? snprintf(setting, sizeof setting, ST_FRAGMENT_ON "%" PRIu64,

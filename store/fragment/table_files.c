@@ -7,6 +7,12 @@
 
 static const char *const folders[] = {"keys", "deletions", "indexes", "lists", "fragments"};
 
+bool st_is_object_name(const char *text, size_t length)
+{
+    return length > 0 && text[0] != '.' &&
+           strspn(text, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.") == length;
+}
+
 sluice_status st_directory_make(pf_volume *volume, const char *path, sluice_error *err)
 {
     sluice_error probe = {0};

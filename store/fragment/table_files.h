@@ -10,6 +10,8 @@
 
 #include "platform/volume/volume.h"
 
+/* May this terminated text name a file of a table? It has letters, digits, "-", "_" and ".", but not first a dot. */
+bool st_is_object_name(const char *text, size_t length);
 /* Found counts as made: its name may be another's, not yet durable, so the caller syncs the parent in any case. */
 sluice_status st_directory_make(pf_volume *volume, const char *path, sluice_error *err);
 /* Makes those that are missing, and all durable. */

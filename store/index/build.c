@@ -34,6 +34,12 @@ bool st_index_is_wanted(const st_fragment_info *fragment)
            (fragment->rows >= WANTED_ROWS || fragment->bytes >= WANTED_BYTES || test_memory() > 0);
 }
 
+bool st_index_wants_file(const st_index *index, const st_fragment_info *fragment)
+{
+    return st_index_is_wanted(
+        index->lender.name[0] ? &(st_fragment_info){.rows = fragment->rows, .bytes = index->lender.bytes} : fragment);
+}
+
 static uint64_t hash_text(const char *text)
 {
     return pf_xxh64_of(text, strlen(text));
@@ -67,6 +73,25 @@ st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_de
         words[count++] = hash_text(type->properties[def->properties[0]].name);
     }
     return (st_index){.graph = graph, .type = type, .def = def, .digest = pf_xxh128_of(words, count * sizeof *words)};
+}
+
+/* No indexed value has changed since that lender was written, so its file has the bytes that this fragment's would. */
+st_index st_index_for(const st_index *index, const st_borrows *borrows)
+{
+    st_index applied = *index;
+    PF_ASSERT(!index->lender.name[0]);
+    if (borrows->count == 0)
+        return applied;
+    const st_property *properties = index->type->properties;
+    const int extras = st_vector_extras(index->type, index->def);
+    uint32_t newest = extras >= 0 ? st_borrows_find(borrows, properties[extras].id) : 0;
+    for (uint32_t i = 0; i < index->def->count; i++) {
+        const uint32_t holder = st_borrows_find(borrows, properties[index->def->properties[i]].id);
+        newest = holder > newest ? holder : newest;
+    }
+    if (newest < borrows->count)
+        applied.lender = borrows->lenders[newest].file;
+    return applied;
 }
 
 typedef struct build {
@@ -169,7 +194,7 @@ static sluice_status write_file(build *b, const st_fragment_info *info, sluice_e
     ix_trailer trailer = {.parts = b->footer.length / IX_PART_ENTRY,
                           .blocks = b->checksums.length / ST_BLOCK_DIGEST,
                           .definition = b->index->digest,
-                          .fragment = info->footer};
+                          .fragment = *ix_footer_of(b->index, info)};
     memcpy(trailer.magic, IX_MAGIC, sizeof trailer.magic);
     if (b->checksums.length > 0)
         PF_TRY(pf_buffer_append(&b->footer, b->checksums.data, b->checksums.length, err));

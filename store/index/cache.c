@@ -133,8 +133,9 @@ static pf_xxh128 key_of(const st_index *index, const st_fragment_info *fragment)
 {
     PF_ASSERT(!fragment->attached || fragment->content);
     const pf_xxh128 halves[] = {index->digest,
-                                fragment->attached ? pf_xxh128_of(fragment->content, fragment->bytes)
-                                                   : pf_xxh128_of(&fragment->footer, sizeof fragment->footer),
+                                fragment->attached
+                                    ? pf_xxh128_of(fragment->content, fragment->bytes)
+                                    : pf_xxh128_of(ix_footer_of(index, fragment), sizeof fragment->footer),
                                 {fragment->rows, 0}};
     return pf_xxh128_of(halves, sizeof halves);
 }
@@ -161,7 +162,7 @@ static st_index_file *open_stored(cache *all, const st_index *index, const st_fr
     char path[ST_INDEX_PATH];
     pf_stat stat;
 
-    if (!st_index_is_wanted(fragment))
+    if (!st_index_wants_file(index, fragment))
         return NULL;
     st_index_path(index, fragment->name, path);
     if (st_is_bucket(volume)) {
@@ -188,7 +189,7 @@ static sluice_status build(const st_index *index, const st_fragment_info *fragme
                            st_index_file **ret_file, sluice_error *err)
 {
     pf_buffer bytes = {0};
-    if (!was_damaged && index->def->name[0] && st_index_is_wanted(fragment) &&
+    if (!was_damaged && index->def->name[0] && st_index_wants_file(index, fragment) &&
         st_graph_access(index->graph) == PF_WRITE && pf_allowance_quota() == 0 &&
         st_index_store(index, fragment, NULL) == SLUICE_OK && ix_file_map(index, fragment, ret_file, NULL) == SLUICE_OK)
         return SLUICE_OK;
@@ -232,7 +233,7 @@ sluice_status st_index_open(const st_index *index, const st_fragment_info *fragm
                             sluice_error *err)
 {
     *ret_file = NULL;
-    const bool may_exist = st_index_is_wanted(fragment) ||
+    const bool may_exist = st_index_wants_file(index, fragment) ||
                            (index->def->kind == ST_INDEX_SORTED && !fragment->attached && fragment->rows >= SMALL_ROWS);
     return may_exist ? open_file(index, fragment, false, ret_file, err) : SLUICE_OK;
 }

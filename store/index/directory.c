@@ -2,6 +2,7 @@
  * Storing, listing and checking index files (files.h).
  */
 #include "platform/failpoint.h"
+#include "platform/number_map.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
 #include "store/fragment/sealed.h"
@@ -12,6 +13,8 @@
 void st_index_path(const st_index *index, const char *fragment, char ret_path[ST_INDEX_PATH])
 {
     char digest[PF_XXH128_TEXT];
+    if (fragment && index->lender.name[0])
+        fragment = index->lender.name;
     pf_xxh128_text(index->digest, digest);
     (void)snprintf(ret_path, ST_INDEX_PATH, ST_INDEX_FOLDER "/%" PRIu64 "/%s/%.63s", index->type->table, digest,
                    fragment ? fragment : "");
@@ -26,18 +29,27 @@ static bool repeats_earlier(const st_type_def *type, const st_index_def *def)
     return false;
 }
 
-static sluice_status each_of_list(const st_index *index, const st_table_list *list, st_index_fn *each, void *context,
-                                  sluice_error *err)
+sluice_status st_index_each_file(const st_index *index, const st_table_list *list, st_index_fn *each, void *context,
+                                 sluice_error *err)
 {
     char path[ST_INDEX_PATH];
+    pf_number_map seen = {0}; /* hashes of paths; a collision only leaves a file to be built by its first readers */
+    sluice_status status = SLUICE_OK;
+
     for (uint32_t i = 0; i < list->count; i++) {
-        const st_fragment_info *fragment = &list->fragments[i].fragment;
-        if (!st_index_is_wanted(fragment))
+        const st_edit_add *add = &list->fragments[i];
+        const st_index applied = st_index_for(index, &add->borrows);
+        if (!st_index_wants_file(&applied, &add->fragment))
             continue;
-        st_index_path(index, fragment->name, path);
-        PF_TRY(each(context, index, fragment, path, err));
+        st_index_path(&applied, add->fragment.name, path);
+        const uint64_t hash = pf_xxh64_of(path, strlen(path));
+        PF_GOTO(status, done, pf_number_map_add(&seen, hash, i, err));
+        if (pf_number_map_find(&seen, hash) == i)
+            PF_GOTO(status, done, each(context, &applied, &add->fragment, path, err));
     }
-    return SLUICE_OK;
+done:
+    pf_number_map_free(&seen);
+    return status;
 }
 
 sluice_status st_index_each_wanted(st_graph *graph, const st_view *view, st_index_fn *each, void *context,
@@ -51,7 +63,7 @@ sluice_status st_index_each_wanted(st_graph *graph, const st_view *view, st_inde
         for (uint32_t i = 0; i < type->index_count && status == SLUICE_OK; i++) {
             const st_index index = st_index_of(graph, type, &type->indexes[i]);
             if (!repeats_earlier(type, index.def))
-                status = each_of_list(&index, &list, each, context, err);
+                status = st_index_each_file(&index, &list, each, context, err);
         }
         st_table_list_free(&list);
         PF_TRY(status);

@@ -47,7 +47,8 @@ static sluice_status read_footer(st_index_file *file, const st_index *index, con
     const uint64_t end = room - trailer.blocks * ST_BLOCK_DIGEST - trailer.parts * IX_PART_ENTRY;
     if (!pf_xxh128_equal(trailer.checksum,
                          pf_xxh128_of(file->bytes + end, file->length - end - sizeof trailer.checksum)) ||
-        !pf_xxh128_equal(trailer.definition, index->digest) || !pf_sha256_equal(&trailer.fragment, &fragment->footer))
+        !pf_xxh128_equal(trailer.definition, index->digest) ||
+        !pf_sha256_equal(&trailer.fragment, ix_footer_of(index, fragment)))
         return fail_damaged(err);
     file->part_count = (uint32_t)trailer.parts;
     PF_TRY(PF_NEW(file->parts, trailer.parts, err));

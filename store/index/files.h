@@ -1,7 +1,7 @@
 /*
  * The upkeep of index files: where they are, and building, listing and checking them.
  *
- * A file is derived/<table>/<digest of the definition>/<name of the fragment>. It is written under a temporary name, on
+ * A file is derived/<table>/<digest of the definition>/<name of the fragment or its lender>. It is written under a temporary name, on
  * which its writer holds a lock, then synced and renamed; on an object store it is one PUT. So a crash leaves a complete
  * file, or at most a temporary one. Directories are not synced: a name that is lost is a missing file.
  *
@@ -30,6 +30,9 @@ typedef sluice_status st_index_fn(void *context, const st_index *index, const st
                                   const char *path, sluice_error *err);
 sluice_status st_index_each_wanted(st_graph *graph, const st_view *view, st_index_fn *each, void *context,
                                    sluice_error *err);
+/* The same for one definition. A file that several fragments share comes once. */
+sluice_status st_index_each_file(const st_index *index, const st_table_list *list, st_index_fn *each, void *context,
+                                 sluice_error *err);
 
 /* Builds and stores the file of a fragment, replacing one that exists. Concurrent builders write the same bytes. */
 sluice_status st_index_store(const st_index *index, const st_fragment_info *fragment, sluice_error *err);

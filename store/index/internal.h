@@ -46,6 +46,12 @@ struct st_index_file {
 
 extern const st_index_methods *const ix_kinds[ST_INDEX_KINDS];
 
+/* The footer digest of the fragment after which the file is named. */
+static inline const pf_sha256 *ix_footer_of(const st_index *index, const st_fragment_info *fragment)
+{
+    return index->lender.name[0] ? &index->lender.footer : &fragment->footer;
+}
+
 typedef sluice_status ix_sink(void *context, const void *bytes, size_t length, sluice_error *err);
 /* Passes the bytes of the file to `sink`, in order. */
 sluice_status ix_build(const st_index *index, const st_fragment_info *fragment, ix_sink *sink, void *context,

@@ -18,6 +18,7 @@
 #include "platform/array.h"
 #include "platform/number_map.h"
 #include "platform/volume/mappings.h"
+#include "store/fragment/fragment_columns.h"
 #include "store/fragment/unpacked.h"
 #include "store/read/attached_index.h"
 #include "store/read/memos.h"
@@ -187,9 +188,10 @@ static void trim_unpacked(st_table_reader *reader)
     }
 }
 
-static bool may_stay_open(const st_fragment *fragment, uint64_t bytes, uint64_t room)
+static bool may_stay_open(const st_fragment *fragment, uint64_t room)
 {
-    return st_fragment_may_be_kept(fragment) && bytes <= room && !pf_mappings_over_budget();
+    return st_fragment_may_be_kept(fragment) && st_fragment_mapped_bytes(fragment) <= room &&
+           !pf_mappings_over_budget();
 }
 
 /* Returns the bytes that stay mapped. */
@@ -202,14 +204,14 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
     for (uint32_t i = reader->staged_end; i-- > 0;) {
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
         const st_fragment *detached = reader->opened[i].detached;
-        if (detached && !st_fragment_is_shared(detached) && may_stay_open(detached, info->bytes, most - mapped))
-            mapped += info->bytes;
+        if (detached && !st_fragment_is_shared(detached) && may_stay_open(detached, most - mapped))
+            mapped += st_fragment_mapped_bytes(detached);
         else if (detached)
             close_detached(&reader->opened[i]);
         if (!reader->opened[i].fragment || info->attached)
             continue;
-        if (!reader->opened[i].stands_in && may_stay_open(reader->opened[i].fragment, info->bytes, most - mapped)) {
-            mapped += info->bytes;
+        if (!reader->opened[i].stands_in && may_stay_open(reader->opened[i].fragment, most - mapped)) {
+            mapped += st_fragment_mapped_bytes(reader->opened[i].fragment);
             continue;
         }
         st_table_reader_replace(reader, i, NULL);

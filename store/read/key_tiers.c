@@ -29,6 +29,7 @@ struct st_key_tiers {
     bound_tier bound[ST_TIERS_MAX];
     uint32_t count;   /* of the list's fragments when it was bound */
     uint8_t *tier_of; /* for each of those: its tier plus one, or 0 */
+    bool *superseded; /* likewise: a later, thin fragment shares its run, and tiers stand for that one */
 };
 
 static const st_run_info *key_run(const st_key_tiers *tiers, uint32_t fragment)
@@ -85,6 +86,23 @@ static sluice_status bind_tier(st_key_tiers *tiers, uint32_t t, const listed_run
     return SLUICE_OK;
 }
 
+/* Keeps the last fragment of each name in a sorted array, and returns the new count. */
+static size_t drop_superseded(st_key_tiers *tiers, listed_run *listed, size_t count)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || by_name(&listed[kept - 1], &listed[i]) != 0) {
+            listed[kept++] = listed[i];
+        } else if (listed[i].fragment < listed[kept - 1].fragment) {
+            tiers->superseded[listed[i].fragment] = true;
+        } else {
+            tiers->superseded[listed[kept - 1].fragment] = true;
+            listed[kept - 1] = listed[i];
+        }
+    }
+    return kept;
+}
+
 static sluice_status bind_all(st_key_tiers *tiers, sluice_error *err)
 {
     listed_run *listed = calloc((size_t)tiers->count + 1, sizeof *listed);
@@ -97,6 +115,7 @@ static sluice_status bind_all(st_key_tiers *tiers, sluice_error *err)
         if (key_run(tiers, i))
             listed[count++] = (listed_run){key_run(tiers, i)->name, i};
     qsort(listed, count, sizeof *listed, by_name);
+    count = drop_superseded(tiers, listed, count);
     for (uint32_t t = 0; t < tiers->stored.count && status == SLUICE_OK; t++)
         status = bind_tier(tiers, t, listed, count, err);
     free(listed);
@@ -122,6 +141,7 @@ void st_key_tiers_close(st_key_tiers *tiers)
     unbind(tiers);
     st_tiers_free(&tiers->stored);
     free(tiers->tier_of);
+    free(tiers->superseded);
     free(tiers);
 }
 
@@ -137,8 +157,9 @@ sluice_status st_key_tiers_open(st_graph *graph, uint64_t incarnation, uint64_t 
                             .table = table,
                             .list = list,
                             .count = list->count,
-                            .tier_of = calloc((size_t)list->count + 1, 1)};
-    PF_GOTO(status, failed, tiers->tier_of ? SLUICE_OK : pf_fail_memory(err));
+                            .tier_of = calloc((size_t)list->count + 1, 1),
+                            .superseded = calloc((size_t)list->count + 1, sizeof(bool))};
+    PF_GOTO(status, failed, tiers->tier_of && tiers->superseded ? SLUICE_OK : pf_fail_memory(err));
     PF_GOTO(status, failed, st_summary_read_tiers(graph, incarnation, table, &tiers->stored, err));
     PF_GOTO(status, failed, bind_all(tiers, err));
     *ret_tiers = tiers;
@@ -215,7 +236,7 @@ sluice_status st_key_tiers_probe(st_key_tiers *tiers, uint64_t hash, st_match_fn
 
 static bool is_uncovered(const st_key_tiers *tiers, uint32_t fragment)
 {
-    return key_run(tiers, fragment) && !st_key_tiers_cover(tiers, fragment);
+    return key_run(tiers, fragment) && !tiers->superseded[fragment] && !st_key_tiers_cover(tiers, fragment);
 }
 
 static bool is_wasteful(const bound_tier *bound)

@@ -27,24 +27,39 @@ static sluice_status file_of(const st_pass *pass, uint32_t i, st_wanted_file *re
                : SLUICE_OK;
 }
 
-/* Overwrites `files`. */
+static uint64_t sum_lender_bytes(const st_pass *pass, uint32_t i)
+{
+    const st_borrows *borrows = &pass->list->fragments[i].borrows;
+    uint64_t bytes = 0;
+
+    for (uint32_t k = 0; !pass->runs && k < borrows->count; k++)
+        bytes += borrows->lenders[k].file.bytes;
+    return bytes;
+}
+
+/* Overwrites `files`, whose sizes include their lenders. */
 static sluice_status prefetch(const st_pass *pass, st_wanted_file *files, const uint32_t *fragments, size_t count,
                               sluice_error *err)
 {
     pf_volume *volume = st_graph_volume(pass->graph);
-    const st_fragment_info *partial[ST_PREFETCH_MAX];
-    size_t partial_count = 0, whole_count = 0, taken;
+    const st_fragment_info *partial[ST_PREFETCH_MAX], *thin[ST_PREFETCH_MAX];
+    size_t partial_count = 0, whole_count = 0, thin_count = 0, taken;
 
     if (count < 2) /* opening the file will fetch it */
         return SLUICE_OK;
     for (size_t i = 0; i < count; i++) {
+        const uint64_t lent = sum_lender_bytes(pass, fragments[i]);
+        files[i].bytes -= lent;
+        if (lent > 0)
+            thin[thin_count++] = &pass->list->fragments[fragments[i]].fragment;
         if (pass->columns && !pass->runs && files[i].bytes >= ST_PARTIAL_FROM_BYTES)
             partial[partial_count++] = &pass->list->fragments[fragments[i]].fragment;
         else
             files[whole_count++] = files[i];
     }
     PF_TRY(st_bucket_prefetch(volume, files, whole_count, &taken, err));
-    return st_fragments_prefetch(volume, pass->table, partial, partial_count, pass->columns, err);
+    PF_TRY(st_fragments_prefetch(volume, pass->table, partial, partial_count, pass->columns, err));
+    return st_lenders_prefetch(volume, pass->table, thin, thin_count, pass->columns, err);
 }
 
 sluice_status st_read_ahead_at(st_read_ahead *ahead, const st_pass *pass, uint32_t i, sluice_error *err)
@@ -61,6 +76,7 @@ sluice_status st_read_ahead_at(st_read_ahead *ahead, const st_pass *pass, uint32
                                                                : ST_PREFETCH_MAX;
     for (; i < pass->end && count < ahead->window; i++) {
         PF_TRY(file_of(pass, i, &files[count], err));
+        files[count].bytes += sum_lender_bytes(pass, i);
         if (files[count].path[0])
             fragments[count++] = i;
     }

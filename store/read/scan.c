@@ -39,7 +39,7 @@ struct st_scan {
     const st_table_list *list; /* `own`, or the snapshot's reader's */
     st_table_list own;
     st_table_reader *keeper;                        /* keeps fragments open, and has the list; NULL: nobody does */
-    st_table_reader *lender;                        /* of a detached scan, while it is being opened */
+    st_table_reader *supplier;                      /* of a detached scan, while it is being opened */
     enum { NOT_LENT, LENT_FIRST, LENT_AGAIN } loan; /* of `fragment` */
     bool no_row_ids;
     uint32_t next_fragment, end;
@@ -279,7 +279,7 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
 
 static sluice_status borrow_fragment(st_scan *scan, uint32_t i, sluice_error *err)
 {
-    st_fragment **kept = &scan->lender->opened[i].detached;
+    st_fragment **kept = &scan->supplier->opened[i].detached;
     if (*kept && !st_fragment_is_shared(*kept)) {
         scan->fragment = *kept;
         scan->loan = LENT_AGAIN;
@@ -342,7 +342,7 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
     if (scan->next_fragment == scan->end)
         return SLUICE_OK;
     scan->fragment_number = scan->next_fragment++;
-    PF_TRY((scan->lender ? borrow_fragment : open_fragment)(scan, scan->fragment_number, err));
+    PF_TRY((scan->supplier ? borrow_fragment : open_fragment)(scan, scan->fragment_number, err));
     scan->next_batch = 0;
     scan->first = 0;
     for (uint32_t i = 0; i < scan->count; i++)
@@ -518,10 +518,12 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
         reader->ahead = (st_read_ahead){0};
     if (status == SLUICE_OK && (!filter || st_filter_access(filter, type).by == ST_BY_SCAN)) /* else few are opened */
         status = st_read_ahead_at(&reader->ahead, &pass, fragment, err);
-    scan->lender = reader;
+    scan->supplier = reader;
     if (status == SLUICE_OK)
         status = next_fragment(scan, &any, err);
-    scan->lender = NULL;
+    scan->supplier = NULL;
+    if (status == SLUICE_OK && scan->fragment) /* the other thread cannot open files */
+        status = st_fragment_open_lenders(st_graph_volume(snapshot->graph), scan->fragment, choice_of(scan), err);
     if (scan->fragment)
         st_fragment_set_volume(scan->fragment, NULL);
     if (status == SLUICE_OK)

@@ -192,13 +192,13 @@ static sluice_status search_index(const st_selector *selector, const filter_node
     sluice_status status = SLUICE_OK;
     if (!def)
         return SLUICE_OK;
-    const st_index index = st_reader_index(reader, def);
+    const st_edit_add *add = &reader->list.fragments[selector->fragment];
+    const st_index declared = st_reader_index(reader, def), index = st_index_for(&declared, &add->borrows);
     PF_TRY(PF_NEW(ranges, term->count, err));
     for (size_t i = 0; i < term->count; i++)
         ranges[i] = (st_sorted_range){term->values[i], term->values[i], .prefix = term->kind == FILTER_STARTS_WITH};
     if (!is_bound(term) || range_of(all, term, ranges))
-        status = st_sorted_candidates(&index, &reader->list.fragments[selector->fragment].fragment, ranges, term->count,
-                                      found, err);
+        status = st_sorted_candidates(&index, &add->fragment, ranges, term->count, found, err);
     free(ranges);
     return status;
 }

@@ -135,7 +135,8 @@ sluice_status st_fetch_reach(st_table_reader *reader, const st_filter *filter, u
     uint64_t rows = info->rows;
     if (reader->opened[i].fragment && st_fragment_is_partial(reader->opened[i].fragment))
         PF_TRY(st_fragment_reach(reader, filter, i, NULL, &rows, err));
-    return rows < info->rows
-               ? st_fragments_prefetch(st_graph_volume(reader->graph), reader->table, &info, 1, &choice, err)
-               : SLUICE_OK;
+    if (rows == info->rows)
+        return SLUICE_OK;
+    PF_TRY(st_fragments_prefetch(st_graph_volume(reader->graph), reader->table, &info, 1, &choice, err));
+    return st_fragment_open_lenders(st_graph_volume(reader->graph), reader->opened[i].fragment, &choice, err);
 }

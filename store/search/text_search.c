@@ -356,8 +356,9 @@ static sluice_status each_part(text_search *search, part_fn *each, sluice_error 
     st_index_file *file = NULL;
     sluice_status status = SLUICE_OK;
     uint32_t count = 0;
-    PF_TRY(st_index_open_or_build(&search->searcher->index,
-                                  &search->searcher->list->fragments[search->fragment].fragment, &file, err));
+    const st_edit_add *add = &search->searcher->list->fragments[search->fragment];
+    const st_index index = st_index_for(&search->searcher->index, &add->borrows);
+    PF_TRY(st_index_open_or_build(&index, &add->fragment, &file, err));
     const st_index_part *parts = st_index_parts(file, &count);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         st_text_part text;

@@ -148,11 +148,12 @@ static sluice_status open_index(vector_search *search, st_index_file **ret_file,
 {
     const st_searcher *searcher = search->searcher;
     const st_fragment_info *fragment = &searcher->list->fragments[search->fragment].fragment;
+    const st_index index = st_index_for(&searcher->index, &searcher->list->fragments[search->fragment].borrows);
     bool builds = false;
-    PF_TRY(st_index_open(&searcher->index, fragment, ret_file, err));
+    PF_TRY(st_index_open(&index, fragment, ret_file, err));
     if (!*ret_file && search->extras >= 0 && searcher->def.name[0])
         PF_TRY(spills_much(search, &builds, err));
-    return builds ? st_index_open_or_build(&searcher->index, fragment, ret_file, err) : SLUICE_OK;
+    return builds ? st_index_open_or_build(&index, fragment, ret_file, err) : SLUICE_OK;
 }
 
 static sluice_status search_fragment(vector_search *search, sluice_error *err)

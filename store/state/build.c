@@ -135,6 +135,8 @@ static sluice_status bind_rows(generation_build *build, const st_edit *edit, st_
     uint64_t rows = 0;
     if (!st_edit_rows_to_number(edit, &rows) || !st_edit_added(edit, &ret->rows, &ret->bytes))
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "an edit of too many rows");
+    PF_ALWAYS(edit->carried <= ret->rows);
+    ret->rows -= edit->carried;
     if (rows > 0) {
         ret->first_row = build->generation.next_row;
         build->generation.next_row += rows; /* st_generation_build saw that the block holds all */

@@ -1,17 +1,11 @@
 /* See store/state/codec.h. */
 #include "store/state/codec.h"
+#include "store/fragment/thin_footer.h"
 
 bool st_object_name_is_valid(const char *name, size_t room)
 {
-    size_t length = strnlen(name, room);
-    if (length == 0 || length == room || name[0] == '.')
-        return false;
-    return strspn(name, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.") == length;
-}
-
-bool st_is_object_name(const char *text, size_t length)
-{
-    return st_object_name_is_valid(text, length + 1);
+    const size_t length = strnlen(name, room);
+    return length < room && st_is_object_name(name, length);
 }
 
 const st_field st_dead_fields[] = {
@@ -75,9 +69,21 @@ static const st_field index_fields[] = {
     {0},
 };
 
+static sluice_status check_lenders(void *value, sluice_error *err)
+{
+    const st_edit_add *add = value;
+    for (uint32_t i = 0; i < add->borrows.count; i++)
+        if (add->fragment.attached || add->index.present ||
+            strcmp(add->borrows.lenders[i].file.name, add->fragment.name) == 0)
+            return pf_fail(err, SLUICE_CORRUPT, "a fragment has a lender that it cannot have");
+    return SLUICE_OK;
+}
+
 const st_field st_add_files_fields[] = {
+    ST_FIELD_OBJECT(st_edit_add, borrows, st_borrows_fields, "borrows", .presence = ST_OPTIONAL),
     ST_FIELD_LIST(st_edit_add, runs, run_count, "runs", .fields = st_run_ref_fields),
     ST_FIELD_OBJECT(st_edit_add, index, index_fields, "index", .presence = ST_OPTIONAL,
                     ST_FLAG(st_edit_add, index.present)),
+    ST_FIELD_CHECK(check_lenders),
     {0},
 };

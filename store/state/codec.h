@@ -6,6 +6,7 @@
 
 #include "store/format/canonical.h"
 #include "store/format/fields.h"
+#include "store/fragment/table_files.h"
 #include "store/state/state.h"
 
 extern const char *const st_run_use_names[ST_RUN_UNIQUE + 1];
@@ -14,11 +15,10 @@ extern const st_field st_fragment_info_fields[]; /* st_fragment_info, without it
 extern const st_field st_run_info_fields[];      /* st_run_info */
 extern const st_field st_run_use_fields[];       /* st_run_ref, without its file */
 extern const st_field st_run_ref_fields[];
-extern const st_field st_add_files_fields[]; /* the runs and index of an st_edit_add */
+extern const st_field st_add_files_fields[]; /* the lenders, runs and index of an st_edit_add */
 extern const st_field st_add_fields[];       /* st_edit_add */
 extern const st_field st_edit_fields[];
 
-bool st_is_object_name(const char *text, size_t length); /* st_object_name_is_valid */
 /* The name of a file below tables/<id>/. */
 #define ST_FIELD_FILE(type, member, ...) ST_FIELD_TEXT(type, member, __VA_ARGS__, .valid = st_is_object_name)
 /* An st_dead_ref, or null. */

@@ -22,6 +22,7 @@ static sluice_status damaged(const char *what, sluice_error *err)
 
 void st_add_free(st_edit_add *add)
 {
+    st_borrows_free(&add->borrows);
     free(add->runs);
     st_fragment_drop_content(&add->fragment);
     add->runs = NULL;
@@ -35,7 +36,8 @@ sluice_status st_add_copy(const st_edit_add *from, st_edit_add *ret_to, sluice_e
     *ret_to = *from;
     ret_to->runs = from->run_count > 0 ? calloc(from->run_count, sizeof(*from->runs)) : NULL;
     ret_to->fragment.content = bytes > 0 ? malloc(bytes) : NULL;
-    if ((from->run_count > 0 && !ret_to->runs) || (bytes > 0 && !ret_to->fragment.content)) {
+    if (st_borrows_copy(&from->borrows, &ret_to->borrows, NULL) != SLUICE_OK ||
+        (from->run_count > 0 && !ret_to->runs) || (bytes > 0 && !ret_to->fragment.content)) {
         st_add_free(ret_to);
         return pf_fail_memory(err);
     }
@@ -54,6 +56,14 @@ void st_edit_free(st_edit *edit)
     free(edit->delete_rows);
     free(edit->out);
     *edit = (st_edit){0};
+}
+
+bool st_edit_borrows(const st_edit *edit)
+{
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        if (edit->adds[i].borrows.count > 0)
+            return true;
+    return false;
 }
 
 /* ---- the document ---- */
@@ -140,6 +150,11 @@ static const st_field out_fields[] = {
 static sluice_status check_edit(void *value, sluice_error *err)
 {
     const st_edit *edit = value;
+    uint64_t thin_rows = 0;
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        thin_rows += edit->adds[i].borrows.count > 0 ? edit->adds[i].fragment.rows - edit->adds[i].dead.rows : 0;
+    if (edit->carried > thin_rows)
+        return damaged("more carried rows than its thin fragments have", err);
     for (uint32_t i = 1; i < edit->delete_count; i++)
         if (edit->delete_rows[i] <= edit->delete_rows[i - 1])
             return damaged("deleted rows", err);
@@ -153,6 +168,7 @@ const st_field st_edit_fields[] = {
     ST_FIELD_CUSTOM(write_delete, read_delete, .fields = delete_list_fields),
     ST_FIELD_LIST(st_edit, out, out_count, "substitute", .fields = out_fields, .presence = ST_NULLABLE, .min = 1),
     ST_FIELD_BOOL(st_edit, replace, "replace"),
+    ST_FIELD_U64(st_edit, carried, "carried", .presence = ST_OPTIONAL),
     ST_FIELD_CHECK(check_edit),
     {0},
 };
@@ -186,6 +202,8 @@ sluice_status st_edit_objects(const st_edit *edit, st_object_fn *each, void *con
         const st_edit_add *add = &edit->adds[i];
         if (!add->fragment.attached)
             PF_TRY(name_object(edit->table, "fragments", add->fragment.name, each, context, err));
+        for (uint32_t k = 0; k < add->borrows.count; k++)
+            PF_TRY(name_object(edit->table, "fragments", add->borrows.lenders[k].file.name, each, context, err));
         for (uint32_t r = 0; r < add->run_count; r++) {
             char file[sizeof add->runs->info.name];
             bool shared = st_run_is_adjacency(&add->runs[r].info, file);

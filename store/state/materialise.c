@@ -83,6 +83,7 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
     into->dead[into->count] = item->dead;
     into->dead_count[into->count] = item->dead_count;
     into->count++;
+    item->add.borrows = (st_borrows){0};
     item->add.runs = NULL;
     item->add.run_count = 0;
     item->add.fragment.content = NULL;

@@ -74,9 +74,11 @@ typedef struct st_edit {
     uint32_t delete_count;
     st_edit_out *out; /* substitution: what leaves */
     uint32_t out_count;
-    bool replace; /* the adds are the whole list */
+    bool replace;     /* the adds are the whole list */
+    uint64_t carried; /* live rows of its thin fragments that have not changed; the commit does not count them */
 } st_edit;
-void st_edit_free(st_edit *edit); /* its insides; safe on a zeroed one */
+void st_edit_free(st_edit *edit);          /* its insides; safe on a zeroed one */
+bool st_edit_borrows(const st_edit *edit); /* does it add a thin fragment? */
 /* {"format":"sluice-edit/1",...}: canonical. */
 sluice_status st_edit_encode(const st_edit *edit, pf_buffer *buffer, sluice_error *err);
 sluice_status st_edit_decode(const void *bytes, size_t length, st_edit *ret_edit, sluice_error *err);

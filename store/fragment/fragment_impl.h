@@ -1,0 +1,101 @@
+/*
+ * An open fragment, for the files that implement it.
+ *
+ * A thin fragment numbers its own columns first, and then the borrowed ones. It owns its open lenders, which only supply
+ * and check bytes: every column that was read, and its decompressed memory, is kept in the thin fragment.
+ */
+#ifndef STORE_FRAGMENT_FRAGMENT_IMPL_H
+#define STORE_FRAGMENT_FRAGMENT_IMPL_H
+
+#include "store/arrow/ipc.h"
+#include "store/fragment/bounds.h"
+#include "store/fragment/compression.h"
+#include "store/fragment/row_block.h"
+#include "store/fragment/sealed.h"
+#include "store/fragment/thin_footer.h"
+
+typedef struct column_state {
+    bool ready;
+    bool is_owned;     /* it needs memory of `owned` */
+    uint8_t evictions; /* EVICTIONS_MAX: it is read into `spilled` */
+} column_state;
+
+typedef struct stored_batch {
+    st_arrow_block block;
+    uint64_t first_row, rows;
+    st_arrow_batch layout; /* once it is `decoded` */
+    bool decoded;
+} stored_batch;
+
+typedef struct fg_origin {
+    uint32_t lender;
+    uint32_t column; /* in the lender, once that is open */
+} fg_origin;
+
+typedef struct fg_thin {
+    st_thin_footer footer;
+    uint64_t table;
+    fg_origin *origins;                   /* of each borrowed column */
+    st_bounds *bounds;                    /* of each borrowed column of each batch; NULL: the footer has none */
+    st_fragment *lenders[ST_LENDERS_MAX]; /* NULL: not open yet */
+    bool is_selective;                    /* it was opened from an object store for some of its columns */
+} fg_thin;
+
+struct st_fragment {
+    unsigned holds;    /* besides the first */
+    pf_volume *volume; /* to replace a damaged cached copy; NULL: that is not tried */
+    pf_map map;
+    pf_map partial;  /* the copy that it was opened from, if any; columns may lie in it until the end */
+    bool is_partial; /* `map` shows that copy */
+    uint8_t *copy;   /* of one that is attached: what `map` shows, aligned */
+    uint64_t footer_at, rows;
+    st_fragment *like; /* not NULL: held, and owns `specs`, `nodes` and `buffers` */
+    st_column_spec *specs;
+    uint32_t *nodes, *buffers; /* the first one of each own column within a batch */
+    uint32_t columns, own_columns, buffers_per_batch;
+    fg_thin *thin; /* NULL: it borrows nothing */
+    stored_batch *batches;
+    uint32_t batch_count;
+    pf_xxh128 *messages;  /* of the schema, then of each batch */
+    pf_xxh128 *checksums; /* of each buffer of each batch */
+    st_column *cache;     /* of each column of each batch, where it is ready */
+    st_bounds *bounds;    /* of each own column of each batch; NULL: the footer has none */
+    column_state *states;
+    st_ipc_owned owned, spilled;
+    uint32_t owned_first, owned_end; /* the batches that may have columns in `owned` */
+    bool is_streamed;                /* its reader frees decompressed columns as it goes */
+    st_fragment_form form;           /* as the footer says */
+    char path[ST_PATH_MAX];
+};
+
+static inline bool is_row_block(const st_fragment *fragment)
+{
+    return fragment->copy && fragment->map.length > 0 && fragment->copy[0] == ST_ROW_BLOCK_TAG;
+}
+
+static inline uint32_t fg_lender_count(const st_fragment *fragment)
+{
+    return fragment->thin ? fragment->thin->footer.borrows.count : 0;
+}
+
+/* ---- fragment_read.c ---- */
+
+sluice_status fg_check_message(const st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length,
+                               sluice_error *err);
+sluice_status fg_decode_batch(st_fragment *fragment, uint32_t number, sluice_error *err);
+/* Reads and checks a column of a batch, without keeping it. */
+sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t column, st_ipc_owned *owned,
+                             st_column *ret_column, sluice_error *err);
+/* Opens the whole file of a lender, unless the lender is open. */
+sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_error *err);
+
+/* ---- fragment_lenders.c ---- */
+
+/* Adds the borrowed columns to a fragment that has its own. */
+sluice_status fg_thin_parse(st_fragment *fragment, const st_arrow_pairs *metadata, uint64_t table, sluice_error *err);
+void fg_thin_free(fg_thin *thin); /* but not its lenders; NULL allowed */
+st_fragment_info fg_lender_info(const st_fragment *fragment, uint32_t lender);
+/* Takes over the file only on success. */
+sluice_status fg_lender_bind(st_fragment *fragment, uint32_t lender, st_fragment *file, sluice_error *err);
+
+#endif
