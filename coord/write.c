@@ -37,7 +37,7 @@ static const struct {
     {SLUICE_PHASE_BARRIER, co_combine_enter},  /*      commit queue: be served, lead, or go on alone */
     {SLUICE_PHASE_BARRIER, co_stage_barrier},  /*    pass admission; reserve; recover the intents of dead writers */
     {SLUICE_PHASE_PREPARE, co_stage_prepare},  /* B  pin the base; search for the operation; payload and plan */
-    {SLUICE_PHASE_PREPARE, co_stage_features}, /*    record the required features that a new schema uses */
+    {SLUICE_PHASE_PREPARE, co_stage_features}, /*    record the required features that the plan uses */
     {SLUICE_PHASE_PREPARE, co_combine_plan},   /*      commit queue: plan the guests */
     {SLUICE_PHASE_PREPARE, co_stage_seal},     /*    add incremental compaction; digest the delta */
     {SLUICE_PHASE_GATES, take_gates}, /* C  wait for reservations; take the gates; list intents; check the fence */

@@ -132,30 +132,38 @@ void op_follow_statements(op_call *call, st_fragment_totals before, int64_t time
 
 /* ---- coverage ---- */
 
+typedef struct coverage {
+    const st_index_listing *listing;
+    uint64_t wanted, built, bytes;
+} coverage;
+
+static sluice_status count_file(void *context, const st_index *index, const st_fragment_info *fragment,
+                                const char *path, sluice_error *err)
+{
+    coverage *files = context;
+    const st_index_entry *file = st_index_listed(files->listing, path);
+    (void)index, (void)fragment, (void)err;
+    files->wanted++;
+    files->built += file != NULL;
+    files->bytes += file ? file->bytes : 0;
+    return SLUICE_OK;
+}
+
 void op_put_coverage(st_json *json, st_graph *graph, const st_type_def *type, const st_table_list *list,
                      const st_index_listing *listing)
 {
-    char path[ST_INDEX_PATH];
     st_json_array(json);
     for (uint32_t i = 0; i < type->index_count; i++) {
         const st_index index = st_index_of(graph, type, &type->indexes[i]);
-        uint64_t wanted = 0, built = 0, bytes = 0;
-        for (uint32_t k = 0; k < list->count; k++) {
-            const st_fragment_info *fragment = &list->fragments[k].fragment;
-            if (!st_index_is_wanted(fragment))
-                continue;
-            st_index_path(&index, fragment->name, path);
-            const st_index_entry *file = st_index_listed(listing, path);
-            wanted++;
-            built += file != NULL;
-            bytes += file ? file->bytes : 0;
-        }
+        coverage files = {.listing = listing};
+        if (json->status == SLUICE_OK)
+            json->status = st_index_each_file(&index, list, count_file, &files, NULL);
         st_json_object(json);
         op_put_text(json, "index", index.def->name);
         op_put_text(json, "kind", st_index_kind_name(index.def->kind));
-        op_put_number(json, "wanted", wanted);
-        op_put_number(json, "built", built);
-        op_put_number(json, "bytes", bytes);
+        op_put_number(json, "wanted", files.wanted);
+        op_put_number(json, "built", files.built);
+        op_put_number(json, "bytes", files.bytes);
         st_json_object_end(json);
     }
     st_json_array_end(json);

@@ -67,7 +67,7 @@ static sluice_status consider(void *context, const st_index *index, const st_fra
     }
     if (exists && !problem)
         return SLUICE_OK;
-    all->work += fragment->bytes + fragment->rows * ROW_WORK;
+    all->work += fragment->bytes + index->lender.bytes + fragment->rows * ROW_WORK;
     return PF_ARRAY_PUSH(&all->files, err, (missing_file){*index, *fragment});
 }
 

@@ -1,6 +1,7 @@
 #include "coord/pool/result.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/fragment/thin_footer.h"
 
 #define ALIGNMENT 8u
 
@@ -70,12 +71,24 @@ sluice_status co_take_rows(co_result *result, st_row_set *rows, sluice_error *er
     return status;
 }
 
+static sluice_status put_borrows(pf_buffer *result, const st_borrows *borrows, sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status = st_fields_encode(st_borrows_fields, borrows, &text, err);
+    if (status == SLUICE_OK)
+        status = co_put(result, text.data, text.length, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
 sluice_status co_put_adds(pf_buffer *result, const st_edit *edit, sluice_error *err)
 {
     PF_TRY(co_put(result, edit->adds, edit->add_count * sizeof *edit->adds, err));
     for (const st_edit_add *add = edit->adds; edit->add_count > 0 && add < edit->adds + edit->add_count; add++) {
         PF_ASSERT(!add->fragment.attached);
         PF_TRY(co_put(result, add->runs, add->run_count * sizeof *add->runs, err));
+        if (add->borrows.count > 0)
+            PF_TRY(put_borrows(result, &add->borrows, err));
     }
     return SLUICE_OK;
 }
@@ -91,6 +104,11 @@ sluice_status co_take_adds(co_result *result, st_edit *edit, sluice_error *err)
         PF_TRY(PF_NEW(add->runs, add->run_count, err));
         co_take_copy(result, add->runs, add->run_count * sizeof *add->runs);
         edit->add_count++;
+        if (add->borrows.count > 0) {
+            const co_result text = co_take(result);
+            add->borrows = (st_borrows){0}; /* its pointers were the worker's */
+            PF_TRY(st_fields_decode(st_borrows_fields, text.data, text.length, &add->borrows, err));
+        }
     }
     return SLUICE_OK;
 }

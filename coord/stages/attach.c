@@ -25,7 +25,7 @@ typedef struct mover {
 static bool is_own(const co_write *write, const st_edit_add *add)
 {
     pf_id attempt;
-    return !add->fragment.attached && co_attempt_of_name(add->fragment.name, &attempt) &&
+    return !add->fragment.attached && add->borrows.count == 0 && co_attempt_of_name(add->fragment.name, &attempt) &&
            pf_id_equal(&attempt, &write->attempt->id);
 }
 

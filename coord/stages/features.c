@@ -1,5 +1,5 @@
 /*
- * Recording the features that a change of schema uses (features.h), whichever adapter has planned it.
+ * Recording the features that a change of schema or an edit uses (features.h), whichever adapter has planned it.
  *
  * A mark is part of the new schema, so it is armed and published with the commit. The list is durable before the write
  * arms, and stays if the write fails. A feature with a mark is listed only in a graph that has the list already,
@@ -34,10 +34,22 @@ static sluice_status record(co_run *run, const st_schema *before, const st_schem
     return co_features_require(run->write.graph, used, err);
 }
 
+static bool adds_thin_fragment(const st_delta *delta)
+{
+    for (uint32_t i = 0; i < delta->edit_count; i++)
+        if (st_edit_borrows(&delta->edits[i].edit))
+            return true;
+    return false;
+}
+
 sluice_status co_stage_features(co_run *run, sluice_error *err)
 {
     st_schema *after = NULL;
     PF_ASSERT(!run->armed && !run->gates && !run->request.dry_run);
+    if (adds_thin_fragment(&run->write.delta)) {
+        co_run_resign(run); /* the queue must not wait while other branches' logs are switched */
+        PF_TRY(co_features_require(run->write.graph, ST_FEATURE_BIT(ST_FEATURE_BORROWED_COLUMNS), err));
+    }
     if (!st_delta_changes_schema(&run->write.delta))
         return SLUICE_OK;
     co_run_resign(run); /* a change of schema is a generation of its own */
