@@ -17,6 +17,7 @@
 
 /* Opens the log of control/ if it is not open yet. */
 sluice_status st_control_log(st_graph *graph, st_log **ret_log, sluice_error *err);
+/* The same permission covers borrowed-columns (store/state/thin.h). */
 sluice_status st_control_read_permission(st_log *log, bool *ret_permits, sluice_error *err);
 /* Durably permits the feature, without listing it. */
 sluice_status st_control_permit_deltas(st_graph *graph, pf_deadline deadline, sluice_error *err);

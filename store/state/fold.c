@@ -363,13 +363,14 @@ static bool is_bulky(const st_edit *edit)
 }
 
 /* A fold costs little beside a write of many rows in files, so it comes early. Once a table has been folded, it also comes
- * when edits like this one have replaced half of the rows. */
+ * when edits like this one have replaced half of the rows. An update by column leaves a dead fragment for each that it
+ * adds, which every new reader would have to parse, so it always folds. */
 static bool is_batch_due(const st_table_entry *entry, const st_edit *edit, uint64_t edits)
 {
     if (edits == 0 || edit->out_count > 0 || !adds_files(edit) || pf_test_without("compaction"))
         return false;
     const bool is_half_replaced = entry->page_count > 0 && count_deleted(edit) > entry->rows / 2 / edits;
-    return is_eager() || (is_bulky(edit) && (edits >= BATCH_EDITS || is_half_replaced));
+    return is_eager() || (is_bulky(edit) && (edits >= BATCH_EDITS || is_half_replaced || st_edit_borrows(edit)));
 }
 
 typedef struct dropped_search {
