@@ -2,8 +2,10 @@
  * See load_declare.h. Endpoints that are nodes of the load itself are declared like any others: nobody can delete a node
  * that is not committed, so they conflict with nothing.
  */
+#include "adapters/common/carry.h"
 #include "adapters/common/commit.h"
 #include "adapters/common/deletes.h"
+#include "adapters/load/load_borrow.h"
 #include "adapters/load/load_mode.h"
 #include "store/arrow/bits.h"
 #include "store/state/codec.h" /* st_add_copy */
@@ -78,9 +80,14 @@ static sluice_status commit_edit(const load_job *job, const st_type_def *type, s
     return share_gate(write, type->edge ? &types[type->to] : NULL, err);
 }
 
+typedef struct leaving {       /* the rows that an edit deletes; zeroed: none */
+    st_row_set *ids;           /* adding a thin fragment adds the rows that it carries */
+    const st_row_set *removed; /* the places of those that it does not add again */
+} leaving;
+
 /* Dead rows go into a deletion file. */
-static sluice_status add_fragments(const load_job *job, const st_type_def *type, st_edit *edit, co_write *write,
-                                   sluice_error *err)
+static sluice_status add_fragments(const load_job *job, const st_type_def *type, leaving old, st_edit *edit,
+                                   co_write *write, sluice_error *err)
 {
     const wk_catalogue *rows = job->plan.added;
     char stem[AD_STEM], name[AD_STEM + 24];
@@ -94,9 +101,17 @@ static sluice_status add_fragments(const load_job *job, const st_type_def *type,
     for (uint32_t i = 0; i < rows->count; i++) {
         if (!is_chosen(rows, i, type, LIVE_ROWS))
             continue;
-        st_edit_add *add = &edit->adds[edit->add_count++];
-        PF_TRY(st_add_copy(&rows->items[i].add, add, err));
         *(rows->items[i].updates ? &write->delta.commit.updated : &write->delta.commit.inserted) += live_rows(rows, i);
+        st_edit_add *add = &edit->adds[edit->add_count];
+        if (wk_is_thin(&rows->items[i])) {
+            const ad_carry carry = {type, load_borrow_source(job, i)->fragment, &rows->items[i].add, old.removed,
+                                    live_rows(rows, i)};
+            PF_TRY(ad_carry_add(write, &carry, edit, old.ids, err));
+            dead |= add->dead.present;
+            continue;
+        }
+        edit->add_count++;
+        PF_TRY(st_add_copy(&rows->items[i].add, add, err));
         if (live_rows(rows, i) == add->fragment.rows)
             continue;
         dead = true;
@@ -110,15 +125,15 @@ static sluice_status add_fragments(const load_job *job, const st_type_def *type,
 }
 
 /* *ret_edited false: there is nothing to add, delete or replace. */
-static sluice_status add_edit(const load_job *job, const st_type_def *type, bool replace, const st_row_set *deleted,
-                              co_write *write, bool *ret_edited, sluice_error *err)
+static sluice_status add_edit(const load_job *job, const st_type_def *type, bool replace, leaving old, co_write *write,
+                              bool *ret_edited, sluice_error *err)
 {
     st_edit edit = {.table = type->table, .replace = replace};
-    sluice_status status = add_fragments(job, type, &edit, write, err);
+    sluice_status status = add_fragments(job, type, old, &edit, write, err);
 
-    *ret_edited = status == SLUICE_OK && (edit.add_count > 0 || replace || st_row_set_count(deleted) > 0);
+    *ret_edited = status == SLUICE_OK && (edit.add_count > 0 || replace || st_row_set_count(old.ids) > 0);
     if (*ret_edited)
-        return commit_edit(job, type, &edit, deleted, write, err);
+        return commit_edit(job, type, &edit, old.ids, write, err);
     st_edit_free(&edit);
     return status;
 }
@@ -161,7 +176,7 @@ sluice_status load_declare_insert(load_job *job, const st_type_def *type, co_wri
 {
     bool edited = false;
 
-    PF_TRY(add_edit(job, type, false, NULL, write, &edited, err));
+    PF_TRY(add_edit(job, type, false, (leaving){0}, write, &edited, err));
     return edited ? claim(job, type, false, write, err) : SLUICE_OK;
 }
 
@@ -178,7 +193,7 @@ sluice_status load_declare_replace(load_job *job, const st_type_def *type, co_wr
     for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++)
         if (edge->edge && (&schema->types[edge->from] == type || &schema->types[edge->to] == type))
             PF_TRY(ad_commit_read_table(write, CO_READ_KEY_PRESENT, edge->table, err));
-    PF_TRY(add_edit(job, type, old_rows > 0, NULL, write, &edited, err));
+    PF_TRY(add_edit(job, type, old_rows > 0, (leaving){0}, write, &edited, err));
     if (!edited)
         return SLUICE_OK;
     write->delta.commit.deleted += old_rows;
@@ -255,7 +270,7 @@ static sluice_status add_upsert_edit(const load_job *job, const wk_gone *gone, c
     PF_TRY(st_row_set_new(&ids, err));
     PF_GOTO(status, done, st_row_set_add_set(ids, gone->ids, err));
     PF_GOTO(status, done, remove_rows(gone->type, removed, ids, write, err));
-    status = add_edit(job, gone->type, false, ids, write, ret_edited, err);
+    status = add_edit(job, gone->type, false, (leaving){ids, removed}, write, ret_edited, err);
 done:
     st_row_set_free(ids);
     return status;

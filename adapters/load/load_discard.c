@@ -42,6 +42,10 @@ sluice_status load_discard_note(load_job *job, const co_write *write, sluice_err
         if (at->edit.deletes.present)
             PF_TRY(pf_buffer_append_format(paths, err, "tables/%" PRIu64 "/deletions/%s\n", at->edit.table,
                                            at->edit.deletes.name));
+        for (uint32_t i = 0; i < at->edit.add_count; i++)
+            if (at->edit.adds[i].borrows.count > 0 && at->edit.adds[i].dead.present)
+                PF_TRY(pf_buffer_append_format(paths, err, "tables/%" PRIu64 "/deletions/%s\n", at->edit.table,
+                                               at->edit.adds[i].dead.name));
     }
     return SLUICE_OK;
 }
@@ -71,6 +75,11 @@ typedef struct removal {
 static sluice_status remove_object(void *context, const char *path, sluice_error *err)
 {
     const removal *of = context;
+    char attempt[PF_ID_TEXT];
+
+    pf_id_text(&of->job->runner.spool.attempt, attempt);
+    if (!strstr(path, attempt)) /* a lender, or a run that a thin fragment shares with it */
+        return SLUICE_OK;
     return of->staged && (strstr(path, "/fragments/") || strstr(path, "/keys/"))
                ? SLUICE_OK
                : load_discard_file(of->job, path, err);

@@ -66,10 +66,10 @@ static void take_words(key_words *words, wk_record *record)
 static sluice_status find_origin(const load_job *job, const wk_catalogue *rows, uint32_t item, uint64_t position,
                                  load_origin *ret_origin, sluice_error *err)
 {
-    uint64_t record = 0;
+    wk_origin staged;
 
-    PF_TRY(wk_catalogue_record(rows, item, position, &record, err));
-    *ret_origin = load_origin_of(job, &rows->items[item], record);
+    PF_TRY(wk_catalogue_origin(rows, item, position, &staged, err));
+    *ret_origin = load_origin_of(job, staged.chunk, staged.record);
     return SLUICE_OK;
 }
 
@@ -373,7 +373,7 @@ sluice_status load_fault_of_part(const load_job *job, const wk_event *event, wk_
 {
     const wk_probe *probe = &job->plan.probes[event->probe];
     const wk_catalogue *rows = job->plan.checked;
-    const wk_staged *item = &rows->items[event->item];
+    wk_origin staged;
     key_words words = {.job = job};
     wk_fault said = {0};
     char other[WK_FAULT_TEXT] = "";
@@ -381,15 +381,16 @@ sluice_status load_fault_of_part(const load_job *job, const wk_event *event, wk_
 
     PF_TRY(take_stored_words(&words, probe, event, side, err));
     if (event->has_other && !event->other_in_base) {
-        const wk_staged *first = &rows->items[event->other_item];
-        PF_TRY(find_origin(job, rows, event->other_item, event->other_position, &origin, err));
-        (void)snprintf(other, sizeof other, "row %" PRIu64 " of %s", row_number(job, first, origin),
+        PF_TRY(wk_catalogue_origin(rows, event->other_item, event->other_position, &staged, err));
+        origin = load_origin_of(job, staged.chunk, staged.record);
+        (void)snprintf(other, sizeof other, "row %" PRIu64 " of %s", row_number(job, staged.chunk, origin),
                        job->spec->inputs[origin.input].path);
     }
     PF_TRY(say(job, event, &words, other, &said, err));
-    PF_TRY(find_origin(job, rows, event->item, event->position, &origin, err));
+    PF_TRY(wk_catalogue_origin(rows, event->item, event->position, &staged, err));
+    origin = load_origin_of(job, staged.chunk, staged.record);
     *ret_fault = (wk_fault){.argument = origin.input, .record = origin.record, .rule = probe->rule};
-    wk_fault_set(ret_fault, said.code, "row %" PRIu64 ": %s", row_number(job, item, origin), said.text);
+    wk_fault_set(ret_fault, said.code, "row %" PRIu64 ": %s", row_number(job, staged.chunk, origin), said.text);
     ret_fault->reason = said.reason;
     wk_hint(ret_fault, "%s",
             probe->rule == WK_RULE_DELETE ? said.hint : "correct the input, then stage that part or repeat the load");

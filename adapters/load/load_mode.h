@@ -15,6 +15,7 @@
 #include "adapters/load/load_declare.h"
 
 struct wk_complete;
+struct wk_keep;
 
 typedef struct load_mode {
     /* The USAGE error for a type without a key. NULL: such types can be loaded. */
@@ -28,13 +29,15 @@ typedef struct load_mode {
     bool once;           /* a conflict ends the load (co_request.once) */
     bool counts_deleted; /* the result's rows per type include those that the commit deletes */
 
-    const co_task_phase *const *phases; /* its own, with ids of 47, from 49 to 51, or from 97 to 99; ends with NULL */
+    const co_task_phase *const *phases; /* its own, with ids of 45 to 47, 49 to 51, or 97 to 99; ends with NULL */
     size_t state_size;                  /* of plan.state, which is zeroed for each plan in each process */
     void (*drop)(load_job *job);        /* frees what the state holds */
 
     sluice_status (*before)(load_job *job, sluice_error *err);
-    /* Any process, while rows are completed (load_upsert.h): sets `places` and `kept`. NULL: keys are looked up. */
+    /* Any process, while rows are completed (load_upsert.h): sets `places`. NULL: keys are looked up. */
     sluice_status (*match)(load_job *job, struct wk_complete *slice, uint32_t item, sluice_error *err);
+    /* Likewise: which of the values that a record lacks stay. NULL: all. */
+    sluice_status (*keep)(load_job *job, const st_type_def *type, const struct wk_keep **ret_keep, sluice_error *err);
     /* Any process: calls load_probes_of, and adjusts the probes. */
     sluice_status (*probes)(load_job *job, sluice_error *err);
     sluice_status (*after)(load_job *job, co_write *write, sluice_error *err);

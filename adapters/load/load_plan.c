@@ -40,6 +40,7 @@ static sluice_status show_rewritten(load_job *job, const st_edit *edit, sluice_e
     PF_TRY(ad_recast_table(plan->base, edit->table, NULL, &plan->arena, err));
     PF_TRY(st_table_reader_get(plan->base, edit->table, &reader, err));
     PF_ASSERT(reader->list.count == 0);
+    plan->base->rewritten = true;
     for (uint32_t i = 0; i < edit->add_count; i++)
         PF_TRY(list_fragment(job, reader, &edit->adds[i], err));
     /* The reader stays open as long as the plan, so the stored entry only gives the number of rows. */

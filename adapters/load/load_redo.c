@@ -121,6 +121,45 @@ static sluice_status carry(load_redo_type *of, sluice_error *err)
     return carry_places(of, of->removed, err);
 }
 
+/* ---- thin fragments ---- */
+
+static bool has_same_runs(const st_edit_add *old, const st_edit_add *now)
+{
+    for (uint32_t i = 0; i < old->run_count; i++) {
+        const st_run_ref *run = st_named_run(now, old->runs[i].use, old->runs[i].unique);
+        if (!run || strcmp(run->info.name, old->runs[i].info.name) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Only the new base keeps lenders and shared runs from gc, so it must still list the source. The touched rows, and no
+ * others, must have left that: the edit takes its dead positions for those of the thin fragment. */
+static sluice_status follow_source(const load_redo_type *of, load_source *source, sluice_error *err)
+{
+    const st_table_list *old = &of->old.reader->list, *list = &of->base.reader->list;
+    const st_edit_add *add = &old->fragments[source->fragment];
+    const uint32_t now = find_fragment(list, &add->fragment, source->fragment);
+    const uint64_t touched = st_row_set_count_range(of->before, ST_PLACE(source->fragment, 0), add->fragment.rows);
+
+    if (now == list->count || !has_same_runs(add, &list->fragments[now]) ||
+        st_row_set_count_range(of->after, ST_PLACE(now, 0), add->fragment.rows) > 0 ||
+        st_row_set_count(list->dead[now]) != st_row_set_count(old->dead[source->fragment]) + touched)
+        return ad_redo_give_up(err);
+    source->fragment = now;
+    return SLUICE_OK;
+}
+
+static sluice_status follow_sources(const load_job *job, const load_redo_type *of, sluice_error *err)
+{
+    const wk_catalogue *rows = &((const load_upsert_state *)job->plan.state)->rows;
+
+    for (uint32_t i = 0; i < rows->count; i++)
+        if (rows->items[i].table == of->type->table && wk_is_thin(&rows->items[i]))
+            PF_TRY(follow_source(of, load_borrow_source(job, i), err));
+    return SLUICE_OK;
+}
+
 /* ---- edges that go with their nodes ---- */
 
 static sluice_status add_incident(load_redo *redo, load_redo_type *edge, const wk_run_plan *end, wk_finder *nodes,
@@ -204,7 +243,7 @@ static bool has_stale_values(const load_job *job)
     const wk_catalogue *rows = &((const load_upsert_state *)job->plan.state)->rows;
 
     for (uint32_t i = 0; i < rows->count; i++)
-        if (rows->items[i].updates && load_row_sets_count(rows->dead, i) > 0)
+        if (wk_is_thin(&rows->items[i]) || (rows->items[i].updates && load_row_sets_count(rows->dead, i) > 0))
             return true;
     return false;
 }
@@ -279,6 +318,7 @@ static sluice_status run_steps(load_redo *redo, st_snapshot *stored, st_snapshot
         of->type = type;
         PF_TRY(open_type(redo, old, of, err));
         PF_TRY(find_touched(job, stored, of, &budget, err));
+        PF_TRY(follow_sources(job, of, err));
         PF_TRY(carry(of, err));
         if (load_is_named(job, type) && st_row_set_count(of->before) + st_row_set_count(of->after) > 0)
             PF_TRY(mode->decide(redo, of, err));

@@ -18,7 +18,8 @@
  *      among equal rows without a key.
  *   2. It is only an outcome. The new plan declares its delta and its entire read set from it, under a new commit id.
  *   3. No row is refused here, and no refusal is withdrawn. If one might be, a full pass decides and reports it. A full
- *      pass also follows a replaced table, a new schema, expired history, a purge, rows outside the scopes, and changes too many to be worth it.
+ *      pass also follows a replaced table, a new schema, expired history, a purge, rows outside the scopes, the compaction
+ *      of a thin fragment's source (load_borrow.h), and changes too many to be worth it.
  *
  * Crash rule: the outcome is in the leader's memory, and no task depends on it. A new leader makes a full pass. Files are
  * synced before an edit names them, and are litter of the attempt until then.

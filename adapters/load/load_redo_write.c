@@ -163,7 +163,8 @@ static sluice_status write_dead(const load_job *job, const char *stem, uint32_t 
     return st_deletion_write(job->runner.spool.volume, staged->table, name, rows->dead[item], &staged->add.dead, err);
 }
 
-/* Killed rows only grow in number, so a file with as many is up to date. Declaring syncs the directory. */
+/* Killed rows only grow in number, so a file with as many is up to date. Declaring syncs the directory, and
+ * writes the files of thin fragments. */
 sluice_status load_redo_write_dead(load_job *job, const co_write *write, sluice_error *err)
 {
     const wk_catalogue *rows = added_rows(job);
@@ -173,7 +174,7 @@ sluice_status load_redo_write_dead(load_job *job, const co_write *write, sluice_
     for (uint32_t item = 0; item < rows->count; item++) {
         const st_edit_add *add = &rows->items[item].add;
         const uint64_t dead = load_row_sets_count(rows->dead, item);
-        if (dead > add->dead.rows && dead < add->fragment.rows)
+        if (dead > add->dead.rows && dead < add->fragment.rows && !wk_is_thin(&rows->items[item]))
             PF_TRY(write_dead(job, stem, item, err));
     }
     return SLUICE_OK;

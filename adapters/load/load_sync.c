@@ -226,6 +226,13 @@ static sluice_status collect_vanished(void *context, uint32_t join, co_result *r
 static const co_task_phase compare_phase = {
     "compare", compare, collect_vanished, .id = 98, .input = &load_plan_input, .after = load_after_result};
 
+static sluice_status find_keep(load_job *job, const st_type_def *type, const wk_keep **ret_keep, sluice_error *err)
+{
+    PF_TRY(state_get(job, SLICES, err));
+    *ret_keep = load_sync_of(job, type)->diff.keep;
+    return SLUICE_OK;
+}
+
 static sluice_status match(load_job *job, wk_complete *slice, uint32_t item, sluice_error *err)
 {
     uint64_t *places = slice->places;
@@ -234,7 +241,6 @@ static sluice_status match(load_job *job, wk_complete *slice, uint32_t item, slu
 
     PF_TRY(state_get(job, SLICES, err));
     const load_sync_type *sync = load_sync_of(job, slice->type);
-    slice->keep = sync->diff.keep;
     for (uint64_t i = 0; i < slice->high - slice->low; i++)
         places[i] = sync->diff.buckets > 0 ? WK_COMPLETE_PASSED : WK_MATCH_NONE; /* else the base has no rows */
     for (uint32_t join = 0, joins = wk_diff_joins(&sync->diff); join < joins && status == SLUICE_OK; join++) {
@@ -455,11 +461,12 @@ const load_mode load_sync = {.needs_key = true,
                              .lists_absent = true,
                              .phases =
                                  (const co_task_phase *const[]){&members_phase, &fingerprint_phase, &compare_phase,
-                                                                &orphans_phase, &load_complete_phase, NULL},
+                                                                &orphans_phase, LOAD_COMPLETE_PHASES, NULL},
                              .state_size = sizeof(load_sync_state),
                              .drop = drop,
                              .before = find_changes,
                              .match = match,
+                             .keep = find_keep,
                              .probes = make_probes,
                              .after = load_sync_guard,
                              .added = load_upsert_added,

@@ -183,7 +183,8 @@ sluice_status load_sync_guard(load_job *job, co_write *write, sluice_error *err)
     if (state->orphan.type)
         return refuse_orphan(job, &state->orphan, err);
     for (uint32_t i = 0; job->spec->options->dry_run && i < written->count; i++) /* else declaring counts them */
-        *(written->items[i].updates ? &commit->updated : &commit->inserted) += written->items[i].add.fragment.rows;
+        *(written->items[i].updates ? &commit->updated : &commit->inserted) +=
+            written->items[i].add.fragment.rows - load_row_sets_count(written->dead, i);
     PF_TRY(load_sync_note_emptied(job, err));
     return load_sync_note_mixed(job, err);
 }

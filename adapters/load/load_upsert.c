@@ -3,7 +3,8 @@
  *
  * Under each plan every chunk is completed from the base (worker/load/complete.h), into rows that are added and rows that
  * are updated. Of rows with one key only the last is completed. The probes then check the completed rows. Updated rows of
- * the base give up their unique tuples, so that rows may swap them.
+ * the base give up their unique tuples, so that rows may swap them. Where many rows of a stored fragment change, only the
+ * changed columns are written (load_borrow.h).
  *
  * Every key is read, found or not. So any concurrent write to one of them restarts the plan, which decides again about
  * that key (load_redo.h).
@@ -11,10 +12,6 @@
 #include "adapters/load/load_redo.h"
 #include "store/read/row_cursor.h"
 #include "worker/load/match.h"
-#include <stdio.h>
-
-#define STEM_ROOM      40u
-#define NAMES_PER_TASK (UINT64_C(1) << 20) /* of fragments: more slices than a chunk has rows for */
 
 sluice_status load_upsert_refuse_keyless(const st_type_def *type, sluice_error *err)
 {
@@ -25,81 +22,7 @@ sluice_status load_upsert_refuse_keyless(const st_type_def *type, sluice_error *
     return SLUICE_USAGE;
 }
 
-/* ---- in a strict upsert, rows that a later one with their key supersedes are dead ---- */
-
-static sluice_status keys_get(load_job *job, sluice_error *err)
-{
-    load_upsert_state *state = job->plan.state;
-    uint32_t count = 0;
-
-    if (state->keys)
-        return SLUICE_OK;
-    PF_TRY(wk_probes_make(job->payload.schema, &job->catalogue, &state->keys, &count, err));
-    for (wk_probe *probe = state->keys; count-- > 0; probe++)
-        if (load_is_key_probe(probe)) {
-            probe->alone = probe->last_counts = true;
-            state->key_tasks += wk_probe_ranges(probe);
-            state->keys[state->key_count++] = *probe;
-        }
-    return SLUICE_OK;
-}
-
-static sluice_status list_superseded(void *context, co_task *task, sluice_error *err)
-{
-    load_job *job = context;
-    const load_upsert_state *state = job->plan.state;
-    wk_probe_run run = {.volume = job->runner.spool.volume,
-                        .spool = &job->runner.spool,
-                        .base = job->plan.base,
-                        .catalogue = &job->catalogue};
-    uint32_t range = task->index;
-
-    PF_TRY(keys_get(job, err));
-    PF_ALWAYS(range < state->key_tasks && !job->catalogue.dead);
-    while (range >= wk_probe_ranges(&state->keys[run.number]))
-        range -= wk_probe_ranges(&state->keys[run.number++]);
-    run.probe = &state->keys[run.number];
-    run.range = wk_probe_range(wk_probe_ranges(run.probe), range);
-    return load_list_write(job, run, task->name, err);
-}
-
-/* The lists depend only on the staged rows, so all plans share them. */
-static uint32_t scope_of_payload(const void *context)
-{
-    return ((const load_job *)context)->payload.number;
-}
-
-static const co_task_phase last_phase = {
-    "last",          list_superseded,           .id = 50, .input = &load_plan_input, .scope = scope_of_payload,
-    .streams = true, .after = load_after_result};
-
-static sluice_status superseded_get(load_job *job, sluice_error *err)
-{
-    const load_upsert_state *state = job->plan.state;
-
-    if (job->catalogue.dead)
-        return SLUICE_OK;
-    PF_TRY(keys_get(job, err));
-    PF_TRY(PF_NEW(job->catalogue.dead, job->catalogue.count, err));
-    sluice_status status = load_lists_add(job, &last_phase, state->key_tasks, job->catalogue.dead, NULL, err);
-    if (status != SLUICE_OK)
-        load_dead_drop(job); /* never a part of them */
-    return status;
-}
-
 /* ---- completing a chunk, slice by slice ---- */
-
-/* Builds with failpoints know SLUICE_TEST_SLICE: rows of a slice. */
-uint64_t load_slice_rows(void)
-{
-#if SLUICE_FAILPOINTS
-    const char *value = getenv("SLUICE_TEST_SLICE");
-    unsigned long rows = value ? strtoul(value, NULL, 10) : 0;
-    if (rows > 0 && rows < WK_COMPLETE_SLICE)
-        return rows;
-#endif
-    return WK_COMPLETE_SLICE;
-}
 
 /* The keys that this task merges. Past the last task their type is NULL, and *ret_tasks is the number of tasks. */
 static sluice_status directory_of(const load_job *job, uint32_t task, wk_match *ret_keys, uint32_t *ret_tasks,
@@ -142,34 +65,24 @@ sluice_status load_complete_prepare(load_job *job, sluice_error *err)
     return co_phase_run(&job->runner, &load_directory_phase, tasks, err);
 }
 
-static uint32_t slices_of(const wk_staged *staged)
-{
-    uint64_t rows = staged->add.fragment.rows;
-    return rows == 0 ? 1 : (uint32_t)((rows - 1) / load_slice_rows() + 1);
-}
-
-static void stem_of(const load_job *job, uint32_t item, uint32_t slice, char ret_stem[STEM_ROOM])
-{
-    (void)snprintf(ret_stem, STEM_ROOM, "plan-%u-%u-%u", job->plan.number, item, slice);
-}
-
-static sluice_status complete_slice(load_job *job, co_task *task, uint32_t slice, wk_complete request,
+/* `matched`: by the phase of load_borrow.h. */
+static sluice_status complete_slice(load_job *job, co_task *task, uint32_t slice, wk_complete request, bool matched,
                                     sluice_error *err)
 {
     wk_completed completed = {0};
-    char stem[STEM_ROOM];
+    char stem[LOAD_STEM_ROOM];
     sluice_status status;
 
-    stem_of(job, task->index, slice, stem);
+    load_slice_stem(job, task->index, slice, stem);
     request.stem = stem;
     request.number += (uint64_t)slice * 2 * WK_SINK_NAMES;
-    if (!request.all_new) {
+    if (!request.all_new && request.high > 0) {
         request.low = slice * load_slice_rows();
         request.high = request.high - request.low > load_slice_rows() ? request.low + load_slice_rows() : request.high;
-    }
-    if (!request.all_new && job->spec->mode->match) {
-        PF_TRY(PF_RESIZE(request.places, request.high - request.low + 1, err));
-        PF_GOTO(status, done, job->spec->mode->match(job, &request, task->index, err));
+        PF_TRY(PF_RESIZE(request.places, request.high - request.low, err));
+        PF_GOTO(status, done,
+                matched ? load_borrow_places(job, task->index, &request, err)
+                        : load_slice_match(job, task->index, &request, err));
     }
     if (!request.all_new || slice == 0) /* the first slice stands for the whole chunk */
         PF_GOTO(status, done, wk_complete_slice(&request, &completed, err));
@@ -181,65 +94,27 @@ done:
     return status;
 }
 
-const char *load_absent_file(const load_job *job, uint32_t item, char name[WK_SPOOL_NAME])
-{
-    load_side_file(job, "absent", item, name);
-    return job->spec->mode->partial || job->files[job->catalogue.items[item].argument].columns.lists_absent ? name
-                                                                                                            : NULL;
-}
-
-wk_complete load_complete_request(const load_job *job, const st_type_def *type, const wk_staged *chunk, uint32_t number,
-                                  load_chunk_names *names)
-{
-    char attempt[PF_ID_TEXT];
-
-    pf_id_text(&job->runner.spool.attempt, attempt);
-    (void)snprintf(names->prefix, sizeof names->prefix, "%s-p%u-", attempt, job->plan.number);
-    stem_of(job, number, 0, names->stem);
-    return (wk_complete){.spool = &job->runner.spool,
-                         .schema = job->payload.schema,
-                         .type = type,
-                         .base = job->plan.base,
-                         .plan = job->plan.number,
-                         .staged = chunk,
-                         .stem = names->stem,
-                         .prefix = names->prefix,
-                         .number = (uint64_t)number * NAMES_PER_TASK,
-                         .compression = job->spec->options->compression};
-}
-
-/* The staged rows that are not completed become dead. */
-static sluice_status passed_get(load_job *job, sluice_error *err)
-{
-    return job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err) : superseded_get(job, err);
-}
-
 static sluice_status complete_chunk(void *context, co_task *task, sluice_error *err)
 {
     load_job *job = context;
-    char absent[WK_SPOOL_NAME];
-    load_chunk_names names;
     const wk_staged *staged = &job->catalogue.items[task->index];
-    const uint32_t slices = slices_of(staged);
-    const load_mode *mode = job->spec->mode;
-    wk_complete request =
-        load_complete_request(job, job->files[staged->argument].columns.type, staged, task->index, &names);
+    const uint32_t slices = load_slice_count(staged);
+    load_chunk_names names;
+    wk_complete request;
     uint64_t stored = 1;
-    bool known = true;
+    bool known = true, matched = false, all_new = false;
 
-    if (!mode->match)
-        PF_TRY(passed_get(job, err));
-    request.dead = job->catalogue.dead ? job->catalogue.dead[task->index] : NULL;
-    request.absent = load_absent_file(job, task->index, absent);
-    request.high = staged->add.fragment.rows;
-    PF_ALWAYS((uint64_t)slices * 2 * WK_SINK_NAMES <= NAMES_PER_TASK);
-    if (mode->match)
+    PF_TRY(load_chunk_request(job, task->index, &names, &request, err));
+    PF_TRY(load_borrow_has_matched(job, task->index, &matched, &all_new, err));
+    if (job->spec->mode->match)
         PF_TRY(st_snapshot_count(request.base, request.type, &stored, err));
+    else if (matched)
+        known = !all_new || slices == 1 || request.dead;
     else if (slices > 1 && request.dead == NULL)
         PF_TRY(wk_complete_any_known(&request, &known, err));
     request.all_new = !known || (stored == 0 && !wk_is_scratch(&staged->add.fragment));
     for (uint32_t slice = 0; slice < slices; slice++)
-        PF_TRY(complete_slice(job, task, slice, request, err));
+        PF_TRY(complete_slice(job, task, slice, request, matched, err));
     return SLUICE_OK;
 }
 
@@ -248,17 +123,17 @@ const co_task_phase load_complete_phase = {"complete", complete_chunk, .id = 49,
 
 /* ---- the completed rows ---- */
 
-static sluice_status sum_gone(const load_job *job, wk_gone *sum, sluice_error *err)
+static sluice_status sum_gone(load_job *job, wk_gone *sum, sluice_error *err)
 {
     for (uint32_t item = 0; item < job->catalogue.count; item++) {
         const wk_staged *staged = &job->catalogue.items[item];
-        for (uint32_t slice = 0; staged->table == sum->type->table && slice < slices_of(staged); slice++) {
-            char stem[STEM_ROOM];
-            stem_of(job, item, slice, stem);
+        for (uint32_t slice = 0; staged->table == sum->type->table && slice < load_slice_count(staged); slice++) {
+            char stem[LOAD_STEM_ROOM];
+            load_slice_stem(job, item, slice, stem);
             PF_TRY(wk_gone_add(&job->runner.spool, stem, sum, err));
         }
     }
-    return SLUICE_OK;
+    return load_borrow_sum_gone(job, sum, err);
 }
 
 sluice_status load_gone_get(load_job *job, const st_type_def *type, wk_gone **ret_gone, sluice_error *err)
@@ -305,19 +180,24 @@ sluice_status load_upsert_added(load_job *job, sluice_error *err)
     if (rows->items)
         return SLUICE_OK;
     for (uint32_t i = 0; i < job->catalogue.count; i++)
-        items += 2 * (size_t)slices_of(&job->catalogue.items[i]);
+        items += 2 * (size_t)load_slice_count(&job->catalogue.items[i]);
     PF_TRY(load_catalogue_read(job, &load_complete_phase, job->catalogue.count, items, rows, err));
     rows->spool = &job->runner.spool;
     job->plan.added = rows;
-    sluice_status status = add_hidden(job, rows, err);
-    if (status != SLUICE_OK)
+    sluice_status status = load_borrow_add_items(job, rows, err);
+    if (status == SLUICE_OK)
+        status = add_hidden(job, rows, err);
+    if (status != SLUICE_OK) {
+        load_row_sets_free(rows->dead, rows->count);
         load_catalogue_free(rows);
+    }
     return status;
 }
 
 sluice_status load_complete_run(load_job *job, sluice_error *err)
 {
     job->runner.attempt.litter = true; /* the completed rows replace the staged ones */
+    PF_TRY(load_borrow_run(job, err));
     PF_TRY(co_phase_run(&job->runner, &load_complete_phase, job->catalogue.count, err));
     PF_TRY(load_upsert_added(job, err));
     return load_sync_folders(job, job->plan.added, err);
@@ -342,6 +222,7 @@ void load_upsert_drop(load_job *job)
     free(state->gone);
     load_row_sets_free(state->rows.dead, state->rows.count);
     load_catalogue_free(&state->rows);
+    load_borrow_drop(job);
     free(state->keys);
     pf_buffer_free(&state->last.files);
 }
@@ -351,7 +232,7 @@ void load_upsert_drop(load_job *job)
 static sluice_status open_redo(load_redo *redo, load_redo_type *of, sluice_error *err)
 {
     (void)of;
-    return passed_get(redo->job, err);
+    return load_passed_get(redo->job, err);
 }
 
 /* Picks the staged row of each of these keys. A key of the old base that the new one has is left to the new one's row. */
@@ -396,11 +277,8 @@ const load_redo_mode load_upsert_redo = {.open = open_redo, .decide = decide};
 
 static sluice_status complete_last_rows(load_job *job, sluice_error *err)
 {
-    const load_upsert_state *state = job->plan.state;
-
     PF_TRY(load_complete_prepare(job, err));
-    PF_TRY(keys_get(job, err));
-    PF_TRY(co_phase_run(&job->runner, &last_phase, state->key_tasks, err));
+    PF_TRY(load_superseded_run(job, err));
     return load_complete_run(job, err);
 }
 
@@ -422,7 +300,7 @@ const load_mode load_upsert = {
     .refuse_keyless = load_upsert_refuse_keyless,
     .partial = true,
     .lists_absent = true,
-    .phases = (const co_task_phase *const[]){&load_directory_phase, &last_phase, &load_complete_phase, NULL},
+    .phases = (const co_task_phase *const[]){&load_directory_phase, &load_last_phase, LOAD_COMPLETE_PHASES, NULL},
     .state_size = sizeof(load_upsert_state),
     .drop = load_upsert_drop,
     .before = complete_last_rows,

@@ -5,14 +5,16 @@
 #ifndef ADAPTERS_LOAD_LOAD_UPSERT_H
 #define ADAPTERS_LOAD_LOAD_UPSERT_H
 
+#include "adapters/load/load_borrow.h"
 #include "adapters/load/load_mode.h"
 #include "worker/load/complete.h"
 
 typedef struct load_upsert_state {
-    wk_catalogue rows; /* per slice of a chunk: the added rows, then the updated ones */
+    wk_catalogue rows; /* per slice of a chunk: the added rows, then the updated ones. Then thin fragments */
     wk_gone *gone;     /* per type of the schema; see load_gone_get */
     wk_probe *keys;    /* strict: of all staged rows, whatever the base has */
     uint32_t key_count, key_tasks;
+    struct load_borrowing *borrowing;
     struct load_last_pass { /* the leader's */
         bool declared, reusable;
         st_reach base;
@@ -20,18 +22,38 @@ typedef struct load_upsert_state {
     } last;
 } load_upsert_state;
 
-extern const co_task_phase load_directory_phase, load_complete_phase;
+/* ---- load_slices.c ---- */
+
+extern const co_task_phase load_last_phase;
+/* The leader of a strict upsert: finds the rows that a later one with their key supersedes. */
+sluice_status load_superseded_run(load_job *job, sluice_error *err);
+/* In an upsert, the staged rows that are not completed become dead. */
+sluice_status load_passed_get(load_job *job, sluice_error *err);
+
+#define LOAD_STEM_ROOM 40u
 uint64_t load_slice_rows(void); /* that are completed at a time */
-/* The leader, before any task matches rows with the base. */
-sluice_status load_complete_prepare(load_job *job, sluice_error *err);
+uint32_t load_slice_count(const wk_staged *staged);
+void load_slice_stem(const load_job *job, uint32_t item, uint32_t slice, char ret_stem[LOAD_STEM_ROOM]);
 typedef struct load_chunk_names {
-    char stem[40], prefix[48];
+    char stem[LOAD_STEM_ROOM], prefix[48], absent[WK_SPOOL_NAME];
 } load_chunk_names;
 /* The request for the first slice of the chunk with this number, but for its rows. It refers to `names`. */
 wk_complete load_complete_request(const load_job *job, const st_type_def *type, const wk_staged *chunk, uint32_t number,
                                   load_chunk_names *names);
 /* The name of a staged item's file of absent values; NULL if its records are complete. */
 const char *load_absent_file(const load_job *job, uint32_t item, char name[WK_SPOOL_NAME]);
+/* The request for all rows of a staged item. */
+sluice_status load_chunk_request(load_job *job, uint32_t item, load_chunk_names *names, wk_complete *ret_request,
+                                 sluice_error *err);
+/* Sets the places of a slice of that item. */
+sluice_status load_slice_match(load_job *job, uint32_t item, wk_complete *slice, sluice_error *err);
+
+/* ---- load_upsert.c ---- */
+
+extern const co_task_phase load_directory_phase, load_complete_phase;
+#define LOAD_COMPLETE_PHASES &load_match_phase, &load_borrow_phase, &load_complete_phase /* of load_complete_run */
+/* The leader, before any task matches rows with the base. */
+sluice_status load_complete_prepare(load_job *job, sluice_error *err);
 /* The leader: completes the rows that are not dead. */
 sluice_status load_complete_run(load_job *job, sluice_error *err);
 

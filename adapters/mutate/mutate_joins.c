@@ -261,16 +261,16 @@ static sluice_status explain(mut_job *job, const wk_probe_run *run, const wk_eve
     wk_side *side = NULL;
     wk_key key;
     char text[MUT_KEY_ROOM];
-    uint64_t other = 0;
+    wk_origin other = {0};
     PF_TRY(mut_type_need(job, type, err));
     if (probe->rule == WK_RULE_UNIQUE && !event->other_in_base)
-        PF_TRY(wk_catalogue_record(run->catalogue, event->other_item, event->other_position, &other, err));
+        PF_TRY(wk_catalogue_origin(run->catalogue, event->other_item, event->other_position, &other, err));
     PF_TRY(wk_side_of_load(run->volume, probe->type, &alone, &side, err));
     sluice_status status = wk_side_key(side, &probe->plan, 0, event->position, &key, err);
     if (status == SLUICE_OK) {
         mut_format_key(key.columns, key.count, key.row, text);
         if (probe->rule == WK_RULE_UNIQUE)
-            mut_fault_unique(job, (uint32_t)event->record, type, unique_of(probe), text, (uint32_t)other);
+            mut_fault_unique(job, (uint32_t)event->record, type, unique_of(probe), text, (uint32_t)other.record);
         else
             (probe->rule == WK_RULE_ENDS ? mut_fault_endpoint : mut_fault_cardinality)(
                 job, (uint32_t)event->record, type, probe->plan.use == ST_RUN_TO, text);

@@ -2,13 +2,14 @@
 
 #include "platform/check.h"
 #include "store/format/fields.h"
+#include "store/state/codec.h"
 #include <stdlib.h>
 #include <string.h>
 
 void wk_staged_free(wk_staged *staged)
 {
     free(staged->bad);
-    free(staged->add.runs);
+    st_add_free(&staged->add);
     memset(staged, 0, sizeof *staged);
 }
 
@@ -87,8 +88,7 @@ static sluice_status decode_add(const char *line, size_t length, wk_staged *stag
         status = pf_fail(err, SLUICE_CORRUPT, "a task's result adds %u fragments", edit.add_count);
     } else {
         staged->add = edit.adds[0];
-        edit.adds[0].runs = NULL;
-        edit.adds[0].run_count = 0;
+        edit.adds[0] = (st_edit_add){0};
         status = SLUICE_OK;
     }
     st_edit_free(&edit);

@@ -42,7 +42,7 @@ sluice_status wk_staged_decode(const void *bytes, size_t length, wk_staged *ret_
 /* Adds those of `lines` that `list` lacks; each line ends with a line feed. A full list ends with the line "...". */
 void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines);
 
-/* The record in which row `position` of the fragment began, where they stand as they came (else: wk_catalogue_record).
+/* The record in which row `position` of the fragment began, where they stand as they came (else: wk_catalogue_origin).
  */
 uint64_t wk_staged_record(const wk_staged *staged, uint64_t position);
 

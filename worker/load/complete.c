@@ -122,14 +122,6 @@ static bool lacks_value(completing *c, uint64_t position)
     return true;
 }
 
-static void mark_passed(completing *c)
-{
-    PF_ASSERT(c->request->dead == NULL || !c->request->all_new);
-    for (uint64_t position = c->request->low; c->request->dead && position < c->request->high; position++)
-        if (st_row_set_contains(c->request->dead, position))
-            *place_of(c, position) = PASSED;
-}
-
 static bool find_lacking(completing *c)
 {
     bool any = false;
@@ -332,9 +324,6 @@ static sluice_status run(completing *c, wk_completed *out, sluice_error *err)
         PF_TRY(lacks_null_members(c, &c->as_staged, err));
     PF_TRY(wk_upsert_open(&c->upsert, &keys, err));
     PF_TRY(open_inputs(c, err));
-    if (!c->request->all_new && !c->request->places)
-        PF_TRY(wk_match_rows(&keys, c->places, &c->match_count, err));
-    mark_passed(c);
     bool lacking = find_lacking(c);
     if (whole && !c->request->all_new && c->match_count == 0 && !lacking)
         PF_TRY(lacks_null_members(c, &c->as_staged, err));
@@ -366,6 +355,19 @@ sluice_status wk_complete_any_known(const wk_complete *request, bool *ret_known,
     return status;
 }
 
+sluice_status wk_complete_match(const wk_complete *request, sluice_error *err)
+{
+    const wk_match keys = match_of(request);
+    uint64_t count = 0;
+
+    memset(request->places, 0xff, (request->high - request->low) * sizeof *request->places);
+    PF_TRY(wk_match_rows(&keys, request->places, &count, err));
+    for (uint64_t position = request->low; request->dead && position < request->high; position++)
+        if (st_row_set_contains(request->dead, position))
+            request->places[position - request->low] = PASSED;
+    return SLUICE_OK;
+}
+
 sluice_status wk_complete_slice(const wk_complete *request, wk_completed *ret_completed, sluice_error *err)
 {
     completing c = {.request = request, .staged = request->staged, .rows = request->high - request->low};
@@ -374,6 +376,7 @@ sluice_status wk_complete_slice(const wk_complete *request, wk_completed *ret_co
     *ret_completed = (wk_completed){0};
     if (c.rows == 0)
         return SLUICE_OK;
+    PF_ASSERT(request->all_new ? !request->dead : request->places != NULL);
     status = run(&c, ret_completed, err);
     close_all(&c);
     if (status != SLUICE_OK)

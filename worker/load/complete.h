@@ -29,9 +29,9 @@ typedef struct wk_complete {
     st_row_set *dead;        /* positions of the chunk that are passed over; NULL: none */
     const char *absent;      /* the file of what its records did not give; NULL: they are complete */
     const wk_keep *keep;     /* see wk_upsert */
-    uint64_t *places;   /* per row of the slice, as wk_match_rows sets them; may be changed. NULL: keys are looked up */
-    const char *stem;   /* of the names of the files that it leaves in the attempt's folder */
-    const char *prefix; /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */
+    uint64_t *places;        /* per row of the slice, as wk_complete_match sets them; may be changed. NULL if all_new */
+    const char *stem;        /* of the names of the files that it leaves in the attempt's folder */
+    const char *prefix;      /* of the names of fragments and runs; the first 2 * WK_SINK_NAMES numbers from `number` */
     uint64_t number;
     uint64_t low, high; /* the positions of the slice */
     bool all_new; /* the base has no key of the chunk (wk_complete_any_known); nothing is dead; the slice is the whole
@@ -48,6 +48,8 @@ void wk_completed_free(wk_completed *completed); /* its insides; safe on a zeroe
 #define WK_COMPLETE_SLICE (UINT64_C(1) << 18)    /* rows */
 /* Does the base have any key of the chunk? */
 sluice_status wk_complete_any_known(const wk_complete *request, bool *ret_known, sluice_error *err);
+/* Sets the request's places by looking up the keys. Dead rows are passed over. */
+sluice_status wk_complete_match(const wk_complete *request, sluice_error *err);
 sluice_status wk_complete_slice(const wk_complete *request, wk_completed *ret_completed, sluice_error *err);
 
 #endif

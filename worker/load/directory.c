@@ -55,15 +55,8 @@ sluice_status wk_directory_make(const wk_spool *spool, const char *name, wk_side
 sluice_status wk_directory_open(const wk_spool *spool, const char *name, wk_side *side, wk_directory *ret_directory,
                                 sluice_error *err)
 {
-    char path[WK_SPOOL_PATH];
-    pf_file *file = NULL;
-
     *ret_directory = (wk_directory){.side = side};
-    wk_spool_path(spool, name, path);
-    PF_TRY(pf_open(spool->volume, path, PF_READ, &file, err));
-    sluice_status status = pf_map_file(file, &ret_directory->map, err);
-    (void)pf_close(file, NULL); /* only read */
-    return status;
+    return wk_spool_map(spool, name, &ret_directory->map, err);
 }
 
 void wk_directory_close(wk_directory *directory)

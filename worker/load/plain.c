@@ -139,6 +139,12 @@ sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, cons
     return open_copy(spool, type, false, info, ret_copy, err);
 }
 
+sluice_status wk_plain_open_whole(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
+                                  st_fragment **ret_copy, sluice_error *err)
+{
+    return open_copy(spool, type, true, info, ret_copy, err);
+}
+
 sluice_status wk_plain_relieve(const wk_spool *spool, const st_type_def *type, st_table_reader *reader,
                                uint32_t fragment, sluice_error *err)
 {

@@ -18,6 +18,9 @@
  * (st_layout_find), in the same rows. */
 sluice_status wk_plain_open(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
                             st_fragment **ret_copy, sluice_error *err);
+/* The same with all columns. */
+sluice_status wk_plain_open_whole(const wk_spool *spool, const st_type_def *type, const st_fragment_info *info,
+                                  st_fragment **ret_copy, sluice_error *err);
 /* After a row of this fragment of the base was read, and with no column of it in hand: once the reader holds more
  * unpacked than its part of the memory, it gets a plain copy of all columns ("local-whole-…") in that fragment's place. */
 sluice_status wk_plain_relieve(const wk_spool *spool, const st_type_def *type, st_table_reader *reader,

@@ -180,8 +180,10 @@ static sluice_status report(checking *c, const wk_place *place, const wk_place *
     if (place) {
         event.item = wk_side_item(place->side, place->fragment);
         event.position = place->position;
-        event.argument = c->run->catalogue->items[event.item].argument;
-        PF_TRY(wk_side_record(place->side, place->fragment, place->position, &event.record, err));
+        wk_origin origin;
+        PF_TRY(wk_side_origin(place->side, place->fragment, place->position, &origin, err));
+        event.argument = origin.chunk->argument;
+        event.record = origin.record;
     }
     if (other) {
         event.has_other = true;
@@ -221,10 +223,9 @@ static sluice_status gather(checking *c, uint64_t hash, wk_place place, sluice_e
             PF_TRY(PF_RESIZE(c->same, room, err));
             c->same_room = room;
         }
-        ordered_place *item = &c->same[c->same_count++];
-        item->place = place;
-        item->argument = c->run->catalogue->items[wk_side_item(place.side, place.fragment)].argument;
-        PF_TRY(wk_side_record(place.side, place.fragment, place.position, &item->record, err));
+        wk_origin origin;
+        PF_TRY(wk_side_origin(place.side, place.fragment, place.position, &origin, err));
+        c->same[c->same_count++] = (ordered_place){place, origin.chunk->argument, origin.record};
         if (!wk_stream_peek(c->stream, &next) || next != hash)
             break;
         PF_TRY(wk_stream_next(c->stream, &place, err));

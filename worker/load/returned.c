@@ -93,8 +93,11 @@ static sluice_status report(const wk_returned *r, const wk_place *place, const w
                       .other_in_base = true,
                       .other_item = base->fragment,
                       .other_position = base->position};
-    event.argument = r->run->catalogue->items[event.item].argument;
-    PF_TRY(wk_side_record(place->side, place->fragment, place->position, &event.record, err));
+    wk_origin origin;
+
+    PF_TRY(wk_side_origin(place->side, place->fragment, place->position, &origin, err));
+    event.argument = origin.chunk->argument;
+    event.record = origin.record;
     return r->run->each(r->run->context, &event, err);
 }
 

@@ -1,5 +1,6 @@
 #include "worker/load/side.h"
 
+#include "platform/array.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "platform/volume/mappings.h"
@@ -23,6 +24,7 @@ typedef struct open_fragment {
     uint64_t used;
     const st_run_ref *named; /* of a staged one: the first run that was asked for, which stays open */
     st_run *run;
+    pf_map order; /* of a staged one: its file of order, once read */
 } open_fragment;
 
 struct wk_side {
@@ -38,7 +40,7 @@ struct wk_side {
     st_table_reader *reader; /* of the base */
     const st_row_set *hidden;
     st_row_set *const *except;
-    pf_buffer *orders; /* per fragment of a load: its file of order, once read */
+    st_column_builder **initials; /* per property, once a thin fragment of the load lacked it */
 };
 
 static sluice_status make_load(pf_volume *volume, const st_type_def *type, const wk_catalogue *catalogue, bool updates,
@@ -114,10 +116,11 @@ void wk_side_close(wk_side *side)
     for (uint32_t i = 0; side->open && i < side->count; i++) {
         st_fragment_close(side->open[i].fragment);
         st_run_close(side->open[i].run);
+        pf_unmap(&side->open[i].order);
     }
-    for (uint32_t i = 0; side->orders && i < side->count; i++)
-        pf_buffer_free(&side->orders[i]);
-    free(side->orders);
+    for (uint32_t i = 0; side->initials && i < side->type->property_count; i++)
+        st_column_builder_free(side->initials[i]);
+    free(side->initials);
     free(side->open);
     free(side->items);
     free(side);
@@ -137,61 +140,52 @@ void wk_side_except(wk_side *side, st_row_set *const *rows)
 
 /* ---- which record a row is ---- */
 
-static sluice_status record_of(const wk_staged *staged, const pf_buffer *order, uint64_t position, uint64_t *ret_record,
-                               sluice_error *err)
+/* `order` is the item's file of order, which is mapped on first use. */
+static sluice_status find_origin(const wk_catalogue *catalogue, const wk_staged *item, pf_map *order, uint64_t position,
+                                 wk_origin *ret_origin, sluice_error *err)
 {
-    uint32_t offset;
-
-    if (position >= order->length / sizeof offset)
+    if (item->order[0] == '\0') {
+        *ret_origin = (wk_origin){item, wk_staged_record(item, position)};
+        return SLUICE_OK;
+    }
+    PF_ASSERT(catalogue->spool != NULL);
+    if (!order->data)
+        PF_TRY(wk_spool_map(catalogue->spool, item->order, order, err));
+    const void *entries = order->data;
+    if (position >= order->length / (wk_is_thin(item) ? sizeof(uint64_t) : sizeof(uint32_t)))
         return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
-    memcpy(&offset, order->data + position * sizeof offset, sizeof offset);
-    *ret_record = staged->first_record + offset;
+    if (!wk_is_thin(item)) {
+        *ret_origin = (wk_origin){item, item->first_record + ((const uint32_t *)entries)[position]};
+        return SLUICE_OK;
+    }
+    const uint64_t code = ((const uint64_t *)entries)[position];
+    if (code >> 32 >= catalogue->chunks->count)
+        return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
+    ret_origin->chunk = &catalogue->chunks->items[code >> 32];
+    ret_origin->record = wk_staged_record(ret_origin->chunk, (uint32_t)code);
     return SLUICE_OK;
 }
 
-static sluice_status read_order(const wk_catalogue *catalogue, uint32_t item, pf_buffer *order, sluice_error *err)
+sluice_status wk_catalogue_origin(const wk_catalogue *catalogue, uint32_t item, uint64_t position,
+                                  wk_origin *ret_origin, sluice_error *err)
 {
-    bool found = false;
+    pf_map order = {0};
+    const sluice_status status = find_origin(catalogue, &catalogue->items[item], &order, position, ret_origin, err);
 
-    PF_ASSERT(catalogue->spool != NULL);
-    PF_TRY(wk_spool_get(catalogue->spool, catalogue->items[item].order, order, &found, err));
-    return found ? SLUICE_OK : pf_fail(err, SLUICE_INTERNAL, "the order of a plan's rows is missing");
-}
-
-sluice_status wk_catalogue_record(const wk_catalogue *catalogue, uint32_t item, uint64_t position, uint64_t *ret_record,
-                                  sluice_error *err)
-{
-    const wk_staged *staged = &catalogue->items[item];
-    pf_buffer order = {0};
-    sluice_status status;
-
-    if (staged->order[0] == '\0') {
-        *ret_record = wk_staged_record(staged, position);
-        return SLUICE_OK;
-    }
-    status = read_order(catalogue, item, &order, err);
-    if (status == SLUICE_OK)
-        status = record_of(staged, &order, position, ret_record, err);
-    pf_buffer_free(&order);
+    pf_unmap(&order);
     return status;
 }
 
-sluice_status wk_side_record(wk_side *side, uint32_t fragment, uint64_t position, uint64_t *ret_record,
+sluice_status wk_side_origin(wk_side *side, uint32_t fragment, uint64_t position, wk_origin *ret_origin,
                              sluice_error *err)
 {
-    const wk_staged *staged = &side->catalogue->items[wk_side_item(side, fragment)];
+    pf_map *order = &side->open[fragment].order;
 
-    if (staged->order[0] == '\0') {
-        *ret_record = wk_staged_record(staged, position);
-        return SLUICE_OK;
-    }
-    if (side->orders == NULL)
-        side->orders = calloc(side->count, sizeof *side->orders);
-    if (side->orders == NULL)
-        return pf_fail_memory(err);
-    if (side->orders[fragment].length == 0)
-        PF_TRY(read_order(side->catalogue, side->items[fragment], &side->orders[fragment], err));
-    return record_of(staged, &side->orders[fragment], position, ret_record, err);
+    PF_TRY(find_origin(side->catalogue, &side->catalogue->items[wk_side_item(side, fragment)], order, position,
+                       ret_origin, err));
+    if (order->data && pf_mappings_over_budget())
+        pf_unmap(order);
+    return SLUICE_OK;
 }
 
 bool wk_side_is_base(const wk_side *side)
@@ -317,15 +311,34 @@ static sluice_status open_one(wk_side *side, uint32_t fragment, sluice_error *er
     return SLUICE_OK;
 }
 
+/* A thin fragment lacks a property that its source lacks. */
+static sluice_status read_initial(wk_side *side, uint32_t column, st_column *ret_column, sluice_error *err)
+{
+    const st_property *property = &side->type->properties[column];
+    const st_column_spec spec = {.name = property->name, .type = property->type, .nullable = true};
+
+    if (!side->initials)
+        PF_TRY(PF_NEW(side->initials, side->type->property_count, err));
+    st_column_builder **builder = &side->initials[column];
+    if (!*builder)
+        PF_TRY(st_column_builder_new(&spec, builder, err));
+    PF_TRY(st_layout_append_absent(side->type, column, WK_SINK_ROWS - st_builder_length(*builder), *builder, err));
+    st_builder_view(*builder, ret_column);
+    return SLUICE_OK;
+}
+
 /* One column of the key, from the copy where that has it. */
 static sluice_status read_column(wk_side *side, const open_fragment *at, uint32_t fragment, uint32_t batch,
                                  uint32_t column, st_column *ret_column, sluice_error *err)
 {
     st_fragment *readers = NULL;
-    int found = at->is_copy ? st_layout_find(side->type, at->fragment, column) : -1;
+    const bool is_thin = !side->reader && wk_is_thin(&side->catalogue->items[side->items[fragment]]);
+    int found = at->is_copy || is_thin ? st_layout_find(side->type, at->fragment, column) : -1;
 
     if (found >= 0)
         return st_fragment_column(at->fragment, batch, (uint32_t)found, ret_column, err);
+    if (is_thin)
+        return read_initial(side, column, ret_column, err);
     if (side->reader == NULL) /* of this load: by the layout */
         return st_fragment_column(at->fragment, batch, column, ret_column, err);
     PF_TRY(st_table_reader_fragment(side->reader, fragment, &readers, err));

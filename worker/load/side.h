@@ -26,7 +26,19 @@ typedef struct wk_catalogue {
         st_row_set *rows;
     } * hidden;
     uint32_t hidden_count;
+    /* The rows of a thin item come from any of these items. Its file of order has the wk_row_code of each. */
+    const struct wk_catalogue *chunks;
 } wk_catalogue;
+
+static inline bool wk_is_thin(const wk_staged *item)
+{
+    return item->add.borrows.count > 0;
+}
+
+typedef struct wk_origin {  /* of a row */
+    const wk_staged *chunk; /* an item with its input and numbering */
+    uint64_t record;
+} wk_origin;
 
 static inline bool wk_type_has_key(const st_type_def *type)
 {
@@ -34,8 +46,8 @@ static inline bool wk_type_has_key(const st_type_def *type)
 }
 
 /* The record in which a row of an item began. */
-sluice_status wk_catalogue_record(const wk_catalogue *catalogue, uint32_t item, uint64_t position, uint64_t *ret_record,
-                                  sluice_error *err);
+sluice_status wk_catalogue_origin(const wk_catalogue *catalogue, uint32_t item, uint64_t position,
+                                  wk_origin *ret_origin, sluice_error *err);
 
 typedef struct wk_side wk_side;
 
@@ -58,8 +70,8 @@ static inline uint64_t wk_row_code(uint32_t fragment, uint64_t position)
     PF_ALWAYS(position <= UINT32_MAX);
     return (uint64_t)fragment << 32 | position;
 }
-/* As wk_catalogue_record, of a side of the load; what it had to read is kept. */
-sluice_status wk_side_record(wk_side *side, uint32_t fragment, uint64_t position, uint64_t *ret_record,
+/* As wk_catalogue_origin, of a side of the load; what it had to read is kept. */
+sluice_status wk_side_origin(wk_side *side, uint32_t fragment, uint64_t position, wk_origin *ret_origin,
                              sluice_error *err);
 bool wk_side_is_base(const wk_side *side);
 uint32_t wk_side_count(const wk_side *side);

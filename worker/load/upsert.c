@@ -5,6 +5,7 @@
 
 #include "store/arrow/bits.h"
 #include "store/schema/extra.h"
+#include "store/state/layout.h"
 #include "worker/ingest/check.h"
 #include "worker/ingest/rows.h"
 #include "worker/load/gone.h"
@@ -185,12 +186,15 @@ static sluice_status read_stored(wk_upsert *upsert, uint64_t place, sluice_error
 {
     const wk_match *slice = &upsert->slice;
     uint32_t fragment = (uint32_t)(place >> 32);
-    uint64_t row_id;
+    st_fragment *opened = NULL;
 
-    for (uint32_t i = 0; i < upsert->count; i++)
+    PF_TRY(st_table_reader_fragment(upsert->reader, fragment, &opened, err));
+    for (uint32_t i = 0; i < upsert->count; i++) {
         st_builder_truncate(upsert->stored_builders[i], 0);
-    PF_TRY(st_table_row(slice->base, slice->type, upsert->reader, fragment, (uint32_t)place, upsert->stored_builders,
-                        &row_id, err));
+        if (!upsert->only || upsert->only[i])
+            PF_TRY(st_layout_append(slice->type, i, opened, st_layout_find(slice->type, opened, i), (uint32_t)place,
+                                    upsert->stored_builders[i], err));
+    }
     PF_TRY(wk_plain_relieve(slice->spool, slice->type, upsert->reader, fragment, err));
     for (uint32_t i = 0; i < upsert->count; i++)
         st_builder_view(upsert->stored_builders[i], &upsert->stored[i]);
@@ -319,7 +323,7 @@ static sluice_status complete_members(wk_upsert *upsert, const wk_given *given, 
 static sluice_status complete_column(wk_upsert *upsert, const wk_given *given, uint32_t column, bool absent,
                                      wk_upsert_output *out, bool *ret_changed, sluice_error *err)
 {
-    const st_column *staged = &upsert->batch[column], *stored = &upsert->stored[column];
+    const st_column *staged = &upsert->staged_row.columns[column], *stored = &upsert->stored[column];
     const uint64_t row = upsert->staged_row.row;
     const char *name = upsert->specs[column].name;
 
@@ -339,26 +343,40 @@ static sluice_status complete_column(wk_upsert *upsert, const wk_given *given, u
     return append(out, column, stays ? stored : staged, stays ? 0 : row, err);
 }
 
+sluice_status wk_upsert_merge(wk_upsert *upsert, const st_column *staged, uint64_t row, const uint8_t *absent,
+                              wk_upsert_output *out, bool *ret_changed, sluice_error *err)
+{
+    const wk_given given = {absent, .members = &upsert->staged_row.extra};
+    const int extra = upsert->stored_row.extra_column;
+
+    PF_ASSERT(!upsert->only || extra < 0 || upsert->only[extra]);
+    *ret_changed = false;
+    PF_TRY(st_properties_read(&upsert->stored_row, upsert->stored, 0, err));
+    PF_TRY(st_properties_read(&upsert->staged_row, staged, row, err));
+    for (uint32_t i = 0; i < upsert->count; i++) {
+        const bool lacks = absent && st_bit(absent, i);
+        bool changed = false;
+        if (upsert->only && !upsert->only[i])
+            PF_TRY(st_append_null(out->builders[i], err));
+        else if ((int)i == extra && (lacks || upsert->keep))
+            PF_TRY(complete_members(upsert, &given, !lacks, out, &changed, err));
+        else
+            PF_TRY(complete_column(upsert, &given, i, lacks, out, &changed, err));
+        upsert->changed[i / 64] |= (uint64_t)changed << i % 64;
+        *ret_changed |= changed;
+    }
+    return SLUICE_OK;
+}
+
 sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t place, wk_upsert_output *out,
                                  wk_upsert_change *ret_change, sluice_error *err)
 {
-    const wk_given given = {absent_bits(upsert, position), .members = &upsert->staged_row.extra};
     uint64_t row = 0;
 
     *ret_change = (wk_upsert_change){0};
     PF_TRY(read_stored(upsert, place, err));
     PF_TRY(read_staged(upsert, position, &row, err));
-    PF_TRY(st_properties_read(&upsert->stored_row, upsert->stored, 0, err));
-    PF_TRY(st_properties_read(&upsert->staged_row, upsert->batch, row, err));
-    for (uint32_t i = 0; i < upsert->count; i++) {
-        const bool absent = is_absent(upsert, position, i);
-        bool changed = false;
-        PF_TRY((int)i == upsert->stored_row.extra_column && (absent || upsert->keep)
-                   ? complete_members(upsert, &given, !absent, out, &changed, err)
-                   : complete_column(upsert, &given, i, absent, out, &changed, err));
-        upsert->changed[i / 64] |= (uint64_t)changed << i % 64;
-        ret_change->any |= changed;
-    }
+    PF_TRY(wk_upsert_merge(upsert, upsert->batch, row, absent_bits(upsert, position), out, &ret_change->any, err));
     for (uint32_t tuple = 0; ret_change->any && tuple < upsert->slice.type->unique_count; tuple++)
         if (changes_tuple(upsert, out, &upsert->slice.type->uniques[tuple]))
             ret_change->tuples |= UINT64_C(1) << tuple;

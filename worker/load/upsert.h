@@ -4,7 +4,7 @@
  * A record whose `_extra` is marked as absent may have members nevertheless: each replaces the stored value of its name, and a
  * null removes it. In an upsert, an `_extra` that is given replaces the stored cell. A sync always goes by names (keep.h).
  *
- * Two consumers must agree on the result: complete.c writes the rows that are committed, and whole.c writes the rows
+ * Its consumers must agree on the result: complete.c and overlay.c make the rows that are committed, and whole.c the rows
  * that constraints are checked against when bad rows are skipped.
  */
 #ifndef WORKER_LOAD_UPSERT_H
@@ -26,6 +26,7 @@ typedef struct wk_upsert {
     pf_buffer absent;      /* per row of the slice, a bit for each column that its record omits */
     size_t stride;
     const wk_keep *keep; /* set by a sync; NULL: every omitted value is kept */
+    const bool *only;    /* per column: is it read and completed? The others become null. NULL: all are */
     bool *required;      /* per property: a new row must give a value */
     /* From wk_upsert_open_rows on: */
     st_table_reader *reader;
@@ -73,6 +74,9 @@ sluice_status wk_upsert_copy(wk_upsert *upsert, uint64_t position, wk_upsert_out
 sluice_status wk_upsert_insert(wk_upsert *upsert, uint64_t position, wk_upsert_output *out, sluice_error *err);
 sluice_status wk_upsert_complete(wk_upsert *upsert, uint64_t position, uint64_t place, wk_upsert_output *out,
                                  wk_upsert_change *ret_change, sluice_error *err);
+/* The same for a stored row that the caller has put into `stored`, and a staged one with these absent values (NULL: none). */
+sluice_status wk_upsert_merge(wk_upsert *upsert, const st_column *staged, uint64_t row, const uint8_t *absent,
+                              wk_upsert_output *out, bool *ret_changed, sluice_error *err);
 /* A unique tuple of the row just completed: before (row 0 of ret_old) and after (row out->rows of ret_new). */
 void wk_upsert_tuple(const wk_upsert *upsert, wk_upsert_output *out, const st_unique *unique, const st_column **ret_old,
                      const st_column **ret_new);

@@ -13,6 +13,7 @@ typedef struct making {
     bool rewritten; /* and there are unique tuples: a fragment of whole rows is written */
     wk_upsert upsert;
     wk_upsert_output out;
+    bool *is_probed; /* per column */
     uint64_t low, high;
     wk_base *bases;
     uint64_t *places;
@@ -81,6 +82,22 @@ static sluice_status make_slices(making *m, sluice_error *err)
 
 /* ---- all of it ---- */
 
+/* The probes read only keys and unique tuples, so the stored values of other columns are not copied. */
+static sluice_status choose_columns(making *m, sluice_error *err)
+{
+    const st_type_def *type = m->request->type;
+    wk_upsert *upsert = &m->upsert;
+
+    PF_TRY(PF_NEW(m->is_probed, upsert->count, err));
+    for (uint32_t i = 0; i < upsert->count; i++)
+        m->is_probed[i] = upsert->in_key[i] || st_properties_needs(&upsert->stored_row, i);
+    for (uint32_t u = 0; u < type->unique_count; u++)
+        for (uint32_t i = 0; i < type->uniques[u].count; i++)
+            m->is_probed[type->uniques[u].properties[i] + upsert->endpoints] = true;
+    upsert->only = m->is_probed;
+    return SLUICE_OK;
+}
+
 static sluice_status open_rewriting(making *m, sluice_error *err)
 {
     wk_sink_setup setup = {
@@ -89,6 +106,7 @@ static sluice_status open_rewriting(making *m, sluice_error *err)
     for (uint32_t i = m->upsert.endpoints; i < m->upsert.count; i++)
         m->upsert.specs[i].nullable = true; /* of a weak row a value may be missing */
     PF_TRY(wk_upsert_open_rows(&m->upsert, err));
+    PF_TRY(choose_columns(m, err));
     return wk_upsert_output_open(&m->out, &m->upsert, m->request->prefix, &setup, err);
 }
 
@@ -147,6 +165,7 @@ static void close_all(making *m)
         wk_spool_abandon(&m->bases_file);
     if (m->weak.file.file)
         wk_events_abandon(&m->weak);
+    free(m->is_probed);
     free(m->places);
     free(m->bases);
     wk_upsert_output_close(&m->out);

@@ -291,19 +291,25 @@ static uint64_t escapes_of(const st_column *columns, uint32_t count, uint64_t ro
     return bytes;
 }
 
-static sluice_status check_sizes(const wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
+bool wk_sink_limits_rows(void)
 {
-    if (row_limit == 0 || bytes_of(columns, s->setup.count, 0, rows) <= row_limit / ESCAPE_MAX)
+    return row_limit > 0;
+}
+
+sluice_status wk_sink_check_sizes(const st_type_def *type, const st_column *columns, uint32_t count, uint64_t rows,
+                                  const bool *chosen, sluice_error *err)
+{
+    if (row_limit == 0 || bytes_of(columns, count, 0, rows) <= row_limit / ESCAPE_MAX)
         return SLUICE_OK;
     for (uint64_t row = 0; row < rows; row++) {
-        uint64_t bytes = bytes_of(columns, s->setup.count, row, row + 1);
+        uint64_t bytes = bytes_of(columns, count, row, row + 1);
         if (bytes > row_limit / ESCAPE_MAX)
-            bytes += escapes_of(columns, s->setup.count, row);
-        if (bytes <= row_limit)
+            bytes += escapes_of(columns, count, row);
+        if (bytes <= row_limit || (chosen && !chosen[row]))
             continue;
         pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "a row is too large to be read back within the graph's memory",
-                        "a row of %s would have %" PRIu64 " bytes, but the graph's memory allows %" PRIu64,
-                        s->setup.type->name, bytes, row_limit);
+                        "a row of %s would have %" PRIu64 " bytes, but the graph's memory allows %" PRIu64, type->name,
+                        bytes, row_limit);
         pf_hint(err, "split the values among several rows, or ask the host's operator to raise the graph's \"memory\"");
         return SLUICE_RESOURCE_LIMIT;
     }
@@ -312,7 +318,7 @@ static sluice_status check_sizes(const wk_sink *s, const st_column *columns, uin
 
 static sluice_status write_batch(wk_sink *s, const st_column *columns, uint64_t rows, sluice_error *err)
 {
-    PF_TRY(check_sizes(s, columns, rows, err));
+    PF_TRY(wk_sink_check_sizes(s->setup.type, columns, s->setup.count, rows, NULL, err));
     if (!narrow_batch(s, columns) && s->writer != NULL) {
         PF_TRY(begin_again(s, err));
         (void)narrow_batch(s, columns);

@@ -57,6 +57,10 @@ sluice_status wk_sink_write(wk_sink *sink, const st_column *columns, uint64_t ro
 /* From here on, in this process and its children, wk_sink_write refuses a row whose values have more bytes as JSON, with
  * RESOURCE_LIMIT; 0 is no limit. Rows that are attached to a log record bypass sinks, but are far smaller. */
 void wk_sink_limit_rows(uint64_t bytes);
+bool wk_sink_limits_rows(void);
+/* That check, for rows that no sink writes. `chosen` has a flag for each row; NULL: all. */
+sluice_status wk_sink_check_sizes(const st_type_def *type, const st_column *columns, uint32_t count, uint64_t rows,
+                                  const bool *chosen, sluice_error *err);
 uint64_t wk_sink_rows(const wk_sink *sink);
 uint32_t wk_sink_tries(const wk_sink *sink); /* names that earlier tries had taken: their files are litter */
 /* Completes and syncs the files (not their folders). *ret_add gets fragment and runs (owned by the caller); without

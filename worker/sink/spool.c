@@ -161,6 +161,18 @@ sluice_status wk_spool_get_range(const wk_spool *spool, const char *name, uint64
     return status;
 }
 
+sluice_status wk_spool_map(const wk_spool *spool, const char *name, pf_map *ret_map, sluice_error *err)
+{
+    char path[WK_SPOOL_PATH];
+    pf_file *file = NULL;
+
+    wk_spool_path(spool, name, path);
+    PF_TRY(pf_open(spool->volume, path, PF_READ, &file, err));
+    const sluice_status status = pf_map_file(file, ret_map, err);
+    (void)pf_close(file, NULL); /* only read */
+    return status;
+}
+
 sluice_status wk_spool_has(const wk_spool *spool, const char *name, bool *ret_found, sluice_error *err)
 {
     char path[WK_SPOOL_PATH];

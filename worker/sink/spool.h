@@ -50,6 +50,8 @@ sluice_status wk_spool_get(const wk_spool *spool, const char *name, pf_buffer *r
 /* A part of one that there must be. The buffer is emptied first. */
 sluice_status wk_spool_get_range(const wk_spool *spool, const char *name, uint64_t offset, size_t length,
                                  pf_buffer *ret_bytes, sluice_error *err);
+/* Maps one that there must be. */
+sluice_status wk_spool_map(const wk_spool *spool, const char *name, pf_map *ret_map, sluice_error *err);
 /* Is there one? */
 sluice_status wk_spool_has(const wk_spool *spool, const char *name, bool *ret_found, sluice_error *err);
 void wk_spool_path(const wk_spool *spool, const char *name, char ret_path[WK_SPOOL_PATH]);

@@ -1,0 +1,50 @@
+/*
+ * The values of a stored fragment of nodes, with those of staged rows laid over them. It reads one batch at a time, and only
+ * the columns that some record may change.
+ *
+ * A given value replaces the stored one, and an absent one leaves it. A row with members of `_extra`, or with a value that a sync
+ * might empty, needs more rules than that, and gets them from upsert.h.
+ */
+#ifndef WORKER_LOAD_OVERLAY_H
+#define WORKER_LOAD_OVERLAY_H
+
+#include "worker/load/staged_rows.h"
+#include "worker/load/upsert.h"
+
+typedef struct wk_overlay_column {
+    st_column stored;           /* of the batch, in the property's type */
+    st_column_builder *builder; /* holds it, if the fragment has another type or lacks the column */
+    st_datum value;             /* of the row that was updated last */
+    bool changed;               /* in any row so far */
+} wk_overlay_column;
+
+typedef struct wk_overlay {
+    const wk_staged_rows *staged;
+    st_fragment *fragment;
+    uint32_t batch;
+    uint64_t rows;              /* of the batch */
+    wk_overlay_column *columns; /* per property */
+    bool *is_given;             /* likewise */
+    PF_ARRAY(uint32_t) given;
+    wk_upsert upsert;
+    wk_upsert_output completed;
+} wk_overlay;
+
+/* `updates` is as in wk_borrow. Only spool, schema, type and base of `like` count. Call wk_overlay_close also on failure. */
+sluice_status wk_overlay_open(wk_overlay *overlay, const wk_match *like, const wk_keep *keep,
+                              const st_fragment_info *source, wk_staged_rows *staged, const uint64_t *updates,
+                              sluice_error *err);
+void wk_overlay_close(wk_overlay *overlay); /* safe on a zeroed one */
+/* Reads the given columns of a batch. No earlier column or value stays valid. */
+sluice_status wk_overlay_read_batch(wk_overlay *overlay, uint32_t batch, sluice_error *err);
+/* Reads one more column of that batch. */
+sluice_status wk_overlay_read_column(wk_overlay *overlay, uint32_t column, sluice_error *err);
+/* Sets `value` of each given column, for a row of the batch and the staged row with this wk_row_code. */
+sluice_status wk_overlay_update(wk_overlay *overlay, uint64_t row, uint64_t code, bool *ret_changed, sluice_error *err);
+
+static inline st_datum wk_overlay_cell(const st_column *column, uint64_t row)
+{
+    return st_column_is_null(column, row) ? (st_datum){0} : st_column_datum(column, row);
+}
+
+#endif
