@@ -184,7 +184,8 @@ static sluice_status assign_columns(st_thin_writer *writer, sluice_error *err)
 
     for (uint32_t i = 0; i < type->property_count; i++) {
         const st_property *of = &type->properties[i];
-        const st_column_spec spec = {.name = of->name, .type = of->type, .nullable = of->nullable, .property = of->id};
+        /* A deleted row keeps its null, also after the property has become required. */
+        const st_column_spec spec = {.name = of->name, .type = of->type, .nullable = true, .property = of->id};
         if (writer->setup.changed[i])
             PF_TRY(store_column(writer, spec, err));
     }
