@@ -605,6 +605,29 @@ static sluice_status add(wk_rows *rows, wk_record *record, wk_fault *fault, slui
     return SLUICE_OK;
 }
 
+/* Only numbers that are stored as they come. */
+static sluice_status add_alike(wk_rows *rows, wk_record *record, uint64_t most, uint64_t *ret_count, sluice_error *err)
+{
+    arrow_reader *r = (arrow_reader *)record;
+    const wk_target *targets = r->mapping->targets;
+    const uint64_t left = (r->first + r->count < r->end ? r->first + r->count : r->end) - r->next;
+
+    *ret_count = 0;
+    if (r->annotations != NO_SLOT || r->refusing)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < record->kept; i++)
+        if (r->slots[i] != NO_SLOT &&
+            (!r->native[i].values || r->native[i].narrow != (rows->specs[targets[i].column].type == ST_INT32)))
+            return SLUICE_OK;
+    *ret_count = left < most ? left : most;
+    for (uint32_t i = 0; i < record->kept; i++)
+        if (r->slots[i] != NO_SLOT)
+            PF_TRY(st_append_values(rows->builders[targets[i].column],
+                                    r->native[i].values + (r->row + 1) * (r->native[i].narrow ? 4 : 8), *ret_count, err));
+    r->next += *ret_count;
+    return SLUICE_OK;
+}
+
 static void mark_absent(const wk_record *record, uint8_t *bits)
 {
     const arrow_reader *r = (const arrow_reader *)record;
@@ -675,6 +698,7 @@ const wk_format_ops wk_arrow_ops = {.prepare = prepare,
                                     .place = place,
                                     .close = close_reader,
                                     .add = add,
+.add_alike = add_alike,
                                     .columns = list_columns,
                                     .cell = read_cell,
                                     .text = text_of,

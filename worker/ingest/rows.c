@@ -461,6 +461,11 @@ static bool has_members(const wk_mapping *mapping, uint32_t column)
     return false;
 }
 
+static bool is_generated(const st_property *property)
+{
+    return !property->nullable && property->type == ST_INT64 && st_property_is_hidden(property);
+}
+
 /* Consecutive from a random start of 62 bits. Like any key it is checked, so a collision would be a duplicate key. */
 static sluice_status add_generated_id(wk_rows *rows, uint32_t column, sluice_error *err)
 {
@@ -502,7 +507,7 @@ static sluice_status add_rest(wk_rows *rows, const wk_mapping *mapping, wk_fault
         const st_property *property = &rows->columns->type->properties[i - rows->ends];
         if (property->default_value.present)
             PF_TRY(add_default(rows, i, property, rows->columns->partial ? NULL : fault, err));
-        else if (!property->nullable && st_property_is_hidden(property) && property->type == ST_INT64)
+        else if (is_generated(property))
             PF_TRY(add_generated_id(rows, i, err));
         else
             PF_TRY(st_append_null(rows->builders[i], err));
@@ -643,6 +648,50 @@ sluice_status wk_rows_add(wk_rows *rows, wk_record *record, wk_fault *ret_fault,
         PF_TRY(note_absent(rows, record, err));
     rows->length++;
     rows->bytes += record->length + rows->row_bytes + rows->default_bytes;
+    return SLUICE_OK;
+}
+
+/* Does add_values do nothing but call the format, and fill the other columns with constants? */
+static bool adds_only_constants(const wk_rows *rows, const wk_mapping *mapping)
+{
+    const st_type_def *type = rows->columns->type;
+
+    for (uint32_t i = 0; i < type->property_count; i++)
+        if (!mapping->present[i + rows->ends] && is_generated(&type->properties[i]))
+            return false;
+    return !rows->input->remap.inferred && !mapping->partitions && rows->group_count == 0 && !rows->names[0] &&
+           !rows->names[1] && !rows->names[2];
+}
+
+sluice_status wk_rows_add_alike(wk_rows *rows, wk_record *record, uint64_t most, uint64_t bytes, uint64_t *ret_count,
+                                sluice_error *err)
+{
+    const uint64_t each = record->length + rows->row_bytes + rows->default_bytes;
+    const size_t stride = wk_rows_absent_stride(rows->count);
+
+    *ret_count = 0;
+    if (!rows->columns->partial || !rows->input->format->add_alike || rows->bytes >= bytes ||
+        !adds_only_constants(rows, record->mapping))
+        return SLUICE_OK;
+    const uint64_t room = (bytes - rows->bytes + each - 1) / each;
+    PF_TRY(rows->input->format->add_alike(rows, record, most < room ? most : room, ret_count, err));
+    const uint64_t count = *ret_count;
+    for (uint32_t i = rows->ends; count > 0 && i < rows->count; i++) {
+        const st_value *value = &rows->columns->type->properties[i - rows->ends].default_value;
+        if (record->mapping->present[i])
+            continue;
+        for (uint64_t row = 0; value->present && row < count; row++)
+            PF_TRY(st_value_append(value, rows->builders[i], err));
+        if (!value->present)
+            PF_TRY(st_append_nulls(rows->builders[i], count, err));
+    }
+    PF_TRY(pf_buffer_reserve(&rows->absent, count * stride, err));
+    uint8_t *bits = rows->absent.data + rows->absent.length - stride;
+    for (size_t filled = stride, total = (count + 1) * stride; filled < total; filled *= 2)
+        memcpy(bits + filled, bits, filled < total - filled ? filled : total - filled);
+    rows->absent.length += count * stride;
+    rows->length += count;
+    rows->bytes += count * each;
     return SLUICE_OK;
 }
 

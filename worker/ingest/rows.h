@@ -19,6 +19,10 @@ void wk_rows_read(wk_rows *rows, const wk_input *input, const wk_columns *column
 void wk_rows_free(wk_rows *rows); /* NULL allowed */
 /* Appends a record, or sets *ret_fault (column, code, text; its place is the caller's). */
 sluice_status wk_rows_add(wk_rows *rows, wk_record *record, wk_fault *ret_fault, sluice_error *err);
+/* Of partial columns, after wk_rows_add has taken `record`: appends as many of the next records as need no check, at most
+ * `most`. It stops once wk_rows_bytes reaches `bytes`. The rows are those that wk_rows_add would make. */
+sluice_status wk_rows_add_alike(wk_rows *rows, wk_record *record, uint64_t most, uint64_t bytes, uint64_t *ret_count,
+                                sluice_error *err);
 uint64_t wk_rows_length(const wk_rows *rows);
 /* Bytes of input behind the rows that it holds, and what they take beside: what batches are measured by. So a batch
  * needs no more memory than that, also when short records make wide rows, and does not depend on pieces. */

@@ -9,6 +9,7 @@
 #include "store/fragment/fragment_format.h"
 #include "store/read/reader.h"
 #include "store/schema/equality.h"
+#include "store/state/fold.h"
 #include "store/state/thin.h"
 #include "worker/load/overlay.h"
 #include <inttypes.h>
@@ -106,14 +107,22 @@ static sluice_status is_worthwhile(borrowing *b, bool *ret_worthwhile, sluice_er
     return SLUICE_OK;
 }
 
-static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
+static sluice_status plan_file(borrowing *b, sluice_error *err)
 {
-    const wk_borrow *request = b->request;
-    const st_thin_setup setup = {.volume = request->staged->spool->volume,
-                                 .schema = request->schema,
+    const st_thin_setup setup = {.volume = b->request->staged->spool->volume,
+                                 .schema = b->request->schema,
                                  .type = b->type,
                                  .source = b->source,
                                  .changed = b->column_changes};
+
+st_thin_free(b->writer);
+b->writer = NULL;
+return st_thin_plan(&setup, &b->writer, err);
+}
+
+static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
+{
+    const wk_borrow *request = b->request;
     const bool carries =
         b->changed_rows + st_row_set_count(b->reader->list.dead[request->source]) < b->source->fragment.rows;
     st_fragment_form form;
@@ -127,7 +136,7 @@ static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
     PF_TRY(st_fragment_get_form(b->overlay.fragment, &form, err));
     if (request->compression != ST_COMPRESSION_UNSET && request->compression != form.compression)
         return SLUICE_OK; /* only a copy can change the setting */
-    PF_TRY(st_thin_plan(&setup, &b->writer, err));
+    PF_TRY(plan_file(b, err));
     return is_worthwhile(b, ret_borrows, err);
 }
 
@@ -433,6 +442,7 @@ static sluice_status create_file(borrowing *b, wk_staged *thin, sluice_error *er
         if (status != SLUICE_ALREADY_EXISTS)
             return status;
         pf_error_clear(err);
+PF_TRY(plan_file(b, err));
     }
     return pf_fail(err, SLUICE_INTERNAL, "a fragment was tried %u times without success", WK_SINK_NAMES);
 }

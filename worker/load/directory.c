@@ -3,35 +3,23 @@
 #include "store/fragment/search.h"
 #include <stdlib.h>
 
-#define WRITTEN 16384u /* entries at a time */
 #define AHEAD   128u   /* entries that are prefetched after a search: the next hash is usually among them */
 #define LINE    4u     /* entries in a cache line */
 
-typedef struct entry {
-    uint64_t hash;
-    uint64_t row; /* wk_row_code */
-} entry;
+typedef st_run_entry entry; /* its position is a wk_row_code */
+
+static sluice_status append_entries(void *file, const entry *entries, uint64_t count, sluice_error *err)
+{
+    return wk_spool_append(file, entries, count * sizeof *entries, err);
+}
 
 static sluice_status write_entries(wk_side *side, st_run_use use, wk_spool_file *file, sluice_error *err)
 {
-    entry *entries = malloc(WRITTEN * sizeof *entries);
     wk_stream *stream = NULL;
-    wk_place place;
-    sluice_status status;
 
-    if (!entries)
-        return pf_fail_memory(err);
-    PF_GOTO(status, done, wk_stream_open(side, use, 0, (wk_range){0, UINT64_MAX}, &stream, err));
-    for (size_t count = WRITTEN; count == WRITTEN;) {
-        for (count = 0; count < WRITTEN && wk_stream_peek(stream, &entries[count].hash); count++) {
-            PF_GOTO(status, done, wk_stream_next(stream, &place, err));
-            entries[count].row = wk_row_code(place.fragment, place.position);
-        }
-        PF_GOTO(status, done, wk_spool_append(file, entries, count * sizeof *entries, err));
-    }
-done:
+    PF_TRY(wk_stream_open(side, use, 0, (wk_range){0, UINT64_MAX}, &stream, err));
+    const sluice_status status = wk_stream_drain(stream, append_entries, file, err);
     wk_stream_close(stream);
-    free(entries);
     return status;
 }
 
@@ -82,7 +70,7 @@ sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_place
     for (; fetched < at + AHEAD && fetched < count; fetched += LINE)
         __builtin_prefetch(&entries[fetched]);
     for (directory->at = at; at < count && entries[at].hash == hash; at++) {
-        wk_place place = {directory->side, (uint32_t)(entries[at].row >> 32), (uint32_t)entries[at].row};
+        wk_place place = {directory->side, (uint32_t)(entries[at].position >> 32), (uint32_t)entries[at].position};
         if (place.fragment >= wk_side_count(place.side))
             return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
         PF_TRY(wk_places_add(places, &place, err));

@@ -204,6 +204,13 @@ uint32_t wk_side_item(const wk_side *side, uint32_t fragment)
     return side->items[fragment];
 }
 
+bool wk_side_may_have_dead(const wk_side *side, uint32_t fragment)
+{
+    if (side->reader)
+        return side->hidden || st_row_set_count(st_table_reader_list(side->reader)->dead[fragment]) > 0;
+    return side->except || (side->catalogue->dead && side->catalogue->dead[side->items[fragment]]);
+}
+
 bool wk_side_is_dead(const wk_side *side, uint32_t fragment, uint64_t position)
 {
     if (side->reader)

@@ -77,6 +77,7 @@ bool wk_side_is_base(const wk_side *side);
 uint32_t wk_side_count(const wk_side *side);
 /* The item of the catalogue that a staged fragment is. */
 uint32_t wk_side_item(const wk_side *side, uint32_t fragment);
+bool wk_side_may_have_dead(const wk_side *side, uint32_t fragment);
 bool wk_side_is_dead(const wk_side *side, uint32_t fragment, uint64_t position);
 /* The sorted entries of a fragment for a use: its run, or, where a fragment of the base has none, the entries
  * themselves. */

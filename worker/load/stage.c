@@ -149,7 +149,8 @@ static void note_unknown(staging *s, const wk_mapping *mapping)
             wk_unknown_add(s->out->unknown, line);
 }
 
-static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
+/* If it takes following records too, *alike becomes their number. */
+static sluice_status take_record(staging *s, uint64_t number, uint64_t *alike, sluice_error *err)
 {
     const wk_stage *stage = s->stage;
     wk_fault *fault = &s->fault;
@@ -173,7 +174,8 @@ static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
     /* The boundary pass saw a record here: it was another file then. */
     if (record == NULL || record->number != number || record->unclosed)
         return pf_fail(err, SLUICE_INPUT_CHANGED, "an input file changed while it was read");
-    s->seen += record->length;
+    const uint64_t input_bytes = record->length; /* adding may change it */
+    s->seen += input_bytes;
     if (number == 0 && s->input->has_header)
         return SLUICE_OK;
     if (stage->lines)
@@ -189,6 +191,10 @@ static sluice_status take_record(staging *s, uint64_t number, sluice_error *err)
     }
     if (record->mapping->unknown != s->unknown)
         note_unknown(s, record->mapping);
+    if (s->format->add_alike && s->input->view.columns->partial && !s->lines) {
+        PF_TRY(wk_rows_add_alike(s->rows, record, WK_BATCH_ROWS - wk_rows_length(s->rows), WK_BATCH_BYTES, alike, err));
+        s->seen += *alike * input_bytes;
+    }
     if (wk_rows_length(s->rows) >= WK_BATCH_ROWS || wk_rows_bytes(s->rows) >= WK_BATCH_BYTES)
         return flush_batch(s, err);
     return SLUICE_OK;
@@ -215,8 +221,10 @@ static sluice_status take_records(staging *s, sluice_error *err)
             wk_hint(&fault, WK_HINT_UNCLOSED);
             give_up(s, &fault, number, open_line);
         }
+        uint64_t alike = 0;
         if (!s->gave_up)
-            PF_TRY(take_record(s, number, err));
+            PF_TRY(take_record(s, number, &alike, err));
+        number += alike;
         if (s->gave_up && is_last)
             break;
         /* The load is lost, but the rows of the later inputs decide whether an earlier edge is the least fault. */

@@ -11,6 +11,7 @@ typedef struct source {
     wk_entries in;
     uint32_t fragment;
     bool only_hashes;
+    bool may_have_dead; /* while draining */
     st_run_cursor cursor;
     const st_run_entry *at, *end; /* of the block being read */
 } source;
@@ -226,6 +227,64 @@ sluice_status wk_stream_skip_hash(wk_stream *stream, uint64_t hash, sluice_error
     }
     return SLUICE_OK;
 }
+
+/* ---- draining: the hashes are cut into windows by their leading bits, and each window is sorted in the cache ---- */
+
+#define WINDOW_ENTRIES 4096u /* about, and as many more for each run: */
+#define RUN_ENTRIES    8u
+
+typedef PF_ARRAY(st_run_entry) entry_array;
+
+/* The entries lose the leading bits, since the sort expects evenly spread hashes. */
+static sluice_status take_window(const wk_side *side, source *s, unsigned bits, uint64_t high, entry_array *window,
+                                 sluice_error *err)
+{
+    while (s->at != s->end && s->at->hash <= high) {
+        const st_run_entry *at = s->at, *end = s->end - at > ST_RUN_PACKET ? at + ST_RUN_PACKET : s->end;
+        PF_TRY(PF_ARRAY_RESERVE(window, ST_RUN_PACKET, err));
+        st_run_entry *to = window->items + window->count;
+        for (; at < end && at->hash <= high; at++)
+            if (!s->may_have_dead || !wk_side_is_dead(side, s->fragment, at->position))
+                *to++ = (st_run_entry){at->hash << bits, wk_row_code(s->fragment, at->position)};
+        window->count = (size_t)(to - window->items);
+        if ((s->at = at) == s->end)
+            PF_TRY(refill(s, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status wk_stream_drain(wk_stream *stream, wk_sorted_fn *each, void *context, sluice_error *err)
+{
+    entry_array window = {0};
+    uint64_t entries = 0, low = 0;
+    unsigned bits = 0;
+    sluice_status status;
+
+    for (uint32_t i = 0; i < stream->count; i++) {
+        entries += stream->sources[i].in.count;
+        stream->sources[i].may_have_dead = wk_side_may_have_dead(stream->side, i);
+    }
+    while (entries >> bits > WINDOW_ENTRIES + (uint64_t)RUN_ENTRIES * stream->count)
+        bits++;
+    stream->heap_count = 0;
+    do {
+        const uint64_t high = low | UINT64_MAX >> bits;
+        window.count = 0;
+        for (uint32_t i = 0; i < stream->count; i++)
+            PF_GOTO(status, done, take_window(stream->side, &stream->sources[i], bits, high, &window, err));
+        PF_GOTO(status, done, st_run_sort(window.items, window.count, err));
+        for (size_t i = 0; i < window.count; i++)
+            window.items[i].hash = low | window.items[i].hash >> bits;
+        if (window.count > 0)
+            PF_GOTO(status, done, each(context, window.items, window.count, err));
+        low = high + 1;
+    } while (low != 0);
+done:
+    free(window.items);
+    return status;
+}
+
+/* ---- without an order ---- */
 
 sluice_status wk_stream_entries(wk_side *side, st_run_use use, wk_range range, uint64_t *ret_count, sluice_error *err)
 {

@@ -34,6 +34,11 @@ sluice_status wk_stream_skip(wk_stream *stream, uint64_t hash, sluice_error *err
 /* Passes over the rest of one hash, having taken at least one entry of it. */
 sluice_status wk_stream_skip_hash(wk_stream *stream, uint64_t hash, sluice_error *err);
 
+/* Takes all entries, many at a time and in order, with a wk_row_code as the position. For many runs that is far faster than
+ * wk_stream_next, but all entries of a hash are in memory together, so the values should be distinct. */
+typedef sluice_status wk_sorted_fn(void *context, const st_run_entry *entries, uint64_t count, sluice_error *err);
+sluice_status wk_stream_drain(wk_stream *stream, wk_sorted_fn *each, void *context, sluice_error *err);
+
 /* How many entries a side has in a range, dead ones too. */
 sluice_status wk_stream_entries(wk_side *side, st_run_use use, wk_range range, uint64_t *ret_count, sluice_error *err);
 /* All entries of a side in a range, in no order, dead ones too, many at once. With `only_hashes`, only the hashes
