@@ -35,6 +35,7 @@ typedef struct co_read_set {
     uint64_t incarnation;      /* always a member */
     pf_sha256 schema_identity; /* always a member */
     bool reads_head;           /* --if-head, merge, revert */
+    bool opposes_borrowing;    /* a purge: any new thin fragment is a conflict. Not stored, since it has no intent */
     /* With reads_head: only a commit of this kind counts as moving it; NULL: any. Static, and not stored, so recovery is stricter. */
     const char *moved_by;
     pf_id head;
