@@ -17,18 +17,13 @@
 #include "store/state/list.h"
 #include "store/state/list_edit.h"
 #include "store/state/places.h"
+#include "store/verify/salvage_thin.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define OBJECT_ROOM 200
-
-bool st_salvage_is_damage(sluice_status status)
-{
-    return status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND || status == SLUICE_UNSUPPORTED_FORMAT ||
-           status == SLUICE_IO || status == SLUICE_WRITE_CONFLICT || status == SLUICE_PERMISSION;
-}
 
 static sluice_status hand_on(const sluice_error *from, sluice_error *err)
 {
@@ -70,6 +65,18 @@ void st_salvage_close(st_salvage *salvage)
 {
     st_snapshot_close(salvage->snapshot);
     *salvage = (st_salvage){0};
+}
+
+/* Reports it, if damage has made an older version stand in for a thin fragment (salvage_thin.h). */
+static sluice_status report_stand_in(st_salvage *salvage, uint64_t table, const st_fragment_info *thin,
+                                     const sluice_error *damage, sluice_error *err)
+{
+    char object[OBJECT_ROOM];
+    if (damage->code == SLUICE_OK)
+        return SLUICE_OK;
+    (void)snprintf(object, sizeof(object), "tables/%llu/fragments/%s", (unsigned long long)table, thin->name);
+    return st_salvage_lose(salvage, object, err, "updates of up to %llu rows, which may have older values (%s)",
+                           (unsigned long long)thin->rows, damage->message);
 }
 
 /* ---- the list ---- */
@@ -147,6 +154,12 @@ static sluice_status apply_edit(void *context, st_bound_edit *bound, uint32_t nu
     applying *at = context;
     sluice_error local = {0};
     (void)number;
+    for (uint32_t i = 0; i < bound->edit.add_count && bound->edit.out_count == 0 && !bound->edit.replace; i++) {
+        const st_fragment_info thin = bound->edit.adds[i].fragment;
+        PF_TRY(st_salvage_use_source(at->list, &bound->edit.adds[i], &local, err));
+        PF_TRY(report_stand_in(at->salvage, at->list->table, &thin, &local, err));
+        pf_error_clear(&local);
+    }
     sluice_status status = st_list_apply(at->list, bound, &local);
     if (st_salvage_is_damage(status))
         return apply_rest(at->salvage, at->list, bound, at->object, local.message, err);
@@ -232,6 +245,19 @@ static sluice_status look_at_ids(taking *take, st_item *item, sluice_error *err)
     return status == SLUICE_OK || st_salvage_is_damage(status) ? SLUICE_OK : hand_on(&local, err);
 }
 
+/* gc keeps a lender without the lenders that it once had itself, so their absence is no loss. */
+static sluice_status choose_version(const taking *take, st_item *item, sluice_error *err)
+{
+    const st_fragment_info listed = item->add.fragment;
+    sluice_error damage = {0};
+    if (take->files)
+        PF_TRY(st_salvage_skip_versions(take->into, item, err));
+    PF_TRY(st_salvage_use_lender(st_graph_volume(take->salvage->graph), take->list->table, item, &damage, err));
+    if (take->files && st_list_has_lender(take->into, listed.name))
+        return SLUICE_OK;
+    return report_stand_in(take->salvage, take->list->table, &listed, &damage, err);
+}
+
 static sluice_status take_item(void *context, st_item *item, sluice_error *err)
 {
     taking *take = context;
@@ -251,6 +277,7 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
     if (status != SLUICE_OK)
         return local.code ? hand_on(&local, err) : status;
     item->dead_loaded = true;
+    PF_TRY(choose_version(take, item, err));
     take->taken += take->files;
     if (take->seen)
         PF_TRY(look_at_ids(take, item, err));
@@ -273,6 +300,7 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
     into->dead[into->count] = item->dead;
     into->dead_count[into->count] = item->dead_count;
     into->count++;
+    item->add.borrows = (st_borrows){0};
     item->add.runs = NULL;
     item->add.run_count = 0;
     item->add.fragment.content = NULL;

@@ -10,6 +10,8 @@
 #include "platform/check.h"
 #include "store/format/document.h"
 #include "store/format/json.h"
+#include "store/state/footprint.h"
+#include "store/verify/salvage_thin.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -175,6 +177,48 @@ static sluice_status unknown_ids(st_salvage *salvage, uint64_t table, size_t ord
     return st_salvage_lose(salvage, path, err, "all of it (%s)", local.message);
 }
 
+/* A thin fragment has the positions of rows that were deleted or replaced before it. They must not hide the newer rows in
+ * older files. Its writer has left them in "<name without .arrow>-<more>.dead". */
+static sluice_status find_dead_positions(st_salvage *salvage, uint64_t table, st_item *item, sluice_error *err)
+{
+    const size_t stem = strlen(item->add.fragment.name) - strlen(".arrow");
+    char folder[64], path[320];
+    names sets = {0};
+    pf_buffer bytes = {0};
+    (void)snprintf(folder, sizeof(folder), "tables/%llu/deletions", (unsigned long long)table);
+    PF_TRY(list_names(salvage, folder, ".dead", &sets, err));
+    for (size_t i = sets.count; i-- > 0 && !item->dead;) { /* the last plan's, unless that is damaged */
+        st_row_set *dead = NULL;
+        if (strncmp(sets.items[i], item->add.fragment.name, stem) != 0 || sets.items[i][stem] != '-')
+            continue;
+        (void)snprintf(path, sizeof(path), "%s/%s", folder, sets.items[i]);
+        if (st_document_read(st_graph_volume(salvage->graph), path, PAGE_MAX, &bytes, NULL) == SLUICE_OK &&
+            st_deletion_decode(bytes.data, bytes.length, table, path, &dead, NULL) == SLUICE_OK)
+            item->dead = dead;
+    }
+    item->dead_count = st_row_set_count_range(item->dead, 0, item->add.fragment.rows);
+    pf_buffer_free(&bytes);
+    names_free(&sets);
+    return SLUICE_OK;
+}
+
+/* If a file that no page names is thin, finds its lenders, its dead rows, and the row ids of a version that a page names. */
+static sluice_status describe_thin(st_salvage *salvage, uint64_t table, const facts *known, st_item *item,
+                                   sluice_error *err)
+{
+    sluice_error damage = {0}; /* reading the rows reports it */
+    PF_TRY(st_salvage_open_thin(st_graph_volume(salvage->graph), table, &item->add, &damage, err));
+    if (item->add.borrows.count == 0)
+        return SLUICE_OK;
+    for (size_t i = 0; i < known->count && item->low >= ST_FILES_NO_ROW; i++) {
+        if (strcmp(st_add_base_name(&known->items[i].add), st_add_base_name(&item->add)) != 0)
+            continue;
+        item->add.first_row = item->low = known->items[i].low;
+        item->high = known->items[i].high;
+    }
+    return find_dead_positions(salvage, table, item, err);
+}
+
 static sluice_status give(st_salvage *salvage, uint64_t table, const char *name, size_t ordinal, facts *known,
                           st_item_fn *each, void *context, sluice_error *err)
 {
@@ -202,6 +246,8 @@ static sluice_status give(st_salvage *salvage, uint64_t table, const char *name,
         }
         item.dead_loaded = true;
         status = unknown_ids(salvage, table, ordinal, &item, err);
+        if (status == SLUICE_OK && item.add.fragment.rows > 0)
+            status = describe_thin(salvage, table, known, &item, err);
     }
     if (status == SLUICE_OK && item.add.fragment.rows > 0)
         status = each(context, &item, err);

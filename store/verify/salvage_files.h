@@ -24,6 +24,10 @@ sluice_status st_salvage_lose(st_salvage *salvage, const char *object, sluice_er
 sluice_status st_salvage_guess(st_salvage *salvage, const char *object, sluice_error *err, const char *fmt, ...)
     PF_PRINTF(4, 5);
 /* Is it a failure of what is read, after which the rest can be gone on with? */
-bool st_salvage_is_damage(sluice_status status);
+static inline bool st_salvage_is_damage(sluice_status status)
+{
+    return status == SLUICE_CORRUPT || status == SLUICE_NOT_FOUND || status == SLUICE_UNSUPPORTED_FORMAT ||
+           status == SLUICE_IO || status == SLUICE_WRITE_CONFLICT || status == SLUICE_PERMISSION;
+}
 
 #endif

@@ -96,16 +96,37 @@ static sluice_status check_columns(const st_verify *verify, uint64_t table, cons
     return SLUICE_OK;
 }
 
-static sluice_status check_fragment(const st_verify *verify, uint64_t table, const st_fragment_info *info,
+static sluice_status check_fragment(const st_verify *verify, uint64_t table, const st_edit_add *add,
                                     const char *path, sluice_error *err)
 {
     st_fragment *fragment = NULL;
-    PF_TRY(st_fragment_open(st_graph_volume(verify->graph), table, info, &fragment, err));
+    PF_TRY(st_fragment_open(st_graph_volume(verify->graph), table, &add->fragment, &fragment, err));
     sluice_status status = check_columns(verify, table, fragment, path, err);
+    if (status == SLUICE_OK && !st_borrows_equal(st_fragment_borrows(fragment), &add->borrows))
+        status = pf_fail_file(err, path, " has other lenders than the table's list says");
     if (status == SLUICE_OK && !verify->quick)
         status = st_fragment_verify(fragment, err);
     st_fragment_close(fragment);
     return status;
+}
+
+/* A lender may have left every list. It is checked under its own path, so that a backup reads it only once, and a scrub
+ * can repair it. */
+static sluice_status verify_lender(st_verify *verify, uint64_t table, st_fragment_info lender, sluice_error *err)
+{
+    char path[PATH_ROOM];
+    bool first = false;
+    sluice_error found = {0};
+    st_fragment *fragment = NULL;
+    object_path(table, "fragments", lender.name, path);
+    PF_TRY(st_verify_first(verify, path, &first, err));
+    if (!first)
+        return SLUICE_OK;
+    sluice_status status = st_fragment_open(st_graph_volume(verify->graph), table, &lender, &fragment, &found);
+    if (status == SLUICE_OK && !verify->quick)
+        status = st_fragment_verify(fragment, &found);
+    st_fragment_close(fragment);
+    return st_verify_judge(verify, path, status, &found, err);
 }
 
 static sluice_status check_run(const st_verify *verify, uint64_t table, const st_run_info *info, uint64_t rows,
@@ -169,7 +190,9 @@ sluice_status st_verify_add(st_verify *verify, uint64_t table, const st_edit_add
     object_path(table, "fragments", add->fragment.name, path);
     PF_TRY(st_verify_first(verify, path, &first, err));
     if (first)
-        PF_TRY(st_verify_judge(verify, path, check_fragment(verify, table, &add->fragment, path, &found), &found, err));
+        PF_TRY(st_verify_judge(verify, path, check_fragment(verify, table, add, path, &found), &found, err));
+    for (uint32_t i = 0; i < add->borrows.count; i++)
+        PF_TRY(verify_lender(verify, table, st_lender_info(&add->fragment, &add->borrows.lenders[i]), err));
     for (uint32_t i = 0; i < add->run_count; i++) {
         if (st_run_is_adjacency(&add->runs[i].info, NULL)) {
             object_path(table, "indexes", add->runs[i].info.name, path);

@@ -206,6 +206,25 @@ static sluice_status check_totals(rows_check *check, const st_table_reader *read
                             entry ? entry->rows : 0, entry ? entry->bytes : 0, rows, bytes);
 }
 
+/* Each file was checked alone. Do the lenders also have the batches and columns that their borrowers expect? */
+static sluice_status check_lenders(const rows_check *check, const st_table_reader *reader, sluice_error *err)
+{
+    for (uint32_t i = 0; i < reader->list.count && check->verify->share.index == 0; i++) {
+        const st_edit_add *add = &reader->list.fragments[i];
+        st_fragment *fragment = NULL;
+        if (add->borrows.count == 0)
+            continue;
+        sluice_error found = {0};
+        sluice_status status =
+            st_fragment_open(st_graph_volume(reader->graph), reader->table, &add->fragment, &fragment, &found);
+        if (status == SLUICE_OK)
+            status = st_fragment_check_lenders(fragment, &found);
+        st_fragment_close(fragment);
+        PF_TRY(st_verify_judge(check->verify, "tables", status, &found, err));
+    }
+    return SLUICE_OK;
+}
+
 static bool has_edges(const st_schema *schema, const st_type_def *node)
 {
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
@@ -239,6 +258,7 @@ static sluice_status check_table(rows_check *check, const st_type_def *type, slu
     PF_TRY(st_seen_entries_add(&check->verify->rows_seen, &state, err));
     PF_TRY(st_table_reader_get(check->snapshot, type->table, &reader, err));
     PF_TRY(check_totals(check, reader, err));
+    PF_TRY(check_lenders(check, reader, err));
     PF_TRY(check_runs(check, reader, err));
     if (check->verify->quick)
         return SLUICE_OK;
