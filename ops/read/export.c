@@ -11,6 +11,7 @@
 #include "ops/query/sql.h"
 #include "ops/read/label_warning.h"
 #include "platform/s3/s3_files.h"
+#include "store/state/footprint.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -201,8 +202,10 @@ static sluice_status count_workers(const op_call *call, unsigned *ret_workers, s
     const st_view *view = st_snapshot_view(call->snapshot);
     uint64_t bytes = 0, largest = 0;
     for (uint32_t i = 0; op_number(call, "format") < sizeof formats / sizeof *formats && i < view->table_count; i++) {
-        bytes += view->tables[i].bytes;
-        largest = view->tables[i].bytes > largest ? view->tables[i].bytes : largest;
+        uint64_t own = 0;
+        PF_TRY(st_table_stored_bytes(call->graph, view, &view->tables[i], &own, err));
+        bytes += own;
+        largest = own > largest ? own : largest;
     }
     PF_TRY(op_pool_workers(call, 2 * (bytes - largest), WORKER_BYTES, ret_workers, err));
     *ret_workers = *ret_workers < view->schema->type_count ? *ret_workers : view->schema->type_count;

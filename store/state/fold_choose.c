@@ -8,7 +8,8 @@
  *   attached  It has the attached fragments, which must move, and each file has at most twice the rows after it.
  *   tiered    No commit has more than 1 / fan_in of its rows. So a row is rewritten a logarithmic number of times, and
  *             the fragments of one large load stay as they are.
- *   sparse    Half of its rows are deleted, so it frees as much as it writes.
+ *   sparse    Half of its rows are deleted, so it frees as much as it writes. With a thin fragment, the same holds if
+ *             half of its footprint is dead (footprint.h).
  *
  * A file without a live row is dropped, unless it is the only record of the table's compression (compression.h).
  *
@@ -21,6 +22,7 @@
 #include "store/fragment/compression.h"
 #include "store/state/fold.h"
 #include "store/state/list_edit.h"
+#include "store/state/footprint.h"
 
 #define GROUP_FILES     256u /* which are open at once */
 #define LAST_PAGES      2u   /* that a small write reads, besides those that its edits have changed */
@@ -87,7 +89,7 @@ static st_fold_size measure_item(const st_item *item, uint64_t plain_bytes)
 {
     const st_edit_add *add = &item->add;
     const uint64_t live = st_item_live_rows(item);
-    double bytes = (double)(plain_bytes > 0 ? plain_bytes : add->fragment.bytes);
+    double bytes = (double)(plain_bytes > 0 ? plain_bytes : st_add_row_bytes(add));
     for (uint32_t i = 0; i < add->run_count && !add->index.present; i++)
         bytes += (double)add->runs[i].info.bytes;
     bytes = live > 0 ? (double)live * (bytes / (double)add->fragment.rows + !add->fragment.explicit_ids * ID_BYTES) : 0;
@@ -175,7 +177,8 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
     const uint64_t fan_in = choice->limits.fan_in, memory = pf_memory_part(MEMORY_SHARE, 0, UINT32_MAX);
     st_fold_size sum = *size;
     uint64_t dead = 0, of_commit = 0, largest = sum.rows, batches = 0;
-    bool follows_attached = sum.rows > 0, has_adjacency = false;
+    bool follows_attached = sum.rows > 0, has_adjacency = false, has_thin = false;
+    st_footprint stored = {.bytes = sum.bytes};
     size_t first = end;
     for (size_t i = end; i-- > 0 && files[i].item && end - i <= GROUP_FILES;) {
         const st_edit_add *add = &files[i].item->add;
@@ -190,10 +193,13 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
         if (batches + (has_adjacency ? sum.rows * ADJACENCY_BYTES : 0) > memory)
             break;
         dead += add->fragment.rows - own.rows;
+        const st_footprint footprint = st_add_footprint(add, add->fragment.rows - own.rows);
+        stored = (st_footprint){stored.bytes + footprint.bytes, stored.dead + footprint.dead};
+        has_thin |= add->borrows.count > 0;
         of_commit =
             own.rows + (i + 1 < end && pf_id_equal(&add->commit, &files[i + 1].item->add.commit) ? of_commit : 0);
         largest = of_commit > largest ? of_commit : largest;
-        const bool pays = (fan_in > 0 && i + 1 < end && fan_in * largest <= sum.rows) || dead >= sum.rows;
+        const bool pays = (fan_in > 0 && i + 1 < end && fan_in * largest <= sum.rows) || dead >= sum.rows || (has_thin && st_footprint_is_half_dead(stored));
         if (follows_attached || pays) {
             first = i;
             *size = sum;

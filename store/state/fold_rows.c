@@ -25,6 +25,7 @@
 #include "store/state/fold.h"
 #include "store/state/layout.h"
 #include "store/state/list_edit.h"
+#include "store/state/footprint.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -286,7 +287,7 @@ static sluice_status create_files(st_row_mover *mover, sluice_error *err)
     PF_TRY(st_sorter_open(mover->volume, NULL, add->run_count, out->rows, &out->sorter, err));
     const uint64_t id_bytes = compression == ST_COMPRESSION_UNSET ? out->rows * sizeof(uint64_t) : 0;
     if (out->last_file)
-        pf_duplicate_mark(out->first_file->add.fragment.name, out->last_file->add.fragment.name, id_bytes, mark);
+        pf_duplicate_mark(st_add_base_name(&out->first_file->add), out->last_file->add.fragment.name, id_bytes, mark);
     if (snprintf(name, sizeof name, "%s%s.arrow", out->stem, mark) >= (int)sizeof name)
         name_file(out, "arrow", name, sizeof name);
     return st_fragment_create(mover->volume, mover->list->table, name, out->specs, mover->layout_count + 2, compression,
