@@ -64,11 +64,9 @@ static sluice_status measure(st_snapshot *snapshot, uint64_t table, co_maintain_
     PF_TRY(st_table_reader_get(snapshot, table, &reader, err));
     const st_table_list *list = st_table_reader_list(reader);
     ret_size->fragments = list->count;
-    for (uint32_t i = 0; i < list->count; i++) {
-        ret_size->bytes += list->fragments[i].fragment.bytes;
+    for (uint32_t i = 0; i < list->count; i++)
         ret_size->indexed += list->fragments[i].index.present;
-    }
-    return SLUICE_OK;
+    return st_list_stored_bytes(list, &ret_size->bytes, err);
 }
 
 sluice_status co_maintain_measure(st_graph *graph, const co_maintain_options *options, const char *before,

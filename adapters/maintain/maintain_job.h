@@ -17,6 +17,7 @@
 #include "adapters/common/covers.h"
 #include "adapters/maintain/maintain.h"
 #include "platform/array.h"
+#include "store/state/footprint.h"
 
 typedef struct maintain_spec {
     const co_maintain_options *options;
@@ -35,12 +36,14 @@ typedef struct maintain_item {
     uint64_t table;
     uint64_t covered;      /* edges that get adjacency, as one cover: of its fragments, or of the one that it makes */
     uint64_t bytes;        /* MAINTAIN_COVER: of its fragments, for progress */
+    st_footprint size;     /* MAINTAIN_COMPACT: of its fragments */
     uint32_t first, count; /* of the list's fragments */
     uint32_t run;          /* MAINTAIN_COMPACT_RUN: among wk_run_plans */
     uint16_t task;         /* maintain_task */
     bool no_ends, no_runs; /* MAINTAIN_COMPACT: as in wk_sink_setup */
     uint8_t compression;   /* likewise: st_compression */
     bool may_grow;         /* MAINTAIN_COMPACT: the user wants this rewrite even if the table grows */
+    bool only_unlists;     /* MAINTAIN_COMPACT: of a fragment whose rows a thin one has taken over */
 } maintain_item;
 
 typedef struct maintain_result { /* of an item */
@@ -117,7 +120,6 @@ sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, 
 
 /* optimize_size.c */
 bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two);
-uint64_t optimize_dead_bytes(const st_table_list *list, uint32_t fragment); /* about */
 
 /* What compression would do for a table. */
 typedef enum optimize_gain {
@@ -126,10 +128,10 @@ typedef enum optimize_gain {
     OPTIMIZE_GROWS_ANYWAY /* the row ids take clearly more than it saves */
 } optimize_gain;
 /* For a table without a setting. The items from `first` on are what optimize would do to it without compression. */
-sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, size_t first,
+sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, const st_footprint *sizes, size_t first,
                                      optimize_gain *ret_gain, sluice_error *err);
 /* Would these fragments clearly grow as one, with the compression that they have? Then it is not worth trying. */
-bool optimize_will_grow(const st_table_list *list, const uint32_t *group, uint32_t count);
+bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, const uint32_t *group, uint32_t count);
 /* After all tables are chosen: omits the groups whose new files would exceed `room` bytes in all. */
 sluice_status optimize_limit_output(maintain_work *work, st_snapshot *base, uint64_t room, sluice_error *err);
 typedef struct optimize_sizes {

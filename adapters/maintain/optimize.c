@@ -8,6 +8,9 @@
  *
  * Bytes are counted without compression, so that compressing a fragment does not make it a candidate again.
  *
+ * A thin fragment is as large as its rows, and is due once half of its footprint is dead. The fragment that it has
+ * succeeded leaves the list by itself, so an update by column gives the next optimize no row to copy.
+ *
  * Size classes: a fragment that is not due joins a group only if the others have at least as many rows
  * (maintain_outweighs). A row's fragment thus doubles with each rewrite, of which there is a logarithmic number.
  */
@@ -41,6 +44,7 @@ typedef struct choosing {
     uint64_t bytes, rows;       /* that live in them, about */
     bool *due;                  /* per fragment: it is rewritten for its own sake */
     st_fragment_form *forms;    /* per fragment */
+    st_footprint *sizes; /* per fragment */
     st_compression compression; /* of the new files */
     bool converts;              /* a fragment with another compression is due */
     bool may_grow;
@@ -56,11 +60,16 @@ static bool needs_conversion(const choosing *c, const st_fragment_form *form)
     return form->compression != ST_COMPRESSION_ON || (form->has_large_batches && asked == ST_COMPRESSION_ON);
 }
 
+static bool is_thin(const choosing *c, uint32_t i)
+{
+    return c->list->fragments[i].borrows.count > 0;
+}
+
 static bool is_due(const choosing *c, uint32_t i)
 {
     const uint64_t dead = c->list->dead_count[i];
     return (dead > 0 && dead >= c->list->fragments[i].fragment.rows / DEAD_SHARE) ||
-           (c->converts && needs_conversion(c, &c->forms[i]));
+           (is_thin(c, i) && st_footprint_is_half_dead(c->sizes[i])) || (c->converts && needs_conversion(c, &c->forms[i]));
 }
 
 static uint64_t live_rows(const st_table_list *list, uint32_t fragment)
@@ -76,12 +85,18 @@ static uint64_t live_rows_of(const st_table_list *list, const uint32_t *group, u
     return rows;
 }
 
+/* A plain fragment has a footprint of 0 only if thin ones use all of its file. */
+static bool is_succeeded(const choosing *c, uint32_t i)
+{
+    return live_rows(c->list, i) == 0 && (is_thin(c, i) || c->sizes[i].bytes == 0);
+}
+
 static bool is_futile(const choosing *c, const uint32_t *group, uint32_t count)
 {
     for (uint32_t i = 0; i < count && !c->is_incompressible; i++)
         if (c->compression != ST_COMPRESSION_OFF && c->forms[group[i]].compression != ST_COMPRESSION_ON)
             return false;
-    return !c->may_grow && optimize_will_grow(c->list, group, count);
+    return !c->may_grow && optimize_will_grow(c->list, c->sizes, group, count);
 }
 
 /* What had adjacency gets it again. */
@@ -97,9 +112,12 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
         return SLUICE_OK;
     }
     for (uint32_t i = 0; i < count; i++) {
+        item.size.bytes += c->sizes[group[i]].bytes;
+        item.size.dead += c->sizes[group[i]].dead;
         indexed |= c->list->fragments[group[i]].index.present;
         compresses |= c->compression != ST_COMPRESSION_OFF && c->forms[group[i]].compression == ST_COMPRESSION_ON;
     }
+    item.only_unlists = is_succeeded(c, group[0]);
     item.compression = (uint8_t)(compresses ? ST_COMPRESSION_ON : c->compression);
     const uint64_t rows = live_rows_of(c->list, group, count);
     if (indexed && rows <= c->rows_aim + c->rows_aim / 2) /* more do not fit into a worker's part of the memory */
@@ -108,14 +126,15 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
     return maintain_work_add(&c->job->work, item, group, err);
 }
 
-/* The fragments of one load are combined whatever their sizes, which happens to a row only once. */
+/* The fragments of one load are combined whatever their sizes, which happens to a row only once. Those of one update by
+ * column are not, since the next update would make them due again. */
 static bool stays_apart(const choosing *c, const uint32_t *group, uint32_t count, uint32_t i, uint64_t rows)
 {
     const st_edit_add *all = c->list->fragments, *own = &all[group[i]];
-    return !c->due[group[i]] &&
-           maintain_outweighs(live_rows(c->list, group[i]), rows, c->forms[group[i]].plain_bytes) &&
-           !(i > 0 && optimize_are_of_one_load(&all[group[i - 1]], own)) &&
-           !(i + 1 < count && optimize_are_of_one_load(own, &all[group[i + 1]]));
+    const bool continues_load = (i > 0 && optimize_are_of_one_load(&all[group[i - 1]], own)) ||
+                                (i + 1 < count && optimize_are_of_one_load(own, &all[group[i + 1]]));
+    return !c->due[group[i]] && (!continues_load || is_thin(c, group[i])) &&
+           maintain_outweighs(live_rows(c->list, group[i]), rows, c->forms[group[i]].plain_bytes);
 }
 
 /* Splits the group at a fragment that has most of its rows. Each level of recursion halves the rows. */
@@ -164,6 +183,8 @@ static sluice_status choose_fragment(choosing *c, uint32_t i, sluice_error *err)
     if (info->attached) /* a fold moves its rows: it may go without an edit */
         return end_group(c, err);
     c->due[i] |= is_due(c, i);
+    if (is_succeeded(c, i))
+        return add_group(c, &i, 1, err);
     if (!c->due[i] && !is_small(c, i))
         return end_group(c, err);
     if (c->rows >= c->rows_aim / 2 && c->rows + live / 2 > c->rows_each) /* it is nearer to its aim without this one */
@@ -179,9 +200,9 @@ static uint64_t rows_aimed_at(const st_type_def *type)
     return type->edge ? wk_neighbourhood_edges(ROWS_AIMED_AT) : ROWS_AIMED_AT;
 }
 
-static bool is_small_file(const st_fragment_info *info, const st_type_def *type, uint64_t aim)
+static bool is_small_file(const st_edit_add *add, const st_type_def *type, uint64_t aim)
 {
-    return !info->attached && info->bytes < aim / 2 && info->rows < rows_aimed_at(type) / 2;
+    return !add->fragment.attached && st_add_row_bytes(add) < aim / 2 && add->fragment.rows < rows_aimed_at(type) / 2;
 }
 
 /* A small file may be a full fragment, compressed. Footers are read only if the files reach the threshold. */
@@ -193,11 +214,11 @@ static sluice_status has_small_fragments(const maintain_job *job, const st_type_
     uint64_t unread = 0, missing = options->if_fragments;
 
     for (uint32_t i = 0; i < list->count; i++)
-        unread += is_small_file(&list->fragments[i].fragment, type, aim);
+        unread += is_small_file(&list->fragments[i], type, aim);
     for (uint32_t i = list->count; i-- > 0 && missing > 0 && unread >= missing;) {
         const st_fragment_info *info = &list->fragments[i].fragment;
         st_fragment_form form = {0};
-        if (!is_small_file(info, type, aim))
+        if (!is_small_file(&list->fragments[i], type, aim))
             continue;
         if (live_rows(list, i) > 0)
             PF_TRY(st_fragment_read_form(st_graph_volume(job->runner.graph), type->table, info, &form, err));
@@ -214,15 +235,18 @@ sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, con
     const co_maintain_options *options = job->spec->options;
     const st_table_entry *entry = st_view_table(st_snapshot_view(base), type->table);
     uint64_t dead = 0;
+    st_footprint *sizes = NULL;
     st_table_reader *reader = NULL;
     *ret_wanted = options->if_fragments + options->if_edits + options->if_dead == 0;
     if (*ret_wanted || !entry)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(base, type->table, &reader, err));
     const st_table_list *list = st_table_reader_list(reader);
+    PF_TRY(st_list_footprints(list, &sizes, err));
     for (uint32_t i = 0; i < list->count; i++)
         if (!list->fragments[i].fragment.attached)
-            dead += optimize_dead_bytes(list, i);
+            dead += sizes[i].dead;
+    free(sizes);
     *ret_wanted = (options->if_edits > 0 && st_places_edits(entry->edits, entry->edit_count) >= options->if_edits) ||
                   (options->if_dead > 0 && dead >= options->if_dead);
     return *ret_wanted || options->if_fragments == 0 ? SLUICE_OK
@@ -301,7 +325,7 @@ static sluice_status choose_with_compression(choosing *c, sluice_error *err)
         return choose_groups(c, err);
     c->compression = ST_COMPRESSION_DECLINED;
     PF_TRY(choose_groups(c, err));
-    PF_TRY(optimize_estimate_gain(c->job, c->type->table, c->list, items, &gain, err));
+    PF_TRY(optimize_estimate_gain(c->job, c->type->table, c->list, c->sizes, items, &gain, err));
     if (gain == OPTIMIZE_GAINS_LITTLE)
         return SLUICE_OK;
     work->list.count = items;
@@ -324,6 +348,7 @@ sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_typ
     PF_GOTO(status, done, PF_NEW(c.group, (size_t)c.list->count + 1, err));
     PF_GOTO(status, done, PF_NEW(c.due, (size_t)c.list->count + 1, err));
     PF_GOTO(status, done, PF_NEW(c.forms, (size_t)c.list->count + 1, err));
+    PF_GOTO(status, done, st_list_footprints(c.list, &c.sizes, err));
     PF_GOTO(status, done, read_forms(&c, err));
     c.rows_each = rows_of_each(&c);
     if (job->spec->options->purge)
@@ -333,6 +358,7 @@ done:
     free(c.group);
     free(c.due);
     free(c.forms);
+    free(c.sizes);
     return status;
 }
 
@@ -384,15 +410,10 @@ static sluice_status reclaims_space(maintain_job *job, bool *ret_reclaims, sluic
     for (uint32_t i = 0; i < job->work.list.count; i++)
         PF_TRY(optimize_measure(&job->work, i, &sizes, err));
     for (const maintain_item *item = job->work.list.items; item < job->work.list.items + job->work.list.count; item++) {
-        st_table_reader *reader = NULL;
         if (item->task != MAINTAIN_COMPACT)
             continue;
-        PF_TRY(st_table_reader_get(job->work.base, item->table, &reader, err));
-        const st_table_list *list = st_table_reader_list(reader);
-        for (uint32_t i = item->first; i < item->first + item->count; i++) {
-            bytes += list->fragments[job->work.fragments.items[i]].fragment.bytes;
-            dead += optimize_dead_bytes(list, job->work.fragments.items[i]);
-        }
+        bytes += item->size.bytes;
+        dead += item->size.dead;
     }
     *ret_reclaims = job->spec->options->compression == ST_COMPRESSION_ON || job->spec->options->purge ||
                     dead >= bytes / DEAD_SHARE || sizes.after <= sizes.before - sizes.before / DEAD_SHARE;

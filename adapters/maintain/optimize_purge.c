@@ -1,6 +1,7 @@
 /*
  * Which fragments a purge rewrites (purge.h): those with a deleted row or the column of a dropped property, and those
- * whose adjacency also covers such a fragment or one that has left the list.
+ * whose adjacency also covers such a fragment or one that has left the list. It also rewrites every thin fragment,
+ * since lenders keep replaced values, as do the runs and index files that they share.
  */
 #include "adapters/maintain/maintain_job.h"
 #include "platform/check.h"
@@ -50,7 +51,7 @@ sluice_status optimize_find_stale(pf_volume *volume, const st_type_def *type, co
                                   sluice_error *err)
 {
     for (uint32_t i = 0; i < list->count; i++) {
-        stale[i] = list->dead_count[i] > 0;
+        stale[i] = list->dead_count[i] > 0 || list->fragments[i].borrows.count > 0;
         if (!stale[i] && !list->fragments[i].fragment.attached)
             PF_TRY(has_dropped_column(volume, type, &list->fragments[i].fragment, &stale[i], err));
     }

@@ -6,7 +6,7 @@
  * that. After the tasks the files are measured, and if the table would still grow, the groups that grew are dropped.
  * Their files are orphans, like those of a task that was tried twice.
  *
- * Sizes include runs and adjacency.
+ * Sizes include runs and adjacency, and the lenders of thin fragments (store/state/footprint.h).
  */
 #include "adapters/maintain/maintain_job.h"
 #include "store/fragment/adjacency.h"
@@ -23,17 +23,11 @@ bool optimize_are_of_one_load(const st_edit_add *one, const st_edit_add *two)
     return !one->fragment.explicit_ids && !two->fragment.explicit_ids && pf_id_equal(&one->commit, &two->commit);
 }
 
-uint64_t optimize_dead_bytes(const st_table_list *list, uint32_t fragment)
-{
-    const st_fragment_info *info = &list->fragments[fragment].fragment;
-    return info->rows ? (uint64_t)((double)info->bytes * ((double)list->dead_count[fragment] / (double)info->rows)) : 0;
-}
-
-/* Adjacency that covers several fragments is divided by their rows. */
-static double count_stored_bytes(const st_edit_add *add)
+/* Of runs and adjacency. Adjacency that covers several fragments is divided by their rows. */
+static double count_derived_bytes(const st_edit_add *add)
 {
     const st_index_ref *index = &add->index;
-    double bytes = (double)add->fragment.bytes;
+    double bytes = 0;
 
     for (uint32_t i = 0; i < add->run_count; i++)
         bytes += st_run_is_adjacency(&add->runs[i].info, NULL) ? 0 : (double)add->runs[i].info.bytes;
@@ -45,7 +39,7 @@ static double count_stored_bytes(const st_edit_add *add)
 /* ---- before the tasks ---- */
 
 /* Of the fragments alone, if their values stay as compressed as they are. */
-static double estimate_growth(const st_table_list *list, const uint32_t *group, uint32_t count)
+static double estimate_growth(const st_table_list *list, const st_footprint *sizes, const uint32_t *group, uint32_t count)
 {
     double growth = FILE_BYTES, ids = 0;
     bool stores_ids = false;
@@ -55,18 +49,18 @@ static double estimate_growth(const st_table_list *list, const uint32_t *group, 
         const uint64_t dead = list->dead_count[group[i]];
         stores_ids |= dead > 0 || !optimize_are_of_one_load(&list->fragments[group[0]], add);
         ids += add->fragment.explicit_ids ? 0 : ID_BYTES * (double)(add->fragment.rows - dead);
-        growth -= FILE_BYTES + (double)optimize_dead_bytes(list, group[i]);
+        growth -= FILE_BYTES + (double)sizes[group[i]].dead;
     }
     return stores_ids ? growth + ids : growth;
 }
 
-bool optimize_will_grow(const st_table_list *list, const uint32_t *group, uint32_t count)
+bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, const uint32_t *group, uint32_t count)
 {
-    double growth = estimate_growth(list, group, count);
+    double growth = estimate_growth(list, sizes, group, count);
 
     for (uint32_t i = 0; i < count; i++) {
         const st_edit_add *add = &list->fragments[group[i]];
-        const double derived = count_stored_bytes(add) - (double)add->fragment.bytes;
+        const double derived = count_derived_bytes(add);
         growth -= SLACK_BYTES + derived * (double)list->dead_count[group[i]] / (double)add->fragment.rows;
         /* Each adjacency file lists its nodes, so combining them may save a part of it. */
         growth -= add->index.present && count > 1 ? derived : 0;
@@ -74,7 +68,7 @@ bool optimize_will_grow(const st_table_list *list, const uint32_t *group, uint32
     return growth > 0;
 }
 
-sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, size_t first,
+sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, const st_footprint *sizes, size_t first,
                                      optimize_gain *ret_gain, sluice_error *err)
 {
     const maintain_work *work = &job->work;
@@ -84,16 +78,19 @@ sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, co
 
     for (uint32_t i = 0; i < list->count; i++)
         if (!list->fragments[i].fragment.attached)
-            bytes += (double)(list->fragments[i].fragment.bytes - optimize_dead_bytes(list, i));
+            bytes += (double)(sizes[i].bytes - sizes[i].dead);
     for (size_t i = first; i < work->list.count; i++)
-        growth += estimate_growth(list, work->fragments.items + work->list.items[i].first, work->list.items[i].count);
+        growth += estimate_growth(list, sizes, work->fragments.items + work->list.items[i].first, work->list.items[i].count);
     const bool grows = growth > SLACK_BYTES / 2.0;
     *ret_gain = grows ? OPTIMIZE_PAYS : OPTIMIZE_GAINS_LITTLE;
     if (!largest || bytes < (double)PAYING_BYTES)
         return SLUICE_OK;
     /* Other samples of the same rows must not give the next optimize another opinion. */
+    bool rewrites = false;
+    for (size_t i = first; i < work->list.count; i++)
+        rewrites |= !work->list.items[i].only_unlists;
     PF_TRY(st_fragment_read_form(job->runner.spool.volume, table, largest, &form, err));
-    if (form.compression == ST_COMPRESSION_DECLINED && first == work->list.count)
+    if (form.compression == ST_COMPRESSION_DECLINED && !rewrites)
         return SLUICE_OK;
     PF_TRY(st_compression_estimate(job->runner.spool.volume, table, largest, &ratio, err));
     if (ratio <= PAYING_RATIO)
@@ -117,7 +114,8 @@ sluice_status optimize_limit_output(maintain_work *work, st_snapshot *base, uint
         for (uint32_t k = item.first; k < item.first + item.count; k++) {
             const st_edit_add *add = &list->fragments[work->fragments.items[k]];
             const double live = (double)(add->fragment.rows - list->dead_count[work->fragments.items[k]]);
-            bytes += live * (count_stored_bytes(add) / (double)add->fragment.rows + ID_BYTES);
+            const double stored = (double)st_add_row_bytes(add) + count_derived_bytes(add);
+            bytes += live * (stored / (double)add->fragment.rows + ID_BYTES);
         }
         if (bytes > left)
             continue;
@@ -139,10 +137,11 @@ sluice_status optimize_measure(const maintain_work *work, uint32_t number, optim
     if (edit->out_count == 0) /* a run of another item, or dropped */
         return SLUICE_OK;
     PF_TRY(maintain_item_reader(work, item, &reader, err));
+    sizes->before += (double)item->size.bytes;
     for (uint32_t i = item->first; i < item->first + item->count; i++)
-        sizes->before += count_stored_bytes(&st_table_reader_list(reader)->fragments[work->fragments.items[i]]);
+        sizes->before += count_derived_bytes(&st_table_reader_list(reader)->fragments[work->fragments.items[i]]);
     for (uint32_t i = 0; i < edit->add_count; i++)
-        sizes->after += count_stored_bytes(&edit->adds[i]);
+        sizes->after += (double)edit->adds[i].fragment.bytes + count_derived_bytes(&edit->adds[i]);
     return SLUICE_OK;
 }
 

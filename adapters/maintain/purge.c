@@ -11,6 +11,11 @@
  *   5 commit   All edits are folded. Until then, a state needs their records and the fragments that they replace.
  *   6          On an object store, summaries are renewed without the keys of replaced fragments.
  *
+ * An update that begins after step 1 may borrow from a file that step 2 replaces, and so keep it. Therefore step 5 commits
+ * only if the purged tables have no thin fragment, and conflicts with a commit that adds one. Otherwise the purge pauses
+ * borrowing (worker/load/borrow_pause.h) and starts another *round* at step 1. An update that is still under way conflicts
+ * with step 5 (adapters/common/carry.h). So every later lender is a file of the purged head, or newer.
+ *
  * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds. Truth table of
  * what recovery finds:
  *
@@ -32,11 +37,15 @@
 #include "platform/failpoint.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/transaction.h"
+#include "worker/load/borrow_pause.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define FOLD_TRIES 16u
+#define ROUNDS_MAX 8u
+#define PAUSE_FACTOR 3 /* times the duration of the rounds so far */
+#define PAUSE_US INT64_C(60000000) /* in addition */
 
 typedef enum purge_step { MOVE_ROWS, FOLD_ALL, NOTHING } purge_step;
 
@@ -48,6 +57,9 @@ typedef struct purge {
     purge_step step;
     uint64_t incarnation; /* 0 during step 0 */
     uint64_t boundary;    /* the last generation before the new segment */
+    unsigned round; /* from 0 */
+    const co_maintain_result *rewritten; /* during step 5: the tables of step 2 */
+    bool found_thin; /* in one of those, so step 5 has not committed */
 } purge;
 
 /* ---- the commits of steps 1 and 5 ---- */
@@ -112,12 +124,35 @@ static sluice_status has_attempts(st_graph *graph, bool *ret_has, sluice_error *
                                      : pf_list(st_graph_volume(graph), "attempts", note_directory, ret_has, err);
 }
 
+static sluice_status seek_thin_fragment(st_snapshot *base, const co_maintain_result *rewritten, bool *ret_found,
+                                        sluice_error *err)
+{
+    *ret_found = false;
+    for (uint32_t t = 0; t < rewritten->table_count && !*ret_found; t++) {
+        const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, rewritten->tables[t].table);
+        st_table_reader *reader = NULL;
+        if (!type || type->edge)
+            continue;
+        PF_TRY(st_table_reader_get(base, type->table, &reader, err));
+        const st_table_list *list = st_table_reader_list(reader);
+        for (uint32_t i = 0; i < list->count; i++)
+            *ret_found |= list->fragments[i].borrows.count > 0;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status plan(void *context, co_write *write, sluice_error *err)
 {
-    const purge *job = context;
+    purge *job = context;
     const st_view *view = st_snapshot_view(write->base);
     if (job->incarnation && view->incarnation != job->incarnation)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
+    if (job->rewritten) {
+        PF_TRY(seek_thin_fragment(write->base, job->rewritten, &job->found_thin, err));
+        if (job->found_thin)
+            return SLUICE_OK;
+        write->reads.opposes_borrowing = true;
+    }
     for (uint32_t i = 0; job->step != NOTHING && i < view->table_count; i++)
         PF_TRY(plan_table(job, write, &view->tables[i], err));
     write->lineage = job->step == FOLD_ALL || write->delta.fold_count > 0;
@@ -184,7 +219,7 @@ static pf_id step_id(const purge *job, uint8_t step)
     } name = {job->options->operation, job->options->if_head, job->digest, step};
     pf_id id = {0};
     _Static_assert(sizeof name == 2 * sizeof(pf_id) + sizeof(pf_sha256) + 1, "no padding is hashed");
-    if (pf_id_is_nil(&name.operation) || pf_id_is_nil(&name.if_head))
+    if (job->round > 0 || pf_id_is_nil(&name.operation) || pf_id_is_nil(&name.if_head))
         return id;
     memcpy(id.bytes, pf_sha256_of(&name, sizeof name).bytes, sizeof id.bytes);
     id.bytes[6] = id.bytes[8] = 0x80; /* a UUID of version 8, which has no time */
@@ -194,6 +229,8 @@ static pf_id step_id(const purge *job, uint8_t step)
 static sluice_status rewrite(purge *job, bool pooled, co_maintain_result *ret_result, sluice_error *err)
 {
     co_maintain_options options = *job->options;
+    if (job->round > 0) /* the first one has met the condition */
+        options.if_head = (pf_id){0};
     const bool conditional = !pf_id_is_nil(&options.if_head);
     const pf_id first = step_id(job, 1);
     co_receipt moved = {0};
@@ -335,7 +372,6 @@ static sluice_status fold_rest(purge *job, st_reach *ret_clean, sluice_error *er
 static sluice_status prepare(purge *job, bool pooled, co_maintain_result *ret_result, bool *ret_purged,
                              sluice_error *err)
 {
-    PF_TRY(find_branch(job, err));
     PF_TRY(rewrite(job, pooled, ret_result, err));
     PF_TRY(scrub(job, err));
     PF_TRY(is_purged(job, ret_purged, err));
@@ -344,14 +380,47 @@ static sluice_status prepare(purge *job, bool pooled, co_maintain_result *ret_re
     return PF_FAILPOINT(PURGE_AFTER_SEGMENT, err);
 }
 
+/* Steps 1 to 4 once more. The result keeps the sizes from before the first round. */
+static sluice_status prepare_again(purge *job, bool pooled, int64_t spent_us, co_maintain_result *result,
+                                   bool *ret_purged, sluice_error *err)
+{
+    if (job->round == ROUNDS_MAX) {
+        pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION,
+                "other commits kept borrowing columns from old files, so the purge is incomplete");
+        pf_hint(err, "run it again while no merge, revert or bulk update changes the branch");
+        return SLUICE_LIVE_WRITER_CONTENTION;
+    }
+    PF_TRY(wk_borrowing_pause(job->graph, job->incarnation, PAUSE_FACTOR * spent_us + PAUSE_US, err));
+    co_maintain_result earlier = *result;
+    *result = (co_maintain_result){0};
+    const sluice_status status = prepare(job, pooled, result, ret_purged, err);
+    for (uint32_t i = 0; i < result->table_count && i < earlier.table_count; i++)
+        if (result->tables[i].table == earlier.tables[i].table)
+            result->tables[i].before = earlier.tables[i].before;
+    result->seconds += earlier.seconds;
+    co_maintain_result_free(&earlier);
+    return status;
+}
+
 /* Steps 1 to 5. An error reports the outcome of the caller's operation, not that of an earlier step. */
 static sluice_status run_steps(purge *job, bool pooled, co_maintain_result *ret_result, sluice_error *err)
 {
     const pf_id *operation = &job->options->operation;
+    const int64_t began_ns = pf_monotonic_ns();
     bool purged = false;
-    sluice_status status = prepare(job, pooled, ret_result, &purged, err);
+    sluice_status status = find_branch(job, err);
     if (status == SLUICE_OK)
-        return commit(job, purged ? NOTHING : FOLD_ALL, operation, &(pf_id){0}, &ret_result->receipt, err);
+        status = prepare(job, pooled, ret_result, &purged, err);
+    while (status == SLUICE_OK) {
+        job->rewritten = ret_result;
+        job->found_thin = false;
+        status = commit(job, purged ? NOTHING : FOLD_ALL, operation, &(pf_id){0}, &ret_result->receipt, err);
+        job->rewritten = NULL;
+        if (status != SLUICE_OK || ret_result->receipt.committed || !job->found_thin)
+            return status;
+        job->round++;
+        status = prepare_again(job, pooled, (pf_monotonic_ns() - began_ns) / 1000, ret_result, &purged, err);
+    }
     if (err && !pf_id_is_nil(operation)) {
         const co_request request = co_job_request(job->options->branch, operation);
         err->operation_id[0] = err->commit_id[0] = '\0';
@@ -388,6 +457,8 @@ static sluice_status finish(purge *job, co_maintain_result *result, st_reach *re
 {
     bool folded = false;
     PF_TRY(PF_FAILPOINT(PURGE_AFTER_COMMIT, err));
+    if (job->round > 0)
+        PF_TRY(wk_borrowing_pause(job->graph, job->incarnation, 0, err));
     if (result->receipt.repeated)
         PF_TRY(resume(job, &result->receipt, &folded, err));
     *ret_clean = (st_reach){.incarnation = job->incarnation, .generation = result->receipt.generation};

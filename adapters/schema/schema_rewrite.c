@@ -9,6 +9,7 @@
 #include "store/state/list.h"
 #include "worker/maintain/compact.h"
 #include "worker/sink/sink.h"
+#include "store/state/footprint.h"
 #include <inttypes.h>
 
 #define PART_ROWS  (UINT64_C(1) << 18) /* smaller fragments are combined */
@@ -164,16 +165,17 @@ static sluice_status add_parts(schema_rewrite *rewrite, co_write *write, uint64_
             covered[rewrite->parts[p].fragments[i]] = true;
     for (uint32_t i = 0; i < reader->list.count; i++) {
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
+        const uint64_t row_bytes = st_add_row_bytes(&reader->list.fragments[i]);
         if (covered[i] || info->rows == reader->list.dead_count[i])
             continue;
-        if (rows + info->rows > PART_ROWS || bytes + info->bytes > PART_BYTES ||
+        if (rows + info->rows > PART_ROWS || bytes + row_bytes > PART_BYTES ||
             rewrite->parts[rewrite->part_count - 1].count == SCHEMA_PART_FRAGMENTS) {
             PF_TRY(PF_APPEND(rewrite->parts, rewrite->part_count, err, (schema_part){.table = table}));
             rows = bytes = 0;
         }
         PF_TRY(add_source(&rewrite->parts[rewrite->part_count - 1], &reader->list, i, err));
         rows += info->rows;
-        bytes += info->bytes;
+        bytes += row_bytes;
         *work += info->rows;
     }
     return SLUICE_OK;

@@ -9,6 +9,7 @@
 #include "platform/volume/allowance.h"
 #include "store/graph/features.h"
 #include "store/graph/format.h"
+#include "store/state/footprint.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -134,14 +135,15 @@ static sluice_status gather_types(graph_status *status, branch_status *branch, c
         *type = (type_status){.name = strdup(entry->name),
                               .edge = entry->edge,
                               .rows = entry->rows,
-                              .bytes = entry->bytes,
                               .fragments = list.count};
         for (uint32_t k = 0; k < list.count; k++)
             type->indexed += list.fragments[k].index.present;
-        const sluice_status covered =
+        sluice_status gathered = st_list_stored_bytes(&list, &type->bytes, err);
+        if (gathered == SLUICE_OK)
+            gathered =
             gather_coverage(status, st_schema_find_table(view->schema, entry->id), &list, &type->coverage, err);
         st_table_list_free(&list);
-        PF_TRY(covered);
+        PF_TRY(gathered);
         if (!type->name)
             return pf_fail_memory(err);
     }

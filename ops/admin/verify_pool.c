@@ -5,6 +5,7 @@
 #include "ops/admin/verify_pool.h"
 #include "store/bucket/bucket.h"
 #include "store/verify/verify.h"
+#include "store/state/footprint.h"
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* stored bytes that are worth a worker */
 
@@ -98,15 +99,18 @@ static sluice_status check_share(const op_task *task, void *context, sluice_erro
     return status;
 }
 
-/* Of the main branch; 0 if it cannot be read. */
+/* Of the main branch; what cannot be read counts as 0, and is reported later. */
 static uint64_t stored_bytes(st_graph *graph)
 {
     st_snapshot *snapshot = NULL;
     uint64_t bytes = 0;
     if (st_snapshot_open(graph, NULL, NULL, &snapshot, NULL) != SLUICE_OK)
         return 0;
-    for (uint32_t i = 0; i < snapshot->view->table_count; i++)
-        bytes += snapshot->view->tables[i].bytes;
+    for (uint32_t i = 0; i < snapshot->view->table_count; i++) {
+        uint64_t own = 0;
+        if (st_table_stored_bytes(graph, snapshot->view, &snapshot->view->tables[i], &own, NULL) == SLUICE_OK)
+            bytes += own;
+    }
     st_snapshot_close(snapshot);
     return bytes;
 }

@@ -8,6 +8,7 @@
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/heap.h"
 #include "store/read/table_compression.h"
+#include "store/state/footprint.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -355,7 +356,7 @@ static sluice_status merge_rows(merge *m, st_edit *edit, bool *ret_tried, sluice
     if (!m->run)
         PF_TRY(st_table_compression(compaction->base, compaction->type->table, &setup.compression, err));
     if (pf_allowance_is_scheduled()) {
-        pf_duplicate_mark(m->list->fragments[compaction->fragments[0]].fragment.name,
+        pf_duplicate_mark(st_add_base_name(&m->list->fragments[compaction->fragments[0]]),
                           m->list->fragments[compaction->fragments[compaction->count - 1]].fragment.name, 0, m->mark);
         setup.mark = m->mark;
     }
