@@ -3,7 +3,7 @@
 #include "platform/array.h"
 #include "store/arrow/ipc.h"
 #include "store/bucket/bucket.h"
-#include "store/fragment/table_files.h"
+#include "store/fragment/cache_note.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -15,15 +15,9 @@
 
 /* ---- notes: one byte, '1' for ON and '0' for OFF ---- */
 
-typedef struct note {
-    pf_volume *volume;
-    char path[48];
-    char setting;
-} note;
-
-static note locate_note(pf_volume *volume, uint64_t table)
+static st_cache_note locate_note(pf_volume *volume, uint64_t table)
 {
-    note found = {.volume = volume};
+    st_cache_note found = {.volume = volume, .length = 1};
     (void)snprintf(found.path, sizeof found.path, "cache/compression-%llu", (unsigned long long)table);
     return found;
 }
@@ -31,51 +25,27 @@ static note locate_note(pf_volume *volume, uint64_t table)
 sluice_status st_compression_read_note(pf_volume *volume, uint64_t table, st_compression *ret_compression,
                                        sluice_error *err)
 {
-    note found = locate_note(volume, table);
-    pf_file *file = NULL;
-    bool exists = false;
+    st_cache_note found = locate_note(volume, table);
 
     *ret_compression = ST_COMPRESSION_UNSET;
-    PF_TRY(pf_is_there(volume, found.path, &exists, err));
-    if (!exists)
-        return SLUICE_OK;
-    PF_TRY(pf_open(volume, found.path, PF_READ, &file, err));
-    const sluice_status status = pf_read(file, 0, &found.setting, 1, &(size_t){0}, err);
-    (void)pf_close(file, NULL); /* only read */
-    if (found.setting == '0' || found.setting == '1')
-        *ret_compression = found.setting == '1' ? ST_COMPRESSION_ON : ST_COMPRESSION_OFF;
-    return status;
-}
-
-static sluice_status store_note(void *context, sluice_error *err)
-{
-    const note *wanted = context;
-    pf_file *file = NULL;
-
-    PF_TRY(st_directory_make(wanted->volume, "cache", err));
-    sluice_status status = pf_create(wanted->volume, wanted->path, &file, err);
-    if (status == SLUICE_ALREADY_EXISTS) {
-        pf_error_clear(err);
-        status = pf_open(wanted->volume, wanted->path, PF_WRITE, &file, err);
-    }
-    PF_TRY(status);
-    status = pf_write(file, 0, &wanted->setting, 1, err);
-    const sluice_status closed = pf_close(file, status == SLUICE_OK ? err : NULL);
-    return status == SLUICE_OK ? closed : status;
+    PF_TRY(st_cache_note_read(&found, err));
+    if (found.bytes[0] == '0' || found.bytes[0] == '1')
+        *ret_compression = found.bytes[0] == '1' ? ST_COMPRESSION_ON : ST_COMPRESSION_OFF;
+    return SLUICE_OK;
 }
 
 sluice_status st_compression_write_note(pf_volume *volume, uint64_t table, st_compression compression,
                                         sluice_error *err)
 {
-    note wanted = locate_note(volume, table);
+    st_cache_note wanted = locate_note(volume, table);
     const st_transaction transaction = {
-        .context = &wanted, .run = store_note, .deadline = pf_deadline_in_ms(NOTE_WAIT_MS)};
+        .context = &wanted, .run = st_cache_note_store, .deadline = pf_deadline_in_ms(NOTE_WAIT_MS)};
     st_compression noted = ST_COMPRESSION_UNSET;
 
     PF_ASSERT(compression != ST_COMPRESSION_DECLINED);
     PF_TRY(st_compression_read_note(volume, table, &noted, err));
     if (compression != ST_COMPRESSION_UNSET)
-        wanted.setting = compression == ST_COMPRESSION_ON ? '1' : '0';
+        wanted.bytes[0] = compression == ST_COMPRESSION_ON ? '1' : '0';
     const sluice_status status = noted == compression ? SLUICE_OK : st_bucket_transact(volume, &transaction, err);
     if (status != SLUICE_OK && err)
         err->committed = SLUICE_FALSE; /* whatever became of the note, the caller's commit comes later */
