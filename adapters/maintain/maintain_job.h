@@ -128,8 +128,9 @@ typedef enum optimize_gain {
     OPTIMIZE_GROWS_ANYWAY /* the row ids take clearly more than it saves */
 } optimize_gain;
 /* For a table without a setting. The items from `first` on are what optimize would do to it without compression. */
-sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, const st_footprint *sizes, size_t first,
-                                     optimize_gain *ret_gain, sluice_error *err);
+sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list,
+                                     const st_footprint *sizes, size_t first, optimize_gain *ret_gain,
+                                     sluice_error *err);
 /* Would these fragments clearly grow as one, with the compression that they have? Then it is not worth trying. */
 bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, const uint32_t *group, uint32_t count);
 /* After all tables are chosen: omits the groups whose new files would exceed `room` bytes in all. */

@@ -44,7 +44,7 @@ typedef struct choosing {
     uint64_t bytes, rows;       /* that live in them, about */
     bool *due;                  /* per fragment: it is rewritten for its own sake */
     st_fragment_form *forms;    /* per fragment */
-    st_footprint *sizes; /* per fragment */
+    st_footprint *sizes;        /* per fragment */
     st_compression compression; /* of the new files */
     bool converts;              /* a fragment with another compression is due */
     bool may_grow;
@@ -69,7 +69,8 @@ static bool is_due(const choosing *c, uint32_t i)
 {
     const uint64_t dead = c->list->dead_count[i];
     return (dead > 0 && dead >= c->list->fragments[i].fragment.rows / DEAD_SHARE) ||
-           (is_thin(c, i) && st_footprint_is_half_dead(c->sizes[i])) || (c->converts && needs_conversion(c, &c->forms[i]));
+           (is_thin(c, i) && st_footprint_is_half_dead(c->sizes[i])) ||
+           (c->converts && needs_conversion(c, &c->forms[i]));
 }
 
 static uint64_t live_rows(const st_table_list *list, uint32_t fragment)

@@ -39,7 +39,8 @@ static double count_derived_bytes(const st_edit_add *add)
 /* ---- before the tasks ---- */
 
 /* Of the fragments alone, if their values stay as compressed as they are. */
-static double estimate_growth(const st_table_list *list, const st_footprint *sizes, const uint32_t *group, uint32_t count)
+static double estimate_growth(const st_table_list *list, const st_footprint *sizes, const uint32_t *group,
+                              uint32_t count)
 {
     double growth = FILE_BYTES, ids = 0;
     bool stores_ids = false;
@@ -68,8 +69,9 @@ bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, co
     return growth > 0;
 }
 
-sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list, const st_footprint *sizes, size_t first,
-                                     optimize_gain *ret_gain, sluice_error *err)
+sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list,
+                                     const st_footprint *sizes, size_t first, optimize_gain *ret_gain,
+                                     sluice_error *err)
 {
     const maintain_work *work = &job->work;
     const st_fragment_info *largest = st_table_largest_file(list).info;
@@ -80,7 +82,8 @@ sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, co
         if (!list->fragments[i].fragment.attached)
             bytes += (double)(sizes[i].bytes - sizes[i].dead);
     for (size_t i = first; i < work->list.count; i++)
-        growth += estimate_growth(list, sizes, work->fragments.items + work->list.items[i].first, work->list.items[i].count);
+        growth +=
+            estimate_growth(list, sizes, work->fragments.items + work->list.items[i].first, work->list.items[i].count);
     const bool grows = growth > SLACK_BYTES / 2.0;
     *ret_gain = grows ? OPTIMIZE_PAYS : OPTIMIZE_GAINS_LITTLE;
     if (!largest || bytes < (double)PAYING_BYTES)

@@ -42,10 +42,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FOLD_TRIES 16u
-#define ROUNDS_MAX 8u
-#define PAUSE_FACTOR 3 /* times the duration of the rounds so far */
-#define PAUSE_US INT64_C(60000000) /* in addition */
+#define FOLD_TRIES   16u
+#define ROUNDS_MAX   8u
+#define PAUSE_FACTOR 3                 /* times the duration of the rounds so far */
+#define PAUSE_US     INT64_C(60000000) /* in addition */
 
 typedef enum purge_step { MOVE_ROWS, FOLD_ALL, NOTHING } purge_step;
 
@@ -55,11 +55,11 @@ typedef struct purge {
     wk_executor *executor;
     pf_sha256 digest; /* of the request */
     purge_step step;
-    uint64_t incarnation; /* 0 during step 0 */
-    uint64_t boundary;    /* the last generation before the new segment */
-    unsigned round; /* from 0 */
+    uint64_t incarnation;                /* 0 during step 0 */
+    uint64_t boundary;                   /* the last generation before the new segment */
+    unsigned round;                      /* from 0 */
     const co_maintain_result *rewritten; /* during step 5: the tables of step 2 */
-    bool found_thin; /* in one of those, so step 5 has not committed */
+    bool found_thin;                     /* in one of those, so step 5 has not committed */
 } purge;
 
 /* ---- the commits of steps 1 and 5 ---- */

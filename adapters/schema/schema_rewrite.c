@@ -6,10 +6,10 @@
 #include "platform/array.h"
 #include "platform/failpoint.h"
 #include "store/read/reader.h"
+#include "store/state/footprint.h"
 #include "store/state/list.h"
 #include "worker/maintain/compact.h"
 #include "worker/sink/sink.h"
-#include "store/state/footprint.h"
 #include <inttypes.h>
 
 #define PART_ROWS  (UINT64_C(1) << 18) /* smaller fragments are combined */

@@ -17,7 +17,8 @@ static sluice_status misses(const co_claim *claim, const st_judged *judged, uint
 {
     st_edit edit = {0};
     *ret_misses = false;
-    if (!claim->reads->opposes_borrowing && !co_read_set_has(claim->reads, CO_READ_FRAGMENTS, judged->generation->commits[index].edits[at].table))
+    if (!claim->reads->opposes_borrowing &&
+        !co_read_set_has(claim->reads, CO_READ_FRAGMENTS, judged->generation->commits[index].edits[at].table))
         return SLUICE_OK;
     PF_TRY(st_judged_edit(claim->graph, judged, index, at, &edit, err));
     *ret_misses = co_read_set_misses(claim->reads, &edit);

@@ -114,9 +114,8 @@ static bool comes_again(const st_edit *edit, const char *fragment)
 
 bool co_read_set_misses(const co_read_set *set, const st_edit *edit)
 {
-    for (uint32_t i = 0; set->opposes_borrowing && i < edit->add_count; i++)
-        if (edit->adds[i].borrows.count > 0)
-            return true;
+    if (set->opposes_borrowing && st_edit_borrows(edit))
+        return true;
     for (uint32_t i = 0; i < set->count; i++) {
         const st_change *mine = &set->reads[i].set;
         if (set->reads[i].kind != CO_READ_FRAGMENTS || mine->table != edit->table)

@@ -132,16 +132,14 @@ static sluice_status gather_types(graph_status *status, branch_status *branch, c
             continue;
         PF_TRY(st_table_materialise(status->graph, view, entry->id, &list, err));
         type_status *type = &branch->types[branch->type_count++];
-        *type = (type_status){.name = strdup(entry->name),
-                              .edge = entry->edge,
-                              .rows = entry->rows,
-                              .fragments = list.count};
+        *type = (type_status){
+            .name = strdup(entry->name), .edge = entry->edge, .rows = entry->rows, .fragments = list.count};
         for (uint32_t k = 0; k < list.count; k++)
             type->indexed += list.fragments[k].index.present;
         sluice_status gathered = st_list_stored_bytes(&list, &type->bytes, err);
         if (gathered == SLUICE_OK)
             gathered =
-            gather_coverage(status, st_schema_find_table(view->schema, entry->id), &list, &type->coverage, err);
+                gather_coverage(status, st_schema_find_table(view->schema, entry->id), &list, &type->coverage, err);
         st_table_list_free(&list);
         PF_TRY(gathered);
         if (!type->name)

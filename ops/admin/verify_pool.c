@@ -4,8 +4,8 @@
  */
 #include "ops/admin/verify_pool.h"
 #include "store/bucket/bucket.h"
-#include "store/verify/verify.h"
 #include "store/state/footprint.h"
+#include "store/verify/verify.h"
 
 #define WORKER_BYTES (UINT64_C(32) << 20) /* stored bytes that are worth a worker */
 

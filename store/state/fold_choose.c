@@ -21,8 +21,8 @@
 #include "platform/process/memory.h"
 #include "store/fragment/compression.h"
 #include "store/state/fold.h"
-#include "store/state/list_edit.h"
 #include "store/state/footprint.h"
+#include "store/state/list_edit.h"
 
 #define GROUP_FILES     256u /* which are open at once */
 #define LAST_PAGES      2u   /* that a small write reads, besides those that its edits have changed */
@@ -199,7 +199,8 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
         of_commit =
             own.rows + (i + 1 < end && pf_id_equal(&add->commit, &files[i + 1].item->add.commit) ? of_commit : 0);
         largest = of_commit > largest ? of_commit : largest;
-        const bool pays = (fan_in > 0 && i + 1 < end && fan_in * largest <= sum.rows) || dead >= sum.rows || (has_thin && st_footprint_is_half_dead(stored));
+        const bool pays = (fan_in > 0 && i + 1 < end && fan_in * largest <= sum.rows) || dead >= sum.rows ||
+                          (has_thin && st_footprint_is_half_dead(stored));
         if (follows_attached || pays) {
             first = i;
             *size = sum;

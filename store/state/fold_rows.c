@@ -23,9 +23,9 @@
 #include "store/fragment/sorter.h"
 #include "store/state/damage.h"
 #include "store/state/fold.h"
+#include "store/state/footprint.h"
 #include "store/state/layout.h"
 #include "store/state/list_edit.h"
-#include "store/state/footprint.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

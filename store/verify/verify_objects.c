@@ -96,8 +96,8 @@ static sluice_status check_columns(const st_verify *verify, uint64_t table, cons
     return SLUICE_OK;
 }
 
-static sluice_status check_fragment(const st_verify *verify, uint64_t table, const st_edit_add *add,
-                                    const char *path, sluice_error *err)
+static sluice_status check_fragment(const st_verify *verify, uint64_t table, const st_edit_add *add, const char *path,
+                                    sluice_error *err)
 {
     st_fragment *fragment = NULL;
     PF_TRY(st_fragment_open(st_graph_volume(verify->graph), table, &add->fragment, &fragment, err));
