@@ -10,6 +10,7 @@
 #include "store/read/reader.h"
 #include "store/schema/equality.h"
 #include "store/state/thin.h"
+#include "worker/load/borrow_pause.h"
 #include "worker/load/overlay.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -79,9 +80,13 @@ sluice_status wk_may_borrow(st_snapshot *base, const st_type_def *type, uint64_t
         pf_test_without("borrowing"))
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(base, type->table, &reader, err));
-    for (uint32_t i = 0; i < reader->list.count; i++)
-        if (wk_may_borrow_from(&reader->list.fragments[i], rows))
-            return st_thin_is_permitted(base->graph, ret_may, err);
+    for (uint32_t i = 0; i < reader->list.count; i++) {
+        bool paused = false;
+        if (!wk_may_borrow_from(&reader->list.fragments[i], rows))
+            continue;
+        PF_TRY(wk_borrowing_is_paused(base, &paused, err));
+        return paused ? SLUICE_OK : st_thin_is_permitted(base->graph, ret_may, err);
+    }
     return SLUICE_OK;
 }
 
