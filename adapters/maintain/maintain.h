@@ -26,7 +26,7 @@ typedef struct co_maintain_options {
     /* optimize: types of which none of those that are given (not 0) is reached are passed by */
     uint64_t if_fragments; /* that are small */
     uint64_t if_edits;     /* behind the folded list */
-    uint64_t if_dead;      /* bytes of rows that are deleted, about */
+    uint64_t if_dead;      /* bytes of deleted rows and replaced columns, about */
     /* optimize: fails with QUOTA if the graph would then use more disk, unless it reclaims space; 0: no limit */
     uint64_t disk_limit;
     unsigned workers;         /* 0: SLUICE_WORKERS, else the machine's processors */

@@ -24,7 +24,7 @@ static const op_field optimize_fields[] = {
     {"fragment-size", 0, OP_SIZE, "SIZE", "the target size of a fragment (default: 64M)", OP_POSITIVE},
     {"if-fragments", 0, OP_NUMBER, "N", "only types with at least N small fragments", 0},
     {"if-edits", 0, OP_NUMBER, "N", "or with at least N uncompacted changes", 0},
-    {"if-dead", 0, OP_SIZE, "SIZE", "or with at least SIZE of deleted rows", 0},
+    {"if-dead", 0, OP_SIZE, "SIZE", "or with at least SIZE of deleted rows and replaced columns", 0},
     {0},
 };
 
