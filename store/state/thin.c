@@ -16,6 +16,7 @@
 #include "store/schema/indexes.h"
 #include "store/state/codec.h"
 #include "store/state/layout.h"
+#include <stdio.h>
 
 #define NO_HOLDER UINT32_MAX
 
@@ -172,7 +173,7 @@ static sluice_status keep_column(st_thin_writer *writer, const kept_column *kept
     st_borrowed_column *column = &footer->columns[footer->column_count++];
     *column = (st_borrowed_column){
         .property = spec->property, .name = strdup(spec->name), .nullable = spec->nullable, .bytes = kept->bytes};
-    (void)st_type_format(spec->type, column->type);
+    (void)snprintf(column->type, sizeof column->type, "%s", st_type_name(spec->type));
     return column->name ? SLUICE_OK : pf_fail_memory(err);
 }
 
