@@ -115,9 +115,9 @@ static sluice_status plan_file(borrowing *b, sluice_error *err)
                                  .source = b->source,
                                  .changed = b->column_changes};
 
-st_thin_free(b->writer);
-b->writer = NULL;
-return st_thin_plan(&setup, &b->writer, err);
+    st_thin_free(b->writer);
+    b->writer = NULL;
+    return st_thin_plan(&setup, &b->writer, err);
 }
 
 static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
@@ -442,7 +442,7 @@ static sluice_status create_file(borrowing *b, wk_staged *thin, sluice_error *er
         if (status != SLUICE_ALREADY_EXISTS)
             return status;
         pf_error_clear(err);
-PF_TRY(plan_file(b, err));
+        PF_TRY(plan_file(b, err));
     }
     return pf_fail(err, SLUICE_INTERNAL, "a fragment was tried %u times without success", WK_SINK_NAMES);
 }

@@ -3,8 +3,9 @@
 #include "store/fragment/search.h"
 #include <stdlib.h>
 
-#define AHEAD   128u   /* entries that are prefetched after a search: the next hash is usually among them */
-#define LINE    4u     /* entries in a cache line */
+#define WRITTEN 2048u /* entries at a time */
+#define AHEAD   128u  /* entries that are prefetched after a search: the next hash is usually among them */
+#define LINE    4u    /* entries in a cache line */
 
 typedef st_run_entry entry; /* its position is a wk_row_code */
 
@@ -13,12 +14,29 @@ static sluice_status append_entries(void *file, const entry *entries, uint64_t c
     return wk_spool_append(file, entries, count * sizeof *entries, err);
 }
 
+/* For temporary names, which a bad input may repeat more often than wk_stream_drain has memory for. */
+static sluice_status append_singly(wk_stream *stream, wk_spool_file *file, sluice_error *err)
+{
+    entry entries[WRITTEN];
+    wk_place place;
+
+    for (size_t count = WRITTEN; count == WRITTEN;) {
+        for (count = 0; count < WRITTEN && wk_stream_peek(stream, &entries[count].hash); count++) {
+            PF_TRY(wk_stream_next(stream, &place, err));
+            entries[count].position = wk_row_code(place.fragment, place.position);
+        }
+        PF_TRY(append_entries(file, entries, count, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status write_entries(wk_side *side, st_run_use use, wk_spool_file *file, sluice_error *err)
 {
     wk_stream *stream = NULL;
 
     PF_TRY(wk_stream_open(side, use, 0, (wk_range){0, UINT64_MAX}, &stream, err));
-    const sluice_status status = wk_stream_drain(stream, append_entries, file, err);
+    const sluice_status status =
+        use == ST_RUN_KEY ? wk_stream_drain(stream, append_entries, file, err) : append_singly(stream, file, err);
     wk_stream_close(stream);
     return status;
 }
