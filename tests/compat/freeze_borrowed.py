@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Records thin fragments in edits and list pages, with shared runs and index files, in releases/NAME. It is run like freeze.py."""
+"""Records thin fragments in edits and list pages in releases/NAME. It is run like freeze.py."""
 
 from __future__ import annotations
 

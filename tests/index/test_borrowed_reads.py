@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""After updates by column, every reader answers as after a fresh load, and only changed properties get new index files."""
+"""After updates by column, every reader answers as after a fresh load, and other index files stay."""
 
 from __future__ import annotations
 
