@@ -270,6 +270,9 @@ sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan
     if (table->rows > 0)
         PF_TRY(qy_table_open(graph, table, err));
     const st_table_list *list = table->rows > 0 ? st_table_reader_list(table->reader) : NULL;
+    while (list && scan->position_ == 0 && scan->fragment_ < list->count &&
+           list->dead_count[scan->fragment_] == list->fragments[scan->fragment_].fragment.rows)
+        scan->fragment_++;
     bool stored = list && scan->fragment_ < list->count;
     uint64_t count = stored ? list->fragments[scan->fragment_].fragment.rows : table->pending.count;
     uint64_t end = count - scan->position_ > limit ? scan->position_ + limit : count;

@@ -147,7 +147,8 @@ sluice_status st_hash_rows(const st_hash_walk *walk, sluice_error *err)
     pf_buffer room = {0};
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < walk->reader->list.count && status == SLUICE_OK; i++) {
-        if (!is_wanted(walk, i, 0, walk->reader->list.fragments[i].fragment.rows))
+        const uint64_t rows = walk->reader->list.fragments[i].fragment.rows;
+        if (walk->reader->list.dead_count[i] == rows || !is_wanted(walk, i, 0, rows))
             continue;
         bool passing = walk->batch && i >= KEPT_FRAGMENTS && !walk->reader->opened[i].fragment;
         status = hash_fragment(walk, i, &room, err);
