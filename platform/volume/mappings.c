@@ -9,6 +9,7 @@
 #define TEST_EXCESS 48u
 
 static _Atomic uint64_t mapped_files, mapped_bytes, files_max = PF_MAPPINGS_BUDGET, bytes_max = UINT64_MAX;
+static _Atomic uint64_t reserved_files, reserved_bytes;
 
 void pf_mappings_budget(uint64_t files, uint64_t bytes)
 {
@@ -18,7 +19,19 @@ void pf_mappings_budget(uint64_t files, uint64_t bytes)
 
 bool pf_mappings_over_budget(void)
 {
-    return mapped_files > files_max || mapped_bytes > bytes_max;
+    return mapped_files + reserved_files > files_max || mapped_bytes + reserved_bytes > bytes_max;
+}
+
+void pf_mappings_reserve(uint64_t bytes)
+{
+    reserved_files++;
+    reserved_bytes += bytes;
+}
+
+void pf_mappings_unreserve(uint64_t bytes)
+{
+    reserved_files--;
+    reserved_bytes -= bytes;
 }
 
 bool pf_mappings_add(uint64_t bytes)

@@ -17,6 +17,9 @@
 /* Replaces the budget, which begins as PF_MAPPINGS_BUDGET files of any size. */
 void pf_mappings_budget(uint64_t files, uint64_t bytes);
 bool pf_mappings_over_budget(void);
+/* Counts a file against the budget that may be mapped later without asking. */
+void pf_mappings_reserve(uint64_t bytes);
+void pf_mappings_unreserve(uint64_t bytes);
 
 /* For volumes. pf_mappings_add returns false, and counts nothing, if a test's limit forbids the mapping. */
 bool pf_mappings_add(uint64_t bytes);

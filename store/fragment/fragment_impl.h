@@ -38,6 +38,7 @@ typedef struct fg_thin {
     fg_origin *origins;                   /* of each borrowed column */
     st_bounds *bounds;                    /* of each borrowed column of each batch; NULL: the footer has none */
     st_fragment *lenders[ST_LENDERS_MAX]; /* NULL: not open yet */
+    uint32_t reserved;                    /* of so many lenders, those that are not open count as mappings */
     bool is_selective;                    /* it was opened from an object store for some of its columns */
 } fg_thin;
 

@@ -1,8 +1,12 @@
 /*
  * Connects an open thin fragment to its lenders (fragment_impl.h). A valid digest does not prove that a footer makes sense,
  * so a lender is used only after its batches and the types of its columns have matched the thin fragment's.
+ *
+ * A reader decides whether to keep a fragment when it opens it. So the lenders count against the budget for mappings from
+ * then on, although they are mapped later.
  */
 #include "platform/array.h"
+#include "platform/volume/mappings.h"
 #include "store/format/fields.h"
 #include "store/fragment/fragment_impl.h"
 
@@ -46,6 +50,8 @@ sluice_status fg_thin_parse(st_fragment *fragment, const st_arrow_pairs *metadat
     const sluice_status status = st_fields_decode(st_thin_footer_fields, text, length, &fragment->thin->footer, NULL);
     if (status != SLUICE_OK)
         return status == SLUICE_RESOURCE_LIMIT ? pf_fail_memory(err) : fail_malformed(fragment, err);
+    for (fg_thin *thin = fragment->thin; thin->reserved < thin->footer.borrows.count; thin->reserved++)
+        pf_mappings_reserve(thin->footer.borrows.lenders[thin->reserved].file.bytes);
     return append_specs(fragment, err);
 }
 
@@ -53,6 +59,9 @@ void fg_thin_free(fg_thin *thin)
 {
     if (!thin)
         return;
+    for (uint32_t i = 0; i < thin->reserved; i++)
+        if (!thin->lenders[i])
+            pf_mappings_unreserve(thin->footer.borrows.lenders[i].file.bytes);
     st_fields_free(st_thin_footer_fields, &thin->footer);
     free(thin->origins);
     free(thin->bounds);
@@ -95,6 +104,7 @@ sluice_status fg_lender_bind(st_fragment *fragment, uint32_t lender, st_fragment
     if (!fits)
         return st_sealed_damaged(err, fragment->path, "its lender %s has other batches or columns",
                                  thin->footer.borrows.lenders[lender].file.name);
+    pf_mappings_unreserve(thin->footer.borrows.lenders[lender].file.bytes);
     file->volume = fragment->volume;
     thin->lenders[lender] = file;
     return SLUICE_OK;

@@ -1,6 +1,7 @@
 /*
  * Thin fragments: a lender is opened late and checked, and no damaged file or inconsistent description yields a value.
  */
+#include "platform/volume/mappings.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/fragment/thin_footer.h"
 #include "store/state/codec.h"
@@ -160,6 +161,36 @@ static void a_footer_that_contradicts_its_files_is_refused(void **state)
     table_dir_remove(&all.dir);
 }
 
+static void assert_counted(uint64_t count, uint64_t bytes)
+{
+    pf_mappings_budget(count - 1, bytes);
+    assert_true(pf_mappings_over_budget());
+    pf_mappings_budget(count, bytes - 1);
+    assert_true(pf_mappings_over_budget());
+    pf_mappings_budget(count, bytes);
+    assert_false(pf_mappings_over_budget());
+}
+
+static void a_lender_counts_as_one_mapping_whether_it_is_open_or_not(void **state)
+{
+    sluice_error err = {0};
+    files all;
+    (void)state;
+
+    make_base(&all);
+    const st_fragment_info info = write_thin(&all, "", "", 1);
+    for (unsigned round = 0; round < 3; round++) {
+        st_fragment *fragment = NULL;
+        ASSERT_OK(st_fragment_open(all.dir.volume, TABLE, &info, &fragment, &err));
+        if (round == 1)
+            ASSERT_OK(st_fragment_check_lenders(fragment, &err));
+        assert_counted(2, info.bytes + all.base.bytes);
+        st_fragment_close(fragment);
+    }
+    pf_mappings_budget(PF_MAPPINGS_BUDGET, UINT64_MAX);
+    table_dir_remove(&all.dir);
+}
+
 static sluice_status append_path(void *context, const char *path, sluice_error *err)
 {
     return pf_buffer_append(context, path, strlen(path) + 1, err);
@@ -218,6 +249,7 @@ int main(void)
         cmocka_unit_test(a_lender_is_opened_only_for_its_columns),
         cmocka_unit_test(damage_to_a_lender_is_named_or_harmless),
         cmocka_unit_test(a_footer_that_contradicts_its_files_is_refused),
+        cmocka_unit_test(a_lender_counts_as_one_mapping_whether_it_is_open_or_not),
         cmocka_unit_test(an_edit_names_its_lenders_and_checks_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
