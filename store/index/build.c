@@ -36,8 +36,9 @@ bool st_index_is_wanted(const st_fragment_info *fragment)
 
 bool st_index_wants_file(const st_index *index, const st_fragment_info *fragment)
 {
+    const uint64_t bytes = index->lender.bytes + (index->lender.name[0] ? 0 : fragment->bytes);
     return st_index_is_wanted(
-        index->lender.name[0] ? &(st_fragment_info){.rows = fragment->rows, .bytes = index->lender.bytes} : fragment);
+        &(st_fragment_info){.rows = fragment->rows, .bytes = bytes, .attached = fragment->attached});
 }
 
 static uint64_t hash_text(const char *text)
@@ -75,7 +76,8 @@ st_index st_index_of(st_graph *graph, const st_type_def *type, const st_index_de
     return (st_index){.graph = graph, .type = type, .def = def, .digest = pf_xxh128_of(words, count * sizeof *words)};
 }
 
-/* No indexed value has changed since that lender was written, so its file has the bytes that this fragment's would. */
+/* No indexed value has changed since that lender was written, so its file has the bytes that this fragment's would.
+ * `lender.bytes` sums all lenders of indexed properties, since a short title may be indexed together with a long text. */
 st_index st_index_for(const st_index *index, const st_borrows *borrows)
 {
     st_index applied = *index;
@@ -84,13 +86,18 @@ st_index st_index_for(const st_index *index, const st_borrows *borrows)
         return applied;
     const st_property *properties = index->type->properties;
     const int extras = st_vector_extras(index->type, index->def);
-    uint32_t newest = extras >= 0 ? st_borrows_find(borrows, properties[extras].id) : 0;
-    for (uint32_t i = 0; i < index->def->count; i++) {
-        const uint32_t holder = st_borrows_find(borrows, properties[index->def->properties[i]].id);
-        newest = holder > newest ? holder : newest;
+    bool is_read[ST_LENDERS_MAX + 1] = {0}; /* each lender, and then the fragment itself */
+    uint64_t bytes = 0;
+    if (extras >= 0)
+        is_read[st_borrows_find(borrows, properties[extras].id)] = true;
+    for (uint32_t i = 0; i < index->def->count; i++)
+        is_read[st_borrows_find(borrows, properties[index->def->properties[i]].id)] = true;
+    for (uint32_t i = 0; i < borrows->count; i++) {
+        bytes += is_read[i] ? borrows->lenders[i].file.bytes : 0;
+        if (is_read[i] && !is_read[borrows->count])
+            applied.lender = borrows->lenders[i].file;
     }
-    if (newest < borrows->count)
-        applied.lender = borrows->lenders[newest].file;
+    applied.lender.bytes = bytes;
     return applied;
 }
 

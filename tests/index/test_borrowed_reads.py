@@ -120,6 +120,22 @@ class BorrowedReads(IndexTest):
         self.assertEqual([row["id"] for row in self.rows("T", "G", "--where", "n > 8997")], [8998, 8999])
         self.clean()
 
+    def test_long_texts_keep_an_index_file_when_their_titles_change(self) -> None:
+        self.environment.pop("SLUICE_TEST_INDEX_PART", None)
+        self.environment["SLUICE_TEST_BORROW"] = "1"
+        kinds = {"id": "int64", "title": "string?", "body": "string", "n": "int64?"}
+        self.init({"nodes": {"Doc": {"key": "id", "properties": kinds, "indexes": {"words": INDEXES["words"]}}}})
+        self.load("Doc=" + self.write("d.csv", "id,body\n" + "".join(f"{i},{'word ' * 99}\n" for i in range(ROWS))))
+        for name in "title", "n":
+            self.write("d.csv", f"id,{name}\n" + "".join(f"{i},{i}\n" for i in range(ROWS)))
+            self.load("Doc=d.csv", "--mode", "upsert")
+            self.assertEqual(len(self.files()), 2)
+
+    def test_scans_skip_the_replaced_fragments(self) -> None:
+        self.begin({})
+        self.update("s1")
+        self.assertIn(f"read {ROWS},", self.done("query", "G", "PROFILE MATCH (d:Doc) RETURN sum(d.s0)").out)
+
     def test_diff_and_feed_have_only_the_changed_rows(self) -> None:
         self.begin({})
         self.done("schema", "apply", "G", self.write("schema.json", make_schema({}, "s9")), "--allow-data-loss")
