@@ -23,7 +23,7 @@ class Permission(Services):  # type: ignore[misc]
 
     def check(self, graph: str) -> None:
         self.assertEqual([self.upsert(graph, name) for name in "ab"], [0, 0])
-        self.done("upgrade", graph)
+        self.assertEqual(["by column" in self.done("upgrade", graph).err for _ in range(2)], [True, False])
         self.assertFalse(self.has_feature(graph))
         self.assertEqual(self.upsert(graph, "c", SLUICE_FAILPOINT="feature.after_list=killpool"), -signal.SIGKILL)
         self.assertEqual(self.rows("P", graph, "--where", "name = 'c' and id = 2000"), [])
