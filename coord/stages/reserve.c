@@ -5,6 +5,7 @@
 #include "platform/failpoint.h"
 #include "platform/reason.h"
 #include "platform/test_switch.h"
+#include "store/format/mix.h"
 
 #define NS_PER_MS      INT64_C(1000000)
 #define LONG_PASS_MS   50 /* for a shorter one, the turn may stop the entire branch */
@@ -16,7 +17,8 @@
 
 /* ---- scopes: the table, the kind of change, and a bit for a change that the holder itself will make ---- */
 
-enum { KIND_EDIT = ST_SPACE_COUNT, KIND_SCHEMA, KIND_COMMIT, KIND_COUNT }; /* after the conflict spaces */
+/* After the conflict spaces. Other releases use these numbers too, so new ones come last. */
+enum { KIND_EDIT = ST_SPACE_COUNT, KIND_SCHEMA, KIND_COMMIT, KIND_NEW_ROWS, KIND_PROPERTY, KIND_COUNT };
 #define ANY_TABLE   0u
 #define INTENDED    1u
 #define TABLE_SHIFT 5
@@ -33,9 +35,16 @@ static uint64_t scope_of_commits(const char *kind)
     return scope_of((uint32_t)pf_xxh64_of(kind, strlen(kind)), KIND_COMMIT);
 }
 
+/* Likewise for the updates of one property. Those that do not name theirs have 0. */
+static uint64_t scope_of_property(uint64_t table, uint64_t property)
+{
+    return scope_of((uint32_t)st_mix(st_mix(table) + property), KIND_PROPERTY);
+}
+
 uint64_t co_scope_table(uint64_t scope)
 {
-    return (scope % (1u << TABLE_SHIFT)) >> 1 == KIND_COMMIT ? ANY_TABLE : scope >> TABLE_SHIFT;
+    const uint64_t kind = (scope % (1u << TABLE_SHIFT)) >> 1;
+    return kind == KIND_COMMIT || kind == KIND_PROPERTY ? ANY_TABLE : scope >> TABLE_SHIFT;
 }
 
 bool co_scope_is_branch(uint64_t scope)
@@ -79,15 +88,32 @@ static sluice_status add_changes(co_scopes *scopes, const st_delta *delta, sluic
     if (st_delta_changes_schema(delta))
         PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_SCHEMA), err));
     PF_TRY(add(scopes, scope_of_commits(delta->commit.kind), err));
-    for (uint32_t i = 0; i < delta->edit_count; i++)
+    for (uint32_t i = 0; i < delta->edit_count; i++) {
         PF_TRY(add(scopes, scope_of(delta->edits[i].edit.table, KIND_EDIT), err));
+        if (delta->commit.inserted > 0) /* no change set names new rows without a key */
+            PF_TRY(add(scopes, scope_of(delta->edits[i].edit.table, KIND_NEW_ROWS), err));
+    }
     for (uint32_t i = 0; i < delta->changes.count; i++) {
         const st_change *change = &delta->changes.items[i];
         PF_TRY(add(scopes, scope_of(change->table, change->space), err));
+        if (change->space == ST_SPACE_ROW_UPDATED)
+            PF_TRY(add(scopes, scope_of_property(change->table, change->property), err));
         if (change->space == ST_SPACE_WHOLE_TABLE)
             PF_TRY(add(scopes, scope_of(ANY_TABLE, ST_SPACE_WHOLE_TABLE), err));
     }
     return SLUICE_OK;
+}
+
+static sluice_status add_dependency(co_scopes *scopes, co_dependency on, sluice_error *err)
+{
+    PF_TRY(add(scopes, scope_of(on.table, on.property == 0 ? (unsigned)KIND_EDIT : (unsigned)ST_SPACE_WHOLE_TABLE), err));
+    if (on.property != CO_WHICH_ROWS) {
+        PF_TRY(add(scopes, scope_of_property(on.table, 0), err));
+        return add(scopes, scope_of_property(on.table, on.property), err);
+    }
+    PF_TRY(add(scopes, scope_of(on.table, KIND_NEW_ROWS), err));
+    PF_TRY(add(scopes, scope_of(on.table, ST_SPACE_KEY_INSERTED), err));
+    return add(scopes, scope_of(on.table, ST_SPACE_KEY_DELETED), err);
 }
 
 /* ---- the policy ---- */
@@ -113,7 +139,7 @@ sluice_status co_reservation_plan(co_run *run, sluice_error *err)
                                (!run->write.reads.reads_head || run->write.reads.moved_by);
     const int64_t now_ns = pf_monotonic_ns(),
                   pass_ns = now_ns - own->plan_began_ns + (is_new_schema ? own->payload_ns : 0);
-    own->losses += own->at == CO_RESERVE_AT_BARRIER;
+    own->losses += own->at == CO_RESERVE_AT_BARRIER && !own->is_narrow;
     own->is_long |= pass_ns / NS_PER_MS >= pf_test_switch("SLUICE_TEST_LONG_PASS", LONG_PASS_MS);
     own->at = is_new_schema && own->is_long ? CO_RESERVE_AT_BARRIER : choose_stage(run, now_ns, pass_ns);
     own->lost_ns = pass_ns;
@@ -235,12 +261,46 @@ static sluice_status unite(const co_scopes *plain, const co_scopes *intended, co
     return SLUICE_OK;
 }
 
+static int64_t choose_duration(const co_reservation *own)
+{
+    return EXPIRY_PASSES * own->lost_ns / NS_PER_MS + pf_test_switch("SLUICE_TEST_EXPIRY", EXPIRY_MS);
+}
+
+static sluice_status replace_scopes(co_run *run, const co_scopes *reads, sluice_error *err)
+{
+    co_reservation *own = &run->reservation;
+    co_scopes held = {0};
+    PF_ASSERT(own->held && !run->gates);
+    sluice_status status = unite(reads, &own->changes, &held, err);
+    if (status == SLUICE_OK)
+        status = run->target.reservations->take(run, &held, &(co_scopes){0}, choose_duration(own), &own->held, err);
+    PF_ARRAY_FREE(&held);
+    return status;
+}
+
+sluice_status co_write_narrow_reservation(co_write *write, const co_dependency *dependencies, size_t count,
+                                          sluice_error *err)
+{
+    co_run *run = (co_run *)write;
+    co_reservation *own = &run->reservation;
+    co_scopes reads = {0};
+    if (!own->held || !own->is_long || own->was_narrowed || own->losses >= BRANCH_LOSSES)
+        return SLUICE_OK;
+    own->is_narrow = own->was_narrowed = true;
+    sluice_status status = add(&reads, scope_of(ANY_TABLE, KIND_SCHEMA), err);
+    for (size_t i = 0; i < count && status == SLUICE_OK; i++)
+        status = add_dependency(&reads, dependencies[i], err);
+    if (status == SLUICE_OK)
+        status = replace_scopes(run, &reads, err);
+    PF_ARRAY_FREE(&reads);
+    return status;
+}
+
 static sluice_status take(co_run *run, sluice_error *err)
 {
     co_reservation *own = &run->reservation;
     const pf_deadline deadline = co_run_callers_deadline(run);
-    const int64_t duration_ms =
-        EXPIRY_PASSES * own->lost_ns / NS_PER_MS + pf_test_switch("SLUICE_TEST_EXPIRY", EXPIRY_MS);
+    const int64_t duration_ms = choose_duration(own);
     co_scopes held = {0}, opposed = {0};
     sluice_status status;
     if (!run->target.reservations || pf_test_switch("SLUICE_NO_RESERVATIONS", 0))
@@ -271,7 +331,9 @@ sluice_status co_reservation_at_barrier(co_run *run, sluice_error *err)
 {
     const co_reservations *store = run->target.reservations;
     co_reservation *own = &run->reservation;
-    own->deferred = false;
+    own->deferred = own->is_narrow = false;
+    if (own->held && own->was_narrowed && own->losses < BRANCH_LOSSES)
+        return replace_scopes(run, &own->reads, err);
     if (own->at == CO_RESERVE_AT_BARRIER)
         return take(run, err);
     release(run);

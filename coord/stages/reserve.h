@@ -5,12 +5,16 @@
  * scopes that its lost plan's reads can meet, and then pins its next base. A write whose own changes are in a reserved
  * scope waits at stage C, without gates. So a load that is still parsing obstructs nobody, and other tables go on.
  *
+ * A plan that turns out long may *narrow* its reservation to the changes that it could not catch up with. It then expects to
+ * lose to the other writers, and its next pass widens the reservation without ever releasing it.
+ *
  * Invariants:
  *   1. Every pass is arbitrated as if there were no reservation, so none lets a stale plan commit. One can still change an
  *      outcome: a write that may have waited is judged as if it had begun afterwards (`deferred`), so it plans again where it
  *      would have failed with WRITE_CONFLICT (docs/reference/contract.md, Amendments).
  *   2. A write waits only while it holds no reservation, turn, gate or lock of a fold, and leads no commit queue. A holder therefore
- *      ignores other reservations. It took its own only when neither holder could make the other lose.
+ *      ignores other reservations. It took its own only when neither holder could make the other lose. Widening
+ *      tests nothing, so a write that keeps losing afterwards takes its reservation again.
  *   3. Every reservation expires, after a few times its owner's lost pass. A stopped or dead owner costs no more.
  */
 #ifndef COORD_STAGES_RESERVE_H
@@ -24,7 +28,8 @@ typedef struct co_reservations {
     sluice_status (*test)(co_run *run, const co_scopes *scopes, bool *ret_reserved, sluice_error *err);
     /* Optional: did the admission of this pass already find that there is none? */
     bool (*were_absent)(const co_run *run);
-    /* Ends the run's reservation, if it has one, and reserves `held` unless another write has one of `opposed`. */
+    /* Ends the run's reservation, if it has one, and reserves `held` unless another write has one of `opposed`.
+     * If `opposed` is empty, the run has one, and the scopes that stay are never free in between. */
     sluice_status (*take)(co_run *run, const co_scopes *held, const co_scopes *opposed, int64_t duration_ms,
                           bool *ret_taken, sluice_error *err);
     /* For a message: the operation that has reserved one of the scopes; nil if it has just left, or cannot be found. */
@@ -55,6 +60,17 @@ sluice_status co_reservation_blocks(co_run *run, const co_write *write, bool *re
 /* Waits until it need not. LIVE_WRITER_CONTENTION, with the reason RESERVED, only at a deadline that the caller has
  * set, or at once if its executor is impatient. */
 co_stage_fn co_reservation_await;
+
+#define CO_WHICH_ROWS UINT64_MAX /* as a property: insertions and deletions */
+typedef struct co_dependency {
+    uint64_t table;
+    uint64_t property; /* its id; 0: any change of the table */
+} co_dependency;
+/* For a plan step: from now on only these changes wait, and those of the schema. It does nothing unless the write has
+ * reserved after a long pass, and it works once, so that the write finishes. */
+sluice_status co_write_narrow_reservation(co_write *write, const co_dependency *dependencies, size_t count,
+                                          sluice_error *err);
+
 /* At the end of every run. */
 void co_reservation_end(co_run *run);
 

@@ -91,6 +91,8 @@ typedef struct co_reservation { /* coord/stages/reserve.h */
     co_reserve_at at;           /* in this pass */
     bool held;
     bool is_long;             /* a lost pass was */
+    bool is_narrow;           /* in this pass */
+    bool was_narrowed;        /* in this pass or an earlier one */
     bool deferred;            /* this pass has seen another write's reservation, so no conflict is terminal */
     unsigned losses;          /* of passes that were reserved from their start */
     int64_t began_ns;         /* the run */

@@ -121,15 +121,16 @@ static sluice_status lock_unless_opposed(co_run *run, const co_scopes *held, con
     *ret_busy = status == SLUICE_LIVE_WRITER_CONTENTION;
     if (status != SLUICE_OK && !*ret_busy && err)
         *err = busy;
-    if (status != SLUICE_OK)
+    if (status != SLUICE_OK && (!*ret_busy || opposed->count > 0)) /* with nothing to test, only the name needs the door */
         return *ret_busy ? SLUICE_OK : status;
     PF_TRY(test(run, opposed, ret_busy, err));
-    if (!*ret_busy && run->reservation.is_long) /* nobody times out behind a short pass, and many writes have one */
+    /* Nobody times out behind a short pass, and many writes have one. */
+    if (status == SLUICE_OK && !*ret_busy && run->reservation.is_long)
         PF_TRY(mark_name(run, held, err));
     for (size_t i = 0; i < held->count && !*ret_busy; i++)
         PF_TRY(pf_lock(file, byte_of(held->items[i], now_us), (uint64_t)duration_ms / 1000 + 2, PF_LOCK_SHARED,
                        PF_AT_ONCE, err));
-    return pf_unlock(file, byte_of(DOOR, now_us), 2, err);
+    return status == SLUICE_OK ? pf_unlock(file, byte_of(DOOR, now_us), 2, err) : SLUICE_OK;
 }
 
 /* A writer that is slower than this costs the run another pass. */
@@ -161,8 +162,12 @@ static sluice_status take(co_run *run, const co_scopes *held, const co_scopes *o
                           bool *ret_taken, sluice_error *err)
 {
     bool busy = false;
-    release(run);
+    if (opposed->count > 0) /* or it would find its own locks */
+        release(run);
+    pf_file *replaced = run->reservation.file;
+    run->reservation.file = NULL;
     const sluice_status status = lock_unless_opposed(run, held, opposed, duration_ms, &busy, err);
+    (void)pf_close(replaced, NULL);
     *ret_taken = status == SLUICE_OK && !busy;
     if (*ret_taken)
         drain(run, held);
