@@ -1,0 +1,50 @@
+/*
+ * A spool takes the net effect of large statements, and plans it in bounded memory as the batches of a mutation (mutate_bulk.h).
+ *
+ *   mut_spool_open  ->  mut_spool_insert, _update or _delete for each row  ->  mut_spool_seal  ->  mut_plan_spooled
+ *
+ * Stored rows are named by their places in the write's base, so a spool can be planned only on that base. The caller ensures:
+ *   1. No stored row is given twice. An insert may have the key of a deleted row, and then replaces that row.
+ *   2. All edges of a deleted node are deleted too.
+ *   3. An update sets no member of the key.
+ * Every other rule is checked, and fails as it does for typed records (mutate_typed.h).
+ *
+ * Crash rule: the spool is one file of the attempt. It is not synced, and only the process that wrote it and its workers read it.
+ */
+#ifndef ADAPTERS_MUTATE_MUTATE_SPOOL_H
+#define ADAPTERS_MUTATE_MUTATE_SPOOL_H
+
+#include "adapters/mutate/mutate_typed.h"
+
+typedef struct mut_spool mut_spool;
+
+/* Are so many rows, in so many tables, too many to plan in memory? More tables never make the answer true. */
+bool mut_needs_spool(const st_schema *schema, uint64_t rows, uint32_t tables);
+
+/* For about `rows` rows. `schema` is the base's or a grown one. It gives the write an attempt. Close it also on failure. */
+sluice_status mut_spool_open(co_write *write, st_schema *schema, uint64_t rows, mut_spool **ret_spool,
+                             sluice_error *err);
+/* These copy the record. An update needs no key. */
+sluice_status mut_spool_insert(mut_spool *spool, const mut_typed *record, sluice_error *err);
+sluice_status mut_spool_update(mut_spool *spool, uint64_t place, const mut_typed *record, sluice_error *err);
+sluice_status mut_spool_delete(mut_spool *spool, uint32_t type, uint64_t place, sluice_error *err);
+sluice_status mut_spool_seal(mut_spool *spool, sluice_error *err);
+/* Removes the file of a sealed spool before the attempt ends. Afterwards it can only be closed. */
+sluice_status mut_spool_discard(mut_spool *spool, sluice_error *err);
+void mut_spool_close(mut_spool *spool); /* NULL allowed; also after the write has ended */
+
+/* Like mut_plan_typed. Forked workers call `worker_watch` in place of `watch`, so it must use no handle. */
+sluice_status mut_plan_spooled(co_write *write, const mut_spool *spool, const co_caller *pool, st_watch watch,
+                               st_watch worker_watch, sluice_error *err);
+
+typedef struct mut_spooled { /* a record that is read back; valid during one call */
+    mut_typed typed;
+    uint32_t number; /* from 1, in the order in which the records were given */
+    uint64_t place;  /* of an update */
+} mut_spooled;
+typedef sluice_status mut_spooled_fn(void *context, const mut_spooled *record, sluice_error *err);
+/* Calls `each` for the updates at these places. */
+sluice_status mut_spool_find_updates(const mut_spool *spool, uint32_t type, const st_row_set *places,
+                                     mut_spooled_fn *each, void *context, sluice_error *err);
+
+#endif
