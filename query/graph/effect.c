@@ -6,14 +6,17 @@
 
 typedef struct gathering {
     qy_graph *graph;
-    qy_effect *effect;
+    pf_arena *arena; /* for what a write points to */
+    qy_write_fn *each;
+    void *context;
+    bool reads_stored_keys;
     st_datum_room room;
     sluice_error *err;
 } gathering;
 
 static sluice_status keep(gathering *all, st_datum *datum)
 {
-    if (datum->bytes && !(datum->bytes = pf_arena_copy(&all->effect->arena, datum->bytes, datum->length)))
+    if (datum->bytes && !(datum->bytes = pf_arena_copy(all->arena, datum->bytes, datum->length)))
         return pf_fail_memory(all->err);
     return SLUICE_OK;
 }
@@ -43,7 +46,7 @@ static sluice_status keep_key(gathering *all, const qy_key *key, const st_type_d
 {
     const uint32_t count = type->key_count > 0 ? type->key_count : qy_is_keyless(type) && key->count > 0;
     st_datum *members;
-    PF_TRY(PF_ARENA_NEW(&all->effect->arena, members, count, all->err));
+    PF_TRY(PF_ARENA_NEW(all->arena, members, count, all->err));
     for (uint32_t i = 0; i < count; i++) {
         const st_column *member = key->columns[key->count - count + i];
         const bool narrow = type->key_count > 0 && member->type != type->properties[type->key[i]].type;
@@ -69,11 +72,14 @@ static sluice_status add_write(gathering *all, const qy_table *table, const qy_p
         written += row->cells[i].kind != QY_KINDS;
     if (kind == QY_WRITE_UPDATE && written == 0) /* after a rollback */
         return SLUICE_OK;
-    PF_TRY(PF_ARENA_NEW(&all->effect->arena, fields, written, all->err));
+    PF_TRY(PF_ARENA_NEW(all->arena, fields, written, all->err));
     for (uint32_t i = 0; i < width; i++)
         if (row->cells[i].kind != QY_KINDS && !st_type_key_has(table->type, i))
             PF_TRY(encode_cell(all, table, i, row->cells[i], &fields[write.field_count++]));
     write.fields = fields;
+    write.place = row->ref.id;
+    if (kind != QY_WRITE_INSERT && !all->reads_stored_keys)
+        return all->each(all->context, &write, all->err);
     for (uint32_t end = 0; end < 2 && table->type->edge; end++) {
         key.count = 0;
         PF_TRY(qy_key_add_end(all->graph, &key, row->ref, end, all->err));
@@ -82,7 +88,7 @@ static sluice_status add_write(gathering *all, const qy_table *table, const qy_p
     key.count = 0;
     PF_TRY(qy_key_add_row(all->graph, &key, row->ref, all->err));
     PF_TRY(keep_key(all, &key, table->type, &write.key));
-    return PF_ARRAY_PUSH(&all->effect->writes, all->err, write);
+    return all->each(all->context, &write, all->err);
 }
 
 static sluice_status add_writes(gathering *all, bool deleted, bool edges)
@@ -108,28 +114,65 @@ static int compare_tables(const void *a, const void *b)
     return (*(qy_table *const *)a)->index - (*(qy_table *const *)b)->index;
 }
 
-sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_error *err)
+static sluice_status pass_writes(gathering *all)
 {
-    gathering all = {.graph = graph, .effect = ret_effect, .err = err};
     sluice_status status;
+    PF_ASSERT(all->graph->writable);
+    PF_ARRAY_SORT(&all->graph->tables, compare_tables);
+    PF_GOTO(status, done, add_writes(all, true, true));
+    PF_GOTO(status, done, add_writes(all, true, false));
+    PF_GOTO(status, done, add_writes(all, false, false));
+    status = add_writes(all, false, true);
+done:
+    pf_buffer_free(&all->room.buffer);
+    return status;
+}
+
+sluice_status qy_graph_each_write(qy_graph *graph, qy_write_fn *each, void *context, sluice_error *err)
+{
+    return pass_writes(&(gathering){graph, &graph->scratch, each, context, .err = err});
+}
+
+sluice_status qy_graph_effect_without_writes(qy_graph *graph, qy_effect *ret_effect, sluice_error *err)
+{
+    gathering all = {.graph = graph, .arena = &ret_effect->arena, .err = err};
     PF_ASSERT(graph->writable);
     *ret_effect = (qy_effect){0};
     PF_ARRAY_SORT(&graph->tables, compare_tables);
-    PF_GOTO(status, done, add_writes(&all, true, true));
-    PF_GOTO(status, done, add_writes(&all, true, false));
-    PF_GOTO(status, done, add_writes(&all, false, false));
-    PF_GOTO(status, done, add_writes(&all, false, true));
-    PF_GOTO(status, done, qy_links_record(graph, err));
-    PF_GOTO(status, done, PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));
+    PF_TRY(qy_links_record(graph, err));
+    PF_TRY(PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));
     graph->probes.count = 0; /* their hashes have moved */
     ret_effect->values = graph->values;
     graph->values = (qy_value_probes){0};
     for (size_t i = 0; i < ret_effect->values.count; i++)
-        PF_GOTO(status, done, keep(&all, &ret_effect->values.items[i].value));
+        PF_TRY(keep(&all, &ret_effect->values.items[i].value));
     ret_effect->schema = graph->grown ? st_schema_share(graph->grown) : NULL;
-done:
-    pf_buffer_free(&all.room.buffer);
-    return status;
+    return SLUICE_OK;
+}
+
+static sluice_status list_write(void *effect, const qy_write *write, sluice_error *err)
+{
+    return PF_ARRAY_PUSH(&((qy_effect *)effect)->writes, err, *write);
+}
+
+sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_error *err)
+{
+    PF_TRY(qy_graph_effect_without_writes(graph, ret_effect, err));
+    return pass_writes(
+        &(gathering){graph, &ret_effect->arena, list_write, ret_effect, .reads_stored_keys = true, .err = err});
+}
+
+uint64_t qy_graph_pending_rows(const qy_graph *graph)
+{
+    uint64_t rows = 0;
+    for (size_t i = 0; i < graph->tables.count; i++)
+        rows += graph->tables.items[i]->pending.count;
+    return rows;
+}
+
+bool qy_graph_has_spilled(const qy_graph *graph)
+{
+    return graph->write_budget.mapped > 0;
 }
 
 void qy_effect_free(qy_effect *effect)

@@ -45,6 +45,7 @@ typedef struct qy_write { /* every datum has the type of its column */
     const st_datum *ends[2]; /* of an edge: the members of each endpoint's key */
     const qy_field *fields;  /* the other properties that are written */
     uint32_t field_count;
+    uint64_t place; /* of the stored row that is updated or deleted: fragment << 32 | position */
 } qy_write;
 
 typedef struct qy_effect {
@@ -58,5 +59,18 @@ typedef struct qy_effect {
 /* Afterwards the graph can only be closed. The caller frees the effect, also after a failure. */
 sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_error *err);
 void qy_effect_free(qy_effect *effect); /* leaves it zeroed */
+
+/* ---- a large effect, whose writes are passed on one at a time ---- */
+
+/* The effect has at most so many writes. */
+uint64_t qy_graph_pending_rows(const qy_graph *graph);
+/* Are some pending writes in temporary files? Then a list of them would not fit in memory. */
+bool qy_graph_has_spilled(const qy_graph *graph);
+/* qy_graph_effect, but `writes` stays empty. qy_graph_each_write may still follow. */
+sluice_status qy_graph_effect_without_writes(qy_graph *graph, qy_effect *ret_effect, sluice_error *err);
+/* The write is valid during the call. Only an insert has `key` and `ends`; `place` identifies any other row. */
+typedef sluice_status qy_write_fn(void *context, const qy_write *write, sluice_error *err);
+/* Passes the writes in the order of qy_effect.writes. It may be repeated. */
+sluice_status qy_graph_each_write(qy_graph *graph, qy_write_fn *each, void *context, sluice_error *err);
 
 #endif

@@ -124,6 +124,7 @@ struct qy_graph {
     pf_arena arena;   /* tables and pending writes */
     pf_arena cache;   /* what only saves time; optional entries stop at cache_limit */
     pf_arena scratch; /* within one step of a call */
+    pf_arena_budget write_budget;
     size_t cache_limit;
     size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
     /* Fragments whose decompressed columns it points into. Other readers of the snapshot must not free those. */
