@@ -186,3 +186,8 @@ void qy_effect_free(qy_effect *effect)
     st_schema_free(effect->schema);
     *effect = (qy_effect){0};
 }
+
+const st_schema *qy_graph_schema(const qy_graph *graph)
+{
+    return graph->schema;
+}

@@ -62,6 +62,8 @@ void qy_effect_free(qy_effect *effect); /* leaves it zeroed */
 
 /* ---- a large effect, whose writes are passed on one at a time ---- */
 
+/* The schema that its writes refer to: the snapshot's, or the grown one. */
+const st_schema *qy_graph_schema(const qy_graph *graph);
 /* The effect has at most so many writes. */
 uint64_t qy_graph_pending_rows(const qy_graph *graph);
 /* Are some pending writes in temporary files? Then a list of them would not fit in memory. */
