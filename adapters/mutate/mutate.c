@@ -81,9 +81,10 @@ sluice_status mut_plan_records(mut_job *job, co_write *write, const co_caller *p
                                sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
-    bool large = false;
+    bool large = job->text->spool != NULL;
     PF_TRY(begin_plan(job, write, err));
-    PF_TRY(mut_check_large(job, &large, err));
+    if (!large)
+        PF_TRY(mut_check_large(job, &large, err));
     if (!large)
         PF_TRY(plan_in_one_model(job, err));
     if (large || mut_is_outgrown(job)) {

@@ -57,8 +57,7 @@ static sluice_status insert(mut_job *job, const mut_record *record, sluice_error
         return SLUICE_OK;
     if (object->exists) {
         mut_key_text(object, key);
-        mut_fault(job, job->record, SLUICE_KEY_CONFLICT, "%s %s already exists", object->type->def->name, key);
-        mut_hint(job, "\"op\": \"upsert\" updates an existing row");
+        mut_fault_key(job, job->record, object->type, key);
         return SLUICE_OK;
     }
     object->reads_absent = object->reads_absent || (object->named && !object->existed);

@@ -7,8 +7,10 @@
  */
 #include "adapters/common/deletes.h"
 #include "adapters/mutate/mutate_bulk.h"
+#include "adapters/mutate/mutate_pieces.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
+#include "store/read/semi_join.h"
 #include <stdlib.h>
 
 #define UNPACKED_PART 8u /* of the process's memory, for decompressed columns */
@@ -17,7 +19,6 @@ typedef struct phase {
     mut_bulk *bulk;
     uint32_t *batches; /* indexes: those of nodes, or of edges */
     uint32_t end;      /* the first record that a fault has made irrelevant */
-    wk_fault invalid;  /* the least on the net effect */
 } phase;
 
 typedef struct outcome {
@@ -31,52 +32,36 @@ static const mut_batch *batch_of(const phase *now, uint32_t task)
     return (const mut_batch *)(const void *)now->bulk->batches.data + now->batches[task];
 }
 
-sluice_status mut_begin_task(const mut_bulk *bulk, const co_task *task, mut_job *ret_job, sluice_error *err)
-{
-    *ret_job = (mut_job){.graph = task->write->graph,
-                         .text = bulk->job->text,
-                         .watch = task->watch,
-                         .id_base = bulk->job->id_base,
-                         .write = task->write,
-                         .schema = st_snapshot_view(task->write->base)->schema,
-                         .detachments = bulk->detachments};
-    return mut_model_make(ret_job, st_snapshot_view(task->write->base)->schema, err);
-}
-
-void mut_take_fault(co_result *result, wk_fault *least)
-{
-    wk_fault_least(least, (const void *)co_take(result).data);
-}
-
 /* ---- one batch ---- */
 
 static sluice_status put_places(co_task *task, const mut_type *type, sluice_error *err)
 {
-    st_row_set *sets[MUT_SETS] = {0};
-    pf_buffer deletions = {0};
+    st_row_set *sets[MUT_RETURNED] = {0};
+    pf_buffer returns = {0}, deletions = {0}; /* st_run_entry with the place and the record */
     sluice_status status = SLUICE_OK;
-    for (unsigned k = 0; k < MUT_SETS; k++)
+    for (unsigned k = 0; k < MUT_RETURNED; k++)
         PF_GOTO(status, done, st_row_set_new(&sets[k], err));
     for (uint32_t i = 0; i < type->object_count; i++) {
         const mut_object *object = type->objects[i];
-        const bool in[MUT_SETS] = {[MUT_UPDATED] = object->changed,
-                                   [MUT_DELETED] = !object->exists,
-                                   [MUT_DETACHED] = object->reads_edges,
-                                   [MUT_RETURNED] = object->exists && object->replaced};
-        for (unsigned k = 0; k < MUT_SETS && object->existed; k++)
+        const bool in[MUT_RETURNED] = {
+            [MUT_UPDATED] = object->changed, [MUT_DELETED] = !object->exists, [MUT_DETACHED] = object->reads_edges};
+        for (unsigned k = 0; k < MUT_RETURNED && object->existed; k++)
             if (in[k])
                 PF_GOTO(status, done, st_row_set_add(sets[k], object->place, err));
+        const st_run_entry entry = {object->place, object->record};
+        if (object->exists && object->replaced)
+            PF_GOTO(status, done, pf_buffer_append(&returns, &entry, sizeof entry, err));
         if (object->existed && !object->exists && !type->def->edge)
-            PF_GOTO(status, done,
-                    pf_buffer_append(&deletions, &(st_run_entry){object->place, object->record}, sizeof(st_run_entry),
-                                     err));
+            PF_GOTO(status, done, pf_buffer_append(&deletions, &entry, sizeof entry, err));
     }
-    for (unsigned k = 0; k < MUT_SETS; k++)
+    for (unsigned k = 0; k < MUT_RETURNED; k++)
         PF_GOTO(status, done, co_put_rows(&task->result, sets[k], err));
+    PF_GOTO(status, done, co_put(&task->result, returns.data, returns.length, err));
     status = co_put(&task->result, deletions.data, deletions.length, err);
 done:
-    for (unsigned k = 0; k < MUT_SETS; k++)
+    for (unsigned k = 0; k < MUT_RETURNED; k++)
         st_row_set_free(sets[k]);
+    pf_buffer_free(&returns);
     pf_buffer_free(&deletions);
     return status;
 }
@@ -120,10 +105,9 @@ done:
     return status;
 }
 
-static sluice_status apply_batch(const phase *now, mut_job *job, co_task *task, sluice_error *err)
+static sluice_status apply_lines(const phase *now, mut_job *job, const co_task *task, sluice_error *err)
 {
     const mut_batch *batch = batch_of(now, task->index);
-    mut_type *type = &job->types[batch->type];
     uint32_t record = batch->first, done = 0;
     PF_TRY(read_joined_rows(job, batch, err));
     for (; record > 0 && record < now->end && !mut_failed(job); record = job->text->lines[record].next) {
@@ -131,7 +115,34 @@ static sluice_status apply_batch(const phase *now, mut_job *job, co_task *task, 
         if (++done % ST_WATCH_ROWS == 0)
             PF_TRY(st_watch_step(task->watch, ST_WATCH_ROWS / 2, err));
     }
-    PF_TRY(st_watch_step(task->watch, (done % ST_WATCH_ROWS + 1) / 2, err));
+    return st_watch_step(task->watch, (done % ST_WATCH_ROWS + 1) / 2, err);
+}
+
+static sluice_status apply_spooled(void *context, const mut_spooled *record, sluice_error *err)
+{
+    mut_job *job = context;
+    if (mut_failed(job))
+        return SLUICE_OK;
+    job->spooled = &record->typed;
+    PF_TRY(mut_apply(job, record->number, err));
+    return record->number % ST_WATCH_ROWS == 0 ? st_watch_step(job->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
+}
+
+static sluice_status apply_pieces(const mut_batch *batch, mut_job *job, const co_task *task, sluice_error *err)
+{
+    const mut_spool *spool = job->text->spool;
+    const mut_piece *piece = &spool->pieces.items[batch->first];
+    job->spool_deletes = spool->types[batch->type].deleted;
+    for (uint32_t done = 0; done < batch->records; done += piece++->rows)
+        PF_TRY(mut_piece_read(spool, &task->spool, piece, apply_spooled, job, err));
+    return SLUICE_OK;
+}
+
+static sluice_status apply_batch(const phase *now, mut_job *job, co_task *task, sluice_error *err)
+{
+    const mut_batch *batch = batch_of(now, task->index);
+    mut_type *type = &job->types[batch->type];
+    PF_TRY(job->text->spool ? apply_pieces(batch, job, task, err) : apply_lines(now, job, task, err));
     outcome result = {.applied = !mut_failed(job)};
     if (result.applied && now->end == UINT32_MAX) {
         for (uint32_t i = 0; type->def->edge && i < type->object_count; i++)
@@ -159,13 +170,41 @@ static sluice_status run_batch(void *context, co_task *task, sluice_error *err)
 
 /* ---- collecting ---- */
 
-static sluice_status take_effect(mut_job *job, mut_table *table, bool updates, co_result *result, sluice_error *err)
+static sluice_status refuse_returned(mut_job *job, const mut_type *type, uint64_t place, uint32_t record,
+                                     sluice_error *err)
 {
+    st_join_value value;
+    char key[MUT_KEY_ROOM];
+    PF_TRY(st_join_read(&(st_join_side){.reader = type->reader, .use = ST_RUN_KEY}, place, &value, err));
+    mut_format_key(value.key.columns, value.count, value.key.row, key);
+    mut_fault_key(job, record, type, key);
+    return SLUICE_OK;
+}
+
+/* Two batches of a spool may insert the key of the same deleted row. Neither adds a row, so no probe would find that. */
+static sluice_status take_returned(mut_job *job, const mut_type *type, mut_table *table, co_result *result,
+                                   sluice_error *err)
+{
+    const co_result returns = co_take(result);
+    const st_run_entry *entries = (const void *)returns.data;
+    for (size_t i = 0; i < returns.length / sizeof *entries; i++) {
+        if (st_row_set_contains(table->places[MUT_RETURNED], entries[i].hash))
+            return refuse_returned(job, type, entries[i].hash, (uint32_t)entries[i].position, err);
+        PF_TRY(st_row_set_add(table->places[MUT_RETURNED], entries[i].hash, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status take_effect(mut_bulk *bulk, uint32_t type, bool updates, co_result *result, sluice_error *err)
+{
+    mut_job *job = bulk->job;
+    mut_table *table = &bulk->tables[type];
     PF_TRY(co_take_adds(result, &table->edit, err));
     if (updates) /* a batch stages its changed rows last */
         PF_TRY(st_row_set_add(table->updating, table->edit.add_count - 1, err));
-    for (unsigned k = 0; k < MUT_SETS; k++)
+    for (unsigned k = 0; k < MUT_RETURNED; k++)
         PF_TRY(co_take_rows(result, table->places[k], err));
+    PF_TRY(take_returned(job, &job->types[type], table, result, err));
     const co_result deletions = co_take(result);
     PF_TRY(pf_buffer_append(&table->deletions, deletions.data, deletions.length, err));
     return mut_take_sets(job, result, err);
@@ -177,13 +216,13 @@ static sluice_status collect_batch(void *context, uint32_t index, co_result *res
     mut_job *job = now->bulk->job;
     const uint32_t type = batch_of(now, index)->type;
     const outcome *done = (const void *)co_take(result).data;
-    mut_take_fault(result, done->applied ? &now->invalid : &job->fault);
+    mut_take_fault(result, done->applied ? &now->bulk->invalid : &job->fault);
     const co_result detached = co_take(result);
     PF_TRY(pf_buffer_append(&now->bulk->detachments[type].keys, detached.data, detached.length, err));
     job->inserted += done->inserted;
     job->updated += done->updated;
     job->skipped += done->skipped;
-    return done->staged ? take_effect(job, &now->bulk->tables[type], done->updated > 0, result, err) : SLUICE_OK;
+    return done->staged ? take_effect(now->bulk, type, done->updated > 0, result, err) : SLUICE_OK;
 }
 
 static sluice_status run_phase(phase *now, bool edges, sluice_error *err)
@@ -194,11 +233,10 @@ static sluice_status run_phase(phase *now, bool edges, sluice_error *err)
     co_tasks tasks = {.phase = &applying, .context = now};
     now->end = mut_failed(job) ? (uint32_t)job->fault.record : UINT32_MAX;
     for (uint32_t i = 0; i < now->bulk->batches.length / sizeof *batches; i++) {
-        if (job->types[batches[i].type].def->edge != edges || batches[i].first == 0)
+        if (job->types[batches[i].type].def->edge != edges || batches[i].records == 0)
             continue;
         now->batches[tasks.count++] = i;
-        for (uint32_t record = batches[i].first; record > 0; record = job->text->lines[record].next)
-            tasks.work++;
+        tasks.work += batches[i].records;
     }
     return co_write_tasks(job->write, now->bulk->pool, job->watch, &tasks, err);
 }
@@ -222,8 +260,6 @@ static sluice_status run_batches(mut_bulk *bulk, sluice_error *err)
         status = index_detachments(&bulk->detachments[i], err);
     if (status == SLUICE_OK)
         status = run_phase(&now, true, err);
-    if (!mut_failed(bulk->job))
-        bulk->job->fault = now.invalid;
     free(now.batches);
     return status;
 }
@@ -234,11 +270,13 @@ static sluice_status put_edit(mut_job *job, mut_type *type, mut_table *table, sl
 {
     st_row_set *gone = table->deleted_ids;
     st_table_reader *reader = NULL;
-    if (table->edit.add_count == 0 && st_row_set_count(gone) == 0)
+    if (table->edit.add_count + table->thin.add_count == 0 && st_row_set_count(gone) == 0)
         return SLUICE_OK;
     table->edit.table = type->def->table;
     PF_TRY(mut_reader(job, type, &reader, err));
     PF_TRY(ad_row_ids(reader, table->places[MUT_UPDATED], gone, err));
+    if (table->thin.add_count > 0)
+        PF_TRY(mut_add_thin(job, table, gone, err));
     return mut_put_staged(job, &table->edit, gone, err);
 }
 
@@ -251,12 +289,19 @@ static sluice_status plan(mut_bulk *bulk, sluice_error *err)
         for (unsigned k = 0; k < MUT_SETS; k++)
             PF_TRY(st_row_set_new(&table->places[k], err));
     }
-    PF_TRY(mut_deal(bulk, err));
+    const bool is_spooled = job->text->spool != NULL;
+    PF_TRY(is_spooled ? mut_deal_pieces(bulk, err) : mut_deal(bulk, err));
     PF_TRY(run_batches(bulk, err));
+    if (is_spooled)
+        PF_TRY(mut_probe_keys(bulk, err));
+    if (is_spooled && !mut_failed(job))
+        PF_TRY(mut_write_updates(bulk, err));
+    if (!mut_failed(job))
+        job->fault = bulk->invalid;
     if (mut_failed(job))
         return SLUICE_OK;
     PF_TRY(mut_finish_sets(bulk, err));
-    PF_TRY(mut_cascade(bulk, err));
+    PF_TRY(is_spooled ? mut_declare_places(bulk, err) : mut_cascade(bulk, err));
     PF_TRY(mut_probe(bulk, err));
     const bool needs_edits = mut_needs_edits(job);
     for (uint32_t i = 0; i < job->type_count && !mut_failed(job); i++) {
@@ -265,6 +310,22 @@ static sluice_status plan(mut_bulk *bulk, sluice_error *err)
             PF_TRY(put_edit(job, &job->types[i], &bulk->tables[i], err));
     }
     return SLUICE_OK;
+}
+
+static void free_table(mut_table *table)
+{
+    st_edit_free(&table->edit);
+    for (unsigned k = 0; k < MUT_SETS; k++)
+        st_row_set_free(table->places[k]);
+    st_row_set_free(table->deleted_ids);
+    st_row_set_free(table->updating);
+    pf_buffer_free(&table->deletions);
+    wk_gone_free(&table->gone);
+    st_edit_free(&table->thin);
+    for (size_t i = 0; i < table->sources.count; i++)
+        st_row_set_free(table->sources.items[i].unchanged);
+    PF_ARRAY_FREE(&table->sources);
+    st_row_set_free(table->replaced);
 }
 
 sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_error *err)
@@ -280,12 +341,7 @@ sluice_status mut_plan_in_batches(mut_job *job, const co_caller *pool, sluice_er
         model->release(model->data);
     *model = (st_kept){0};
     for (uint32_t i = 0; allocated && i < job->type_count; i++) {
-        st_edit_free(&bulk.tables[i].edit);
-        for (unsigned k = 0; k < MUT_SETS; k++)
-            st_row_set_free(bulk.tables[i].places[k]);
-        st_row_set_free(bulk.tables[i].deleted_ids);
-        st_row_set_free(bulk.tables[i].updating);
-        pf_buffer_free(&bulk.tables[i].deletions);
+        free_table(&bulk.tables[i]);
         pf_buffer_free(&bulk.detachments[i].keys);
         pf_buffer_free(&bulk.detachments[i].entries);
     }

@@ -10,40 +10,38 @@
 
 /* ---- values ---- */
 
-static void check_value(mut_job *job, const mut_object *object, uint32_t column, st_match_watch *watch)
+sluice_status mut_check_value(mut_job *job, const mut_type *type, uint32_t column, uint64_t row, uint32_t record,
+                              sluice_error *err)
 {
-    const mut_type *type = object->type;
     const char *name = type->specs[column].name;
     wk_fault fault; /* filled by the check that fails */
     st_column view;
-    if (column < type->ends) /* looked at when it was read */
-        return;
-    if (mut_is_null(type, column, object->values[column])) {
+    if (mut_is_null(type, column, row)) {
         if (!type->specs[column].nullable)
-            mut_fault(job, object->records[column], SLUICE_CONSTRAINT_NULL,
-                      "column %s: there is no value, and it may not be null", name);
-        return;
+            mut_fault(job, record, SLUICE_CONSTRAINT_NULL, "column %s: there is no value, and it may not be null",
+                      name);
+        return SLUICE_OK;
     }
     if (!type->checks[column].any)
-        return;
+        return SLUICE_OK;
+    st_match_watch watch = {job->watch.step, job->watch.context, err, SLUICE_OK};
     wk_check check = type->checks[column];
-    check.watch = watch;
+    check.watch = &watch;
     st_builder_view(type->pool[column], &view);
-    if (!wk_check_value(&check, name, &view, object->values[column], &fault) && watch->status == SLUICE_OK)
-        mut_fault(job, object->records[column], fault.code, "%s", fault.text);
+    if (!wk_check_value(&check, name, &view, row, &fault) && watch.status == SLUICE_OK)
+        mut_fault(job, record, fault.code, "%s", fault.text);
+    return watch.status;
 }
 
 /* What a record changed: nothing, when all values are as they were. */
 static sluice_status settle(mut_job *job, mut_object *object, sluice_error *err)
 {
-    st_match_watch watch = {job->watch.step, job->watch.context, err, SLUICE_OK};
     const mut_type *type = object->type;
     for (uint32_t i = 0; i < type->count && object->exists; i++) {
         bool differs = !object->existed || mut_differs(object, i);
         object->changed = object->changed || (object->existed && differs);
-        if (differs)
-            check_value(job, object, i, &watch);
-        PF_TRY(watch.status);
+        if (differs && i >= type->ends) /* endpoints were checked when they were read */
+            PF_TRY(mut_check_value(job, type, i, object->values[i], object->records[i], err));
     }
     job->inserted += object->exists && !object->existed;
     job->deleted += !object->exists && object->existed;
@@ -134,7 +132,7 @@ void mut_fault_unique(mut_job *job, uint32_t record, const mut_type *type, const
     const char *name = type->def->properties[unique->properties[0]].name;
     char names[MUT_KEY_ROOM];
     co_unique_names(type->def, unique, names, sizeof names);
-    if (job->text->typed) /* no line shows the type and the value */
+    if (mut_is_typed(job->text)) /* no line shows the type and the value */
         mut_fault(job, record, SLUICE_CONSTRAINT_UNIQUE, "%s.%s must be unique, but another %s has the value %s",
                   type->def->name, names, type->def->edge ? "relationship" : "node", value);
     else if (other && job->text->lines[other].number > 0)

@@ -6,18 +6,16 @@
  * of the base, so that a batch need not search for it.
  */
 #include "adapters/mutate/mutate_bulk.h"
+#include "adapters/mutate/mutate_pieces.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/fragment/sorter.h"
 #include "worker/load/stream.h"
 #include <stdlib.h>
 
-#define SMALL_RECORDS   16384u /* the most that one model plans, except for a wide commit */
-#define MODEL_PART      4u     /* of the process's memory, for the model of a wide commit */
-#define MODEL_BYTES     512u   /* for each record, besides its values */
-#define LEAST_ROW_BYTES 32u    /* in a record, about */
-#define BATCH_RECORDS   65536u
-#define BATCH_BYTES     (UINT32_C(16) << 20)
+#define MODEL_PART  4u   /* of the process's memory, for the model of a wide commit */
+#define MODEL_BYTES 512u /* for each record, besides its values */
+#define BATCH_BYTES (UINT32_C(16) << 20)
 
 /* SLUICE_TEST_BULK=1 in builds with failpoints: every mutation is large, and has several batches. */
 static uint32_t batch_records(const mut_text *text)
@@ -27,7 +25,7 @@ static uint32_t batch_records(const mut_text *text)
         return text->count / 4 + 1;
 #endif
     (void)text;
-    return BATCH_RECORDS;
+    return MUT_BATCH_RECORDS;
 }
 
 /* Reads records until they name enough tables for a wide commit. A single model will find a faulty one again. */
@@ -45,7 +43,7 @@ static sluice_status check_narrow(mut_job *job, bool *ret_narrow, sluice_error *
             named[record.type - job->types] = true;
             tables++;
         }
-        *ret_narrow = !mut_failed(job) && mut_wide_bytes(job, tables) / LEAST_ROW_BYTES < job->text->count;
+        *ret_narrow = !mut_failed(job) && mut_wide_bytes(job, tables) / MUT_LEAST_ROW_BYTES < job->text->count;
         if (job->record % ST_WATCH_ROWS == 0)
             PF_TRY(st_watch_step(job->watch, 0, err));
     }
@@ -56,9 +54,9 @@ static sluice_status check_narrow(mut_job *job, bool *ret_narrow, sluice_error *
 sluice_status mut_check_large(mut_job *job, bool *ret_large, sluice_error *err)
 {
     const mut_text *text = job->text;
-    const bool forced = batch_records(text) != BATCH_RECORDS;
-    *ret_large = text->count > (forced ? 0 : SMALL_RECORDS);
-    if (!*ret_large || forced || mut_wide_bytes(job, job->type_count) / LEAST_ROW_BYTES < text->count)
+    const bool forced = batch_records(text) != MUT_BATCH_RECORDS;
+    *ret_large = text->count > (forced ? 0 : MUT_SMALL_RECORDS);
+    if (!*ret_large || forced || mut_wide_bytes(job, job->type_count) / MUT_LEAST_ROW_BYTES < text->count)
         return SLUICE_OK;
     uint64_t bytes = 0;
     for (uint32_t i = 1; i <= text->count; i++)
@@ -186,6 +184,7 @@ static sluice_status deal_all(dealer *deal, sluice_error *err)
         mut_batch *batch = &batches[deal->lines[record].next];
         deal->lines[record].next = batch->first;
         batch->first = record;
+        batch->records++;
     }
     return SLUICE_OK;
 }
@@ -202,4 +201,26 @@ sluice_status mut_deal(mut_bulk *bulk, sluice_error *err)
     st_sorter_close(deal.sorter);
     free(deal.open);
     return status;
+}
+
+sluice_status mut_deal_pieces(mut_bulk *bulk, sluice_error *err)
+{
+    const mut_spool *spool = bulk->job->text->spool;
+    mut_batch *batch = NULL;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < spool->pieces.count; i++) {
+        const mut_piece *piece = &spool->pieces.items[i];
+        if (piece->fragment != MUT_INSERTS)
+            continue;
+        if (!batch || batch->type != piece->type || batch->records + piece->rows > 2 * spool->piece_rows ||
+            bytes >= BATCH_BYTES) {
+            PF_TRY(mut_reader(bulk->job, &bulk->job->types[piece->type], &(st_table_reader *){0}, err));
+            PF_TRY(pf_buffer_append(&bulk->batches, &(mut_batch){.type = piece->type, .first = i}, sizeof *batch, err));
+            batch = (mut_batch *)(void *)(bulk->batches.data + bulk->batches.length) - 1;
+            bytes = 0;
+        }
+        batch->records += piece->rows;
+        bytes += piece->length;
+    }
+    return SLUICE_OK;
 }

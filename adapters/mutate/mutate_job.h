@@ -3,6 +3,7 @@
  *
  *   mutate_bind.h    the source of JSON records, and their binding to tables and keys
  *   mutate_typed.c   the source of typed records
+ *   mutate_spool.h   typed records in a file, for large statements
  *   mutate_model.c   types, keys, objects: found in the base, or new
  *   mutate_value.c   faults, and the values of objects
  *   mutate_apply.c   what a record does
@@ -58,13 +59,19 @@ typedef struct mut_source {
 
 typedef struct mut_text { /* the records of a mutation */
     const mut_source *source;
-    const mut_typed *typed; /* instead of `bytes` */
+    const mut_typed *typed;        /* instead of `bytes` */
+    const struct mut_spool *spool; /* instead of `bytes`, `lines` and `count` */
     const char *bytes;
     size_t length;
     const struct mut_bound *bound; /* of `bytes`, during a plan */
     mut_line *lines;               /* of each record, from 1 */
     uint32_t count;
 } mut_text;
+
+static inline bool mut_is_typed(const mut_text *text)
+{
+    return text->typed || text->spool;
+}
 
 /* The records that detached nodes of one type, in a large mutation. */
 typedef struct mut_detachments {
@@ -137,8 +144,8 @@ struct mut_job {
     /* the same for all plans */
     st_graph *graph;
     const mut_text *text;
-    st_watch watch;
-    uint64_t id_base; /* of generated keys: a hash of the operation id */
+    st_watch watch, worker_watch; /* the second as for mut_plan_spooled */
+    uint64_t id_base;             /* of generated keys: a hash of the operation id */
     /* of one plan */
     co_write *write;
     const st_schema *schema;
@@ -146,8 +153,9 @@ struct mut_job {
     mut_type *types;
     struct mut_chunk *chunks; /* hold the objects; the newest first */
     uint32_t type_count;
-    uint32_t record;  /* at hand */
-    pf_arena scratch; /* for the record at hand */
+    uint32_t record;          /* at hand */
+    const mut_typed *spooled; /* that record, if it comes from a spool */
+    pf_arena scratch;         /* for the record at hand */
     uint32_t stamp;
     wk_fault fault; /* the least so far */
     bool fault_is_newest;
@@ -157,6 +165,8 @@ struct mut_job {
     /* Of a batch: */
     const mut_detachments *detachments; /* per type; NULL: this is no batch */
     pf_buffer detached;                 /* its own, as in mut_detachments.keys */
+    const st_row_set *spool_deletes;    /* the places of its type's rows that the spool deletes; NULL: none */
+    st_watch task_watch;
 };
 
 /* Notes a fault of a record; the least by record is kept. */
@@ -267,10 +277,14 @@ sluice_status mut_detach(mut_job *job, mut_object *node, sluice_error *err);
 /* In a batch: deletes the edge if one of its nodes was detached since it was last seen, and before `record`. */
 void mut_catch_up(mut_job *job, mut_object *edge, uint32_t record);
 sluice_status mut_check_ends(mut_job *job, sluice_error *err);
+/* Notes a fault of the record if that row of the column's pool is not a valid value. */
+sluice_status mut_check_value(mut_job *job, const mut_type *type, uint32_t column, uint64_t row, uint32_t record,
+                              sluice_error *err);
 /* Counts the net effect, and checks the rules; a batch, those of single rows. */
 sluice_status mut_check(mut_job *job, sluice_error *err);
 
 /* The faults of rules on several rows. `other`: the record with the same tuple; 0: a row of the base has it. */
+void mut_fault_key(mut_job *job, uint32_t record, const mut_type *type, const char *key);
 void mut_fault_endpoint(mut_job *job, uint32_t record, const mut_type *edge, uint32_t end, const char *key);
 void mut_fault_cardinality(mut_job *job, uint32_t record, const mut_type *edge, uint32_t end, const char *key);
 void mut_fault_attached(mut_job *job, uint32_t record, const mut_type *node, const char *key, const mut_type *edge);
@@ -292,7 +306,7 @@ sluice_status mut_add_edits(mut_job *job, sluice_error *err);
 /* Stages the new and the changed rows of a batch as the adds of `edit`, and the files of mut_order_name. */
 sluice_status mut_stage_batch(mut_job *job, mut_type *type, st_edit *edit, sluice_error *err);
 /* The spool file that has a record for each row of a staged fragment: the one that set a unique tuple, or inserted the
- * edge (`unique` NULL). */
+ * row (`unique` NULL). */
 void mut_order_name(const st_edit_add *add, const st_unique *unique, char ret_name[WK_SPOOL_NAME]);
 /* Makes a staged edit delete these row ids, syncs the directories of its files, and moves it into the delta. */
 sluice_status mut_put_staged(mut_job *job, st_edit *edit, const st_row_set *gone, sluice_error *err);

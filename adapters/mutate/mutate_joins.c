@@ -216,20 +216,25 @@ static const st_unique *unique_of(const wk_probe *probe)
     return probe->rule == WK_RULE_UNIQUE ? st_type_find_unique(probe->type, probe->plan.unique) : NULL;
 }
 
-/* The staged fragments of the probe's types; without one, of all. They are borrowed: free only catalogue->items. */
+/* The staged fragments of the probe's types; without one, of all. They are borrowed: free only the two arrays. */
 static sluice_status list_staged(const mut_bulk *bulk, const wk_probe *probe, wk_catalogue *catalogue,
                                  sluice_error *err)
 {
     for (uint32_t t = 0; t < bulk->job->type_count; t++) {
         const st_type_def *def = bulk->job->types[t].def;
-        const st_edit *edit = &bulk->tables[t].edit;
+        const mut_table *table = &bulk->tables[t];
+        const uint32_t copies = table->edit.add_count, count = copies + table->thin.add_count;
         if (probe && def != probe->type && def != probe->node)
             continue;
-        PF_TRY(PF_RESIZE(catalogue->items, (size_t)catalogue->count + edit->add_count + 1, err));
-        for (uint32_t i = 0; i < edit->add_count; i++) {
+        PF_TRY(PF_RESIZE(catalogue->items, (size_t)catalogue->count + count + 1, err));
+        PF_TRY(PF_RESIZE(catalogue->dead, (size_t)catalogue->count + count + 1, err));
+        for (uint32_t i = 0; i < count; i++) {
+            const bool is_thin = i >= copies;
+            catalogue->dead[catalogue->count] = is_thin ? table->sources.items[i - copies].unchanged : NULL;
             wk_staged *item = &catalogue->items[catalogue->count++];
-            *item = (wk_staged){
-                .table = def->table, .add = edit->adds[i], .updates = st_row_set_contains(bulk->tables[t].updating, i)};
+            *item = (wk_staged){.table = def->table,
+                                .add = is_thin ? table->thin.adds[i - copies] : table->edit.adds[i],
+                                .updates = is_thin || st_row_set_contains(table->updating, i)};
             if (probe)
                 mut_order_name(&item->add, unique_of(probe), item->order);
         }
@@ -271,6 +276,8 @@ static sluice_status explain(mut_job *job, const wk_probe_run *run, const wk_eve
         mut_format_key(key.columns, key.count, key.row, text);
         if (probe->rule == WK_RULE_UNIQUE)
             mut_fault_unique(job, (uint32_t)event->record, type, unique_of(probe), text, (uint32_t)other);
+        else if (probe->plan.use == ST_RUN_KEY)
+            mut_fault_key(job, (uint32_t)event->record, type, text);
         else
             (probe->rule == WK_RULE_ENDS ? mut_fault_endpoint : mut_fault_cardinality)(
                 job, (uint32_t)event->record, type, probe->plan.use == ST_RUN_TO, text);
@@ -298,7 +305,7 @@ static sluice_status run_probe(void *context, co_task *task, sluice_error *err)
     mut_job job;
     sluice_status status;
     PF_GOTO(status, done, mut_begin_task(bulk, task, &job, err));
-    PF_GOTO(status, done, st_watch_step(task->watch, 0, err));
+    PF_GOTO(status, done, st_watch_step(job.watch, 0, err));
     PF_GOTO(status, done, list_staged(bulk, &own->probe, &catalogue, err));
     PF_GOTO(status, done,
             st_snapshot_recast(task->write->base, st_snapshot_view(task->write->base)->schema, &run.base, err));
@@ -312,6 +319,7 @@ static sluice_status run_probe(void *context, co_task *task, sluice_error *err)
 done:
     st_snapshot_close(run.base);
     free(catalogue.items);
+    free(catalogue.dead);
     mut_model_free(&job);
     return status;
 }
@@ -323,7 +331,7 @@ static sluice_status collect_fault(void *context, uint32_t index, co_result *res
     return SLUICE_OK;
 }
 
-/* The batches have settled the keys. Any other rule matters only if they have read what it depends on. */
+/* The keys are settled. Any other rule matters only if the batches have read what it depends on. */
 static bool is_needed(const co_write *write, const wk_probe *probe)
 {
     const st_changes *changes = &write->delta.changes;
@@ -336,7 +344,7 @@ static bool is_needed(const co_write *write, const wk_probe *probe)
     return false;
 }
 
-sluice_status mut_probe(mut_bulk *bulk, sluice_error *err)
+static sluice_status run_probes(mut_bulk *bulk, bool of_keys, sluice_error *err)
 {
     mut_job *job = bulk->job;
     prober all = {.bulk = bulk};
@@ -349,7 +357,10 @@ sluice_status mut_probe(mut_bulk *bulk, sluice_error *err)
     PF_GOTO(status, done, list_staged(bulk, NULL, &catalogue, err));
     PF_GOTO(status, done, wk_probes_make(job->schema, &catalogue, &probes, &count, err));
     for (uint32_t i = 0; i < count; i++) {
-        const uint32_t ranges = is_needed(job->write, &probes[i]) ? wk_probe_ranges(&probes[i]) : 0;
+        const bool is_wanted = of_keys ? probes[i].plan.use == ST_RUN_KEY : is_needed(job->write, &probes[i]);
+        if (of_keys) /* so that it passes over the inserts that replace deleted rows */
+            probes[i].removed = bulk->tables[probes[i].type - job->schema->types].places[MUT_RETURNED];
+        const uint32_t ranges = is_wanted ? wk_probe_ranges(&probes[i]) : 0;
         for (uint32_t k = 0; k < ranges; k++, tasks.count++)
             PF_GOTO(status, done,
                     pf_buffer_append(&all.tasks, &(probe_task){probes[i], wk_probe_range(ranges, k)},
@@ -361,5 +372,16 @@ done:
     pf_buffer_free(&all.tasks);
     free(probes);
     free(catalogue.items);
+    free(catalogue.dead);
     return status;
+}
+
+sluice_status mut_probe_keys(mut_bulk *bulk, sluice_error *err)
+{
+    return run_probes(bulk, true, err);
+}
+
+sluice_status mut_probe(mut_bulk *bulk, sluice_error *err)
+{
+    return run_probes(bulk, false, err);
 }

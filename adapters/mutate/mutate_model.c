@@ -434,15 +434,28 @@ sluice_status mut_hash_key(mut_job *job, const mut_record *record, uint64_t *ret
     return SLUICE_OK;
 }
 
+/* A batch has already read the row that the join has found. The new keys of a spool are left to a probe, unless they may
+ * be those of deleted rows. */
+static bool needs_lookup(const mut_job *job, const mut_record *record)
+{
+    if (job->text->spool)
+        return job->spool_deletes || record->type->key_count == 0;
+    return !job->detachments || job->text->lines[record->number].place == MUT_NOT_JOINED;
+}
+
 sluice_status mut_find(mut_job *job, const mut_record *record, mut_object **ret_object, sluice_error *err)
 {
     *ret_object = NULL;
     PF_TRY(add_key(job, record, err));
     if (mut_failed(job))
         return SLUICE_OK;
-    /* A batch has read the row that the join has found. */
-    bool joined = job->detachments && job->text->lines[record->number].place != MUT_NOT_JOINED;
-    PF_TRY(find_key(job, record->type, joined ? ST_NOWHERE : MUT_NOT_JOINED, ret_object, err));
+    PF_TRY(find_key(job, record->type, needs_lookup(job, record) ? MUT_NOT_JOINED : ST_NOWHERE, ret_object, err));
+    mut_object *object = *ret_object;
+    if (job->spool_deletes && object->existed && !object->replaced &&
+        st_row_set_contains(job->spool_deletes, object->place)) {
+        object->exists = false;
+        object->replaced = object->reads_object = true;
+    }
     if (job->detachments && record->type->def->edge)
         mut_catch_up(job, *ret_object, record->number);
     return SLUICE_OK;

@@ -126,7 +126,7 @@ static sluice_status find_set(co_write *write, co_read like, st_change **ret_set
 }
 
 /* SLUICE_TEST_RANGE=N in builds with failpoints: N. */
-static uint64_t listed_max(void)
+uint64_t mut_listed_max(void)
 {
 #if SLUICE_FAILPOINTS
     const char *value = getenv("SLUICE_TEST_RANGE");
@@ -138,14 +138,15 @@ static uint64_t listed_max(void)
 
 sluice_status mut_take_sets(mut_job *job, co_result *result, sluice_error *err)
 {
-    const uint64_t held_max = pf_memory_part(HELD_PART, listed_max() * sizeof(uint64_t), UINT64_MAX) / sizeof(uint64_t);
+    const uint64_t held_max =
+        pf_memory_part(HELD_PART, mut_listed_max() * sizeof(uint64_t), UINT64_MAX) / sizeof(uint64_t);
     while (result->length > 0) {
         const co_read *more = (const void *)co_take(result).data;
         const co_result hashes = co_take(result);
         st_change *set = NULL;
         PF_TRY(find_set(job->write, *more, &set, err));
         const uint64_t count = set->hash_count + more->set.hash_count;
-        set->whole |= more->set.whole || (more->kind == CHANGE && count > listed_max());
+        set->whole |= more->set.whole || (more->kind == CHANGE && count > mut_listed_max());
         if (set->whole) {
             drop_hashes(set);
             continue;
@@ -171,7 +172,7 @@ sluice_status mut_finish_sets(const mut_bulk *bulk, sluice_error *err)
     const st_changes *changes = &bulk->job->write->delta.changes;
     for (uint32_t i = 0; i < reads->count; i++) {
         st_change *set = &reads->reads[i].set;
-        if (set->hash_count > (set->run_count > 0 ? 0 : listed_max()))
+        if (set->hash_count > (set->run_count > 0 ? 0 : mut_listed_max()))
             PF_TRY(store_read(bulk->job, set, err));
         ad_sort_hashes(set);
     }

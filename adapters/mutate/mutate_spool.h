@@ -29,22 +29,10 @@ sluice_status mut_spool_insert(mut_spool *spool, const mut_typed *record, sluice
 sluice_status mut_spool_update(mut_spool *spool, uint64_t place, const mut_typed *record, sluice_error *err);
 sluice_status mut_spool_delete(mut_spool *spool, uint32_t type, uint64_t place, sluice_error *err);
 sluice_status mut_spool_seal(mut_spool *spool, sluice_error *err);
-/* Removes the file of a sealed spool before the attempt ends. Afterwards it can only be closed. */
-sluice_status mut_spool_discard(mut_spool *spool, sluice_error *err);
 void mut_spool_close(mut_spool *spool); /* NULL allowed; also after the write has ended */
 
-/* Like mut_plan_typed. Forked workers call `worker_watch` in place of `watch`, so it must use no handle. */
-sluice_status mut_plan_spooled(co_write *write, const mut_spool *spool, const co_caller *pool, st_watch watch,
+/* Like mut_plan_typed, and then removes the spool's file. Forked workers call `worker_watch` in place of `watch`, so it must use no handle. */
+sluice_status mut_plan_spooled(co_write *write, mut_spool *spool, const co_caller *pool, st_watch watch,
                                st_watch worker_watch, sluice_error *err);
-
-typedef struct mut_spooled { /* a record that is read back; valid during one call */
-    mut_typed typed;
-    uint32_t number; /* from 1, in the order in which the records were given */
-    uint64_t place;  /* of an update */
-} mut_spooled;
-typedef sluice_status mut_spooled_fn(void *context, const mut_spooled *record, sluice_error *err);
-/* Calls `each` for the updates at these places. */
-sluice_status mut_spool_find_updates(const mut_spool *spool, uint32_t type, const st_row_set *places,
-                                     mut_spooled_fn *each, void *context, sluice_error *err);
 
 #endif

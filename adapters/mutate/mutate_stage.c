@@ -202,14 +202,19 @@ done:
     return status;
 }
 
-uint64_t mut_wide_bytes(const mut_job *job, uint32_t tables)
+uint64_t mut_wide_bytes_max(uint32_t tables)
 {
     const uint64_t bytes = (uint64_t)tables * ST_ATTACHED_EDIT_MAX;
+    return tables < WIDE_TABLES ? 0 : bytes < WIDE_BYTES ? bytes : WIDE_BYTES;
+}
+
+uint64_t mut_wide_bytes(const mut_job *job, uint32_t tables)
+{
     if (tables < WIDE_TABLES || !job->write->row_records || job->write->arms || !ad_may_attach(0, 0))
         return 0;
     const bool has_feature = st_delta_changes_schema(&job->write->delta) ? st_schema_is_large(job->schema)
                                                                          : st_graph_is_large(job->graph, job->schema);
-    return !has_feature ? 0 : bytes < WIDE_BYTES ? bytes : WIDE_BYTES;
+    return has_feature ? mut_wide_bytes_max(tables) : 0;
 }
 
 typedef struct record_size {
@@ -257,7 +262,7 @@ static sluice_status write_rows(table_edit *table, mut_object *const *objects, u
                                 wk_sink *sink, sluice_error *err)
 {
     static const pf_id of_the_list; /* a later plan of a statement may commit the rows, under another commit id */
-    const pf_id *commit = table->job->text->typed ? &of_the_list : &table->job->write->delta.commit.id;
+    const pf_id *commit = mut_is_typed(table->job->text) ? &of_the_list : &table->job->write->delta.commit.id;
     for (uint32_t first = 0; first < count;) {
         uint32_t end = count - first < WK_SINK_ROWS ? count : first + WK_SINK_ROWS;
         PF_TRY(columns_fill(table, objects, first, end, commit, columns, err));
@@ -346,7 +351,8 @@ static sluice_status write_orders(const table_edit *table, const st_edit_add *ad
     uint32_t *records = malloc(add->fragment.rows * sizeof *records);
     if (!records)
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < def->unique_count + def->edge && status == SLUICE_OK; i++) {
+    const bool probes_inserts = def->edge || table->job->text->spool;
+    for (uint32_t i = 0; i < def->unique_count + probes_inserts && status == SLUICE_OK; i++) {
         const st_unique *unique = i < def->unique_count ? &def->uniques[i] : NULL;
         char name[WK_SPOOL_NAME];
         for (uint64_t row = 0; row < add->fragment.rows; row++)

@@ -3,12 +3,13 @@
  * checked like those of a text.
  */
 #include "adapters/mutate/mutate_job.h"
+#include "adapters/mutate/mutate_pieces.h"
 #include "platform/array.h"
 #include "platform/check.h"
 
 static const mut_typed *typed_of(const mut_job *job)
 {
-    return &job->text->typed[job->record - 1];
+    return job->spooled ? job->spooled : &job->text->typed[job->record - 1];
 }
 
 static sluice_status read_identity(mut_job *job, mut_record *ret_record, st_datum room[ST_KEY_LEAVES_MAX],
@@ -44,10 +45,22 @@ static sluice_status set(mut_job *job, const mut_record *record, mut_object *obj
     return SLUICE_OK;
 }
 
+static const mut_source source = {read_identity, NULL, set};
+
+sluice_status mut_plan_spooled(co_write *write, mut_spool *spool, const co_caller *pool, st_watch watch,
+                               st_watch worker_watch, sluice_error *err)
+{
+    const mut_text text = {.source = &source, .spool = spool};
+    mut_job job = {.text = &text, .watch = watch, .worker_watch = worker_watch};
+    PF_ALWAYS(spool->is_sealed && spool->schema->type_count == st_snapshot_view(write->base)->schema->type_count);
+    const sluice_status status = mut_plan_records(&job, write, pool, NULL, err);
+    mut_model_free(&job);
+    return status == SLUICE_OK ? mut_spool_discard(spool, err) : status;
+}
+
 sluice_status mut_plan_typed(co_write *write, const mut_typed *records, uint32_t count, const co_caller *pool,
                              st_watch watch, sluice_error *err)
 {
-    static const mut_source source = {read_identity, NULL, set};
     mut_text text = {.source = &source, .typed = records, .count = count};
     mut_job job = {.text = &text, .watch = watch};
     PF_TRY(PF_NEW(text.lines, (size_t)count + 1, err));

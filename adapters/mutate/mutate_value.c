@@ -21,7 +21,7 @@ void mut_fault(mut_job *job, uint32_t record, sluice_status code, const char *fm
     va_end(arguments);
     wk_fault_set(&fault, code, "%s", text);
     fault.record = record;
-    fault.line = job->text->lines[record].number;
+    fault.line = job->text->lines ? job->text->lines[record].number : 0;
     job->fault_is_newest = wk_fault_before(&fault, &job->fault);
     wk_fault_least(&job->fault, &fault);
 }
@@ -29,13 +29,19 @@ void mut_fault(mut_job *job, uint32_t record, sluice_status code, const char *fm
 void mut_hint(mut_job *job, const char *fmt, ...)
 {
     va_list arguments;
-    if (!job->fault_is_newest || job->text->typed) /* hints name the members of JSON records */
+    if (!job->fault_is_newest || mut_is_typed(job->text)) /* hints name the members of JSON records */
         return;
     va_start(arguments, fmt);
     int length = vsnprintf(job->fault.hint, sizeof job->fault.hint, fmt, arguments);
     va_end(arguments);
     if (length < 0 || (size_t)length >= sizeof job->fault.hint)
         job->fault.hint[0] = '\0'; /* as pf_hint */
+}
+
+void mut_fault_key(mut_job *job, uint32_t record, const mut_type *type, const char *key)
+{
+    mut_fault(job, record, SLUICE_KEY_CONFLICT, "%s %s already exists", type->def->name, key);
+    mut_hint(job, "\"op\": \"upsert\" updates an existing row");
 }
 
 /* ---- values ---- */

@@ -38,6 +38,12 @@ static sluice_status digest_request(st_datum statements, co_request *request, sl
 
 /* ---- the write ---- */
 
+static sluice_status take_effect(ad_writer *writer, co_write *write, qy_graph *graph, sluice_error *err)
+{
+    qy_graph_begin(graph, (st_watch){ad_limits_step, writer->limits});
+    return ad_take_effect(write, graph, &writer->effect, &writer->spool, err);
+}
+
 sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *err)
 {
     const pf_id seed = ad_seed_of(write->graph, write->reads.incarnation, &write->request->operation, writer->content);
@@ -45,9 +51,8 @@ sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *e
     qy_effect_free(&writer->effect);
     PF_TRY(qy_graph_open(write->base, &seed, &graph, err));
     sluice_status status = writer->run(writer, graph, &seed, err);
-    qy_graph_begin(graph, (st_watch){ad_limits_step, writer->limits});
     if (status == SLUICE_OK)
-        status = qy_graph_effect(graph, &writer->effect, err);
+        status = take_effect(writer, write, graph, err);
     qy_graph_close(graph);
     return status;
 }
@@ -62,6 +67,38 @@ sluice_status ad_stamp_commit(ad_writer *writer, co_write *write, sluice_error *
     return write->request->operation_given ? ad_replay_attach(&writer->replay, write, err) : SLUICE_OK;
 }
 
+/* The statements run again unless they have already run on this base. */
+static sluice_status prepare_effect(ad_writer *writer, co_write *write, sluice_error *err)
+{
+    const bool has_run = pf_sha256_equal(&writer->effect_base, &st_snapshot_view(write->base)->digest) &&
+                         writer->effect_incarnation == write->reads.incarnation;
+    sluice_status status = SLUICE_OK;
+    if (has_run && writer->pending)
+        PF_TRY(co_write_need_attempt(write, err)); /* a speculative write starts over here, and keeps the graph */
+    writer->effect_base = (pf_sha256){0};
+    if (writer->pending) {
+        status = has_run ? take_effect(writer, write, writer->pending, err) : SLUICE_OK;
+        writer->close_pending(writer);
+        writer->pending = NULL;
+    }
+    if (has_run)
+        return status;
+    writer->limits->write = write;
+    status = ad_make_effect(writer, write, err);
+    writer->limits->write = NULL;
+    return status;
+}
+
+static sluice_status plan_full_pass(ad_writer *writer, co_write *write, sluice_error *err)
+{
+    PF_TRY(prepare_effect(writer, write, err));
+    if (writer->spool)
+        co_write_leave_queue(write);
+    PF_TRY(ad_stamp_commit(writer, write, err));
+    PF_TRY(ad_plan_effect(writer, write, &writer->effect, writer->spool, err));
+    return ad_redo_note(writer, write, err);
+}
+
 sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
 {
     ad_writer *writer = context;
@@ -73,18 +110,10 @@ sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
         return SLUICE_OK;
     if (writer->clock_us && pf_id_is_nil(&writer->planned) && st_graph_mode(write->graph) == ST_MODE_QUEUED)
         writer->clock_us = write->delta.commit.minted_us; /* or its commit would be dated before a long wait */
-    if (!pf_sha256_equal(&writer->effect_base, &st_snapshot_view(write->base)->digest) ||
-        writer->effect_incarnation != write->reads.incarnation) {
-        writer->limits->write = write;
-        const sluice_status status = ad_make_effect(writer, write, err);
-        writer->limits->write = NULL;
-        PF_TRY(status);
-    }
-    writer->effect_base = (pf_sha256){0};
-    PF_TRY(ad_stamp_commit(writer, write, err));
-    PF_TRY(ad_plan_effect(write, &writer->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits},
-                          err));
-    return ad_redo_note(writer, write, err);
+    const sluice_status status = plan_full_pass(writer, write, err);
+    mut_spool_close(writer->spool);
+    writer->spool = NULL;
+    return status;
 }
 
 sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request, st_datum statements,

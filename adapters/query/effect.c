@@ -1,7 +1,7 @@
 /*
  * The plan of a write from the effect of its statements (adapters/query/statement.h).
  *
- * The rows go through the mutation model, which checks constraints and adds its own reads to the probes.
+ * The rows are planned as a mutation, from memory or from a spool. That checks constraints and adds its own reads to the probes.
  */
 #include "adapters/common/commit.h"
 #include "adapters/common/growth.h"
@@ -18,16 +18,32 @@
 typedef struct effect_rows {
     const qy_effect *effect;
     const co_caller *pool;
-    st_watch watch;
+    st_watch watch; /* over ad_limits */
+    mut_spool *spool;
 } effect_rows;
+
+mut_typed ad_record_of(const qy_write *write, mut_cell *cells)
+{
+    static const mut_op ops[] = {
+        [QY_WRITE_DELETE] = MUT_DELETE, [QY_WRITE_UPDATE] = MUT_UPDATE, [QY_WRITE_INSERT] = MUT_INSERT};
+    for (uint32_t i = 0; i < write->field_count; i++)
+        cells[i] = (mut_cell){write->fields[i].property, write->fields[i].value};
+    return (mut_typed){.op = ops[write->kind],
+                       .type = write->type,
+                       .key = write->key,
+                       .ends = {write->ends[0], write->ends[1]},
+                       .set = cells,
+                       .set_count = write->field_count};
+}
 
 static sluice_status plan_rows(void *context, co_write *write, sluice_error *err)
 {
     const effect_rows *rows = context;
     const qy_effect *effect = rows->effect;
-    static const mut_op ops[] = {
-        [QY_WRITE_DELETE] = MUT_DELETE, [QY_WRITE_UPDATE] = MUT_UPDATE, [QY_WRITE_INSERT] = MUT_INSERT};
     mut_typed *records;
+    if (rows->spool)
+        return mut_plan_spooled(write, rows->spool, rows->pool, rows->watch,
+                                (st_watch){ad_deadline_step, rows->watch.context}, err);
     if (effect->writes.count == 0)
         return SLUICE_OK;
     if (effect->writes.count > INT32_MAX)
@@ -37,14 +53,7 @@ static sluice_status plan_rows(void *context, co_write *write, sluice_error *err
         const qy_write *row = &effect->writes.items[i];
         mut_cell *cells;
         PF_TRY(PF_ARENA_NEW(&write->arena, cells, row->field_count, err));
-        for (uint32_t k = 0; k < row->field_count; k++)
-            cells[k] = (mut_cell){row->fields[k].property, row->fields[k].value};
-        records[i] = (mut_typed){.op = ops[row->kind],
-                                 .type = row->type,
-                                 .key = row->key,
-                                 .ends = {row->ends[0], row->ends[1]},
-                                 .set = cells,
-                                 .set_count = row->field_count};
+        records[i] = ad_record_of(row, cells);
     }
     return mut_plan_typed(write, records, (uint32_t)effect->writes.count, rows->pool, rows->watch, err);
 }
@@ -140,10 +149,11 @@ static sluice_status plan_with_schema(co_write *write, effect_rows *rows, sluice
     return ad_gate_schema(write, err);
 }
 
-sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
+sluice_status ad_plan_effect(const ad_writer *writer, co_write *write, const qy_effect *effect, mut_spool *spool,
                              sluice_error *err)
 {
-    effect_rows rows = {effect, pool, watch};
+    static const co_caller no_pool;
+    effect_rows rows = {effect, spool ? &writer->options->pool : &no_pool, {ad_limits_step, writer->limits}, spool};
     PF_TRY(effect->schema ? plan_with_schema(write, &rows, err) : plan_rows(&rows, write, err));
     for (size_t i = 0; i < effect->probes.count; i++)
         PF_TRY(add_read(write, &effect->probes.items[i], err));

@@ -11,6 +11,7 @@
  */
 #include "adapters/query/statement.h"
 #include "platform/bytes.h"
+#include "platform/check.h"
 #include "platform/test_switch.h"
 
 #define CLOCK_BYTES  8u
@@ -157,6 +158,7 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
     const co_query_summary *summary = &offer->guest.outcome.summary;
     PF_TRY(read_offer(write, offer, writer, err));
     PF_TRY(ad_make_effect(writer, write, err));
+    PF_ALWAYS(!writer->spool); /* a queued write gets no attempt */
     writer->replay.first = offer->first;
     PF_TRY(ad_stamp_commit(writer, write, err));
     if (writer->effect.schema || ad_effect_scans(&writer->effect))
@@ -166,7 +168,7 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
                         summary->changes};
     write->note.length = sizeof reply;
     memcpy(write->note.bytes, &reply, sizeof reply);
-    return ad_plan_effect(write, &writer->effect, &(co_caller){0}, (st_watch){ad_limits_step, writer->limits}, err);
+    return ad_plan_effect(writer, write, &writer->effect, NULL, err);
 }
 
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err)

@@ -371,8 +371,7 @@ static sluice_status make_plan(redo *state, sluice_error *err)
     PF_TRY(replace_outcome(state, err));
     PF_TRY(ad_stamp_commit(writer, write, err));
     write->arms |= lost->keeps_edits;
-    PF_TRY(
-        ad_plan_effect(write, &state->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits}, err));
+    PF_TRY(ad_plan_effect(writer, write, &state->effect, NULL, err));
     if (!lost->keeps_edits)
         return SLUICE_OK;
     write->plan_number++; /* the joined edits need other file names than those that they replace */

@@ -100,6 +100,18 @@ void ad_outcome_free(ad_outcome *outcome)
 
 #define QUEUED_CHECKS 8u /* of one statement, each after a few thousand steps */
 
+sluice_status ad_deadline_step(void *context, uint64_t rows, sluice_error *err)
+{
+    const ad_limits *limits = context;
+    (void)rows;
+    if (!pf_deadline_passed(limits->deadline))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_TIMEOUT, "the query exceeded its time limit");
+    pf_hint(err, "raise --timeout, or narrow the pattern; EXPLAIN shows the plan");
+    pf_set_reason(err, PF_REASON_TIME_LIMIT);
+    return SLUICE_TIMEOUT;
+}
+
 sluice_status ad_limits_step(void *context, uint64_t rows, sluice_error *err)
 {
     const ad_limits *limits = context;
@@ -108,12 +120,7 @@ sluice_status ad_limits_step(void *context, uint64_t rows, sluice_error *err)
     PF_TRY(st_watch_step(limits->watch, rows, err));
     if (executor && executor->cancelled && executor->cancelled(executor->context))
         return pf_fail(err, SLUICE_CANCELLED, "the query was cancelled");
-    if (!pf_deadline_passed(limits->deadline))
-        return SLUICE_OK;
-    pf_fail(err, SLUICE_TIMEOUT, "the query exceeded its time limit");
-    pf_hint(err, "raise --timeout, or narrow the pattern; EXPLAIN shows the plan");
-    pf_set_reason(err, PF_REASON_TIME_LIMIT);
-    return SLUICE_TIMEOUT;
+    return ad_deadline_step(context, rows, err);
 }
 
 static sluice_status check_limits(void *context, sluice_error *err)

@@ -5,6 +5,7 @@
  *   query.c        results; reads, and what a handle keeps for them
  *   commit.c       writes: the plan, and the write that runs it
  *   offer.c        one statement that commits by itself; statements and transactions in the commit queue
+ *   spool.c        taking an effect from a graph: into memory, or into a spool
  *   effect.c       an effect as a mutation, a new schema and a read set
  *   redo.c         after a conflict, a plan that repeats only the changed rows
  *   repeat.c       the outcome of statements that are already committed
@@ -15,6 +16,7 @@
 #ifndef ADAPTERS_QUERY_STATEMENT_H
 #define ADAPTERS_QUERY_STATEMENT_H
 
+#include "adapters/mutate/mutate_spool.h"
 #include "adapters/query/query.h"
 #include "platform/clock.h"
 #include "query/graph/catalog.h"
@@ -85,7 +87,8 @@ sluice_status ad_statement_make(st_graph *handle, const char *text, size_t lengt
                                 ad_statement *ret_statement, sluice_error *err);
 void ad_statement_free(ad_statement *statement);
 void ad_outcome_free(ad_outcome *outcome); /* leaves it zeroed */
-/* A st_watch step over ad_limits. */
+/* Steps of a st_watch over ad_limits. The first checks only the deadline, so a forked worker may call it. */
+sluice_status ad_deadline_step(void *limits, uint64_t rows, sluice_error *err);
 sluice_status ad_limits_step(void *limits, uint64_t rows, sluice_error *err);
 /* Needs `statement`, `outcome` and `graph` of the run. Call ad_run_end also after a failure. */
 sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err);
@@ -159,6 +162,10 @@ typedef struct ad_writer {
     uint64_t effect_incarnation; /* of that view: a branch that is created again can have the same digest */
     co_query_result *lone;       /* the statement, if it commits by itself */
     struct ad_lost *lost;        /* its last full pass, if a redo can use it */
+    mut_spool *spool;            /* the writes of a large `effect`, until they are planned */
+    /* A transaction's graph on `effect_base`, if its effect is large: a spool needs the write's attempt. */
+    qy_graph *pending;
+    void (*close_pending)(struct ad_writer *writer);
 } ad_writer;
 /* Appends the text and the parameters of a statement, each after its length. */
 sluice_status ad_request_add(pf_buffer *request, const char *text, size_t length, const co_query_options *options,
@@ -210,9 +217,19 @@ sluice_status ad_offer_transaction(uint64_t incarnation, co_query_result *const 
 bool ad_effect_scans(const qy_effect *effect); /* a leader declines such a write */
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err);
 
+/* ---- spool.c ---- */
+
+sluice_status ad_effect_is_large(qy_graph *graph, bool *ret_large, sluice_error *err);
+/* qy_graph_effect for a graph on the write's base. If the effect is large, its writes are in *ret_spool instead, which is
+ * otherwise NULL. The caller frees both, also after a failure. */
+sluice_status ad_take_effect(co_write *write, qy_graph *graph, qy_effect *ret_effect, mut_spool **ret_spool,
+                             sluice_error *err);
+
 /* ---- effect.c ---- */
 
-sluice_status ad_plan_effect(co_write *write, const qy_effect *effect, const co_caller *pool, st_watch watch,
+mut_typed ad_record_of(const qy_write *write, mut_cell *cells); /* `cells` is room for its fields */
+/* `spool`: from ad_take_effect. */
+sluice_status ad_plan_effect(const ad_writer *writer, co_write *write, const qy_effect *effect, mut_spool *spool,
                              sluice_error *err);
 
 /* ---- transaction.c ---- */

@@ -570,6 +570,26 @@ static sluice_status withhold_rows(co_transaction *transaction, const co_receipt
     return given ? ad_fail_only_rows_lost(receipt, err) : SLUICE_OK;
 }
 
+static void close_pending(ad_writer *writer)
+{
+    close_base(writer->context);
+}
+
+/* Spares the plan another run of the statements, if the head has not moved. */
+static sluice_status pass_effect(co_transaction *transaction, ad_writer *writer, sluice_error *err)
+{
+    bool is_large = false;
+    writer->effect_base = qy_graph_view(transaction->graph)->digest;
+    writer->effect_incarnation = transaction->incarnation;
+    qy_graph_begin(transaction->graph, (st_watch){0});
+    PF_TRY(ad_effect_is_large(transaction->graph, &is_large, err));
+    if (!is_large)
+        return qy_graph_effect(transaction->graph, &writer->effect, err);
+    writer->pending = transaction->graph;
+    writer->close_pending = close_pending;
+    return SLUICE_OK;
+}
+
 static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_receipt *receipt, sluice_error *err)
 {
     co_request request = {.branch = transaction->branch,
@@ -587,11 +607,8 @@ static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_r
         PF_TRY(describe_replay(transaction, &writer->replay, err));
     const st_datum statements = {transaction->request.data, transaction->request.length};
     if (!is_retry && !writer->options->carrier) {
-        writer->effect_base = qy_graph_view(transaction->graph)->digest;
-        writer->effect_incarnation = transaction->incarnation;
-        qy_graph_begin(transaction->graph, (st_watch){0});
-        PF_TRY(qy_graph_effect(transaction->graph, &writer->effect, err));
-        request.unqueued = writer->effect.schema || ad_effect_scans(&writer->effect);
+        PF_TRY(pass_effect(transaction, writer, err));
+        request.unqueued = writer->pending || writer->effect.schema || ad_effect_scans(&writer->effect);
     }
     if (!is_retry && !request.admitted && statements.length <= OFFER_BYTES) {
         transaction->offer.length = 0;
@@ -600,7 +617,7 @@ static sluice_status commit(co_transaction *transaction, ad_writer *writer, co_r
         request.text = (const char *)transaction->offer.data;
         request.text_length = transaction->offer.length;
     }
-    if (!writer->options->carrier)
+    if (!writer->options->carrier && !writer->pending)
         close_base(transaction);
     const sluice_status status = ad_commit(transaction->handle, writer, &request, statements, receipt, err);
     /* Other rows may have led the client to other statements. */

@@ -5,6 +5,7 @@
 #include "ops/indexes.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
+#include "platform/process/thread.h"
 #include "platform/volume/allowance.h"
 #include "query/password.h"
 #include <stdatomic.h>
@@ -159,6 +160,15 @@ uint64_t op_query_memory(const op_call *call)
     return half;
 }
 
+/* A host grants a statement one worker, its runner. The shell may have threads left from SQL. */
+static co_caller choose_pool(const op_call *call)
+{
+    if (!call->owns_process || call->hosted || pf_abandoned_count() > 0)
+        return (co_caller){0};
+    return (co_caller){
+        .graph_path = call->path, .memory = op_number(call, "memory"), .stopped_seconds = call->stopped_seconds};
+}
+
 static co_commit_options commit_options(op_call *call, wk_executor *executor)
 {
     *executor = op_executor(call);
@@ -171,6 +181,7 @@ static co_commit_options commit_options(op_call *call, wk_executor *executor)
                                .message = op_text(call, "message"),
                                .actor = call->actor,
                                .executor = executor,
+                               .pool = choose_pool(call),
                                .carrier = call->hosting ? call->hosting->carrier : NULL,
                                .unqueued = call->hosting && !call->hosting->carrier && !call->hosting->carries};
 }

@@ -1,0 +1,73 @@
+/*
+ * Taking the effect from a graph on which statements have run (adapters/query/statement.h).
+ *
+ * A small effect lists its writes in memory. Those of a large one go to a spool under the write's attempt
+ * (adapters/mutate/mutate_spool.h). The route depends only on their size, and is chosen before anything is planned.
+ */
+#include "adapters/mutate/mutate_spool.h"
+#include "adapters/query/statement.h"
+#include "platform/check.h"
+
+typedef struct table_census {
+    bool *is_written; /* by type */
+    uint32_t tables;
+} table_census;
+
+static sluice_status count_table(void *context, const qy_write *write, sluice_error *err)
+{
+    table_census *census = context;
+    (void)err;
+    census->tables += !census->is_written[write->type];
+    census->is_written[write->type] = true;
+    return SLUICE_OK;
+}
+
+sluice_status ad_effect_is_large(qy_graph *graph, bool *ret_large, sluice_error *err)
+{
+    const st_schema *schema = qy_graph_schema(graph);
+    const uint64_t rows = qy_graph_pending_rows(graph);
+    table_census census = {0};
+    *ret_large = qy_graph_has_spilled(graph) || mut_needs_spool(schema, rows, schema->type_count);
+    if (*ret_large || !mut_needs_spool(schema, rows, 1))
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(census.is_written, schema->type_count, err));
+    const sluice_status status = qy_graph_each_write(graph, count_table, &census, err);
+    *ret_large = mut_needs_spool(schema, rows, census.tables);
+    free(census.is_written);
+    return status;
+}
+
+typedef struct spool_feed {
+    mut_spool *spool;
+    PF_ARRAY(mut_cell) cells;
+} spool_feed;
+
+static sluice_status spool_write(void *context, const qy_write *write, sluice_error *err)
+{
+    spool_feed *feed = context;
+    if (write->kind == QY_WRITE_DELETE)
+        return mut_spool_delete(feed->spool, write->type, write->place, err);
+    PF_TRY(PF_ARRAY_RESERVE(&feed->cells, write->field_count, err));
+    const mut_typed record = ad_record_of(write, feed->cells.items);
+    return write->kind == QY_WRITE_UPDATE ? mut_spool_update(feed->spool, write->place, &record, err)
+                                          : mut_spool_insert(feed->spool, &record, err);
+}
+
+sluice_status ad_take_effect(co_write *write, qy_graph *graph, qy_effect *ret_effect, mut_spool **ret_spool,
+                             sluice_error *err)
+{
+    const st_view *base = st_snapshot_view(write->base);
+    bool is_large = false;
+    *ret_spool = NULL;
+    PF_TRY(ad_effect_is_large(graph, &is_large, err));
+    if (!is_large)
+        return qy_graph_effect(graph, ret_effect, err);
+    PF_ALWAYS(pf_sha256_equal(&qy_graph_view(graph)->digest, &base->digest)); /* or its places mean other rows */
+    PF_TRY(qy_graph_effect_without_writes(graph, ret_effect, err));
+    PF_TRY(mut_spool_open(write, ret_effect->schema ? ret_effect->schema : qy_graph_view(graph)->schema,
+                          qy_graph_pending_rows(graph), ret_spool, err));
+    spool_feed feed = {.spool = *ret_spool};
+    const sluice_status status = qy_graph_each_write(graph, spool_write, &feed, err);
+    PF_ARRAY_FREE(&feed.cells);
+    return status == SLUICE_OK ? mut_spool_seal(feed.spool, err) : status;
+}
