@@ -5,6 +5,7 @@
 #include "adapters/query/statement.h"
 #include "adapters/registry.h"
 #include "platform/bytes.h"
+#include "query/graph/usage.h"
 
 #define REQUEST_FORMAT "sluice-query-request/1"
 
@@ -50,7 +51,9 @@ sluice_status ad_make_effect(ad_writer *writer, co_write *write, sluice_error *e
     qy_graph *graph = NULL;
     qy_effect_free(&writer->effect);
     PF_TRY(qy_graph_open(write->base, &seed, &graph, err));
-    sluice_status status = writer->run(writer, graph, &seed, err);
+    sluice_status status = writer->options ? qy_usage_begin(graph, err) : SLUICE_OK; /* a guest is never redone */
+    if (status == SLUICE_OK)
+        status = writer->run(writer, graph, &seed, err);
     if (status == SLUICE_OK)
         status = take_effect(writer, write, graph, err);
     qy_graph_close(graph);

@@ -211,6 +211,24 @@ sluice_status ad_offer_transaction(uint64_t incarnation, co_query_result *const 
     return pf_buffer_append(offer, statements.bytes, statements.length, err);
 }
 
+/* The state that the commit names as read, unless gc has expired it; otherwise the one at `place`. */
+static sluice_status open_read_state(ad_writer *writer, const co_receipt *receipt, const st_reach *place,
+                                     st_snapshot **ret_snapshot, sluice_error *err)
+{
+    st_graph *handle = writer->lone->handle;
+    char base[PF_ID_TEXT];
+    if (receipt->repeated)
+        PF_TRY(ad_replay_read(handle, receipt, &writer->replay, err));
+    if (receipt->repeated && !pf_id_is_nil(&writer->replay.base)) {
+        pf_id_text(&writer->replay.base, base);
+        const sluice_status status = st_snapshot_open(handle, writer->options->branch, base, ret_snapshot, err);
+        if (status != SLUICE_NOT_FOUND)
+            return status;
+        pf_error_clear(err);
+    }
+    return st_snapshot_open_commit(handle, place, ret_snapshot, err);
+}
+
 static sluice_status replay(ad_writer *writer, st_datum text, const co_receipt *receipt, const st_reach *place,
                             sluice_error *err)
 {
@@ -226,7 +244,7 @@ static sluice_status replay(ad_writer *writer, st_datum text, const co_receipt *
     }
     const pf_id seed = ad_seed_of(result->handle, receipt->incarnation, &receipt->operation, writer->content);
     PF_GOTO(status, done, forget_plan(&result->statement, text, err));
-    PF_GOTO(status, done, st_snapshot_open_commit(result->handle, place, &snapshot, err));
+    PF_GOTO(status, done, open_read_state(writer, receipt, place, &snapshot, err));
     PF_GOTO(status, done, qy_graph_open(snapshot, &seed, &graph, err));
     status = run_statement(writer, graph, &seed, err);
 done:
@@ -321,6 +339,7 @@ sluice_status ad_commit_statement(co_query_result *result, const char *text, siz
     status = commit_text(result, &writer, &request, (st_datum){text, length}, err);
 done:
     qy_effect_free(&writer.effect);
+    ad_replay_free(&writer.replay);
     pf_buffer_free(&offer);
     st_snapshot_close(history);
     return status;

@@ -7,7 +7,7 @@
  *   offer.c        one statement that commits by itself; statements and transactions in the commit queue
  *   spool.c        taking an effect from a graph: into memory, or into a spool
  *   effect.c       an effect as a mutation, a new schema and a read set
- *   redo.c         after a conflict, a plan that repeats only the changed rows
+ *   redo*.c        after a conflict, a plan that repeats only the changed rows
  *   repeat.c       the outcome of statements that are already committed
  *   replay.c       what a commit keeps for that
  *   csv.c          the files of LOAD CSV
@@ -129,7 +129,7 @@ void ad_session_release(st_graph *handle);
 
 typedef struct ad_replay { /* zero where the commit has kept nothing */
     uint64_t first;        /* ad_hash_first */
-    pf_id base;            /* the commit that a transaction has read, if the order of its rows depends on that */
+    pf_id base;            /* the commit that the statements have read, if the order of their rows depends on that */
     int64_t *clocks_ns;    /* of a transaction's statements; owned */
     uint32_t clock_count;
     bool of_other_kind; /* the commit was not made by statements */
@@ -161,7 +161,7 @@ typedef struct ad_writer {
     pf_sha256 effect_base;       /* the digest of a view on which `effect` was already made; zero: none */
     uint64_t effect_incarnation; /* of that view: a branch that is created again can have the same digest */
     co_query_result *lone;       /* the statement, if it commits by itself */
-    struct ad_lost *lost;        /* its last full pass, if a redo can use it */
+    struct ad_lost *lost;        /* its last plan, if a redo can use it */
     mut_spool *spool;            /* the writes of a large `effect`, until they are planned */
     /* A transaction's graph on `effect_base`, if its effect is large: a spool needs the write's attempt. */
     qy_graph *pending;

@@ -142,6 +142,7 @@ sluice_status qy_graph_effect_without_writes(qy_graph *graph, qy_effect *ret_eff
     PF_TRY(qy_links_record(graph, err));
     PF_TRY(PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));
     graph->probes.count = 0; /* their hashes have moved */
+    ret_effect->usage = qy_usage_end(graph);
     ret_effect->values = graph->values;
     graph->values = (qy_value_probes){0};
     for (size_t i = 0; i < ret_effect->values.count; i++)
@@ -184,6 +185,7 @@ void qy_effect_free(qy_effect *effect)
     PF_ARRAY_FREE(&effect->writes);
     pf_arena_free(&effect->arena);
     st_schema_free(effect->schema);
+    qy_usage_free(effect->usage);
     *effect = (qy_effect){0};
 }
 

@@ -53,6 +53,7 @@ typedef struct qy_effect {
     PF_ARRAY(qy_write) writes; /* deletions first, and nodes before edges */
     PF_ARRAY(qy_probe) probes;
     qy_value_probes values;
+    struct qy_usage *usage; /* query/graph/usage.h; NULL if it was not recorded */
     pf_arena arena;
 } qy_effect;
 

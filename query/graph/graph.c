@@ -93,6 +93,7 @@ void qy_graph_close(qy_graph *graph)
         st_fragment_close(graph->held.items[i]);
     PF_ARRAY_FREE(&graph->held);
     PF_ARRAY_FREE(&graph->probes);
+    qy_usage_free(graph->usage);
     PF_ARRAY_FREE(&graph->tables);
     PF_ARRAY_FREE(&graph->added[0]);
     PF_ARRAY_FREE(&graph->added[1]);
@@ -368,6 +369,7 @@ static sluice_status add_property_names(qy_graph *graph, qy_table *table, qy_set
         if (!st_property_is_hidden(&table->type->properties[i]))
             PF_TRY(qy_set_add(names, &name, &index, err));
     }
+    qy_use_table(graph, table, QY_READS_ALL);
     return qy_table_spills(table) ? qy_table_each(graph, table, add_extra_names, names, err) : SLUICE_OK;
 }
 

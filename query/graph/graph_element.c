@@ -33,6 +33,8 @@ sluice_status qy_row_property(qy_graph *graph, qy_ref row, qy_name *name, pf_are
 {
     const qy_table *table = qy_table_of(graph, row);
     qy_value extra;
+    if (graph->usage && !(row.id & QY_NEW_ROW))
+        qy_use_property(graph, table, name, QY_USE_READ);
     PF_TRY(qy_cell(graph, row, qy_table_column(table, name), arena, ret_value, err));
     if (ret_value->kind != QY_NULL || !qy_table_spills(table))
         return SLUICE_OK;
@@ -58,6 +60,8 @@ sluice_status qy_graph_properties(qy_graph *graph, qy_ref element, qy_reading re
     qy_entry *entries;
     size_t count = 0;
     PF_TRY(qy_check_not_deleted(graph, element, err));
+    if (!(element.id & QY_NEW_ROW))
+        qy_use_table(graph, table, QY_READS_ALL);
     PF_TRY(qy_row_spilled(graph, element, arena, &extra, err));
     PF_TRY(PF_ARENA_NEW(arena, entries, (size_t)table->type->property_count + extra.length, err));
     for (uint32_t i = 0; i < extra.length; i++) /* first, so that a column with a value wins */

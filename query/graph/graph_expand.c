@@ -3,6 +3,7 @@
  *
  * They come by end, then by table; the stored ones (graph_links.c) before the new ones.
  */
+#include "query/graph/graph_identity.h"
 #include "query/graph/graph_impl.h"
 
 #define SHORT_LIST 32u /* between two bound nodes, a longer one makes it worth trying the other */
@@ -54,10 +55,25 @@ static sluice_status expand_stored_between(const expansion *at, sluice_error *er
     return SLUICE_OK;
 }
 
+static sluice_status use_edges(const expansion *at, sluice_error *err)
+{
+    uint64_t ends[2];
+    if (!at->far) {
+        qy_use_table(at->graph, at->edges, QY_LISTS);
+        return SLUICE_OK;
+    }
+    PF_TRY(qy_graph_identity(at->graph, at->node, &ends[at->end], err));
+    PF_TRY(qy_graph_identity(at->graph, *at->far, &ends[!at->end], err));
+    qy_use_endpoints(at->graph, at->edges, ends[0], ends[1]);
+    return SLUICE_OK;
+}
+
 static sluice_status expand_stored(expansion *at, sluice_error *err)
 {
     if (at->node.id & QY_NEW_ROW || (at->far && at->far->id & QY_NEW_ROW) || !at->edges->stored)
         return SLUICE_OK;
+    if (at->graph->usage)
+        PF_TRY(use_edges(at, err));
     if (at->edges->rows == 0)
         return qy_note_row(at->graph, at->node, QY_PROBE_EDGES, err);
     if (at->far)

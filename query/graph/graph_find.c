@@ -252,15 +252,6 @@ static sluice_status enter_rows(qy_graph *graph, qy_index *index, const qy_pendi
     return SLUICE_OK;
 }
 
-static bool same_names(const qy_names *a, const qy_names *b)
-{
-    for (size_t i = 0; i < a->count && a->count == b->count; i++)
-        if (!qy_name_is(&a->items[i], qy_string(b->items[i].text, b->items[i].length)) ||
-            (a->items[i].stamp_ == QY_NAME_FIXED) != (b->items[i].stamp_ == QY_NAME_FIXED))
-            return false;
-    return a->count == b->count;
-}
-
 static sluice_status make_index(search *sought, qy_index **ret_index, sluice_error *err)
 {
     pf_arena *arena = &sought->graph->cache;
@@ -289,7 +280,7 @@ static sluice_status get_index(search *sought, qy_index **ret_index, sluice_erro
     *ret_index = NULL;
     for (qy_index *index = table->indexes; index; index = index->next) {
         PF_TRY(enter_rows(sought->graph, index, &table->stale, err));
-        if (same_names(&index->properties, sought->properties))
+        if (qy_same_names(&index->properties, sought->properties))
             *ret_index = index;
     }
     while (table->stale.count > 0)
@@ -419,7 +410,7 @@ static sluice_status search_stored(search *sought, qy_index *index, bool *ret_al
     return SLUICE_OK;
 }
 
-static sluice_status search_table(search *sought, sluice_error *err)
+static sluice_status find_rows(search *sought, sluice_error *err)
 {
     qy_graph *graph = sought->graph;
     const st_access run = choose_run(sought);
@@ -445,12 +436,27 @@ static sluice_status search_table(search *sought, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Its usage is the sought values, even if it scans for them or their columns do not exist yet. */
+static sluice_status search_table(search *sought, sluice_error *err)
+{
+    qy_graph *graph = sought->graph;
+    uint64_t hash = 0;
+    if (graph->usage) {
+        PF_TRY(qy_hash_all(graph, sought->values, sought->properties->count, &hash, err));
+        qy_use_search(graph, sought->table, sought->properties, hash);
+        graph->usage->is_searching = true;
+    }
+    const sluice_status status =
+        may_have_properties(sought->table, sought->properties) ? find_rows(sought, err) : SLUICE_OK;
+    if (graph->usage)
+        graph->usage->is_searching = false;
+    return status;
+}
+
 sluice_status qy_table_find(qy_graph *graph, qy_table *table, const qy_names *labels, const qy_names *properties,
                             const qy_value *values, qy_refs *rows, sluice_error *err)
 {
-    return may_have_properties(table, properties)
-               ? search_table(&(search){graph, table, labels, properties, values, .nodes = rows}, err)
-               : SLUICE_OK;
+    return search_table(&(search){graph, table, labels, properties, values, .nodes = rows}, err);
 }
 
 sluice_status qy_graph_find(qy_graph *graph, const qy_names *labels, const qy_names *properties, const qy_value *values,
@@ -487,6 +493,7 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
         return search_table(&sought, err);
     /* A row id, or a key that no value holds and that only a stored row can have. */
     sought.properties = &(qy_names){0};
+    qy_use_table(graph, table, QY_LISTS);
     key.count = 0;
     if (table->type->key_count == 0) {
         const uint64_t index = *(const uint64_t *)parsed->columns[0]->values - table->first_id;

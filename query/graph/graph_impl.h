@@ -15,6 +15,7 @@
  *   graph_schema.c   which type and column a write goes to; schema growth
  *   graph_rules.c    definitions of constraints and indexes
  *   effect.c         the net effect, for a commit
+ *   usage*.c         the rows and properties that decided it
  *
  * A reference's `table` is an index into the graph's tables, which are the snapshot's types followed by those that
  * writes have added. Its `id` is a stored row's place (fragment << 32 | position), or QY_NEW_ROW and an index into the
@@ -26,6 +27,7 @@
 #include "query/graph/catalog.h"
 #include "query/graph/effect.h"
 #include "query/graph/graph_rules.h"
+#include "query/graph/usage.h"
 #include "query/run/procedures.h"
 #include "query/value/convert.h"
 #include "store/edges/links.h"
@@ -131,6 +133,7 @@ struct qy_graph {
     PF_ARRAY(st_fragment *) held;
     PF_ARRAY(qy_probe) probes;
     qy_value_probes values;
+    qy_usage *usage;                   /* NULL: it is not recorded */
     qy_pending_rows unchecked;         /* written by this statement */
     const qy_rule_command *definition; /* valid if this statement has added a constraint */
     uint64_t next_id, statement;
@@ -174,6 +177,15 @@ static inline qy_value qy_name_text(const qy_name *name)
 static inline bool qy_name_is(const qy_name *name, qy_value text)
 {
     return name->length == text.length && memcmp(name->text, text.text, text.length) == 0;
+}
+
+static inline bool qy_same_names(const qy_names *a, const qy_names *b)
+{
+    for (size_t i = 0; i < a->count && a->count == b->count; i++)
+        if (!qy_name_is(&a->items[i], qy_name_text(&b->items[i])) ||
+            (a->items[i].stamp_ == QY_NAME_FIXED) != (b->items[i].stamp_ == QY_NAME_FIXED))
+            return false;
+    return a->count == b->count;
 }
 
 static inline uint32_t qy_first_property(const qy_table *table) /* in the layout */
@@ -335,6 +347,8 @@ sluice_status qy_locate_same_key(qy_graph *graph, qy_ref row, uint64_t *ret_plac
 /* Appends a property's value to graph->canonical (store/schema/equality.h). */
 sluice_status qy_add_canonical(qy_graph *graph, qy_value value, sluice_error *err);
 
+/* False once the probe covers all rows. */
+bool qy_probe_needs_keys(const qy_graph *graph, const qy_table *table, qy_probe_kind kind);
 /* These record a probe of the snapshot, if the graph is writable. */
 sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind, uint32_t unique, const uint64_t *hash,
                       sluice_error *err);

@@ -64,7 +64,7 @@ sluice_status qy_links_expect(qy_graph *graph, qy_table *edges, uint64_t lookups
 static sluice_status record(qy_graph *graph, const qy_table *edges, uint32_t end, uint64_t node, sluice_error *err)
 {
     graph->links.count = 0;
-    if (!edges->scanned)
+    if (qy_probe_needs_keys(graph, edges, QY_PROBE_PRESENT))
         PF_TRY(
             st_links_list(edges->links, &(st_link_range){end, node, ST_NO_PLACE, 0, UINT64_MAX}, &graph->links, err));
     for (size_t i = 0; i < graph->links.count; i++) {

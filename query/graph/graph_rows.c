@@ -40,11 +40,18 @@ sluice_status qy_note(qy_graph *graph, const qy_table *table, qy_probe_kind kind
     return hash && !probe->whole && !table->scanned ? PF_ARRAY_PUSH(&probe->hashes, err, *hash) : SLUICE_OK;
 }
 
+bool qy_probe_needs_keys(const qy_graph *graph, const qy_table *table, qy_probe_kind kind)
+{
+    PF_ASSERT(kind != QY_PROBE_UNIQUE);
+    const uint32_t first = table->first_probe[kind];
+    return !table->scanned && !(first > 0 && first <= graph->probes.count && graph->probes.items[first - 1].whole);
+}
+
 sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluice_error *err)
 {
     const qy_table *table = qy_table_of(graph, row);
     qy_key key;
-    if (!graph->writable || table->scanned)
+    if (!graph->writable || !qy_probe_needs_keys(graph, table, kind))
         return qy_note(graph, table, kind, 0, NULL, err);
     key.count = 0;
     PF_TRY(qy_key_add_row(graph, &key, row, err));
@@ -54,6 +61,7 @@ sluice_status qy_note_row(qy_graph *graph, qy_ref row, qy_probe_kind kind, sluic
 
 sluice_status qy_note_scan(qy_graph *graph, qy_table *table, sluice_error *err)
 {
+    qy_use_table(graph, table, QY_LISTS);
     PF_TRY(qy_note(graph, table, QY_PROBE_TABLE, 0, NULL, err));
     table->scanned = true;
     return SLUICE_OK;
@@ -231,6 +239,7 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, win
     const uint32_t property = (uint32_t)qy_table_column(table, name);
     uint64_t at = 0;
     *ret = (window){.table = row.table, .has_extra = qy_table_spills(table)};
+    qy_use_property(graph, table, name, QY_USE_READ);
     if (row.id & QY_NEW_ROW || property >= table->stored->property_count)
         return SLUICE_OK;
     const st_type type = table->stored->properties[property].type;

@@ -494,6 +494,7 @@ sluice_status qy_graph_create_rule(qy_graph *graph, const qy_rule_command *comma
     settings given = {0};
 
     PF_TRY(qy_check_writable(graph, err));
+    qy_use_everything(graph);
     if (command->labels.count == 0)
         return command->lenient ? SLUICE_OK
                                 : pf_fail(err, SLUICE_ALREADY_EXISTS, "a LOOKUP index is built in; add IF NOT EXISTS");
@@ -561,6 +562,7 @@ sluice_status qy_graph_drop_rule(qy_graph *graph, const qy_rule_command *command
     PF_TRY(take_name(command, given_name, room, &name, err));
     uint32_t count = 1;
     const st_rule *rule = NULL;
+    qy_use_everything(graph);
     if (name)
         rule = constraint ? find_constraints(graph->schema, name, &count) : find_named(graph->schema, false, name);
     else

@@ -310,6 +310,15 @@ done:
     return status;
 }
 
+static void use_predicate(qy_graph *graph, const qy_table *table, const qy_predicate *predicate)
+{
+    if (predicate->kind == QY_PREDICATE_TEST)
+        qy_use_property(graph, table, predicate->property, QY_USE_READ);
+    else
+        for (const qy_predicate *term = predicate->first; term; term = term->next)
+            use_predicate(graph, table, term);
+}
+
 static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_predicate *predicate,
                                  qy_cursor_state *state, sluice_error *err)
 {
@@ -319,6 +328,7 @@ static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_pred
     PF_TRY(make_filter(graph, table, predicate, false, &state->filter, err));
     if (!state->filter)
         return SLUICE_OK;
+    use_predicate(graph, table, predicate);
     PF_TRY(qy_note_scan(graph, table, err));
     PF_TRY(qy_table_open(graph, table, err));
     PF_TRY(st_selector_open(table->reader, state->filter, &state->selector, err));

@@ -130,6 +130,7 @@ done:
 static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_row, sluice_error *err)
 {
     const st_type_def *type = table->type;
+    qy_use_table(graph, table, QY_CREATES);
     PF_TRY(add_row(graph, table, QY_NEW_ROW | table->pending.count, ret_row, err));
     PF_TRY(log_undo(graph, *ret_row, EXISTENCE, err));
     PF_TRY(mark_unchecked(graph, *ret_row, err));
@@ -269,6 +270,7 @@ static sluice_status put_extra(qy_graph *graph, qy_ref ref, const qy_name *name,
     if (value.kind != QY_NULL)
         entries[count++] = (qy_entry){qy_string(name->text, name->length), value};
     PF_TRY(qy_map(&(qy_context){.arena = &graph->scratch, .err = err}, entries, count, &extra));
+    qy_use_table(graph, qy_table_of(graph, ref), QY_WRITES_EXTRA);
     return qy_put_cell(graph, ref, column, count > 0 ? extra : qy_null(), err);
 }
 
@@ -298,6 +300,8 @@ sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_va
     if (old.kind == QY_NULL)
         return SLUICE_OK;
     graph->changes.properties_set++;
+    if (!(element.id & QY_NEW_ROW))
+        qy_use_property(graph, table, name, QY_USE_WRITTEN);
     const int column = qy_table_column(table, name);
     if (column >= 0 && !(element.id & QY_NEW_ROW) && st_type_key_has(table->type, (uint32_t)column))
         return check_same_key(graph, element, column, value, err);
@@ -344,6 +348,7 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
     const bool edge = qy_table_of(graph, element)->type->edge;
     qy_pending *row = NULL;
     PF_TRY(qy_check_writable(graph, err));
+    qy_use_table(graph, qy_table_of(graph, element), QY_DELETES);
     if (!edge && detach)
         PF_TRY(delete_relationships(graph, element, err));
     PF_TRY(touch(graph, element, &row, err));

@@ -1,6 +1,7 @@
 /*
  * The operators that stream rows without reading the graph themselves.
  */
+#include "query/graph/usage.h"
 #include "query/run/run.h"
 
 #include "query/run/op_algorithm.h"
@@ -136,6 +137,8 @@ sluice_status qy_call_procedure(qy_run *run, const qy_op *op, qy_state *s, qy_va
             arguments[i] = qy_float(qy_real(arguments[i]));
     }
     s->scratch.budget = s->kept.budget; /* it is empty before the first call */
+    if (strncmp(procedure->name, "algo.", strlen("algo.")) != 0)
+        qy_use_schema(run->graph);
     qy_graph_set_caller(
         run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx, &s->scratch, &s->kept});
     PF_TRY(procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err));

@@ -102,6 +102,16 @@ static sluice_status add_writes(call_state *call, const qy_table *table, st_sear
     return SLUICE_OK;
 }
 
+/* The store reads the rows itself. Only the search of a named index is known to use no other properties. */
+static void use_searched_properties(const call_state *call, const qy_table *table, const st_rule *rule)
+{
+    if (!rule || call->request.where || call->request.keys)
+        qy_use_table(call->cx.graph, table, QY_READS_ALL);
+    for (uint32_t i = 0; rule && i < rule->count; i++)
+        qy_use_property(call->cx.graph, table,
+                        &(qy_name){rule->properties[i], .length = (uint32_t)strlen(rule->properties[i])}, QY_USE_READ);
+}
+
 /* `type` is of the current schema, in which writes may have given it a label that none of its stored rows has. */
 static sluice_status add_part(call_state *call, const st_type_def *type, const st_rule *rule)
 {
@@ -119,6 +129,7 @@ static sluice_status add_part(call_state *call, const st_type_def *type, const s
         if (call->elements.items[i].table == table->index && !(call->elements.items[i].id & QY_NEW_ROW))
             PF_TRY(st_row_set_add(part->places, call->elements.items[i].id, err));
     PF_TRY(add_writes(call, table, part));
+    use_searched_properties(call, table, rule);
     return table->stored ? qy_note_scan(call->cx.graph, table, err) : SLUICE_OK;
 }
 

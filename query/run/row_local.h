@@ -2,9 +2,10 @@
  * Running a row-local statement on chosen rows, without its plan.
  *
  * A statement is *row-local* if it is one MATCH of a node or of one directed relationship, its *subject*, followed by SET,
- * REMOVE or DELETE of that subject, and returns at most the number of matches. It has no subquery and no random number.
- * Its effect on a subject then depends only on that row, on a relationship's endpoints, and on a deleted node's
- * relationships.
+ * REMOVE or DELETE of that subject, and returns at most the number of matches. It has no random number. It may have subqueries if
+ * it only sets properties of a node: each counts or tests one hop from that node, and reads nothing that the statement sets.
+ * Its effect on a subject then depends only on that row, on a relationship's endpoints, and on a node's relationships and
+ * neighbours.
  *
  * All functions take a run from qy_start, in place of qy_next. A stored row is a qy_ref of its type's index and its place.
  */
