@@ -65,7 +65,7 @@ sluice_status ad_redo_note(ad_writer *writer, const co_write *write, sluice_erro
     PF_TRY(PF_NEW(writer->lost, 1, err));
     *writer->lost = (ad_lost){.first_head = st_snapshot_view(write->base)->head, .is_row_local = is_row_local};
     writer->lost->is_large = is_large;
-    if (is_large) {
+    if (is_large && (write->arms || !writer->spool)) { /* an unstaged effect is planned again, and a spool does not last */
         writer->lost->usage = *usage;
         *usage = NULL;
     }
@@ -168,6 +168,7 @@ static sluice_status use_method(ad_writer *writer, co_write *write, st_snapshot 
     sluice_status status = open_views(&redo, err);
     if (status == SLUICE_OK)
         status = runs_again ? ad_redo_local(&redo, ret_done, err) : ad_redo_complete(&redo, ret_done, err);
+    mut_spool_close(redo.spool);
     for (qy_version version = QY_BEFORE; version < QY_VERSIONS; version++)
         if (redo.views[version] != old && redo.views[version] != write->base)
             st_snapshot_close(redo.views[version]);

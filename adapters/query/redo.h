@@ -49,6 +49,7 @@ typedef struct ad_redo {
     st_snapshot *views[QY_VERSIONS]; /* under that schema; QY_PLANNED only with kept edits */
     st_row_set **stale;              /* row ids, by type; NULL: the statements do not depend on it */
     qy_effect effect;
+    mut_spool *spool; /* its writes, if they are many */
 } ad_redo;
 
 /* ---- the methods. *ret_done false: the method does not apply, and has left the write as it was. ---- */

@@ -115,8 +115,7 @@ static sluice_status complete_rows(ad_redo *redo, qy_comparison *all, bool *ret_
         return ad_redo_plan_graph(redo, all->completed, err);
     PF_TRY(ad_stamp_commit(writer, redo->write, err));
     redo->effect.schema = writer->effect.schema ? st_schema_share(writer->effect.schema) : NULL;
-    return ad_plan_effect(redo->write, &writer->effect, &writer->options->pool,
-                          (st_watch){ad_limits_step, writer->limits}, err);
+    return ad_plan_effect(writer, redo->write, &writer->effect, NULL, err);
 }
 
 sluice_status ad_redo_complete(ad_redo *redo, bool *ret_done, sluice_error *err)

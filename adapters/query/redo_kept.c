@@ -339,14 +339,13 @@ sluice_status ad_redo_plan_graph(ad_redo *redo, qy_graph *graph, sluice_error *e
 {
     ad_writer *writer = redo->writer;
     co_write *write = redo->write;
-    PF_TRY(qy_graph_effect(graph, &redo->effect, err));
+    PF_TRY(ad_take_effect(write, graph, &redo->effect, &redo->spool, err));
     if (redo->keeps_edits && redo->effect.schema)
         return ad_redo_give_up(err);
     if (redo->grows)
         redo->effect.schema = st_schema_share(redo->schema);
     PF_TRY(ad_stamp_commit(writer, write, err));
     write->arms |= redo->keeps_edits;
-    PF_TRY(
-        ad_plan_effect(write, &redo->effect, &writer->options->pool, (st_watch){ad_limits_step, writer->limits}, err));
+    PF_TRY(ad_plan_effect(writer, write, &redo->effect, redo->spool, err));
     return redo->keeps_edits ? keep_edits(redo, err) : SLUICE_OK;
 }
