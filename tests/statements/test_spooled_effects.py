@@ -30,7 +30,7 @@ DECLARED = {
     },
     "edges": {
         "E": {"from": "P", "to": "P", "properties": {"w": "int64?"}},
-        "K": {"from": "P", "to": "C", "key": [], "max_out": 2, "properties": {"w": "int64?"}},
+        "K": {"from": "P", "to": "C", "key": [], "cardinality": {"out": "0..2"}, "properties": {"w": "int64?"}},
         "TO": {"from": "P", "to": "L"},
     },
 }
