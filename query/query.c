@@ -5,6 +5,7 @@
 #include "query/run/run.h"
 
 #include "platform/reason.h"
+#include "query/graph/graph_bulk.h"
 #include "query/graph/graph_statistics.h"
 #include "query/vector/pipeline.h"
 #include "store/format/utf8.h"
@@ -14,6 +15,7 @@
 #define CACHE_WAYS    4
 #define CACHED_BYTES  ((size_t)256 << 10) /* a statement that needs more memory is not kept */
 #define COMPILE_BYTES ((size_t)512 << 20)
+#define WRITES_SHARE  8 /* pending writes spill beyond this part of the memory */
 #define MAX_WARNINGS  10
 #define OVERRUN_STEPS 10000  /* beyond four times the estimate */
 #define LONG_STEPS    500000 /* beside which planning for each set of parameters costs little */
@@ -306,7 +308,11 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     sluice_status status = refresh_plan(statement, graph, options, err);
     qy_graph_watch(graph, (st_watch){0});
     PF_TRY(status);
-    return start_run(statement, graph, options, ret_run, err);
+    PF_TRY(start_run(statement, graph, options, ret_run, err));
+    if (statement->description.writes)
+        qy_graph_spill_writes(graph, options->memory_bytes / WRITES_SHARE,
+                              (*ret_run)->states->kept.budget ? (*ret_run)->budget.mapped_limit : 0);
+    return SLUICE_OK;
 }
 
 static sluice_status next_row(qy_run *run, bool *found)

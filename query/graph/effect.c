@@ -63,30 +63,30 @@ static sluice_status keep_key(gathering *all, const qy_key *key, const st_type_d
 static sluice_status add_write(gathering *all, const qy_table *table, const qy_pending *row, qy_write_kind kind)
 {
     qy_write write = {.kind = kind, .type = (uint32_t)(table->type - all->graph->schema->types)};
-    const uint32_t width = kind == QY_WRITE_DELETE ? 0 : row->width;
+    const uint32_t width = kind == QY_WRITE_DELETE ? 0 : table->type->property_count;
     uint32_t written = 0;
     qy_field *fields;
     qy_key key;
     pf_arena_reset(&all->graph->scratch);
     for (uint32_t i = 0; i < width; i++)
-        written += row->cells[i].kind != QY_KINDS;
+        written += qy_written_cell(row, (int)i) != NULL;
     if (kind == QY_WRITE_UPDATE && written == 0) /* after a rollback */
         return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(all->arena, fields, written, all->err));
     for (uint32_t i = 0; i < width; i++)
-        if (row->cells[i].kind != QY_KINDS && !st_type_key_has(table->type, i))
-            PF_TRY(encode_cell(all, table, i, row->cells[i], &fields[write.field_count++]));
+        if (qy_written_cell(row, (int)i) && !st_type_key_has(table->type, i))
+            PF_TRY(encode_cell(all, table, i, *qy_written_cell(row, (int)i), &fields[write.field_count++]));
     write.fields = fields;
-    write.place = row->ref.id;
+    write.place = row->id;
     if (kind != QY_WRITE_INSERT && !all->reads_stored_keys)
         return all->each(all->context, &write, all->err);
     for (uint32_t end = 0; end < 2 && table->type->edge; end++) {
         key.count = 0;
-        PF_TRY(qy_key_add_end(all->graph, &key, row->ref, end, all->err));
+        PF_TRY(qy_key_add_end(all->graph, &key, qy_pending_ref(row), end, all->err));
         PF_TRY(keep_key(all, &key, table->ends[end].nodes->type, &write.ends[end]));
     }
     key.count = 0;
-    PF_TRY(qy_key_add_row(all->graph, &key, row->ref, all->err));
+    PF_TRY(qy_key_add_row(all->graph, &key, qy_pending_ref(row), all->err));
     PF_TRY(keep_key(all, &key, table->type, &write.key));
     return all->each(all->context, &write, all->err);
 }
@@ -95,9 +95,11 @@ static sluice_status add_writes(gathering *all, bool deleted, bool edges)
 {
     for (size_t t = 0; t < all->graph->tables.count; t++) {
         const qy_table *table = all->graph->tables.items[t];
-        for (size_t i = 0; table->type->edge == edges && i < table->pending.count; i++) {
-            const qy_pending *row = table->pending.items[i];
-            bool is_new = row->ref.id & QY_NEW_ROW;
+        if (table->type->edge != edges || (deleted && !table->has_deleted))
+            continue;
+        for (size_t i = 0; i < table->pending.count; i++) {
+            const qy_pending *row = qy_pending_at(&table->pending, i);
+            bool is_new = row->id & QY_NEW_ROW;
             if (row->deleted == deleted && !(deleted && is_new))
                 PF_TRY(add_write(all, table, row,
                                  deleted  ? QY_WRITE_DELETE

@@ -1,44 +1,15 @@
 /*
  * A graph's life cycle, scans over its tables, and what the planner asks about them (query/graph/graph_impl.h).
  */
+#include "platform/test_switch.h"
+#include "query/graph/graph_bulk.h"
 #include "query/graph/graph_impl.h"
 #include "store/arrow/list.h"
-#include "store/format/mix.h"
 #include "store/fragment/unpacked.h"
 
 #define CACHE_BYTES ((size_t)256 << 20)
 #define DEAD_WINDOW 32
-
-/* ---- hash tables: linear probing, at most half full ---- */
-
-static struct qy_lookup_slot *find_slot(const qy_lookup *lookup, uint64_t key)
-{
-    size_t at = st_mix(key) & lookup->mask;
-    while (lookup->slots[at].item && lookup->slots[at].key != key)
-        at = (at + 1) & lookup->mask;
-    return &lookup->slots[at];
-}
-
-void *qy_lookup_get(const qy_lookup *lookup, uint64_t key)
-{
-    return lookup->slots ? find_slot(lookup, key)->item : NULL;
-}
-
-sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, void *item, sluice_error *err)
-{
-    if (2 * lookup->count >= lookup->mask) {
-        qy_lookup larger = {.count = lookup->count, .mask = lookup->slots ? 2 * lookup->mask + 1 : 7};
-        PF_TRY(PF_ARENA_NEW(arena, larger.slots, larger.mask + 1, err));
-        for (size_t i = 0; lookup->slots && i <= lookup->mask; i++)
-            if (lookup->slots[i].item)
-                *find_slot(&larger, lookup->slots[i].key) = lookup->slots[i];
-        *lookup = larger;
-    }
-    struct qy_lookup_slot *slot = find_slot(lookup, key);
-    lookup->count += slot->item == NULL;
-    *slot = (struct qy_lookup_slot){key, item};
-    return SLUICE_OK;
-}
+#define SMALL_ARENA ((size_t)33 << 10) /* a smaller one never spills */
 
 /* ---- tables ---- */
 
@@ -66,6 +37,8 @@ sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph *
     graph->schema = st_snapshot_view(snapshot)->schema;
     graph->writable = seed != NULL;
     graph->cache_limit = CACHE_BYTES;
+    graph->writes.budget = &graph->write_budget;
+    graph->forces_bulk = seed && pf_test_switch("SLUICE_TEST_LARGE_WRITES", 0);
     graph->next_id = seed ? pf_xxh64_of(seed->bytes, sizeof seed->bytes) : 0;
     const sluice_status status = qy_tables_reserve(graph, err);
     if (status == SLUICE_OK)
@@ -84,8 +57,7 @@ void qy_graph_close(qy_graph *graph)
         st_links_close(table->links);
         for (uint32_t end = 0; end < 2; end++)
             st_row_set_free(table->ends[end].unrecorded);
-        PF_ARRAY_FREE(&table->pending);
-        PF_ARRAY_FREE(&table->stale);
+        st_row_set_free(table->detached);
     }
     for (size_t i = 0; i < graph->probes.count; i++)
         PF_ARRAY_FREE(&graph->probes.items[i].hashes);
@@ -99,16 +71,15 @@ void qy_graph_close(qy_graph *graph)
     free(graph->by_index);
     free(graph->room);
     qy_catalog_clear(&graph->grown_catalog);
-    PF_ARRAY_FREE(&graph->undetached);
     PF_ARRAY_FREE(&graph->links);
     PF_ARRAY_FREE(&graph->hops);
     pf_buffer_free(&graph->text);
     pf_buffer_free(&graph->canonical);
     PF_ARRAY_FREE(&graph->elements);
     PF_ARRAY_FREE(&graph->values);
-    PF_ARRAY_FREE(&graph->unchecked);
     PF_ARRAY_FREE(&graph->candidates);
     pf_arena_free(&graph->arena);
+    pf_arena_free(&graph->writes);
     pf_arena_free(&graph->cache);
     pf_arena_free(&graph->scratch);
     st_schema_free(graph->grown);
@@ -157,15 +128,30 @@ void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes)
     graph->cache_limit = bytes > 0 && bytes < CACHE_BYTES ? (size_t)bytes : CACHE_BYTES;
 }
 
+void qy_graph_spill_writes(qy_graph *graph, size_t heap_bytes, size_t file_bytes)
+{
+    graph->write_budget.heap_limit = graph->forces_bulk ? 0 : heap_bytes;
+    graph->write_budget.mapped_limit = file_bytes;
+    graph->write_budget.refused = false;
+    if (graph->forces_bulk && !graph->writes.block) /* the first rows then follow it in its file */
+        (void)pf_arena_alloc(&graph->writes, 1, SMALL_ARENA);
+}
+
+bool qy_graph_lacks_files(const qy_graph *graph)
+{
+    return graph->write_budget.refused && graph->write_budget.mapped_limit > 0;
+}
+
 size_t qy_graph_memory(const qy_graph *graph)
 {
-    return graph->arena.bytes - graph->baseline;
+    return graph->arena.bytes - graph->baseline + graph->writes.bytes;
 }
 
 size_t qy_graph_footprint(const qy_graph *graph)
 {
     return graph->arena.bytes + graph->cache.bytes + graph->probes.count * sizeof(qy_probe) +
-           graph->room_used * sizeof(qy_table) + graph->grown_catalog.arena.bytes;
+           graph->room_used * sizeof(qy_table) + graph->grown_catalog.arena.bytes + graph->writes.bytes +
+           graph->write_budget.mapped;
 }
 
 bool qy_graph_is_worth_keeping(const qy_graph *graph)
@@ -276,7 +262,7 @@ sluice_status qy_table_next_rows(qy_graph *graph, qy_table *table, qy_scan *scan
     dead_rows dead = {.rest = stored && list->dead_count[scan->fragment_] > 0 ? list->dead[scan->fragment_] : NULL};
     PF_TRY(PF_ARRAY_RESERVE(rows, end - scan->position_, err));
     for (uint64_t at = scan->position_; at < end; at++) {
-        uint64_t id = stored ? (uint64_t)scan->fragment_ << 32 | at : table->pending.items[at]->ref.id;
+        uint64_t id = stored ? (uint64_t)scan->fragment_ << 32 | at : qy_pending_at(&table->pending, at)->id;
         bool live = stored ? !is_dead(&dead, at) : id & QY_NEW_ROW;
         if (live && !qy_row_is_deleted(table, id))
             rows->items[rows->count++] = qy_row(table, id);
@@ -402,7 +388,7 @@ bool qy_graph_knows(qy_graph *graph, qy_name_kind kind, qy_name *name)
 
 static double estimate_rows(const qy_table *table)
 {
-    return (double)(table->rows + table->pending.count - table->changed.count);
+    return (double)(table->rows + table->pending.count - table->pending.stored_count);
 }
 
 double qy_graph_estimate_nodes(qy_graph *graph, const qy_names *labels)

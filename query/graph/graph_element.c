@@ -130,7 +130,7 @@ sluice_status qy_graph_endpoints(qy_graph *graph, qy_ref relationship, qy_ref *r
     for (uint32_t end = 0; end < 2; end++) {
         *ends[end] = qy_row(table->ends[end].nodes, 0);
         if (relationship.id & QY_NEW_ROW)
-            *ends[end] = qy_pending_of(table, relationship.id)->ends[end];
+            *ends[end] = qy_new_endpoint(table, relationship.id, end);
         else
             PF_TRY(qy_links_endpoint(graph, relationship, end, &ends[end]->id, err));
     }

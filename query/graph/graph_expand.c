@@ -95,15 +95,19 @@ static sluice_status expand_new(const expansion *at, sluice_error *err)
     qy_hops *hops = at->hops;
     size_t first = hops->count;
     uint32_t end = at->end;
-    const qy_pending *edge = qy_lookup_get(&at->edges->ends[end].added, at->node.id);
-    const qy_pending *other = at->far ? qy_lookup_get(&at->edges->ends[!end].added, at->far->id) : NULL;
-    if (edge && at->far && (!other || other->degree[!end] < edge->degree[end])) {
+    const qy_pending_table *pending = &at->edges->pending;
+    const qy_pending *edge = qy_pending_last_at(pending, end, at->node.id);
+    const qy_pending *other = at->far ? qy_pending_last_at(pending, !end, at->far->id) : NULL;
+    if (edge && at->far && (!other || qy_new_ends(other)[!end].degree < qy_new_ends(edge)[end].degree)) {
         edge = other;
         end = !end;
     }
-    for (; edge; edge = edge->previous[end])
-        if (edge->ends[at->end].id == at->node.id && (!at->far || edge->ends[!at->end].id == at->far->id))
-            PF_TRY(add_hop(at, edge->ref.id, edge->ends[!at->end].id, err));
+    while (edge) {
+        const qy_new_end *ends = qy_new_ends(edge);
+        if (ends[at->end].node == at->node.id && (!at->far || ends[!at->end].node == at->far->id))
+            PF_TRY(add_hop(at, edge->id, ends[!at->end].node, err));
+        edge = qy_pending_follow(pending, ends[end].previous);
+    }
     QY_REVERSE(hops, first); /* into the order of their creation */
     return SLUICE_OK;
 }

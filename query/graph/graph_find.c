@@ -14,17 +14,13 @@
 #define INDEX_ROW_BYTES 96u
 #define FEW_ROWS        16u
 
-typedef struct entry {
-    uint64_t id;
-    struct entry *previous; /* with the same hash */
-} entry;
-
 typedef struct qy_index {
     qy_names properties;
     bool uses_columns; /* else all stored rows are irregular */
     bool was_searched, has_irregular_rows;
-    qy_lookup entries; /* the last of each hash; those of a row's earlier values stay */
-    qy_lookup hashes;  /* by pending row: under which it was last entered */
+    qy_hashed_rows irregular; /* in graph->cache */
+    qy_hashed_rows pending;   /* in graph->writes; the entries of a row's earlier values stay */
+    qy_row_map tags;          /* by a pending row's number: under which it was last entered */
     struct qy_index *next;
 } qy_index;
 
@@ -211,10 +207,10 @@ static sluice_status probe_constraint(search *sought, uint32_t number, sluice_er
 
 /* ---- hash indexes ---- */
 
-static sluice_status enter(qy_graph *graph, qy_index *index, qy_ref row, bool pending, sluice_error *err)
+static sluice_status enter(qy_graph *graph, qy_index *index, qy_ref row, const qy_pending *pending, sluice_error *err)
 {
-    uint64_t hash = 0, *last = pending ? qy_lookup_get(&index->hashes, row.id) : NULL;
-    entry *added;
+    uint64_t hash = 0;
+    uint32_t *last = NULL;
     pf_arena_reset(&graph->scratch);
     for (size_t i = 0; i < index->properties.count; i++) {
         qy_value value;
@@ -223,33 +219,26 @@ static sluice_status enter(qy_graph *graph, qy_index *index, qy_ref row, bool pe
             return SLUICE_OK;
         PF_TRY(qy_hash_all(graph, &value, 1, &hash, err));
     }
-    if (last && *last == hash)
+    const uint32_t tag = qy_hash_tag(hash);
+    if (!pending)
+        return qy_hashed_rows_add(&index->irregular, &graph->cache, tag, row.id, err);
+    PF_TRY(qy_row_map_enter(&index->tags, &graph->writes, pending->number, &last, err));
+    if (*last == tag)
         return SLUICE_OK;
-    pf_arena *arena = pending ? &graph->arena : &graph->cache;
-    if (pending && !last) {
-        PF_TRY(PF_ARENA_NEW(arena, last, 1, err));
-        PF_TRY(qy_lookup_put(&index->hashes, arena, row.id, last, err));
-    }
-    if (last)
-        *last = hash;
-    PF_TRY(PF_ARENA_NEW(arena, added, 1, err));
-    *added = (entry){row.id, qy_lookup_get(&index->entries, hash)};
-    return qy_lookup_put(&index->entries, arena, hash, added, err);
+    *last = tag;
+    return qy_hashed_rows_add(&index->pending, &graph->writes, tag, row.id, err);
 }
 
 static sluice_status enter_stored(qy_graph *graph, qy_ref row, void *index, bool *stop, sluice_error *err)
 {
     (void)stop;
-    return qy_pending_of(qy_table_of(graph, row), row.id) ? SLUICE_OK : enter(graph, index, row, false, err);
+    return qy_pending_of(qy_table_of(graph, row), row.id) ? SLUICE_OK : enter(graph, index, row, NULL, err);
 }
 
-static sluice_status enter_rows(qy_graph *graph, qy_index *index, const qy_pending_rows *rows, sluice_error *err)
+static sluice_status enter_pending(qy_graph *graph, qy_index *index, const qy_pending *row, sluice_error *err)
 {
-    for (size_t i = 0; i < rows->count; i++) {
-        PF_TRY(enter(graph, index, rows->items[i]->ref, true, err));
-        PF_TRY(qy_graph_step(graph, err));
-    }
-    return SLUICE_OK;
+    PF_TRY(enter(graph, index, qy_pending_ref(row), row, err));
+    return qy_graph_step(graph, err);
 }
 
 static bool same_names(const qy_names *a, const qy_names *b)
@@ -279,7 +268,9 @@ static sluice_status make_index(search *sought, qy_index **ret_index, sluice_err
         index->uses_columns |= column < 0 || !st_type_is_nested(sought->table->stored->properties[column].type);
     }
     *ret_index = sought->table->indexes = index;
-    return enter_rows(sought->graph, index, &sought->table->pending, err);
+    for (size_t i = 0; i < sought->table->pending.count; i++)
+        PF_TRY(enter_pending(sought->graph, index, qy_pending_at(&sought->table->pending, i), err));
+    return SLUICE_OK;
 }
 
 /* The index for the search, with all pending rows in it. */
@@ -288,7 +279,8 @@ static sluice_status get_index(search *sought, qy_index **ret_index, sluice_erro
     qy_table *table = sought->table;
     *ret_index = NULL;
     for (qy_index *index = table->indexes; index; index = index->next) {
-        PF_TRY(enter_rows(sought->graph, index, &table->stale, err));
+        for (size_t i = 0; i < table->stale.count; i++)
+            PF_TRY(enter_pending(sought->graph, index, table->stale.items[i], err));
         if (same_names(&index->properties, sought->properties))
             *ret_index = index;
     }
@@ -300,11 +292,13 @@ static sluice_status get_index(search *sought, qy_index **ret_index, sluice_erro
 static sluice_status search_index(search *sought, const qy_index *index, sluice_error *err)
 {
     uint64_t hash = 0;
-    if (index->entries.count == 0)
+    if (index->irregular.count == 0 && index->pending.count == 0)
         return SLUICE_OK;
     PF_TRY(qy_hash_all(sought->graph, sought->values, sought->properties->count, &hash, err));
-    for (const entry *at = qy_lookup_get(&index->entries, hash); at; at = at->previous)
-        PF_TRY(PF_ARRAY_PUSH(&sought->graph->candidates, err, at->id));
+    const qy_hashed_rows *const sources[] = {&index->irregular, &index->pending};
+    for (size_t i = 0; i < 2; i++)
+        for (const qy_hashed_row *at = qy_hashed_rows_find(sources[i], qy_hash_tag(hash)); at; at = at->previous)
+            PF_TRY(PF_ARRAY_PUSH(&sought->graph->candidates, err, at->id));
     return SLUICE_OK;
 }
 
@@ -490,8 +484,8 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
     key.count = 0;
     if (table->type->key_count == 0) {
         const uint64_t index = *(const uint64_t *)parsed->columns[0]->values - table->first_id;
-        if (table->ids_shown && index < table->pending.count && table->pending.items[index]->ref.id & QY_NEW_ROW)
-            return consider(graph, table->pending.items[index]->ref, &sought, NULL, err);
+        if (table->ids_shown && index < table->pending.count && qy_pending_at(&table->pending, index)->id & QY_NEW_ROW)
+            return consider(graph, qy_pending_ref(qy_pending_at(&table->pending, index)), &sought, NULL, err);
         qy_key_add(&key, ST_ROW_ID, st_column_datum(parsed->columns[0], 0));
     }
     for (uint32_t i = 0; i < table->type->key_count; i++)

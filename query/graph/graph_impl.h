@@ -10,7 +10,8 @@
  *   graph_expand.c   relationships by their nodes
  *   graph_links.c    the stored edges of one table at a node
  *   graph_write.c    pending writes
- *   graph_unique.c   duplicates among them
+ *   graph_detach.c   the relationships of many deleted nodes
+ *   graph_unique.c   duplicates among pending writes
  *   graph_merge.c    the ids that MERGE gives
  *   graph_schema.c   which type and column a write goes to; schema growth
  *   graph_rules.c    definitions of constraints and indexes
@@ -26,6 +27,7 @@
 #include "query/graph/catalog.h"
 #include "query/graph/effect.h"
 #include "query/graph/graph_rules.h"
+#include "query/graph/pending.h"
 #include "query/run/procedures.h"
 #include "query/value/convert.h"
 #include "store/edges/links.h"
@@ -33,7 +35,6 @@
 #include "store/labels/rule_values.h"
 #include "store/read/memos.h"
 
-#define QY_NEW_ROW    (UINT64_C(1) << 63)
 #define QY_NO_ROW     UINT64_MAX
 #define QY_NAME_FIXED UINT64_MAX /* as the stamp of a name: its meaning is a column, which may be hidden */
 
@@ -45,33 +46,10 @@
         (array)->items[high_] = item_;                                                                                 \
     }
 
-typedef struct qy_lookup { /* a hash table from words to items that are not NULL; in an arena */
-    struct qy_lookup_slot {
-        uint64_t key;
-        void *item;
-    } * slots;
-    size_t count, mask;
-} qy_lookup;
-
-typedef struct qy_pending { /* a row that is new, changed or deleted */
-    qy_ref ref;
-    bool deleted;
-    bool stale;     /* it is in its table's list of rows that the indexes have yet to see */
-    bool unchecked; /* it is in the graph's list of that name */
-    uint32_t width;
-    qy_value *cells; /* those beyond `width`, and those of kind QY_KINDS, were not written */
-    /* Of a new relationship, by endpoint: the node, the node's previous new one, and the length of that list. */
-    qy_ref ends[2];
-    struct qy_pending *previous[2];
-    uint64_t degree[2];
-} qy_pending;
-typedef PF_ARRAY(qy_pending *) qy_pending_rows;
-
 typedef struct qy_end { /* of an edge table: 0 is `from`, 1 is `to` */
     struct qy_table *nodes;
     struct qy_table *next;  /* edge table with the same nodes at this end */
     st_row_set *unrecorded; /* nodes whose edges were listed, until the read set is needed */
-    qy_lookup added;        /* by node: its last new edge */
 } qy_end;
 
 typedef struct qy_table {
@@ -93,14 +71,16 @@ typedef struct qy_table {
     struct qy_fragment **fragments;
     uint32_t first_probe[QY_PROBE_KINDS]; /* its index + 1 */
     qy_lookup places;                     /* by key hash, where that is exact */
-    qy_pending_rows pending, stale;
-    qy_lookup changed; /* pending rows by place */
+    qy_pending_table pending;
+    qy_pending_rows stale;
+    st_row_set *detached; /* deleted nodes whose relationships are yet to be deleted */
+    /* New edges that were checked, by a hash of their endpoints and key. */
+    qy_hashed_rows edge_keys;
     struct qy_index *indexes;
-    qy_lookup edge_keys; /* new edges that were checked, by a hash of their endpoints and key */
-    bool scanned;        /* recorded as read entirely */
-    uint64_t settled;    /* the id of a property whose column is known to have a value */
-    bool has_deleted;    /* pending rows */
-    uint64_t noted;      /* the row that was last recorded as read */
+    bool scanned;     /* recorded as read entirely */
+    uint64_t settled; /* the id of a property whose column is known to have a value */
+    bool has_deleted; /* pending rows */
+    uint64_t noted;   /* the row that was last recorded as read */
     /* Without a key, a new row's id is `first_id` plus its index in `pending`. If no such id was shown, the commit assigns
      * its own instead, which take less space. */
     uint64_t first_id;
@@ -121,10 +101,12 @@ struct qy_graph {
     qy_caller caller; /* valid while a procedure runs */
     uint32_t steps;
     uint64_t reads;   /* qy_graph_reads */
-    pf_arena arena;   /* tables and pending writes */
+    pf_arena arena;   /* added tables and recorded values */
     pf_arena cache;   /* what only saves time; optional entries stop at cache_limit */
     pf_arena scratch; /* within one step of a call */
+    pf_arena writes;  /* pending rows, and all that grows with them; it spills */
     pf_arena_budget write_budget;
+    bool defers_detach, forces_bulk; /* graph_bulk.h; the second is for tests */
     size_t cache_limit;
     size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
     /* Fragments whose decompressed columns it points into. Other readers of the snapshot must not free those. */
@@ -137,7 +119,7 @@ struct qy_graph {
     qy_changes changes;
     qy_index_changes index_changes;
     struct qy_savepoint *savepoint; /* NULL until the first one (graph_undo.h) */
-    qy_refs undetached;             /* nodes that this statement has deleted without their relationships */
+    qy_pending_rows undetached;     /* nodes that this statement has deleted without their relationships */
     /* Reused from call to call: */
     st_link_array links;
     qy_hops hops;
@@ -235,8 +217,6 @@ static inline qy_table *qy_next_edges(qy_graph *graph, qy_table *near, uint32_t 
 /* ---- graph.c ---- */
 
 pf_compare_fn qy_compare_values;
-void *qy_lookup_get(const qy_lookup *lookup, uint64_t key);
-sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, void *item, sluice_error *err);
 /* The index of a visible property; -1 if the type has none of that name. */
 int qy_table_column(const qy_table *table, qy_name *name);
 /* st_type_spills and st_type_stores_labels, without their search. */
@@ -273,18 +253,19 @@ static inline bool qy_may_cache(const qy_graph *graph, uint64_t bytes)
     return graph->cache.bytes + bytes <= graph->cache_limit;
 }
 
-/* NULL unless the cell was written. The row may be NULL, and the column -1. */
-static inline const qy_value *qy_written_cell(const qy_pending *row, int column)
-{
-    return row && (uint32_t)column < row->width && row->cells[column].kind != QY_KINDS ? &row->cells[column] : NULL;
-}
-
 /* NULL for a stored row that no write has touched. */
 static inline qy_pending *qy_pending_of(const qy_table *table, uint64_t id)
 {
     if (table->pending.count == 0)
         return NULL;
-    return id & QY_NEW_ROW ? table->pending.items[id & ~QY_NEW_ROW] : qy_lookup_get(&table->changed, id);
+    return id & QY_NEW_ROW ? qy_pending_at(&table->pending, id & ~QY_NEW_ROW)
+                           : qy_pending_follow(&table->pending, qy_row_map_get(&table->pending.by_place, id));
+}
+
+/* Of a new relationship. */
+static inline qy_ref qy_new_endpoint(const qy_table *edges, uint64_t id, uint32_t end)
+{
+    return qy_row(edges->ends[end].nodes, qy_new_ends(qy_pending_at(&edges->pending, id & ~QY_NEW_ROW))[end].node);
 }
 
 static inline bool qy_row_is_deleted(const qy_table *table, uint64_t id)

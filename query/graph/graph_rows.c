@@ -239,8 +239,8 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, win
     PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &ret->column, &at, err));
     ret->first = row.id - at;
     ret->rows = ret->column->length;
-    ret->plain =
-        table->changed.count == 0 && (!graph->writable || table->scanned || st_type_key_has(table->type, property));
+    ret->plain = table->pending.stored_count == 0 &&
+                 (!graph->writable || table->scanned || st_type_key_has(table->type, property));
     return SLUICE_OK;
 }
 
@@ -416,7 +416,7 @@ static sluice_status add_pending(qy_graph *graph, qy_key *key, qy_ref row, uint3
 sluice_status qy_key_add_end(qy_graph *graph, qy_key *key, qy_ref edge, uint32_t end, sluice_error *err)
 {
     if (edge.id & QY_NEW_ROW)
-        return qy_key_add_row(graph, key, qy_pending_of(qy_table_of(graph, edge), edge.id)->ends[end], err);
+        return qy_key_add_row(graph, key, qy_new_endpoint(qy_table_of(graph, edge), edge.id, end), err);
     return add_stored(graph, key, edge, end, err);
 }
 
@@ -465,10 +465,10 @@ sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key,
 sluice_status qy_locate_same_key(qy_graph *graph, qy_ref row, uint64_t *ret_place, sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, row);
-    const qy_ref *ends = qy_pending_of(table, row.id)->ends;
+    const qy_new_end *ends = table->type->edge ? qy_new_ends(qy_pending_of(table, row.id)) : NULL;
     qy_key key;
     *ret_place = QY_NO_ROW;
-    if (table->rows == 0 || (ends[0].id | ends[1].id) & QY_NEW_ROW)
+    if (table->rows == 0 || (ends && (ends[0].node | ends[1].node) & QY_NEW_ROW))
         return SLUICE_OK;
     key.count = 0;
     PF_TRY(qy_key_add_row(graph, &key, row, err));

@@ -316,6 +316,8 @@ static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_pred
     state->began = true;
     if (table->rows == 0 || !predicate)
         return SLUICE_OK;
+    if (table->pending.count > graph->cache_limit / (4 * sizeof *state->others.items)) /* too many to list */
+        return SLUICE_OK;
     PF_TRY(make_filter(graph, table, predicate, false, &state->filter, err));
     if (!state->filter)
         return SLUICE_OK;
@@ -324,7 +326,7 @@ static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_pred
     PF_TRY(st_selector_open(table->reader, state->filter, &state->selector, err));
     PF_TRY(add_extra_rows(graph, table, predicate, &state->others, err));
     for (size_t i = 0; i < table->pending.count; i++)
-        PF_TRY(PF_ARRAY_PUSH(&state->others, err, table->pending.items[i]->ref.id));
+        PF_TRY(PF_ARRAY_PUSH(&state->others, err, qy_pending_at(&table->pending, i)->id));
     qy_order_rows(&state->others);
     return qy_spend(graph, state->others.count, err);
 }

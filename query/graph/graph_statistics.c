@@ -19,7 +19,7 @@ uint64_t qy_graph_most_elements(qy_graph *graph, bool relationships, const qy_na
 {
     uint64_t count = 0;
     QY_EACH_TABLE (table, graph, relationships, names)
-        count += table->rows + table->pending.count - table->changed.count;
+        count += table->rows + table->pending.count - table->pending.stored_count;
     return count;
 }
 

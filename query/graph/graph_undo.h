@@ -14,6 +14,7 @@ sluice_status qy_graph_savepoint(qy_graph *graph, sluice_error *err);
 sluice_status qy_graph_release(qy_graph *graph, sluice_error *err);
 /* Also after a write that was refused for its value or by a constraint. */
 sluice_status qy_graph_rollback(qy_graph *graph, sluice_error *err);
+bool qy_graph_has_savepoint(const qy_graph *graph);
 /* Could a rollback bring back a value of this column? Then the column must keep its type. */
 bool qy_graph_may_restore(const qy_graph *graph, uint16_t table, int column);
 

@@ -54,16 +54,15 @@ static sluice_status read_new_value(check *c, bool *ret_has)
 {
     const qy_table *table = qy_table_of(c->graph, c->row);
     qy_pending *row = qy_pending_of(table, c->row.id);
-    const uint32_t width = row->width;
     qy_value old[ST_KEY_MEMBERS_MAX];
     bool same = false;
     *ret_has = false;
     PF_TRY(may_have_changed(c, table, row) ? read_value(c, c->values, ret_has) : SLUICE_OK);
     if (!*ret_has || c->row.id & QY_NEW_ROW)
         return SLUICE_OK;
-    row->width = 0; /* hides the written cells */
+    row->hidden = true;
     const sluice_status status = read_value(c, old, &same);
-    row->width = width;
+    row->hidden = false;
     PF_TRY(status);
     for (size_t i = 0; i < c->properties.count && same; i++)
         same = qy_order(old[i], c->values[i]) == 0;
@@ -158,27 +157,37 @@ static sluice_status check_rules(check *c, const qy_table *table)
 static bool has_key(const st_type_def *type, const qy_pending *edge, const qy_pending *like)
 {
     for (uint32_t i = 0; i < type->key_count; i++)
-        if (qy_order(edge->cells[type->key[i]], like->cells[type->key[i]]) != 0)
+        if (qy_order(*qy_written_cell(edge, (int)type->key[i]), *qy_written_cell(like, (int)type->key[i])) != 0)
             return false;
-    return !edge->deleted && edge->ends[0].id == like->ends[0].id && edge->ends[1].id == like->ends[1].id;
+    return !edge->deleted && qy_new_ends(edge)[0].node == qy_new_ends(like)[0].node &&
+           qy_new_ends(edge)[1].node == qy_new_ends(like)[1].node;
 }
 
 static sluice_status check_edge_key(check *c, qy_table *table, qy_pending *edge)
 {
     uint64_t hash = 0, place = QY_NO_ROW;
-    PF_TRY(qy_hash_all(c->graph, (qy_value[]){qy_node(edge->ends[0]), qy_node(edge->ends[1])}, 2, &hash, c->err));
+    const qy_value ends[] = {qy_node(qy_new_endpoint(table, edge->id, 0)),
+                             qy_node(qy_new_endpoint(table, edge->id, 1))};
+    PF_TRY(qy_hash_all(c->graph, ends, 2, &hash, c->err));
     for (uint32_t i = 0; i < table->type->key_count; i++) {
         const qy_value *member = qy_written_cell(edge, (int)table->type->key[i]);
         if (!member || member->kind == QY_NULL) /* a later statement may set it */
             return SLUICE_OK;
         PF_TRY(qy_hash_all(c->graph, member, 1, &hash, c->err));
     }
-    const qy_pending *other = qy_lookup_get(&table->edge_keys, hash);
-    PF_TRY(qy_locate_same_key(c->graph, edge->ref, &place, c->err));
-    if ((other && other != edge && has_key(table->type, other, edge)) ||
-        (place != QY_NO_ROW && !qy_row_is_deleted(table, place)))
+    PF_TRY(qy_locate_same_key(c->graph, qy_pending_ref(edge), &place, c->err));
+    if (place != QY_NO_ROW && !qy_row_is_deleted(table, place))
         return fail_key(c);
-    return qy_lookup_put(&table->edge_keys, &c->graph->cache, hash, edge, c->err);
+    const uint32_t tag = qy_hash_tag(hash);
+    const qy_hashed_row *last = qy_hashed_rows_find(&table->edge_keys, tag);
+    for (const qy_hashed_row *other = last; other; other = other->previous) {
+        if (other->id != edge->id && has_key(table->type, qy_pending_of(table, other->id), edge))
+            return fail_key(c);
+        PF_TRY(qy_graph_step(c->graph, c->err));
+    }
+    return last && last->id == edge->id
+               ? SLUICE_OK
+               : qy_hashed_rows_add(&table->edge_keys, &c->graph->writes, tag, edge->id, c->err);
 }
 
 /* ---- declared tuples, which also hold for the stored rows that lack their type's labels ---- */
@@ -204,17 +213,16 @@ static sluice_status relax_tuple(check *c, qy_table *table, const st_unique *tup
 
 static sluice_status check_row(check *c, qy_pending *row, bool deferred)
 {
-    qy_table *table = qy_table_of(c->graph, row->ref);
+    qy_table *table = qy_table_of(c->graph, qy_pending_ref(row));
     const bool may_lack_labels = table->rows > 0 && (uint32_t)table->labels_column < table->stored->property_count;
-    c->row = row->ref;
+    c->row = qy_pending_ref(row);
     pf_arena_reset(&c->arena);
     for (uint32_t i = 0; may_lack_labels && i < table->type->unique_count; i++)
         if (!table->type->uniques[i].lookup && st_rules_can_relax(c->graph->schema, table->type, -1))
             PF_TRY(relax_tuple(c, table, &table->type->uniques[i]));
     if (deferred)
         return SLUICE_OK;
-    if (table->type->edge && row->ref.id & QY_NEW_ROW && !qy_is_keyless(table->type) &&
-        !st_has_generated_key(table->type))
+    if (table->type->edge && row->id & QY_NEW_ROW && !qy_is_keyless(table->type) && !st_has_generated_key(table->type))
         PF_TRY(check_edge_key(c, table, row));
     return check_rules(c, table);
 }

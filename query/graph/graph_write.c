@@ -34,50 +34,51 @@ sluice_status qy_fail_null(const st_type_def *type, uint32_t column, sluice_erro
 typedef struct undo_record {
     qy_pending *row;
     int column;
-    qy_value old;
+    qy_value *cell, old;
 } undo_record;
 
 typedef struct qy_savepoint {
     bool active;
     qy_changes changes;
-    PF_ARRAY(undo_record) log; /* in the graph's arena */
+    PF_ARRAY(undo_record) log; /* in graph->writes */
 } qy_savepoint;
 
-/* Before the change. */
-static sluice_status log_undo(qy_graph *graph, qy_pending *row, int column, sluice_error *err)
+bool qy_graph_has_savepoint(const qy_graph *graph)
+{
+    return graph->savepoint && graph->savepoint->active;
+}
+
+/* Before the change. `cell` is NULL for EXISTENCE. */
+static sluice_status log_undo(qy_graph *graph, qy_pending *row, int column, qy_value *cell, sluice_error *err)
 {
     qy_savepoint *point = graph->savepoint;
-    if (!point || !point->active)
+    if (!qy_graph_has_savepoint(graph))
         return SLUICE_OK;
-    PF_TRY(PF_ARENA_RESERVE(&graph->arena, &point->log, 1, err));
-    const bool is_null = column == EXISTENCE || (row->ref.id & QY_NEW_ROW && !qy_written_cell(row, column));
-    point->log.items[point->log.count++] = (undo_record){row, column, is_null ? qy_null() : row->cells[column]};
+    PF_TRY(PF_ARENA_RESERVE(&graph->writes, &point->log, 1, err));
+    const bool is_null = !cell || (row->id & QY_NEW_ROW && !qy_written_cell(row, column));
+    point->log.items[point->log.count++] = (undo_record){row, column, cell, is_null ? qy_null() : *cell};
+    return SLUICE_OK;
+}
+
+static sluice_status list_row(qy_graph *graph, qy_pending_rows *rows, qy_pending *row, sluice_error *err)
+{
+    PF_TRY(PF_ARENA_RESERVE(&graph->writes, rows, 1, err));
+    rows->items[rows->count++] = row;
     return SLUICE_OK;
 }
 
 static sluice_status mark_stale(qy_graph *graph, qy_pending *row, sluice_error *err)
 {
-    qy_table *table = qy_table_of(graph, row->ref);
+    qy_table *table = qy_table_of(graph, qy_pending_ref(row));
     if (!table->indexes || row->stale)
         return SLUICE_OK;
     row->stale = true;
-    return PF_ARRAY_PUSH(&table->stale, err, row);
-}
-
-static sluice_status add_row(qy_graph *graph, qy_table *table, uint64_t id, qy_pending **ret_row, sluice_error *err)
-{
-    PF_TRY(PF_ARENA_NEW(&graph->arena, *ret_row, 1, err));
-    (*ret_row)->ref = qy_row(table, id);
-    if (!(id & QY_NEW_ROW))
-        PF_TRY(qy_lookup_put(&table->changed, &graph->arena, id, *ret_row, err));
-    return PF_ARRAY_PUSH(&table->pending, err, *ret_row);
+    return list_row(graph, &table->stale, row, err);
 }
 
 static sluice_status touch(qy_graph *graph, qy_ref ref, qy_pending **ret_row, sluice_error *err)
 {
-    qy_table *table = qy_table_of(graph, ref);
-    *ret_row = qy_pending_of(table, ref.id);
-    return *ret_row ? SLUICE_OK : add_row(graph, table, ref.id, ret_row, err);
+    return qy_pending_enter(&qy_table_of(graph, ref)->pending, &graph->writes, ref, ret_row, err);
 }
 
 static sluice_status mark_unchecked(qy_graph *graph, qy_pending *row, sluice_error *err)
@@ -86,27 +87,20 @@ static sluice_status mark_unchecked(qy_graph *graph, qy_pending *row, sluice_err
     if (row->unchecked || !schema->open)
         return SLUICE_OK;
     row->unchecked = true;
-    return PF_ARRAY_PUSH(&graph->unchecked, err, row);
+    return list_row(graph, &graph->unchecked, row, err);
 }
 
 sluice_status qy_put_cell(qy_graph *graph, qy_ref ref, int column, qy_value value, sluice_error *err)
 {
-    qy_table *table = qy_table_of(graph, ref);
+    const uint32_t width = qy_table_of(graph, ref)->type->property_count;
     qy_pending *row = NULL;
+    qy_value *cell = NULL;
     PF_TRY(touch(graph, ref, &row, err));
     PF_TRY(mark_unchecked(graph, row, err));
-    if ((uint32_t)column >= row->width) {
-        qy_value *cells;
-        const uint32_t width = table->type->property_count + row->width; /* room for a type that is growing */
-        PF_TRY(PF_ARENA_NEW(&graph->arena, cells, width, err));
-        for (uint32_t i = 0; i < width; i++)
-            cells[i] = i < row->width ? row->cells[i] : (qy_value){.kind = QY_KINDS};
-        row->cells = cells;
-        row->width = width;
-    }
+    PF_TRY(qy_pending_reserve_cell(row, &graph->writes, (uint32_t)column, width, &cell, err));
     PF_TRY(mark_stale(graph, row, err));
-    PF_TRY(log_undo(graph, row, column, err));
-    return qy_copy(graph, &graph->arena, value, &row->cells[column], err);
+    PF_TRY(log_undo(graph, row, column, cell, err));
+    return qy_copy(graph, &graph->writes, value, cell, err);
 }
 
 static sluice_status put_default(qy_graph *graph, qy_ref ref, uint32_t column, sluice_error *err)
@@ -130,10 +124,10 @@ done:
 static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_row, sluice_error *err)
 {
     const st_type_def *type = table->type;
-    PF_TRY(add_row(graph, table, QY_NEW_ROW | table->pending.count, ret_row, err));
-    PF_TRY(log_undo(graph, *ret_row, EXISTENCE, err));
+    PF_TRY(touch(graph, qy_row(table, QY_NEW_ROW | table->pending.count), ret_row, err));
+    PF_TRY(log_undo(graph, *ret_row, EXISTENCE, NULL, err));
     PF_TRY(mark_unchecked(graph, *ret_row, err));
-    const qy_ref ref = (*ret_row)->ref;
+    const qy_ref ref = qy_pending_ref(*ret_row);
     for (uint32_t i = 0; i < type->property_count; i++)
         if (type->properties[i].default_value.present)
             PF_TRY(put_default(graph, ref, i, err));
@@ -207,8 +201,8 @@ sluice_status qy_graph_create_node(qy_graph *graph, const qy_names *labels, qy_r
     PF_TRY(create(graph, table, &row, err));
     graph->changes.nodes_created++;
     graph->changes.labels_added += set.length;
-    *ret_node = row->ref;
-    return put_labels(graph, row->ref, set, err);
+    *ret_node = qy_pending_ref(row);
+    return put_labels(graph, qy_pending_ref(row), set, err);
 }
 
 static sluice_status check_endpoint(qy_graph *graph, qy_ref node, sluice_error *err)
@@ -233,18 +227,12 @@ sluice_status qy_graph_create_relationship(qy_graph *graph, qy_ref from, qy_name
     pf_arena_reset(&graph->scratch);
     PF_TRY(qy_edge_table(graph, qy_table_of(graph, from), type, qy_table_of(graph, to), &table, err));
     PF_TRY(create(graph, table, &row, err));
-    for (uint32_t end = 0; end < 2; end++) {
-        qy_lookup *added = &table->ends[end].added;
-        row->ends[end] = end == 0 ? from : to;
-        row->previous[end] = qy_lookup_get(added, row->ends[end].id);
-        row->degree[end] = row->previous[end] ? row->previous[end]->degree[end] + 1 : 1;
-        PF_TRY(qy_lookup_put(added, &graph->arena, row->ends[end].id, row, err));
-    }
+    PF_TRY(qy_pending_connect(&table->pending, &graph->writes, row, (uint64_t[]){from.id, to.id}, err));
     graph->changes.relationships_created++;
-    *ret_relationship = row->ref;
-    return !qy_table_stores_labels(table)
-               ? SLUICE_OK
-               : qy_put_cell(graph, row->ref, table->labels_column, qy_string(type->text, type->length), err);
+    *ret_relationship = qy_pending_ref(row);
+    return !qy_table_stores_labels(table) ? SLUICE_OK
+                                          : qy_put_cell(graph, qy_pending_ref(row), table->labels_column,
+                                                        qy_string(type->text, type->length), err);
 }
 
 /* ---- properties ---- */
@@ -328,15 +316,31 @@ sluice_status qy_graph_set_all(qy_graph *graph, qy_ref element, qy_value map, bo
 
 /* ---- deleting ---- */
 
+#define LOOKED_UP_NODES 256u /* that a statement deletes before a join is worth setting up */
+
 static sluice_status delete_relationships(qy_graph *graph, qy_ref node, sluice_error *err)
 {
     qy_step any_step = {.direction = ST_BOTH};
     qy_hops hops = {0};
-    sluice_status status = qy_graph_expand(graph, node, &any_step, NULL, &hops, err);
-    for (size_t i = 0; i < hops.count && status == SLUICE_OK; i++)
-        status = qy_graph_delete(graph, hops.items[i].relationship, false, err);
+    sluice_status status = SLUICE_OK;
+    for (qy_expansion cursor = {0}; !cursor.done && status == SLUICE_OK; hops.count = 0) {
+        status = qy_graph_expand_next(graph, node, &any_step, &cursor, ST_WATCH_ROWS, &hops, err);
+        for (size_t i = 0; i < hops.count && status == SLUICE_OK; i++)
+            status = qy_graph_delete(graph, hops.items[i].relationship, false, err);
+    }
     PF_ARRAY_FREE(&hops);
     return status;
+}
+
+static sluice_status detach_node(qy_graph *graph, qy_ref node, sluice_error *err)
+{
+    qy_table *table = qy_table_of(graph, node);
+    const bool are_many = graph->changes.nodes_deleted >= LOOKED_UP_NODES || graph->forces_bulk;
+    if (!graph->defers_detach || !are_many || node.id & QY_NEW_ROW)
+        return delete_relationships(graph, node, err);
+    if (!table->detached)
+        PF_TRY(st_row_set_new(&table->detached, err));
+    return st_row_set_add(table->detached, node.id, err);
 }
 
 sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, sluice_error *err)
@@ -345,15 +349,15 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
     qy_pending *row = NULL;
     PF_TRY(qy_check_writable(graph, err));
     if (!edge && detach)
-        PF_TRY(delete_relationships(graph, element, err));
+        PF_TRY(detach_node(graph, element, err));
     PF_TRY(touch(graph, element, &row, err));
     if (row->deleted)
         return SLUICE_OK;
-    PF_TRY(log_undo(graph, row, EXISTENCE, err));
-    row->deleted = qy_table_of(graph, row->ref)->has_deleted = true;
+    PF_TRY(log_undo(graph, row, EXISTENCE, NULL, err));
+    row->deleted = qy_table_of(graph, qy_pending_ref(row))->has_deleted = true;
     *(edge ? &graph->changes.relationships_deleted : &graph->changes.nodes_deleted) += 1;
     if (!edge && !detach)
-        PF_TRY(PF_ARRAY_PUSH(&graph->undetached, err, element));
+        PF_TRY(list_row(graph, &graph->undetached, row, err));
     return qy_graph_step(graph, err);
 }
 
@@ -362,7 +366,8 @@ static sluice_status check_undetached(qy_graph *graph, sluice_error *err)
     qy_step any_step = {.direction = ST_BOTH};
     uint64_t left = 0;
     while (graph->undetached.count > 0 && left == 0)
-        PF_TRY(qy_graph_degree(graph, graph->undetached.items[--graph->undetached.count], &any_step, &left, err));
+        PF_TRY(qy_graph_degree(graph, qy_pending_ref(graph->undetached.items[--graph->undetached.count]), &any_step,
+                               &left, err));
     if (left == 0)
         return SLUICE_OK;
     sluice_status status =
@@ -373,6 +378,7 @@ static sluice_status check_undetached(qy_graph *graph, sluice_error *err)
 
 sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_error *err)
 {
+    PF_ALWAYS(!graph->defers_detach);
     *ret_changes = graph->changes;
     graph->changes = (qy_changes){0};
     graph->index_changes = (qy_index_changes){0};
@@ -406,7 +412,7 @@ bool qy_graph_may_restore(const qy_graph *graph, uint16_t table, int column)
 {
     for (size_t i = 0; graph->savepoint && i < graph->savepoint->log.count; i++) {
         const undo_record *record = &graph->savepoint->log.items[i];
-        if (record->row->ref.table == table &&
+        if (record->row->table == table &&
             (record->row->deleted || (record->column == column && record->old.kind != QY_NULL)))
             return true;
     }
@@ -421,9 +427,9 @@ sluice_status qy_graph_rollback(qy_graph *graph, sluice_error *err)
         const undo_record *record = &point->log.items[--point->log.count];
         if (record->column == EXISTENCE) {
             record->row->deleted = !record->row->deleted;
-            qy_table_of(graph, record->row->ref)->has_deleted = true;
+            qy_table_of(graph, qy_pending_ref(record->row))->has_deleted = true;
         } else {
-            record->row->cells[record->column] = record->old;
+            *record->cell = record->old;
         }
         PF_TRY(mark_stale(graph, record->row, err));
     }

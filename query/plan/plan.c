@@ -281,6 +281,31 @@ static bool may_read_graph(const qy_clause *clause)
     return !list || (list->flags & QY_HAS_SUBQUERY) || qy_expr_reads(list, 0, clause->first_slot);
 }
 
+/* Does the clause do no more than pass on, unwind or delete the values of variables? */
+static bool only_deletes(const qy_clause *clause)
+{
+    if (clause->where || clause->skip || clause->limit || clause->order.count || clause->keys.count ||
+        clause->aggregates.count || clause->on_error != QY_ON_ERROR_FAIL)
+        return false;
+    if (clause->kind == QY_C_SUBQUERY) {
+        QY_EACH (branch, clause->query->branches)
+            QY_EACH (inner, branch->clauses)
+                if (!only_deletes(*inner))
+                    return false;
+        return true;
+    }
+    if (clause->kind != QY_C_UPDATE && clause->kind != QY_C_WITH && clause->kind != QY_C_UNWIND)
+        return false;
+    QY_EACH (item, clause->items)
+        if (!item->expr || item->expr->kind != QY_X_VARIABLE)
+            return false;
+    QY_EACH (update, clause->updates)
+        if ((update->kind != QY_U_DELETE && update->kind != QY_U_DETACH_DELETE) ||
+            update->target->kind != QY_X_VARIABLE)
+            return false;
+    return true;
+}
+
 static sluice_status plan_branch(qy_planner *p, const qy_branch *branch)
 {
     uint32_t base = branch->clauses.items[0]->first_slot;
@@ -294,6 +319,8 @@ static sluice_status plan_branch(qy_planner *p, const qy_branch *branch)
             reads = false;
         }
         PF_TRY(plan_clause(p, &each, end, base));
+        if (clause->writes && !p->writing)
+            p->last->only_deletes = only_deletes(clause);
         reads = reads || may_read_graph(clause);
         writes = clause->writes;
     }

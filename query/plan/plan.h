@@ -48,6 +48,7 @@ struct qy_op {
     uint32_t base;   /* the slots below it belong to an enclosing query */
     qy_names labels, keys;
     bool unwinds_range; /* its value is a call of range() */
+    bool only_deletes;  /* nothing reads the graph between its first row and its last */
 
     /* Pipelines (query/vector/pipeline.h). */
     const struct qy_pipeline *pipeline; /* if it is one */

@@ -9,6 +9,7 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "query/graph/graph_undo.h"
+#include "query/run/packed_rows.h"
 #include "query/run/ties.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
@@ -65,37 +66,46 @@ static sluice_status start_returning(qy_run *run, qy_op *op, qy_state *s)
 
 /* ---- Eager ---- */
 
+typedef struct row_queue {
+    qy_packed_rows rows;
+    qy_packed_cursor next;
+} row_queue;
+
 static sluice_status eager_start(qy_run *run, qy_op *op, qy_state *s)
 {
     (void)run, (void)op;
-    *(kept_rows *)s->own = (kept_rows){0};
+    *(row_queue *)s->own = (row_queue){0};
     return SLUICE_OK;
 }
 
 static sluice_status eager_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     (void)keep;
-    return keep_slots(run, op, s, s->own);
+    return qy_pack_row(run, &op->slots, &s->kept, &((row_queue *)s->own)->rows);
 }
 
 static sluice_status eager_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
-    kept_rows *rows = s->own;
-    *found = rows->next < rows->count;
+    row_queue *queue = s->own;
+    *found = queue->next.row < queue->rows.count;
+    if (s->row.used)
+        pf_arena_reset(&s->row);
     if (*found)
-        restore_slots(run, op, rows, rows->next++ * op->slots.count);
+        return qy_unpack_row(run, &op->slots, &queue->rows, &queue->next, &s->row);
+    pf_arena_reset(&s->kept); /* later clauses need the space */
     return SLUICE_OK;
 }
 
 const qy_op_type qy_op_eager = {"Eager",         eager_start, eager_row,
-                                start_returning, eager_step,  .own_size = sizeof(kept_rows)};
+                                start_returning, eager_step,  .own_size = sizeof(row_queue)};
 
 /* ---- CALL { ... } IN TRANSACTIONS that survives errors ----
  * Each batch of input rows runs under a savepoint. Input and output rows have the same slots. */
 
 typedef struct batching {
-    kept_rows output; /* first, for eager_step */
-    kept_rows input;
+    row_queue output; /* first, for eager_step */
+    row_queue input;
+    qy_packed_cursor batch_start;
     bool warned;
 } batching;
 
@@ -121,14 +131,14 @@ static sluice_status batches_row(qy_run *run, qy_op *op, qy_state *s, bool *keep
 {
     (void)keep;
     clear_columns(run, op->clause, qy_null());
-    return keep_slots(run, op, s, &((batching *)s->own)->input);
+    return qy_pack_row(run, &op->slots, &s->kept, &((batching *)s->own)->input.rows);
 }
 
-/* Appends the output of the batch at input.next. It runs only if it is `started` and has no `error`. */
+/* Appends the output of the batch at batch_start. It runs only if it is `started` and has no `error`. */
 static sluice_status add_batch(qy_run *run, qy_op *op, qy_state *s, bool started, const char *error)
 {
     batching *all = s->own;
-    const size_t first = all->input.next;
+    const size_t first = all->batch_start.row;
     const bool runs = started && !error, returns = op->clause->query->columns.count > 0;
     char id[32];
     (void)snprintf(id, sizeof id, "batch-%zu", (size_t)(first / s->limit + 1));
@@ -138,18 +148,20 @@ static sluice_status add_batch(qy_run *run, qy_op *op, qy_state *s, bool started
                           {qy_cstring("transactionId"), started ? qy_cstring(id) : qy_null()}};
     qy_value report;
     PF_TRY(qy_map(&run->cx, entries, sizeof entries / sizeof *entries, &report));
-    for (size_t i = first; i < all->input.count && i - first < s->limit; i++) {
-        const size_t before = all->output.count;
+    all->input.next = all->batch_start;
+    for (size_t i = first; i < all->input.rows.count && i - first < s->limit; i++) {
+        const size_t before = all->output.rows.count;
         PF_TRY(qy_tick(run, 1));
-        restore_slots(run, op, &all->input, i * op->slots.count);
+        pf_arena_reset(&s->scratch);
+        PF_TRY(qy_unpack_row(run, &op->slots, &all->input.rows, &all->input.next, &s->scratch));
         clear_columns(run, op->clause, report);
         qy_rewind(run, op->inner.items[0]);
         for (bool found = runs; found;) {
             PF_TRY(qy_pull(run, op->inner.items[0], &found));
-            PF_TRY(found && returns ? keep_slots(run, op, s, &all->output) : SLUICE_OK);
+            PF_TRY(found && returns ? qy_pack_row(run, &op->slots, &s->kept, &all->output.rows) : SLUICE_OK);
         }
-        if (all->output.count == before && (!runs || !returns || op->clause->optional))
-            PF_TRY(keep_slots(run, op, s, &all->output));
+        if (all->output.rows.count == before && (!runs || !returns || op->clause->optional))
+            PF_TRY(qy_pack_row(run, &op->slots, &s->kept, &all->output.rows));
     }
     return runs ? qy_graph_release(run->graph, run->cx.err) : SLUICE_OK;
 }
@@ -163,7 +175,7 @@ static bool is_recoverable(sluice_status status, const sluice_error *err)
            status == SLUICE_CONSTRAINT_ENDPOINT || status == SLUICE_CONSTRAINT_UNIQUE || status == SLUICE_KEY_CONFLICT;
 }
 
-static sluice_status undo_batch(qy_run *run, qy_op *op, qy_state *s, size_t earlier_rows)
+static sluice_status undo_batch(qy_run *run, qy_op *op, qy_state *s, const qy_packed_rows *earlier_rows)
 {
     batching *all = s->own;
     const char *text = run->cx.err->text;
@@ -179,21 +191,20 @@ static sluice_status undo_batch(qy_run *run, qy_op *op, qy_state *s, size_t earl
     if (!error || !run->warning)
         return pf_fail_memory(run->cx.err);
     PF_TRY(qy_graph_rollback(run->graph, run->cx.err));
-    all->output.count = earlier_rows;
-    all->output.values.count = earlier_rows * op->slots.count;
+    all->output.rows = *earlier_rows;
     return add_batch(run, op, s, true, error);
 }
 
 static sluice_status run_batches(qy_run *run, qy_op *op, qy_state *s)
 {
     batching *all = s->own;
-    for (bool starts = true; all->input.next < all->input.count; all->input.next += s->limit) {
-        const size_t earlier_rows = all->output.count;
+    for (bool starts = true; all->batch_start.row < all->input.rows.count; all->batch_start = all->input.next) {
+        const qy_packed_rows earlier_rows = all->output.rows;
         PF_TRY(starts ? qy_graph_savepoint(run->graph, run->cx.err) : SLUICE_OK);
         const sluice_status status = add_batch(run, op, s, starts, NULL);
         if (status == SLUICE_OK)
             continue;
-        PF_TRY(is_recoverable(status, run->cx.err) ? undo_batch(run, op, s, earlier_rows) : status);
+        PF_TRY(is_recoverable(status, run->cx.err) ? undo_batch(run, op, s, &earlier_rows) : status);
         starts = op->clause->on_error == QY_ON_ERROR_CONTINUE;
     }
     return SLUICE_OK;

@@ -36,11 +36,11 @@ typedef struct call_state {
 /* Without a filter, only text, lists, vectors and JSON can have a part in the answer. */
 static bool changes_answer(const qy_table *table, const qy_pending *row, bool filtered)
 {
-    if (row->deleted || row->ref.id & QY_NEW_ROW)
+    if (row->deleted || row->id & QY_NEW_ROW)
         return true;
-    for (uint32_t i = 0; i < row->width && i < table->type->property_count; i++) {
+    for (uint32_t i = 0; i < table->type->property_count; i++) {
         const st_type type = table->type->properties[i].type;
-        if (row->cells[i].kind != QY_KINDS && (filtered || type == ST_STRING || st_type_is_nested(type)))
+        if (qy_written_cell(row, (int)i) && (filtered || type == ST_STRING || st_type_is_nested(type)))
             return true;
     }
     return false;
@@ -67,15 +67,15 @@ static sluice_status add_pending(call_state *call, const qy_table *table, const 
     qy_value properties;
     bool ranked = false;
     if (changes_answer(table, row, false)) {
-        PF_TRY(row->ref.id & QY_NEW_ROW ? SLUICE_OK : st_row_set_add(part->replaced, row->ref.id, err));
+        PF_TRY(row->id & QY_NEW_ROW ? SLUICE_OK : st_row_set_add(part->replaced, row->id, err));
         PF_TRY(row->deleted ? SLUICE_OK
-                            : is_in_scope(call, part->rule ? &part->rule->scope : &call->collection.scope, row->ref,
-                                          &ranked, err));
+                            : is_in_scope(call, part->rule ? &part->rule->scope : &call->collection.scope,
+                                          qy_pending_ref(row), &ranked, err));
     }
     if (!ranked)
         return st_append_datum(part->unstored, (st_datum){0}, err);
     call->json.length = 0;
-    PF_TRY(qy_graph_properties(call->cx.graph, row->ref, QY_READ_SHOWN, call->cx.arena, &properties, err));
+    PF_TRY(qy_graph_properties(call->cx.graph, qy_pending_ref(row), QY_READ_SHOWN, call->cx.arena, &properties, err));
     PF_TRY(qy_to_json(&call->cx, properties, QY_JSON_TAGGED, &call->json));
     return st_append_datum(part->unstored, (st_datum){call->json.data, call->json.length}, err);
 }
@@ -86,7 +86,7 @@ static sluice_status add_writes(call_state *call, const qy_table *table, st_sear
     bool pending = false;
     PF_TRY(qy_spend(call->cx.graph, table->pending.count, err));
     for (size_t i = 0; i < table->pending.count && !pending; i++)
-        pending = changes_answer(table, table->pending.items[i], call->request.where != NULL);
+        pending = changes_answer(table, qy_pending_at(&table->pending, i), call->request.where != NULL);
     if (!pending)
         return SLUICE_OK;
     if (call->request.where || call->request.keys || part->places || (call->source && call->source->alias)) {
@@ -98,7 +98,7 @@ static sluice_status add_writes(call_state *call, const qy_table *table, st_sear
     PF_TRY(st_row_set_new(&part->replaced, err));
     PF_TRY(st_column_builder_new(&(st_column_spec){.type = ST_JSON, .nullable = true}, &part->unstored, err));
     for (size_t i = 0; i < table->pending.count; i++)
-        PF_TRY(add_pending(call, table, table->pending.items[i], part));
+        PF_TRY(add_pending(call, table, qy_pending_at(&table->pending, i), part));
     return SLUICE_OK;
 }
 
@@ -137,7 +137,7 @@ static sluice_status add_hit(call_state *call, st_hit hit)
     qy_table *table = NULL;
     PF_TRY(qy_table_for(call->cx.graph, call->collection.parts.items[hit.part].type->table, &table, call->cx.err));
     PF_TRY(hit.fragment == ST_UNSTORED ? SLUICE_OK : qy_table_open(call->cx.graph, table, call->cx.err));
-    const qy_ref row = hit.fragment == ST_UNSTORED ? table->pending.items[hit.position]->ref
+    const qy_ref row = hit.fragment == ST_UNSTORED ? qy_pending_ref(qy_pending_at(&table->pending, hit.position))
                                                    : qy_row(table, (uint64_t)hit.fragment << 32 | hit.position);
     if (rule && rule->kind == ST_RULE_VECTOR)
         hit.score = strcmp(rule->option, "l2") == 0 ? 1 / (1 + hit.score * hit.score) : (1 + hit.score) / 2;

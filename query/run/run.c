@@ -3,6 +3,7 @@
  */
 #include "query/run/run.h"
 #include "platform/reason.h"
+#include "query/graph/graph_bulk.h"
 #include "query/run/op_algorithm.h"
 
 #include <inttypes.h>
@@ -42,7 +43,15 @@ static sluice_status fail_memory(qy_run *run)
     pf_error_clear(run->cx.err);
     pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT,
             "the statement needs more than its limit of %" PRIu64 " bytes of memory", run->options.memory_bytes);
-    if (run->budget.refused)
+    if (run->ast->query->writes && (run->budget.refused || qy_graph_lacks_files(run->graph)))
+        pf_hint(run->cx.err,
+                "its rows outgrew their temporary files, which are limited to %d times --memory, half of the free "
+                "space in TMPDIR, and a hosted graph's quota; use load, or repeat it on parts: WITH n LIMIT 100000",
+                SPILL_FACTOR);
+    else if (run->ast->query->writes)
+        pf_hint(run->cx.err, "rows and writes spill to files, but a list cannot: instead of collect(), write each row "
+                             "directly, as in MATCH (n) SET n.x = 1 RETURN count(*); or raise --memory");
+    else if (run->budget.refused)
         pf_hint(run->cx.err,
                 "narrow the pattern, add LIMIT, or raise --memory; temporary files are limited to %d times that, "
                 "to half of the free space in TMPDIR, and to a hosted graph's quota",
@@ -55,6 +64,8 @@ static sluice_status fail_memory(qy_run *run)
 
 void qy_explain_memory(qy_run *run)
 {
+    if (qy_graph_lacks_files(run->graph) && pf_error_is(run->cx.err, PF_REASON_NO_MEMORY))
+        fail_memory(run);
     for (const qy_state *s = run->states; s < run->states + run->plan->op_count; s++)
         if (run->options.memory_bytes && (s->row.failed || s->kept.failed || s->scratch.failed))
             fail_memory(run);
@@ -208,7 +219,10 @@ static sluice_status read_input(qy_run *run, qy_op *op, qy_state *s, bool *found
         PF_TRY(qy_pull(run, op->input, found));
     reset(&s->row);
     run->cx.arena = &s->row;
+    if (op->only_deletes && *found)
+        qy_graph_begin_detaching(run->graph);
     if (!*found) {
+        PF_TRY(op->only_deletes ? qy_graph_end_detaching(run->graph, run->cx.err) : SLUICE_OK);
         s->phase = type->finish ? STEPPING : DONE;
         return type->finish ? type->finish(run, op, s) : SLUICE_OK;
     }

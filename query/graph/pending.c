@@ -1,0 +1,83 @@
+/* See pending.h. */
+#include "query/graph/pending.h"
+
+static qy_pending_block *writable_block_of(qy_pending *row)
+{
+    return (qy_pending_block *)(row - row->number % QY_BLOCK_ROWS);
+}
+
+static sluice_status append_row(qy_pending_table *rows, pf_arena *arena, qy_ref ref, sluice_error *err)
+{
+    const uint32_t number = (uint32_t)rows->count;
+    if (number == INT32_MAX)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a commit changes at most %d rows", INT32_MAX);
+    if (number % QY_BLOCK_ROWS == 0) {
+        PF_TRY(PF_ARENA_RESERVE(arena, &rows->blocks, 1, err));
+        PF_TRY(PF_ARENA_NEW(arena, rows->blocks.items[rows->blocks.count], 1, err));
+        rows->blocks.count++;
+    }
+    rows->count++;
+    *qy_pending_at(rows, number) = (qy_pending){.id = ref.id, .number = number, .table = ref.table};
+    return SLUICE_OK;
+}
+
+sluice_status qy_pending_enter(qy_pending_table *rows, pf_arena *arena, qy_ref ref, qy_pending **ret_row,
+                               sluice_error *err)
+{
+    uint32_t *link = NULL;
+    if (ref.id & QY_NEW_ROW) {
+        if (ref.id == (QY_NEW_ROW | rows->count))
+            PF_TRY(append_row(rows, arena, ref, err));
+        *ret_row = qy_pending_at(rows, ref.id & ~QY_NEW_ROW);
+        return SLUICE_OK;
+    }
+    PF_TRY(qy_row_map_enter(&rows->by_place, arena, ref.id, &link, err));
+    if (*link == 0) {
+        PF_TRY(append_row(rows, arena, ref, err));
+        *link = (uint32_t)rows->count;
+        rows->stored_count++;
+    }
+    *ret_row = qy_pending_at(rows, *link - 1);
+    return SLUICE_OK;
+}
+
+sluice_status qy_pending_reserve_cell(qy_pending *row, pf_arena *arena, uint32_t column, uint32_t width,
+                                      qy_value **ret_cell, sluice_error *err)
+{
+    qy_pending_block *block = writable_block_of(row);
+    PF_ASSERT(column < width);
+    if (column >= block->width) {
+        qy_value **columns;
+        width += block->width; /* room for a type that is growing */
+        PF_TRY(PF_ARENA_NEW(arena, columns, width, err));
+        for (uint32_t i = 0; i < block->width; i++)
+            columns[i] = block->columns[i];
+        block->columns = columns;
+        block->width = width;
+    }
+    if (!block->columns[column]) {
+        PF_TRY(PF_ARENA_NEW(arena, block->columns[column], QY_BLOCK_ROWS, err));
+        for (uint32_t i = 0; i < QY_BLOCK_ROWS; i++)
+            block->columns[column][i].kind = QY_KINDS;
+    }
+    *ret_cell = &block->columns[column][row->number % QY_BLOCK_ROWS];
+    return SLUICE_OK;
+}
+
+sluice_status qy_pending_connect(qy_pending_table *rows, pf_arena *arena, qy_pending *edge, const uint64_t nodes[2],
+                                 sluice_error *err)
+{
+    qy_pending_block *block = writable_block_of(edge);
+    PF_ASSERT(edge->id & QY_NEW_ROW);
+    if (!block->ends)
+        PF_TRY(PF_ARENA_NEW(arena, block->ends, QY_BLOCK_ROWS, err));
+    for (uint32_t end = 0; end < 2; end++) {
+        uint32_t *last = NULL;
+        PF_TRY(qy_row_map_enter(&rows->by_end[end], arena, nodes[end], &last, err));
+        const qy_pending *previous = qy_pending_follow(rows, *last);
+        block->ends[edge->number % QY_BLOCK_ROWS][end] =
+            (qy_new_end){nodes[end], *last, previous ? qy_new_ends(previous)[end].degree + 1 : 1};
+        *last = edge->number + 1;
+    }
+    return SLUICE_OK;
+}
