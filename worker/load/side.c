@@ -152,9 +152,10 @@ static sluice_status find_origin(const wk_catalogue *catalogue, const wk_staged 
     if (!order->data)
         PF_TRY(wk_spool_map(catalogue->spool, item->order, order, err));
     const void *entries = order->data;
-    if (position >= order->length / (wk_is_thin(item) ? sizeof(uint64_t) : sizeof(uint32_t)))
+    const bool has_codes = wk_is_thin(item) && catalogue->chunks;
+    if (position >= order->length / (has_codes ? sizeof(uint64_t) : sizeof(uint32_t)))
         return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
-    if (!wk_is_thin(item)) {
+    if (!has_codes) {
         *ret_origin = (wk_origin){item, item->first_record + ((const uint32_t *)entries)[position]};
         return SLUICE_OK;
     }

@@ -26,7 +26,8 @@ typedef struct wk_catalogue {
         st_row_set *rows;
     } * hidden;
     uint32_t hidden_count;
-    /* The rows of a thin item come from any of these items. Its file of order has the wk_row_code of each. */
+    /* The rows of a thin item come from any of these items. Its file of order has the wk_row_code of each.
+     * NULL: it has their records, like that of any other item. */
     const struct wk_catalogue *chunks;
 } wk_catalogue;
 
