@@ -77,7 +77,7 @@ sluice_status ad_lost_copy_plan(ad_lost *lost, const co_write *write, sluice_err
     for (uint32_t t = 0; t < delta->edit_count; t++) {
         const st_edit *edit = &delta->edits[t].edit;
         PF_ASSERT(!edit->replace && edit->out_count == 0);
-        PF_TRY(PF_ARRAY_PUSH(&lost->edits, err, (st_edit){.table = edit->table, .deletes = edit->deletes}));
+        PF_TRY(PF_ARRAY_PUSH(&lost->edits, err, (st_edit){.table = edit->table, .deletes = edit->deletes, .carried = edit->carried}));
         st_edit *copy = &lost->edits.items[t];
         for (uint32_t i = 0; i < edit->delete_count; i++)
             PF_TRY(PF_APPEND(copy->delete_rows, copy->delete_count, err, edit->delete_rows[i]));
@@ -204,12 +204,13 @@ sluice_status ad_redo_find_row(const ad_redo *redo, qy_version version, uint64_t
 
 /* ---- the new plan ---- */
 
-/* Takes a row that the lost plan edits out of the counts. A fragment may hold copies of unchanged rows, which never counted. */
-static sluice_status discount_row(const ad_redo *redo, uint64_t table, uint64_t id, sluice_error *err)
+/* Takes a row that the lost plan edits out of the counts. A thin fragment also carries unchanged rows. */
+static sluice_status discount_row(const ad_redo *redo, st_edit *edit, uint64_t id, sluice_error *err)
 {
+    const uint64_t table = edit->table;
     st_commit *commit = &redo->write->delta.commit;
     st_element rows[2];
-    bool differs = false;
+    bool differs = edit->carried == 0;
     PF_TRY(find_element(redo->views[QY_PLANNED], table, id, &rows[0], err));
     if (rows[0].place == UINT64_MAX) {
         commit->deleted--;
@@ -226,16 +227,17 @@ static sluice_status discount_row(const ad_redo *redo, uint64_t table, uint64_t 
         differs = !st_value_same(&cells[0], at[0], &cells[1], at[1]);
     }
     commit->updated -= differs;
+    edit->carried -= !differs;
     return SLUICE_OK;
 }
 
-static sluice_status discount_rows(const ad_redo *redo, uint64_t table, const st_row_set *stale, const st_row_set *edited,
+static sluice_status discount_rows(const ad_redo *redo, st_edit *edit, const st_row_set *stale, const st_row_set *edited,
                                    sluice_error *err)
 {
     st_row_iterator ids = {.set = stale};
     for (uint64_t id, count = 1; st_row_next(&ids, &id); count++) {
         if (st_row_set_contains(edited, id))
-            PF_TRY(discount_row(redo, table, id, err));
+            PF_TRY(discount_row(redo, edit, id, err));
         if (count % ST_WATCH_ROWS == 0)
             PF_TRY(ad_limits_step(redo->writer->limits, ST_WATCH_ROWS, err));
     }
@@ -292,7 +294,8 @@ static sluice_status keep_edit(const ad_redo *redo, const st_edit *lost, st_edit
     PF_ALWAYS(stale);
     take_edit(&write->delta, lost->table, edit);
     PF_TRY(st_deleted_rows(write->graph, lost, gone, err));
-    PF_TRY(discount_rows(redo, lost->table, stale, gone, err));
+    edit->carried += lost->carried;
+    PF_TRY(discount_rows(redo, edit, stale, gone, err));
     PF_TRY(st_row_set_remove_set(gone, stale, err));
     const uint64_t sum = st_row_set_count(gone) + edit->deletes.rows + edit->delete_count;
     PF_TRY(st_deleted_rows(write->graph, edit, gone, err));
@@ -301,7 +304,7 @@ static sluice_status keep_edit(const ad_redo *redo, const st_edit *lost, st_edit
         return ad_redo_give_up(err);
     write->delta.commit.deleted -= sum - st_row_set_count(gone);
     free(edit->delete_rows);
-    *edit = (st_edit){.table = lost->table, .adds = edit->adds, .add_count = edit->add_count};
+    *edit = (st_edit){.table = lost->table, .adds = edit->adds, .add_count = edit->add_count, .carried = edit->carried};
     for (uint32_t i = 0; i < lost->add_count; i++)
         PF_TRY(keep_fragment(write, (st_item){.add = lost->adds[i]}, stale, edit, err));
     (void)snprintf(directory, sizeof directory, "tables/%" PRIu64 "/deletions", lost->table);
@@ -320,7 +323,7 @@ static sluice_status keep_edits(const ad_redo *redo, sluice_error *err)
     write->delta.commit.updated += lost->updated;
     write->delta.commit.deleted += lost->deleted;
     for (size_t i = 0; i < lost->edits.count; i++) {
-        st_edit edit = {0};
+        st_edit edit = {.table = lost->edits.items[i].table};
         st_row_set *gone = NULL;
         PF_TRY(st_row_set_new(&gone, err));
         const sluice_status status = keep_edit(redo, &lost->edits.items[i], &edit, gone, err);
