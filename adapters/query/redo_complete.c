@@ -7,8 +7,11 @@
 #include "adapters/query/redo.h"
 #include "coord/commit/arbitrate.h"
 #include "coord/read_set/read_join.h"
+#include "query/graph/graph_bulk.h"
 #include "store/diff/touched.h"
 #include "store/read/row_cursor.h"
+
+#define HEAP_BYTES ((size_t)16 << 20) /* of pending writes; the rest spill, and are no more than the statements had */
 
 /* ---- constraints on the kept rows ---- */
 
@@ -49,7 +52,7 @@ static sluice_status check_claims(const ad_redo *redo, bool *ret_hold, sluice_er
 
 /* ---- the touched rows ---- */
 
-static sluice_status compare_rows(const ad_redo *redo, qy_comparison *all, qy_table_usage *use, st_row_set *edited,
+static sluice_status compare_rows(const ad_redo *redo, qy_usage_check *all, qy_table_usage *use, st_row_set *edited,
                                   sluice_error *err)
 {
     const uint32_t type = ad_redo_type_of(redo, use->table);
@@ -63,7 +66,7 @@ static sluice_status compare_rows(const ad_redo *redo, qy_comparison *all, qy_ta
             PF_TRY(ad_redo_find_row(redo, version, use->table, id, &row.places[version], err));
         PF_TRY(qy_compare_row(all, use, type, &row, err));
         if (count % ST_WATCH_ROWS == 0)
-            PF_TRY(ad_limits_step(redo->writer->limits, ST_WATCH_ROWS, err));
+            PF_TRY(ad_redo_step(redo, use->table, err));
     }
     return SLUICE_OK;
 }
@@ -73,10 +76,13 @@ static sluice_status open_graph(const ad_redo *redo, qy_version version, const p
 {
     PF_TRY(qy_graph_open(redo->views[version], seed, ret_graph, err));
     qy_graph_begin(*ret_graph, (st_watch){ad_limits_step, redo->writer->limits});
+    qy_graph_limit_caches(*ret_graph, HEAP_BYTES);
+    if (seed)
+        qy_graph_spill_writes(*ret_graph, HEAP_BYTES, SIZE_MAX / 2);
     return SLUICE_OK;
 }
 
-static sluice_status compare_tables(ad_redo *redo, qy_comparison *all, sluice_error *err)
+static sluice_status compare_tables(ad_redo *redo, qy_usage_check *all, sluice_error *err)
 {
     for (size_t i = 0; i < all->usage->tables.count; i++)
         PF_TRY(ad_redo_find_touched(redo, ad_redo_type_of(redo, all->usage->tables.items[i]->table), err));
@@ -101,7 +107,7 @@ static sluice_status compare_tables(ad_redo *redo, qy_comparison *all, sluice_er
 
 /* ---- the new plan ---- */
 
-static sluice_status complete_rows(ad_redo *redo, qy_comparison *all, bool *ret_done, sluice_error *err)
+static sluice_status complete_rows(ad_redo *redo, qy_usage_check *all, bool *ret_done, sluice_error *err)
 {
     ad_writer *writer = redo->writer;
     PF_TRY(compare_tables(redo, all, err));
@@ -120,7 +126,7 @@ static sluice_status complete_rows(ad_redo *redo, qy_comparison *all, bool *ret_
 
 sluice_status ad_redo_complete(ad_redo *redo, bool *ret_done, sluice_error *err)
 {
-    qy_comparison all = {.usage = redo->lost->usage};
+    qy_usage_check all = {.usage = redo->lost->usage};
     *ret_done = false;
     if (redo->others_grew && (all.usage->reads_schema || (!redo->keeps_edits && redo->lost->grown)))
         return SLUICE_OK;
@@ -128,6 +134,6 @@ sluice_status ad_redo_complete(ad_redo *redo, bool *ret_done, sluice_error *err)
     qy_graph_close(all.completed);
     for (qy_version version = QY_BEFORE; version < QY_VERSIONS; version++)
         qy_graph_close(all.graphs[version]);
-    qy_comparison_free(&all);
+    qy_usage_check_free(&all);
     return status;
 }

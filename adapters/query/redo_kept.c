@@ -7,6 +7,7 @@
 #include "coord/stages/reserve.h"
 #include "platform/check.h"
 #include "store/diff/touched.h"
+#include "store/fragment/unpacked.h"
 #include "store/labels/element_text.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/extra.h"
@@ -202,6 +203,18 @@ sluice_status ad_redo_find_row(const ad_redo *redo, qy_version version, uint64_t
     return SLUICE_OK;
 }
 
+sluice_status ad_redo_step(const ad_redo *redo, uint64_t table, sluice_error *err)
+{
+    for (qy_version version = QY_BEFORE; version < QY_VERSIONS && st_unpacked_is_over_budget(); version++) {
+        st_table_reader *reader = NULL;
+        if (!redo->views[version])
+            continue;
+        PF_TRY(st_table_reader_get(redo->views[version], table, &reader, err));
+        st_reader_drop_unpacked(reader);
+    }
+    return ad_limits_step(redo->writer->limits, ST_WATCH_ROWS, err);
+}
+
 /* ---- the new plan ---- */
 
 /* Takes a row that the lost plan edits out of the counts. A thin fragment also carries unchanged rows. */
@@ -239,7 +252,7 @@ static sluice_status discount_rows(const ad_redo *redo, st_edit *edit, const st_
         if (st_row_set_contains(edited, id))
             PF_TRY(discount_row(redo, edit, id, err));
         if (count % ST_WATCH_ROWS == 0)
-            PF_TRY(ad_limits_step(redo->writer->limits, ST_WATCH_ROWS, err));
+            PF_TRY(ad_redo_step(redo, edit->table, err));
     }
     return SLUICE_OK;
 }

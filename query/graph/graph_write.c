@@ -124,7 +124,7 @@ done:
 static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_row, sluice_error *err)
 {
     const st_type_def *type = table->type;
-    qy_use_table(graph, table, QY_CREATES);
+    qy_use_table(graph, table, QY_CREATES_ROWS);
     PF_TRY(touch(graph, qy_row(table, QY_NEW_ROW | table->pending.count), ret_row, err));
     PF_TRY(log_undo(graph, *ret_row, EXISTENCE, NULL, err));
     PF_TRY(mark_unchecked(graph, *ret_row, err));
@@ -352,7 +352,7 @@ sluice_status qy_graph_delete(qy_graph *graph, qy_ref element, bool detach, slui
     const bool edge = qy_table_of(graph, element)->type->edge;
     qy_pending *row = NULL;
     PF_TRY(qy_check_writable(graph, err));
-    qy_use_table(graph, qy_table_of(graph, element), QY_DELETES);
+    qy_use_table(graph, qy_table_of(graph, element), QY_DELETES_ROWS);
     if (!edge && detach)
         PF_TRY(detach_node(graph, element, err));
     PF_TRY(touch(graph, element, &row, err));

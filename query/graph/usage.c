@@ -54,8 +54,8 @@ void qy_use_table(qy_graph *graph, const qy_table *table, qy_table_use kind)
         return;
     use->is_listed |= kind == QY_LISTS && !graph->usage->is_searching;
     use->reads_all |= kind == QY_READS_ALL;
-    use->creates |= kind == QY_CREATES;
-    use->deletes |= kind == QY_DELETES;
+    use->creates |= kind == QY_CREATES_ROWS;
+    use->deletes |= kind == QY_DELETES_ROWS;
     use->writes_extra |= kind == QY_WRITES_EXTRA;
 }
 

@@ -60,7 +60,7 @@ qy_usage *qy_usage_end(qy_graph *graph);
 void qy_usage_free(qy_usage *usage); /* NULL allowed */
 
 /* These do nothing without qy_usage_begin. If they lack memory, the usage is incomplete. */
-typedef enum qy_table_use { QY_LISTS, QY_READS_ALL, QY_CREATES, QY_DELETES, QY_WRITES_EXTRA } qy_table_use;
+typedef enum qy_table_use { QY_LISTS, QY_READS_ALL, QY_CREATES_ROWS, QY_DELETES_ROWS, QY_WRITES_EXTRA } qy_table_use;
 void qy_use_table(qy_graph *graph, const struct qy_table *table, qy_table_use use);
 void qy_use_property(qy_graph *graph, const struct qy_table *table, const qy_name *name, unsigned uses);
 /* `hash`: by qy_hash_all of the values. */
@@ -86,7 +86,7 @@ typedef struct qy_touched_row {
     bool is_edited;               /* the plan deletes or replaces it; false without QY_PLANNED */
 } qy_touched_row;
 
-typedef struct qy_comparison {     /* zero all but the first three */
+typedef struct qy_usage_check {     /* zero all but the first three */
     qy_usage *usage;
     qy_graph *graphs[QY_VERSIONS]; /* read-only, of one schema. QY_PLANNED is NULL if the effect will be planned again */
     qy_graph *completed;           /* with QY_PLANNED: writable, on the snapshot of QY_NOW */
@@ -94,14 +94,14 @@ typedef struct qy_comparison {     /* zero all but the first three */
     PF_ARRAY(uint64_t) suspects_;
     pf_arena values_;
     pf_buffer texts_[2];
-} qy_comparison;
+} qy_usage_check;
 
 /* For each row that other commits have touched; `type` is the index of its type. If the plan edits the row, this makes the
  * same changes to its present version, in `completed`. */
-sluice_status qy_compare_row(qy_comparison *all, qy_table_usage *use, uint32_t type, const qy_touched_row *row,
+sluice_status qy_compare_row(qy_usage_check *all, qy_table_usage *use, uint32_t type, const qy_touched_row *row,
                              sluice_error *err);
 /* After the last row; only then is `differs` final. */
-void qy_compare_sought(qy_comparison *all);
-void qy_comparison_free(qy_comparison *all); /* not its graphs */
+void qy_compare_sought(qy_usage_check *all);
+void qy_usage_check_free(qy_usage_check *all); /* not its graphs */
 
 #endif

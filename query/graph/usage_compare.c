@@ -21,7 +21,7 @@
 #define FILTER_BITS  ((size_t)1 << 17)
 
 typedef struct versions { /* of one row */
-    qy_comparison *all;
+    qy_usage_check *all;
     qy_table_usage *use;
     const qy_touched_row *row;
     qy_table *tables[QY_VERSIONS];
@@ -141,7 +141,7 @@ static sluice_status add_suspect(const versions *of, qy_version version)
     return PF_ARRAY_PUSH(&of->all->suspects_, of->err, qy_hash_sought(of->use, identities[0], identities[1]));
 }
 
-void qy_compare_sought(qy_comparison *all)
+void qy_compare_sought(qy_usage_check *all)
 {
     uint8_t filter[FILTER_BITS / 8] = {0};
     PF_ARRAY_SORT(&all->suspects_, pf_compare_u64);
@@ -185,7 +185,7 @@ static sluice_status complete_row(const versions *of, uint32_t type)
     return qy_put_cell(graph, row, table->labels_column, value, of->err);
 }
 
-sluice_status qy_compare_row(qy_comparison *all, qy_table_usage *use, uint32_t type, const qy_touched_row *row,
+sluice_status qy_compare_row(qy_usage_check *all, qy_table_usage *use, uint32_t type, const qy_touched_row *row,
                              sluice_error *err)
 {
     versions of = {all, use, row, .err = err};
@@ -209,7 +209,7 @@ sluice_status qy_compare_row(qy_comparison *all, qy_table_usage *use, uint32_t t
     return row->is_edited ? complete_row(&of, type) : SLUICE_OK;
 }
 
-void qy_comparison_free(qy_comparison *all)
+void qy_usage_check_free(qy_usage_check *all)
 {
     PF_ARRAY_FREE(&all->suspects_);
     pf_arena_free(&all->values_);
