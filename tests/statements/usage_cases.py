@@ -17,7 +17,7 @@ class UsageCases(RedoCases):
         self.assertEqual(len(list(found)), ROWS)
 
     def must_wait(self, statement: str) -> None:
-        with self.assertRaises(sluice.Error) as caught:
+        with self.assertRaises(sluice.SluiceError) as caught:
             self.graph.query(statement, timeout=0.3)
         self.assertIn(caught.exception.code, ("LIVE_WRITER_CONTENTION", "TIMEOUT"))
 
