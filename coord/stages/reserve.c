@@ -82,6 +82,15 @@ static sluice_status add_reads(co_scopes *scopes, const co_read_set *set, sluice
     return SLUICE_OK;
 }
 
+/* No change set names new rows without a key. Updated rows bring their ids. */
+static bool adds_new_rows(const st_edit *edit)
+{
+    for (uint32_t i = 0; i < edit->add_count; i++)
+        if (!edit->adds[i].fragment.explicit_ids && !edit->adds[i].first_row_given)
+            return true;
+    return false;
+}
+
 static sluice_status add_changes(co_scopes *scopes, const st_delta *delta, sluice_error *err)
 {
     PF_TRY(add(scopes, scope_of(ANY_TABLE, KIND_EDIT), err));
@@ -90,7 +99,7 @@ static sluice_status add_changes(co_scopes *scopes, const st_delta *delta, sluic
     PF_TRY(add(scopes, scope_of_commits(delta->commit.kind), err));
     for (uint32_t i = 0; i < delta->edit_count; i++) {
         PF_TRY(add(scopes, scope_of(delta->edits[i].edit.table, KIND_EDIT), err));
-        if (delta->commit.inserted > 0) /* no change set names new rows without a key */
+        if (adds_new_rows(&delta->edits[i].edit))
             PF_TRY(add(scopes, scope_of(delta->edits[i].edit.table, KIND_NEW_ROWS), err));
     }
     for (uint32_t i = 0; i < delta->changes.count; i++) {
