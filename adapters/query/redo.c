@@ -58,14 +58,16 @@ sluice_status ad_redo_note(ad_writer *writer, const co_write *write, sluice_erro
     const st_commit *commit = &write->delta.commit;
     qy_usage **usage = &writer->effect.usage;
     const bool is_row_local = writer->lone && writer->lone->outcome.is_row_local && ad_effect_scans(&writer->effect);
-    const bool is_large = *usage && (*usage)->examined + commit->inserted + commit->updated + commit->deleted > FEW_ROWS;
+    const bool is_large =
+        *usage && (*usage)->examined + commit->inserted + commit->updated + commit->deleted > FEW_ROWS;
     PF_ASSERT(!writer->lost);
     if (!is_row_local && !is_large)
         return SLUICE_OK;
     PF_TRY(PF_NEW(writer->lost, 1, err));
     *writer->lost = (ad_lost){.first_head = st_snapshot_view(write->base)->head, .is_row_local = is_row_local};
     writer->lost->is_large = is_large;
-    if (is_large && (write->arms || !writer->spool)) { /* an unstaged effect is planned again, and a spool does not last */
+    if (is_large &&
+        (write->arms || !writer->spool)) { /* an unstaged effect is planned again, and a spool does not last */
         writer->lost->usage = *usage;
         *usage = NULL;
     }
@@ -163,7 +165,11 @@ static sluice_status use_method(ad_writer *writer, co_write *write, st_snapshot 
                                 sluice_error *err)
 {
     ad_lost *lost = writer->lost;
-    ad_redo redo = {writer, write, lost, old, .keeps_edits = runs_again ? has_many_staged_rows(lost) : lost->is_staged,
+    ad_redo redo = {writer,
+                    write,
+                    lost,
+                    old,
+                    .keeps_edits = runs_again ? has_many_staged_rows(lost) : lost->is_staged,
                     .views = {[QY_BEFORE] = old, [QY_NOW] = write->base}};
     sluice_status status = open_views(&redo, err);
     if (status == SLUICE_OK)

@@ -70,8 +70,8 @@ sluice_status ad_redo_find_touched(ad_redo *redo, uint32_t type, sluice_error *e
 /* ad_lost_narrow, if the stale rows are many. */
 sluice_status ad_redo_narrow_if_long(const ad_redo *redo, sluice_error *err);
 /* The place of the live row with this id, or UINT64_MAX. */
-sluice_status ad_redo_find_row(const ad_redo *redo, qy_version version, uint64_t table, uint64_t id, uint64_t *ret_place,
-                               sluice_error *err);
+sluice_status ad_redo_find_row(const ad_redo *redo, qy_version version, uint64_t table, uint64_t id,
+                               uint64_t *ret_place, sluice_error *err);
 /* After each ST_WATCH_ROWS rows of a table: checks the limits, and may free decompressed columns that no graph holds. */
 sluice_status ad_redo_step(const ad_redo *redo, uint64_t table, sluice_error *err);
 /* Plans the pending writes of a graph on QY_NOW, together with the kept edits. */

@@ -4,7 +4,9 @@
 #include "adapters/common/commit.h"
 #include "adapters/common/deletes.h"
 #include "adapters/query/redo.h"
+#include "coord/read_set/rule_reads.h"
 #include "coord/stages/reserve.h"
+#include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "store/diff/touched.h"
 #include "store/fragment/unpacked.h"
@@ -34,6 +36,8 @@ static sluice_status copy_changes(const st_changes *from, const st_delta *delta,
 {
     for (uint32_t i = 0; i < from->count; i++) {
         const st_change *set = &from->items[i];
+        if (set->table >= CO_RULE_TABLE_FIRST) /* the validator adds these to each plan */
+            continue;
         PF_TRY(PF_APPEND(to->items, to->count, err,
                          (st_change){set->table, set->space, set->unique, set->property, .whole = set->whole}));
         st_change *copy = &to->items[to->count - 1];
@@ -78,7 +82,8 @@ sluice_status ad_lost_copy_plan(ad_lost *lost, const co_write *write, sluice_err
     for (uint32_t t = 0; t < delta->edit_count; t++) {
         const st_edit *edit = &delta->edits[t].edit;
         PF_ASSERT(!edit->replace && edit->out_count == 0);
-        PF_TRY(PF_ARRAY_PUSH(&lost->edits, err, (st_edit){.table = edit->table, .deletes = edit->deletes, .carried = edit->carried}));
+        PF_TRY(PF_ARRAY_PUSH(&lost->edits, err,
+                             (st_edit){.table = edit->table, .deletes = edit->deletes, .carried = edit->carried}));
         st_edit *copy = &lost->edits.items[t];
         for (uint32_t i = 0; i < edit->delete_count; i++)
             PF_TRY(PF_APPEND(copy->delete_rows, copy->delete_count, err, edit->delete_rows[i]));
@@ -193,8 +198,8 @@ static sluice_status find_element(st_snapshot *view, uint64_t table, uint64_t id
     return SLUICE_OK;
 }
 
-sluice_status ad_redo_find_row(const ad_redo *redo, qy_version version, uint64_t table, uint64_t id, uint64_t *ret_place,
-                               sluice_error *err)
+sluice_status ad_redo_find_row(const ad_redo *redo, qy_version version, uint64_t table, uint64_t id,
+                               uint64_t *ret_place, sluice_error *err)
 {
     st_element row = {.place = UINT64_MAX};
     if (redo->views[version])
@@ -244,8 +249,8 @@ static sluice_status discount_row(const ad_redo *redo, st_edit *edit, uint64_t i
     return SLUICE_OK;
 }
 
-static sluice_status discount_rows(const ad_redo *redo, st_edit *edit, const st_row_set *stale, const st_row_set *edited,
-                                   sluice_error *err)
+static sluice_status discount_rows(const ad_redo *redo, st_edit *edit, const st_row_set *stale,
+                                   const st_row_set *edited, sluice_error *err)
 {
     st_row_iterator ids = {.set = stale};
     for (uint64_t id, count = 1; st_row_next(&ids, &id); count++) {
@@ -351,6 +356,30 @@ static sluice_status keep_edits(const ad_redo *redo, sluice_error *err)
     return ad_gate_branch(write, err);
 }
 
+static bool may_change_rule_value(const st_schema *schema, const st_change *update)
+{
+    const st_type_def *type = st_schema_find_table(schema, update->table);
+    const int column = st_type_find_property_id(type, update->property);
+    if (column < 0 || st_property_is_hidden(&type->properties[column]))
+        return true;
+    for (uint32_t i = 0; i < schema->rule_count; i++)
+        for (uint32_t k = 0; st_rule_is_constraint(&schema->rules[i]) && k < schema->rules[i].count; k++)
+            if (strcmp(schema->rules[i].properties[k], type->properties[column].name) == 0)
+                return true;
+    return false;
+}
+
+/* Do the kept rows have the labels and unique values of those that they replace? They were valid in the lost plan, so the
+ * validator then need not read them all again while other writers wait. */
+static bool keeps_rule_values(const ad_redo *redo)
+{
+    const st_changes *changes = &redo->lost->changes;
+    for (uint32_t i = 0; i < changes->count; i++)
+        if (changes->items[i].space == ST_SPACE_ROW_UPDATED && may_change_rule_value(redo->schema, &changes->items[i]))
+            return false;
+    return redo->lost->inserted == 0;
+}
+
 sluice_status ad_redo_plan_graph(ad_redo *redo, qy_graph *graph, sluice_error *err)
 {
     ad_writer *writer = redo->writer;
@@ -363,5 +392,7 @@ sluice_status ad_redo_plan_graph(ad_redo *redo, qy_graph *graph, sluice_error *e
     PF_TRY(ad_stamp_commit(writer, write, err));
     write->arms |= redo->keeps_edits;
     PF_TRY(ad_plan_effect(writer, write, &redo->effect, redo->spool, err));
+    if (redo->keeps_edits && keeps_rule_values(redo))
+        PF_TRY(co_write_validate_early(write, err));
     return redo->keeps_edits ? keep_edits(redo, err) : SLUICE_OK;
 }

@@ -173,7 +173,7 @@ sluice_status co_write_begin_plan_again(co_write *write, sluice_error *err)
     co_read_set_free(&write->reads);
     write->reads = (co_read_set){0};
     write->gate_count = 0;
-    write->row_records = false;
+    write->row_records = ((co_run *)write)->is_validated = false;
     return start_plan((co_run *)write, err);
 }
 

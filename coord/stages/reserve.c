@@ -115,7 +115,8 @@ static sluice_status add_changes(co_scopes *scopes, const st_delta *delta, sluic
 
 static sluice_status add_dependency(co_scopes *scopes, co_dependency on, sluice_error *err)
 {
-    PF_TRY(add(scopes, scope_of(on.table, on.property == 0 ? (unsigned)KIND_EDIT : (unsigned)ST_SPACE_WHOLE_TABLE), err));
+    PF_TRY(
+        add(scopes, scope_of(on.table, on.property == 0 ? (unsigned)KIND_EDIT : (unsigned)ST_SPACE_WHOLE_TABLE), err));
     if (on.property != CO_WHICH_ROWS) {
         PF_TRY(add(scopes, scope_of_property(on.table, 0), err));
         return add(scopes, scope_of_property(on.table, on.property), err);

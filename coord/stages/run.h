@@ -114,7 +114,7 @@ struct co_run {
     bool is_guest;   /* another write, planned by that leader */
     /* From the plan step to its validation (coord/stages/validate.h): */
     st_schema *planned_schema;
-    bool restores;
+    bool is_validated;
 
     /* The branch of the base: the one that is written, or the source of a new one. */
     const char *base_branch;

@@ -21,7 +21,7 @@ void co_write_set_schema(co_write *write, st_schema *schema)
 
 void co_write_restores(co_write *write)
 {
-    ((co_run *)write)->restores = true;
+    ((co_run *)write)->is_validated = true;
 }
 
 static sluice_status rely_on_value(void *context, const st_rule *rule, st_datum value, bool gained, sluice_error *err)
@@ -132,12 +132,20 @@ static sluice_status validate(co_run *run, sluice_error *err)
     return status;
 }
 
+sluice_status co_write_validate_early(co_write *write, sluice_error *err)
+{
+    co_run *run = (co_run *)write;
+    PF_TRY(validate(run, err));
+    run->is_validated = true;
+    return SLUICE_OK;
+}
+
 sluice_status co_write_validate(co_write *write, sluice_status planned, sluice_error *err)
 {
     co_run *run = (co_run *)write;
-    const sluice_status status = planned == SLUICE_OK && !run->restores ? validate(run, err) : planned;
+    const sluice_status status = planned == SLUICE_OK && !run->is_validated ? validate(run, err) : planned;
     st_schema_free(run->planned_schema);
     run->planned_schema = NULL;
-    run->restores = false;
+    run->is_validated = false;
     return status;
 }

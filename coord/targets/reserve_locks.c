@@ -121,7 +121,8 @@ static sluice_status lock_unless_opposed(co_run *run, const co_scopes *held, con
     *ret_busy = status == SLUICE_LIVE_WRITER_CONTENTION;
     if (status != SLUICE_OK && !*ret_busy && err)
         *err = busy;
-    if (status != SLUICE_OK && (!*ret_busy || opposed->count > 0)) /* with nothing to test, only the name needs the door */
+    if (status != SLUICE_OK &&
+        (!*ret_busy || opposed->count > 0)) /* with nothing to test, only the name needs the door */
         return *ret_busy ? SLUICE_OK : status;
     PF_TRY(test(run, opposed, ret_busy, err));
     /* Nobody times out behind a short pass, and many writes have one. */

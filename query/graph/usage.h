@@ -86,11 +86,12 @@ typedef struct qy_touched_row {
     bool is_edited;               /* the plan deletes or replaces it; false without QY_PLANNED */
 } qy_touched_row;
 
-typedef struct qy_usage_check {     /* zero all but the first three */
+typedef struct qy_usage_check { /* zero all but the first three */
     qy_usage *usage;
-    qy_graph *graphs[QY_VERSIONS]; /* read-only, of one schema. QY_PLANNED is NULL if the effect will be planned again */
-    qy_graph *completed;           /* with QY_PLANNED: writable, on the snapshot of QY_NOW */
-    bool differs;                  /* the statements may have another outcome now */
+    qy_graph
+        *graphs[QY_VERSIONS]; /* read-only, of one schema. QY_PLANNED is NULL if the effect will be planned again */
+    qy_graph *completed;      /* with QY_PLANNED: writable, on the snapshot of QY_NOW */
+    bool differs;             /* the statements may have another outcome now */
     PF_ARRAY(uint64_t) suspects_;
     pf_arena values_;
     pf_buffer texts_[2];

@@ -2,7 +2,7 @@
  * A statement that loses a conflict ends as if it had run after its rivals, and runs again only if they changed what it used.
  *
  * Each rival has a letter. A statement lists those that must make it run again; with any other it must run once.
- * Those after a question mark depend on the query plan, and are left out.
+ * Those after a question mark depend on the query plan or on the route of the effect, and are left out.
  * Each of its runs returns one row, whose encoder counts the full passes and lets the rivals commit after the first.
  */
 #include "query/graph/graph_impl.h"
@@ -40,6 +40,7 @@ static const struct {
     {'I', "CREATE (:P {id: 1100 + $k, n: 1})"},
     {'e', "MATCH (a:P {id: $k}), (b:P {id: 7}) CREATE (a)-[:E {w: 2}]->(b)"},
     {'E', "MATCH (a:P {id: $k}), (b:P {id: $k + 1}) CREATE (a)-[:E {w: 2}]->(b)"},
+    {'Q', "MATCH (q:Q) SET q.id = 5000 + $k"},
     {'d', "MATCH (p:P {id: $k + 2}) DETACH DELETE p"},
 };
 #define RIVALS     (sizeof rivals / sizeof *rivals)
@@ -169,7 +170,7 @@ static void expect_runs(pf_sim_disk *origin, uint64_t *random, const char *text,
     race.key = 104 + 8 * draw(random, 49);
     assert_int_equal(spools ? setenv("SLUICE_TEST_SPOOL", "1", 1) : unsetenv("SLUICE_TEST_SPOOL"), 0);
     if (compare_with_serial(origin, text, letters) != runs)
-        print_error("XX %s\nbeside %s, spools %d: %u runs\n", text, letters, spools, race.runs);
+        fail_msg("%s\nbeside %s, spools %d: %u runs", text, letters, spools, race.runs);
 }
 
 static void it_runs_again_only_for_what_it_used(void **state)
@@ -181,7 +182,7 @@ static void it_runs_again_only_for_what_it_used(void **state)
         const size_t certain = strcspn(again, "?"), chosen = draw(&random, certain + !certain);
         char harmless[RIVALS + 1] = "";
         for (size_t k = 0, count = 0; k < RIVALS; k++)
-            if (!strchr(again, rivals[k].letter) && rivals[k].letter != 'M')
+            if (!strchr(again, rivals[k].letter) && rivals[k].letter != 'M' && rivals[k].letter != 'Q')
                 harmless[count++] = rivals[k].letter;
         expect_runs(*state, &random, text, harmless, 1);
         if (!strchr(again, 'M') && (is_long || draw(&random, 4) == 0))
@@ -206,8 +207,51 @@ static void a_retry_meets_the_rows_in_the_order_of_the_first_run(void **state)
     assert_int_equal(race.runs, 1);
     st_graph *graph = statement_open(disk);
     (void)expect_rows(graph, "MATCH (p:P {s: 1}) RETURN sum(p.id)", NULL, got.rows);
-    assert_true(expect_rows(graph, text, &(co_query_options){.commit.operation = operation}, got.rows).receipt.repeated);
+    assert_true(
+        expect_rows(graph, text, &(co_query_options){.commit.operation = operation}, got.rows).receipt.repeated);
     st_graph_close(graph);
+    pf_sim_disk_free(disk);
+}
+
+static void a_transaction_runs_once_at_its_commit(void **state)
+{
+    const char *text = "MATCH (p:P) SET p.s = p.n + 1 RETURN sum(p.n)";
+    sluice_error err = {0};
+    pf_sim_disk *disk = NULL;
+    co_transaction *transaction = NULL;
+    co_receipt receipt;
+    ASSERT_OK(pf_sim_disk_clone(*state, 1, &disk, &err));
+    st_graph *graph = statement_open(disk);
+    race.graph = statement_open(disk);
+    race.letters = "m";
+    race.key = 104;
+    race.runs = 0;
+    ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &transaction, &err));
+    (void)expect_rows(graph, text, &(co_query_options){.encode = encode_then_race, .transaction = transaction}, NULL);
+    (void)expect_rows(race.graph, "CREATE (:Q)", NULL, "");
+    ASSERT_OK(co_transaction_commit(transaction, &(co_commit_options){0}, &receipt, &err));
+    co_transaction_close(transaction);
+    assert_int_equal(receipt.restarts, 1);
+    assert_int_equal(race.runs, 1);
+    (void)expect_rows(graph, "MATCH (p:P {id: 104}) RETURN p.m, p.s", NULL, "[7,1]");
+    st_graph_close(race.graph);
+    st_graph_close(graph);
+    pf_sim_disk_free(disk);
+}
+
+/* The rival's node is in another table, so only the validator can find the duplicate. */
+static void kept_rows_obey_a_constraint_across_types(void **state)
+{
+    sluice_error err = {0};
+    pf_sim_disk *disk = NULL;
+    ASSERT_OK(pf_sim_disk_clone(*state, 1, &disk, &err));
+    st_graph *graph = statement_open(disk);
+    (void)expect_rows(graph, "MATCH (q:Q) SET q:P, q.id = 0", NULL, "");
+    st_graph_close(graph);
+    race.key = 104;
+    (void)compare_with_serial(
+        disk, "UNWIND range(1, 1100) AS i MATCH (p:P {id: i}) SET p.id = i + 5000 RETURN count(*)", "Q");
+    assert_int_equal(compare_with_serial(disk, statements[0].text, "mQ"), 1);
     pf_sim_disk_free(disk);
 }
 
@@ -229,6 +273,8 @@ static int free_origin(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_runs_again_only_for_what_it_used),
-                                       cmocka_unit_test(a_retry_meets_the_rows_in_the_order_of_the_first_run)};
+                                       cmocka_unit_test(a_retry_meets_the_rows_in_the_order_of_the_first_run),
+                                       cmocka_unit_test(a_transaction_runs_once_at_its_commit),
+                                       cmocka_unit_test(kept_rows_obey_a_constraint_across_types)};
     return cmocka_run_group_tests(tests, make_origin, free_origin);
 }
