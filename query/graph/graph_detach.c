@@ -44,6 +44,7 @@ static sluice_status delete_stored_edges(qy_graph *graph, qy_table *edges, uint3
 {
     qy_table *nodes = edges->ends[end].nodes;
     st_row_set *matches = NULL;
+    qy_use_table(graph, edges, QY_LISTS);
     if (edges->rows == 0)
         return SLUICE_OK;
     PF_TRY(qy_table_open(graph, nodes, err));
