@@ -208,7 +208,18 @@ typedef struct upserted {
     ad_keys all, added, updated;
 } upserted;
 
-/* Few updated rows are declared by property, so that writers of their other properties do not conflict. */
+static bool changes_few_properties(const upserted *rows)
+{
+    enum { FEW = 4 }; /* each names the runs of all fragments */
+    const st_type_def *type = rows->all.type;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < type->property_count; i++)
+        count += st_bit((const uint8_t *)rows->gone->changed, i + (type->edge ? 2 : 0));
+    return count > 0 && count <= FEW;
+}
+
+/* Updates of few rows or few properties are declared by property, so that writers of the others do not conflict. */
 static sluice_status declare_upserted_keys(const upserted *rows, co_write *write, sluice_error *err)
 {
     const st_type_def *type = rows->all.type;
@@ -217,7 +228,7 @@ static sluice_status declare_upserted_keys(const upserted *rows, co_write *write
 
     if (ad_keys_count(&rows->added) > 0)
         PF_TRY(ad_commit_change(write, AD_ADD, &rows->added, err));
-    if (count > LISTED_MAX)
+    if (count > LISTED_MAX && !changes_few_properties(rows))
         return ad_commit_change(write, AD_UPDATE, &updated, err);
     for (uint32_t i = 0; count > 0 && i < type->property_count; i++) {
         updated.property = type->properties[i].id;

@@ -1,6 +1,7 @@
 """The cases of usage_cases.py in a directory, and completed rows under constraints, compaction and a kill."""
 
 import functools
+import os
 import signal
 import uuid
 
@@ -38,6 +39,18 @@ class InDirectory(UsageCases):
             rival = functools.partial(self.graph.query, f"CREATE (:P {{{properties}, n: -1}})")
             self.assertEqual(self.race(statement, [rival]).error["code"], code)
             self.graph.query("MATCH (p:P {n: -1}) DELETE p")
+
+    def test_a_large_upsert_does_not_fail_the_update_of_another_property(self) -> None:
+        self.fill(DECLARED, self.path("G"))
+        update = self.write("m.jsonl", '{"op": "update", "node": "P", "key": 5, "set": {"m": -1}}\n')
+        rows = self.write("p.csv", "id,n\n" + "".join(f"{i},9\n" for i in range(ROWS)))
+        process = self.start("mutate", "G", update, "--json", env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+        self.addCleanup(process.kill)
+        stopped = self.stopped_process(process)
+        self.assertEqual(self.finish(self.start("load", "G", "P=" + rows, "--mode", "upsert")).code, 0)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        self.assertEqual([(row["n"], row["m"]) for row in self.rows("P") if row["id"] == 5], [(9, -1)])
 
 
 if __name__ == "__main__":
