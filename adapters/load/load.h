@@ -67,6 +67,8 @@ typedef struct co_load_options {
     co_load_limit max_deleted; /* sync */
     const char *const *keep;   /* sync: each is PROPERTY or NAME.PROPERTY (worker/load/keep.h) */
     uint32_t keep_count;
+    const char *const *if_same; /* strict upsert by type: properties (worker/load/condition.h) */
+    uint32_t if_same_count;
     unsigned workers;           /* 0: SLUICE_WORKERS, else the machine's processors */
     uint64_t memory;            /* anonymous memory of all processes of the job; 0: half of what there is */
     unsigned stopped_seconds;   /* coord/pool/pool.h */

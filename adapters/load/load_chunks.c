@@ -291,6 +291,13 @@ static sluice_status describe_options(const load_job *job, pf_buffer *buffer, sl
             st_json_text(&json, options->keep[i]);
         st_json_array_end(&json);
     }
+    if (options->if_same_count > 0) {
+        st_json_name(&json, "if_same");
+        st_json_array(&json);
+        for (uint32_t i = 0; i < options->if_same_count; i++)
+            st_json_text(&json, options->if_same[i]);
+        st_json_array_end(&json);
+    }
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
 }

@@ -5,6 +5,7 @@
 #include "adapters/common/commit.h"
 #include "adapters/load/load_redo.h"
 #include "worker/load/complete.h"
+#include "worker/load/condition.h"
 #include "worker/load/gather.h"
 #include "worker/maintain/neighbourhood.h"
 #include <inttypes.h>
@@ -72,6 +73,7 @@ static sluice_status complete_picks(load_job *job, load_redo_type *of, sluice_er
     for (size_t i = 0; i < of->picks.count; i++)
         request.places[i] = of->picks.items[i].place;
     PF_GOTO(status, done, gather_picks(job, of, absent, &chunk, err));
+    PF_GOTO(status, done, wk_condition_apply(&request, err));
     PF_GOTO(status, done, wk_complete_slice(&request, &completed, err));
     rows->dead[rows->count] = rows->dead[rows->count + 1] = NULL;
     rows->items[rows->count++] = completed.added;

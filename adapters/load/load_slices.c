@@ -3,6 +3,7 @@
  * request for each slice.
  */
 #include "adapters/load/load_upsert.h"
+#include "worker/load/condition.h"
 #include <stdio.h>
 
 #define NAMES_PER_TASK (UINT64_C(1) << 20) /* of fragments: more slices than a chunk has rows for */
@@ -124,7 +125,9 @@ wk_complete load_complete_request(const load_job *job, const st_type_def *type, 
                          .stem = names->stem,
                          .prefix = names->prefix,
                          .number = (uint64_t)number * NAMES_PER_TASK,
-                         .compression = job->spec->options->compression};
+                         .compression = job->spec->options->compression,
+                         .if_same = job->spec->options->if_same,
+                         .if_same_count = job->spec->options->if_same_count};
 }
 
 sluice_status load_passed_get(load_job *job, sluice_error *err)
@@ -150,5 +153,6 @@ sluice_status load_chunk_request(load_job *job, uint32_t item, load_chunk_names 
 
 sluice_status load_slice_match(load_job *job, uint32_t item, wk_complete *slice, sluice_error *err)
 {
-    return job->spec->mode->match ? job->spec->mode->match(job, slice, item, err) : wk_complete_match(slice, err);
+    PF_TRY(job->spec->mode->match ? job->spec->mode->match(job, slice, item, err) : wk_complete_match(slice, err));
+    return wk_condition_apply(slice, err);
 }

@@ -110,7 +110,7 @@ static sluice_status complete_chunk(void *context, co_task *task, sluice_error *
         PF_TRY(st_snapshot_count(request.base, request.type, &stored, err));
     else if (matched)
         known = !all_new || slices == 1 || request.dead;
-    else if (slices > 1 && request.dead == NULL)
+    else if (slices > 1 && request.dead == NULL && request.if_same_count == 0)
         PF_TRY(wk_complete_any_known(&request, &known, err));
     request.all_new = !known || (stored == 0 && !wk_is_scratch(&staged->add.fragment));
     for (uint32_t slice = 0; slice < slices; slice++)

@@ -73,7 +73,8 @@ static const struct {
           "minimum:any,maximum:any,frequent:[{value:any,count:int}]}],"
           "label?:text,edge?:bool,properties?:{*:text},between?:[[text]],rules?:[any]}", ""),
      "`type` and `columns`, or with by=label the other members"},
-    {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time}", NULL},
+    {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time,if_same?:bool,types?:[text]}",
+     "`if_same` shows that a load takes that field"},
     {"Schema", "schema_show infer ", "{open?:bool,nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
     {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text}", NULL},
 

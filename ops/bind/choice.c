@@ -77,6 +77,8 @@ sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *er
     bool adds_type = false, may_add_type = false, binds_first = false;
 
     *ret_need = BIND_NEVER;
+    if (job->options.if_same_count > 0) /* it adds no element, and names types, keys and columns */
+        return SLUICE_OK;
     for (uint32_t i = 0; job->base && i < job->options.input_count; i++) {
         if (i > 0 && strcmp(bind_name_of(job, i), bind_name_of(job, i - 1)) == 0)
             continue;

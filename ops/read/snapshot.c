@@ -5,9 +5,14 @@
 #include "ops/history/diff.h"
 #include "store/feed/row_json.h"
 #include "store/labels/element_text.h"
+#include "store/labels/source.h"
 #include <string.h>
 
-static const op_field fields[] = {OP_SNAPSHOT_FIELDS, {0}};
+static const op_field fields[] = {
+    OP_SNAPSHOT_FIELDS,
+    {"types-of", 0, OP_TEXT, "LABEL", "also list the types that may hold its rows, in the order of a scan", 0},
+    {0},
+};
 static const op_field diff_fields[] = {
     OP_SNAPSHOT_FIELDS,
     {"to-branch", 0, OP_TEXT, "B", "the branch to compare with (default: main)", OP_BRANCH},
@@ -18,6 +23,25 @@ static const op_field diff_fields[] = {
     {0},
 };
 
+static sluice_status put_types(st_snapshot *snapshot, const char *name, st_json *json, sluice_error *err)
+{
+    st_source *source = NULL;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(st_source_open(snapshot, name, ST_WANT_ANY, &source, err));
+    op_put_array(json, "types");
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        uint64_t rows = 0;
+        PF_GOTO(status, done, st_snapshot_count(snapshot, source->parts[i].type, &rows, err));
+        if (rows > 0)
+            st_json_text(json, source->parts[i].type->name);
+    }
+    st_json_array_end(json);
+done:
+    st_source_close(source);
+    return status;
+}
+
 static sluice_status run_snapshot(op_call *call, sluice_error *err)
 {
     PF_TRY(op_pin(call, err));
@@ -27,6 +51,9 @@ static sluice_status run_snapshot(op_call *call, sluice_error *err)
     op_put_number(json, "generation", view->generation);
     op_put_number(json, "index", view->index);
     op_put_time(call, view->head_time_us);
+    op_put_bool(json, "if_same", true); /* a load has that field; older hosts lack both */
+    if (op_given(call, "types-of"))
+        PF_TRY(put_types(call->snapshot, op_text(call, "types-of"), json, err));
     return op_end(call, err);
 }
 

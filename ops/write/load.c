@@ -9,6 +9,8 @@
 static const op_field fields[] = {
     OP_LOAD_FIELDS_WITH(CO_LOAD_CHOICES, "fail on existing keys (default), update them, replace all rows of the types, "
                                          "delete rows, or make the types equal to the input"),
+    {"if-same", 0, OP_LIST, "PROPERTY",
+     "with --mode upsert: only update stored rows that have the input's value in it (repeatable)", 0},
     {0},
 };
 
@@ -215,12 +217,26 @@ static sluice_status read_inputs(imp_job *job, sluice_error *err)
     return imp_split(job, err);
 }
 
+static sluice_status read_condition(const op_call *call, co_load_options *options, sluice_error *err)
+{
+    options->if_same = op_arg(call, "if-same")->items;
+    options->if_same_count = (uint32_t)op_number(call, "if-same");
+    if (options->if_same_count == 0)
+        return SLUICE_OK;
+    if (options->mode != CO_LOAD_UPSERT)
+        return pf_fail(err, SLUICE_USAGE, "--if-same requires --mode upsert");
+    if (options->skip_bad_rows || op_given(call, "evolve") || op_given(call, "plan"))
+        return pf_fail(err, SLUICE_USAGE, "--if-same cannot be combined with --on-error skip, --evolve or --plan");
+    return SLUICE_OK;
+}
+
 static sluice_status run_load(op_call *call, sluice_error *err)
 {
     imp_job job = {.call = call};
     co_load_result result = {0};
     sluice_status status;
     PF_TRY(op_load_options(call, &job.options, err));
+    PF_TRY(read_condition(call, &job.options, err));
     if (op_given(call, "evolve"))
         return op_load_evolving(call, &job.options, err);
     PF_GOTO(status, done, read_inputs(&job, err));

@@ -37,6 +37,8 @@ typedef struct wk_complete {
     bool all_new; /* the base has no key of the chunk (wk_complete_any_known); nothing is dead; the slice is the whole
                      of it */
     st_compression compression; /* ST_COMPRESSION_UNSET: the table's */
+    const char *const *if_same; /* properties (condition.h) */
+    uint32_t if_same_count;
 } wk_complete;
 
 typedef struct wk_completed {
