@@ -9,7 +9,9 @@
 #include "store/fragment/fragment_format.h"
 #include "store/read/reader.h"
 #include "store/schema/equality.h"
+#include "store/state/fold.h"
 #include "store/state/thin.h"
+#include "worker/load/borrow_pause.h"
 #include "worker/load/overlay.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -79,9 +81,13 @@ sluice_status wk_may_borrow(st_snapshot *base, const st_type_def *type, uint64_t
         pf_test_without("borrowing"))
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(base, type->table, &reader, err));
-    for (uint32_t i = 0; i < reader->list.count; i++)
-        if (wk_may_borrow_from(&reader->list.fragments[i], rows))
-            return st_thin_is_permitted(base->graph, ret_may, err);
+    for (uint32_t i = 0; i < reader->list.count; i++) {
+        bool paused = false;
+        if (!wk_may_borrow_from(&reader->list.fragments[i], rows))
+            continue;
+        PF_TRY(wk_borrowing_is_paused(base, &paused, err));
+        return paused ? SLUICE_OK : st_thin_is_permitted(base->graph, ret_may, err);
+    }
     return SLUICE_OK;
 }
 
@@ -106,14 +112,22 @@ static sluice_status is_worthwhile(borrowing *b, bool *ret_worthwhile, sluice_er
     return SLUICE_OK;
 }
 
-static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
+static sluice_status plan_file(borrowing *b, sluice_error *err)
 {
-    const wk_borrow *request = b->request;
-    const st_thin_setup setup = {.volume = request->staged->spool->volume,
-                                 .schema = request->schema,
+    const st_thin_setup setup = {.volume = b->request->staged->spool->volume,
+                                 .schema = b->request->schema,
                                  .type = b->type,
                                  .source = b->source,
                                  .changed = b->column_changes};
+
+    st_thin_free(b->writer);
+    b->writer = NULL;
+    return st_thin_plan(&setup, &b->writer, err);
+}
+
+static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
+{
+    const wk_borrow *request = b->request;
     const bool carries =
         b->changed_rows + st_row_set_count(b->reader->list.dead[request->source]) < b->source->fragment.rows;
     st_fragment_form form;
@@ -127,7 +141,7 @@ static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
     PF_TRY(st_fragment_get_form(b->overlay.fragment, &form, err));
     if (request->compression != ST_COMPRESSION_UNSET && request->compression != form.compression)
         return SLUICE_OK; /* only a copy can change the setting */
-    PF_TRY(st_thin_plan(&setup, &b->writer, err));
+    PF_TRY(plan_file(b, err));
     return is_worthwhile(b, ret_borrows, err);
 }
 
@@ -433,6 +447,7 @@ static sluice_status create_file(borrowing *b, wk_staged *thin, sluice_error *er
         if (status != SLUICE_ALREADY_EXISTS)
             return status;
         pf_error_clear(err);
+        PF_TRY(plan_file(b, err));
     }
     return pf_fail(err, SLUICE_INTERNAL, "a fragment was tried %u times without success", WK_SINK_NAMES);
 }
