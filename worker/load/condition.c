@@ -30,6 +30,7 @@ static sluice_status refuse_missing_value(const st_type_def *type, const char *n
 static sluice_status compare_spilled(comparison *state, st_element element, const char *name, const st_column *given,
                                      uint64_t row, bool *ret_same, sluice_error *err)
 {
+    const st_datum value = st_column_is_null(given, row) ? (st_datum){0} : st_column_datum(given, row);
     st_extra extra = {0};
     st_datum cell;
     sluice_status status;
@@ -38,7 +39,7 @@ static sluice_status compare_spilled(comparison *state, st_element element, cons
     PF_TRY(st_extra_parse(cell, &extra, err));
     state->given.length = state->stored.length = 0;
     PF_GOTO(status, done, st_canonical_node(st_extra_find(&extra, name, strlen(name)), &state->stored, err));
-    PF_GOTO(status, done, st_canonical_datum(given->type, st_cell(given, row), &state->given, err));
+    PF_GOTO(status, done, st_canonical_datum(given->type, value, &state->given, err));
     *ret_same = st_canonical_equal(st_bytes_of(&state->given), st_bytes_of(&state->stored));
 done:
     st_tree_free(extra.tree);
