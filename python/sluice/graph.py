@@ -488,12 +488,13 @@ class Graph:
 
     def embed(self, type: str, property: str, *, source: str | Sequence[str], using: Embedder, model: str,
               where: str | None = None, parameters: Mapping[str, Any] | None = None, batch_size: int = 256,
-              branch: str | None = None) -> int:
+              branch: str | None = None, single_commit: bool = False) -> int:
         """Sets a vector property from the text in `source`, where that or `model` has changed since the last run.
 
         `using` takes a list of texts and returns a vector for each. Each batch is a commit. Returns the rows updated.
+        With `single_commit`, it declares the properties that are missing, and commits all vectors together at the end.
         """
-        return embed(self, type, property, source, using, model, where, parameters, batch_size, branch)
+        return embed(self, type, property, source, using, model, where, parameters, batch_size, branch, single_commit)
 
     def apply_schema(self, schema: Schema, *, allow_data_loss: bool = False, branch: str | None = None,
                      message: str | None = None, operation: str | None = None, if_head: str | None = None,
@@ -511,15 +512,22 @@ class Graph:
         """
         definition = (value_type.rstrip("?") + "?" if default is None else
                       {"type": value_type, "default": json.loads(to_json(default))})
-        while True:  # another pass means that another writer has changed the schema
-            with self.snapshot(branch) as snapshot:
-                schema, commit = snapshot.schema(), snapshot.commit
+
+        def add(schema: Document) -> None:
             types = {**schema.get("nodes", {}), **schema.get("edges", {})}
             if type not in types:
                 raise refusal("USAGE", "the schema has no such type", text=f'there is no type "{type}"')
             if types[type].setdefault("properties", {}).setdefault(name, definition) != definition:
                 raise refusal("USAGE", "the type already has this property", "apply_schema changes a property",
                               text=f"{type}.{name} exists with another definition")
+
+        return self._edit_schema(add, branch, message)
+
+    def _edit_schema(self, edit: Callable[[Document], None], branch: str | None, message: str | None) -> Receipt:
+        while True:  # another pass means that another writer has changed the schema
+            with self.snapshot(branch) as snapshot:
+                schema, commit = snapshot.schema(), snapshot.commit
+            edit(schema)
             try:
                 return self._run("schema_apply", text=_decoded(schema_text(schema), "schema"), branch=branch,
                                  message=message, if_schema=commit).receipt

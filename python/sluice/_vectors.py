@@ -1,0 +1,83 @@
+"""A model's vectors as an Arrow column. It needs neither NumPy nor pyarrow.compute, whose import takes long."""
+
+from __future__ import annotations
+
+import array
+import contextlib
+import math
+import struct
+from typing import TYPE_CHECKING, Any, Sequence
+
+if TYPE_CHECKING:
+    import pyarrow
+
+
+def copy_vector(made: Any) -> Any:
+    """An array.array if the vector is a buffer of floats, and otherwise a list, or whatever the model has returned."""
+    if not hasattr(made, "tolist"):
+        return made
+    with (
+        contextlib.suppress(TypeError, ValueError, BufferError),
+        memoryview(made) as view,
+    ):  # not every array is a buffer
+        if view.ndim == 1 and view.format in ("f", "d") and not hasattr(made, "mask"):
+            return array.array(view.format, view.tobytes())
+    return made.tolist()
+
+
+def items_of(vector: Any) -> Sequence[Any]:
+    """Empty for a value that is no sequence of items."""
+    return vector if isinstance(vector, (array.array, list, tuple)) else ()
+
+
+def find_nonfinite(vector: Any) -> int | None:
+    """The index of the first NaN or infinity."""
+    if isinstance(vector, array.array):  # they have the greatest exponent, which fills an item's last byte
+        exponents = vector.tobytes()[vector.itemsize - 1 :: vector.itemsize]
+        if 0x7F not in exponents and 0xFF not in exponents:
+            return None
+    with contextlib.suppress(TypeError, ArithmeticError):  # some item is no float
+        if math.isfinite(sum(items_of(vector))):
+            return None
+    items = enumerate(items_of(vector))
+    return next((index for index, item in items if hasattr(item, "__float__") and not math.isfinite(item)), None)
+
+
+def _length_of(value_type: str) -> int | None:
+    return int(value_type[len("vector<") : -1]) if value_type.startswith("vector<") else None
+
+
+def _code_of(value_type: str) -> str:
+    return "d" if value_type == "list<float64>" else "f"
+
+
+def pack_vector(vector: Any, value_type: str) -> bytes | None:
+    """The items for a property of type vector<N> or list<floatN>. None unless they are numbers that it can hold."""
+    code = _code_of(value_type)
+    if items_of(vector) is not vector or _length_of(value_type) not in (None, len(vector)):
+        return None
+    if isinstance(vector, array.array) and vector.typecode == code:
+        return vector.tobytes()
+    try:
+        return struct.pack(f"<{len(vector)}{code}", *vector)
+    except (struct.error, OverflowError):
+        return None
+
+
+def build_column(packed: Sequence[bytes | None], value_type: str) -> pyarrow.Array:
+    """From the results of pack_vector. Here, None is a null."""
+    import pyarrow
+
+    length, width = _length_of(value_type), struct.calcsize(_code_of(value_type))
+    item, null = pyarrow.float32() if width == 4 else pyarrow.float64(), bytes((length or 0) * width)
+    valid, offsets = bytearray((len(packed) + 7) // 8), array.array("q", [0])
+    for row, each in enumerate(packed):
+        valid[row // 8] |= (each is not None) << row % 8
+        offsets.append(offsets[-1] + len(each or null) // width)
+    data = pyarrow.py_buffer(b"".join(each or null for each in packed))
+    return pyarrow.Array.from_buffers(
+        pyarrow.list_(item, length) if length else pyarrow.large_list(item),
+        len(packed),
+        [pyarrow.py_buffer(valid), *([] if length else [pyarrow.py_buffer(offsets)])],
+        children=[pyarrow.Array.from_buffers(item, offsets[-1], [None, data])],
+    )

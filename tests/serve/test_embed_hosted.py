@@ -1,0 +1,46 @@
+"""Graph.embed through a host: as arrays, and as mutations if the host has no conditional upserts."""
+
+from __future__ import annotations
+
+from typing import Any
+from unittest import mock
+
+import support.package  # noqa: F401
+from managed import ManagedTest
+from support.program import main
+
+import sluice
+from sluice.remote import RemoteSnapshot
+
+
+class HostedEmbedding(ManagedTest):
+    def test_a_label_in_two_types(self) -> None:
+        def embed(model: str, **options: Any) -> tuple[int, str]:
+            def using(texts: list[str]) -> list[list[float]]:
+                graph.query("MATCH (d:D {t: $t}) DELETE d", {"t": texts[0]})
+                return [[float(text)] * 1024 for text in texts]
+
+            return graph.embed(":D", "v", source="t", using=using, model=model, **options), graph.log(limit=1)[0].kind
+
+        def answer_as_older_host(*arguments: Any, run: Any = RemoteSnapshot._run, **request: Any) -> Any:
+            self.assertNotIn("types_of", request)
+            done = run(*arguments, **request)
+            done.output = done.output.replace(b',"if_same":true', b"")
+            return done
+
+        self.manage()
+        self.operator.create("a", open=True)
+        token = self.operator.grant("a", "admin", role="admin")["token"]
+        graph = self.enterContext(sluice.connect(self.url("a"), token=token))
+        graph.query("UNWIND range(1, 5) AS n CREATE (:D {t: toString(n)}), (:D:X {t: toString(-n)})")
+        self.assertEqual(embed("1", single_commit=True), (9, "load"))
+        self.assertEqual(embed("2"), (8, "load"))
+        self.assertEqual([row[0] for row in graph.query("MATCH (d:D) RETURN d.v[9] = toFloat(d.t)")], [True] * 8)
+        with mock.patch.object(RemoteSnapshot, "_run", answer_as_older_host):
+            self.assertRaisesRegex(sluice.SluiceError, "too old", embed, "3", single_commit=True)
+            self.assertEqual(embed("3"), (7, "mutate"))
+        self.end()
+
+
+if __name__ == "__main__":
+    main()
