@@ -14,25 +14,33 @@ import time
 import sluice
 
 
-def main(path, type, rows, rate, prefix=None):
-    chance, updates, period = random.Random(1), [], 1 / float(rate)
-    with sluice.Graph.open(path) as graph:
-        while True:
-            key = chance.randrange(int(rows))
-            change = {"op": "update", "node": type, "key": key, "set": {"age": 200 + len(updates)}}
-            if prefix:
-                change.update(op="upsert", key={"name": f"{prefix}{key}"})
-            began, code = time.monotonic(), None
-            try:
-                graph.mutate([change])
-            except sluice.SluiceError as error:
-                code = error.code
-            updates.append((began, time.monotonic(), code))
-            if len(updates) == 1:
-                print("ready", flush=True)
-            if select.select([sys.stdin], [], [], max(began + period - time.monotonic(), 0))[0]:
-                break
+def repeat(write, rate):
+    updates, period = [], 1 / float(rate)
+    while True:
+        began, code = time.monotonic(), None
+        try:
+            write(len(updates))
+        except sluice.SluiceError as error:
+            code = error.code
+        updates.append((began, time.monotonic(), code))
+        if len(updates) == 1:
+            print("ready", flush=True)
+        if select.select([sys.stdin], [], [], max(began + period - time.monotonic(), 0))[0]:
+            break
     print(json.dumps(updates))
+
+
+def main(path, type, rows, rate, prefix=None):
+    def write(number):
+        key = chance.randrange(int(rows))
+        change = {"op": "update", "node": type, "key": key, "set": {"age": 200 + number}}
+        if prefix:
+            change.update(op="upsert", key={"name": f"{prefix}{key}"})
+        graph.mutate([change])
+
+    chance = random.Random(1)
+    with sluice.Graph.open(path) as graph:
+        repeat(write, rate)
 
 
 if __name__ == "__main__":

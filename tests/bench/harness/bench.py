@@ -35,9 +35,10 @@ TINY = Sizes([("1k + 5k", 1000, 5000)], 0.02, (1,), 20, 3, 2, 1, 1, 5, [("100 + 
 
 
 class Bench:
-    def __init__(self, folder, builds, python, sizes, runs, results):
+    def __init__(self, folder, builds, python, sizes, runs, results, sections=None):
         self.folder, self.builds, self.python, self.sizes = folder, builds, python, sizes
         self.runs, self.results, self.peers = runs, results, {}
+        self.sections = sections  # of the part "updates"; None: all
         self.program = os.path.join(builds, "sluice")
 
     def path(self, name):

@@ -49,13 +49,15 @@ class Results:
         """A peer that fails is named with what it said, and the others go on."""
         self.failures.append({"part": part, "case": case, "subject": subject, "reason": reason})
 
-    def without(self, parts):
-        """The others' results. Who is left out is found anew."""
+    def without(self, parts, sections=None):
+        """The results of other parts, and of other sections, whose names begin their cases. Who is left out is found anew."""
+        def stays(entry):
+            return entry["part"] not in parts or (sections and entry["case"].partition(":")[0] not in sections)
         kept = Results()
-        kept.failures = [failure for failure in self.failures if failure["part"] not in parts]
+        kept.failures = [failure for failure in self.failures if stays(failure)]
         kept.durations = {part: took for part, took in self.durations.items() if part not in parts}
         for row in self.rows:
-            if row["part"] not in parts:
+            if stays(row):
                 kept.add(*(row[field] for field in FIELDS))
         return kept
 
