@@ -66,7 +66,7 @@ sluice_status st_read_ahead_at(st_read_ahead *ahead, const st_pass *pass, uint32
 {
     pf_volume *volume = st_graph_volume(pass->graph);
     st_wanted_file files[ST_PREFETCH_MAX];
-    uint32_t fragments[ST_PREFETCH_MAX];
+    uint32_t fragments[ST_PREFETCH_MAX] = {0};
     size_t count = 0;
 
     if (!st_is_bucket(volume) || i < ahead->until)
