@@ -46,7 +46,7 @@ static sluice_status fail_memory(qy_run *run)
     if (run->ast->query->writes && (run->budget.refused || qy_graph_lacks_files(run->graph)))
         pf_hint(run->cx.err,
                 "its rows outgrew their temporary files, which are limited to %d times --memory, half of the free "
-                "space in TMPDIR, and a hosted graph's quota; use load, or repeat it on parts: WITH n LIMIT 100000",
+                "space in TMPDIR, and a hosted graph's quota; use load, or add LIMIT and write in several parts",
                 SPILL_FACTOR);
     else if (run->ast->query->writes)
         pf_hint(run->cx.err, "rows and writes spill to files, but a list cannot: instead of collect(), write each row "
