@@ -245,7 +245,14 @@ static sluice_status look_at_ids(taking *take, st_item *item, sluice_error *err)
     return status == SLUICE_OK || st_salvage_is_damage(status) ? SLUICE_OK : hand_on(&local, err);
 }
 
-/* gc keeps a lender without the lenders that it once had itself, so their absence is no loss. */
+/* gc keeps a thin lender without its own lenders and dead positions. Those positions would hide newer rows in older files,
+ * so the base supplies the rows that the borrower lacks. */
+static bool is_mere_lender(const taking *take, const st_item *item)
+{
+    return item->add.borrows.count > 0 && item->dead_count == 0 && !item->add.dead.present &&
+           st_list_has_lender(take->into, item->add.fragment.name);
+}
+
 static sluice_status choose_version(const taking *take, st_item *item, sluice_error *err)
 {
     const st_fragment_info listed = item->add.fragment;
@@ -253,8 +260,6 @@ static sluice_status choose_version(const taking *take, st_item *item, sluice_er
     if (take->files)
         PF_TRY(st_salvage_skip_versions(take->into, item, err));
     PF_TRY(st_salvage_use_lender(st_graph_volume(take->salvage->graph), take->list->table, item, &damage, err));
-    if (take->files && st_list_has_lender(take->into, listed.name))
-        return SLUICE_OK;
     return report_stand_in(take->salvage, take->list->table, &listed, &damage, err);
 }
 
@@ -264,7 +269,7 @@ static sluice_status take_item(void *context, st_item *item, sluice_error *err)
     st_table_list *into = take->into;
     sluice_error local = {0};
     char object[OBJECT_ROOM];
-    if (take->files && item->add.fragment.bytes > take->largest_file)
+    if (take->files && (item->add.fragment.bytes > take->largest_file || is_mere_lender(take, item)))
         return SLUICE_OK;
     sluice_status status = st_item_load_dead(take->list, item, &local);
     if (st_salvage_is_damage(status)) {

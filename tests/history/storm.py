@@ -29,6 +29,10 @@ def lists(reads):
     return {int(register): value.split() for register, value in reads.items()}
 
 
+def is_checked(commit):
+    return commit["kind"] in ("mutate", "load") and commit["message"] != "unchecked"
+
+
 class Storm:
     """`case` is the test (support.program.ProgramTest); the graph is G in its folder."""
 
@@ -284,7 +288,7 @@ class Storm:
         self.case.assertEqual(end_of_orphans(), [])
         self.case.done("recover", "G")
         self.view("last.0")
-        log = [(entry["generation"], entry["index"], entry["operation_id"] if entry["kind"] in ("mutate", "load") else None)
+        log = [(entry["generation"], entry["index"], entry["operation_id"] if is_checked(entry) else None)
                for entry in self.case.done("log", "G", "--json").lines]
         first = min(entry[:2] for entry in log if entry[2])  # what made the registers
         log = [entry if entry[:2] != first else entry[:2] + (None,) for entry in log]

@@ -556,10 +556,10 @@ const matrix_writer matrix_more[MATRIX_MORE] = {
 
 /* ---- the graph that all begin with ---- */
 
-static void run_script(load_fixture *f, const matrix_words *script)
+static void run_script(load_fixture *f, const matrix_words *script, matrix_words environment)
 {
     for (; *script; script++)
-        matrix_do_writer(f, &(matrix_writer){.words = *script});
+        matrix_do_writer(f, &(matrix_writer){.words = *script, .environment = environment});
 }
 
 void matrix_base(load_fixture *f)
@@ -568,7 +568,7 @@ void matrix_base(load_fixture *f)
     st_graph_close(f->graph);
     for (const matrix_file *file = matrix_files; file->name; file++)
         load_fixture_write(f, file->name, file->bytes, file->length);
-    run_script(f, matrix_set_up);
+    run_script(f, matrix_set_up, NULL);
 }
 
 void matrix_diverge(load_fixture *f)
@@ -604,7 +604,7 @@ void matrix_prepare(const load_fixture *base, const matrix_writer *writer, load_
 {
     matrix_copy(base, 1, ret_ready);
     if (writer->script)
-        run_script(ret_ready, writer->script);
+        run_script(ret_ready, writer->script, writer->script_environment);
     else
         matrix_diverge(ret_ready);
     if (writer->prepare)

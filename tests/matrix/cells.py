@@ -88,7 +88,7 @@ class Cells(ProgramTest):
             return
         self.copy("base")
         for words in writer.prepare:
-            self.done(*words)
+            self.done(*words, env=writer.prepare_env)
         if writer.dead:
             words, point = writer.dead
             self.assertEqual(self.run_program(*words, env={"SLUICE_FAILPOINT": point + "=killpool"}).code, -signal.SIGKILL)

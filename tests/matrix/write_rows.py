@@ -38,6 +38,8 @@ def row(writer: Writer) -> str:
         members.update(dead=words(writer.dead[0]), dead_at=failpoint(writer.dead[1]))
     if writer.env and writer.env is not MANY:  # many small tasks would only multiply the disks to try
         members["environment"] = words([word for pair in writer.env.items() for word in pair])
+    if writer.prepare_env:
+        members["script_environment"] = words([word for pair in writer.prepare_env.items() for word in pair])
     if writer.route:
         passages = ", ".join(f"{{{failpoint(name)}, {count}}}" for name, count in writer.route.items())
         members.update(route="(const matrix_passages[]){%s}" % passages, route_count=len(writer.route))

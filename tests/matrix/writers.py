@@ -46,9 +46,9 @@ class Writer:
 
     def __init__(self, name, words, does, *, prepare=(), env=None, operation=True, pool=False, branches=("main",), settles=None,
                  commits=True, layout=None, dead=None, full=False, halfway=None, other=None, bad=None, declares=None, sends=None,
-                 steps=1, route=None):
+                 steps=1, route=None, prepare_env=None):
         self.name, self.words, self.does, self.prepare = name, words, does, prepare
-        self.env = env or {}
+        self.env, self.prepare_env = env or {}, prepare_env
         self.operation = operation  # takes --op-id
         self.pool = pool            # work is done by workers under a supervisor
         self.branches = branches    # whose contents are looked at
@@ -212,6 +212,9 @@ FILES["late.jsonl"] = '{"op":"update","node":"P","key":1,"set":{"note":"late"}}\
 # A wide load stages no fragment. It takes no edges with a key, such as K's.
 WIDE = {"env": {"SLUICE_TEST_WIDE_TABLES": "1", "SLUICE_TEST_LARGE_SCHEMAS": "1"}, "prepare": OPEN,
         "route": {"prepare.after_plan": 1, "load.before_fragment": 0}}
+BORROWING = {"SLUICE_TEST_BORROW": "1"}
+NOTES = ("load", "G", "P=notes.csv", "--mode", "upsert")
+FILES["notes.csv"] = "id,note\n1,a\n2,b\n"
 MERGING = {"other": {"b": "c"}, "branches": ("main", "b")}
 
 WRITERS = [
@@ -223,6 +226,9 @@ WRITERS = [
     Writer("upsert-compacting", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert"), upsert, pool=True,
            prepare=(("load", "G", "P=new.csv"),), env={"SLUICE_TEST_EAGER_COMPACTION": "1"}, route={"compact.after_merge": 1},
            **loading("P=up.csv")),
+    # Only a thin fragment makes it list a feature.
+    Writer("upsert-borrowing", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
+           env=BORROWING, route={"feature.after_list": 1}, **loading("P=up.csv")),
     Writer("upsert-by-label", ("load", "G", ":P=up.csv", ":K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
            **loading(":P=up.csv")),
     Writer("redo", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True, **REDOING,
@@ -275,6 +281,8 @@ WRITERS = [
            other={"--workers=2": "--purge"}),
     Writer("purge", ("optimize", "G", "--purge", "--workers=2"), nothing, pool=True, steps=3,
            prepare=(*FRAGMENTS, *MAIN_MOVES, ("mutate", "G", "six.jsonl")), other={"--workers=2": "K"}, bad={"--workers=2": "Q"}),
+    Writer("purge-lenders", ("optimize", "G", "--purge", "--workers=2"), nothing, pool=True, steps=3,
+           prepare=(NOTES, *MAIN_MOVES), prepare_env=BORROWING, other={"--workers=2": "K"}, bad={"--workers=2": "Q"}),
     Writer("index", ("index", "G", "--workers=2"), nothing, pool=True, prepare=FRAGMENTS, layout="indexed", other={"--workers=2": "K"}),
     Writer("revert", ("revert", "G", "--to", "early"), revert, prepare=CHANGE, other={"early": "1"}),
     Writer("c-call", ("sluice_call", "G", "mutate", "file", "m.jsonl"), change, **mutating("m.jsonl")),

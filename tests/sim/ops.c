@@ -123,11 +123,22 @@ done:
     return status;
 }
 
+static sluice_status count_thin_state(const sim_run *run, st_snapshot *snapshot, sluice_error *err)
+{
+    const st_type_def *type = NULL;
+    st_table_reader *reader = NULL;
+    PF_TRY(st_snapshot_type(snapshot, "P", &type, err));
+    PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
+    const st_table_list *list = st_table_reader_list(reader);
+    run->counts->thin_states += st_edit_borrows(&(st_edit){.adds = list->fragments, .add_count = list->count});
+    return SLUICE_OK;
+}
+
 sluice_status sim_read_state(sim_run *run, st_snapshot *snapshot, sim_state *ret_state, sluice_error *err)
 {
-    (void)run;
     memset(ret_state, 0, sizeof *ret_state);
     PF_TRY(read_type(snapshot, 'P', ret_state, err));
+    PF_TRY(count_thin_state(run, snapshot, err));
     PF_TRY(read_type(snapshot, 'T', ret_state, err));
     PF_TRY(read_type(snapshot, 'E', ret_state, err));
     return read_type(snapshot, 'L', ret_state, err);

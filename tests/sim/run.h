@@ -108,6 +108,7 @@ typedef struct sim_left { /* an intent whose owner is dead */
 typedef struct sim_counts {
     uint64_t histories, calls, commits, deaths, losses, errors, stops, retries, repeated, restarts, snapshots, backups,
         grouped;                          /* commits that are not the first of their generation */
+    uint64_t thin_states;                 /* that were read, with a thin fragment */
     uint64_t passed[PF_FAILPOINT_COUNT];  /* windows passed */
     uint64_t crashed[PF_FAILPOINT_COUNT]; /* the last window that a process passed before it died */
     uint64_t outcomes[SIM_OP_KINDS][64];  /* by status */

@@ -1,0 +1,193 @@
+"""A purge leaves no erased value in a lender, its runs or its index files, whichever update races with it."""
+
+import os
+import signal
+import subprocess
+import uuid
+from typing import Any
+
+from maintain import test_purge
+from support.clock import Clock
+from support.program import main
+from support.thin import LONG, is_thin
+
+ROWS = 200
+PROPERTIES = {"id": "int64", "name": "string?", "bio": "string?", "n": "int64?"}
+INDEXES = {"by_name": {"kind": "sorted", "on": "name"}, "by_bio": {"kind": "sorted", "on": "bio"}}
+os.environ["SLUICE_TEST_INDEX_PART"] = "1000000"
+
+Stopped = tuple[subprocess.Popen[bytes], int]
+
+
+def make_schema(**more: str) -> dict[str, Any]:
+    properties = {**PROPERTIES, **more}
+    return {"nodes": {"P": {"key": "id", "properties": properties, "unique": [["name"]], "indexes": INDEXES}}}
+
+
+class Lenders:
+    """Mixed into the classes of test_purge, whose own cases run with borrowing in the long form."""
+
+    updates = 0
+
+    def begin(self, **options: object) -> None:
+        """The last row is secret."""
+        self.planted = []
+        self.key = self.number()
+        rows = [{"id": i, "name": f"name {i}", "bio": f"bio {i}"} for i in range(ROWS)]
+        rows.append({"id": self.key, "name": self.text(), "bio": self.text()})
+        self.graph.load({"P": rows}, mode="overwrite", **options)
+
+    def list_thin(self) -> set[str]:
+        return {name for name, content in self.files().items() if "/fragments/" in name and is_thin(content)}
+
+    def update(self, first: dict[str, object], **options: object) -> None:
+        """Gives the first row these values, and the others like ones."""
+        before = self.list_thin()
+        self.updates += 1
+        rest = [{"id": i, **dict.fromkeys(first, f"{self.updates} {i}")} for i in range(1, ROWS)]
+        self.graph.load({"P": [{"id": 0, **first}, *rest]}, mode="upsert", **options)
+        self.assertTrue(self.list_thin() - before)
+
+    def write_scores(self) -> str:
+        self.updates += 1
+        return self.path(self.write("n.csv", "id,n\n" + "".join(f"{i},{self.updates}\n" for i in range(ROWS))))
+
+    def score(self) -> bool:
+        """Returns whether it has borrowed."""
+        before = self.list_thin()
+        self.assertEqual(self.graph.load({"P": self.write_scores()}, mode="upsert").updated, ROWS)
+        return bool(self.list_thin() - before)
+
+    def stop_at(self, failpoint: str, *words: str) -> Stopped:
+        process = self.start(*words, "--json", env={"SLUICE_FAILPOINT": failpoint})
+        return process, self.stopped_process(process)
+
+    def stop_purge(self, failpoint: str, *words: str) -> Stopped:
+        return self.stop_at(failpoint, "optimize", self.location, "--purge", *words)
+
+    def stop_update(self) -> Stopped:
+        before, words = self.list_thin(), ("load", self.location, "P=" + self.write_scores(), "--mode=upsert")
+        stopped = self.stop_at("prepare.after_plan=stop@1", *words)
+        self.assertTrue(self.list_thin() - before)
+        return stopped
+
+    def resume(self, stopped: Stopped) -> dict[str, Any]:
+        os.kill(stopped[1], signal.SIGCONT)
+        result = self.finish(stopped[0])
+        self.assertEqual(result.code, 0, result.err)
+        return result.document
+
+    def begin_race(self) -> None:
+        self.begin()
+        self.delete(self.key)
+        self.assertEqual(set(self.found()), set(self.planted))
+
+    def check_race(self) -> None:
+        self.graph.gc(keep=1)
+        self.assertEqual((self.found(), self.entries(".run")), ({}, 2 * ROWS))
+        self.assertEqual(self.graph.to_arrow("P")["n"].to_pylist(), [self.updates] * ROWS)
+        self.assertEqual(self.graph.verify()["problems"], [])
+
+    def test_replaced_deleted_and_dropped_values_of_all_branches_and_a_backup(self) -> None:
+        self.create(make_schema(old="string?"))
+        self.begin(compress=True)
+        self.update({"name": self.text(), "old": self.text()})
+        self.graph.create_branch("b")
+        self.update({"bio": self.text(), "name": "public"}, branch="b")
+        self.graph.mutate([{"op": "insert", "node": "P", "set": {"id": -1, "name": "main"}}])
+        self.graph.merge("b", delete_source=True)
+        self.update({"bio": "public"})
+        self.delete(self.key)
+        self.graph.apply_schema(make_schema(), allow_data_loss=True)
+        self.assertTrue(self.score() and self.found("derived/"))
+        self.graph.backup(self.path("copy"))
+        self.erase()
+        self.assertEqual((self.list_thin(), self.entries(".run")), (set(), 2 * (ROWS + 1)))
+        self.files = lambda: test_purge.files_below(self.path("copy"))
+        self.assertEqual(set(self.found()), set(self.planted))
+        self.graph.backup(self.path("copy"))
+        self.assertEqual(self.found(), {})
+
+    def test_an_update_that_commits_during_a_purge(self) -> None:
+        self.create(make_schema())
+        self.begin_race()
+        words = ("--op-id", str(uuid.uuid4()))
+        purge = self.stop_purge("maintain.after_list=stop@1,purge.after_rewrite=stop@2", *words)
+        self.assertTrue(self.score())
+        os.kill(purge[1], signal.SIGCONT)
+        purge = purge[0], self.stopped_process(purge[0])
+        self.assertFalse(self.score())  # or the purge could never end
+        commit = self.resume(purge)["commit"]
+        self.graph.optimize()  # drops the rows that were copied
+        self.assertTrue(self.score())
+        self.check_race()
+        self.assertEqual(self.done("optimize", self.location, "--purge", "--json", *words).document["commit"], commit)
+        self.assertEqual(self.graph.log()[0].kind, "load")
+
+
+class Local(Lenders, test_purge.Local):
+    def test_a_lender_that_has_only_replaced_values(self) -> None:
+        self.create(make_schema())
+        self.graph.load({"P": [{"id": i, "name": f"{i:0300}", "bio": "" if i else self.text()} for i in range(ROWS)]})
+        self.update({"bio": "public"})
+        self.graph.optimize()
+        self.graph.gc(keep=1)
+        self.assertTrue(self.found("derived/"))
+        self.erase()
+
+    def test_an_update_that_is_planned_before_a_purge_and_commits_after_it(self) -> None:
+        self.create(make_schema())
+        self.begin_race()
+        update = self.stop_update()
+        self.graph.optimize(purge=True)
+        self.assertEqual(self.resume(update)["restarts"], 1)
+        self.check_race()
+
+    def test_an_update_that_is_planned_during_the_rewrite(self) -> None:
+        """It commits before the last plan of the purge, between that and its commit, or afterwards."""
+        self.create(make_schema())
+        for point in ("purge.after_segment=stop@1", "prepare.after_plan=stop@3", "purge.after_commit=stop@1"):
+            with self.subTest(point):
+                self.begin_race()
+                purge = self.stop_purge("maintain.after_list=stop@1," + point, "--if-head", self.graph.log()[0].commit)
+                update = self.stop_update()
+                os.kill(purge[1], signal.SIGCONT)
+                purge = purge[0], self.stopped_process(purge[0])
+                self.assertEqual(self.resume(update)["restarts"], int("after_commit" in point))
+                self.resume(purge)
+                self.check_race()
+
+    def test_the_pause_of_a_killed_purge_expires_and_its_retry_is_complete(self) -> None:
+        self.create(make_schema())
+        self.begin_race()
+        process, pid = self.stop_purge("maintain.after_list=stop@1,purge.after_rewrite=kill@2")
+        self.assertTrue(self.score())
+        os.kill(pid, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, -signal.SIGKILL)
+        clock, before = Clock(self.path("clock")), self.list_thin()
+        clock.skip(3600)
+        self.done("load", self.location, "P=" + self.write_scores(), "--mode=upsert", env=clock.environment)
+        self.assertTrue(self.list_thin() - before)
+        self.erase()
+
+
+class OnS3(Lenders, test_purge.OnS3):
+    def test_a_lease_keeps_the_lenders_of_a_plan(self) -> None:
+        self.create(make_schema())
+        self.begin_race()
+        update = self.stop_update()
+        self.graph.optimize(compress=True)
+        self.graph.gc(keep=1)
+        self.assertEqual(self.resume(update)["restarts"], 0)
+        self.graph.gc(keep=1)
+        self.erase()
+        self.check_race()
+
+
+if not LONG:
+    for case in dir(test_purge.Local):
+        if case.startswith("test_"):
+            setattr(Lenders, case, None)
+
+if __name__ == "__main__":
+    main()
