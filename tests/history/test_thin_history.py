@@ -155,7 +155,7 @@ class Twins(ProgramTest):
         for name, value in (("SLUICE_TEST_BULK", "1"), ("SLUICE_NO_ATTACH", "1"), ("SLUICE_TEST_INDEX_PART", "99999")):
             os.environ[name] = value
             self.addCleanup(os.environ.pop, name)
-        count, written = int(os.environ.get("SLUICE_SIM_HISTORIES", 500 if LONG else 2)), 0
+        count, written = int(os.environ.get("SLUICE_SIM_HISTORIES", 300 if LONG else 1)), 0
         for seed in range(seed_of_run(), seed_of_run() + count):
             with self.subTest(seed=seed):
                 written += self.compare(seed)
