@@ -13,6 +13,12 @@ void co_speculation_begin(co_run *run)
                        st_snapshot_open_kept(run->write.graph, run->log, &run->write.base);
 }
 
+sluice_status co_speculation_abandon(const co_write *write, sluice_error *err)
+{
+    const co_run *run = (const co_run *)write;
+    return run->speculative ? pf_fail(err, SLUICE_WRITE_CONFLICT, "a long plan needs a pinned base") : SLUICE_OK;
+}
+
 bool co_speculation_is_stale(const co_run *run)
 {
     if (!run->speculative)

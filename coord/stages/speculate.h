@@ -16,6 +16,9 @@
 
 /* In stage B: sets run->speculative and the base, if the write qualifies. */
 void co_speculation_begin(co_run *run);
+/* For a plan that has proved long, and may have to stage files. Fails if the write speculates, so that it starts over now
+ * and not after all its work. */
+sluice_status co_speculation_abandon(const co_write *write, sluice_error *err);
 /* In stage G, with the log refreshed. False for a run that does not speculate. */
 bool co_speculation_is_stale(const co_run *run);
 /* After a pass that ended with `status`. True if the write has been reset and must start over, as must a leader that
