@@ -258,6 +258,24 @@ static sluice_status keep_first(void *context, const wk_event *event, sluice_err
     return SLUICE_OK;
 }
 
+/* A side has the members of a composite endpoint one by one, but a model shows them as one value. */
+static void format_own_key(const mut_type *type, const wk_key *key, char ret_text[MUT_KEY_ROOM])
+{
+    st_column leaves[ST_KEY_LEAVES_MAX], ends[2];
+    const st_column *members[ST_RUN_COLUMNS_MAX];
+    for (uint32_t i = 0; i < key->count; i++)
+        leaves[i] = *key->columns[i];
+    for (uint32_t i = 0, leaf = 0; i < type->key_count; i++) {
+        const uint32_t width = i < type->ends ? type->specs[i].child_count : 0;
+        if (width > 0)
+            ends[i] =
+                (st_column){.type = ST_STRUCT, .length = key->row + 1, .children = &leaves[leaf], .child_count = width};
+        members[i] = width > 0 ? &ends[i] : &leaves[leaf];
+        leaf += width > 0 ? width : 1;
+    }
+    mut_format_key(members, type->key_count, key->row, ret_text);
+}
+
 static sluice_status explain(mut_job *job, const wk_probe_run *run, const wk_event *event, sluice_error *err)
 {
     const wk_probe *probe = run->probe;
@@ -272,12 +290,13 @@ static sluice_status explain(mut_job *job, const wk_probe_run *run, const wk_eve
         PF_TRY(wk_catalogue_origin(run->catalogue, event->other_item, event->other_position, &other, err));
     PF_TRY(wk_side_of_load(run->volume, probe->type, &alone, &side, err));
     sluice_status status = wk_side_key(side, &probe->plan, 0, event->position, &key, err);
-    if (status == SLUICE_OK) {
+    if (status == SLUICE_OK && probe->plan.use == ST_RUN_KEY) {
+        format_own_key(type, &key, text);
+        mut_fault_key(job, (uint32_t)event->record, type, text);
+    } else if (status == SLUICE_OK) {
         mut_format_key(key.columns, key.count, key.row, text);
         if (probe->rule == WK_RULE_UNIQUE)
             mut_fault_unique(job, (uint32_t)event->record, type, unique_of(probe), text, (uint32_t)other.record);
-        else if (probe->plan.use == ST_RUN_KEY)
-            mut_fault_key(job, (uint32_t)event->record, type, text);
         else
             (probe->rule == WK_RULE_ENDS ? mut_fault_endpoint : mut_fault_cardinality)(
                 job, (uint32_t)event->record, type, probe->plan.use == ST_RUN_TO, text);

@@ -13,6 +13,7 @@
 #include "store/schema/large.h"
 #include <stdio.h>
 
+#define COPIED_ROWS  4096u                   /* the most that are planned in memory although they could borrow */
 #define OPEN_ROWS    (MUT_BATCH_RECORDS / 2) /* in all pieces that are still in memory */
 #define OPEN_BYTES   (UINT64_C(2) << 20)
 #define NUMBER_BYTES ((size_t)10)
@@ -23,11 +24,11 @@ static bool is_forced(void)
     return pf_test_switch("SLUICE_TEST_SPOOL", 0) != 0;
 }
 
-bool mut_needs_spool(const st_schema *schema, uint64_t rows, uint32_t tables)
+bool mut_needs_spool(const st_schema *schema, uint64_t rows, uint32_t tables, bool may_borrow)
 {
     if (is_forced())
         return rows > 0;
-    return rows > MUT_SMALL_RECORDS &&
+    return rows > (may_borrow ? COPIED_ROWS : MUT_SMALL_RECORDS) &&
            !(st_schema_is_large(schema) && rows <= mut_wide_bytes_max(tables) / MUT_LEAST_ROW_BYTES);
 }
 

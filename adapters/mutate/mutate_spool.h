@@ -18,8 +18,9 @@
 
 typedef struct mut_spool mut_spool;
 
-/* Are so many rows, in so many tables, too many to plan in memory? More tables never make the answer true. */
-bool mut_needs_spool(const st_schema *schema, uint64_t rows, uint32_t tables);
+/* Should so many rows be spooled? They are in so many tables, and their updates may be able to borrow columns, which
+ * only a spool's do. Fewer tables, and borrowing, never make the answer false. */
+bool mut_needs_spool(const st_schema *schema, uint64_t rows, uint32_t tables, bool may_borrow);
 
 /* For about `rows` rows. `schema` is the base's or a grown one. It gives the write an attempt. Close it also on failure. */
 sluice_status mut_spool_open(co_write *write, st_schema *schema, uint64_t rows, mut_spool **ret_spool,

@@ -2,38 +2,45 @@
  * Taking the effect from a graph on which statements have run (adapters/query/statement.h).
  *
  * A small effect lists its writes in memory. Those of a large one go to a spool under the write's attempt
- * (adapters/mutate/mutate_spool.h). The route depends only on their size, and is chosen before anything is planned.
+ * (adapters/mutate/mutate_spool.h). The route is chosen from their numbers, before anything is planned.
  */
 #include "adapters/mutate/mutate_spool.h"
 #include "adapters/query/statement.h"
 #include "platform/check.h"
+#include "worker/load/borrow.h"
 
-typedef struct table_census {
-    bool *is_written; /* by type */
-    uint32_t tables;
-} table_census;
+typedef struct type_writes {
+    uint64_t all, updates;
+} type_writes;
 
-static sluice_status count_table(void *context, const qy_write *write, sluice_error *err)
+static sluice_status count_write(void *context, const qy_write *write, sluice_error *err)
 {
-    table_census *census = context;
+    type_writes *counts = (type_writes *)context + write->type;
     (void)err;
-    census->tables += !census->is_written[write->type];
-    census->is_written[write->type] = true;
+    counts->all++;
+    counts->updates += write->kind == QY_WRITE_UPDATE;
     return SLUICE_OK;
 }
 
-sluice_status ad_effect_is_large(qy_graph *graph, bool *ret_large, sluice_error *err)
+sluice_status ad_effect_is_large(st_snapshot *base, qy_graph *graph, bool *ret_large, sluice_error *err)
 {
     const st_schema *schema = qy_graph_schema(graph);
     const uint64_t rows = qy_graph_pending_rows(graph);
-    table_census census = {0};
-    *ret_large = qy_graph_has_spilled(graph) || mut_needs_spool(schema, rows, schema->type_count);
-    if (*ret_large || !mut_needs_spool(schema, rows, 1))
+    type_writes *counts = NULL;
+    uint32_t tables = 0;
+    bool may_borrow = false;
+    *ret_large = qy_graph_has_spilled(graph) || mut_needs_spool(schema, rows, schema->type_count, false);
+    if (*ret_large || !mut_needs_spool(schema, rows, 1, true)) /* it does not matter how the rows are spread */
         return SLUICE_OK;
-    PF_TRY(PF_NEW(census.is_written, schema->type_count, err));
-    const sluice_status status = qy_graph_each_write(graph, count_table, &census, err);
-    *ret_large = mut_needs_spool(schema, rows, census.tables);
-    free(census.is_written);
+    PF_TRY(PF_NEW(counts, schema->type_count, err));
+    sluice_status status = qy_graph_each_write(graph, count_write, counts, err);
+    for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++) {
+        tables += counts[i].all > 0;
+        if (counts[i].updates > 0 && !may_borrow)
+            status = wk_may_borrow(base, &schema->types[i], counts[i].updates, &may_borrow, err);
+    }
+    *ret_large = mut_needs_spool(schema, rows, tables, may_borrow);
+    free(counts);
     return status;
 }
 
@@ -59,7 +66,7 @@ sluice_status ad_take_effect(co_write *write, qy_graph *graph, qy_effect *ret_ef
     const st_view *base = st_snapshot_view(write->base);
     bool is_large = false;
     *ret_spool = NULL;
-    PF_TRY(ad_effect_is_large(graph, &is_large, err));
+    PF_TRY(ad_effect_is_large(write->base, graph, &is_large, err));
     if (!is_large)
         return qy_graph_effect(graph, ret_effect, err);
     PF_ALWAYS(pf_sha256_equal(&qy_graph_view(graph)->digest, &base->digest)); /* or its places mean other rows */

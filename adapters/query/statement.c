@@ -2,6 +2,7 @@
  * Compiling one statement, and running it on a graph (adapters/query/statement.h).
  */
 #include "adapters/query/statement.h"
+#include "coord/stages/speculate.h"
 #include "platform/reason.h"
 #include "query/graph/graph_unique.h"
 #include "query/run/row_local.h"
@@ -98,7 +99,8 @@ void ad_outcome_free(ad_outcome *outcome)
     *outcome = (ad_outcome){0};
 }
 
-#define QUEUED_CHECKS 8u /* of one statement, each after a few thousand steps */
+#define QUEUED_CHECKS      8u /* of one statement, each after a few thousand steps */
+#define SPECULATIVE_CHECKS 32u
 
 sluice_status ad_deadline_step(void *context, uint64_t rows, sluice_error *err)
 {
@@ -128,6 +130,8 @@ static sluice_status check_limits(void *context, sluice_error *err)
     ad_limits *limits = context;
     if (limits->write && ++limits->checks == QUEUED_CHECKS)
         co_write_leave_queue(limits->write);
+    if (limits->write && limits->checks == SPECULATIVE_CHECKS)
+        PF_TRY(co_speculation_abandon(limits->write, err));
     return ad_limits_step(limits, 0, err);
 }
 

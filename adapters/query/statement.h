@@ -219,7 +219,7 @@ sluice_status ad_query_plan_text(co_write *write, sluice_error *err);
 
 /* ---- spool.c ---- */
 
-sluice_status ad_effect_is_large(qy_graph *graph, bool *ret_large, sluice_error *err);
+sluice_status ad_effect_is_large(st_snapshot *base, qy_graph *graph, bool *ret_large, sluice_error *err);
 /* qy_graph_effect for a graph on the write's base. If the effect is large, its writes are in *ret_spool instead, which is
  * otherwise NULL. The caller frees both, also after a failure. */
 sluice_status ad_take_effect(co_write *write, qy_graph *graph, qy_effect *ret_effect, mut_spool **ret_spool,

@@ -582,7 +582,7 @@ static sluice_status pass_effect(co_transaction *transaction, ad_writer *writer,
     writer->effect_base = qy_graph_view(transaction->graph)->digest;
     writer->effect_incarnation = transaction->incarnation;
     qy_graph_begin(transaction->graph, (st_watch){0});
-    PF_TRY(ad_effect_is_large(transaction->graph, &is_large, err));
+    PF_TRY(ad_effect_is_large(transaction->snapshot, transaction->graph, &is_large, err));
     if (!is_large)
         return qy_graph_effect(transaction->graph, &writer->effect, err);
     writer->pending = transaction->graph;

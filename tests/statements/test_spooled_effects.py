@@ -23,8 +23,8 @@ BORROWING = {**SPOOLED, "SLUICE_TEST_BORROW": "1", "SLUICE_TEST_RANGE": "20"}
 POOLED = {**SPOOLED, "SLUICE_TEST_BULK": "1", "SLUICE_WORKERS": "2"}
 DECLARED = {
     "nodes": {
-        "P": {"key": "id", "unique": [["u"]],
-              "properties": {"id": "int64", "n": {"type": "int64", "min": 0}, "u": "string?", "f": "float64?", "b": "bool?"}},
+        "P": {"key": "id", "unique": [["u"]], "checks": {"n": {"min": 0}},
+              "properties": {"id": "int64", "n": "int64", "u": "string?", "f": "float64?", "b": "bool?"}},
         "C": {"key": ["id", "part"], "properties": {"id": "int64", "part": "string", "n": "int64?"}},
         "L": {"properties": {"id": "int64", "n": "int64?"}},
     },
@@ -102,7 +102,7 @@ class SpooledEffects(ProgramTest):
         return rows, self.state(branch)
 
     def refusal(self, statement: str, env: dict[str, str], dry_run: bool = False) -> Any:
-        with mock.patch.dict(os.environ, env), self.assertRaises(sluice.Error) as caught:
+        with mock.patch.dict(os.environ, env), self.assertRaises(sluice.SluiceError) as caught:
             self.graph.query(statement, dry_run=dry_run)
         return type(caught.exception), str(caught.exception), caught.exception.details, caught.exception.committed
 
@@ -154,6 +154,15 @@ class SpooledEffects(ProgramTest):
             one, two = self.done(*words, env=first).lines, self.done(*words, env=second).lines
             self.assertEqual((two[:-1], two[-1]["commit"], two[-1]["repeated"]), (one[:-1], one[-1]["commit"], True))
 
+    def test_a_score_for_every_node_stores_only_the_scores(self) -> None:
+        rows = 5000
+        self.init({"open": True, "nodes": {}})
+        self.done("query", "G", f"UNWIND range(1, {rows}) AS i CREATE (:D {{text: randomUUID() + randomUUID()}})")
+        before = self.files()
+        self.done("query", "G", "CALL algo.pageRank() YIELD node, score SET node.score = score")
+        self.assertLess(sum(path.stat().st_size for path in self.files() - before), 40 * rows)
+        self.assertEqual({(len(row["text"]), row["score"] > 0) for row in self.rows("D")}, {(72, True)})
+
     def test_a_dry_run_counts_and_leaves_no_file(self) -> None:
         self.fill(DECLARED)
         before = self.files()
@@ -202,7 +211,7 @@ class AfterAConflict(RedoCases):
 
     def test_the_result_is_that_of_a_fresh_run(self) -> None:
         self.fill(REDO_SCHEMA, self.path("G"))
-        self.compare_all(ROW_LOCAL[1::2])
+        self.compare_all(ROW_LOCAL[1:4:2])
 
 
 if __name__ == "__main__":

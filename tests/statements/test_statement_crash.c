@@ -11,13 +11,14 @@ static const char look[] =
 
 static const struct crash_scene {
     const char *text;
-    bool staged, large;
+    bool staged, large, spooled;
 } scenes[] = {
-    {"MATCH (a:A {n: 0}) SET a.n = a.n + 1", false, false},
-    {"MATCH (a:A {n: 0}) SET a.n = a.n + 1, a.more = true CREATE (a)-[:U]->(:B {n: 20})", false, false},
-    {"MATCH (a:A {n: 10}) DETACH DELETE a CREATE (:B {n: 20})", true, false},
-    {"MATCH (a:A {n: 0}) SET a.more = true CREATE (a)-[:U]->(:B {n: 20})", false, true},
-    {"CREATE (:B {n: 20})", true, true},
+    {"MATCH (a:A {n: 0}) SET a.n = a.n + 1", false, false, false},
+    {"MATCH (a:A {n: 0}) SET a.n = a.n + 1, a.more = true CREATE (a)-[:U]->(:B {n: 20})", false, false, false},
+    {"MATCH (a:A {n: 10}) DETACH DELETE a CREATE (:B {n: 20})", true, false, false},
+    {"MATCH (a:A {n: 0}) SET a.more = true CREATE (a)-[:U]->(:B {n: 20})", false, true, false},
+    {"CREATE (:B {n: 20})", true, true, false},
+    {"MATCH (a:A {n: 0})-[t]->() SET a.n = 1 DELETE t CREATE (:A {n: 20})", false, false, true},
 };
 
 static const struct crash_fate {
@@ -85,6 +86,7 @@ static void a_statement_that_dies_at_any_call_is_whole_or_not_there(void **state
         assert_int_equal(setenv("SLUICE_TEST_LARGE_SCHEMAS", scene->large ? "1" : "0", 1), 0);
         pf_sim_disk *origin = statement_disk(OPEN_SCHEMA, setup), *done = NULL;
         assert_int_equal(setenv("SLUICE_NO_ATTACH", scene->staged ? "1" : "0", 1), 0);
+        assert_int_equal(setenv("SLUICE_TEST_SPOOL", scene->spooled ? "1" : "0", 1), 0);
         ASSERT_OK(pf_sim_disk_clone(origin, 1, &done, &err));
         st_graph *graph = statement_open(done);
         const contents old = look_at(graph);
