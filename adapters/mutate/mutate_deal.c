@@ -220,7 +220,7 @@ sluice_status mut_deal_pieces(mut_bulk *bulk, sluice_error *err)
             bytes = 0;
         }
         batch->records += piece->rows;
-        bytes += piece->length;
+        bytes += piece->length + piece->rows * mut_insert_bytes(&spool->schema->types[piece->type]);
     }
     return SLUICE_OK;
 }

@@ -49,6 +49,12 @@ typedef struct mut_spooled { /* a record that is read back; valid during one cal
     uint64_t place;  /* of an update */
 } mut_spooled;
 typedef sluice_status mut_spooled_fn(void *context, const mut_spooled *record, sluice_error *err);
+/* About what a model needs for a new row, besides its values. */
+static inline uint64_t mut_insert_bytes(const st_type_def *type)
+{
+    return 160 + 24 * (uint64_t)type->property_count;
+}
+
 /* Calls `each` for the records of a piece. `folder` is the attempt's, on the calling process's volume. */
 sluice_status mut_piece_read(const mut_spool *spool, const wk_spool *folder, const mut_piece *piece,
                              mut_spooled_fn *each, void *context, sluice_error *err);

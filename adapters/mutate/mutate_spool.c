@@ -163,6 +163,7 @@ sluice_status mut_spool_insert(mut_spool *spool, const mut_typed *record, sluice
     const st_type_def *types = spool->schema->types, *type = &types[record->type];
     mut_open_piece *open = NULL;
     PF_TRY(begin_record(spool, record->type, MUT_INSERTS, &open, err));
+    spool->open_bytes += mut_insert_bytes(type); /* a batch takes whole pieces */
     PF_TRY(put_key(&open->bytes, type, record->key, err));
     for (uint32_t end = 0; type->edge && end < 2; end++)
         PF_TRY(put_key(&open->bytes, &types[end == 0 ? type->from : type->to], record->ends[end], err));

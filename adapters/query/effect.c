@@ -11,14 +11,15 @@
 #include "adapters/query/statement.h"
 #include "coord/read_set/rule_reads.h"
 #include "platform/check.h"
+#include "platform/files/spill.h"
 #include "store/read/key_pass.h"
 #include "store/read/key_text.h"
 #include "store/rules/rule_check.h"
 
 typedef struct effect_rows {
     const qy_effect *effect;
-    const co_caller *pool;
-    st_watch watch; /* over ad_limits */
+    const co_commit_options *options; /* may be NULL without a spool */
+    st_watch watch;                   /* over ad_limits */
     mut_spool *spool;
 } effect_rows;
 
@@ -36,14 +37,26 @@ mut_typed ad_record_of(const qy_write *write, mut_cell *cells)
                        .set_count = write->field_count};
 }
 
+/* The batches do not depend on the memory limit, so one may exceed a worker's share. */
+static sluice_status plan_spool(const effect_rows *rows, co_write *write, sluice_error *err)
+{
+    const st_watch worker_watch = {ad_deadline_step, rows->watch.context};
+    if (rows->options->spills_heap)
+        pf_spill_allow(true);
+    const sluice_status status =
+        mut_plan_spooled(write, rows->spool, &rows->options->pool, rows->watch, worker_watch, err);
+    if (rows->options->spills_heap)
+        pf_spill_allow(false);
+    return status;
+}
+
 static sluice_status plan_rows(void *context, co_write *write, sluice_error *err)
 {
     const effect_rows *rows = context;
     const qy_effect *effect = rows->effect;
     mut_typed *records;
     if (rows->spool)
-        return mut_plan_spooled(write, rows->spool, rows->pool, rows->watch,
-                                (st_watch){ad_deadline_step, rows->watch.context}, err);
+        return plan_spool(rows, write, err);
     if (effect->writes.count == 0)
         return SLUICE_OK;
     if (effect->writes.count > INT32_MAX)
@@ -55,7 +68,7 @@ static sluice_status plan_rows(void *context, co_write *write, sluice_error *err
         PF_TRY(PF_ARENA_NEW(&write->arena, cells, row->field_count, err));
         records[i] = ad_record_of(row, cells);
     }
-    return mut_plan_typed(write, records, (uint32_t)effect->writes.count, rows->pool, rows->watch, err);
+    return mut_plan_typed(write, records, (uint32_t)effect->writes.count, &(co_caller){0}, rows->watch, err);
 }
 
 static sluice_status add_read(co_write *write, const qy_probe *probe, sluice_error *err)
@@ -152,8 +165,7 @@ static sluice_status plan_with_schema(co_write *write, effect_rows *rows, sluice
 sluice_status ad_plan_effect(const ad_writer *writer, co_write *write, const qy_effect *effect, mut_spool *spool,
                              sluice_error *err)
 {
-    static const co_caller no_pool;
-    effect_rows rows = {effect, spool ? &writer->options->pool : &no_pool, {ad_limits_step, writer->limits}, spool};
+    effect_rows rows = {effect, writer->options, {ad_limits_step, writer->limits}, spool};
     PF_TRY(effect->schema ? plan_with_schema(write, &rows, err) : plan_rows(&rows, write, err));
     for (size_t i = 0; i < effect->probes.count; i++)
         PF_TRY(add_read(write, &effect->probes.items[i], err));

@@ -30,6 +30,7 @@ typedef struct co_commit_options {
     const char *actor;     /* NULL: the default */
     wk_executor *executor; /* NULL: this process, which cannot be cancelled */
     co_caller pool;
+    bool spills_heap;    /* the process has one thread, so its heap may spill while a large effect is planned */
     co_carrier *carrier; /* NULL: it commits by itself */
     bool unqueued;       /* it may be long, so it must not lead the commit queue */
 } co_commit_options;

@@ -160,10 +160,15 @@ uint64_t op_query_memory(const op_call *call)
     return half;
 }
 
-/* A host grants a statement one worker, its runner. The shell may have threads left from SQL. */
+static bool has_one_thread(const op_call *call)
+{
+    return call->owns_process && pf_abandoned_count() == 0; /* the shell may have run SQL before */
+}
+
+/* A host grants a statement one worker, its runner. */
 static co_caller choose_pool(const op_call *call)
 {
-    if (!call->owns_process || call->hosted || pf_abandoned_count() > 0)
+    if (!has_one_thread(call) || call->hosted)
         return (co_caller){0};
     return (co_caller){
         .graph_path = call->path, .memory = op_number(call, "memory"), .stopped_seconds = call->stopped_seconds};
@@ -182,6 +187,7 @@ static co_commit_options commit_options(op_call *call, wk_executor *executor)
                                .actor = call->actor,
                                .executor = executor,
                                .pool = choose_pool(call),
+                               .spills_heap = has_one_thread(call),
                                .carrier = call->hosting ? call->hosting->carrier : NULL,
                                .unqueued = call->hosting && !call->hosting->carrier && !call->hosting->carries};
 }
