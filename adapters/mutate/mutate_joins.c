@@ -216,20 +216,25 @@ static const st_unique *unique_of(const wk_probe *probe)
     return probe->rule == WK_RULE_UNIQUE ? st_type_find_unique(probe->type, probe->plan.unique) : NULL;
 }
 
-/* The staged fragments of the probe's types; without one, of all. They are borrowed: free only catalogue->items. */
+/* The staged fragments of the probe's types; without one, of all. They are borrowed: free only the two arrays. */
 static sluice_status list_staged(const mut_bulk *bulk, const wk_probe *probe, wk_catalogue *catalogue,
                                  sluice_error *err)
 {
     for (uint32_t t = 0; t < bulk->job->type_count; t++) {
         const st_type_def *def = bulk->job->types[t].def;
-        const st_edit *edit = &bulk->tables[t].edit;
+        const mut_table *table = &bulk->tables[t];
+        const uint32_t copies = table->edit.add_count, count = copies + table->thin.add_count;
         if (probe && def != probe->type && def != probe->node)
             continue;
-        PF_TRY(PF_RESIZE(catalogue->items, (size_t)catalogue->count + edit->add_count + 1, err));
-        for (uint32_t i = 0; i < edit->add_count; i++) {
+        PF_TRY(PF_RESIZE(catalogue->items, (size_t)catalogue->count + count + 1, err));
+        PF_TRY(PF_RESIZE(catalogue->dead, (size_t)catalogue->count + count + 1, err));
+        for (uint32_t i = 0; i < count; i++) {
+            const bool is_thin = i >= copies;
+            catalogue->dead[catalogue->count] = is_thin ? table->sources.items[i - copies].unchanged : NULL;
             wk_staged *item = &catalogue->items[catalogue->count++];
-            *item = (wk_staged){
-                .table = def->table, .add = edit->adds[i], .updates = st_row_set_contains(bulk->tables[t].updating, i)};
+            *item = (wk_staged){.table = def->table,
+                                .add = is_thin ? table->thin.adds[i - copies] : table->edit.adds[i],
+                                .updates = is_thin || st_row_set_contains(table->updating, i)};
             if (probe)
                 mut_order_name(&item->add, unique_of(probe), item->order);
         }
@@ -253,6 +258,24 @@ static sluice_status keep_first(void *context, const wk_event *event, sluice_err
     return SLUICE_OK;
 }
 
+/* A side has the members of a composite endpoint one by one, but a model shows them as one value. */
+static void format_own_key(const mut_type *type, const wk_key *key, char ret_text[MUT_KEY_ROOM])
+{
+    st_column leaves[ST_KEY_LEAVES_MAX], ends[2];
+    const st_column *members[ST_RUN_COLUMNS_MAX];
+    for (uint32_t i = 0; i < key->count; i++)
+        leaves[i] = *key->columns[i];
+    for (uint32_t i = 0, leaf = 0; i < type->key_count; i++) {
+        const uint32_t width = i < type->ends ? type->specs[i].child_count : 0;
+        if (width > 0)
+            ends[i] =
+                (st_column){.type = ST_STRUCT, .length = key->row + 1, .children = &leaves[leaf], .child_count = width};
+        members[i] = width > 0 ? &ends[i] : &leaves[leaf];
+        leaf += width > 0 ? width : 1;
+    }
+    mut_format_key(members, type->key_count, key->row, ret_text);
+}
+
 static sluice_status explain(mut_job *job, const wk_probe_run *run, const wk_event *event, sluice_error *err)
 {
     const wk_probe *probe = run->probe;
@@ -267,7 +290,10 @@ static sluice_status explain(mut_job *job, const wk_probe_run *run, const wk_eve
         PF_TRY(wk_catalogue_origin(run->catalogue, event->other_item, event->other_position, &other, err));
     PF_TRY(wk_side_of_load(run->volume, probe->type, &alone, &side, err));
     sluice_status status = wk_side_key(side, &probe->plan, 0, event->position, &key, err);
-    if (status == SLUICE_OK) {
+    if (status == SLUICE_OK && probe->plan.use == ST_RUN_KEY) {
+        format_own_key(type, &key, text);
+        mut_fault_key(job, (uint32_t)event->record, type, text);
+    } else if (status == SLUICE_OK) {
         mut_format_key(key.columns, key.count, key.row, text);
         if (probe->rule == WK_RULE_UNIQUE)
             mut_fault_unique(job, (uint32_t)event->record, type, unique_of(probe), text, (uint32_t)other.record);
@@ -298,7 +324,7 @@ static sluice_status run_probe(void *context, co_task *task, sluice_error *err)
     mut_job job;
     sluice_status status;
     PF_GOTO(status, done, mut_begin_task(bulk, task, &job, err));
-    PF_GOTO(status, done, st_watch_step(task->watch, 0, err));
+    PF_GOTO(status, done, st_watch_step(job.watch, 0, err));
     PF_GOTO(status, done, list_staged(bulk, &own->probe, &catalogue, err));
     PF_GOTO(status, done,
             st_snapshot_recast(task->write->base, st_snapshot_view(task->write->base)->schema, &run.base, err));
@@ -312,6 +338,7 @@ static sluice_status run_probe(void *context, co_task *task, sluice_error *err)
 done:
     st_snapshot_close(run.base);
     free(catalogue.items);
+    free(catalogue.dead);
     mut_model_free(&job);
     return status;
 }
@@ -323,7 +350,7 @@ static sluice_status collect_fault(void *context, uint32_t index, co_result *res
     return SLUICE_OK;
 }
 
-/* The batches have settled the keys. Any other rule matters only if they have read what it depends on. */
+/* The keys are settled. Any other rule matters only if the batches have read what it depends on. */
 static bool is_needed(const co_write *write, const wk_probe *probe)
 {
     const st_changes *changes = &write->delta.changes;
@@ -336,7 +363,7 @@ static bool is_needed(const co_write *write, const wk_probe *probe)
     return false;
 }
 
-sluice_status mut_probe(mut_bulk *bulk, sluice_error *err)
+static sluice_status run_probes(mut_bulk *bulk, bool of_keys, sluice_error *err)
 {
     mut_job *job = bulk->job;
     prober all = {.bulk = bulk};
@@ -349,7 +376,10 @@ sluice_status mut_probe(mut_bulk *bulk, sluice_error *err)
     PF_GOTO(status, done, list_staged(bulk, NULL, &catalogue, err));
     PF_GOTO(status, done, wk_probes_make(job->schema, &catalogue, &probes, &count, err));
     for (uint32_t i = 0; i < count; i++) {
-        const uint32_t ranges = is_needed(job->write, &probes[i]) ? wk_probe_ranges(&probes[i]) : 0;
+        const bool is_wanted = of_keys ? probes[i].plan.use == ST_RUN_KEY : is_needed(job->write, &probes[i]);
+        if (of_keys) /* so that it passes over the inserts that replace deleted rows */
+            probes[i].removed = bulk->tables[probes[i].type - job->schema->types].places[MUT_RETURNED];
+        const uint32_t ranges = is_wanted ? wk_probe_ranges(&probes[i]) : 0;
         for (uint32_t k = 0; k < ranges; k++, tasks.count++)
             PF_GOTO(status, done,
                     pf_buffer_append(&all.tasks, &(probe_task){probes[i], wk_probe_range(ranges, k)},
@@ -361,5 +391,16 @@ done:
     pf_buffer_free(&all.tasks);
     free(probes);
     free(catalogue.items);
+    free(catalogue.dead);
     return status;
+}
+
+sluice_status mut_probe_keys(mut_bulk *bulk, sluice_error *err)
+{
+    return run_probes(bulk, true, err);
+}
+
+sluice_status mut_probe(mut_bulk *bulk, sluice_error *err)
+{
+    return run_probes(bulk, false, err);
 }

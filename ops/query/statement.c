@@ -5,6 +5,7 @@
 #include "ops/indexes.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
+#include "platform/process/thread.h"
 #include "platform/volume/allowance.h"
 #include "query/password.h"
 #include <stdatomic.h>
@@ -159,6 +160,20 @@ uint64_t op_query_memory(const op_call *call)
     return half;
 }
 
+static bool has_one_thread(const op_call *call)
+{
+    return call->owns_process && pf_abandoned_count() == 0; /* the shell may have run SQL before */
+}
+
+/* A host grants a statement one worker, its runner. */
+static co_caller choose_pool(const op_call *call)
+{
+    if (!has_one_thread(call) || call->hosted)
+        return (co_caller){0};
+    return (co_caller){
+        .graph_path = call->path, .memory = op_number(call, "memory"), .stopped_seconds = call->stopped_seconds};
+}
+
 static co_commit_options commit_options(op_call *call, wk_executor *executor)
 {
     *executor = op_executor(call);
@@ -171,6 +186,8 @@ static co_commit_options commit_options(op_call *call, wk_executor *executor)
                                .message = op_text(call, "message"),
                                .actor = call->actor,
                                .executor = executor,
+                               .pool = choose_pool(call),
+                               .spills_heap = has_one_thread(call),
                                .carrier = call->hosting ? call->hosting->carrier : NULL,
                                .unqueued = call->hosting && !call->hosting->carrier && !call->hosting->carries};
 }

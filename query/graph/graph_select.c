@@ -310,21 +310,33 @@ done:
     return status;
 }
 
+static void use_predicate(qy_graph *graph, const qy_table *table, const qy_predicate *predicate)
+{
+    if (predicate->kind == QY_PREDICATE_TEST)
+        qy_use_property(graph, table, predicate->property, QY_USE_READ);
+    else
+        for (const qy_predicate *term = predicate->first; term; term = term->next)
+            use_predicate(graph, table, term);
+}
+
 static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_predicate *predicate,
                                  qy_cursor_state *state, sluice_error *err)
 {
     state->began = true;
     if (table->rows == 0 || !predicate)
         return SLUICE_OK;
+    if (table->pending.count > graph->cache_limit / (4 * sizeof *state->others.items)) /* too many to list */
+        return SLUICE_OK;
     PF_TRY(make_filter(graph, table, predicate, false, &state->filter, err));
     if (!state->filter)
         return SLUICE_OK;
+    use_predicate(graph, table, predicate);
     PF_TRY(qy_note_scan(graph, table, err));
     PF_TRY(qy_table_open(graph, table, err));
     PF_TRY(st_selector_open(table->reader, state->filter, &state->selector, err));
     PF_TRY(add_extra_rows(graph, table, predicate, &state->others, err));
     for (size_t i = 0; i < table->pending.count; i++)
-        PF_TRY(PF_ARRAY_PUSH(&state->others, err, table->pending.items[i]->ref.id));
+        PF_TRY(PF_ARRAY_PUSH(&state->others, err, qy_pending_at(&table->pending, i)->id));
     qy_order_rows(&state->others);
     return qy_spend(graph, state->others.count, err);
 }
