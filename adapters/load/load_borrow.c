@@ -1,6 +1,5 @@
 /*
- * See load_borrow.h. The leader's decisions are files of the plan: "types" has a flag for each type that is matched, and
- * "sources" lists the load_source of each chosen fragment, in order. Without them, nothing is borrowed.
+ * See load_borrow.h. The leader's decisions are notes under the plan's number. Without them, nothing is borrowed.
  */
 #include "adapters/load/load_upsert.h"
 #include "platform/volume/mappings.h"
@@ -12,6 +11,10 @@
 #define TASK_ROWS 32768u /* of the sources of a task, at least */
 #define STEM_ROOM 40u
 
+#define TYPES_NOTE   "borrowing" /* a flag for each type: is it matched? */
+#define COUNT_NOTE   "source-count"
+#define SOURCES_NOTE "sources" /* ascending by type and fragment */
+
 typedef struct slice_matches {
     uint32_t item;
     wk_matches file;
@@ -19,8 +22,7 @@ typedef struct slice_matches {
 
 typedef struct load_borrowing { /* what one process knows under the plan */
     bool is_matched;
-    pf_buffer list;
-    load_source *sources; /* in `list` */
+    load_source *sources;
     uint32_t count;
     /* The input of the type that was updated last, kept for the next task: */
     wk_staged_rows staged;
@@ -87,25 +89,35 @@ void load_borrow_drop(load_job *job)
         return;
     close_input(state);
     load_row_sets_free(state->copied, state->count);
-    pf_buffer_free(&state->list);
+    free(state->sources);
     free(state->source_of_item.items);
     free(state);
     *borrowing_of(job) = NULL;
 }
 
+static sluice_status read_sources(const load_job *job, load_borrowing *state, sluice_error *err)
+{
+    const wk_spool *spool = &job->runner.spool;
+    bool found = false;
+
+    PF_TRY(
+        co_note_get(spool, COUNT_NOTE, job->plan.number, &state->count, sizeof state->count, &state->is_matched, err));
+    if (state->count == 0)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(state->sources, state->count, err));
+    PF_TRY(co_note_get(spool, SOURCES_NOTE, job->plan.number, state->sources, state->count * sizeof *state->sources,
+                       &found, err));
+    return found ? SLUICE_OK : pf_fail(err, SLUICE_INTERNAL, "the load's list of sources is missing");
+}
+
 /* Only after the leader has chosen the sources. */
 static sluice_status sources_get(load_job *job, load_borrowing **ret_state, sluice_error *err)
 {
-    char name[STEM_ROOM];
-
     if ((*ret_state = *borrowing_of(job)))
         return SLUICE_OK;
     PF_TRY(PF_NEW(*ret_state, 1, err));
-    load_borrowing *state = *borrowing_of(job) = *ret_state;
-    const sluice_status status =
-        wk_spool_get(&job->runner.spool, name_file(job, "sources", 0, name), &state->list, &state->is_matched, err);
-    state->sources = (void *)state->list.data;
-    state->count = (uint32_t)(state->list.length / sizeof *state->sources);
+    *borrowing_of(job) = *ret_state;
+    const sluice_status status = read_sources(job, *ret_state, err);
     if (status != SLUICE_OK)
         load_borrow_drop(job);
     return status;
@@ -145,14 +157,18 @@ static sluice_status match_chunk(void *context, co_task *task, sluice_error *err
 {
     load_job *job = context;
     const st_type_def *type = job->files[job->catalogue.items[task->index].argument].columns.type;
-    char name[STEM_ROOM];
-    pf_buffer flag = {0};
+    const st_schema *schema = job->payload.schema;
+    uint8_t *flags = NULL;
+    bool found = false;
 
-    sluice_status status = wk_spool_get_range(&job->runner.spool, name_file(job, "types", 0, name),
-                                              (uint64_t)(type - job->payload.schema->types), 1, &flag, err);
-    if (status == SLUICE_OK && flag.data[0])
+    PF_TRY(PF_NEW(flags, schema->type_count, err));
+    sluice_status status =
+        co_note_get(&job->runner.spool, TYPES_NOTE, job->plan.number, flags, schema->type_count, &found, err);
+    if (status == SLUICE_OK && !found)
+        status = pf_fail(err, SLUICE_INTERNAL, "the load's list of borrowing types is missing");
+    if (status == SLUICE_OK && flags[type - schema->types])
         status = match_slices(job, task, type, err);
-    pf_buffer_free(&flag);
+    free(flags);
     return status;
 }
 
@@ -216,7 +232,7 @@ static sluice_status gather_updates(load_borrowing *state, uint32_t fragment, ui
 static sluice_status update_source(load_job *job, uint32_t number, wk_gone *gone, pf_buffer *result, sluice_error *err)
 {
     load_borrowing *state = *borrowing_of(job);
-    char attempt[PF_ID_TEXT], prefix[48];
+    char attempt[PF_ID_TEXT], prefix[48], order[STEM_ROOM];
     wk_borrow request = {.schema = job->payload.schema,
                          .base = job->plan.base,
                          .source = state->sources[number].fragment,
@@ -243,9 +259,7 @@ static sluice_status update_source(load_job *job, uint32_t number, wk_gone *gone
     PF_GOTO(status, done, st_row_set_new(&changed, err));
     PF_GOTO(status, done, wk_borrow_update(&request, changed, gone, &thin, err));
     if (wk_is_thin(&thin) && gone->type->unique_count > 0) /* no other probe can refuse an updated node */
-        PF_GOTO(status, done,
-                wk_spool_put(&job->runner.spool, name_file(job, "origins", number, thin.order), updates,
-                             rows * sizeof *updates, NULL, err));
+        PF_GOTO(status, done, wk_borrow_put_order(&request, name_file(job, "origins", number, order), &thin, err));
     PF_GOTO(status, done, co_put_staged(result, &thin, err));
     status = co_put_rows(result, changed, err);
 done:
@@ -341,7 +355,6 @@ sluice_status load_borrow_run(load_job *job, sluice_error *err)
 {
     const uint32_t types = job->payload.schema->type_count;
     const wk_spool *spool = &job->runner.spool;
-    char name[STEM_ROOM];
     source_list sources = {0};
     uint8_t *flags = NULL;
     uint32_t tasks = 0;
@@ -353,14 +366,17 @@ sluice_status load_borrow_run(load_job *job, sluice_error *err)
     PF_GOTO(status, done, choose_types(job, flags, &any, err));
     if (!any)
         goto done;
-    PF_GOTO(status, done, wk_spool_put(spool, name_file(job, "types", 0, name), flags, types, NULL, err));
+    PF_GOTO(status, done, co_note_put(spool, TYPES_NOTE, job->plan.number, flags, types, NULL, err));
     PF_GOTO(status, done, co_phase_run(&job->runner, &load_match_phase, job->catalogue.count, err));
     for (uint32_t t = 0; t < types; t++)
         if (flags[t])
             PF_GOTO(status, done, choose_sources(job, t, &sources, &tasks, err));
-    PF_GOTO(status, done,
-            wk_spool_put(spool, name_file(job, "sources", 0, name), sources.items,
-                         sources.count * sizeof *sources.items, NULL, err));
+    const uint32_t count = (uint32_t)sources.count;
+    if (count > 0)
+        PF_GOTO(status, done,
+                co_note_put(spool, SOURCES_NOTE, job->plan.number, sources.items, count * sizeof *sources.items, NULL,
+                            err));
+    PF_GOTO(status, done, co_note_put(spool, COUNT_NOTE, job->plan.number, &count, sizeof count, NULL, err));
     status = co_phase_run(&job->runner, &load_borrow_phase, tasks, err);
 done:
     free(sources.items);

@@ -81,7 +81,7 @@ class Twins(Racing):
             "counts": (receipt.inserted, receipt.updated, receipt.deleted),
             "rejects": lists["rejects"],
             "emptied": sorted(lists["emptied"]),
-            "feed": Counter(change.change for change in graph.changes(head)),
+            "diff": Counter(change.change for change in graph.diff(head, "main")),
             "rows": sorted(text(row["p"]) for row in graph.query("MATCH (n:P) RETURN properties(n) AS p")),
         }
 

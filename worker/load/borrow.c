@@ -532,3 +532,10 @@ done:
     close_all(&b);
     return status;
 }
+
+sluice_status wk_borrow_put_order(const wk_borrow *request, const char *name, wk_staged *thin, sluice_error *err)
+{
+    (void)snprintf(thin->order, sizeof thin->order, "%s", name);
+    return wk_spool_put(request->staged->spool, name, request->updates,
+                        thin->add.fragment.rows * sizeof *request->updates, NULL, err);
+}

@@ -43,5 +43,7 @@ typedef struct wk_borrow {
  * Otherwise they are also added to `gone`. The caller frees *ret_thin, also on failure. */
 sluice_status wk_borrow_update(const wk_borrow *request, st_row_set *changed, wk_gone *gone, wk_staged *ret_thin,
                                sluice_error *err);
+/* Gives that thin fragment a file of order, for a catalogue whose `chunks` are the request's (side.h). */
+sluice_status wk_borrow_put_order(const wk_borrow *request, const char *name, wk_staged *thin, sluice_error *err);
 
 #endif

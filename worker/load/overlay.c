@@ -68,6 +68,7 @@ sluice_status wk_overlay_open(wk_overlay *overlay, const wk_match *like, const w
     PF_TRY(wk_upsert_output_open(&overlay->completed, upsert, NULL, NULL, err));
     PF_TRY(PF_NEW(overlay->columns, upsert->count, err));
     PF_TRY(PF_NEW(overlay->is_given, upsert->count, err));
+    overlay->holder = st_properties_holder(&upsert->stored_row).column;
     upsert->keep = keep;
     upsert->only = overlay->is_given;
     PF_TRY(find_given(overlay, staged, updates, source->rows, err));
@@ -135,7 +136,7 @@ static inline bool is_absent(const wk_staged_row *staged, uint32_t column)
 
 static inline bool needs_rules(const wk_overlay *overlay, const wk_staged_row *staged, uint64_t row)
 {
-    const int extra = overlay->upsert.stored_row.extra_column;
+    const int extra = overlay->holder;
 
     if (extra >= 0 && overlay->is_given[extra] && !st_column_is_null(&staged->columns[extra], staged->row))
         return true;

@@ -26,6 +26,7 @@ typedef struct wk_overlay {
     wk_overlay_column *columns; /* per property */
     bool *is_given;             /* likewise */
     PF_ARRAY(uint32_t) given;
+    int holder; /* st_properties_holder */
     wk_upsert upsert;
     wk_upsert_output completed;
 } wk_overlay;

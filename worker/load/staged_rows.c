@@ -68,24 +68,28 @@ static sluice_status read_absent(const wk_staged_rows *rows, wk_staged_chunk *ch
 }
 
 /* A member of `_extra` also empties the column that has its name. */
-static sluice_status note_members(const st_type_def *type, const st_column *cells, bool *gives, sluice_error *err)
+static sluice_status note_members(st_properties *view, const wk_staged_batch *batch, bool *gives, sluice_error *err)
 {
-    for (uint64_t row = 0; cells->nulls < cells->length && row < cells->length; row++) {
-        st_extra extra = {0};
-        PF_TRY(st_extra_read(cells, row, &extra, err));
-        for (const st_node *member = extra.first; member; member = member->next) {
-            const int column = st_type_find_property(type, member->name);
-            if (column >= 0 && !st_type_key_has(type, (uint32_t)column))
+    const int holder = st_properties_holder(view).column;
+    const uint64_t rows = batch->end - batch->first;
+
+    if (holder < 0 || batch->columns[holder].nulls == rows)
+        return SLUICE_OK;
+    gives[holder] = true;
+    for (uint64_t row = 0; row < rows; row++) {
+        PF_TRY(st_properties_read(view, batch->columns, row, err));
+        for (const st_node *member = view->extra.first; member; member = member->next) {
+            const int column = st_properties_member(view, member).column;
+            if (column >= 0 && !st_type_key_has(view->type, (uint32_t)column))
                 gives[column] = true;
         }
-        st_tree_free(extra.tree);
     }
     return SLUICE_OK;
 }
 
 static sluice_status read_batch(const st_type_def *type, wk_staged_chunk *chunk, uint32_t number, sluice_error *err)
 {
-    const st_properties layout = st_properties_of(type);
+    st_properties layout = st_properties_of(type);
     wk_staged_batch *batch = &chunk->batches[number];
 
     batch->first = number > 0 ? batch[-1].end : 0;
@@ -96,11 +100,9 @@ static sluice_status read_batch(const st_type_def *type, wk_staged_chunk *chunk,
     for (uint32_t i = 0; i < type->property_count; i++)
         if (chunk->gives[i] || st_properties_needs(&layout, i))
             PF_TRY(st_fragment_column(chunk->fragment, number, i, &batch->columns[i], err));
-    if (layout.extra_column < 0)
-        return SLUICE_OK;
-    const st_column *cells = &batch->columns[layout.extra_column];
-    chunk->gives[layout.extra_column] |= cells->nulls < cells->length;
-    return note_members(type, cells, chunk->gives, err);
+    const sluice_status status = note_members(&layout, batch, chunk->gives, err);
+    st_properties_free(&layout);
+    return status;
 }
 
 static sluice_status open_chunk(const wk_staged_rows *rows, wk_staged_chunk *chunk, sluice_error *err)
