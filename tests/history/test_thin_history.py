@@ -16,6 +16,7 @@ import sluice
 logging.disable(logging.WARNING)  # of syncs that remove values
 KEYS = 40
 BRANCHES = ("main", "b", "c")
+SWITCHES = {"SLUICE_TEST_BULK": "1", "SLUICE_TEST_SPOOL": "1", "SLUICE_NO_ATTACH": "1", "SLUICE_TEST_INDEX_PART": "9999"}
 Action = Callable[[sluice.Graph], Any]
 
 
@@ -152,7 +153,7 @@ class Twins(ProgramTest):
         return len(written)
 
     def test_rows_diffs_feeds_merges_reverts_and_schema_changes_are_those_of_copied_rows(self) -> None:
-        for name, value in (("SLUICE_TEST_BULK", "1"), ("SLUICE_NO_ATTACH", "1"), ("SLUICE_TEST_INDEX_PART", "99999")):
+        for name, value in SWITCHES.items():
             os.environ[name] = value
             self.addCleanup(os.environ.pop, name)
         count, written = int(os.environ.get("SLUICE_SIM_HISTORIES", 300 if LONG else 1)), 0

@@ -65,8 +65,11 @@ class Lenders:
     def stop_purge(self, failpoint: str, *words: str) -> Stopped:
         return self.stop_at(failpoint, "optimize", self.location, "--purge", *words)
 
-    def stop_update(self) -> Stopped:
+    def stop_update(self, by_statement: bool = False) -> Stopped:
         before, words = self.list_thin(), ("load", self.location, "P=" + self.write_scores(), "--mode=upsert")
+        if by_statement:
+            self.environment["SLUICE_TEST_SPOOL"] = "1"
+            words = ("query", self.location, f"MATCH (p:P) SET p.n = {self.updates}")
         stopped = self.stop_at("prepare.after_plan=stop@1", *words)
         self.assertTrue(self.list_thin() - before)
         return stopped
@@ -75,7 +78,7 @@ class Lenders:
         os.kill(stopped[1], signal.SIGCONT)
         result = self.finish(stopped[0])
         self.assertEqual(result.code, 0, result.err)
-        return result.document
+        return result.lines[-1]
 
     def begin_race(self) -> None:
         self.begin()
@@ -137,11 +140,12 @@ class Local(Lenders, test_purge.Local):
 
     def test_an_update_that_is_planned_before_a_purge_and_commits_after_it(self) -> None:
         self.create(make_schema())
-        self.begin_race()
-        update = self.stop_update()
-        self.graph.optimize(purge=True)
-        self.assertEqual(self.resume(update)["restarts"], 1)
-        self.check_race()
+        for by_statement in (False, True):
+            self.begin_race()
+            update = self.stop_update(by_statement)
+            self.graph.optimize(purge=True)
+            self.assertEqual(self.resume(update)["restarts"], 1)
+            self.check_race()
 
     def test_an_update_that_is_planned_during_the_rewrite(self) -> None:
         """It commits before the last plan of the purge, between that and its commit, or afterwards."""
