@@ -16,7 +16,12 @@ import sluice
 logging.disable(logging.WARNING)  # of syncs that remove values
 KEYS = 40
 BRANCHES = ("main", "b", "c")
-SWITCHES = {"SLUICE_TEST_BULK": "1", "SLUICE_TEST_SPOOL": "1", "SLUICE_NO_ATTACH": "1", "SLUICE_TEST_INDEX_PART": "9999"}
+SWITCHES = {
+    "SLUICE_TEST_BULK": "1",
+    "SLUICE_TEST_SPOOL": "1",
+    "SLUICE_NO_ATTACH": "1",
+    "SLUICE_TEST_INDEX_PART": "9999",
+}
 Action = Callable[[sluice.Graph], Any]
 
 
@@ -177,7 +182,9 @@ class Processes(ProgramTest):
         """The checker ignores the scores, but sees any register that an update has carried with a stale value."""
         registers = {"key": "id", "properties": {**SCHEMA["nodes"]["R"]["properties"], "score": "int64?"}}
         storm.prepare()
-        self.done("schema", "apply", "G", self.write("s.json", {**SCHEMA, "nodes": {**SCHEMA["nodes"], "R": registers}}))
+        self.done(
+            "schema", "apply", "G", self.write("s.json", {**SCHEMA, "nodes": {**SCHEMA["nodes"], "R": registers}})
+        )
         updates = []
         for value in range(1 + 4 * scale):
             self.write(f"{value}.csv", "id,score\n" + "".join(f"{key},{value}\n" for key in range(1, storm.registers)))
