@@ -189,6 +189,7 @@ class OnS3(Lenders, test_purge.OnS3):
 
 
 if not LONG:
+    del OnS3
     for case in dir(test_purge.Local):
         if case.startswith("test_"):
             setattr(Lenders, case, None)

@@ -26,8 +26,6 @@ class Copies(ScrubTest):
         self.check_repairs((os.path.basename(lender), True))
         standby = self.start_standby()
         self.wait("the standby has the lender", lambda: self.holds_old_values(standby.path("tenants")))
-        if not LONG:  # copies delete their garbage only once a minute
-            return
         self.act("optimize t --purge")
         self.act("gc t --keep 1")
         self.wait("the copy is erased", lambda: lender not in self.files("/fragments/"))
@@ -59,6 +57,9 @@ class Quota(quotas.ManagedTest):
         self.assertEqual(list_thin(str(tenant.directory)), [])
         self.assertLess(tenant.measure_charge(), before + 700_000)  # the feature starts new log segments
 
+
+if not LONG:  # it waits a minute for the copies to delete their garbage
+    del Copies
 
 if __name__ == "__main__":
     main()
