@@ -21,7 +21,7 @@ typedef struct matrix_passages {
 typedef struct matrix_writer {
     const char *name;
     matrix_words words;
-    const matrix_words *script;   /* prepares the graph; ends with NULL */
+    const matrix_words *script; /* prepares the graph; ends with NULL */
     matrix_words script_environment;
     matrix_words dead;            /* recover, gc: this came before, and lost its process ... */
     pf_failpoint dead_at;         /* ... there */
