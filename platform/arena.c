@@ -1,7 +1,7 @@
 #include "platform/arena.h"
 
 #include "platform/check.h"
-#include "platform/files/spill.h"
+#include "platform/ledger.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,54 +28,47 @@ typedef struct pf_arena_block {
     _Alignas(max_align_t) char data[];
 } pf_arena_block;
 
-/* A small arena never spills, since it may be reset for each row. */
-static pf_arena_block *map_block(const pf_arena *arena, size_t size, bool exact)
+static bool spills(const pf_arena *arena)
 {
-    pf_arena_budget *budget = arena->budget;
-    if (!budget || (!exact && arena->bytes + size <= LARGE_ARRAY) ||
-        (budget->heap + size <= budget->heap_limit && !pf_spill_is_due(size)))
-        return NULL;
-    size += exact ? 0 : KEPT_BLOCK + budget->mapped / 8; /* so that the mappings stay few */
-    pf_arena_block *block =
-        size <= budget->mapped_limit - budget->mapped ? pf_spill_block(sizeof *block + size, budget->mapped) : NULL;
-    budget->refused |= !block;
-    if (block) {
-        *block = (pf_arena_block){.size = size, .mapped = true};
-        budget->mapped += size;
-    }
-    return block;
+    return arena->budget && pf_budget_spills(arena->budget);
 }
 
+/* A small arena never spills, since it may be reset for each row. Files grow, so that the mappings stay few. A block that
+ * cannot have a file comes from the heap. */
 static pf_arena_block *new_block(pf_arena *arena, size_t size, bool exact)
 {
-    pf_arena_block *block = map_block(arena, size, exact);
-    if (block || (arena->limit && arena->bytes + size > arena->limit) || !(block = malloc(sizeof *block + size)))
-        return block;
-    *block = (pf_arena_block){.size = size};
-    arena->bytes += size;
-    if (arena->budget)
-        arena->budget->heap += size;
+    pf_budget *budget = arena->budget;
+    const size_t bytes = sizeof(pf_arena_block) + size;
+    pf_extent extent = {0};
+    if ((exact || arena->bytes + size > LARGE_ARRAY) && spills(arena))
+        extent = pf_budget_map_block(budget, bytes, exact ? 0 : KEPT_BLOCK + budget->mapped / 8);
+    if (!extent.data && (!arena->limit || arena->bytes + size <= arena->limit))
+        extent = budget ? pf_budget_allocate_block(budget, bytes) : (pf_extent){malloc(bytes), bytes, false};
+    pf_arena_block *block = extent.data;
+    if (block) {
+        *block = (pf_arena_block){.size = extent.bytes - sizeof *block, .mapped = extent.mapped};
+        arena->bytes += extent.mapped ? 0 : size;
+    } else if (budget) {
+        pf_budget_note_denial(budget, size);
+    }
     return block;
 }
 
 static void free_block(pf_arena *arena, pf_arena_block *block)
 {
     ASAN_UNPOISON_MEMORY_REGION(block->data, block->size); /* a program's own allocator may reuse it */
+    arena->bytes -= block->mapped ? 0 : block->size;
     if (arena->budget)
-        *(block->mapped ? &arena->budget->mapped : &arena->budget->heap) -= block->size;
-    if (block->mapped) {
-        pf_spill_block_free(block, sizeof *block + block->size);
-    } else {
-        arena->bytes -= block->size;
+        pf_extent_free(arena->budget, &(pf_extent){block, sizeof *block + block->size, block->mapped});
+    else
         free(block);
-    }
 }
 
 /* Each block is as large as all earlier ones together, within bounds. */
 static bool add_block(pf_arena *arena, size_t needed)
 {
     size_t size = arena->bytes < SMALLEST_BLOCK ? SMALLEST_BLOCK : arena->bytes;
-    if (arena->budget && arena->block && size > 2 * arena->block->size) /* the rest is in large arrays */
+    if (arena->block && size > 2 * arena->block->size && spills(arena)) /* the rest is in large arrays */
         size = 2 * arena->block->size;
     if (size > LARGEST_BLOCK)
         size = LARGEST_BLOCK;

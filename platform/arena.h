@@ -2,7 +2,7 @@
  * An arena: many small allocations that are released together. A zeroed one is empty. One thread uses it at a time.
  *
  * Blocks that grow with the number of rows belong on the heap (platform/array.h), where they can be freed early,
- * unless they are to spill: arenas with a budget continue in mapped temporary files once they have used its heap.
+ * unless they are to spill: an arena with a budget counts in a ledger, which may give it mapped temporary files (ledger.h).
  * Under AddressSanitizer the bytes around each allocation, and all released bytes, are poisoned.
  */
 #ifndef PLATFORM_ARENA_H
@@ -12,20 +12,13 @@
 #include <stdarg.h>
 #include <stddef.h>
 
-/* Shared by arenas of one thread. Zero it, then set the limits. A block that cannot have a file comes from the heap. */
-typedef struct pf_arena_budget {
-    size_t heap_limit, mapped_limit;
-    size_t heap, mapped; /* bytes in use */
-    bool refused;        /* a file was needed, but exceeded the limit or could not be made */
-} pf_arena_budget;
-
 typedef struct pf_arena {
     struct pf_arena_block *block; /* the newest */
     size_t used;                  /* bytes of that block */
     size_t bytes;                 /* taken from the heap, in all blocks */
     size_t limit;                 /* of `bytes`; 0: none */
     bool failed;                  /* an allocation has returned NULL since the last reset */
-    pf_arena_budget *budget;      /* may be NULL; set it while the arena is empty */
+    struct pf_budget *budget;     /* may be NULL; set it while the arena is empty */
 } pf_arena;
 
 /* `count` zeroed items, aligned for any type. NULL on overflow, at the limit or without memory; never because `count`

@@ -195,7 +195,7 @@ static sluice_status fold(qy_run *run, const qy_expr *e, qy_value list, pf_arena
         PF_TRY(qy_eval(run, e->args.items[4], accumulator));
         if (work->bytes > 4 * live + COMPACT_BYTES) {
             pf_arena old = *work;
-            *work = (pf_arena){.limit = old.limit};
+            *work = (pf_arena){.limit = old.limit, .budget = old.budget};
             sluice_status status = qy_copy(run->graph, work, *accumulator, accumulator, run->cx.err);
             pf_arena_free(&old);
             PF_TRY(status);
@@ -207,7 +207,7 @@ static sluice_status fold(qy_run *run, const qy_expr *e, qy_value list, pf_arena
 
 static sluice_status reduce(qy_run *run, const qy_expr *e, qy_value list, qy_value *ret)
 {
-    pf_arena *arena = run->cx.arena, work = {.limit = arena->limit};
+    pf_arena *arena = run->cx.arena, work = {.limit = arena->limit, .budget = &run->ledger->budgets[PF_FOR_VALUES]};
     qy_value accumulator;
     PF_TRY(qy_eval(run, e->args.items[3], &accumulator));
     sluice_status status = fold(run, e, list, &work, &accumulator);

@@ -1,8 +1,8 @@
 /*
  * `value IN list` through a hash index, for a list that stays the same from row to row (run.h).
  *
- * An index holds positions, so it also serves a list that is computed again. A run has few of them, and together they
- * take at most an eighth of its memory; other lists are walked. So are those in which a container or a datetime is
+ * An index holds positions, so it also serves a list that is computed again. A run has few of them, as far as
+ * its ledger has room; other lists are walked. So are those in which a container or a datetime is
  * sought: these can be equal, or compare as null, without being equivalent.
  */
 #include "query/run/run.h"
@@ -21,8 +21,11 @@ typedef struct qy_list_index {
     bool constant; /* throughout the run */
     bool built, has_null;
     uint64_t scope, uses;
-    size_t length, mask, capacity;
-    uint32_t *slots; /* 1 + a position; 0: free */
+    size_t length, mask;
+    uint32_t *slots;  /* 1 + a position; 0: free */
+    pf_extent extent; /* owns them */
+    pf_budget *budget;
+    pf_cache evictable;
 } qy_list_index;
 
 /* The slot of an equivalent item, or the free one where it belongs. Collisions count at the next tick. */
@@ -34,17 +37,35 @@ static uint32_t *probe(qy_run *run, const qy_list_index *index, qy_value list, q
     return &index->slots[at];
 }
 
+/* One that cannot spill stays, since it may be in use. */
+static void spill_index(void *context)
+{
+    qy_list_index *index = context;
+    if (pf_extent_spill(index->budget, &index->extent))
+        index->slots = index->extent.data;
+}
+
+void qy_list_indexes_free(qy_run *run)
+{
+    for (qy_list_index *index = run->list_indexes; index; index = index->next) {
+        pf_cache_unregister(&index->evictable);
+        pf_extent_free(index->budget, &index->extent);
+    }
+}
+
 static sluice_status build(qy_run *run, qy_list_index *index, qy_value list)
 {
     size_t size = 32;
     while (size < 3 * (size_t)list.length)
         size *= 2;
-    if (size > index->capacity) {
-        if (pf_test_without("in_set") || (run->options.memory_bytes && run->arena.bytes + size * sizeof *index->slots >
-                                                                           run->options.memory_bytes / 8))
+    if (size * sizeof *index->slots > index->extent.bytes) {
+        index->budget = &run->ledger->budgets[PF_FOR_LISTS];
+        pf_extent_free(index->budget, &index->extent);
+        if (!pf_test_without("in_set"))
+            index->extent = pf_extent_take(index->budget, size * sizeof *index->slots);
+        if (!(index->slots = index->extent.data))
             return SLUICE_OK;
-        PF_TRY(PF_ARENA_NEW(&run->arena, index->slots, size, run->cx.err));
-        index->capacity = size;
+        pf_cache_register(&index->evictable, index->budget, spill_index, index);
     }
     memset(index->slots, 0, size * sizeof *index->slots);
     index->mask = size - 1;

@@ -113,20 +113,40 @@ static sluice_status algorithm_step(qy_run *run, qy_op *op, qy_state *s, bool *f
 }
 
 const qy_op_type qy_op_algorithm = {"Procedure", .row = algorithm_row, .step = algorithm_step,
-                                    .own_size = sizeof(algorithm_state)};
+                                    .keeps_for = PF_FOR_ALGORITHMS, .own_size = sizeof(algorithm_state)};
 
 /* ---- subqueries ---- */
 
-/* The rows and their table are a cache, which must not make the statement exceed its limit. So qy_check_limits omits them,
- * and they spill at an eighth of it. Without room for them, the subquery runs for each input row. */
+typedef struct subquery_state {
+    algorithm_state join; /* first, for the functions above */
+    pf_cache evictable;
+    bool is_in_use;  /* the frame or the operator points into the rows */
+    bool is_evicted; /* so they go as soon as that ends */
+} subquery_state;
+
+/* The next pass keeps the rows again, in a temporary file. */
+static void evict_rows(void *context)
+{
+    qy_state *s = context;
+    subquery_state *own = s->own;
+    own->is_evicted = own->is_in_use;
+    if (own->is_in_use || own->join.pass != KEPT)
+        return;
+    pf_arena_free(&s->kept);
+    own->join = (algorithm_state){.pass = FIRST};
+}
+
+static void subquery_free(void *own)
+{
+    pf_cache_unregister(&((subquery_state *)own)->evictable);
+}
+
+/* The rows and their table are optional memory. With neither room nor a file for them, the subquery runs for each input row. */
 static sluice_status grow_cache(qy_run *run, const qy_op *op, qy_state *s,
                                 sluice_status grow(qy_run *, const qy_op *, qy_state *, algorithm_state *))
 {
-    const size_t heap_limit = run->budget.heap_limit;
-    run->budget.heap_limit = run->options.memory_bytes / 8;
     const sluice_status status = grow(run, op, s, s->own);
-    run->budget.heap_limit = heap_limit;
-    if (status == SLUICE_OK ? !run->budget.refused
+    if (status == SLUICE_OK ? !run->ledger->lacks_file
                             : !s->kept.failed && !pf_error_is(run->cx.err, PF_REASON_MEMORY_LIMIT))
         return status;
     pf_error_clear(run->cx.err);
@@ -147,7 +167,10 @@ static sluice_status keep_row(qy_run *run, const qy_op *op, qy_state *s, algorit
 
 static sluice_status subquery_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
-    algorithm_state *a = s->own;
+    subquery_state *own = s->own;
+    algorithm_state *a = &own->join;
+    own->is_in_use = true;
+    pf_cache_register(&own->evictable, s->kept.budget, evict_rows, s);
     PF_TRY(qy_start_inner(run, op, s, keep));
     if (a->pass <= KEEPING) { /* a consumer may have abandoned the last pass */
         *a = (algorithm_state){.pass = a->pass == UNSTARTED ? FIRST : KEEPING};
@@ -156,7 +179,7 @@ static sluice_status subquery_row(qy_run *run, qy_op *op, qy_state *s, bool *kee
     return a->pass == KEPT && a->count > 0 ? grow_cache(run, op, s, start_probe) : SLUICE_OK;
 }
 
-static sluice_status subquery_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+static sluice_status next_joined_row(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     algorithm_state *a = s->own;
     if (a->pass == KEPT)
@@ -167,5 +190,19 @@ static sluice_status subquery_step(qy_run *run, qy_op *op, qy_state *s, bool *fo
     return a->pass == KEEPING ? grow_cache(run, op, s, keep_row) : SLUICE_OK;
 }
 
-const qy_op_type qy_op_join_subquery = {"Apply", .row = subquery_row, .step = subquery_step,
-                                        .own_size = sizeof(algorithm_state)};
+static sluice_status subquery_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    subquery_state *own = s->own;
+    PF_TRY(next_joined_row(run, op, s, found));
+    own->is_in_use = *found;
+    if (own->is_evicted)
+        evict_rows(s);
+    return SLUICE_OK;
+}
+
+const qy_op_type qy_op_join_subquery = {"Apply",
+                                        .row = subquery_row,
+                                        .step = subquery_step,
+                                        .own_size = sizeof(subquery_state),
+                                        .own_free = subquery_free,
+                                        .keeps_for = PF_FOR_SUBQUERIES};

@@ -141,7 +141,9 @@ static sluice_status build_table(qy_run *run, const qy_op *op, qy_state *s, anch
         a->mask = 2 * a->mask + 1;
     a->entries =
         pf_arena_alloc(&s->kept, (size_t)most + 1 + a->mask / (sizeof(entry) / sizeof *a->buckets), sizeof(entry));
-    if (!a->entries || (run->budget.heap_limit && s->kept.bytes > run->budget.heap_limit)) { /* it could not spill */
+    if (!a->entries ||
+        (run->options.memory_bytes &&
+         s->kept.bytes > pf_consumer_ceiling(PF_FOR_JOINS, run->options.memory_bytes))) { /* it could not spill */
         pf_arena_free(&s->kept);
         return SLUICE_OK;
     }
@@ -379,7 +381,8 @@ size_t qy_take_nodes(qy_state *s, size_t limit, const qy_ref **ret_nodes)
     return count;
 }
 
-#define ANCHOR .row = anchor_row, .step = anchor_step, sizeof(anchor_state), anchor_bytes, anchor_free
+#define ANCHOR                                                                                                         \
+    .keeps_for = PF_FOR_JOINS, .row = anchor_row, .step = anchor_step, sizeof(anchor_state), anchor_bytes, anchor_free
 
 const qy_op_type qy_op_scan = {"Scan", ANCHOR};
 const qy_op_type qy_op_index_scan = {"IndexScan", ANCHOR};

@@ -393,8 +393,10 @@ static sluice_status search_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     return bind_path(run, op, x);
 }
 
-const qy_op_type qy_op_reach = {"ExpandReachable", .row = search_row, .step = search_step, PATH_STATE};
-const qy_op_type qy_op_shortest = {"ShortestPaths", .row = search_row, .step = search_step, PATH_STATE};
+const qy_op_type qy_op_reach = {"ExpandReachable", .keeps_for = PF_FOR_ALGORITHMS, .row = search_row,
+                                .step = search_step, PATH_STATE};
+const qy_op_type qy_op_shortest = {"ShortestPaths", .keeps_for = PF_FOR_ALGORITHMS, .row = search_row,
+                                   .step = search_step, PATH_STATE};
 
 /* ---- all trails, depth first ---- */
 
@@ -484,7 +486,8 @@ static sluice_status trails_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_trails = {"ExpandTrails", .row = trails_row, .step = trails_step, PATH_STATE};
+const qy_op_type qy_op_trails = {"ExpandTrails", .keeps_for = PF_FOR_ALGORITHMS, .row = trails_row, .step = trails_step,
+                                 PATH_STATE};
 
 /* The shortest trails that pass the operator's filters, by iterative deepening. */
 static sluice_status shortest_trails_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
@@ -503,5 +506,5 @@ static sluice_status shortest_trails_step(qy_run *run, qy_op *op, qy_state *s, b
     }
 }
 
-const qy_op_type qy_op_shortest_trails = {"ShortestTrails", .row = trails_row, .step = shortest_trails_step,
-                                          PATH_STATE};
+const qy_op_type qy_op_shortest_trails = {"ShortestTrails", .keeps_for = PF_FOR_ALGORITHMS, .row = trails_row,
+                                          .step = shortest_trails_step, PATH_STATE};

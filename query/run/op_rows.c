@@ -138,7 +138,11 @@ sluice_status qy_call_procedure(qy_run *run, const qy_op *op, qy_state *s, qy_va
     s->scratch.budget = s->kept.budget; /* it is empty before the first call */
     qy_graph_set_caller(
         run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx, &s->scratch, &s->kept});
-    PF_TRY(procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err));
+    const uint32_t pinned = run->ledger->pinned;
+    run->ledger->pinned |= 1u << PF_FOR_TOPOLOGIES; /* an algorithm reads their arrays in place */
+    const sluice_status status = procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err);
+    run->ledger->pinned = pinned;
+    PF_TRY(status);
     pf_arena_reset(&s->scratch);
     return SLUICE_OK;
 }
@@ -170,7 +174,8 @@ static sluice_status procedure_step(qy_run *run, qy_op *op, qy_state *s, bool *f
     return SLUICE_OK;
 }
 
-const qy_op_type qy_op_procedure = {"Procedure", .row = procedure_row, .step = procedure_step};
+const qy_op_type qy_op_procedure = {"Procedure", .row = procedure_row, .step = procedure_step,
+                                    .keeps_for = PF_FOR_ALGORITHMS};
 
 /* ---- inner chains ---- */
 

@@ -323,4 +323,5 @@ static sluice_status select_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     return bind_trail(run, op, s);
 }
 
-const qy_op_type qy_op_select_paths = {"SelectPaths", .row = select_row, .step = select_step, sizeof(selection)};
+const qy_op_type qy_op_select_paths = {"SelectPaths", .keeps_for = PF_FOR_ALGORITHMS, .row = select_row,
+                                       .step = select_step, sizeof(selection)};

@@ -18,7 +18,7 @@
  *   2. A batch is valid until its stage is pulled again, so a stage never combines rows of two input batches.
  *   3. No pipeline precedes a LIMIT that can stop it: reading ahead would cost time and widen the read set.
  *   4. The graph changes only between two starts of a pipeline.
- *   5. Vectors and caches are sized to a fraction of the memory limit, and do not count towards it.
+ *   5. Vectors and caches count in the ledger. The width follows only the limit, never what other consumers hold.
  */
 #ifndef QUERY_VECTOR_PIPELINE_H
 #define QUERY_VECTOR_PIPELINE_H
@@ -87,7 +87,8 @@ typedef struct qy_stage_state {
     struct qy_weight_cache {
         struct qy_cached_weight *entries;
         size_t size, evictions;
-        unsigned shift; /* 64 - log2(size) */
+        unsigned shift;   /* 64 - log2(size) */
+        pf_extent extent; /* owns the entries */
     } cache;
     struct qy_neighbors *neighbors;
 } qy_stage_state;
@@ -107,6 +108,9 @@ typedef struct qy_flow { /* a pipeline in one run */
     qy_rows leaving;                   /* of the last stage, not yet returned */
     qy_vector results[QY_MAX_COLUMNS]; /* of those rows, if they are the statement's and need no further work */
     size_t result_count;
+    pf_budget *budget;
+    size_t vector_bytes; /* the most for its vectors, and again for the values that they point to */
+    pf_cache evictable;  /* the weights of its stages */
 } qy_flow;
 
 extern const qy_op_type qy_op_pipeline;
@@ -169,7 +173,7 @@ sluice_status qy_stage_count(qy_flow *flow, qy_stage_state *stage);
 /* The values of an EXISTS or COUNT subquery whose chain is a single expansion. */
 sluice_status qy_stage_probe(qy_flow *flow, qy_stage_state *stage, const qy_expr *e, qy_rows rows, qy_value *out);
 /* Frees what it has cached about the graph. */
-void qy_stage_forget(qy_stage_state *stage);
+void qy_stage_forget(const qy_flow *flow, qy_stage_state *stage);
 
 /* ---- pipeline_eval.c ---- */
 

@@ -271,7 +271,6 @@ sluice_status qy_stage_expand(qy_flow *flow, qy_stage_state *stage)
 
 #define FIRST_ENTRIES 256
 #define MAX_ENTRIES   ((size_t)1 << 24)
-#define MEMORY_PARTS  4 /* of the limit, a pipeline's caches take one */
 #define WEIGHT_BITS   48
 
 typedef struct qy_cached_weight {
@@ -285,25 +284,45 @@ static inline cached_weight *entry_of(const struct qy_weight_cache *cache, qy_re
                            (cache->size - 1)];
 }
 
-/* A lack of memory only costs time. */
-static void grow_cache(const qy_flow *flow, struct qy_weight_cache *cache)
+static void free_cache(const qy_flow *flow, struct qy_weight_cache *cache)
 {
-    const uint64_t memory = flow->run->options.memory_bytes;
+    if (cache->size)
+        pf_extent_free(flow->budget, &cache->extent);
+    *cache = (struct qy_weight_cache){0};
+}
+
+static void evict_weights(void *context)
+{
+    const qy_flow *flow = context;
+    for (size_t i = 0; i < flow->plan->stage_count; i++) {
+        struct qy_weight_cache *cache = &flow->stages[i].cache;
+        if (pf_extent_spill(flow->budget, &cache->extent))
+            cache->entries = cache->extent.data;
+        else
+            free_cache(flow, cache);
+    }
+}
+
+/* A lack of memory only costs time. */
+static void grow_cache(qy_flow *flow, struct qy_weight_cache *cache)
+{
     struct qy_weight_cache larger = {.size = cache->size ? 4 * cache->size : FIRST_ENTRIES};
     larger.shift = 64 - (unsigned)__builtin_ctzll(larger.size);
     cache->evictions = 0;
-    if (larger.size > MAX_ENTRIES ||
-        (memory && larger.size * sizeof(cached_weight) > memory / MEMORY_PARTS / flow->plan->stage_count) ||
-        !(larger.entries = calloc(larger.size, sizeof *larger.entries)))
+    const size_t bytes = larger.size * sizeof *larger.entries;
+    if (larger.size <= MAX_ENTRIES && bytes <= pf_budget_ceiling(flow->budget) / flow->plan->stage_count)
+        larger.extent = pf_extent_take(flow->budget, bytes);
+    if (!(larger.entries = larger.extent.data))
         return;
+    pf_cache_register(&flow->evictable, flow->budget, evict_weights, flow);
     for (size_t i = 0; i < cache->size; i++)
         if (cache->entries[i].tagged)
             *entry_of(&larger, (qy_ref){cache->entries[i].id, (uint16_t)cache->entries[i].tagged}) = cache->entries[i];
-    free(cache->entries);
+    free_cache(flow, cache);
     *cache = larger;
 }
 
-static void cache_weight(const qy_flow *flow, struct qy_weight_cache *cache, qy_ref node, uint64_t weight)
+static void cache_weight(qy_flow *flow, struct qy_weight_cache *cache, qy_ref node, uint64_t weight)
 {
     if ((!cache->size || entry_of(cache, node)->tagged) && ++cache->evictions > 16 + cache->size / 64)
         grow_cache(flow, cache);
@@ -311,11 +330,10 @@ static void cache_weight(const qy_flow *flow, struct qy_weight_cache *cache, qy_
         *entry_of(cache, node) = (cached_weight){node.id, (weight + 1) << 16 | node.table};
 }
 
-void qy_stage_forget(qy_stage_state *stage)
+void qy_stage_forget(const qy_flow *flow, qy_stage_state *stage)
 {
-    free(stage->cache.entries);
+    free_cache(flow, &stage->cache);
     free(stage->neighbors);
-    stage->cache = (struct qy_weight_cache){0};
     stage->neighbors = NULL;
 }
 

@@ -8,8 +8,7 @@
 #include "query/run/op_algorithm.h"
 #include "query/run/procedure_cursor.h"
 
-#define MEMORY_PARTS   8                 /* of the limit, vectors take one; so do the values that they point to */
-#define COMPUTED_BYTES ((size_t)2 << 20) /* of such values in one batch */
+#define COMPUTED_BYTES ((size_t)2 << 20) /* of the values that the vectors of one batch point to */
 
 static const uint16_t first_row = 0;
 
@@ -20,6 +19,7 @@ void *qy_stage_vector(const qy_flow *flow, qy_stage_state *stage)
             !(stage->vectors.items[stage->vectors.count] = malloc(flow->width * sizeof(qy_value))))
             return NULL;
         stage->vectors.count++;
+        pf_budget_reserve(flow->budget, flow->width * sizeof(qy_value));
     }
     return stage->vectors.items[stage->vectors_used++];
 }
@@ -163,7 +163,7 @@ static sluice_status compute(qy_flow *flow, qy_stage_state *stage, bool by_rows)
 {
     qy_state *s = &flow->run->states[stage->plan->op->id];
     pf_arena *arena = flow->run->cx.arena = stage->plan->values.count ? &s->row : &s->scratch;
-    const size_t limit = arena->limit, share = 1 + limit / MEMORY_PARTS / flow->plan->stage_count;
+    const size_t limit = arena->limit, share = 1 + flow->vector_bytes / flow->plan->stage_count;
     if (arena->used || arena->failed)
         pf_arena_reset(arena);
     stage->vectors_used = stage->vectors_produced;
@@ -236,8 +236,9 @@ sluice_status qy_stage_input(qy_flow *flow, qy_stage_state *stage, const qy_batc
 static sluice_status open_flow(qy_run *run, const qy_pipeline *plan, qy_flow *flow)
 {
     const uint64_t memory = run->options.memory_bytes;
-    *flow = (qy_flow){run, plan, .width = plan->width};
-    while (memory && flow->width > 1 && flow->width * plan->vector_count * sizeof(qy_value) > memory / MEMORY_PARTS)
+    *flow = (qy_flow){run, plan, .width = plan->width, .budget = &run->ledger->budgets[PF_FOR_VECTORS],
+                      .vector_bytes = pf_consumer_ceiling(PF_FOR_VECTORS, memory) / 2};
+    while (memory && flow->width > 1 && flow->width * plan->vector_count * sizeof(qy_value) > flow->vector_bytes)
         flow->width /= 2;
     PF_TRY(PF_NEW(flow->stages, plan->stage_count, run->cx.err));
     for (size_t i = 0; i < plan->stage_count; i++) {
@@ -254,7 +255,7 @@ static sluice_status pipeline_start(qy_run *run, qy_op *op, qy_state *s)
     if (!flow->stages)
         PF_TRY(open_flow(run, op->pipeline, flow));
     for (size_t i = 0; run->ast->access != QY_READS && i < flow->plan->stage_count; i++)
-        qy_stage_forget(&flow->stages[i]);
+        qy_stage_forget(flow, &flow->stages[i]);
     return flow->plan->stages[0].kind == QY_STAGE_SOURCE ? qy_start_op(run, flow->plan->stages[0].op) : SLUICE_OK;
 }
 
@@ -334,11 +335,13 @@ static void pipeline_free(void *own)
         qy_stage_state *stage = &flow->stages[i];
         QY_EACH (vector, stage->vectors)
             free(*vector);
+        pf_budget_release(flow->budget, stage->vectors.count * flow->width * sizeof(qy_value));
         free(stage->vectors.items);
         free(stage->values);
         free(stage->hops.items);
-        qy_stage_forget(stage);
+        qy_stage_forget(flow, stage);
     }
+    pf_cache_unregister(&flow->evictable);
     free(flow->stages);
     free(flow->relationships.items);
     free(flow->hops.items);

@@ -7,12 +7,12 @@
 #include "store/edges/links.h"
 
 #include "platform/check.h"
+#include "platform/ledger.h"
 #include "store/format/mix.h"
 #include "store/read/attached_index.h"
 
-#define WRITE_LOOKUPS  64u /* before a write opens adjacency; its commit needs the runs anyway */
-#define OPEN_LOOKUPS   32u /* the cost of opening a fragment for its far endpoints */
-#define TOPOLOGY_BYTES (UINT64_C(256) << 20)
+#define WRITE_LOOKUPS 64u /* before a write opens adjacency; its commit needs the runs anyway */
+#define OPEN_LOOKUPS  32u /* the cost of opening a fragment for its far endpoints */
 
 /* ---- life cycle ---- */
 
@@ -24,7 +24,7 @@ sluice_status st_links_open(st_snapshot *snapshot, const st_type_def *edge, cons
     PF_ASSERT(edge->edge);
     PF_TRY(st_topology_open(snapshot, edge, &topology, err));
     if (!owner) /* a failure is reported by the read that needs the same file */
-        (void)st_topology_prepare(&topology, &(st_topology_demand){.memory = TOPOLOGY_BYTES}, NULL);
+        (void)st_topology_prepare(&topology, &(st_topology_demand){0}, NULL);
     PF_TRY(PF_NEW(links, 1, err));
     *links = (st_links){.topology = topology, .edges = topology.edges, .owner = owner ? *owner : (st_links_owner){0}};
     for (uint32_t end = 0; end < 2; end++) {
@@ -46,6 +46,11 @@ void st_links_close(st_links *links)
     free(links);
 }
 
+void st_links_forget(st_links *links)
+{
+    links->cached = NULL;
+}
+
 static bool is_ready(const st_links *links)
 {
     return st_topology_is_ready(&links->topology);
@@ -61,9 +66,8 @@ sluice_status st_links_charge(st_links *links, uint64_t lookups, sluice_error *e
         return SLUICE_OK;
     links->statement_lookups = lookups + (links->statement == *owner->statement ? links->statement_lookups : 0);
     links->statement = *owner->statement;
-    return st_topology_prepare(
-        &links->topology,
-        &(st_topology_demand){links->statement_lookups, *owner->memory, *owner->watch, !owner->writes}, err);
+    return st_topology_prepare(&links->topology,
+                               &(st_topology_demand){links->statement_lookups, *owner->watch, !owner->writes}, err);
 }
 
 static sluice_status step(const st_links *links, uint64_t done, sluice_error *err)
@@ -343,7 +347,7 @@ static __attribute__((noinline)) sluice_status look_up(st_links *links, uint32_t
         PF_TRY(find_far_nodes(links, end, err));
     *ret_list = (link_list){count, count <= limit ? links->listed.items : NULL};
     const size_t bytes = links->listed.count * sizeof(st_link);
-    cached_list *entry = links->owner.cache->bytes + bytes <= *links->owner.memory
+    cached_list *entry = pf_budget_has_room(links->owner.cache->budget, bytes)
                              ? pf_arena_alloc(links->owner.cache, 1, sizeof *entry + bytes)
                              : NULL;
     if (entry) {

@@ -17,9 +17,8 @@
 typedef struct st_links_owner { /* the state of the running statement; all of it outlives the cursor */
     const uint64_t *statement;  /* its number */
     const st_watch *watch;
-    pf_arena *cache;
-    const size_t *memory; /* the limit of the cache, and of the handle's topologies */
-    size_t *unpacked;     /* counts decompressed bytes */
+    pf_arena *cache;  /* with a budget */
+    size_t *unpacked; /* counts decompressed bytes */
     bool writes;
 } st_links_owner;
 
@@ -43,7 +42,8 @@ typedef struct st_links { /* callers may read these members */
 /* Without an owner, only this call may build the topology, if the lookups of earlier cursors have paid for it. */
 sluice_status st_links_open(st_snapshot *snapshot, const st_type_def *edge, const st_links_owner *owner,
                             st_links **ret_links, sluice_error *err);
-void st_links_close(st_links *links); /* NULL allowed */
+void st_links_close(st_links *links);  /* NULL allowed */
+void st_links_forget(st_links *links); /* before its owner empties the cache */
 /* Counts lookups that are about to be made. With an owner, the topology may be ready afterwards. */
 sluice_status st_links_charge(st_links *links, uint64_t lookups, sluice_error *err);
 

@@ -63,6 +63,7 @@ sluice_status st_topology_open(st_snapshot *snapshot, const st_type_def *edge, s
         PF_TRY(PF_NEW(topology.kept, 1, err));
         *topology.kept = (tp_kept){.next = *chain, .handle = handle, .table = edge->table};
         *chain = topology.kept;
+        handle->budget = st_graph_budget(snapshot->graph, PF_FOR_TOPOLOGIES);
     }
     topology.kept->used_ns = now;
     if (now - handle->swept_ns > IDLE_NS / 10)

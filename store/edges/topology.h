@@ -42,14 +42,14 @@ void st_topology_charge(const st_topology *topology, uint64_t lookups);
 
 typedef struct st_topology_demand {
     uint64_t statement_lookups; /* of the running statement: a short one does not wait for a long build */
-    uint64_t memory;            /* for all of the handle's topologies; the rest goes to temporary files */
     st_watch watch;
     bool read_only; /* so no writer waits for the statement */
 } st_topology_demand;
 /* Makes it ready if it exists or is worth making. A lack of room is no error. */
 sluice_status st_topology_prepare(st_topology *topology, const st_topology_demand *demand, sluice_error *err);
 
-/* True until another snapshot prepares it. The functions below require that, and places of live rows. */
+/* True until another snapshot prepares it, or the ledger evicts it.
+ * The functions below require that, and places of live rows. */
 static inline bool st_topology_is_ready(const st_topology *topology)
 {
     return topology->user && *topology->user == topology->serial;

@@ -16,7 +16,7 @@
 #define OVERLAY_SHARE 8u    /* of the edges */
 #define MARK_LINKS    32u   /* that are counted in the time of finding one edge's nodes */
 #define PLAIN_ROWS    32u
-#define EXCESS_BYTES  (UINT64_C(8) << 20) /* beyond the limit, for blocks that are too small to spill */
+#define EXCESS_BYTES  (UINT64_C(8) << 20) /* beyond the ceiling, for blocks that are too small to spill */
 #define SETTLED_ROWS  65536u              /* a larger fragment is rewritten only by optimize */
 
 typedef struct job {
@@ -30,50 +30,64 @@ typedef struct job {
 
 /* ---- memory ---- */
 
+/* One that is mostly in files stays, since building it again would give the same. */
+static void evict_topology(void *context)
+{
+    tp_kept *kept = context;
+    bool has_files = false, could_spill = false;
+    for (uint32_t i = 0; i < kept->block_count; i++) {
+        const pf_extent *extent = &kept->blocks[i].extent;
+        has_files |= extent->mapped;
+        could_spill |= !extent->mapped && extent->bytes >= PF_SPILL_LEAST;
+    }
+    if (could_spill || !has_files)
+        tp_discard(kept);
+}
+
+static bool has_too_much_excess(const tp_handle *handle)
+{
+    return handle->excess_bytes > EXCESS_BYTES || handle->excess_bytes > pf_budget_ceiling(handle->budget);
+}
+
 static void *take(job *j, uint64_t count, size_t size)
 {
     tp_kept *kept = j->kept;
-    tp_block block = {.bytes = (count + 1) * size};
+    pf_budget *budget = kept->handle->budget;
+    const size_t bytes = (count + 1) * size;
     PF_ALWAYS(kept->block_count < TP_BLOCKS_MAX);
     if (j->unfit)
         return NULL;
-    block.excess = kept->handle->heap_bytes + block.bytes > pf_memory_part(4, 0, j->demand->memory);
-    if (block.bytes < PF_SPILL_LEAST || !block.excess)
-        block.data = calloc(1, block.bytes);
-    if (block.data) {
-        kept->handle->heap_bytes += block.bytes;
-        kept->handle->excess_bytes += block.excess ? block.bytes : 0;
-        pf_memory_to_fill(block.data, block.bytes);
-    } else if ((block.data = pf_spill_block(block.bytes, kept->handle->spilled_bytes))) {
-        kept->handle->spilled_bytes += block.bytes;
-        block.mapped = true;
+    tp_block block = {.extent = pf_extent_take(budget, bytes)};
+    if (!block.extent.data) { /* a topology is of no use without all of its blocks */
+        block.excess = bytes < PF_SPILL_LEAST;
+        block.extent = block.excess ? pf_extent_allocate(budget, bytes) : pf_extent_map(budget, bytes);
     }
-    j->unfit = !block.data;
-    if (block.data)
-        kept->blocks[kept->block_count++] = block;
-    return block.data;
+    j->unfit = !block.extent.data;
+    if (j->unfit)
+        return NULL;
+    if (!block.extent.mapped)
+        pf_memory_to_fill(block.extent.data, bytes);
+    kept->handle->excess_bytes += block.excess ? bytes : 0;
+    kept->blocks[kept->block_count++] = block;
+    pf_cache_register(&kept->evictable, budget, evict_topology, kept);
+    return block.extent.data;
 }
 
 #define TAKE(j, array, count) ((array) = take(j, count, sizeof *(array)))
 
 static void free_block(tp_kept *kept, uint32_t i)
 {
-    const tp_block block = kept->blocks[i];
+    tp_block block = kept->blocks[i];
     kept->blocks[i] = kept->blocks[--kept->block_count];
-    if (block.mapped) {
-        kept->handle->spilled_bytes -= block.bytes;
-        pf_spill_block_free(block.data, block.bytes);
-        return;
-    }
-    kept->handle->heap_bytes -= block.bytes;
-    kept->handle->excess_bytes -= block.excess ? block.bytes : 0;
-    free(block.data);
+    kept->handle->excess_bytes -= block.excess ? block.extent.bytes : 0;
+    pf_extent_free(kept->handle->budget, &block.extent);
 }
 
 void tp_discard(tp_kept *kept)
 {
     while (kept->block_count > 0)
         free_block(kept, 0);
+    pf_cache_unregister(&kept->evictable);
     pf_unmap(&kept->file);
     free(kept->edges.fragments.items);
     free(kept->sides[0].list.fragments.items);
@@ -568,8 +582,7 @@ sluice_status tp_show(const st_topology *view, tp_source source, const st_topolo
 {
     job j = {.view = view, .kept = view->kept, .demand = demand, .err = err};
     PF_ASSERT((source == TP_KEPT) == (j.kept->base.header != NULL));
-    j.unfit = (source != TP_KEPT && j.kept->handle->excess_bytes > EXCESS_BYTES) ||
-              (source == TP_FILE && !tp_file_open(view));
+    j.unfit = (source != TP_KEPT && has_too_much_excess(j.kept->handle)) || (source == TP_FILE && !tp_file_open(view));
     const sluice_status status = j.unfit ? SLUICE_OK : show(&j, source);
     if (status != SLUICE_OK || j.unfit) {
         tp_discard(j.kept);

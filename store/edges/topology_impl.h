@@ -21,6 +21,7 @@
 #define STORE_EDGES_TOPOLOGY_IMPL_H
 
 #include "store/edges/topology.h"
+#include "store/graph/caches.h"
 #include "store/read/reader.h"
 
 #define TP_ROWS_MAX    (UINT32_C(1) << 30) /* of each table */
@@ -79,9 +80,8 @@ typedef struct tp_added { /* an edge of the overlay */
 } tp_added;
 
 typedef struct tp_block {
-    void *data;
-    size_t bytes;
-    bool mapped, excess; /* the latter: beyond the limit for the heap */
+    pf_extent extent;
+    bool excess; /* on the heap, beyond the ceiling */
 } tp_block;
 
 typedef struct tp_kept {
@@ -106,12 +106,14 @@ typedef struct tp_kept {
     uint32_t mark_count;
     tp_block blocks[TP_BLOCKS_MAX];
     uint32_t block_count;
+    pf_cache evictable; /* registered while it has blocks */
 } tp_kept;
 
 typedef struct tp_handle {
     tp_kept *chains[TP_CHAINS]; /* by table */
     int64_t swept_ns;
-    uint64_t serial, heap_bytes, excess_bytes, spilled_bytes;
+    uint64_t serial, excess_bytes;
+    pf_budget *budget;
     bool patient;
 } tp_handle;
 

@@ -3,7 +3,6 @@
 #include "platform/process/memory.h"
 #include <stdatomic.h>
 
-#define MEMORY_PART 8u
 #define GROWTH_PART 128u
 #define BUDGET_MAX  (UINT64_C(1) << 30)
 
@@ -16,15 +15,54 @@ void st_unpacked_restrict(bool restricts)
     growth_allowed = restricts ? pf_memory_share() / GROWTH_PART : 0;
 }
 
+static pf_budget *statement_budget(void)
+{
+    pf_ledger *ledger = pf_ledger_current();
+    return ledger ? &ledger->budgets[PF_FOR_COLUMNS] : NULL;
+}
+
+void st_unpacked_begin(pf_ledger *ledger)
+{
+    pf_budget *budget = &ledger->budgets[PF_FOR_COLUMNS];
+    uint64_t counted = budget->heap;
+    const uint64_t bytes = unpacked_bytes;
+    if (bytes < counted || (bytes > counted && pf_memory_share() != PF_MEMORY_UNBOUND))
+        pf_budget_update(budget, &counted, bytes);
+}
+
 void st_unpacked_add(uint64_t bytes)
 {
+    pf_budget *budget = bytes > 0 ? statement_budget() : NULL;
     unpacked_bytes += bytes;
+    if (budget)
+        pf_budget_reserve(budget, bytes);
 }
 
 void st_unpacked_remove(uint64_t bytes)
 {
+    pf_budget *budget = bytes > 0 ? statement_budget() : NULL;
     PF_ASSERT(bytes <= unpacked_bytes);
     unpacked_bytes -= bytes;
+    if (budget)
+        pf_budget_release(budget, bytes < budget->heap ? bytes : budget->heap);
+}
+
+void st_unpacked_count_file(uint64_t bytes)
+{
+    pf_budget *budget = statement_budget();
+    if (budget)
+        pf_budget_count_file(budget, bytes);
+}
+
+/* The other half of the ceiling is for the columns that a running request cannot free. */
+static uint64_t idle_share(uint64_t limit)
+{
+    return pf_consumer_ceiling(PF_FOR_COLUMNS, limit) / 2;
+}
+
+uint64_t st_unpacked_reader_limit(void)
+{
+    return idle_share(0);
 }
 
 uint64_t st_unpacked_budget(void)
@@ -36,7 +74,8 @@ uint64_t st_unpacked_budget(void)
             memory_limit = pf_memory_limit();
         limit = memory_limit;
     }
-    return pf_memory_part(MEMORY_PART, 0, limit / MEMORY_PART < BUDGET_MAX ? limit / MEMORY_PART : BUDGET_MAX);
+    const uint64_t share = idle_share(limit);
+    return share < BUDGET_MAX ? share : BUDGET_MAX;
 }
 
 static bool exceeds_budget(unsigned times)
@@ -55,5 +94,6 @@ bool st_unpacked_is_over_budget(void)
 
 bool st_unpacked_must_spill(void)
 {
-    return exceeds_budget(2);
+    const pf_budget *budget = statement_budget();
+    return exceeds_budget(2) || (budget && !pf_budget_has_room(budget, 0));
 }

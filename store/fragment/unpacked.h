@@ -7,16 +7,24 @@
  *   beyond the budget      readers free them when no column is in use
  *   beyond twice as much   a reader that cannot free them decompresses into mapped temporary files
  *
+ * Handles and threads share them, so a statement's ledger counts those that its thread decompresses. In a bounded process,
+ * it also counts the earlier ones. Without room there, they go to temporary files too.
+ *
  * Any thread may call these functions.
  */
 #ifndef STORE_FRAGMENT_UNPACKED_H
 #define STORE_FRAGMENT_UNPACKED_H
 
+#include "platform/ledger.h"
 #include "store/fragment/fragment.h"
 
 void st_unpacked_add(uint64_t bytes);
 void st_unpacked_remove(uint64_t bytes);
+void st_unpacked_count_file(uint64_t bytes);
+void st_unpacked_begin(pf_ledger *ledger); /* before each statement */
 uint64_t st_unpacked_budget(void);
+/* The bytes beyond which a reader of scattered rows frees its columns. Unlike the budget, it follows only a given limit. */
+uint64_t st_unpacked_reader_limit(void);
 bool st_unpacked_is_over_budget(void);
 bool st_unpacked_must_spill(void);
 /* While this is on, the calling thread's budget is little more than the cache holds now. A statement cannot free its columns,

@@ -19,6 +19,7 @@
 #include "platform/number_map.h"
 #include "platform/volume/mappings.h"
 #include "store/fragment/unpacked.h"
+#include "store/graph/caches.h"
 #include "store/read/attached_index.h"
 #include "store/read/memos.h"
 #include "store/read/nearby.h"
@@ -68,6 +69,7 @@ typedef struct kept_readers {
     PF_ARRAY(kept_table) tables; /* each that has ever had a reader */
     pf_number_map positions;
     budget taken; /* by all */
+    pf_cache columns;
 } kept_readers;
 
 static kept_table *slot_of(kept_readers *all, uint64_t table)
@@ -99,6 +101,7 @@ static void release_readers(void *data)
     kept_readers *all = data;
     while (all->newest)
         forget(all, all->newest);
+    pf_cache_unregister(&all->columns);
     PF_ARRAY_FREE(&all->tables);
     pf_number_map_free(&all->positions);
     free(all);
@@ -176,15 +179,23 @@ static void close_detached(st_opened *opened)
     opened->detached = NULL;
 }
 
-static void trim_unpacked(st_table_reader *reader)
+static void trim_unpacked(st_table_reader *reader, bool entirely)
 {
-    for (uint32_t i = 0; i < reader->staged_end && i < reader->list.count && st_unpacked_is_over_budget(); i++) {
+    for (uint32_t i = 0; i < reader->staged_end && i < reader->list.count && (entirely || st_unpacked_is_over_budget());
+         i++) {
         close_detached(&reader->opened[i]);
-        if (reader->opened[i].fragment && st_unpacked_is_over_budget()) {
+        if (reader->opened[i].fragment && (entirely || st_unpacked_is_over_budget())) {
             st_fragment_drop_unpacked(reader->opened[i].fragment);
             (void)st_table_reader_unpacked(reader, i);
         }
     }
+}
+
+static void evict_columns(void *context)
+{
+    const kept_readers *all = context;
+    for (kept_reader *idle = all->oldest; idle; idle = idle->newer)
+        trim_unpacked(idle->reader, true);
 }
 
 static bool may_stay_open(const st_fragment *fragment, uint64_t bytes, uint64_t room)
@@ -252,8 +263,9 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
     now.edit_count = entry->edit_count;
     now.reader = reader;
     for (kept_reader *idle = all->oldest; idle && st_unpacked_is_over_budget(); idle = idle->newer)
-        trim_unpacked(idle->reader);
-    trim_unpacked(reader);
+        trim_unpacked(idle->reader, false);
+    trim_unpacked(reader, false);
+    pf_cache_register(&all->columns, st_graph_budget(snapshot->graph, PF_FOR_COLUMNS), evict_columns, all);
     now.takes.mapped = strip(reader, MAPPED_MAX - all->taken.mapped);
     all->taken.fragments += now.takes.fragments;
     all->taken.entries += now.takes.entries;

@@ -12,8 +12,8 @@
  */
 #include "store/read/memos.h"
 #include "platform/number_map.h"
-#include "platform/process/memory.h"
 #include "store/fragment/fragment_columns.h"
+#include "store/graph/caches.h"
 #include "store/read/extra_order.h"
 #include "store/read/filter_build.h"
 #include "store/read/reader.h"
@@ -21,7 +21,6 @@
 #include "store/schema/extra.h"
 #include <stdatomic.h>
 
-#define IDLE_BYTES  ((size_t)256 << 20)
 #define ENTRY_WORDS (sizeof(st_member_entry) / sizeof(uint32_t))
 #define BUCKET_ROWS 4u
 #define SEARCH_ROWS 128u /* that are hashed in the time of a search that examines none */
@@ -36,7 +35,10 @@ typedef struct st_memo {
     struct st_memo *next;
     PF_ARRAY(uint32_t) words;
     uint32_t buckets;
-    bool complete;  /* of a fragment; its words then count in held_bytes */
+    bool complete; /* of a fragment; the next three members are then set */
+    pf_budget *budget;
+    pf_extent extent; /* owns the words */
+    pf_cache evictable;
     uint64_t spent; /* by searches without it, in rows */
     /* Of the log: */
     uint32_t known;           /* fragments of the list */
@@ -44,27 +46,69 @@ typedef struct st_memo {
     PF_ARRAY(log_link) links;
 } st_memo;
 
-static atomic_size_t held_bytes;
+static atomic_size_t process_bytes; /* of the heap, in the complete memos of all handles */
 
-static size_t bytes_of(const st_memo *memo)
+static size_t link_bytes(const st_memo *memo)
 {
-    return memo->complete ? memo->words.count * sizeof *memo->words.items + memo->links.count * sizeof(log_link) : 0;
+    return memo->links.count * sizeof(log_link);
 }
 
-static void complete(st_memo *memo)
+static void clear_memo(st_memo *memo)
 {
+    if (memo->complete) {
+        process_bytes -= link_bytes(memo) + (memo->extent.mapped ? 0 : memo->extent.bytes);
+        pf_cache_unregister(&memo->evictable);
+        pf_budget_release(memo->budget, link_bytes(memo));
+        pf_extent_free(memo->budget, &memo->extent);
+    } else {
+        free(memo->words.items);
+    }
+    free(memo->files.items);
+    free(memo->links.items);
+    *memo = (st_memo){.key = memo->key, .next = memo->next};
+}
+
+static bool spill_memo(st_memo *memo)
+{
+    if (!memo->extent.mapped && pf_extent_spill(memo->budget, &memo->extent)) {
+        process_bytes -= memo->extent.bytes;
+        memo->words.items = memo->extent.data;
+    }
+    return memo->extent.mapped;
+}
+
+static void evict_memo(void *memo)
+{
+    if (!spill_memo(memo))
+        clear_memo(memo);
+}
+
+/* Words that have no extent yet have grown on the heap, and are needed whether or not there is room. */
+static void complete(const st_table_reader *reader, st_memo *memo)
+{
+    const size_t grown = memo->extent.data ? 0 : memo->words.count * sizeof *memo->words.items;
     memo->complete = true;
-    held_bytes += bytes_of(memo);
+    memo->budget = st_graph_budget(reader->graph, PF_FOR_MEMOS);
+    if (!memo->extent.data)
+        memo->extent = (pf_extent){memo->words.items, grown, false};
+    pf_budget_reserve(memo->budget, grown + link_bytes(memo));
+    process_bytes += link_bytes(memo) + (memo->extent.mapped ? 0 : memo->extent.bytes);
+    pf_cache_register(&memo->evictable, memo->budget, evict_memo, memo);
+    if (!pf_budget_has_room(memo->budget, 0))
+        (void)spill_memo(memo);
+}
+
+static bool holds_too_much(const st_table_reader *reader)
+{
+    return process_bytes > pf_consumer_ceiling(PF_FOR_MEMOS, 0) ||
+           st_graph_budget(reader->graph, PF_FOR_MEMOS)->mapped > PF_CACHE_MAX;
 }
 
 static void free_list(st_memo **list)
 {
     for (st_memo *memo; (memo = *list); free(memo)) {
         *list = memo->next;
-        held_bytes -= bytes_of(memo);
-        free(memo->words.items);
-        free(memo->files.items);
-        free(memo->links.items);
+        clear_memo(memo);
     }
 }
 
@@ -77,7 +121,7 @@ void st_memos_free(st_table_reader *reader)
 
 void st_memos_trim(st_table_reader *reader)
 {
-    if (held_bytes > pf_memory_part(4, 0, IDLE_BYTES))
+    if (holds_too_much(reader))
         st_memos_free(reader);
 }
 
@@ -226,7 +270,7 @@ sluice_status st_select_extra(st_table_reader *reader, const char *name, size_t 
         if (!s.memo->complete) {
             s.memo->words.count = 0;
             PF_TRY(each_batch(&s, i, find_members, err));
-            complete(s.memo);
+            complete(reader, s.memo);
         }
         for (size_t k = 0; k < s.memo->words.count; k++)
             PF_TRY(offer(&s, i, s.memo->words.items[k], err));
@@ -243,13 +287,13 @@ sluice_status st_ordered_members(st_table_reader *reader, uint32_t i, st_datum n
     if (!memo->complete) {
         const uint32_t column = (uint32_t)st_extra_column(reader->type);
         search s = {reader, {&column, .count = 1}, effort, .memo = memo, .name = name, .ordered = true};
-        if (i > 0 && held_bytes > pf_memory_part(4, 0, IDLE_BYTES)) /* so a pass over a large table stays bounded */
+        if (i > 0 && holds_too_much(reader)) /* so a pass over a large table stays bounded */
             free_list(&reader->opened[i - 1].memos);
         memo->words.count = 0;
         PF_TRY(each_batch(&s, i, find_members, err));
         pf_items_sort(memo->words.items, memo->words.count / ENTRY_WORDS, sizeof **ret_entries,
                       st_compare_member_entries);
-        complete(memo);
+        complete(reader, memo);
     }
     *ret_entries = (const st_member_entry *)memo->words.items;
     *ret_count = memo->words.count / ENTRY_WORDS;
@@ -317,12 +361,12 @@ static sluice_status search_shapes(search *s, uint32_t i, pf_xxh128 key, pf_numb
         s->shapes = (pf_number_map){0};
         PF_TRY(each_batch(s, i, find_shapes, err));
         PF_TRY(PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)s->reader->list.fragments[i].fragment.rows));
-        complete(s->memo);
+        complete(s->reader, s->memo);
     }
     for (size_t k = 0; k < s->memo->links.count; k++)
         if (pf_number_map_find(found, s->memo->links.items[k].hash) == PF_NO_POSITION)
             PF_TRY(offer_shape(s, i, &s->memo->links.items[k], found, err));
-    if (held_bytes > pf_memory_part(4, 0, IDLE_BYTES))
+    if (holds_too_much(s->reader))
         free_list(&s->reader->opened[i].memos);
     return SLUICE_OK;
 }
@@ -372,24 +416,12 @@ static uint32_t position_mask(uint64_t rows)
     return UINT32_MAX >> __builtin_clz((uint32_t)rows);
 }
 
-/* Leaves the memo incomplete if the table, with the hashes that it is made from, would exceed the memory. */
-static sluice_status hash_file(search *s, uint32_t i, st_memo *memo, sluice_error *err)
+static void fill_table(const search *s, st_memo *memo)
 {
-    const uint64_t rows = s->reader->list.fragments[i].fragment.rows, words = rows / BUCKET_ROWS + 2 + rows;
-    const uint32_t mask = position_mask(rows);
-    uint64_t bytes = words * sizeof(uint32_t) + rows * sizeof(uint64_t);
-    memo->spent = 0;
-    if (bytes + held_bytes > pf_memory_part(4, 0, UINT64_MAX))
-        return SLUICE_OK;
-    for (uint32_t k = 0; k < s->reader->list.count && bytes + held_bytes > s->sought.memory; k++)
-        for (const st_memo *other = s->reader->opened[k].memos; other; other = other->next)
-            bytes += bytes_of(other);
-    if (bytes > s->sought.memory)
-        return SLUICE_OK;
-    PF_TRY(each_batch(s, i, hash_batch, err));
-    PF_TRY(PF_NEW(memo->words.items, words, err));
-    memo->words.count = memo->words.capacity = words;
-    memo->buckets = (uint32_t)(words - rows - 1);
+    const uint32_t mask = position_mask(s->hashes.count);
+    memo->words.items = memo->extent.data;
+    memo->words.count = memo->extent.bytes / sizeof *memo->words.items;
+    memo->buckets = (uint32_t)(memo->words.count - s->hashes.count - 1);
     uint32_t *starts = memo->words.items, *entries = starts + memo->buckets + 1;
     for (size_t row = 0; row < s->hashes.count; row++)
         starts[bucket_of(memo, s->hashes.items[row])]++;
@@ -398,8 +430,29 @@ static sluice_status hash_file(search *s, uint32_t i, st_memo *memo, sluice_erro
     for (size_t row = s->hashes.count; row-- > 0;)
         entries[--starts[bucket_of(memo, s->hashes.items[row])]] =
             ((uint32_t)s->hashes.items[row] & ~mask) | (uint32_t)row;
-    complete(memo);
-    return SLUICE_OK;
+}
+
+/* Leaves the memo incomplete if there is no room for the table, or for the hashes that it is made from. */
+static sluice_status hash_file(const search *s, uint32_t i, st_memo *memo, sluice_error *err)
+{
+    const uint64_t rows = s->reader->list.fragments[i].fragment.rows;
+    pf_budget *budget = st_graph_budget(s->reader->graph, PF_FOR_MEMOS);
+    pf_extent table = pf_extent_take(budget, (rows / BUCKET_ROWS + 2 + rows) * sizeof(uint32_t));
+    pf_extent hashes = table.data ? pf_extent_take(budget, rows * sizeof(uint64_t)) : (pf_extent){0};
+    search pass = {s->reader, s->sought, s->effort, .hashes = {.items = hashes.data, .capacity = rows}};
+    const sluice_status status = hashes.data ? each_batch(&pass, i, hash_batch, err) : SLUICE_OK;
+    PF_ALWAYS(pass.hashes.items == hashes.data); /* opening the fragment has checked its number of rows */
+    memo->spent = 0;
+    if (hashes.data && status == SLUICE_OK) {
+        memo->extent = table;
+        fill_table(&pass, memo);
+    }
+    pf_extent_free(budget, &hashes);
+    if (memo->extent.data)
+        complete(s->reader, memo);
+    else
+        pf_extent_free(budget, &table);
+    return status;
 }
 
 static sluice_status select_in_file(search *s, uint32_t i, sluice_error *err)
@@ -435,7 +488,7 @@ static sluice_status search_members(search *s, uint32_t i, st_memo *memo, uint32
         s->memo = memo;
         PF_TRY(each_batch(s, i, hash_values, err));
         pf_items_sort(memo->words.items, memo->words.count / 2, pair, pf_compare_u32);
-        complete(memo);
+        complete(s->reader, memo);
     }
     size_t at = 2 * pf_items_lower_bound(memo->words.items, memo->words.count / 2, pair, &hash, pf_compare_u32);
     for (; at < memo->words.count && memo->words.items[at] == hash; at += 2)

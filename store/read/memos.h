@@ -4,6 +4,8 @@
  * A memo describes one fragment, with its deleted rows, so it stays valid while the handle keeps that fragment's reader
  * (kept_readers.c). One more covers all rows in the log, and follows the reader's list. So a commit costs only its own
  * rows, and a lookup one probe for each fragment that is a file.
+ *
+ * The memos of fragments count in the handle's ledger. Between two searches, it may move them to temporary files or free them.
  */
 #ifndef STORE_READ_MEMOS_H
 #define STORE_READ_MEMOS_H
@@ -15,13 +17,12 @@ typedef struct st_equality {
     const uint32_t *columns;        /* of the layout; at most ST_RUN_COLUMNS_MAX, and none is nested or an endpoint */
     const st_column *const *values; /* one row for each, of its type and not null */
     uint32_t count;
-    uint64_t memory; /* up to which the reader may have hash tables, of about 5 bytes a row */
 } st_equality;
 
 typedef PF_ARRAY(uint64_t) st_row_places; /* fragment << 32 | position */
 
 /* Appends the live rows that have the values, and rarely others, in any order. A fragment is searched by a selector until
- * that has cost as much as reading it, and then gets a hash table. */
+ * that has cost as much as reading it, and then gets a hash table of about 5 bytes a row. */
 sluice_status st_select_equal(st_table_reader *reader, const st_equality *equality, st_effort *effort,
                               st_row_places *places, sluice_error *err);
 /* Appends the live rows that have a spilled value of this name, and rarely others, in order. */

@@ -1,0 +1,365 @@
+/*
+ * The memory ledger (ledger.h). The table of rules is the only place that divides a statement's limit.
+ *
+ * A statement has room while its consumers hold at most three quarters of the limit. The rest is for what no ledger counts:
+ * the process itself, plans, open fragments and short-lived buffers. Ceilings keep one consumer from taking all of that room.
+ */
+#include "platform/ledger.h"
+
+#include "platform/check.h"
+#include "platform/files/spill.h"
+#include "platform/process/memory.h"
+#include "platform/volume/allowance.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define FIRST_OPTIONAL PF_FOR_NOTES
+#define BIT(consumer)  (UINT32_C(1) << (consumer))
+
+static const struct rule {
+    const char *name;
+    unsigned shift; /* its ceiling is the limit >> shift */
+    bool spills;    /* its arenas do */
+    bool pooled;    /* the ceiling applies to the sum of all such consumers, since an arena cannot give its heap back */
+    bool lasts;     /* it outlives the statement, so PF_CACHE_MAX applies */
+} rules[PF_CONSUMERS] = {
+    [PF_FOR_VALUES] = {"values"},
+    [PF_FOR_RESULT] = {"result"},
+    [PF_FOR_WRITES] = {"writes"},
+    [PF_FOR_SORTS] = {"sorts", 1, .spills = true, .pooled = true},
+    [PF_FOR_JOINS] = {"joins", 1, .spills = true, .pooled = true},
+    [PF_FOR_ALGORITHMS] = {"algorithms", 1, .spills = true, .pooled = true},
+    [PF_FOR_NOTES] = {"adjacency_notes", 4},
+    [PF_FOR_LOOKUPS] = {"lookups", 2, .lasts = true},
+    [PF_FOR_COLUMNS] = {"decompressed_columns", 2},
+    [PF_FOR_LISTS] = {"list_indexes", 3},
+    [PF_FOR_VECTORS] = {"vectors", 2},
+    [PF_FOR_MEMOS] = {"memos", 2, .lasts = true},
+    [PF_FOR_SUBQUERIES] = {"subquery_joins", 3, .spills = true, .pooled = true},
+    [PF_FOR_TOPOLOGIES] = {"topologies", 2, .lasts = true},
+    [PF_FOR_INDEXES] = {"built_indexes", 2, .lasts = true},
+};
+
+static _Thread_local pf_ledger *current;
+
+const char *pf_consumer_name(pf_consumer consumer)
+{
+    return rules[consumer].name;
+}
+
+uint64_t pf_consumer_ceiling(pf_consumer consumer, uint64_t limit)
+{
+    const uint64_t ceiling = pf_memory_part(1, 0, limit ? limit : UINT64_MAX) >> rules[consumer].shift;
+    return rules[consumer].lasts && ceiling > PF_CACHE_MAX ? PF_CACHE_MAX : ceiling;
+}
+
+/* ---- ledgers ---- */
+
+void pf_ledger_init(pf_ledger *ledger, pf_ledger *parent)
+{
+    PF_ASSERT(!parent || !parent->parent);
+    ledger->parent = parent;
+    for (pf_consumer consumer = 0; consumer < PF_CONSUMERS; consumer++)
+        ledger->budgets[consumer].ledger = ledger;
+}
+
+pf_ledger *pf_ledger_enter(pf_ledger *ledger)
+{
+    pf_ledger *before = current;
+    current = ledger;
+    return before;
+}
+
+pf_ledger *pf_ledger_current(void)
+{
+    return current;
+}
+
+uint64_t pf_ledger_held(const pf_ledger *ledger, pf_consumer consumer)
+{
+    return ledger->budgets[consumer].heap + (ledger->parent ? ledger->parent->budgets[consumer].heap : 0);
+}
+
+static uint64_t total_of(const pf_ledger *ledger)
+{
+    return ledger->heap + (ledger->parent ? ledger->parent->heap : 0);
+}
+
+static bool fits(const pf_ledger *ledger, uint64_t bytes)
+{
+    return !ledger->limit || total_of(ledger) + bytes <= ledger->limit - ledger->limit / 4;
+}
+
+static void raise_peak(uint64_t *peak, uint64_t bytes)
+{
+    *peak = bytes > *peak ? bytes : *peak;
+}
+
+static void record_peaks(const pf_ledger *ledger, pf_consumer consumer)
+{
+    raise_peak(&ledger->peaks->total, total_of(ledger));
+    raise_peak(&ledger->peaks->heap[consumer], pf_ledger_held(ledger, consumer));
+    raise_peak(&ledger->peaks->mapped[consumer],
+               ledger->budgets[consumer].mapped + ledger->parent->budgets[consumer].mapped);
+}
+
+void pf_ledger_record(pf_ledger *ledger, pf_peaks *peaks)
+{
+    PF_ASSERT(ledger->parent);
+    ledger->peaks = peaks;
+    for (pf_consumer consumer = 0; peaks && consumer < PF_CONSUMERS; consumer++)
+        record_peaks(ledger, consumer);
+}
+
+/* ---- eviction ---- */
+
+void pf_cache_register(pf_cache *cache, pf_budget *budget, void (*evict)(void *context), void *context)
+{
+    if (cache->link)
+        return;
+    *cache = (pf_cache){budget->caches, &budget->caches, evict, context};
+    if (cache->next)
+        cache->next->link = &cache->next;
+    budget->caches = cache;
+}
+
+void pf_cache_unregister(pf_cache *cache)
+{
+    if (!cache->link)
+        return;
+    *cache->link = cache->next;
+    if (cache->next)
+        cache->next->link = cache->link;
+    *cache = (pf_cache){0};
+}
+
+static void evict_consumer(pf_ledger *ledger, pf_consumer consumer)
+{
+    if (ledger->pinned & BIT(consumer) || pf_ledger_held(ledger, consumer) == 0)
+        return;
+    pf_ledger *before = pf_ledger_enter(ledger);
+    ledger->evicted |= BIT(consumer);
+    for (const pf_ledger *owner = ledger; owner; owner = owner->parent)
+        for (pf_cache *cache = owner->budgets[consumer].caches, *next; cache; cache = next) {
+            next = cache->next;
+            cache->evict(cache->context);
+        }
+    (void)pf_ledger_enter(before);
+}
+
+bool pf_ledger_make_room(pf_ledger *ledger, uint64_t bytes)
+{
+    for (pf_consumer consumer = FIRST_OPTIONAL; !fits(ledger, bytes); consumer++) {
+        if (consumer == PF_CONSUMERS)
+            return false;
+        if (!(ledger->evicted & BIT(consumer)))
+            evict_consumer(ledger, consumer);
+    }
+    return true;
+}
+
+bool pf_ledger_evict(pf_ledger *ledger, uint64_t kept)
+{
+    const uint64_t before = total_of(ledger);
+    for (pf_consumer consumer = 0; consumer < PF_CONSUMERS && total_of(ledger) > kept; consumer++) {
+        if (consumer < FIRST_OPTIONAL)
+            kept += pf_ledger_held(ledger, consumer);
+        else
+            evict_consumer(ledger, consumer);
+    }
+    return total_of(ledger) < before;
+}
+
+void pf_ledger_begin(pf_ledger *ledger, uint64_t limit)
+{
+    PF_ASSERT(ledger->pinned == 0);
+    ledger->limit = limit;
+    ledger->lacks_file = false;
+    ledger->denied_bytes = ledger->evicted = 0;
+    (void)pf_ledger_make_room(ledger, 0);
+    ledger->evicted = 0; /* this statement has not built them */
+}
+
+/* ---- budgets ---- */
+
+static pf_consumer consumer_of(const pf_budget *budget)
+{
+    return (pf_consumer)(budget - budget->ledger->budgets);
+}
+
+/* The ledger whose limit applies: for a handle's cache that of the running statement, if there is one. */
+static const pf_ledger *payer_of(const pf_budget *budget)
+{
+    return !budget->ledger->parent && current && current->parent == budget->ledger ? current : budget->ledger;
+}
+
+uint64_t pf_budget_ceiling(const pf_budget *budget)
+{
+    return pf_consumer_ceiling(consumer_of(budget), payer_of(budget)->limit);
+}
+
+static pf_budget pool_of(const pf_budget *budget)
+{
+    pf_budget sum = {0};
+    if (!rules[consumer_of(budget)].pooled)
+        return *budget;
+    for (pf_consumer consumer = 0; consumer < PF_CONSUMERS; consumer++)
+        if (rules[consumer].pooled) {
+            sum.heap += budget->ledger->budgets[consumer].heap;
+            sum.mapped += budget->ledger->budgets[consumer].mapped;
+        }
+    return sum;
+}
+
+static bool is_under_ceiling(const pf_budget *budget, uint64_t bytes)
+{
+    return pool_of(budget).heap + bytes <= pf_budget_ceiling(budget);
+}
+
+bool pf_budget_has_room(const pf_budget *budget, uint64_t bytes)
+{
+    const pf_ledger *payer = payer_of(budget);
+    return !(payer->evicted & BIT(consumer_of(budget))) && fits(payer, bytes) && is_under_ceiling(budget, bytes);
+}
+
+static void note_growth(const pf_budget *budget)
+{
+    const pf_ledger *payer = payer_of(budget);
+    if (payer->peaks)
+        record_peaks(payer, consumer_of(budget));
+}
+
+void pf_budget_reserve(pf_budget *budget, uint64_t bytes)
+{
+    budget->heap += bytes;
+    budget->ledger->heap += bytes;
+    note_growth(budget);
+}
+
+void pf_budget_release(pf_budget *budget, uint64_t bytes)
+{
+    PF_ASSERT(bytes <= budget->heap);
+    budget->heap -= bytes;
+    budget->ledger->heap -= bytes;
+}
+
+void pf_budget_update(pf_budget *budget, uint64_t *counted, uint64_t bytes)
+{
+    if (bytes > *counted)
+        pf_budget_reserve(budget, bytes - *counted);
+    else
+        pf_budget_release(budget, *counted - bytes);
+    *counted = bytes;
+}
+
+void pf_budget_count_file(pf_budget *budget, uint64_t bytes)
+{
+    budget->mapped += bytes;
+    note_growth(budget);
+}
+
+/* ---- extents ---- */
+
+static pf_extent count_heap(pf_budget *budget, void *data, size_t bytes)
+{
+    if (!data)
+        return (pf_extent){0};
+    pf_budget_reserve(budget, bytes);
+    return (pf_extent){data, bytes, false};
+}
+
+pf_extent pf_extent_allocate(pf_budget *budget, size_t bytes)
+{
+    return count_heap(budget, calloc(1, bytes), bytes);
+}
+
+pf_extent pf_extent_map(pf_budget *budget, size_t bytes)
+{
+    void *data = pf_spill_block(bytes, pool_of(budget).mapped);
+    if (!data)
+        return (pf_extent){0};
+    pf_budget_count_file(budget, bytes);
+    return (pf_extent){data, bytes, true};
+}
+
+static pf_extent map_within_limit(pf_budget *budget, size_t bytes)
+{
+    const uint64_t limit = payer_of(budget)->limit;
+    return limit && (pool_of(budget).mapped + bytes) / PF_SPILL_FACTOR > limit ? (pf_extent){0}
+                                                                               : pf_extent_map(budget, bytes);
+}
+
+/* Under a quota, the file of a cache would take space that a write may need. */
+static pf_extent map_cache(pf_budget *budget, size_t bytes)
+{
+    return bytes < PF_SPILL_LEAST || pf_allowance_quota() > 0 ? (pf_extent){0} : map_within_limit(budget, bytes);
+}
+
+pf_extent pf_extent_take(pf_budget *budget, size_t bytes)
+{
+    PF_ASSERT(consumer_of(budget) >= FIRST_OPTIONAL);
+    const bool has_room = pf_budget_has_room(budget, bytes) && (bytes < PF_SPILL_LEAST || !pf_spill_is_due(bytes));
+    const pf_extent file = has_room ? (pf_extent){0} : map_cache(budget, bytes);
+    return file.data || !is_under_ceiling(budget, bytes) ? file : pf_extent_allocate(budget, bytes);
+}
+
+bool pf_extent_spill(pf_budget *budget, pf_extent *extent)
+{
+    const pf_extent file = extent->mapped ? (pf_extent){0} : map_cache(budget, extent->bytes);
+    if (file.data) {
+        memcpy(file.data, extent->data, extent->bytes);
+        pf_extent_free(budget, extent);
+        *extent = file;
+    }
+    return extent->mapped;
+}
+
+void pf_extent_free(pf_budget *budget, pf_extent *extent)
+{
+    if (extent->mapped) {
+        budget->mapped -= extent->bytes;
+        pf_spill_block_free(extent->data, extent->bytes);
+    } else if (extent->data) {
+        pf_budget_release(budget, extent->bytes);
+        free(extent->data);
+    }
+    *extent = (pf_extent){0};
+}
+
+/* ---- arenas ---- */
+
+bool pf_budget_spills(const pf_budget *budget)
+{
+    return budget->ledger->limit && rules[consumer_of(budget)].spills;
+}
+
+pf_extent pf_budget_map_block(pf_budget *budget, size_t bytes, size_t spare)
+{
+    PF_ASSERT(pf_budget_spills(budget));
+    const bool needs_file = !is_under_ceiling(budget, bytes) || pf_spill_is_due(bytes);
+    if (!needs_file && (consumer_of(budget) < FIRST_OPTIONAL ? pf_ledger_make_room(budget->ledger, bytes)
+                                                             : pf_budget_has_room(budget, bytes)))
+        return (pf_extent){0};
+    const pf_extent file = map_within_limit(budget, bytes + spare);
+    budget->ledger->lacks_file |= needs_file && !file.data;
+    return file;
+}
+
+/* The kernel's bound also covers memory that no ledger counts, so it can be reached while the statement has room. */
+pf_extent pf_budget_allocate_block(pf_budget *budget, size_t bytes)
+{
+    pf_ledger *ledger = budget->ledger;
+    const bool evicts = ledger->limit && consumer_of(budget) < FIRST_OPTIONAL;
+    if (evicts && !fits(ledger, bytes))
+        (void)pf_ledger_make_room(ledger, bytes);
+    void *data = malloc(bytes);
+    if (!data && evicts && pf_ledger_evict(ledger, 0))
+        data = malloc(bytes);
+    return count_heap(budget, data, bytes);
+}
+
+void pf_budget_note_denial(pf_budget *budget, size_t bytes)
+{
+    budget->ledger->denied = consumer_of(budget);
+    budget->ledger->denied_bytes = bytes;
+}
