@@ -6,6 +6,7 @@
 
 #include "platform/reason.h"
 #include "query/graph/graph_statistics.h"
+#include "query/run/memory_report.h"
 #include "query/vector/pipeline.h"
 #include "store/format/utf8.h"
 #include <strings.h>
@@ -235,7 +236,9 @@ static sluice_status refresh_plan(qy_statement *statement, qy_graph *graph, cons
                       .nodes = nodes,
                       .epoch = epoch,
                       .sampled = sampled};
+    pf_ledger *outer = pf_ledger_enter(qy_graph_ledger(graph));
     sluice_status status = qy_make_plan(&statement->ast, graph, options, plan, err);
+    (void)pf_ledger_enter(outer);
     release_plan(status == SLUICE_OK ? statement->plan : plan);
     if (status == SLUICE_OK)
         statement->plan = plan;
@@ -269,6 +272,14 @@ static sluice_status bind_inputs(qy_run *run)
     return SLUICE_OK;
 }
 
+static sluice_status record_peaks(qy_run *run)
+{
+    PF_TRY(PF_ARENA_NEW(&run->arena, run->peaks, 1, run->cx.err));
+    run->peaks->limit = run->options.memory_bytes;
+    pf_ledger_record(run->ledger, run->peaks);
+    return SLUICE_OK;
+}
+
 static sluice_status start_run(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **ret_run,
                                sluice_error *err)
 {
@@ -289,7 +300,9 @@ static sluice_status start_run(qy_statement *statement, qy_graph *graph, const q
     run->printing.options = &run->options;
     plan->owners++;
     qy_limit_memory(run);
-    const sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_inputs(run);
+    sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_inputs(run);
+    if (status == SLUICE_OK && run->ast->profile)
+        status = record_peaks(run);
     if (status == SLUICE_OK)
         *ret_run = run;
     else
@@ -303,6 +316,8 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     *ret_run = NULL;
     qy_pacer planning = {.options = options};
     qy_graph_begin(graph, (st_watch){qy_pace, &planning});
+    /* A run with a limit on its steps is meant to be small, so it neither makes files nor evicts the caches of others. */
+    qy_graph_limit_memory(graph, options->max_steps ? 0 : options->memory_bytes);
     sluice_status status = refresh_plan(statement, graph, options, err);
     qy_graph_watch(graph, (st_watch){0});
     PF_TRY(status);
@@ -343,8 +358,11 @@ sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
         status = next_row(run, &found);
     }
     qy_graph_watch(run->graph, (st_watch){qy_pace, &run->printing});
-    if (status == SLUICE_RESOURCE_LIMIT)
-        qy_explain_memory(run);
+    if (status == SLUICE_RESOURCE_LIMIT) {
+        const bool was_denied = qy_explain_memory(run);
+        if (pf_error_is(err, PF_REASON_MEMORY_LIMIT) || pf_error_is(err, PF_REASON_NO_MEMORY))
+            qy_blame_consumers(run->ledger, was_denied, err);
+    }
     *row = status == SLUICE_OK && found ? run->row : NULL;
     return status;
 }
@@ -395,6 +413,10 @@ static void free_run(qy_run *run)
                                                    (run->ast->parameters.count && run->steps > LONG_STEPS));
     for (uint32_t i = 0; i < run->plan->op_count; i++)
         qy_state_free(&run->states[i]);
+    pf_budget_release(&run->ledger->budgets[PF_FOR_VALUES], run->array_bytes);
+    if (run->peaks)
+        pf_ledger_record(run->ledger, NULL);
+    qy_list_indexes_free(run);
     qy_context_free(&run->cx);
     pf_arena_free(&run->arena);
     release_plan(run->plan);
@@ -453,7 +475,7 @@ static sluice_status run_nested(qy_context *cx, qy_statement *statement, qy_valu
     inner.run->cx.statements = cx->statements;
     sluice_status status = collect_rows(cx, inner.run, rows);
     if (status == SLUICE_RESOURCE_LIMIT)
-        qy_explain_memory(inner.run);
+        (void)qy_explain_memory(inner.run);
     if (status == SLUICE_OK)
         status = report_steps(&inner, cx->err);
     cx->random = inner.run->cx.random;

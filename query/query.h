@@ -107,7 +107,8 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
                        sluice_error *err);
 /* Sets `row` to column_count values, valid until the next call, or to NULL at the end. Nodes and relationships in it are
  * references into the graph. A statement that writes has made all of its writes when the first call returns.
- * After an error only qy_finish may follow. */
+ * After an error only qy_finish may follow. Enter the graph's ledger (pf_ledger_enter) while pulling and encoding rows, so
+ * that the store's caches follow the limit. */
 sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err);
 /* Warnings about labels, types and properties that the graph does not have. They live as long as the run. */
 const char *const *qy_warnings(qy_run *run, size_t *count);

@@ -8,10 +8,8 @@
 #include "adapters/common/deletes.h"
 #include "adapters/mutate/mutate_bulk.h"
 #include "platform/check.h"
-#include "platform/process/memory.h"
+#include "store/fragment/unpacked.h"
 #include <stdlib.h>
-
-#define UNPACKED_PART 8u /* of the process's memory, for decompressed columns */
 
 typedef struct phase {
     mut_bulk *bulk;
@@ -97,7 +95,7 @@ static sluice_status put_effect(mut_job *job, mut_type *type, co_task *task, slu
 /* In the order of their places, which reads each column from front to back. */
 static sluice_status read_joined_rows(mut_job *job, const mut_batch *batch, sluice_error *err)
 {
-    const uint64_t unpacked_max = pf_memory_part(UNPACKED_PART, 0, UINT64_MAX);
+    const uint64_t unpacked_max = st_unpacked_reader_limit();
     const mut_line *lines = job->text->lines;
     mut_type *type = &job->types[batch->type];
     st_table_reader *reader = NULL;

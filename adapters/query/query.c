@@ -6,6 +6,7 @@
  */
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
+#include "query/graph/graph_memory.h"
 #include "query/run/test_procedures.h"
 #include "store/edges/topology.h"
 
@@ -56,7 +57,8 @@ void ad_session_release(st_graph *handle)
 static sluice_status take_head(co_query_result *result, const char *branch, sluice_error *err)
 {
     ad_session *session = st_graph_kept(result->handle, ST_KEPT_QUERIES)->data;
-    if (session->snapshot && st_snapshot_resume(session->snapshot, branch)) {
+    if (session->snapshot && qy_graph_suits_limit(session->graph, result->statement.options.memory_bytes) &&
+        st_snapshot_resume(session->snapshot, branch)) {
         result->snapshot = session->snapshot;
         result->run.graph = session->graph;
         session->snapshot = NULL;

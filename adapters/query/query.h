@@ -57,7 +57,8 @@ typedef struct co_query_summary {
     size_t column_count;
     const char *const *warnings; /* complete after the last row */
     size_t warning_count;
-    qy_value analysis; /* likewise: qy_analysis */
+    qy_value analysis;            /* likewise: qy_analysis */
+    const struct pf_peaks *peaks; /* likewise: of its memory, if it is profiled; else NULL */
     bool writes;
     qy_changes changes;
     qy_index_changes indexes;

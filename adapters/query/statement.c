@@ -3,7 +3,9 @@
  */
 #include "adapters/query/statement.h"
 #include "platform/reason.h"
+#include "query/graph/graph_memory.h"
 #include "query/graph/graph_unique.h"
+#include "query/run/memory_report.h"
 #include "query/run/row_local.h"
 #include "query/value/convert.h"
 #include "store/bucket/heartbeat.h"
@@ -136,7 +138,6 @@ sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
     run->outcome->summary = (co_query_summary){
         .columns = description->columns, .column_count = description->column_count, .writes = description->writes};
     qy_graph_use_catalog(run->graph, run->is_recast ? NULL : run->statement->catalog);
-    qy_graph_limit_caches(run->graph, (options.memory_bytes + 3) / 4);
     PF_TRY(qy_start(run->statement->compiled, run->graph, &options, &run->run, err));
     if (run->statement->ties)
         qy_ties_use(run->statement->ties, run->run);
@@ -177,6 +178,9 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     summary->warning_count = count;
     PF_TRY(qy_analysis(run->run, &summary->analysis));
     PF_TRY(qy_copy(NULL, &run->outcome->arena, summary->analysis, &summary->analysis, err));
+    const pf_peaks *peaks = qy_memory_peaks(run->run);
+    if (peaks && !(summary->peaks = pf_arena_copy(&run->outcome->arena, peaks, sizeof *peaks)))
+        return pf_fail_memory(err);
     summary->indexes = qy_graph_index_changes(run->graph);
     PF_TRY(check_unique(run, err));
     PF_TRY(qy_graph_end(run->graph, &summary->changes, err));
@@ -220,16 +224,37 @@ static sluice_status encode_row(ad_run *run, const qy_value *row, pf_buffer *buf
     return status;
 }
 
-sluice_status ad_run_fetch(ad_run *run, size_t bytes, pf_buffer *buffer, bool *ret_done, sluice_error *err)
+/* Caches also make room for the next doubling of the buffer. */
+static void count_result(const ad_run *run, const pf_buffer *buffer, uint64_t *counted)
+{
+    pf_ledger *ledger = qy_graph_ledger(run->graph);
+    pf_budget_update(&ledger->budgets[PF_FOR_RESULT], counted, buffer->capacity);
+    (void)pf_ledger_make_room(ledger, 2 * buffer->capacity);
+}
+
+static sluice_status fetch_rows(ad_run *run, size_t bytes, pf_buffer *buffer, uint64_t *counted, bool *ret_done,
+                                sluice_error *err)
 {
     const qy_value *row = NULL;
     do {
         PF_TRY(qy_next(run->run, &row, err));
         if (row && run->outcome->summary.column_count > 0)
             PF_TRY(encode_row(run, row, buffer, err));
+        if (buffer->length > *counted)
+            count_result(run, buffer, counted);
     } while (row && buffer->length < bytes);
     *ret_done = !row;
     return row ? SLUICE_OK : ad_run_summarize(run, err);
+}
+
+sluice_status ad_run_fetch(ad_run *run, size_t bytes, pf_buffer *buffer, bool *ret_done, sluice_error *err)
+{
+    pf_ledger *ledger = qy_graph_ledger(run->graph), *outer = pf_ledger_enter(ledger);
+    uint64_t counted = 0;
+    const sluice_status status = fetch_rows(run, bytes, buffer, &counted, ret_done, err);
+    pf_budget_release(&ledger->budgets[PF_FOR_RESULT], counted);
+    (void)pf_ledger_enter(outer);
+    return status;
 }
 
 sluice_status ad_run_return_matches(ad_run *run, sluice_error *err)

@@ -233,15 +233,21 @@ static void put_counters(st_json *json, const st_node *counters)
 }
 
 /* The lines of the plan become the children of one operator. */
-static void put_operator(st_json *json, const char *name, const st_node *children)
+static void put_operator(st_json *json, const char *name, const st_node *children, const st_node *memory)
 {
     op_put_text(json, "operatorType", name);
-    op_put_json(json, "args", "{}");
+    op_put_object(json, "args");
+    if (memory) {
+        op_put_number(json, "GlobalMemory", op_member_number(memory, "peak")); /* Neo4j's name */
+        st_json_name(json, "memory");
+        op_put_node(json, memory);
+    }
+    st_json_object_end(json);
     op_put_json(json, "identifiers", "[]");
     op_put_array(json, "children");
     for (; children; children = children->next) {
         st_json_object(json);
-        put_operator(json, children->text, NULL);
+        put_operator(json, children->text, NULL, NULL);
     }
     st_json_array_end(json);
     st_json_object_end(json);
@@ -263,7 +269,7 @@ static void put_summary(bolt_session *session, const bolt_cursor *cursor)
     }
     if (op_member(summary, "profile")) {
         op_put_object(json, "profile");
-        put_operator(json, "ProduceResults", op_member_first(summary, "profile"));
+        put_operator(json, "ProduceResults", op_member_first(summary, "profile"), op_member(summary, "memory"));
     }
     if (!op_member(summary, "warnings") || session->transaction.mute.severity || session->transaction.mute.category)
         return;

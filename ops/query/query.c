@@ -3,6 +3,7 @@
  */
 #include "ops/indexes.h"
 #include "ops/output/rows.h"
+#include "ops/query/peaks.h"
 #include "ops/query/statement.h"
 #include "ops/summary.h"
 #include "platform/process/watch.h"
@@ -99,6 +100,8 @@ static sluice_status print_result(op_call *call, op_statement *statement, uint64
         op_note(call, "warning: %s", summary->warnings[i]);
     for (size_t i = 0; i < summary->analysis.length; i++)
         op_note(call, "%.*s", (int)summary->analysis.items[i].length, summary->analysis.items[i].text);
+    if (summary->peaks)
+        PF_TRY(op_report_peaks(call, summary->peaks, format == OP_FORMAT_JSONL && !summary->writes, err));
     return summary->writes ? report_write(call, statement, format, err) : SLUICE_OK;
 }
 

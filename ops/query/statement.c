@@ -3,6 +3,7 @@
  */
 #include "ops/query/statement.h"
 #include "ops/indexes.h"
+#include "ops/query/peaks.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
@@ -97,6 +98,8 @@ static void put_remarks(st_json *json, const co_query_summary *summary)
             st_json_lossy_text(json, summary->analysis.items[i].text, summary->analysis.items[i].length);
         st_json_array_end(json);
     }
+    if (summary->peaks)
+        op_put_peaks(json, summary->peaks);
     if (summary->warning_count == 0)
         return;
     op_put_array(json, "warnings");

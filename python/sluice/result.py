@@ -291,6 +291,12 @@ class Result:
         return list(self._summarized().get("warnings", ()))
 
     @property
+    def memory(self) -> Document | None:
+        """After PROFILE: the statement's `limit` and `peak` in bytes, and the peaks of its `consumers`. Otherwise None."""
+        memory: Document | None = self._summarized().get("memory")
+        return memory
+
+    @property
     def receipt(self) -> Receipt | None:
         """What a write committed; None for a read, or within a transaction."""
         summary = self._summarized()

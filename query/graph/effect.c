@@ -114,6 +114,7 @@ sluice_status qy_graph_effect(qy_graph *graph, qy_effect *ret_effect, sluice_err
     sluice_status status;
     PF_ASSERT(graph->writable);
     *ret_effect = (qy_effect){0};
+    qy_graph_make_room_for_commit(graph);
     PF_ARRAY_SORT(&graph->tables, compare_tables);
     PF_GOTO(status, done, add_writes(&all, true, true));
     PF_GOTO(status, done, add_writes(&all, true, false));

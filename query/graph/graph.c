@@ -6,7 +6,6 @@
 #include "store/format/mix.h"
 #include "store/fragment/unpacked.h"
 
-#define CACHE_BYTES ((size_t)256 << 20)
 #define DEAD_WINDOW 32
 
 /* ---- hash tables: linear probing, at most half full ---- */
@@ -65,7 +64,7 @@ sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph *
     graph->snapshot = snapshot;
     graph->schema = st_snapshot_view(snapshot)->schema;
     graph->writable = seed != NULL;
-    graph->cache_limit = CACHE_BYTES;
+    qy_graph_open_ledger(graph);
     graph->next_id = seed ? pf_xxh64_of(seed->bytes, sizeof seed->bytes) : 0;
     const sluice_status status = qy_tables_reserve(graph, err);
     if (status == SLUICE_OK)
@@ -111,6 +110,7 @@ void qy_graph_close(qy_graph *graph)
     pf_arena_free(&graph->arena);
     pf_arena_free(&graph->cache);
     pf_arena_free(&graph->scratch);
+    pf_arena_free(&graph->lookups);
     st_schema_free(graph->grown);
     free(graph);
 }
@@ -152,11 +152,6 @@ void qy_graph_set_caller(qy_graph *graph, qy_caller caller)
     graph->caller = caller;
 }
 
-void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes)
-{
-    graph->cache_limit = bytes > 0 && bytes < CACHE_BYTES ? (size_t)bytes : CACHE_BYTES;
-}
-
 size_t qy_graph_memory(const qy_graph *graph)
 {
     return graph->arena.bytes - graph->baseline;
@@ -165,7 +160,7 @@ size_t qy_graph_memory(const qy_graph *graph)
 size_t qy_graph_footprint(const qy_graph *graph)
 {
     return graph->arena.bytes + graph->cache.bytes + graph->probes.count * sizeof(qy_probe) +
-           graph->room_used * sizeof(qy_table) + graph->grown_catalog.arena.bytes;
+           graph->room_used * sizeof(qy_table) + graph->grown_catalog.arena.bytes + graph->lookups.bytes;
 }
 
 bool qy_graph_is_worth_keeping(const qy_graph *graph)

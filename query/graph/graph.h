@@ -67,8 +67,6 @@ size_t qy_graph_memory(const qy_graph *graph);
 size_t qy_graph_footprint(const qy_graph *graph); /* all that it holds, with its caches */
 /* A counter for PROFILE, to which scans and searches add each row that they examine. */
 uint64_t *qy_graph_reads(qy_graph *graph);
-/* Caches of keys, edges and indexes stop growing at this size; 0 or more than 256 MiB: at that. */
-void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes);
 /* False once its decompressed columns take more memory than an idle handle should hold. */
 bool qy_graph_is_worth_keeping(const qy_graph *graph);
 

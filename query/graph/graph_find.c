@@ -385,7 +385,7 @@ static sluice_status search_columns(search *sought, sluice_error *err)
             columns[count++] = (uint32_t)column + qy_first_property(sought->table);
     }
     PF_TRY(make_key(sought, columns, count, &key, &fits, err));
-    const st_equality equality = {columns, key.columns, count, graph->cache_limit};
+    const st_equality equality = {columns, key.columns, count};
     const sluice_status status =
         fits ? st_select_equal(sought->table->reader, &equality, &effort, &graph->candidates, err) : SLUICE_OK;
     graph->reads += effort.examined;

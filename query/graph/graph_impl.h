@@ -25,6 +25,7 @@
 
 #include "query/graph/catalog.h"
 #include "query/graph/effect.h"
+#include "query/graph/graph_memory.h"
 #include "query/graph/graph_rules.h"
 #include "query/run/procedures.h"
 #include "query/value/convert.h"
@@ -122,9 +123,10 @@ struct qy_graph {
     uint32_t steps;
     uint64_t reads;   /* qy_graph_reads */
     pf_arena arena;   /* tables and pending writes */
-    pf_arena cache;   /* what only saves time; optional entries stop at cache_limit */
+    pf_arena cache;   /* what only saves time; optional entries ask qy_may_cache */
     pf_arena scratch; /* within one step of a call */
-    size_t cache_limit;
+    pf_arena lookups; /* each table's `places` and lists of edges, which the ledger can evict */
+    pf_cache evictable;
     size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
     /* Fragments whose decompressed columns it points into. Other readers of the snapshot must not free those. */
     PF_ARRAY(st_fragment *) held;
@@ -143,6 +145,7 @@ struct qy_graph {
     pf_buffer text, canonical;
     st_elements elements;
     st_row_places candidates;
+    pf_ledger ledger;
 };
 
 typedef struct qy_key { /* one row of key columns. Set `count` to 0 to start; do not copy it. */
@@ -267,9 +270,10 @@ static inline sluice_status qy_graph_step(qy_graph *graph, sluice_error *err)
     return ++graph->steps % ST_WATCH_ROWS == 0 ? st_watch_step(graph->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
 }
 
+/* It ignores the other consumers, because it also decides whether a statement or its commit checks a new constraint. */
 static inline bool qy_may_cache(const qy_graph *graph, uint64_t bytes)
 {
-    return graph->cache.bytes + bytes <= graph->cache_limit;
+    return graph->cache.bytes + bytes <= pf_budget_ceiling(graph->cache.budget);
 }
 
 /* NULL unless the cell was written. The row may be NULL, and the column -1. */

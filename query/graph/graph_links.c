@@ -8,8 +8,7 @@
 
 static sluice_status open_links(qy_graph *graph, qy_table *edges, sluice_error *err)
 {
-    const st_links_owner owner = {&graph->statement,   &graph->watch,    &graph->cache,
-                                  &graph->cache_limit, &graph->unpacked, graph->writable};
+    const st_links_owner owner = {&graph->statement, &graph->watch, &graph->lookups, &graph->unpacked, graph->writable};
     PF_TRY(qy_table_open(graph, edges, err));
     PF_TRY(qy_table_open(graph, edges->ends[0].nodes, err));
     PF_TRY(qy_table_open(graph, edges->ends[1].nodes, err));

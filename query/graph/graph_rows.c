@@ -439,6 +439,17 @@ sluice_status qy_key_add_row(qy_graph *graph, qy_key *key, qy_ref row, sluice_er
     return SLUICE_OK;
 }
 
+/* A lack of memory only costs time. A hash table that is half full doubles, which needs room too. */
+static void cache_place(qy_graph *graph, qy_table *table, uint64_t hash, uint64_t place)
+{
+    qy_lookup *places = &table->places;
+    const size_t growth = 2 * places->count >= places->mask ? 2 * places->mask * sizeof *places->slots : 0;
+    uint64_t *known =
+        pf_budget_has_room(graph->lookups.budget, growth) ? pf_arena_copy(&graph->lookups, &place, sizeof place) : NULL;
+    if (known)
+        (void)qy_lookup_put(places, &graph->lookups, hash, known, NULL);
+}
+
 sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key, uint64_t *ret_place, sluice_error *err)
 {
     const uint64_t hash = qy_key_hash(key);
@@ -454,11 +465,8 @@ sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key,
         PF_TRY(st_table_find_key(table->reader, key->columns, key->count, 0, &found, &fragment, &position, err));
     }
     *ret_place = found ? (uint64_t)fragment << 32 | position : QY_NO_ROW;
-    if (found && st_key_hash_is_exact(key->columns, key->count) && qy_may_cache(graph, 0)) {
-        PF_TRY(PF_ARENA_NEW(&graph->cache, known, 1, err));
-        *known = *ret_place;
-        PF_TRY(qy_lookup_put(&table->places, &graph->cache, hash, known, err));
-    }
+    if (found && st_key_hash_is_exact(key->columns, key->count))
+        cache_place(graph, table, hash, *ret_place);
     return qy_note(graph, table, found ? QY_PROBE_PRESENT : QY_PROBE_ABSENT, 0, &hash, err);
 }
 

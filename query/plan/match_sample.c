@@ -58,9 +58,11 @@ static sluice_status take_sample(const matcher *m, const element *x, sample *tak
     run.options.memory_bytes = 0;
     run.arena.limit = MAX_BYTES;
     PF_TRY(qy_graph_open_stored(m->p->graph, &run.graph, m->err));
+    run.ledger = qy_graph_ledger(run.graph);
     run.cx = (qy_context){&run.arena, run.graph, m->err, .now_us = run.options.now_ns / 1000};
     qy_graph_begin(run.graph, (st_watch){qy_watch_run, &run});
     const sluice_status status = test_rows(&run, x, taken);
+    qy_list_indexes_free(&run);
     qy_context_free(&run.cx);
     pf_arena_free(&run.arena);
     qy_graph_close(run.graph);

@@ -2,24 +2,37 @@
  * The loop that drives every operator, and the limits of a run.
  */
 #include "query/run/run.h"
+#include "platform/check.h"
 #include "platform/reason.h"
 #include "query/run/op_algorithm.h"
 
 #include <inttypes.h>
 
-#define CHECK_STEPS  2048
-#define LONG_TEXT    32768 /* one step may evaluate the whole statement, so a longer one is checked more often */
-#define SPILL_FACTOR 64    /* temporary files may take so many times the memory */
+#define CHECK_STEPS 2048
+#define LONG_TEXT   32768 /* one step may evaluate the whole statement, so a longer one is checked more often */
 
 enum { FRESH, READING, STEPPING, DONE };
 
-static size_t state_bytes(const qy_state *s)
+static size_t array_bytes(const qy_state *s)
 {
 #define BYTES(array) ((array).capacity * sizeof *(array).items)
-    const bool is_cache = s->type == &qy_op_join_subquery && s->kept.budget; /* with a bound of its own */
-    return s->row.bytes + (is_cache ? 0 : s->kept.bytes) + s->scratch.bytes + BYTES(s->values) + BYTES(s->hops) +
-           (s->own && s->type->own_bytes ? s->type->own_bytes(s->own) : 0);
+    return BYTES(s->values) + BYTES(s->hops) + (s->own && s->type->own_bytes ? s->type->own_bytes(s->own) : 0);
 #undef BYTES
+}
+
+/* Brings the ledger up to date, and returns the bytes that the run cannot do without. */
+static size_t measure_memory(qy_run *run)
+{
+    size_t arenas = qy_graph_memory(run->graph), arrays = 0;
+    for (const qy_state *s = run->states; s < run->states + run->plan->op_count; s++) {
+        const bool is_optional = s->type == &qy_op_join_subquery && run->ledger->limit;
+        arenas += s->row.bytes + (is_optional ? 0 : s->kept.bytes) + s->scratch.bytes;
+        arrays += array_bytes(s);
+    }
+    if (arrays != run->array_bytes)
+        pf_budget_update(&run->ledger->budgets[PF_FOR_VALUES], &run->array_bytes, arrays);
+    (void)pf_ledger_make_room(run->ledger, 0);
+    return arenas + arrays;
 }
 
 void qy_state_free(qy_state *s)
@@ -42,22 +55,25 @@ static sluice_status fail_memory(qy_run *run)
     pf_error_clear(run->cx.err);
     pf_fail(run->cx.err, SLUICE_RESOURCE_LIMIT,
             "the statement needs more than its limit of %" PRIu64 " bytes of memory", run->options.memory_bytes);
-    if (run->budget.refused)
+    if (run->ledger->lacks_file)
         pf_hint(run->cx.err,
                 "narrow the pattern, add LIMIT, or raise --memory; temporary files are limited to %d times that, "
                 "to half of the free space in TMPDIR, and to a hosted graph's quota",
-                SPILL_FACTOR);
+                PF_SPILL_FACTOR);
     else
         pf_hint(run->cx.err, "narrow the pattern, add LIMIT, or raise --memory");
     pf_set_reason(run->cx.err, PF_REASON_MEMORY_LIMIT);
     return SLUICE_RESOURCE_LIMIT;
 }
 
-void qy_explain_memory(qy_run *run)
+bool qy_explain_memory(qy_run *run)
 {
     for (const qy_state *s = run->states; s < run->states + run->plan->op_count; s++)
-        if (run->options.memory_bytes && (s->row.failed || s->kept.failed || s->scratch.failed))
+        if (run->options.memory_bytes && (s->row.failed || s->kept.failed || s->scratch.failed)) {
             fail_memory(run);
+            return true;
+        }
+    return false;
 }
 
 sluice_status qy_check_limits(qy_run *run)
@@ -70,13 +86,8 @@ sluice_status qy_check_limits(qy_run *run)
                        options->max_steps);
     if (options->max_steps && run->next_check > options->max_steps)
         run->next_check = options->max_steps + 1;
-    if (options->memory_bytes) {
-        size_t bytes = qy_graph_memory(run->graph);
-        for (uint32_t i = 0; i < run->plan->op_count; i++)
-            bytes += state_bytes(&run->states[i]);
-        if (bytes > options->memory_bytes)
-            return fail_memory(run);
-    }
+    if (options->memory_bytes && measure_memory(run) > options->memory_bytes)
+        return fail_memory(run);
     const sluice_status status = options->check ? options->check(options->context, run->cx.err) : SLUICE_OK;
     run->interrupted = status != SLUICE_OK;
     return status;
@@ -87,7 +98,10 @@ sluice_status qy_watch_run(void *context, uint64_t rows, sluice_error *err)
     qy_run *run = context;
     sluice_error *own = run->cx.err;
     run->cx.err = err;
+    const uint32_t pinned = run->ledger->pinned;
+    run->ledger->pinned = UINT32_MAX; /* the caller may be reading or building any cache */
     sluice_status status = qy_tick(run, rows);
+    run->ledger->pinned = pinned;
     run->cx.err = own;
     return status;
 }
@@ -102,15 +116,14 @@ sluice_status qy_pace(void *context, uint64_t steps, sluice_error *err)
     return pacer->options->check(pacer->options->context, err);
 }
 
-/* A run with a limit on its steps is meant to be small, so it makes no files. */
 void qy_limit_memory(qy_run *run)
 {
     const size_t bytes = run->options.memory_bytes;
-    const bool spills = bytes > 0 && bytes < SIZE_MAX / SPILL_FACTOR && !run->options.max_steps;
-    run->budget = (pf_arena_budget){.heap_limit = bytes / 2, .mapped_limit = bytes * SPILL_FACTOR};
+    run->ledger = qy_graph_ledger(run->graph);
     for (qy_state *s = run->states; s < run->states + run->plan->op_count; s++) {
         s->row.limit = s->kept.limit = s->scratch.limit = bytes;
-        s->kept.budget = spills ? &run->budget : NULL;
+        s->row.budget = s->scratch.budget = &run->ledger->budgets[PF_FOR_VALUES];
+        s->kept.budget = &run->ledger->budgets[PF_FOR_SORTS];
     }
 }
 
@@ -188,6 +201,10 @@ sluice_status qy_start_op(qy_run *run, qy_op *op)
     qy_state *s = &run->states[op->id];
     s->phase = READING;
     s->type = op->type;
+    if (op->type->keeps_for) {
+        PF_ASSERT(!s->kept.block || s->kept.budget == &run->ledger->budgets[op->type->keeps_for]);
+        s->kept.budget = &run->ledger->budgets[op->type->keeps_for];
+    }
     if (op->type->own_size && !s->own && !(s->own = calloc(1, op->type->own_size)))
         return pf_fail_memory(run->cx.err);
     if (!op->type->start)

@@ -16,6 +16,7 @@
 #ifndef QUERY_RUN_RUN_H
 #define QUERY_RUN_RUN_H
 
+#include "query/graph/graph_memory.h"
 #include "query/plan/plan.h"
 
 typedef PF_ARRAY(qy_value) qy_values;
@@ -65,7 +66,9 @@ struct qy_run {
     qy_pacer printing;
     const char *warning; /* the first of a procedure */
     pf_arena arena;
-    pf_arena_budget budget; /* of every `kept` */
+    pf_ledger *ledger;    /* the graph's */
+    pf_peaks *peaks;      /* of PROFILE; else NULL */
+    uint64_t array_bytes; /* outside the states' arenas, as the ledger last saw them */
     struct qy_list_index *list_indexes;
     uint64_t scopes; /* given out for qy_in_list; pipelines can share a list expression */
     qy_value *row;
@@ -87,6 +90,7 @@ struct qy_op_type {
     size_t own_size;
     size_t (*own_bytes)(const void *own); /* that it holds outside the state's arenas */
     void (*own_free)(void *own);          /* frees those */
+    pf_consumer keeps_for;                /* the consumer of its state's `kept`; 0: PF_FOR_SORTS */
 };
 
 /* ---- run.c ---- */
@@ -105,8 +109,8 @@ sluice_status qy_pace(void *pacer, uint64_t steps, sluice_error *err);   /* the 
 sluice_status qy_watch_run(void *run, uint64_t rows, sluice_error *err); /* likewise, for qy_tick */
 /* Tests the operator's part of its pattern's conditions on the current row. */
 sluice_status qy_test_pattern(qy_run *run, const qy_op *op, qy_state *s, bool *passes);
-/* Gives a failed allocation the message of the memory limit, if that caused it. */
-void qy_explain_memory(qy_run *run);
+/* Gives a failed allocation the message of the memory limit, if that caused it. False if no arena has failed. */
+bool qy_explain_memory(qy_run *run);
 void qy_state_free(qy_state *s);
 
 static inline sluice_status qy_tick(qy_run *run, uint64_t steps)
@@ -137,6 +141,7 @@ static inline sluice_status qy_defer(qy_run *run, sluice_status status, bool *fa
 
 /* The result of `e`, which is `value IN list`. Calls with the same `scope`, unless it is 0, promise the same list. */
 sluice_status qy_in_list(qy_run *run, const qy_expr *e, uint64_t scope, qy_value value, qy_value list, qy_value *ret);
+void qy_list_indexes_free(qy_run *run);
 
 /* ---- eval.c ---- */
 

@@ -839,9 +839,11 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
     if (!state->ready)
         PF_TRY(decode_batch(fragment, batch, err));
     if (!state->ready && (state->evictions == EVICTIONS_MAX || must_spill(fragment, batch))) {
+        const uint64_t before = fragment->spilled.unpacked;
         fragment->spilled.spills = true;
         state->ready =
             read_column(fragment, batch, column, &fragment->spilled, &fragment->cache[at], NULL) == SLUICE_OK;
+        st_unpacked_count_file(fragment->spilled.unpacked - before);
         if (!state->ready) /* memory is used instead, and damage is met again there */
             state->evictions = 0;
     }

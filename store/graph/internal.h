@@ -17,6 +17,7 @@
 #include "locks/oslock.h"
 #include "platform/number_map.h"
 #include "store/format/json.h"
+#include "store/graph/caches.h"
 #include "store/graph/control_log.h"
 #include "store/graph/cut.h"
 #include "store/graph/format.h"
@@ -44,6 +45,7 @@ struct st_graph {
     unsigned format;
     st_write_mode mode;
     pf_filesystem filesystem;
+    pf_ledger ledger;
     st_log *control; /* opened at first use */
     lk_lockfile *control_locks;
     st_control now; /* control/ as of its generation `now_at`; 0: not read yet */

@@ -325,6 +325,13 @@ const void **st_graph_writers(st_graph *graph)
     return &graph->writers;
 }
 
+pf_ledger *st_graph_ledger(st_graph *graph)
+{
+    if (!graph->ledger.budgets->ledger)
+        pf_ledger_init(&graph->ledger, NULL);
+    return &graph->ledger;
+}
+
 st_kept *st_graph_kept(st_graph *graph, st_kept_kind kind)
 {
     return &graph->kept[kind];

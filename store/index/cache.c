@@ -12,6 +12,7 @@
 #include "platform/volume/allowance.h"
 #include "platform/volume/mappings.h"
 #include "store/bucket/bucket.h"
+#include "store/graph/caches.h"
 #include "store/index/internal.h"
 
 #define FILES_MAX   16384u
@@ -33,6 +34,8 @@ typedef struct cache {
     PF_ARRAY(kept_file) files; /* by key */
     uint64_t mapped, built;    /* bytes */
     uint64_t built_max;
+    pf_budget *budget; /* counts the built ones */
+    pf_cache evictable;
     int64_t swept_ns;
     st_index_listing listing; /* of an object store */
     int64_t listed_ns;        /* 0: never */
@@ -50,6 +53,9 @@ static void release(void *data)
     cache *all = data;
     for (size_t i = 0; i < all->files.count; i++)
         st_index_close(all->files.items[i].file);
+    if (all->built > 0)
+        pf_budget_release(all->budget, all->built);
+    pf_cache_unregister(&all->evictable);
     free(all->files.items);
     free(all->listing.items);
     free(all);
@@ -63,8 +69,19 @@ static uint64_t *total_of(cache *all, const st_index_file *file)
 static void forget(cache *all, kept_file *kept)
 {
     *total_of(all, kept->file) -= kept->file->length;
+    if (kept->file->built)
+        pf_budget_release(all->budget, kept->file->length);
     st_index_close(kept->file);
     memmove(kept, kept + 1, (size_t)(all->files.items + --all->files.count - kept) * sizeof *kept);
+}
+
+/* A reader that has one open keeps it alive. */
+static void evict_built(void *context)
+{
+    cache *all = context;
+    for (size_t i = all->files.count; i-- > 0;)
+        if (all->files.items[i].file->built && !all->files.items[i].file->damaged)
+            forget(all, &all->files.items[i]);
 }
 
 static bool is_full(const cache *all, const st_index_file *more)
@@ -124,6 +141,10 @@ static sluice_status keep(cache *all, pf_xxh128 key, st_index_file **file, sluic
     memmove(all->files.items + at + 1, all->files.items + at, (all->files.count++ - at) * sizeof(kept_file));
     all->files.items[at] = (kept_file){key, *file, now};
     *total_of(all, *file) += (*file)->length;
+    if ((*file)->built) {
+        pf_budget_reserve(all->budget, (*file)->length);
+        pf_cache_register(&all->evictable, all->budget, evict_built, all);
+    }
     (*file)->shares++;
     return SLUICE_OK;
 }
@@ -203,7 +224,7 @@ static sluice_status build(const st_index *index, const st_fragment_info *fragme
 static bool is_missed_often(cache *all, pf_xxh128 key)
 {
     return ++all->misses[pf_xxh64_of(&key, sizeof key) % sizeof all->misses] % MISSES_MAX == 0 &&
-           all->built <= all->built_max / 2;
+           all->built <= all->built_max / 2 && pf_budget_has_room(all->budget, 0);
 }
 
 static sluice_status open_file(const st_index *index, const st_fragment_info *fragment, bool builds,
@@ -212,6 +233,7 @@ static sluice_status open_file(const st_index *index, const st_fragment_info *fr
     cache *all = st_graph_keep(index->graph, ST_KEPT_INDEXES, sizeof(cache), release);
     if (!all)
         return pf_fail_memory(err);
+    all->budget = st_graph_budget(index->graph, PF_FOR_INDEXES);
     const pf_xxh128 key = key_of(index, fragment);
     kept_file *kept = find(all, key);
     if (kept && !kept->file->damaged) {

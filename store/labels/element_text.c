@@ -1,14 +1,13 @@
 /* See element_text.h. */
 #include "store/labels/element_text.h"
-#include "platform/process/memory.h"
 #include "store/arrow/list.h"
 #include "store/fragment/key.h"
+#include "store/fragment/unpacked.h"
 #include "store/labels/source_impl.h"
 #include "store/read/key_text.h"
 #include "store/read/reader.h"
 #include "store/value/value.h"
 
-#define UNPACKED_PART  8u /* of the process's memory, for the decompressed columns of a type of endpoints */
 #define UNPACKED_LEAST (UINT64_C(64) << 20)
 
 static sluice_status add_label(pf_buffer *labels, st_datum label, sluice_error *err)
@@ -107,7 +106,7 @@ sluice_status st_edge_node(st_snapshot *snapshot, const st_type_def *edge, uint3
                              err));
     if (!found)
         return pf_fail(err, SLUICE_CORRUPT, "an edge of table %llu lacks an endpoint", (unsigned long long)edge->table);
-    if (ret_node->reader->unpacked > pf_memory_part(UNPACKED_PART, UNPACKED_LEAST, UINT64_MAX))
+    if (ret_node->reader->unpacked > UNPACKED_LEAST && ret_node->reader->unpacked > st_unpacked_reader_limit())
         st_reader_drop_unpacked(ret_node->reader);
     ret_node->place = ST_PLACE(fragment, position);
     return SLUICE_OK;

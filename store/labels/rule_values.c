@@ -2,14 +2,12 @@
  * See rule_values.h. A property's value is that of its column or, if that is null or absent, its member of `_extra`.
  */
 #include "store/labels/rule_values.h"
-#include "platform/process/memory.h"
 #include "store/labels/element_text.h"
 #include "store/read/memos.h"
 #include "store/read/schema_search.h"
 #include "store/schema/extra.h"
 
 #define WINDOW_BYTES 65536u /* of values that a scan reads ahead */
-#define MEMO_PART    8u     /* of the process's memory */
 
 enum { LABELS, EXTRA, MEMBERS, SLOTS = MEMBERS + ST_KEY_MEMBERS_MAX };
 
@@ -314,7 +312,7 @@ static sluice_status probe_columns(lookup *sought, const st_key_values *key, slu
                                    sought, err);
     for (uint32_t i = 0; i < key->count; i++)
         columns[i] = (uint32_t)bound->at[MEMBERS + i];
-    const st_equality equality = {columns, key->columns, key->count, pf_memory_part(MEMO_PART, 0, UINT64_MAX)};
+    const st_equality equality = {columns, key->columns, key->count};
     return st_select_equal(sought->reader, &equality, &(st_effort){0}, &sought->candidates, err);
 }
 

@@ -1,16 +1,15 @@
 #include "store/read/nearby.h"
 
 #include "platform/check.h"
-#include "platform/process/memory.h"
 #include "platform/volume/mappings.h"
 #include "store/format/mix.h"
 #include "store/fragment/adjacency.h"
+#include "store/graph/caches.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define NOT_LISTED  UINT32_MAX
-#define NOTED_LEAST 4u  /* edges of a node, from which on it pays to note the deleted ones */
-#define NOTES_PART  16u /* of the process's memory */
+#define NOTED_LEAST 4u /* edges of a node, from which on it pays to note the deleted ones */
 
 typedef struct notes { /* a bit for each of 64 entries of a file */
     uint64_t seen, dead;
@@ -34,6 +33,7 @@ typedef struct st_nearby {
     PF_ARRAY(pair) pairs;
     PF_ARRAY(uint32_t) pair_of; /* per fragment of the list; NOT_LISTED: not covered */
     uint64_t rows, covered, note_bytes;
+    pf_cache evictable; /* registered while it has notes */
 } st_nearby;
 
 _Static_assert(ST_ADJACENCY_OUT == 0 && ST_ADJACENCY_IN == 1, "a direction is the number of its near end");
@@ -56,17 +56,28 @@ static void close_files(pair *covering)
     }
 }
 
+static void evict_notes(void *context)
+{
+    st_nearby *nearby = context;
+    for (size_t i = 0; i < nearby->pairs.count; i++) {
+        pair *covering = &nearby->pairs.items[i];
+        free(covering->noted[0]);
+        free(covering->noted[1]);
+        covering->noted[0] = covering->noted[1] = NULL;
+    }
+    pf_budget_update(st_graph_budget(nearby->reader->graph, PF_FOR_NOTES), &nearby->note_bytes, 0);
+    pf_cache_unregister(&nearby->evictable);
+}
+
 void st_nearby_trim(st_table_reader *reader)
 {
     st_nearby *nearby = reader->nearby;
+    if (nearby && nearby->note_bytes > 0)
+        evict_notes(nearby);
     for (size_t i = 0; nearby && i < nearby->pairs.count; i++) {
         pair *covering = &nearby->pairs.items[i];
         if (pf_mappings_over_budget())
             close_files(covering);
-        free(covering->noted[0]);
-        free(covering->noted[1]);
-        covering->noted[0] = covering->noted[1] = NULL;
-        nearby->note_bytes = 0;
         nearby->covered += covering->off ? covering->rows : 0;
         covering->off = covering->counted = false;
     }
@@ -236,10 +247,13 @@ static notes *notes_of(st_nearby *nearby, pair *covering, st_adjacency_direction
     if (covering->noted[direction])
         return covering->noted[direction];
     const uint64_t count = st_adjacency_edges(covering->files[direction]) / 64 + 1;
-    if (nearby->note_bytes + count * sizeof(notes) > pf_memory_part(NOTES_PART, 0, UINT64_MAX))
+    pf_budget *budget = st_graph_budget(nearby->reader->graph, PF_FOR_NOTES);
+    if (!pf_budget_has_room(budget, count * sizeof(notes)) ||
+        !(covering->noted[direction] = calloc(count, sizeof(notes))))
         return NULL;
-    nearby->note_bytes += count * sizeof(notes);
-    return covering->noted[direction] = calloc(count, sizeof(notes));
+    pf_budget_update(budget, &nearby->note_bytes, nearby->note_bytes + count * sizeof(notes));
+    pf_cache_register(&nearby->evictable, budget, evict_notes, nearby);
+    return covering->noted[direction];
 }
 
 /* Closes the gaps of the dead entries among the words of [first, end), and returns how many remain. */

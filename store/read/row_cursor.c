@@ -1,11 +1,8 @@
 /* See row_cursor.h. */
 #include "store/read/row_cursor.h"
 #include "platform/check.h"
-#include "platform/process/memory.h"
 #include "store/fragment/unpacked.h"
 #include <stdlib.h>
-
-#define UNPACKED_PART 8u /* of the process's memory */
 
 sluice_status st_row_cursor_load(st_row_cursor *cursor, uint64_t place, sluice_error *err)
 {
@@ -46,7 +43,7 @@ void st_reader_limit_unpacked(st_table_reader *reader, uint32_t fragment, uint64
     uint64_t bytes = st_table_reader_unpacked(reader, fragment);
     if (*row_bytes == 0)
         *row_bytes = bytes;
-    if (bytes <= *row_bytes || bytes - *row_bytes <= pf_memory_part(UNPACKED_PART, 0, UINT64_MAX))
+    if (bytes <= *row_bytes || bytes - *row_bytes <= st_unpacked_reader_limit())
         return;
     *row_bytes = 0;
     st_reader_drop_unpacked(reader);
