@@ -14,7 +14,6 @@
 #include <string.h>
 
 #define FIRST_OPTIONAL PF_FOR_NOTES
-#define BIT(consumer)  (UINT32_C(1) << (consumer))
 
 static const struct rule {
     const char *name;
@@ -25,7 +24,7 @@ static const struct rule {
 } rules[PF_CONSUMERS] = {
     [PF_FOR_VALUES] = {"values"},
     [PF_FOR_RESULT] = {"result"},
-    [PF_FOR_WRITES] = {"writes"},
+    [PF_FOR_WRITES] = {"writes", 3, .spills = true},
     [PF_FOR_SORTS] = {"sorts", 1, .spills = true, .pooled = true},
     [PF_FOR_JOINS] = {"joins", 1, .spills = true, .pooled = true},
     [PF_FOR_ALGORITHMS] = {"algorithms", 1, .spills = true, .pooled = true},
@@ -135,10 +134,10 @@ void pf_cache_unregister(pf_cache *cache)
 
 static void evict_consumer(pf_ledger *ledger, pf_consumer consumer)
 {
-    if (ledger->pinned & BIT(consumer) || pf_ledger_held(ledger, consumer) == 0)
+    if (ledger->pinned & PF_BIT_OF(consumer) || pf_ledger_held(ledger, consumer) == 0)
         return;
     pf_ledger *before = pf_ledger_enter(ledger);
-    ledger->evicted |= BIT(consumer);
+    ledger->evicted |= PF_BIT_OF(consumer);
     for (const pf_ledger *owner = ledger; owner; owner = owner->parent)
         for (pf_cache *cache = owner->budgets[consumer].caches, *next; cache; cache = next) {
             next = cache->next;
@@ -152,7 +151,7 @@ bool pf_ledger_make_room(pf_ledger *ledger, uint64_t bytes)
     for (pf_consumer consumer = FIRST_OPTIONAL; !fits(ledger, bytes); consumer++) {
         if (consumer == PF_CONSUMERS)
             return false;
-        if (!(ledger->evicted & BIT(consumer)))
+        if (!(ledger->evicted & PF_BIT_OF(consumer)))
             evict_consumer(ledger, consumer);
     }
     return true;
@@ -174,7 +173,7 @@ void pf_ledger_begin(pf_ledger *ledger, uint64_t limit)
 {
     PF_ASSERT(ledger->pinned == 0);
     ledger->limit = limit;
-    ledger->lacks_file = false;
+    ledger->lacks_file = 0;
     ledger->denied_bytes = ledger->evicted = 0;
     (void)pf_ledger_make_room(ledger, 0);
     ledger->evicted = 0; /* this statement has not built them */
@@ -219,7 +218,7 @@ static bool is_under_ceiling(const pf_budget *budget, uint64_t bytes)
 bool pf_budget_has_room(const pf_budget *budget, uint64_t bytes)
 {
     const pf_ledger *payer = payer_of(budget);
-    return !(payer->evicted & BIT(consumer_of(budget))) && fits(payer, bytes) && is_under_ceiling(budget, bytes);
+    return !(payer->evicted & PF_BIT_OF(consumer_of(budget))) && fits(payer, bytes) && is_under_ceiling(budget, bytes);
 }
 
 static void note_growth(const pf_budget *budget)
@@ -333,15 +332,25 @@ bool pf_budget_spills(const pf_budget *budget)
     return budget->ledger->limit && rules[consumer_of(budget)].spills;
 }
 
+/* Pending writes take another route to the commit once they have spilled, so other consumers never make them spill. */
+static bool finds_room(pf_budget *budget, size_t bytes)
+{
+    const pf_consumer consumer = consumer_of(budget);
+    if (consumer >= FIRST_OPTIONAL)
+        return pf_budget_has_room(budget, bytes);
+    return pf_ledger_make_room(budget->ledger, bytes) || consumer == PF_FOR_WRITES;
+}
+
 pf_extent pf_budget_map_block(pf_budget *budget, size_t bytes, size_t spare)
 {
     PF_ASSERT(pf_budget_spills(budget));
-    const bool needs_file = !is_under_ceiling(budget, bytes) || pf_spill_is_due(bytes);
-    if (!needs_file && (consumer_of(budget) < FIRST_OPTIONAL ? pf_ledger_make_room(budget->ledger, bytes)
-                                                             : pf_budget_has_room(budget, bytes)))
+    const uint32_t bit = PF_BIT_OF(consumer_of(budget));
+    const bool needs_file =
+        budget->ledger->always_spills & bit || !is_under_ceiling(budget, bytes) || pf_spill_is_due(bytes);
+    if (!needs_file && finds_room(budget, bytes))
         return (pf_extent){0};
     const pf_extent file = map_within_limit(budget, bytes + spare);
-    budget->ledger->lacks_file |= needs_file && !file.data;
+    budget->ledger->lacks_file |= needs_file && !file.data ? bit : 0;
     return file;
 }
 

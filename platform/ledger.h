@@ -45,6 +45,7 @@ typedef enum pf_consumer {
     PF_FOR_INDEXES,
     PF_CONSUMERS
 } pf_consumer;
+#define PF_BIT_OF(consumer) (UINT32_C(1) << (consumer))
 
 typedef struct pf_cache { /* a member of a cache's own struct; a zeroed one is not registered */
     struct pf_cache *next, **link;
@@ -67,8 +68,9 @@ typedef struct pf_ledger {
     struct pf_ledger *parent; /* NULL in a handle's */
     uint64_t limit;           /* 0: none */
     uint64_t heap;            /* of all its budgets */
-    uint32_t pinned, evicted; /* a bit for each consumer */
-    bool lacks_file;          /* an arena needed one, which exceeded the limit or could not be made */
+    uint32_t pinned, evicted; /* sets of consumers, as are the next two */
+    uint32_t always_spills;   /* for tests */
+    uint32_t lacks_file;      /* an arena needed one, which exceeded the limit or could not be made */
     pf_consumer denied;       /* the last arena that could not grow, */
     uint64_t denied_bytes;    /* and by how much */
     pf_peaks *peaks;          /* NULL: they are not recorded */

@@ -7,7 +7,9 @@
 #include "store/fragment/unpacked.h"
 #include "store/graph/caches.h"
 
-#define COMMIT_FACTOR 4 /* the effect, the mutation's model and the encoded rows */
+#define COMMIT_FACTOR 4  /* the effect, the mutation's model and the encoded rows */
+#define LOADER_SPARE  32 /* the loader divides the whole limit, so caches may keep only this part of it */
+#define SMALL_ARENA   ((size_t)33 << 10) /* a smaller one never spills */
 
 static void evict_lookups(void *context)
 {
@@ -25,7 +27,9 @@ void qy_graph_open_ledger(qy_graph *graph)
 {
     pf_budget *budgets = graph->ledger.budgets;
     pf_ledger_init(&graph->ledger, st_graph_ledger(graph->snapshot->graph));
-    graph->arena.budget = &budgets[graph->writable ? PF_FOR_WRITES : PF_FOR_LOOKUPS];
+    graph->arena.budget = &budgets[graph->writable ? PF_FOR_VALUES : PF_FOR_LOOKUPS];
+    graph->writes.budget = &budgets[PF_FOR_WRITES];
+    graph->ledger.always_spills = graph->forces_bulk ? PF_BIT_OF(PF_FOR_WRITES) : 0;
     graph->cache.budget = graph->lookups.budget = &budgets[PF_FOR_LOOKUPS];
     pf_cache_register(&graph->evictable, graph->lookups.budget, evict_lookups, graph);
 }
@@ -39,6 +43,8 @@ void qy_graph_limit_memory(qy_graph *graph, uint64_t limit)
 {
     st_unpacked_begin(&graph->ledger);
     pf_ledger_begin(&graph->ledger, limit);
+    if (graph->forces_bulk && !graph->writes.block) /* the first rows then follow it in its file */
+        (void)pf_arena_alloc(&graph->writes, 1, SMALL_ARENA);
 }
 
 bool qy_graph_suits_limit(const qy_graph *graph, uint64_t limit)
@@ -48,6 +54,11 @@ bool qy_graph_suits_limit(const qy_graph *graph, uint64_t limit)
 
 void qy_graph_make_room_for_commit(qy_graph *graph)
 {
-    const pf_budget *writes = &graph->ledger.budgets[PF_FOR_WRITES];
-    (void)pf_ledger_make_room(&graph->ledger, COMMIT_FACTOR * (writes->heap + writes->mapped));
+    (void)pf_ledger_make_room(&graph->ledger, COMMIT_FACTOR * graph->writes.bytes);
+}
+
+void qy_graph_make_room_for_loader(qy_graph *graph)
+{
+    if (graph->ledger.limit)
+        (void)pf_ledger_evict(&graph->ledger, graph->ledger.limit / LOADER_SPARE);
 }

@@ -16,5 +16,7 @@ void qy_graph_limit_memory(qy_graph *graph, uint64_t limit);
 bool qy_graph_suits_limit(const qy_graph *graph, uint64_t limit);
 /* Evicts caches for the commit of the pending writes, which takes several times their size. */
 void qy_graph_make_room_for_commit(qy_graph *graph);
+/* Evicts nearly all of them, before the writes go to the loader. Its workers would inherit them too. */
+void qy_graph_make_room_for_loader(qy_graph *graph);
 
 #endif

@@ -146,7 +146,7 @@ static sluice_status grow_cache(qy_run *run, const qy_op *op, qy_state *s,
                                 sluice_status grow(qy_run *, const qy_op *, qy_state *, algorithm_state *))
 {
     const sluice_status status = grow(run, op, s, s->own);
-    if (status == SLUICE_OK ? !run->ledger->lacks_file
+    if (status == SLUICE_OK ? !(run->ledger->lacks_file & PF_BIT_OF(PF_FOR_SUBQUERIES))
                             : !s->kept.failed && !pf_error_is(run->cx.err, PF_REASON_MEMORY_LIMIT))
         return status;
     pf_error_clear(run->cx.err);

@@ -139,7 +139,7 @@ sluice_status qy_call_procedure(qy_run *run, const qy_op *op, qy_state *s, qy_va
     qy_graph_set_caller(
         run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx, &s->scratch, &s->kept});
     const uint32_t pinned = run->ledger->pinned;
-    run->ledger->pinned |= 1u << PF_FOR_TOPOLOGIES; /* an algorithm reads their arrays in place */
+    run->ledger->pinned |= PF_BIT_OF(PF_FOR_TOPOLOGIES); /* an algorithm reads their arrays in place */
     const sluice_status status = procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err);
     run->ledger->pinned = pinned;
     PF_TRY(status);
