@@ -9,15 +9,12 @@
 #define PROPERTIES_MAX 1024u /* of a table */
 #define SEARCHES_MAX   16u   /* likewise */
 #define SOUGHT_MAX     ((size_t)1 << 26)
-#define HEAP_BYTES     ((size_t)1 << 20) /* of sought hashes */
+#define LEDGER_LIMIT   (2 * SOUGHT_MAX * sizeof(uint64_t) / PF_SPILL_FACTOR) /* so 2 MiB of hashes stay on the heap */
 
 sluice_status qy_usage_begin(qy_graph *graph, sluice_error *err)
 {
     PF_ASSERT(graph->writable && !graph->usage && graph->statement == 0);
     PF_TRY(PF_NEW(graph->usage, 1, err));
-    graph->usage->budget =
-        (pf_arena_budget){.heap_limit = HEAP_BYTES, .mapped_limit = 4 * SOUGHT_MAX * sizeof(uint64_t)};
-    graph->usage->spill.budget = &graph->usage->budget;
     return SLUICE_OK;
 }
 
@@ -109,7 +106,12 @@ uint64_t qy_hash_sought(const qy_table_usage *use, uint64_t first, uint64_t seco
 
 static void add_sought(qy_usage *usage, qy_table_usage *use, uint64_t first, uint64_t second)
 {
-    if (usage->sought.count == SOUGHT_MAX || usage->budget.refused ||
+    if (!usage->spill.budget) {
+        pf_ledger_init(&usage->ledger, NULL);
+        pf_ledger_begin(&usage->ledger, LEDGER_LIMIT);
+        usage->spill.budget = &usage->ledger.budgets[PF_FOR_WRITES];
+    }
+    if (usage->sought.count == SOUGHT_MAX || usage->ledger.lacks_file ||
         PF_ARENA_RESERVE(&usage->spill, &usage->sought, 1, NULL) != SLUICE_OK)
         use->is_listed = true;
     else

@@ -19,6 +19,7 @@
 #ifndef QUERY_GRAPH_USAGE_H
 #define QUERY_GRAPH_USAGE_H
 
+#include "platform/ledger.h"
 #include "query/graph/graph.h"
 
 struct qy_table;
@@ -48,7 +49,7 @@ typedef struct qy_usage {
     bool is_incomplete; /* it proves nothing */
     bool is_searching;  /* so a scan only finds candidates */
     pf_arena arena, spill;
-    pf_arena_budget budget;
+    pf_ledger ledger; /* of `spill`, which outlives the graph */
 } qy_usage;
 
 /* ---- usage.c: recording ---- */
@@ -86,11 +87,12 @@ typedef struct qy_touched_row {
     bool is_edited;               /* the plan deletes or replaces it; false without QY_PLANNED */
 } qy_touched_row;
 
-typedef struct qy_comparison {     /* zero all but the first three */
+typedef struct qy_comparison { /* zero all but the first three */
     qy_usage *usage;
-    qy_graph *graphs[QY_VERSIONS]; /* read-only, of one schema. QY_PLANNED is NULL if the effect will be planned again */
-    qy_graph *completed;           /* with QY_PLANNED: writable, on the snapshot of QY_NOW */
-    bool differs;                  /* the statements may have another outcome now */
+    qy_graph
+        *graphs[QY_VERSIONS]; /* read-only, of one schema. QY_PLANNED is NULL if the effect will be planned again */
+    qy_graph *completed;      /* with QY_PLANNED: writable, on the snapshot of QY_NOW */
+    bool differs;             /* the statements may have another outcome now */
     PF_ARRAY(uint64_t) suspects_;
     pf_arena values_;
     pf_buffer texts_[2];
