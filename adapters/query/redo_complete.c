@@ -7,11 +7,9 @@
 #include "adapters/query/redo.h"
 #include "coord/commit/arbitrate.h"
 #include "coord/read_set/read_join.h"
-#include "query/graph/graph_bulk.h"
+#include "query/graph/graph_memory.h"
 #include "store/diff/touched.h"
 #include "store/read/row_cursor.h"
-
-#define HEAP_BYTES ((size_t)16 << 20) /* of pending writes; the rest spill, and are no more than the statements had */
 
 /* ---- constraints on the kept rows ---- */
 
@@ -76,9 +74,7 @@ static sluice_status open_graph(const ad_redo *redo, qy_version version, const p
 {
     PF_TRY(qy_graph_open(redo->views[version], seed, ret_graph, err));
     qy_graph_begin(*ret_graph, (st_watch){ad_limits_step, redo->writer->limits});
-    qy_graph_limit_caches(*ret_graph, HEAP_BYTES);
-    if (seed)
-        qy_graph_spill_writes(*ret_graph, HEAP_BYTES, SIZE_MAX / 2);
+    qy_graph_limit_memory(*ret_graph, redo->lost->usage->memory_limit);
     return SLUICE_OK;
 }
 

@@ -452,7 +452,8 @@ sluice_status qy_key_add_row(qy_graph *graph, qy_key *key, qy_ref row, sluice_er
 static void cache_place(qy_graph *graph, qy_table *table, uint64_t hash, uint64_t place)
 {
     qy_lookup *places = &table->places;
-    const size_t growth = 2 * places->count >= places->capacity ? 2 * places->capacity * sizeof *places->slots : 0;
+    const size_t growth =
+        2 * places->count >= places->capacity ? 2 * places->capacity * (sizeof hash + sizeof(void *)) : 0;
     uint64_t *known =
         pf_budget_has_room(graph->lookups.budget, growth) ? pf_arena_copy(&graph->lookups, &place, sizeof place) : NULL;
     if (known)

@@ -325,7 +325,8 @@ static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_pred
     state->began = true;
     if (table->rows == 0 || !predicate)
         return SLUICE_OK;
-    if (table->pending.count > graph->cache_limit / (4 * sizeof *state->others.items)) /* too many to list */
+    if (table->pending.count >
+        pf_budget_ceiling(graph->cache.budget) / (4 * sizeof *state->others.items)) /* too many to list */
         return SLUICE_OK;
     PF_TRY(make_filter(graph, table, predicate, false, &state->filter, err));
     if (!state->filter)

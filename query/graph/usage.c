@@ -199,6 +199,7 @@ qy_usage *qy_usage_end(qy_graph *graph)
             usage->tables.items[count++] = usage->tables.items[i];
     usage->tables.count = count;
     usage->examined = graph->reads + usage->sought.count;
+    usage->memory_limit = graph->ledger.limit;
     graph->usage = NULL;
     if (!usage->is_incomplete && !usage->arena.failed)
         return usage;

@@ -45,6 +45,7 @@ typedef struct qy_usage {
     PF_ARRAY(qy_table_usage *) tables; /* of the snapshot; by the index of a reference while it is recorded */
     PF_ARRAY(uint64_t) sought;         /* hashes, in a temporary file if they are many */
     uint64_t examined;                 /* rows */
+    uint64_t memory_limit;             /* of the last statement */
     bool reads_schema;
     bool is_incomplete; /* it proves nothing */
     bool is_searching;  /* so a scan only finds candidates */
