@@ -79,12 +79,12 @@ uint64_t pf_ledger_held(const pf_ledger *ledger, pf_consumer consumer)
     return ledger->budgets[consumer].heap + (ledger->parent ? ledger->parent->budgets[consumer].heap : 0);
 }
 
-static uint64_t total_of(const pf_ledger *ledger)
+static inline uint64_t total_of(const pf_ledger *ledger)
 {
     return ledger->heap + (ledger->parent ? ledger->parent->heap : 0);
 }
 
-static bool fits(const pf_ledger *ledger, uint64_t bytes)
+static inline bool fits(const pf_ledger *ledger, uint64_t bytes)
 {
     return !ledger->limit || total_of(ledger) + bytes <= ledger->limit - ledger->limit / 4;
 }
@@ -175,7 +175,8 @@ void pf_ledger_begin(pf_ledger *ledger, uint64_t limit)
     ledger->limit = limit;
     ledger->lacks_file = 0;
     ledger->denied_bytes = ledger->evicted = 0;
-    (void)pf_ledger_make_room(ledger, 0);
+    if (!fits(ledger, 0))
+        (void)pf_ledger_make_room(ledger, 0);
     ledger->evicted = 0; /* this statement has not built them */
 }
 
@@ -187,7 +188,7 @@ static pf_consumer consumer_of(const pf_budget *budget)
 }
 
 /* The ledger whose limit applies: for a handle's cache that of the running statement, if there is one. */
-static const pf_ledger *payer_of(const pf_budget *budget)
+static inline const pf_ledger *payer_of(const pf_budget *budget)
 {
     return !budget->ledger->parent && current && current->parent == budget->ledger ? current : budget->ledger;
 }
@@ -221,7 +222,7 @@ bool pf_budget_has_room(const pf_budget *budget, uint64_t bytes)
     return !(payer->evicted & PF_BIT_OF(consumer_of(budget))) && fits(payer, bytes) && is_under_ceiling(budget, bytes);
 }
 
-static void note_growth(const pf_budget *budget)
+static inline void note_growth(const pf_budget *budget)
 {
     const pf_ledger *payer = payer_of(budget);
     if (payer->peaks)
@@ -259,7 +260,7 @@ void pf_budget_count_file(pf_budget *budget, uint64_t bytes)
 
 /* ---- extents ---- */
 
-static pf_extent count_heap(pf_budget *budget, void *data, size_t bytes)
+static inline pf_extent count_heap(pf_budget *budget, void *data, size_t bytes)
 {
     if (!data)
         return (pf_extent){0};

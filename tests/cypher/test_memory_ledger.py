@@ -108,6 +108,19 @@ class Ledger(unittest.TestCase):
         rows, _ = self.analyze(chain("decompressed_columns") + hold(3.75 * MIB) + "RETURN n", memory=4 * MIB)
         self.assertEqual(rows[0][0], 30 * NODES + 3.75 * MIB / 16 + 1)
 
+    def test_the_caches_leave_a_bounded_process_to_the_statement(self) -> None:
+        text = chain(*(name for name in PARTS if name != "list_indexes")) + hold(9 * MIB) + "RETURN n"
+        said = self.command(text, "--memory=16M")
+        self.assertEqual(said.stdout.split(), ["n", str(self.analyze(text)[0][0][0])], said.stderr)
+
+    def test_caches_give_way_to_the_loader(self) -> None:
+        graph = self.enterContext(sluice.Graph.open(self.path))
+        self.analyze(chain("topologies") + "RETURN n", graph)
+        for rows, stays in (1, True), (NODES, False):
+            text = f"MATCH (p:P) WHERE p.id < {rows} SET p.text = p.text + p.text"
+            graph.query(text, memory=16 * MIB, dry_run=True)
+            self.assertEqual(self.analyze("RETURN 1", graph)[1]["consumers"]["topologies"]["peak"] > 0, stays)
+
     def test_a_refusal_names_the_consumer(self) -> None:
         said = self.command(chain() + hold(20 * MIB) + "RETURN n", "--memory=16M")
         self.assertRegex(said.stderr, r"largest consumers: values 20\.0 MiB.*\nhint: .*--memory")

@@ -50,6 +50,7 @@ class Planning(unittest.TestCase):
                 self.assertEqual(self.graph.query(text, memory=MEMORY).single()[0], 5050)
                 self.assertLess(sum(self.reads(text, memory=MEMORY)), 12 * ROWS)
                 with mock.patch.dict(os.environ, TMPDIR=f"{self.path}/missing"):
+                    self.setUp()  # the first handle keeps the hash tables that have spilled
                     self.assertEqual(self.graph.query(text, memory=MEMORY).single()[0], 5050)
                     self.assertGreater(sum(self.reads(text, memory=MEMORY)), 12 * ROWS)
 
