@@ -231,6 +231,8 @@ static sluice_status encode_row(ad_run *run, const qy_value *row, pf_buffer *buf
     return status;
 }
 
+#define SMALL_RESULT 4096u /* bytes that are not worth counting */
+
 /* Caches also make room for the next doubling of the buffer. */
 static void count_result(const ad_run *run, const pf_buffer *buffer, uint64_t *counted)
 {
@@ -247,7 +249,7 @@ static sluice_status fetch_rows(ad_run *run, size_t bytes, pf_buffer *buffer, ui
         PF_TRY(qy_next(run->run, &row, err));
         if (row && run->outcome->summary.column_count > 0)
             PF_TRY(encode_row(run, row, buffer, err));
-        if (buffer->length > *counted)
+        if (buffer->length > SMALL_RESULT && buffer->length > *counted)
             count_result(run, buffer, counted);
     } while (row && buffer->length < bytes);
     *ret_done = !row;
@@ -259,7 +261,8 @@ sluice_status ad_run_fetch(ad_run *run, size_t bytes, pf_buffer *buffer, bool *r
     pf_ledger *ledger = qy_graph_ledger(run->graph), *outer = pf_ledger_enter(ledger);
     uint64_t counted = 0;
     const sluice_status status = fetch_rows(run, bytes, buffer, &counted, ret_done, err);
-    pf_budget_release(&ledger->budgets[PF_FOR_RESULT], counted);
+    if (counted > 0)
+        pf_budget_release(&ledger->budgets[PF_FOR_RESULT], counted);
     (void)pf_ledger_enter(outer);
     return status;
 }

@@ -90,6 +90,7 @@ bool qy_explain_memory(qy_run *run)
 sluice_status qy_check_limits(qy_run *run)
 {
     const qy_options *options = &run->options;
+    const bool has_begun = run->next_check > 0; /* before the first step, no operator holds anything */
     run->next_check = run->steps + CHECK_STEPS / (1 + run->ast->length / LONG_TEXT);
     run->interrupted = options->max_steps && run->steps > options->max_steps;
     if (run->interrupted)
@@ -97,7 +98,8 @@ sluice_status qy_check_limits(qy_run *run)
                        options->max_steps);
     if (options->max_steps && run->next_check > options->max_steps)
         run->next_check = options->max_steps + 1;
-    if (options->memory_bytes && measure_memory(run) > options->memory_bytes)
+    if (options->memory_bytes &&
+        (has_begun ? measure_memory(run) : qy_graph_memory(run->graph)) > options->memory_bytes)
         return fail_memory(run);
     const sluice_status status = options->check ? options->check(options->context, run->cx.err) : SLUICE_OK;
     run->interrupted = status != SLUICE_OK;
