@@ -156,7 +156,7 @@ static void a_topology_spills_only_within_a_quota(void **state)
             w.graph, "MATCH (a:P) WITH a LIMIT 200 MATCH (a)-->(b)-->() WHERE b.n < 0 OR b.n >= 0 RETURN count(*) > 0",
             &(co_query_options){.memory = 600 << 10}, "[true]");
         assert_int_equal(kept_of(w)->base.header != NULL, quota > 1 << 10);
-        assert_int_equal(kept_of(w)->handle->spilled_bytes > 0, quota > 1 << 10);
+        assert_int_equal(kept_of(w)->handle->budget->mapped > 0, quota > 1 << 10);
     }
     pf_allowance_set(NULL);
     finish(w);
