@@ -74,7 +74,8 @@ class Ledger(unittest.TestCase):
         self.assertGreater(unlimited["peak"], 8 * MIB)
         limits = [4 * MIB, 6 * MIB]
         with ThreadPoolExecutor(2) as pool:
-            for limit, (rows, memory) in zip(limits, pool.map(lambda m: self.analyze(text, memory=m), limits), strict=True):
+            results = pool.map(lambda limit: self.analyze(text, memory=limit), limits)
+            for limit, (rows, memory) in zip(limits, results, strict=True):
                 self.assertEqual((rows, memory["limit"]), (expected, limit))
                 self.assertLessEqual(memory["peak"], limit)
 
