@@ -292,7 +292,7 @@ class Result:
 
     @property
     def memory(self) -> Document | None:
-        """After PROFILE: the statement's `limit` and `peak` in bytes, and the peaks of its `consumers`. Otherwise None."""
+        """After PROFILE: the statement's `limit` and `peak` in bytes, and the peaks of its `consumers`; else None."""
         memory: Document | None = self._summarized().get("memory")
         return memory
 
