@@ -140,6 +140,7 @@ sluice_status qy_graph_effect_without_writes(qy_graph *graph, qy_effect *ret_eff
     gathering all = {.graph = graph, .arena = &ret_effect->arena, .err = err};
     PF_ASSERT(graph->writable);
     *ret_effect = (qy_effect){0};
+    qy_graph_make_room_for_commit(graph);
     PF_ARRAY_SORT(&graph->tables, compare_tables);
     PF_TRY(qy_links_record(graph, err));
     PF_TRY(PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));
@@ -175,7 +176,7 @@ uint64_t qy_graph_pending_rows(const qy_graph *graph)
 
 bool qy_graph_has_spilled(const qy_graph *graph)
 {
-    return graph->write_budget.mapped > 0;
+    return graph->writes.budget->mapped > 0;
 }
 
 void qy_effect_free(qy_effect *effect)
