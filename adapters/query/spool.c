@@ -7,6 +7,7 @@
 #include "adapters/mutate/mutate_spool.h"
 #include "adapters/query/statement.h"
 #include "platform/check.h"
+#include "query/graph/graph_memory.h"
 #include "worker/load/borrow.h"
 
 typedef struct type_writes {
@@ -71,6 +72,7 @@ sluice_status ad_take_effect(co_write *write, qy_graph *graph, qy_effect *ret_ef
         return qy_graph_effect(graph, ret_effect, err);
     PF_ALWAYS(pf_sha256_equal(&qy_graph_view(graph)->digest, &base->digest)); /* or its places mean other rows */
     PF_TRY(qy_graph_effect_without_writes(graph, ret_effect, err));
+    qy_graph_make_room_for_loader(graph);
     PF_TRY(mut_spool_open(write, ret_effect->schema ? ret_effect->schema : qy_graph_view(graph)->schema,
                           qy_graph_pending_rows(graph), ret_spool, err));
     spool_feed feed = {.spool = *ret_spool};

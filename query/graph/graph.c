@@ -2,14 +2,11 @@
  * A graph's life cycle, scans over its tables, and what the planner asks about them (query/graph/graph_impl.h).
  */
 #include "platform/test_switch.h"
-#include "query/graph/graph_bulk.h"
 #include "query/graph/graph_impl.h"
 #include "store/arrow/list.h"
 #include "store/fragment/unpacked.h"
 
-#define CACHE_BYTES ((size_t)256 << 20)
 #define DEAD_WINDOW 32
-#define SMALL_ARENA ((size_t)33 << 10) /* a smaller one never spills */
 
 /* ---- tables ---- */
 
@@ -36,9 +33,8 @@ sluice_status qy_graph_open(st_snapshot *snapshot, const pf_id *seed, qy_graph *
     graph->snapshot = snapshot;
     graph->schema = st_snapshot_view(snapshot)->schema;
     graph->writable = seed != NULL;
-    graph->cache_limit = CACHE_BYTES;
-    graph->writes.budget = &graph->write_budget;
     graph->forces_bulk = seed && pf_test_switch("SLUICE_TEST_LARGE_WRITES", 0);
+    qy_graph_open_ledger(graph);
     graph->next_id = seed ? pf_xxh64_of(seed->bytes, sizeof seed->bytes) : 0;
     const sluice_status status = qy_tables_reserve(graph, err);
     if (status == SLUICE_OK)
@@ -83,6 +79,7 @@ void qy_graph_close(qy_graph *graph)
     pf_arena_free(&graph->writes);
     pf_arena_free(&graph->cache);
     pf_arena_free(&graph->scratch);
+    pf_arena_free(&graph->lookups);
     st_schema_free(graph->grown);
     free(graph);
 }
@@ -124,25 +121,6 @@ void qy_graph_set_caller(qy_graph *graph, qy_caller caller)
     graph->caller = caller;
 }
 
-void qy_graph_limit_caches(qy_graph *graph, uint64_t bytes)
-{
-    graph->cache_limit = bytes > 0 && bytes < CACHE_BYTES ? (size_t)bytes : CACHE_BYTES;
-}
-
-void qy_graph_spill_writes(qy_graph *graph, size_t heap_bytes, size_t file_bytes)
-{
-    graph->write_budget.heap_limit = graph->forces_bulk ? 0 : heap_bytes;
-    graph->write_budget.mapped_limit = file_bytes;
-    graph->write_budget.refused = false;
-    if (graph->forces_bulk && !graph->writes.block) /* the first rows then follow it in its file */
-        (void)pf_arena_alloc(&graph->writes, 1, SMALL_ARENA);
-}
-
-bool qy_graph_lacks_files(const qy_graph *graph)
-{
-    return graph->write_budget.refused && graph->write_budget.mapped_limit > 0;
-}
-
 size_t qy_graph_memory(const qy_graph *graph)
 {
     return graph->arena.bytes - graph->baseline + graph->writes.bytes;
@@ -152,7 +130,7 @@ size_t qy_graph_footprint(const qy_graph *graph)
 {
     return graph->arena.bytes + graph->cache.bytes + graph->probes.count * sizeof(qy_probe) +
            graph->room_used * sizeof(qy_table) + graph->grown_catalog.arena.bytes + graph->writes.bytes +
-           graph->write_budget.mapped;
+           graph->writes.budget->mapped + graph->lookups.bytes;
 }
 
 bool qy_graph_is_worth_keeping(const qy_graph *graph)

@@ -27,6 +27,7 @@
 
 #include "query/graph/catalog.h"
 #include "query/graph/effect.h"
+#include "query/graph/graph_memory.h"
 #include "query/graph/graph_rules.h"
 #include "query/graph/pending.h"
 #include "query/graph/usage.h"
@@ -104,13 +105,13 @@ struct qy_graph {
     uint32_t steps;
     uint64_t reads;   /* qy_graph_reads */
     pf_arena arena;   /* added tables and recorded values */
-    pf_arena cache;   /* what only saves time; optional entries stop at cache_limit */
+    pf_arena cache;   /* what only saves time; optional entries ask qy_may_cache */
     pf_arena scratch; /* within one step of a call */
     pf_arena writes;  /* pending rows, and all that grows with them; it spills */
-    pf_arena_budget write_budget;
+    pf_arena lookups; /* each table's `places` and lists of edges, which the ledger can evict */
+    pf_cache evictable;
     bool defers_detach, forces_bulk; /* graph_bulk.h; the second is for tests */
-    size_t cache_limit;
-    size_t unpacked, baseline; /* bytes of decompressed columns; memory that earlier reads have left */
+    size_t unpacked, baseline;       /* bytes of decompressed columns; memory that earlier reads have left */
     /* Fragments whose decompressed columns it points into. Other readers of the snapshot must not free those. */
     PF_ARRAY(st_fragment *) held;
     PF_ARRAY(qy_probe) probes;
@@ -129,6 +130,7 @@ struct qy_graph {
     pf_buffer text, canonical;
     st_elements elements;
     st_row_places candidates;
+    pf_ledger ledger;
 };
 
 typedef struct qy_key { /* one row of key columns. Set `count` to 0 to start; do not copy it. */
@@ -260,9 +262,10 @@ static inline sluice_status qy_graph_step(qy_graph *graph, sluice_error *err)
     return ++graph->steps % ST_WATCH_ROWS == 0 ? st_watch_step(graph->watch, ST_WATCH_ROWS, err) : SLUICE_OK;
 }
 
+/* It ignores the other consumers, because it also decides whether a statement or its commit checks a new constraint. */
 static inline bool qy_may_cache(const qy_graph *graph, uint64_t bytes)
 {
-    return graph->cache.bytes + bytes <= graph->cache_limit;
+    return graph->cache.bytes + bytes <= pf_budget_ceiling(graph->cache.budget);
 }
 
 /* NULL for a stored row that no write has touched. */
