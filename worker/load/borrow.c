@@ -169,10 +169,13 @@ static sluice_status compare_batch(borrowing *b, sluice_error *err)
     bool *changes = b->row_changes + b->first;
     uint64_t bytes[2] = {0}; /* of other values, and of vectors */
 
+    if (overlay->is_numeric)
+        return wk_overlay_update_batch(overlay, updates, changes, err);
     for (uint64_t row = 0; row < overlay->rows; row++) {
+        if (row % WK_OVERLAY_AHEAD == 0)
+            wk_overlay_prefetch(overlay, updates + row, overlay->rows - row);
         if (updates[row] != WK_MATCH_NONE)
             PF_TRY(wk_overlay_update(overlay, row, updates[row], &changes[row], err));
-        b->changed_rows += changes[row];
         for (size_t k = 0; k < overlay->given.count; k++) {
             const wk_overlay_column *column = &overlay->columns[overlay->given.items[k]];
             if (column->stored.offsets)
@@ -200,6 +203,7 @@ static sluice_status compare(borrowing *b, st_row_set *changed, sluice_error *er
         PF_TRY(compare_batch(b, err));
         PF_TRY(add_changed_rows(b, 0, NULL, changed, err));
     }
+    b->changed_rows = st_row_set_count(changed);
     for (uint32_t i = 0; i < b->type->property_count; i++)
         b->column_changes[i] = b->overlay.columns[i].changed;
     return SLUICE_OK;
@@ -261,6 +265,8 @@ static sluice_status build_columns(borrowing *b, sluice_error *err)
     }
     for (uint64_t row = 0; row < overlay->rows; row++) {
         bool changes = b->row_changes[b->first + row];
+        if (row % WK_OVERLAY_AHEAD == 0)
+            wk_overlay_prefetch(overlay, b->request->updates + b->first + row, overlay->rows - row);
         if (changes)
             PF_TRY(wk_overlay_update(overlay, row, b->request->updates[b->first + row], &changes, err));
         for (size_t k = 0; k < overlay->given.count; k++) {
@@ -274,6 +280,15 @@ static sluice_status build_columns(borrowing *b, sluice_error *err)
     for (uint32_t i = 0; i < b->type->property_count; i++)
         if (b->column_changes[i])
             PF_TRY(view_column(&b->columns[i], b->type->properties[i].type, &b->views[i], err));
+    return SLUICE_OK;
+}
+
+/* The same for a numeric overlay. */
+static sluice_status build_numbers(borrowing *b, sluice_error *err)
+{
+    PF_TRY(wk_overlay_update_batch(&b->overlay, b->request->updates + b->first, b->row_changes + b->first, err));
+    for (uint32_t i = 0; i < b->type->property_count; i++)
+        b->views[i] = b->column_changes[i] ? b->overlay.columns[i].updated : (st_column){0};
     return SLUICE_OK;
 }
 
@@ -455,7 +470,7 @@ static sluice_status create_file(borrowing *b, wk_staged *thin, sluice_error *er
 static sluice_status write_batch(borrowing *b, uint32_t batch, sluice_error *err)
 {
     PF_TRY(wk_overlay_read_batch(&b->overlay, batch, err));
-    PF_TRY(build_columns(b, err));
+    PF_TRY(b->overlay.is_numeric ? build_numbers(b, err) : build_columns(b, err));
     PF_TRY(check_row_sizes(b, err));
     if (b->commits)
         PF_TRY(fill_commits(b, err));
@@ -519,7 +534,7 @@ sluice_status wk_borrow_update(const wk_borrow *request, st_row_set *changed, wk
 
     *ret_thin = (wk_staged){.table = b.type->table, .updates = true};
     PF_TRY(st_table_reader_get(request->base, b.type->table, &b.reader, err));
-    PF_ASSERT(request->source < b.reader->list.count);
+    PF_ASSERT(request->source < b.reader->list.count && st_row_set_count(changed) == 0);
     b.source = &b.reader->list.fragments[request->source];
     PF_GOTO(
         status, done,

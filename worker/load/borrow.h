@@ -39,7 +39,7 @@ typedef struct wk_borrow {
     st_compression compression; /* that the user asks for; ST_COMPRESSION_UNSET: the table's */
 } wk_borrow;
 
-/* Adds the positions of the rows that change to `changed`. If *ret_thin has no rows, the caller must copy those.
+/* Adds the positions of the rows that change to the empty set `changed`. If *ret_thin has no rows, the caller must copy those.
  * Otherwise they are also added to `gone`. The caller frees *ret_thin, also on failure. */
 sluice_status wk_borrow_update(const wk_borrow *request, st_row_set *changed, wk_gone *gone, wk_staged *ret_thin,
                                sluice_error *err);

@@ -61,7 +61,7 @@ sluice_status wk_directory_make(const wk_spool *spool, const char *name, wk_side
 sluice_status wk_directory_open(const wk_spool *spool, const char *name, wk_side *side, wk_directory *ret_directory,
                                 sluice_error *err)
 {
-    *ret_directory = (wk_directory){.side = side};
+    *ret_directory = (wk_directory){.side = side, .fragments = wk_side_count(side)};
     return wk_spool_map(spool, name, &ret_directory->map, err);
 }
 

@@ -15,6 +15,7 @@ sluice_status wk_directory_make(const wk_spool *spool, const char *name, wk_side
 
 typedef struct wk_directory {
     wk_side *side;
+    uint32_t fragments; /* of the side */
     pf_map map;
     uint64_t at; /* the entry that the last search has ended at */
 } wk_directory;
@@ -25,5 +26,21 @@ sluice_status wk_directory_open(const wk_spool *spool, const char *name, wk_side
 void wk_directory_close(wk_directory *directory); /* safe on a zeroed one */
 /* Appends every entry with this hash, in the order of a stream. Quickest for hashes that ascend. */
 sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_places *places, sluice_error *err);
+/* The usual answer for the next of many ascending hashes, from a short walk: the wk_row_code of the only entry with it, or
+ * UINT64_MAX for none. False: the hash is far ahead or has several entries, so it needs wk_directory_find. */
+static inline bool wk_directory_step(wk_directory *directory, uint64_t hash, uint64_t *ret_row)
+{
+    enum { WALK = 32 };
+    const st_run_entry *entries = (const void *)directory->map.data;
+    uint64_t at = directory->at;
+
+    if (at + WALK >= directory->map.length / sizeof *entries || entries[at + WALK].hash <= hash)
+        return false;
+    while (entries[at].hash < hash)
+        at++;
+    directory->at = at;
+    *ret_row = entries[at].hash == hash ? entries[at].position : UINT64_MAX;
+    return entries[at].hash != hash || (entries[at + 1].hash != hash && *ret_row >> 32 < directory->fragments);
+}
 
 #endif

@@ -15,7 +15,8 @@ typedef struct matching {
     wk_side *load, *base;
     st_table_reader *reader; /* of the base */
     wk_run_plan *plans;
-    wk_stream *stream;
+    bool exact, has_sought;
+    uint64_t sought;   /* the hash of the group */
     wk_lookup *lookup; /* NULL: there is a directory */
     wk_directory directory;
     wk_places found;
@@ -84,29 +85,43 @@ static sluice_status find_in_base(matching *m, uint64_t hash, bool exact, sluice
     return SLUICE_OK;
 }
 
-static sluice_status match_hash(matching *m, uint64_t hash, bool exact, sluice_error *err)
+static sluice_status match_entry(matching *m, const st_run_entry *entry, uint64_t *ret_place, sluice_error *err)
 {
-    const wk_match *request = m->request;
-    uint64_t next;
-    bool sought = false;
+    uint32_t member = 0;
 
-    while (wk_stream_peek(m->stream, &next) && next == hash) {
-        wk_place place;
-        uint32_t member = 0;
-        PF_TRY(wk_stream_next(m->stream, &place, err));
-        if (place.position < request->low || place.position >= request->high)
+    if (!m->has_sought || m->sought != entry->hash)
+        PF_TRY(find_in_base(m, entry->hash, m->exact, err));
+    m->has_sought = true;
+    m->sought = entry->hash;
+    if (!m->places || m->group.members.count != 1) /* else confirm_matches compares the keys */
+        PF_TRY(wk_group_find(&m->group, &(wk_place){m->load, 0, entry->position}, &m->plans[0], &member, err));
+    *ret_place = member == UINT32_MAX
+                     ? WK_MATCH_NONE
+                     : wk_row_code(m->group.members.items[member].fragment, m->group.members.items[member].position);
+    return SLUICE_OK;
+}
+
+/* The chunk has one run, so its blocks come in the order of the hashes. */
+static sluice_status match_block(void *context, uint32_t fragment, const st_run_entry *entries, uint64_t count,
+                                 sluice_error *err)
+{
+    matching *m = context;
+    const wk_match *request = m->request;
+    const uint64_t low = request->low, rows = request->high - low;
+
+    PF_ALWAYS(fragment == 0);
+    for (uint64_t i = 0; m->places && i < count; i++)
+        if (entries[i].position - low < rows)
+            __builtin_prefetch(&m->places[entries[i].position - low], 1);
+    for (const st_run_entry *entry = entries; entry < entries + count && (m->places || m->count == 0); entry++) {
+        uint64_t place = WK_MATCH_NONE;
+        if (entry->position - low >= rows || (request->dead && st_row_set_contains(request->dead, entry->position)))
             continue;
-        if (!sought)
-            PF_TRY(find_in_base(m, hash, exact, err));
-        sought = true;
-        if (!m->places || m->group.members.count != 1) /* else confirm_matches compares the keys */
-            PF_TRY(wk_group_find(&m->group, &place, &m->plans[0], &member, err));
-        if (member == UINT32_MAX)
-            continue;
-        m->count++;
+        if (m->lookup || !m->places || !wk_directory_step(&m->directory, entry->hash, &place))
+            PF_TRY(match_entry(m, entry, &place, err));
+        m->count += place != WK_MATCH_NONE;
         if (m->places)
-            m->places[place.position - request->low] =
-                wk_row_code(m->group.members.items[member].fragment, m->group.members.items[member].position);
+            m->places[entry->position - low] = place;
     }
     return SLUICE_OK;
 }
@@ -139,20 +154,16 @@ static sluice_status match(matching *m, wk_catalogue *alone, sluice_error *err)
     static const wk_range all = {0, UINT64_MAX};
     const wk_match *request = m->request;
     uint32_t plan_count = 0;
-    uint64_t hash;
-    bool exact = false;
 
     PF_TRY(wk_side_of_load(request->spool->volume, request->type, alone, &m->load, err));
     PF_TRY(wk_side_of_base(request->base, request->type, &m->base, err));
     PF_TRY(st_table_reader_get(request->base, request->type->table, &m->reader, err));
     PF_TRY(wk_run_plans(request->type, &m->plans, &plan_count, err));
     PF_ASSERT(m->plans[0].use == ST_RUN_KEY);
-    PF_TRY(wk_run_is_exact(request->schema, request->type, &m->plans[0], &exact, err));
-    PF_TRY(wk_stream_open(m->load, ST_RUN_KEY, 0, all, &m->stream, err));
+    PF_TRY(wk_run_is_exact(request->schema, request->type, &m->plans[0], &m->exact, err));
     PF_TRY(open_base_keys(m, all, err));
-    while (wk_stream_peek(m->stream, &hash) && (m->places || m->count == 0))
-        PF_TRY(match_hash(m, hash, exact, err));
-    return m->places && !exact ? confirm_matches(m, err) : SLUICE_OK;
+    PF_TRY(wk_stream_blocks(m->load, ST_RUN_KEY, all, false, match_block, m, err));
+    return m->places && !m->exact ? confirm_matches(m, err) : SLUICE_OK;
 }
 
 sluice_status wk_match_rows(const wk_match *request, uint64_t *places, uint64_t *ret_count, sluice_error *err)
@@ -167,7 +178,6 @@ sluice_status wk_match_rows(const wk_match *request, uint64_t *places, uint64_t 
     wk_places_free(&m.found);
     wk_lookup_close(m.lookup);
     wk_directory_close(&m.directory);
-    wk_stream_close(m.stream);
     wk_side_close(m.load);
     wk_side_close(m.base);
     free(m.plans);

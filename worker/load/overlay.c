@@ -1,6 +1,7 @@
 /* See overlay.h. */
 #include "worker/load/overlay.h"
 
+#include "platform/bytes.h"
 #include "store/arrow/bits.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/state/layout.h"
@@ -72,13 +73,18 @@ sluice_status wk_overlay_open(wk_overlay *overlay, const wk_match *like, const w
     upsert->keep = keep;
     upsert->only = overlay->is_given;
     PF_TRY(find_given(overlay, staged, updates, source->rows, err));
+    overlay->is_numeric = !keep;
+    for (size_t k = 0; k < overlay->given.count; k++)
+        overlay->is_numeric &= st_type_width(upsert->specs[overlay->given.items[k]].type) > 0;
     return st_fragment_open_columns(like->spool->volume, like->type->table, source, &choice, &overlay->fragment, err);
 }
 
 void wk_overlay_close(wk_overlay *overlay)
 {
-    for (uint32_t i = 0; overlay->columns && i < overlay->upsert.count; i++)
+    for (uint32_t i = 0; overlay->columns && i < overlay->upsert.count; i++) {
         st_column_builder_free(overlay->columns[i].builder);
+        pf_buffer_free(&overlay->columns[i].buffer);
+    }
     free(overlay->columns);
     free(overlay->is_given);
     free(overlay->given.items);
@@ -124,8 +130,7 @@ static inline bool is_same(st_datum a, st_datum b)
 {
     if (!a.bytes || !b.bytes || a.length != b.length)
         return !a.bytes && !b.bytes;
-    /* The compiler inlines a comparison of constant length. */
-    return a.length == sizeof(uint64_t) ? memcmp(a.bytes, b.bytes, sizeof(uint64_t)) == 0
+    return a.length == sizeof(uint64_t) ? pf_get_u64(a.bytes) == pf_get_u64(b.bytes)
                                         : memcmp(a.bytes, b.bytes, a.length) == 0;
 }
 
@@ -169,6 +174,25 @@ static sluice_status apply_rules(wk_overlay *overlay, wk_staged_row *staged, uin
     return SLUICE_OK;
 }
 
+void wk_overlay_prefetch(const wk_overlay *overlay, const uint64_t *codes, uint64_t count)
+{
+    count = count < WK_OVERLAY_AHEAD ? count : WK_OVERLAY_AHEAD;
+    for (size_t k = 0; k < overlay->given.count; k++) {
+        const uint32_t i = overlay->given.items[k];
+        const size_t width = st_type_width(overlay->upsert.specs[i].type);
+        for (const uint64_t *code = codes; code < codes + count; code++) {
+            if (*code == WK_MATCH_NONE)
+                continue;
+            const wk_staged_row staged = wk_staged_rows_get(overlay->staged, *code);
+            const st_column *column = &staged.columns[i];
+            if (column->offsets)
+                __builtin_prefetch(column->offsets + staged.row);
+            else if (column->values)
+                __builtin_prefetch((const uint8_t *)column->values + staged.row * width);
+        }
+    }
+}
+
 sluice_status wk_overlay_update(wk_overlay *overlay, uint64_t row, uint64_t code, bool *ret_changed, sluice_error *err)
 {
     wk_staged_row staged = wk_staged_rows_get(overlay->staged, code);
@@ -186,5 +210,71 @@ sluice_status wk_overlay_update(wk_overlay *overlay, uint64_t row, uint64_t code
             any = column->changed = true;
     }
     *ret_changed = any;
+    return SLUICE_OK;
+}
+
+/* ---- a batch of numbers ---- */
+
+/* Finds the new values of some rows before any is read, so that their cache misses overlap. NULL stands for null. */
+static void locate_values(const wk_overlay *overlay, uint32_t i, const uint64_t *codes, uint64_t first, uint64_t end,
+                          const uint8_t **ret_values)
+{
+    const st_column *stored = &overlay->columns[i].stored;
+    const size_t width = st_type_width(stored->type);
+
+    for (uint64_t row = first; row < end; row++, ret_values++) {
+        const st_column *from = stored;
+        uint64_t at = row;
+        if (codes[row] != WK_MATCH_NONE) {
+            const wk_staged_row staged = wk_staged_rows_get(overlay->staged, codes[row]);
+            if (!is_absent(&staged, i)) {
+                from = &staged.columns[i];
+                at = staged.row;
+            }
+        }
+        *ret_values = st_column_is_null(from, at) ? NULL : (const uint8_t *)from->values + at * width;
+        __builtin_prefetch(*ret_values);
+    }
+}
+
+static sluice_status update_numbers(wk_overlay *overlay, uint32_t i, const uint64_t *codes, bool *changes,
+                                    sluice_error *err)
+{
+    wk_overlay_column *column = &overlay->columns[i];
+    const st_column stored = column->stored;
+    const size_t width = st_type_width(stored.type), rows = overlay->rows;
+    const uint8_t *located[WK_OVERLAY_AHEAD];
+    uint64_t nulls = 0;
+
+    PF_TRY(pf_buffer_reserve(&column->buffer, rows * width + rows / 8 + 1, err));
+    uint8_t *values = column->buffer.data, *validity = values + rows * width;
+    memset(validity, 0xff, rows / 8 + 1);
+    for (size_t row = 0; row < rows; row++) {
+        if (row % WK_OVERLAY_AHEAD == 0)
+            locate_values(overlay, i, codes, row, rows - row < WK_OVERLAY_AHEAD ? rows : row + WK_OVERLAY_AHEAD,
+                          located);
+        const uint8_t *value = located[row % WK_OVERLAY_AHEAD];
+        const uint8_t *old = st_column_is_null(&stored, row) ? NULL : (const uint8_t *)stored.values + row * width;
+        if (!is_same((st_datum){value, width}, (st_datum){old, width}))
+            changes[row] = column->changed = true;
+        if (!value) {
+            memset(values + row * width, 0, width);
+            st_bit_clear(validity, row);
+            nulls++;
+        } else if (width == sizeof(uint64_t)) { /* the compiler inlines this copy */
+            memcpy(values + row * width, value, sizeof(uint64_t));
+        } else {
+            memcpy(values + row * width, value, width);
+        }
+    }
+    column->updated = (st_column){stored.type, rows, nulls, nulls > 0 ? validity : NULL, .values = values};
+    return SLUICE_OK;
+}
+
+sluice_status wk_overlay_update_batch(wk_overlay *overlay, const uint64_t *codes, bool *changes, sluice_error *err)
+{
+    PF_ASSERT(overlay->is_numeric);
+    for (size_t k = 0; k < overlay->given.count; k++)
+        PF_TRY(update_numbers(overlay, overlay->given.items[k], codes, changes, err));
     return SLUICE_OK;
 }

@@ -16,6 +16,8 @@ typedef struct wk_overlay_column {
     st_column_builder *builder; /* holds it, if the fragment has another type or lacks the column */
     st_datum value;             /* of the row that was updated last */
     bool changed;               /* in any row so far */
+    st_column updated;          /* by wk_overlay_update_batch */
+    pf_buffer buffer;           /* its values, then its validity */
 } wk_overlay_column;
 
 typedef struct wk_overlay {
@@ -26,7 +28,8 @@ typedef struct wk_overlay {
     wk_overlay_column *columns; /* per property */
     bool *is_given;             /* likewise */
     PF_ARRAY(uint32_t) given;
-    int holder; /* st_properties_holder */
+    int holder;      /* st_properties_holder */
+    bool is_numeric; /* all given columns have a fixed width, and no row needs more rules */
     wk_upsert upsert;
     wk_upsert_output completed;
 } wk_overlay;
@@ -42,6 +45,11 @@ sluice_status wk_overlay_read_batch(wk_overlay *overlay, uint32_t batch, sluice_
 sluice_status wk_overlay_read_column(wk_overlay *overlay, uint32_t column, sluice_error *err);
 /* Sets `value` of each given column, for a row of the batch and the staged row with this wk_row_code. */
 sluice_status wk_overlay_update(wk_overlay *overlay, uint64_t row, uint64_t code, bool *ret_changed, sluice_error *err);
+/* If it is numeric: the same for all rows, column by column. It sets `updated`, and the flag of each row that changes. */
+sluice_status wk_overlay_update_batch(wk_overlay *overlay, const uint64_t *codes, bool *changes, sluice_error *err);
+/* An input in random order would miss the processor's caches in each row, so callers announce the next rows' codes. */
+#define WK_OVERLAY_AHEAD 64u
+void wk_overlay_prefetch(const wk_overlay *overlay, const uint64_t *codes, uint64_t count);
 
 static inline st_datum wk_overlay_cell(const st_column *column, uint64_t row)
 {

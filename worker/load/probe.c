@@ -346,6 +346,7 @@ static sluice_status run_last(checking *c, sluice_error *err)
             else
                 c->group.members.items[member] = place;
         }
+        PF_TRY(wk_stream_skip_singles(c->stream, err));
         if (rows < 2)
             continue;
         PF_TRY(wk_stream_skip(c->behind, hash, err));

@@ -55,11 +55,14 @@ static sluice_status read_absent(const wk_staged_rows *rows, wk_staged_chunk *ch
         PF_TRY(wk_spool_map(rows->spool, chunk->absent_name, &chunk->absent, err));
         if (chunk->absent.length != stride * chunk->staged->add.fragment.rows)
             return pf_fail(err, SLUICE_CORRUPT, "a task's result is incomplete");
+        const bool is_uniform =
+            memcmp(chunk->absent.data, chunk->absent.data + stride, chunk->absent.length - stride) == 0;
+        chunk->stride = is_uniform ? 0 : stride;
     }
     for (uint32_t i = 0; i < count; i++) {
         if (i % 8 == 0 && chunk->absent.data && !rows->clears_absent) {
             lacked = UINT8_MAX;
-            for (size_t at = i / 8; at < chunk->absent.length; at += stride)
+            for (size_t at = i / 8; at < (chunk->stride ? chunk->absent.length : stride); at += stride)
                 lacked &= chunk->absent.data[at];
         }
         chunk->gives[i] = !st_bit(&lacked, i % 8) && !st_type_key_has(rows->type, i);

@@ -21,6 +21,7 @@ typedef struct wk_staged_chunk {
     /* Once it is open: */
     st_fragment *fragment;
     pf_map absent;
+    size_t stride; /* in it; 0 if all records lack the same values */
     wk_staged_batch *batches;
     uint32_t *batch_at; /* per WK_STAGED_STEP positions: the batch of the first */
     bool *gives;        /* per column: some record may change it */
@@ -51,12 +52,12 @@ void wk_staged_rows_free(wk_staged_rows *rows);    /* safe on a zeroed one */
 static inline wk_staged_row wk_staged_rows_get(const wk_staged_rows *rows, uint64_t code)
 {
     const wk_staged_chunk *chunk = &rows->chunks.items[code >> 32];
-    const uint64_t position = (uint32_t)code, stride = (rows->type->property_count + 7) / 8;
+    const uint64_t position = (uint32_t)code;
     const wk_staged_batch *batch = &chunk->batches[chunk->batch_at[position / WK_STAGED_STEP]];
 
     while (position >= batch->end)
         batch++;
-    return (wk_staged_row){batch->columns, chunk->absent.data ? chunk->absent.data + position * stride : NULL,
+    return (wk_staged_row){batch->columns, chunk->absent.data ? chunk->absent.data + position * chunk->stride : NULL,
                            position - batch->first};
 }
 

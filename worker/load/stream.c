@@ -11,7 +11,7 @@ typedef struct source {
     wk_entries in;
     uint32_t fragment;
     bool only_hashes;
-    bool may_have_dead; /* while draining */
+    bool may_have_dead; /* when its stream was opened */
     st_run_cursor cursor;
     const st_run_entry *at, *end; /* of the block being read */
 } source;
@@ -114,7 +114,7 @@ static sluice_status settle(wk_stream *stream, source *s, bool *ret_any, sluice_
         if (s->at == s->end)
             PF_TRY(refill(s, err));
         *ret_any = s->at != s->end;
-        if (!*ret_any || !wk_side_is_dead(stream->side, s->fragment, s->at->position))
+        if (!*ret_any || !s->may_have_dead || !wk_side_is_dead(stream->side, s->fragment, s->at->position))
             return SLUICE_OK;
     }
 }
@@ -123,6 +123,7 @@ static sluice_status start(wk_stream *stream, wk_range range, sluice_error *err)
 {
     for (uint32_t i = 0; i < stream->count; i++) {
         bool any = false;
+        stream->sources[i].may_have_dead = wk_side_may_have_dead(stream->side, i);
         PF_TRY(seek(&stream->sources[i], range, err));
         PF_TRY(settle(stream, &stream->sources[i], &any, err));
         if (any)
@@ -215,6 +216,26 @@ sluice_status wk_stream_skip(wk_stream *stream, uint64_t hash, sluice_error *err
     return SLUICE_OK;
 }
 
+sluice_status wk_stream_skip_singles(wk_stream *stream, sluice_error *err)
+{
+    struct head *heap = stream->heap;
+
+    while (stream->heap_count > 0) {
+        source *s = &stream->sources[heap[0].source];
+        const uint64_t hash = heap[0].hash;
+        if (s->end - s->at < 2 || s->at[1].hash == hash || (stream->heap_count > 1 && heap[1].hash == hash) ||
+            (stream->heap_count > 2 && heap[2].hash == hash))
+            break;
+        if (s->may_have_dead) {
+            PF_TRY(drop_first(stream, err));
+            continue;
+        }
+        heap[0].hash = (++s->at)->hash;
+        heap_sift(heap, stream->heap_count, 0);
+    }
+    return SLUICE_OK;
+}
+
 sluice_status wk_stream_skip_hash(wk_stream *stream, uint64_t hash, sluice_error *err)
 {
     uint64_t next;
@@ -262,7 +283,6 @@ sluice_status wk_stream_drain(wk_stream *stream, wk_sorted_fn *each, void *conte
 
     for (uint32_t i = 0; i < stream->count; i++) {
         entries += stream->sources[i].in.count;
-        stream->sources[i].may_have_dead = wk_side_may_have_dead(stream->side, i);
     }
     while (entries >> bits > WINDOW_ENTRIES + (uint64_t)RUN_ENTRIES * stream->count)
         bits++;

@@ -31,6 +31,8 @@ bool wk_stream_peek(const wk_stream *stream, uint64_t *ret_hash);
 sluice_status wk_stream_next(wk_stream *stream, wk_place *ret_place, sluice_error *err);
 /* Passes over entries below `hash`. */
 sluice_status wk_stream_skip(wk_stream *stream, uint64_t hash, sluice_error *err);
+/* Between two hashes: passes over entries that are alone with theirs. It may stop early. */
+sluice_status wk_stream_skip_singles(wk_stream *stream, sluice_error *err);
 /* Passes over the rest of one hash, having taken at least one entry of it. */
 sluice_status wk_stream_skip_hash(wk_stream *stream, uint64_t hash, sluice_error *err);
 
