@@ -12,7 +12,8 @@
  * Invariants:
  *   1. Values, counts and the result equal those of a full pass on the new base, if that met the stored rows in the same order.
  *      Kept edits keep their change sets and any growth of the schema, even the part that only stale rows needed.
- *   2. A plan with kept edits reads every table that can decide the effect entirely, so it needs no read of the lost one.
+ *   2. A plan that keeps edits or an effect reads every table that can decide it entirely. The old probes would not do: on the
+ *      new base, the statements would have met other candidates and columns.
  *   3. A redo reports no violation. It leaves that to a full pass, which starts from an empty plan.
  *
  * Crash rule: the lost plan is in memory only. Its files are synced, and are orphans until a commit names them.
@@ -74,6 +75,7 @@ sluice_status ad_redo_find_row(const ad_redo *redo, qy_version version, uint64_t
                                uint64_t *ret_place, sluice_error *err);
 /* After each ST_WATCH_ROWS rows of a table: checks the limits, and may free decompressed columns that no graph holds. */
 sluice_status ad_redo_step(const ad_redo *redo, uint64_t table, sluice_error *err);
+sluice_status ad_redo_read_tables(const ad_redo *redo, sluice_error *err); /* invariant 2 */
 /* Plans the pending writes of a graph on QY_NOW, together with the kept edits. */
 sluice_status ad_redo_plan_graph(ad_redo *redo, qy_graph *graph, sluice_error *err);
 

@@ -121,7 +121,8 @@ static sluice_status complete_rows(ad_redo *redo, qy_usage_check *all, bool *ret
         return ad_redo_plan_graph(redo, all->completed, err);
     PF_TRY(ad_stamp_commit(writer, redo->write, err));
     redo->effect.schema = writer->effect.schema ? st_schema_share(writer->effect.schema) : NULL;
-    return ad_plan_effect(writer, redo->write, &writer->effect, NULL, err);
+    PF_TRY(ad_plan_effect(writer, redo->write, &writer->effect, NULL, err));
+    return ad_redo_read_tables(redo, err);
 }
 
 sluice_status ad_redo_complete(ad_redo *redo, bool *ret_done, sluice_error *err)

@@ -332,6 +332,14 @@ static sluice_status keep_edit(const ad_redo *redo, const st_edit *lost, st_edit
     return st_row_set_count(gone) > 0 || edit->add_count > 0 ? ad_commit_edit(write, edit, gone, err) : SLUICE_OK;
 }
 
+sluice_status ad_redo_read_tables(const ad_redo *redo, sluice_error *err)
+{
+    for (uint32_t type = 0; type < redo->schema->type_count; type++)
+        if (redo->stale[type])
+            PF_TRY(ad_commit_read_table(redo->write, CO_READ_WHOLE_TABLE, redo->schema->types[type].table, err));
+    return SLUICE_OK;
+}
+
 static sluice_status keep_edits(const ad_redo *redo, sluice_error *err)
 {
     const ad_lost *lost = redo->lost;
@@ -350,9 +358,7 @@ static sluice_status keep_edits(const ad_redo *redo, sluice_error *err)
         PF_TRY(status);
     }
     PF_TRY(copy_changes(&lost->changes, &write->delta, &write->delta.changes, err));
-    for (uint32_t type = 0; type < redo->schema->type_count; type++)
-        if (redo->stale[type])
-            PF_TRY(ad_commit_read_table(write, CO_READ_WHOLE_TABLE, redo->schema->types[type].table, err));
+    PF_TRY(ad_redo_read_tables(redo, err));
     return ad_gate_branch(write, err);
 }
 

@@ -176,8 +176,10 @@ static sluice_status check_edge_key(check *c, qy_table *table, qy_pending *edge)
         PF_TRY(qy_hash_all(c->graph, member, 1, &hash, c->err));
     }
     PF_TRY(qy_locate_same_key(c->graph, qy_pending_ref(edge), &place, c->err));
-    if (place != QY_NO_ROW && !qy_row_is_deleted(table, place))
+    if (place != QY_NO_ROW && !qy_row_is_deleted(table, place)) {
+        qy_use_table(c->graph, table, QY_LISTS); /* with ON ERROR, the statement goes on and commits */
         return fail_key(c);
+    }
     const uint32_t tag = qy_hash_tag(hash);
     const qy_hashed_row *last = qy_hashed_rows_find(&table->edge_keys, tag);
     for (const qy_hashed_row *other = last; other; other = other->previous) {

@@ -46,21 +46,25 @@ static sluice_status read_property(const versions *of, qy_version version, qy_na
 
 /* ---- differences from QY_BEFORE ---- */
 
-static sluice_status compare_column(const versions *of, qy_version later, int column, bool *ret_differs)
+/* `column`: in the layout, where an edge's endpoints come first. */
+static sluice_status compare_cells(const versions *of, qy_version later, uint32_t column, bool *ret_differs)
 {
     st_column cells[2];
     uint64_t rows[2];
-    *ret_differs = false;
-    if (column < 0)
-        return SLUICE_OK;
     for (unsigned i = 0; i < 2; i++) {
         const qy_version version = i == 0 ? QY_BEFORE : later;
-        PF_TRY(st_element_column((st_element){of->tables[version]->reader, ref_in(of, version).id},
-                                 qy_first_property(of->tables[version]) + (uint32_t)column, &cells[i], &rows[i],
-                                 of->err));
+        PF_TRY(st_element_column((st_element){of->tables[version]->reader, ref_in(of, version).id}, column, &cells[i],
+                                 &rows[i], of->err));
     }
     *ret_differs = !st_value_same(&cells[0], rows[0], &cells[1], rows[1]);
     return SLUICE_OK;
+}
+
+static sluice_status compare_column(const versions *of, qy_version later, int column, bool *ret_differs)
+{
+    *ret_differs = false;
+    return column < 0 ? SLUICE_OK
+                      : compare_cells(of, later, qy_first_property(of->tables[later]) + (uint32_t)column, ret_differs);
 }
 
 /* Spilled values are compared as tagged JSON: 1 is not 1.0, and the writers' spellings do not count. */
@@ -97,6 +101,8 @@ static bool uses_entire_column(const versions *of, uint32_t column)
 static sluice_status check_update(const versions *of, bool *ret_is_suspect)
 {
     *ret_is_suspect = of->row->is_edited && of->use->creates && of->use->deletes; /* the plan may have replaced it */
+    for (uint32_t end = 0; end < qy_first_property(of->tables[QY_BEFORE]) && !*ret_is_suspect; end++)
+        PF_TRY(compare_cells(of, QY_NOW, end, ret_is_suspect)); /* a deleted edge's id may be given again */
     for (uint32_t i = 0; i < of->tables[QY_BEFORE]->type->property_count && !*ret_is_suspect; i++)
         if (uses_entire_column(of, i))
             PF_TRY(compare_column(of, QY_NOW, (int)i, ret_is_suspect));
