@@ -6,6 +6,7 @@
  */
 #include "adapters/query/redo.h"
 #include "adapters/common/commit.h"
+#include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "store/rules/rule_check.h"
 #include "store/schema/copy.h"
@@ -53,7 +54,7 @@ static sluice_status note_plan(ad_writer *writer, const co_write *write, st_sche
     return SLUICE_OK;
 }
 
-sluice_status ad_redo_note(ad_writer *writer, const co_write *write, sluice_error *err)
+sluice_status ad_redo_note(ad_writer *writer, co_write *write, sluice_error *err)
 {
     const st_commit *commit = &write->delta.commit;
     qy_usage **usage = &writer->effect.usage;
@@ -63,6 +64,8 @@ sluice_status ad_redo_note(ad_writer *writer, const co_write *write, sluice_erro
     PF_ASSERT(!writer->lost);
     if (!is_row_local && !is_large)
         return SLUICE_OK;
+    if (write->arms)
+        PF_TRY(co_write_validate_early(write, err));
     PF_TRY(PF_NEW(writer->lost, 1, err));
     *writer->lost = (ad_lost){.first_head = st_snapshot_view(write->base)->head, .is_row_local = is_row_local};
     writer->lost->is_large = is_large;
@@ -174,6 +177,8 @@ static sluice_status use_method(ad_writer *writer, co_write *write, st_snapshot 
     sluice_status status = open_views(&redo, err);
     if (status == SLUICE_OK)
         status = runs_again ? ad_redo_local(&redo, ret_done, err) : ad_redo_complete(&redo, ret_done, err);
+    if (status == SLUICE_OK && *ret_done && write->arms)
+        status = co_write_validate_early(write, err);
     mut_spool_close(redo.spool);
     for (qy_version version = QY_BEFORE; version < QY_VERSIONS; version++)
         if (redo.views[version] != old && redo.views[version] != write->base)

@@ -5,6 +5,7 @@
  *   redo_local.c     a row-local statement runs again on the stale rows
  *   redo_complete.c  any statements whose usage is unchanged do not run at all; their stale rows are *completed* again
  *   redo_kept.c      the lost plan's edits, without the stale rows
+ *   redo_plan.c      the new plan, and its constraints that span types
  *
  * Either method yields an effect on the stale rows in the new base. The new plan is that effect, plus the kept edits.
  * It then becomes the lost plan, so each redo examines only the commits since the previous one.
@@ -15,6 +16,7 @@
  *   2. A plan that keeps edits or an effect reads every table that can decide it entirely. The old probes would not do: on the
  *      new base, the statements would have met other candidates and columns.
  *   3. A redo reports no violation. It leaves that to a full pass, which starts from an empty plan.
+ *   4. A lost plan with staged edits has passed the validator.
  *
  * Crash rule: the lost plan is in memory only. Its files are synced, and are orphans until a commit names them.
  */
@@ -76,6 +78,10 @@ sluice_status ad_redo_find_row(const ad_redo *redo, qy_version version, uint64_t
 /* After each ST_WATCH_ROWS rows of a table: checks the limits, and may free decompressed columns that no graph holds. */
 sluice_status ad_redo_step(const ad_redo *redo, uint64_t table, sluice_error *err);
 sluice_status ad_redo_read_tables(const ad_redo *redo, sluice_error *err); /* invariant 2 */
+sluice_status ad_redo_keep_edits(const ad_redo *redo, sluice_error *err);  /* adds them to the plan */
+
+/* ---- redo_plan.c ---- */
+
 /* Plans the pending writes of a graph on QY_NOW, together with the kept edits. */
 sluice_status ad_redo_plan_graph(ad_redo *redo, qy_graph *graph, sluice_error *err);
 

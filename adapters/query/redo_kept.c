@@ -6,7 +6,6 @@
 #include "adapters/query/redo.h"
 #include "coord/read_set/rule_reads.h"
 #include "coord/stages/reserve.h"
-#include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "store/diff/touched.h"
 #include "store/fragment/unpacked.h"
@@ -340,7 +339,7 @@ sluice_status ad_redo_read_tables(const ad_redo *redo, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status keep_edits(const ad_redo *redo, sluice_error *err)
+sluice_status ad_redo_keep_edits(const ad_redo *redo, sluice_error *err)
 {
     const ad_lost *lost = redo->lost;
     co_write *write = redo->write;
@@ -360,45 +359,4 @@ static sluice_status keep_edits(const ad_redo *redo, sluice_error *err)
     PF_TRY(copy_changes(&lost->changes, &write->delta, &write->delta.changes, err));
     PF_TRY(ad_redo_read_tables(redo, err));
     return ad_gate_branch(write, err);
-}
-
-static bool may_change_rule_value(const st_schema *schema, const st_change *update)
-{
-    const st_type_def *type = st_schema_find_table(schema, update->table);
-    const int column = st_type_find_property_id(type, update->property);
-    if (column < 0 || st_property_is_hidden(&type->properties[column]))
-        return true;
-    for (uint32_t i = 0; i < schema->rule_count; i++)
-        for (uint32_t k = 0; st_rule_is_constraint(&schema->rules[i]) && k < schema->rules[i].count; k++)
-            if (strcmp(schema->rules[i].properties[k], type->properties[column].name) == 0)
-                return true;
-    return false;
-}
-
-/* Do the kept rows have the labels and unique values of those that they replace? They were valid in the lost plan, so the
- * validator then need not read them all again while other writers wait. */
-static bool keeps_rule_values(const ad_redo *redo)
-{
-    const st_changes *changes = &redo->lost->changes;
-    for (uint32_t i = 0; i < changes->count; i++)
-        if (changes->items[i].space == ST_SPACE_ROW_UPDATED && may_change_rule_value(redo->schema, &changes->items[i]))
-            return false;
-    return redo->lost->inserted == 0;
-}
-
-sluice_status ad_redo_plan_graph(ad_redo *redo, qy_graph *graph, sluice_error *err)
-{
-    ad_writer *writer = redo->writer;
-    co_write *write = redo->write;
-    PF_TRY(ad_take_effect(write, graph, &redo->effect, &redo->spool, err));
-    if (redo->keeps_edits && redo->effect.schema)
-        return ad_redo_give_up(err);
-    if (redo->grows)
-        redo->effect.schema = st_schema_share(redo->schema);
-    PF_TRY(ad_stamp_commit(writer, write, err));
-    write->arms |= redo->keeps_edits;
-    PF_TRY(ad_plan_effect(writer, write, &redo->effect, redo->spool, err));
-    if (redo->keeps_edits && keeps_rule_values(redo))
-        PF_TRY(co_write_validate_early(write, err));
-    return redo->keeps_edits ? keep_edits(redo, err) : SLUICE_OK;
 }

@@ -181,7 +181,7 @@ co_step_fn ad_query_plan; /* its context is an ad_writer */
 
 /* ---- redo.c ---- */
 
-sluice_status ad_redo_note(ad_writer *writer, const co_write *write, sluice_error *err); /* after a full pass */
+sluice_status ad_redo_note(ad_writer *writer, co_write *write, sluice_error *err); /* after a full pass */
 /* Needs writer->lost. *ret_done false: it has forgotten that, and the plan needs a full pass. */
 sluice_status ad_redo_plan(ad_writer *writer, co_write *write, bool *ret_done, sluice_error *err);
 void ad_redo_forget(ad_writer *writer);

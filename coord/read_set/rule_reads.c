@@ -63,6 +63,12 @@ sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, s
     return insert(&changes->items[changes->count - 1], hash_of(rule, value), err);
 }
 
+sluice_status co_change_all_spread_values(st_changes *changes, const st_rule *rule, sluice_error *err)
+{
+    return PF_APPEND(changes->items, changes->count, err,
+                     (st_change){table_of(rule), .space = ST_SPACE_UNIQUE_SET, .whole = true});
+}
+
 void co_drop_repeatable_reads(co_read_set *reads)
 {
     uint32_t kept = 0;

@@ -19,6 +19,7 @@ sluice_status co_read_hash(co_read_set *reads, co_read like, uint64_t hash, slui
 /* For a spread rule. */
 sluice_status co_read_spread_value(co_read_set *reads, const st_rule *rule, st_datum value, sluice_error *err);
 sluice_status co_change_spread_value(st_changes *changes, const st_rule *rule, st_datum value, sluice_error *err);
+sluice_status co_change_all_spread_values(st_changes *changes, const st_rule *rule, sluice_error *err);
 /* A write that any other conflict ends (co_request.once) plans again after a change of such a read: the values of a spread rule,
  * which the validator checks again, and the rows by which a load by label found its endpoints. */
 static inline bool co_read_is_repeatable(co_read_kind kind, uint64_t table)

@@ -135,7 +135,8 @@ static sluice_status validate(co_run *run, sluice_error *err)
 sluice_status co_write_validate_early(co_write *write, sluice_error *err)
 {
     co_run *run = (co_run *)write;
-    PF_TRY(validate(run, err));
+    if (!run->is_validated)
+        PF_TRY(validate(run, err));
     run->is_validated = true;
     return SLUICE_OK;
 }

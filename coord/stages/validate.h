@@ -16,7 +16,7 @@ void co_write_restores(co_write *write);
 
 /* For the state machine, with the status of the adapter's plan. It forgets what the two above were told. */
 sluice_status co_write_validate(co_write *write, sluice_status planned, sluice_error *err);
-/* For a plan step: validates the delta as it is now, instead of afterwards. The edits that follow must violate nothing. */
+/* For a plan step: validates the delta as it is now, unless that is done already. The edits that follow must violate nothing. */
 sluice_status co_write_validate_early(co_write *write, sluice_error *err);
 
 #endif
