@@ -92,9 +92,25 @@ static sluice_status prepare_effect(ad_writer *writer, co_write *write, sluice_e
     return status;
 }
 
+static sluice_status warn_of_second_run(ad_outcome *outcome, sluice_error *err)
+{
+    co_query_summary *summary = &outcome->summary;
+    const char **warnings;
+    PF_TRY(PF_ARENA_NEW(&outcome->arena, warnings, summary->warning_count + 1, err));
+    for (size_t i = 0; i < summary->warning_count; i++)
+        warnings[i] = summary->warnings[i];
+    warnings[summary->warning_count++] =
+        "the statement ran again because other writers changed what it had read, and they may have waited for it; "
+        "add `snapshot: true` to the algorithm's options to keep its results for the graph as it was at the start";
+    summary->warnings = warnings;
+    return SLUICE_OK;
+}
+
 static sluice_status plan_full_pass(ad_writer *writer, co_write *write, sluice_error *err)
 {
     PF_TRY(prepare_effect(writer, write, err));
+    if (writer->lone && writer->repeats_algorithm)
+        PF_TRY(warn_of_second_run(&writer->lone->outcome, err));
     if (writer->spool)
         co_write_leave_queue(write);
     PF_TRY(ad_stamp_commit(writer, write, err));

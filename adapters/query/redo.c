@@ -12,8 +12,6 @@
 #include "store/schema/copy.h"
 #include "store/schema/grow.h"
 
-#define FEW_ROWS 1024u /* statements that examine and write no more simply run again */
-
 /* ---- the lost plan ---- */
 
 /* Does the growth demand nothing of the rows that others write meanwhile? */
@@ -60,7 +58,7 @@ sluice_status ad_redo_note(ad_writer *writer, co_write *write, sluice_error *err
     qy_usage **usage = &writer->effect.usage;
     const bool is_row_local = writer->lone && writer->lone->outcome.is_row_local && ad_effect_scans(&writer->effect);
     const bool is_large =
-        *usage && (*usage)->examined + commit->inserted + commit->updated + commit->deleted > FEW_ROWS;
+        *usage && (*usage)->examined + commit->inserted + commit->updated + commit->deleted > QY_FEW_ROWS;
     PF_ASSERT(!writer->lost);
     if (!is_row_local && !is_large)
         return SLUICE_OK;

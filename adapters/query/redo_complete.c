@@ -61,7 +61,7 @@ static sluice_status compare_rows(const ad_redo *redo, qy_usage_check *all, qy_t
         if (redo->lost->edits.items[i].table == use->table)
             PF_TRY(st_deleted_rows(redo->write->graph, &redo->lost->edits.items[i], edited, err));
     for (uint64_t id, count = 1; !all->differs && st_row_next(&ids, &id); count++) {
-        qy_touched_row row = {.is_edited = st_row_set_contains(edited, id)};
+        qy_touched_row row = {id, .is_edited = st_row_set_contains(edited, id)};
         for (qy_version version = QY_BEFORE; version < QY_VERSIONS; version++)
             PF_TRY(ad_redo_find_row(redo, version, use->table, id, &row.places[version], err));
         PF_TRY(qy_compare_row(all, use, type, &row, err));
@@ -111,6 +111,7 @@ static sluice_status complete_rows(ad_redo *redo, qy_usage_check *all, bool *ret
 {
     ad_writer *writer = redo->writer;
     PF_TRY(compare_tables(redo, all, err));
+    writer->repeats_algorithm |= all->differs && all->usage->has_algorithm;
     if (!all->differs)
         PF_TRY(check_claims(redo, ret_done, err));
     if (!*ret_done)
@@ -127,7 +128,7 @@ static sluice_status complete_rows(ad_redo *redo, qy_usage_check *all, bool *ret
 
 sluice_status ad_redo_complete(ad_redo *redo, bool *ret_done, sluice_error *err)
 {
-    qy_usage_check all = {.usage = redo->lost->usage};
+    qy_usage_check all = {.usage = redo->lost->usage, .only_updates = redo->lost->inserted + redo->lost->deleted == 0};
     *ret_done = false;
     if (redo->others_grew && (all.usage->reads_schema || (!redo->keeps_edits && redo->lost->grown)))
         return SLUICE_OK;

@@ -118,7 +118,9 @@ static sluice_status add_column(dependencies *all, const st_type_def *type, int 
 static sluice_status add_dependencies(dependencies *all, const st_type_def *type, const qy_table_usage *use,
                                       sluice_error *err)
 {
-    PF_TRY(PF_ARRAY_PUSH(all, err, (co_dependency){type->table, use->reads_all ? 0 : CO_WHICH_ROWS}));
+    const bool ignores_new_rows = use->is_yielded && !use->is_listed && !use->creates && use->searches.count == 0;
+    if (use->reads_all || !ignores_new_rows)
+        PF_TRY(PF_ARRAY_PUSH(all, err, (co_dependency){type->table, use->reads_all ? 0 : CO_WHICH_ROWS}));
     PF_TRY(add_column(all, type, st_type_find_property(type, st_label_property(type->edge)), err));
     for (size_t i = 0; i < use->properties.count; i++) {
         const qy_used_property *property = &use->properties.items[i];

@@ -162,6 +162,7 @@ typedef struct ad_writer {
     uint64_t effect_incarnation; /* of that view: a branch that is created again can have the same digest */
     co_query_result *lone;       /* the statement, if it commits by itself */
     struct ad_lost *lost;        /* its last plan, if a redo can use it */
+    bool repeats_algorithm;      /* because others have changed what the statements used */
     mut_spool *spool;            /* the writes of a large `effect`, until they are planned */
     /* A transaction's graph on `effect_base`, if its effect is large: a spool needs the write's attempt. */
     qy_graph *pending;

@@ -19,6 +19,7 @@
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/reason.h"
+#include "query/graph/usage.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -167,6 +168,12 @@ static sluice_status share_base(co_transaction *transaction, sluice_error *err)
     return SLUICE_OK;
 }
 
+static sluice_status open_graph(co_transaction *transaction, sluice_error *err)
+{
+    PF_TRY(qy_graph_open(transaction->snapshot, &transaction->seed, &transaction->graph, err));
+    return qy_usage_begin(transaction->graph, err);
+}
+
 static sluice_status begin(co_transaction *transaction, const char *branch, const char *at, sluice_error *err)
 {
     if (branch && !(transaction->branch = strdup(branch)))
@@ -177,7 +184,7 @@ static sluice_status begin(co_transaction *transaction, const char *branch, cons
     transaction->seed = ad_seed_of(transaction->handle, transaction->incarnation, &transaction->operation, 0);
     PF_TRY(choose_base(transaction, at, err));
     PF_TRY(share_base(transaction, err));
-    return qy_graph_open(transaction->snapshot, &transaction->seed, &transaction->graph, err);
+    return open_graph(transaction, err);
 }
 
 sluice_status co_transaction_begin(st_graph *graph, const char *branch, const pf_id *operation,
@@ -337,7 +344,7 @@ static sluice_status admit(co_transaction *transaction, ad_limits *limits, wk_ex
     transaction->snapshot = head;
     PF_TRY(check_branch(transaction->incarnation, st_snapshot_view(head)->incarnation, err));
     PF_TRY(choose_base(transaction, NULL, err));
-    PF_TRY(qy_graph_open(transaction->snapshot, &transaction->seed, &transaction->graph, err));
+    PF_TRY(open_graph(transaction, err));
     return run_again(transaction, transaction->graph, limits, err);
 }
 
@@ -350,7 +357,7 @@ static sluice_status leave_past(co_transaction *transaction, sluice_error *err)
     if (status == SLUICE_NOT_FOUND && pf_has_detail(err, "collected", "true"))
         return fail_lost("gc expired the state that the transaction reads", err);
     PF_TRY(status);
-    return qy_graph_open(transaction->snapshot, &transaction->seed, &transaction->graph, err);
+    return open_graph(transaction, err);
 }
 
 /* Before a statement runs. The first one may show that the transaction is no retry. */
@@ -407,6 +414,7 @@ static sluice_status execute(co_transaction *transaction, co_query_result *resul
     if (qy_describe(result->statement.compiled)->sorts)
         PF_TRY(qy_ties_create(&result->statement.ties, err));
     adopt_statement(transaction, &result->statement);
+    qy_usage_set_tentative(transaction->graph, !writes && transaction->access == QY_READS);
     const sluice_status status =
         ad_execute(&result->statement, transaction->graph, &result->limits, &result->outcome, err);
     if (writes && depends_on_rows(status) && st_graph_access(transaction->handle) == PF_WRITE)

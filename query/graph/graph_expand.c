@@ -72,7 +72,7 @@ static sluice_status expand_stored(expansion *at, sluice_error *err)
 {
     if (at->node.id & QY_NEW_ROW || (at->far && at->far->id & QY_NEW_ROW) || !at->edges->stored)
         return SLUICE_OK;
-    if (at->graph->usage)
+    if (at->graph->usage && qy_usage_wants_searches(at->graph, at->edges))
         PF_TRY(use_edges(at, err));
     if (at->edges->rows == 0)
         return qy_note_row(at->graph, at->node, QY_PROBE_EDGES, err);

@@ -6,6 +6,7 @@
 #include "query/graph/graph_impl.h"
 #include "store/format/mix.h"
 
+#define WRITTEN_MAX    4096u /* rows of a table */
 #define PROPERTIES_MAX 1024u /* of a table */
 #define SEARCHES_MAX   16u   /* likewise */
 #define SOUGHT_MAX     ((size_t)1 << 26)
@@ -34,7 +35,8 @@ void qy_usage_free(qy_usage *usage)
 static qy_table_usage *get_usage(const qy_graph *graph, const qy_table *table)
 {
     qy_usage *usage = graph->usage;
-    if (!usage || !graph->writable || !table->stored || usage->is_incomplete || usage->arena.failed)
+    if (!usage || !graph->writable || !table->stored || usage->is_incomplete || usage->is_suspended ||
+        usage->arena.failed)
         return NULL;
     if (table->index >= usage->tables.count &&
         PF_ARENA_RESERVE(&usage->arena, &usage->tables, table->index + 1u - usage->tables.count, NULL) != SLUICE_OK)
@@ -53,10 +55,31 @@ void qy_use_table(qy_graph *graph, const qy_table *table, qy_table_use kind)
     if (!use)
         return;
     use->is_listed |= kind == QY_LISTS && !graph->usage->is_searching;
+    use->is_yielded |= kind == QY_YIELDS;
     use->reads_all |= kind == QY_READS_ALL;
     use->creates |= kind == QY_CREATES_ROWS;
     use->deletes |= kind == QY_DELETES_ROWS;
     use->writes_extra |= kind == QY_WRITES_EXTRA;
+}
+
+void qy_usage_set_tentative(qy_graph *graph, bool is_tentative)
+{
+    if (graph->usage)
+        graph->usage->is_tentative = is_tentative;
+}
+
+void qy_usage_begin_algorithm(qy_graph *graph, bool is_snapshot)
+{
+    if (!graph->usage)
+        return;
+    graph->usage->has_algorithm |= !is_snapshot;
+    graph->usage->is_suspended = is_snapshot;
+}
+
+void qy_usage_end_algorithm(qy_graph *graph)
+{
+    if (graph->usage)
+        graph->usage->is_suspended = false;
 }
 
 void qy_use_schema(qy_graph *graph)
@@ -125,6 +148,14 @@ static void add_search(pf_arena *arena, qy_table_usage *use, const qy_names *pro
         use->searches.items[use->searches.count++] = (qy_names){names, properties->count};
 }
 
+bool qy_usage_wants_searches(qy_graph *graph, const qy_table *table)
+{
+    qy_table_usage *use = get_usage(graph, table);
+    if (use && graph->usage->is_tentative && graph->usage->sought.count >= QY_FEW_ROWS)
+        use->is_listed = true;
+    return use && !use->is_listed;
+}
+
 void qy_use_search(qy_graph *graph, const qy_table *table, const qy_names *properties, uint64_t hash)
 {
     qy_table_usage *use = get_usage(graph, table);
@@ -139,7 +170,7 @@ void qy_use_search(qy_graph *graph, const qy_table *table, const qy_names *prope
         use->is_listed = true;
     else if (number == use->searches.count)
         add_search(&graph->usage->arena, use, properties);
-    if (!use->is_listed)
+    if (qy_usage_wants_searches(graph, table))
         add_sought(graph->usage, use, number, hash);
 }
 
@@ -181,6 +212,33 @@ static void add_implied_uses(qy_graph *graph, const qy_table *table, qy_table_us
         if (nodes)
             nodes->is_reached = true;
     }
+}
+
+static sluice_status list_written(pf_arena *arena, const qy_table *table, qy_table_usage *use, sluice_error *err)
+{
+    if (table->pending.stored_count > WRITTEN_MAX)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(arena, &use->written, table->pending.stored_count, err));
+    for (size_t i = 0; use->written.count < table->pending.stored_count; i++) {
+        const uint64_t place = qy_pending_at(&table->pending, i)->id;
+        if (!(place & QY_NEW_ROW))
+            PF_TRY(st_reader_row_id(table->reader, (uint32_t)(place >> 32), (uint32_t)place,
+                                    &use->written.items[use->written.count++], err));
+    }
+    PF_ARRAY_SORT(&use->written, pf_compare_u64);
+    use->knows_written = true;
+    return SLUICE_OK;
+}
+
+sluice_status qy_use_written_rows(qy_graph *graph, sluice_error *err)
+{
+    qy_usage *usage = graph->usage;
+    if (!usage || graph->reads + usage->sought.count <= QY_FEW_ROWS)
+        return SLUICE_OK;
+    for (size_t i = 0; i < usage->tables.count; i++)
+        if (usage->tables.items[i])
+            PF_TRY(list_written(&usage->arena, graph->by_index[i], usage->tables.items[i], err));
+    return SLUICE_OK;
 }
 
 qy_usage *qy_usage_end(qy_graph *graph)

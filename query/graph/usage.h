@@ -9,6 +9,7 @@
  * |--------------------------------------------------|-------------------------------------------------------------|
  * | *listed*, by a scan, expansion or algorithm      | which rows its table has, and the used values of them all   |
  * | *reached*, as an endpoint                        | the used values of all rows of its table                    |
+ * | *yielded*, by an algorithm with `snapshot`       | the same, but a plan of only updates skips a deleted row    |
  * | *sought*, by values or between two bound nodes   | the rows that had or now have those, and their used values  |
  *
  * The used values are a row's key, its labels, and the properties that were read in any row of its table. A property is
@@ -23,6 +24,8 @@
 
 struct qy_table;
 
+#define QY_FEW_ROWS 1024u /* statements that examine and write no more simply run again */
+
 enum { QY_USE_READ = 1, QY_USE_WRITTEN = 2 }; /* of a property, in stored rows */
 
 typedef struct qy_used_property {
@@ -32,11 +35,13 @@ typedef struct qy_used_property {
 
 typedef struct qy_table_usage {
     uint64_t table;
-    bool is_listed, is_reached, is_sought_by_endpoints;
+    bool is_listed, is_reached, is_yielded, is_sought_by_endpoints;
     bool reads_all; /* properties */
     bool creates, deletes, writes_extra;
     PF_ARRAY(qy_used_property) properties;
     PF_ARRAY(qy_names) searches; /* the properties by which rows were sought */
+    bool knows_written;
+    PF_ARRAY(uint64_t) written; /* then the sorted ids of all stored rows that were written, also to no effect */
     size_t last_property_;
 } qy_table_usage;
 
@@ -45,6 +50,9 @@ typedef struct qy_usage {
     PF_ARRAY(uint64_t) sought;         /* hashes, in a temporary file if they are many */
     uint64_t examined;                 /* rows */
     bool reads_schema;
+    bool has_algorithm; /* one that could have had the option `snapshot` */
+    bool is_suspended;  /* while one with that option reads its input */
+    bool is_tentative;  /* no statement that writes has begun, so it is kept small */
     bool is_incomplete; /* it proves nothing */
     bool is_searching;  /* so a scan only finds candidates */
     pf_arena arena, spill;
@@ -55,18 +63,32 @@ typedef struct qy_usage {
 
 /* Before the first statement of a writable graph. */
 sluice_status qy_usage_begin(qy_graph *graph, sluice_error *err);
-/* After the last one. The caller frees the result, which is NULL if the usage is incomplete. */
+void qy_usage_set_tentative(qy_graph *graph, bool is_tentative);
+/* Both after the last one. The caller frees the result, which is NULL if the usage is incomplete. */
+sluice_status qy_use_written_rows(qy_graph *graph, sluice_error *err);
 qy_usage *qy_usage_end(qy_graph *graph);
 void qy_usage_free(qy_usage *usage); /* NULL allowed */
 
 /* These do nothing without qy_usage_begin. If they lack memory, the usage is incomplete. */
-typedef enum qy_table_use { QY_LISTS, QY_READS_ALL, QY_CREATES_ROWS, QY_DELETES_ROWS, QY_WRITES_EXTRA } qy_table_use;
+typedef enum qy_table_use {
+    QY_LISTS,
+    QY_YIELDS,
+    QY_READS_ALL,
+    QY_CREATES_ROWS,
+    QY_DELETES_ROWS,
+    QY_WRITES_EXTRA
+} qy_table_use;
 void qy_use_table(qy_graph *graph, const struct qy_table *table, qy_table_use use);
 void qy_use_property(qy_graph *graph, const struct qy_table *table, const qy_name *name, unsigned uses);
+/* False if a search of the table would add nothing. */
+bool qy_usage_wants_searches(qy_graph *graph, const struct qy_table *table);
 /* `hash`: by qy_hash_all of the values. */
 void qy_use_search(qy_graph *graph, const struct qy_table *table, const qy_names *properties, uint64_t hash);
 /* By qy_graph_identity of two stored nodes. */
 void qy_use_endpoints(qy_graph *graph, const struct qy_table *edges, uint64_t from, uint64_t to);
+/* Around an algorithm. With `is_snapshot`, nothing in between is recorded. */
+void qy_usage_begin_algorithm(qy_graph *graph, bool is_snapshot);
+void qy_usage_end_algorithm(qy_graph *graph);
 void qy_use_schema(qy_graph *graph);
 void qy_use_everything(qy_graph *graph);
 /* An item of qy_usage.sought. `first` is the number of a search, or the identity of an edge's first endpoint. */
@@ -82,16 +104,18 @@ typedef enum qy_version {
 } qy_version;
 
 typedef struct qy_touched_row {
+    uint64_t id;
     uint64_t places[QY_VERSIONS]; /* UINT64_MAX where it is absent */
     bool is_edited;               /* the plan deletes or replaces it; false without QY_PLANNED */
 } qy_touched_row;
 
-typedef struct qy_usage_check { /* zero all but the first three */
+typedef struct qy_usage_check { /* zero at first */
     qy_usage *usage;
     qy_graph
         *graphs[QY_VERSIONS]; /* read-only, of one schema. QY_PLANNED is NULL if the effect will be planned again */
     qy_graph *completed;      /* with QY_PLANNED: writable, on the snapshot of QY_NOW */
     bool differs;             /* the statements may have another outcome now */
+    bool only_updates;        /* the plan inserts and deletes nothing */
     PF_ARRAY(uint64_t) suspects_;
     pf_arena values_;
     pf_buffer texts_[2];

@@ -5,11 +5,11 @@
  * |--------------------------------------|-------------------------|-----------------------------------------------|
  * | a property that is not used          | no                      | their value stays                             |
  * | one that is only written             | yes, or deletes the row | the plan's value replaces it                  |
- * | one that is only written             | no                      | suspect: the plan may have set the old value  |
+ * | one that is only written             | no                      | suspect if it may have set the old value      |
  * | one that is read, or a hidden column | either                  | suspect                                       |
  * | the row's existence                  | either                  | suspect                                       |
  *
- * A suspect row changes the outcome if it was listed, reached or sought.
+ * A suspect row changes the outcome if it was listed, reached, yielded or sought.
  */
 #include "platform/check.h"
 #include "query/graph/graph_identity.h"
@@ -88,13 +88,19 @@ static sluice_status compare_property(const versions *of, qy_version later, qy_n
     return SLUICE_OK;
 }
 
+static bool may_be_written(const versions *of)
+{
+    const size_t at = PF_ARRAY_LOWER_BOUND(&of->use->written, &of->row->id, pf_compare_u64);
+    return !of->use->knows_written || (at < of->use->written.count && of->use->written.items[at] == of->row->id);
+}
+
 static bool uses_entire_column(const versions *of, uint32_t column)
 {
     const qy_table *table = of->tables[QY_BEFORE];
     if (of->use->reads_all)
         return true;
     if ((int)column == table->extra_column) /* an effect holds all of its members */
-        return of->use->writes_extra && !of->all->completed;
+        return of->use->writes_extra && !of->all->completed && may_be_written(of);
     return st_property_is_hidden(&table->type->properties[column]) || st_type_key_has(table->type, column);
 }
 
@@ -109,6 +115,8 @@ static sluice_status check_update(const versions *of, bool *ret_is_suspect)
     for (size_t i = 0; i < of->use->properties.count && !*ret_is_suspect; i++) {
         qy_used_property *property = &of->use->properties.items[i];
         bool is_overwritten = true;
+        if (!(property->uses & QY_USE_READ) && !may_be_written(of))
+            continue;
         PF_TRY(compare_property(of, QY_NOW, &property->name, ret_is_suspect));
         if (!*ret_is_suspect || property->uses & QY_USE_READ || !of->row->is_edited)
             continue;
@@ -120,6 +128,14 @@ static sluice_status check_update(const versions *of, bool *ret_is_suspect)
 }
 
 /* ---- suspects ---- */
+
+static bool counts_without_search(const versions *of)
+{
+    const qy_table_usage *use = of->use;
+    const bool can_be_skipped =
+        !exists(of, QY_NOW) && of->all->only_updates && (of->all->completed || !may_be_written(of));
+    return use->is_listed || (exists(of, QY_BEFORE) && (use->is_reached || (use->is_yielded && !can_be_skipped)));
+}
 
 /* Adds the hashes by which a search could find this version. */
 static sluice_status add_suspect(const versions *of, qy_version version)
@@ -207,10 +223,9 @@ sluice_status qy_compare_row(qy_usage_check *all, qy_table_usage *use, uint32_t 
     if (exists(&of, QY_BEFORE) && exists(&of, QY_NOW))
         PF_TRY(check_update(&of, &is_suspect));
     if (is_suspect) {
-        all->differs |=
-            use->is_listed || (use->is_reached && exists(&of, QY_BEFORE)) || all->suspects_.count >= SUSPECTS_MAX;
+        all->differs |= counts_without_search(&of) || all->suspects_.count >= SUSPECTS_MAX;
         PF_TRY(add_suspect(&of, QY_BEFORE));
-        return add_suspect(&of, QY_NOW); /* if it was not sought, the plan has at most copied it */
+        return add_suspect(&of, QY_NOW); /* if it was not sought, the plan has at most copied it, or skips it */
     }
     return row->is_edited ? complete_row(&of, type) : SLUICE_OK;
 }

@@ -30,6 +30,7 @@ typedef enum option {
     NORMALIZED,
     RESOLUTION,
     SEED,
+    SNAPSHOT,
     OPTIONS
 } option;
 
@@ -88,6 +89,7 @@ static const struct {
               0,
               -DBL_MAX,
               DBL_MAX},
+    [SNAPSHOT] = {"snapshot", {0}, QY_IS(QY_BOOLEAN), "true or false", .only = ~(1u << CHEAPEST_PATH)},
 };
 
 typedef struct invocation {
@@ -294,24 +296,35 @@ static void fill_rows(const void *state, size_t first, size_t count, qy_value *c
     }
 }
 
+static sluice_status compute_rows(invocation *call, pf_arena *kept, node_rows *rows)
+{
+    qy_numbering *nodes = &rows->nodes;
+    PF_TRY(qy_subgraph_nodes(&call->sub, kept, nodes));
+    rows->cursor = (qy_procedure_cursor){NULL, rows, fill_rows, nodes->count};
+    if (call->algorithm != PAGE_RANK && call->algorithm != BETWEENNESS) {
+        PF_TRY(PF_ARENA_NEW(kept, rows->groups, nodes->count, call->sub.err));
+        return partition(call, nodes, rows->groups);
+    }
+    PF_TRY(PF_ARENA_NEW(kept, rows->scores, nodes->count, call->sub.err));
+    return (call->algorithm == PAGE_RANK ? page_rank : betweenness)(call, nodes, rows->scores);
+}
+
 static sluice_status call_each_node(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
                                     pf_arena *arena, qy_value *ret_rows, sluice_error *err)
 {
     invocation call;
-    qy_numbering nodes;
     node_rows *rows;
     (void)arena;
     PF_TRY(read_options(self, graph, arguments[0], &call, err));
-    PF_TRY(qy_subgraph_nodes(&call.sub, graph->caller.kept, &nodes));
     PF_TRY(PF_ARENA_NEW(graph->caller.kept, rows, 1, err));
-    *rows = (node_rows){{NULL, rows, fill_rows, nodes.count}, .nodes = nodes};
+    qy_usage_begin_algorithm(graph, qy_is_true(call.given[SNAPSHOT]));
+    const sluice_status status = compute_rows(&call, graph->caller.kept, rows);
+    qy_usage_end_algorithm(graph);
+    PF_TRY(status);
+    for (size_t i = 0; i < rows->nodes.ranges.count; i++)
+        qy_use_table(graph, graph->by_index[rows->nodes.ranges.items[i].table], QY_YIELDS);
     *ret_rows = qy_cursor_as_rows(&rows->cursor);
-    if (call.algorithm != PAGE_RANK && call.algorithm != BETWEENNESS) {
-        PF_TRY(PF_ARENA_NEW(graph->caller.kept, rows->groups, nodes.count, err));
-        return partition(&call, &nodes, rows->groups);
-    }
-    PF_TRY(PF_ARENA_NEW(graph->caller.kept, rows->scores, nodes.count, err));
-    return (call.algorithm == PAGE_RANK ? page_rank : betweenness)(&call, &nodes, rows->scores);
+    return SLUICE_OK;
 }
 
 bool qy_yields_each_node(const qy_procedure *procedure)

@@ -65,6 +65,8 @@ static const struct {
     {"MATCH (p:P) SET p.s = p[substring('a:b', p.id * 0)] RETURN sum(p.added)", NODES "ag"},
     {"MATCH (p:P) WHERE p.n > 2 WITH count(*) AS c MATCH (q:Q) SET q.x = c RETURN c", NODES "nN"},
     {"MATCH (p:P) WITH p ORDER BY p.id SKIP 90 LIMIT 420 SET p.`e:f` = 1 RETURN sum(1)", NODES "?acN"},
+    {"MATCH (p:P) WITH p ORDER BY p.id LIMIT 5 SET p.`e:f` = 1, p.s = -1 RETURN sum(1)", NODES},
+    {"MATCH (p:P) WHERE p.id % 8 = 0 SET p.`c:d` = 0, p.m = 1 RETURN sum(1)", NODES "c?amMN"},
     {"MATCH (a)-[e:E]->() SET e.v = a.n + 5 RETURN sum(e.w)", "ldnNw" EDGES "?iI"},
     {"UNWIND range(1, 1600) AS i MERGE (p:P {id: i}) SET p.s = i RETURN count(*)", "lId"},
     {"UNWIND range(1, 1100) AS i MATCH (p:P {`a:b`: i}) SET p.s = i RETURN count(*)", "lad"},
@@ -225,10 +227,11 @@ static void a_transaction_runs_once_at_its_commit(void **state)
     race.graph = statement_open(disk);
     race.letters = "m";
     race.key = 104;
-    race.runs = 0;
+    race.runs = 1; /* the rivals wait for its run at the commit */
     ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &transaction, &err));
     (void)expect_rows(graph, text, &(co_query_options){.encode = encode_then_race, .transaction = transaction}, NULL);
     (void)expect_rows(race.graph, "CREATE (:Q)", NULL, "");
+    race.runs = 0;
     ASSERT_OK(co_transaction_commit(transaction, &(co_commit_options){0}, &receipt, &err));
     co_transaction_close(transaction);
     assert_int_equal(receipt.restarts, 1);
@@ -251,8 +254,51 @@ static void kept_rows_obey_a_constraint_across_types(void **state)
     race.key = 104;
     (void)compare_with_serial(
         disk, "UNWIND range(1, 1100) AS i MATCH (p:P {id: i}) SET p.id = i + 5000 RETURN count(*)", "Q");
+    (void)compare_with_serial(disk, "UNWIND range(5001, 7200) AS i CREATE (:P {id: i}) RETURN count(*)", "Q");
+    assert_int_equal(
+        compare_with_serial(disk, "UNWIND range(6001, 8200) AS i CREATE (:P {id: i}) RETURN count(*)", "imQ"), 1);
     assert_int_equal(compare_with_serial(disk, statements[0].text, "mQ"), 1);
     pf_sim_disk_free(disk);
+}
+
+#define SNAPSHOT "CALL algo.pageRank({weight: 'w', snapshot: true}) "
+
+/* It ends as if it had run before these rivals, and a retry returns the same row. */
+static void expect_first_results(pf_sim_disk *origin, const char *text)
+{
+    const pf_id operation = pf_id_new();
+    sluice_error err = {0};
+    pf_sim_disk *disks[2];
+    race.letters = "mcgwied";
+    for (unsigned i = 0; i < 2; i++)
+        ASSERT_OK(pf_sim_disk_clone(origin, 1, &disks[i], &err));
+    const answer got = run_raced(disks[0], text, operation);
+    assert_int_equal(race.runs, 1);
+    st_graph *raced = statement_open(disks[0]), *serial = statement_open(disks[1]);
+    (void)expect_rows(serial, text, NULL, got.rows);
+    commit_rivals(serial);
+    assert_int_equal(digest_graph(raced), digest_graph(serial));
+    assert_true(
+        expect_rows(raced, text, &(co_query_options){.commit.operation = operation}, got.rows).receipt.repeated);
+    expect_intact(raced);
+    st_graph_close(raced);
+    st_graph_close(serial);
+    pf_sim_disk_free(disks[0]);
+    pf_sim_disk_free(disks[1]);
+}
+
+static void a_snapshot_exempts_only_the_input_of_the_algorithm(void **state)
+{
+    uint64_t random = st_mix(test_seed());
+    race.key = 104;
+    assert_int_equal(unsetenv("SLUICE_TEST_SPOOL"), 0);
+    expect_first_results(*state, SNAPSHOT "YIELD node, score WHERE node.id < 9 SET node.s = 1 RETURN sum(score)");
+    assert_int_equal(setenv("SLUICE_TEST_SPOOL", "1", 1), 0);
+    expect_first_results(*state, SNAPSHOT RANK "RETURN max(score)");
+    expect_runs(*state, &random, SNAPSHOT "YIELD node SET node.n = node.n + 1 RETURN count(*)", "n", 2);
+    expect_runs(*state, &random, SNAPSHOT "YIELD node CREATE (node)-[:F]->(node) RETURN count(*)", "d", 2);
+    expect_runs(*state, &random, SNAPSHOT "YIELD node SET node.s = COUNT { (node)-->() } RETURN count(*)", "e", 2);
+    expect_runs(*state, &random, SNAPSHOT RANK "WITH count(*) AS c MATCH (p:P) RETURN count(p)", "i", 2);
 }
 
 static int make_origin(void **state)
@@ -275,6 +321,7 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_runs_again_only_for_what_it_used),
                                        cmocka_unit_test(a_retry_meets_the_rows_in_the_order_of_the_first_run),
                                        cmocka_unit_test(a_transaction_runs_once_at_its_commit),
+                                       cmocka_unit_test(a_snapshot_exempts_only_the_input_of_the_algorithm),
                                        cmocka_unit_test(kept_rows_obey_a_constraint_across_types)};
     return cmocka_run_group_tests(tests, make_origin, free_origin);
 }
