@@ -274,7 +274,9 @@ static sluice_status put_edit(mut_job *job, mut_type *type, mut_table *table, sl
         return SLUICE_OK;
     table->edit.table = type->def->table;
     PF_TRY(mut_reader(job, type, &reader, err));
-    PF_TRY(ad_row_ids(reader, table->places[MUT_UPDATED], gone, err));
+    if (table->gone.ids)
+        PF_TRY(st_row_set_add_set(gone, table->gone.ids, err));
+    PF_TRY(ad_row_ids(reader, table->gone.ids ? table->replaced : table->places[MUT_UPDATED], gone, err));
     if (table->thin.add_count > 0)
         PF_TRY(mut_add_thin(job, table, gone, err));
     return mut_put_staged(job, &table->edit, gone, err);

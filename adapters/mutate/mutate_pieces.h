@@ -40,6 +40,9 @@ struct mut_spool {
     wk_spool_file file;
     PF_ARRAY(mut_open_piece) open;
     pf_number_map open_by_fragment;
+    st_row_set *window_set; /* gets the latest places together, which is faster */
+    uint64_t window[ST_ROW_WINDOW];
+    uint32_t window_count;
     uint64_t open_rows, open_bytes;
 };
 

@@ -83,7 +83,10 @@ static sluice_status declare_updates(mut_job *job, const mut_type *type, mut_tab
     PF_TRY(st_row_set_new(&changed, err));
     PF_GOTO(status, done, st_row_set_new(&unchanged, err));
     PF_GOTO(status, done, st_row_set_add_set(unchanged, given, err));
-    PF_GOTO(status, done, ad_row_places(type->reader, 0, table->gone.ids, changed, err));
+    if (st_row_set_count(table->gone.ids) == st_row_set_count(given))
+        PF_GOTO(status, done, st_row_set_add_set(changed, given, err));
+    else
+        PF_GOTO(status, done, ad_row_places(type->reader, 0, table->gone.ids, changed, err));
     PF_GOTO(status, done, st_row_set_remove_set(unchanged, changed, err));
     PF_ALWAYS(st_row_set_count(unchanged) + st_row_set_count(table->gone.ids) == st_row_set_count(given));
     PF_GOTO(status, done, st_row_set_add_set(table->places[MUT_UPDATED], changed, err));

@@ -82,7 +82,7 @@ void mut_spool_close(mut_spool *spool)
 /* ---- writing ---- */
 
 /* The caller has reserved the room. */
-static void put_number(pf_buffer *bytes, uint64_t number)
+static inline void put_number(pf_buffer *bytes, uint64_t number)
 {
     uint8_t *at = bytes->data + bytes->length;
     for (; number >= 0x80; number >>= 7)
@@ -170,17 +170,28 @@ sluice_status mut_spool_insert(mut_spool *spool, const mut_typed *record, sluice
     return end_record(spool, open, record, err);
 }
 
-static sluice_status add_place(st_row_set **places, uint64_t place, sluice_error *err)
+static sluice_status flush_window(mut_spool *spool, sluice_error *err)
+{
+    const uint32_t count = spool->window_count;
+    spool->window_count = 0;
+    return count > 0 ? st_row_set_add_many(spool->window_set, spool->window, count, err) : SLUICE_OK;
+}
+
+static sluice_status add_place(mut_spool *spool, st_row_set **places, uint64_t place, sluice_error *err)
 {
     if (!*places)
         PF_TRY(st_row_set_new(places, err));
-    return st_row_set_add(*places, place, err);
+    if (spool->window_set != *places || spool->window_count == ST_ROW_WINDOW)
+        PF_TRY(flush_window(spool, err));
+    spool->window_set = *places;
+    spool->window[spool->window_count++] = place;
+    return SLUICE_OK;
 }
 
 sluice_status mut_spool_update(mut_spool *spool, uint64_t place, const mut_typed *record, sluice_error *err)
 {
     mut_open_piece *open = NULL;
-    PF_TRY(add_place(&spool->types[record->type].updated, place, err));
+    PF_TRY(add_place(spool, &spool->types[record->type].updated, place, err));
     PF_TRY(begin_record(spool, record->type, (uint32_t)(place >> 32), &open, err));
     put_number(&open->bytes, (uint32_t)place);
     return end_record(spool, open, record, err);
@@ -189,7 +200,7 @@ sluice_status mut_spool_update(mut_spool *spool, uint64_t place, const mut_typed
 sluice_status mut_spool_delete(mut_spool *spool, uint32_t type, uint64_t place, sluice_error *err)
 {
     PF_ASSERT(!spool->is_sealed && type < spool->schema->type_count);
-    return add_place(&spool->types[type].deleted, place, err);
+    return add_place(spool, &spool->types[type].deleted, place, err);
 }
 
 static int compare_pieces(const void *a, const void *b)
@@ -204,6 +215,7 @@ static int compare_pieces(const void *a, const void *b)
 
 sluice_status mut_spool_seal(mut_spool *spool, sluice_error *err)
 {
+    PF_TRY(flush_window(spool, err));
     PF_TRY(write_open_pieces(spool, err));
     PF_TRY(wk_spool_end(&spool->file, &spool->is_sealed, err));
     PF_ALWAYS(spool->is_sealed); /* no other plan has its name */

@@ -12,11 +12,11 @@ UPDATE = "MATCH (p:P) SET p.n = p.n + 1"
 
 
 class SpooledStatements(ServeTest):
-    def serve_rows(self, failpoint: str) -> None:
+    def serve_rows(self) -> None:
         self.init(SCHEMA)
         self.done("query", "G", f"UNWIND range(1, {ROWS}) AS i CREATE (:P {{id: i, n: 0}})")
         self.configure("G")
-        self.serve(env={"SLUICE_TEST_SPOOL": "1", "SLUICE_FAILPOINT": failpoint})
+        self.serve(env={"SLUICE_TEST_SPOOL": "1", "SLUICE_FAILPOINT": "load.after_spooling=stop"})
 
     def expect_values(self, value: int) -> None:
         self.end()
@@ -24,14 +24,14 @@ class SpooledStatements(ServeTest):
         self.clean()
 
     def test_it_is_applied_once_if_its_runner_dies(self) -> None:
-        self.serve_rows("load.after_spooling=stop")
+        self.serve_rows()
         client = self.start("query", "G", UPDATE, "--json")
         os.kill(self.stopped(), signal.SIGKILL)
         self.assertEqual(self.say(client).document["updated"], ROWS)
         self.expect_values(1)
 
     def test_it_can_be_cancelled_after_spooling(self) -> None:
-        self.serve_rows("load.after_spooling=stop")
+        self.serve_rows()
         client = self.start("query", "G", UPDATE, "--json")
         runner, connection = self.stopped(), self.connect()
         self.assertIn("result", connection.ask("cancel", job=self.jobs()[-1]["job"]))

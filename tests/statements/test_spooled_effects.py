@@ -23,8 +23,12 @@ BORROWING = {**SPOOLED, "SLUICE_TEST_BORROW": "1", "SLUICE_TEST_RANGE": "20"}
 POOLED = {**SPOOLED, "SLUICE_TEST_BULK": "1", "SLUICE_WORKERS": "2"}
 DECLARED = {
     "nodes": {
-        "P": {"key": "id", "unique": [["u"]], "checks": {"n": {"min": 0}},
-              "properties": {"id": "int64", "n": "int64", "u": "string?", "f": "float64?", "b": "bool?"}},
+        "P": {
+            "key": "id",
+            "unique": [["u"]],
+            "checks": {"n": {"min": 0}},
+            "properties": {"id": "int64", "n": "int64", "u": "string?", "f": "float64?", "b": "bool?"},
+        },
         "C": {"key": ["id", "part"], "properties": {"id": "int64", "part": "string", "n": "int64?"}},
         "L": {"properties": {"id": "int64", "n": "int64?"}},
     },
@@ -35,21 +39,25 @@ DECLARED = {
     },
 }
 FILL = [
-    f"UNWIND range(0, {ROWS - 1}) AS i CREATE (:P {{id: i, n: i % 8, u: 'u' + i}})-[:K {{w: i}}]->(:C {{id: i, part: 'a'}}), (:L {{id: i}})",
+    f"UNWIND range(0, {ROWS - 1}) AS i "
+    "CREATE (:P {id: i, n: i % 8, u: 'u' + i})-[:K {w: i}]->(:C {id: i, part: 'a'}), (:L {id: i})",
     "MATCH (a:P) MATCH (b:P {id: a.id / 2}), (l:L {id: a.id}) CREATE (a)-[:E {w: a.id % 5}]->(b), (a)-[:TO]->(l)",
     "MATCH (p:P {id: 33}) SET p.f = 0.0",
 ]
 VALID = [
     "MATCH (p) SET p.n = p.id + 1",
     "MATCH (p:P) SET p.n = p.n",
-    "MATCH (p:P) WITH p ORDER BY p.n, -p.id SET p.n = 3, p.f = -0.0 FOREACH (x IN range(1, p.id % 2) | SET p.b = true REMOVE p.u)",
+    "MATCH (p:P) WITH p ORDER BY p.n, -p.id SET p.n = 3, p.f = -0.0 "
+    "FOREACH (x IN range(1, p.id % 2) | SET p.b = true REMOVE p.u)",
     f"MATCH (p:P) SET p.u = 'u' + (p.id + 1) % {ROWS}",
     "MATCH ()-[e:E|K]->() SET e.w = e.w % 3",
     "MATCH (p) WHERE p.id % 3 = 0 DETACH DELETE p",
     "UNWIND range(40, 90) AS i MERGE (p:P {id: i % 80}) ON CREATE SET p.n = 0, p.u = '' + i ON MATCH SET p.n = p.n + 1",
-    "MATCH (p:P) SET p.f = 1.5 WITH p, p.id AS i WHERE i < 9 DETACH DELETE p WITH i WHERE i > 2 CREATE (:P {id: i, n: 4, u: 'u' + i})",
+    "MATCH (p:P) SET p.f = 1.5 WITH p, p.id AS i WHERE i < 9 DETACH DELETE p "
+    "WITH i WHERE i > 2 CREATE (:P {id: i, n: 4, u: 'u' + i})",
     "MATCH (p:P)-[k:K]->(c) DELETE k CREATE (p)-[:K {w: 7}]->(c), (p)-[:K]->(:C {id: p.id, part: ''})",
-    "MATCH (p:P) CREATE (p)-[e:E]->(p), (l:L {id: -p.id}) RETURN count(DISTINCT elementId(e)), count(DISTINCT elementId(l))",
+    "MATCH (p:P) CREATE (p)-[e:E]->(p), (l:L {id: -p.id}) "
+    "RETURN count(DISTINCT elementId(e)), count(DISTINCT elementId(l))",
 ]
 DUPLICATES = [
     "MATCH (p:P) WHERE p.id > 4 SET p.u = CASE p.id WHEN 50 THEN 'u2' ELSE 'v' + p.id END",
@@ -73,7 +81,9 @@ GROWING = [
     "MATCH (p:C) SET p = {id: p.id} REMOVE p:C",
 ]
 CONTENT = ["MATCH (p) RETURN labels(p), properties(p)", "MATCH (a)-[e]->(b) RETURN a.id, type(e), properties(e), b.id"]
-MIXED = "MATCH (p:P) SET p.n = p.n + 1 CREATE (p)-[:E]->(:P {id: p.id + 1000, n: 0}) WITH p MATCH (p)-[k:K]->() DELETE k"
+MIXED = (
+    "MATCH (p:P) SET p.n = p.n + 1 CREATE (p)-[:E]->(:P {id: p.id + 1000, n: 0}) WITH p MATCH (p)-[k:K]->() DELETE k"
+)
 
 
 class SpooledEffects(ProgramTest):
@@ -121,7 +131,12 @@ class SpooledEffects(ProgramTest):
         self.clean()
 
     def files(self) -> set[pathlib.Path]:
-        return {path for part in ("tables", "attempts") for path in pathlib.Path(self.path("G"), part).rglob("*") if path.is_file()}
+        return {
+            path
+            for part in ("tables", "attempts")
+            for path in pathlib.Path(self.path("G"), part).rglob("*")
+            if path.is_file()
+        }
 
     def test_a_declared_graph(self) -> None:
         self.fill(DECLARED)
@@ -150,7 +165,8 @@ class SpooledEffects(ProgramTest):
     def test_either_route_repeats_an_operation_of_the_other(self) -> None:
         self.fill(DECLARED)
         for first, second in ({}, POOLED), (POOLED, {}):
-            words = "query", "G", MIXED + " RETURN sum(p.n)", "--branch", self.fork(), "--op-id", str(uuid.uuid4()), "--format", "typed"
+            options = "--branch", self.fork(), "--op-id", str(uuid.uuid4()), "--format", "typed"
+            words = "query", "G", MIXED + " RETURN sum(p.n)", *options
             one, two = self.done(*words, env=first).lines, self.done(*words, env=second).lines
             self.assertEqual((two[:-1], two[-1]["commit"], two[-1]["repeated"]), (one[:-1], one[-1]["commit"], True))
 
@@ -174,7 +190,11 @@ class SpooledEffects(ProgramTest):
         self.fill(DECLARED)
         for statement, passage in (MIXED, 1), (VALID[0], 1), (VALID[0], 3):
             branch, trace = self.fork(), self.write("trace", "")
-            env = {**POOLED, "SLUICE_FAILPOINT": f"load.after_fragment_sync=kill@{passage}", "SLUICE_FAILPOINT_TRACE": trace}
+            env = {
+                **POOLED,
+                "SLUICE_FAILPOINT": f"load.after_fragment_sync=kill@{passage}",
+                "SLUICE_FAILPOINT_TRACE": trace,
+            }
             self.done("query", "G", statement, "--branch", branch, env=env)
             self.assertIn(" kill", pathlib.Path(self.path("trace")).read_text())
             self.assertEqual(self.state(branch), self.outcome(statement, {})[1])
@@ -196,8 +216,11 @@ class SpooledEffects(ProgramTest):
         self.fill(DECLARED)
         before = self.state("main"), self.files()
         slow = {**POOLED, "SLUICE_FAILPOINT": "load.before_fragment=sleep:1100"}
-        self.assertIs(self.run_program("query", "G", VALID[0], "--timeout", "1", "--json", env=slow).error["committed"], False)
-        process = self.start("query", "G", VALID[0], "--json", env={**POOLED, "SLUICE_FAILPOINT": "load.before_fragment=stop"})
+        error = self.run_program("query", "G", VALID[0], "--timeout", "1", "--json", env=slow).error
+        self.assertEqual((error["code"], error["committed"]), ("TIMEOUT", False))
+        process = self.start(
+            "query", "G", VALID[0], "--json", env={**POOLED, "SLUICE_FAILPOINT": "load.before_fragment=stop"}
+        )
         worker = self.stopped_worker(process)
         self.interrupt(process)
         os.kill(worker, signal.SIGCONT)
