@@ -376,8 +376,10 @@ static sluice_status open_run(borrowing *b, new_run *run, sluice_error *err)
         changes |= b->column_changes[plan->columns[i]];
         run->specs[i] = b->overlay.upsert.specs[plan->columns[i]];
     }
+    const unsigned probed = b->reader->probed;
     if (!changes)
         PF_TRY(st_table_reader_run(b->reader, b->request->source, plan->use, plan->unique, &lent, err));
+    b->reader->probed = probed; /* no value was sought, so the write has no read to declare */
     if (lent)
         return SLUICE_OK;
     wk_sink_setup setup = {.volume = spool->volume,
