@@ -10,6 +10,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/test_switch.h"
+#include "platform/volume/disk_usage.h"
 #include "store/schema/large.h"
 #include <stdio.h>
 
@@ -41,7 +42,7 @@ sluice_status mut_spool_open(co_write *write, st_schema *schema, uint64_t rows, 
     spool->schema = st_schema_share(schema);
     spool->piece_rows = is_forced() && rows / 10 < OPEN_ROWS ? (uint32_t)(rows / 10) + 1 : OPEN_ROWS;
     spool->folder = co_attempt_spool(write->graph, write->attempt);
-    (void)snprintf(spool->name, sizeof spool->name, "effect-%u", write->plan_number);
+    (void)snprintf(spool->name, sizeof spool->name, "effect-%u" PF_TRANSIENT, write->plan_number);
     PF_TRY(PF_NEW(spool->types, schema->type_count, err));
     return wk_spool_begin(&spool->folder, spool->name, &spool->file, err);
 }

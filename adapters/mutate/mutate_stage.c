@@ -15,6 +15,7 @@
 #include "platform/failpoint.h"
 #include "platform/join.h"
 #include "platform/volume/allowance.h"
+#include "platform/volume/disk_usage.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/row_block.h"
 #include "store/graph/schemas.h"
@@ -337,7 +338,7 @@ done:
 
 void mut_order_name(const st_edit_add *add, const st_unique *unique, char ret_name[WK_SPOOL_NAME])
 {
-    (void)snprintf(ret_name, WK_SPOOL_NAME, "order-%u-%.32s", unique ? unique->id + 1 : 0,
+    (void)snprintf(ret_name, WK_SPOOL_NAME, "order-%u-%.32s" PF_TRANSIENT, unique ? unique->id + 1 : 0,
                    add->fragment.name + PF_ID_TEXT);
 }
 

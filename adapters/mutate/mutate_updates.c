@@ -10,6 +10,7 @@
 #include "adapters/mutate/mutate_bulk.h"
 #include "adapters/mutate/mutate_pieces.h"
 #include "platform/check.h"
+#include "platform/volume/disk_usage.h"
 #include "store/arrow/bits.h"
 #include "worker/ingest/rows.h"
 #include "worker/load/borrow.h"
@@ -64,7 +65,7 @@ typedef struct given_rows { /* the staged values of a range */
 
 static void name_task(const co_write *write, uint32_t task, char ret_stem[STEM_ROOM])
 {
-    (void)snprintf(ret_stem, STEM_ROOM, "updates-%u-%u", write->plan_number, task);
+    (void)snprintf(ret_stem, STEM_ROOM, "updates-%u-%u" PF_TRANSIENT, write->plan_number, task);
 }
 
 static bool fits_slice(const mut_spool *spool, const piece_range *slice)
@@ -147,6 +148,8 @@ static sluice_status stage_given(given_rows *given, sluice_error *err)
                                  .specs = specs,
                                  .count = own->type->count,
                                  .number = given->number,
+                                 .prefix = "",
+                                 .mark = PF_TRANSIENT WK_SCRATCH, /* it replaces the usual suffix */
                                  .spool = folder,
                                  .scratch = true};
     PF_GOTO(status, done, PF_NEW(given->views, own->type->count, err));
@@ -268,7 +271,8 @@ static sluice_status update_range(update_task *own, piece_range range, sluice_er
     given_rows given = {own, range, .number = ordinal * 2 * WK_SINK_NAMES,
                         .staged = {.table = own->type->def->table, .records = range.rows}};
     sluice_status status;
-    (void)snprintf(given.stem, sizeof given.stem, "given-%u-%u", own->job.write->plan_number, (unsigned)ordinal);
+    (void)snprintf(given.stem, sizeof given.stem, "given-%u-%u" PF_TRANSIENT, own->job.write->plan_number,
+                   (unsigned)ordinal);
     (void)snprintf(given.absent_name, sizeof given.absent_name, "%s-absent", given.stem);
     PF_TRY(PF_RESIZE(given.matches, room, err));
     memset(given.matches, 0xff, room * sizeof *given.matches);

@@ -257,6 +257,7 @@ static int run(work_state *worker, const st_node *params)
     int exit = 1;
     /* A created graph only borrows its reserve during gc, which must not make a concurrent write fail with QUOTA. */
     pf_usage_exclude(worker->place->graph->created ? ST_RESERVE_FILE : NULL);
+    pf_usage_omit_transient(worker->order.memory);
     worker->executor.impatient = worker->order.impatient;
     if (list) {
         if (is_true(params, "folder") && !foreign && !task.looks)

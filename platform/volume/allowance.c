@@ -63,7 +63,7 @@ pf_charge pf_allowance_charge(const char *path)
         return PF_CHARGE_NONE;
     for (const char *const *prefix = allowance.limited; *prefix; prefix++) {
         if (strncmp(path, *prefix, strlen(*prefix)) == 0)
-            return PF_CHARGE_LIMITED;
+            return strstr(path, PF_TRANSIENT) ? PF_CHARGE_TRANSIENT : PF_CHARGE_LIMITED;
     }
     return PF_CHARGE_COUNTED;
 }
@@ -85,13 +85,13 @@ void pf_allowance_release(uint64_t bytes)
 sluice_status pf_allowance_take(pf_charge charge, uint64_t bytes, sluice_error *err)
 {
     if (!allowance.used || __atomic_add_fetch(allowance.used, bytes, __ATOMIC_RELAXED) <= allowance.limit ||
-        charge != PF_CHARGE_LIMITED)
+        (charge != PF_CHARGE_LIMITED && charge != PF_CHARGE_TRANSIENT))
         return SLUICE_OK;
     uint64_t exempt = 0;
     const uint64_t used = pf_folder_charge(allowance.folder, allowance.quota, &exempt);
     if (allowance.exempt)
         __atomic_store_n(allowance.exempt, exempt, __ATOMIC_RELAXED);
-    bool fits = used <= allowance.limit && bytes <= allowance.limit - used;
+    bool fits = used <= allowance.limit && (charge == PF_CHARGE_TRANSIENT || bytes <= allowance.limit - used);
     __atomic_store_n(allowance.used, used + (fits ? bytes : 0), __ATOMIC_RELAXED);
     if (fits)
         return SLUICE_OK;

@@ -42,7 +42,12 @@ uint64_t pf_allowance_exemption_left(void);
 uint64_t pf_allowance_measure(const char *folder);
 /* Lowers the limit to the quota, for files that the graph can do without. */
 void pf_allowance_hold_to_quota(void);
-typedef enum pf_charge { PF_CHARGE_NONE, PF_CHARGE_COUNTED, PF_CHARGE_LIMITED } pf_charge;
+typedef enum pf_charge {
+    PF_CHARGE_NONE,
+    PF_CHARGE_COUNTED,
+    PF_CHARGE_LIMITED,
+    PF_CHARGE_TRANSIENT /* a measurement may omit the file (disk_usage.h), so it is refused only beyond the limit */
+} pf_charge;
 /* How a file that is created now is charged. */
 pf_charge pf_allowance_charge(const char *path);
 /* Counts so many more bytes of this process's unnamed files, which no measurement sees. False: they exceed the limit. */

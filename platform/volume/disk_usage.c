@@ -14,6 +14,8 @@ struct pf_usage_walk {
     DIR *stack[DEPTH_MAX];
     unsigned depth;
     uint64_t exempt_max;
+    uint64_t transient_left; /* bytes that may still be omitted */
+    bool in_attempts;
     bool omits_duplicates;
     bool in_fragments; /* the walk is in tables/<table>/fragments */
     uint64_t table;    /* of the directory at the second level, in tables/ and derived/ */
@@ -23,10 +25,16 @@ struct pf_usage_walk {
 };
 
 static const char *excluded;
+static uint64_t transient_max;
 
 void pf_usage_exclude(const char *name)
 {
     excluded = name;
+}
+
+void pf_usage_omit_transient(uint64_t most)
+{
+    transient_max = most;
 }
 
 static bool descend(pf_usage_walk *walk, int parent, const char *name)
@@ -59,6 +67,18 @@ void pf_usage_omit_duplicates(pf_usage_walk *walk, uint64_t most)
         return;
     walk->exempt_max = most;
     walk->omits_duplicates = most > 0;
+    walk->transient_left = most > 0 ? transient_max : 0;
+}
+
+static void count_entry(pf_usage_walk *walk, const char *name, uint64_t bytes)
+{
+    uint64_t omitted = 0;
+    if (walk->depth == 1)
+        walk->in_attempts = strcmp(name, "attempts") == 0;
+    else if (walk->in_attempts && strstr(name, PF_TRANSIENT))
+        omitted = bytes < walk->transient_left ? bytes : walk->transient_left;
+    walk->transient_left -= omitted;
+    walk->bytes += bytes - omitted;
 }
 
 static void note_entry(pf_usage_walk *walk, const char *name, uint64_t bytes)
@@ -89,7 +109,7 @@ bool pf_usage_step(pf_usage_walk *walk, uint64_t *budget)
         if (fstatat(dirfd(directory), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
             (S_ISDIR(st.st_mode) && st.st_dev != walk->device))
             continue;
-        walk->bytes += (uint64_t)st.st_blocks * 512;
+        count_entry(walk, entry->d_name, (uint64_t)st.st_blocks * 512);
         if (walk->omits_duplicates)
             note_entry(walk, entry->d_name, (uint64_t)st.st_blocks * 512);
         if (S_ISDIR(st.st_mode))

@@ -24,4 +24,9 @@ uint64_t pf_usage_close(pf_usage_walk *walk);       /* returns the bytes found; 
 /* From now on this process does not count a top-level entry of this name, which must stay valid; NULL: it counts all. */
 void pf_usage_exclude(const char *name);
 
+/* In the name of a file that a write uses in place of memory, and that goes with its attempt. */
+#define PF_TRANSIENT ".transient"
+/* From now on this process omits up to so many bytes of such files from what a quota counts. */
+void pf_usage_omit_transient(uint64_t most);
+
 #endif

@@ -1,7 +1,10 @@
 """A host runs the batches of a large statement in its runner, which can be cancelled or die."""
 
 import os
+import pathlib
 import signal
+import uuid
+from typing import Any
 
 from serve.serving import ServeTest
 from support.program import main
@@ -41,6 +44,27 @@ class SpooledStatements(ServeTest):
         self.assertEqual((error["code"], error["committed"]), ("CANCELLED", False))
         self.expect_values(0)
         self.assertEqual(os.listdir(self.path("G/attempts")), [])
+
+    def test_a_quota_counts_temporary_files_only_beyond_the_memory_limit(self) -> None:
+        self.init({"open": True, "nodes": {}})
+        text = "--param=text=" + "x" * 20000
+        self.done("query", "G", "UNWIND range(1, 200) AS i CREATE (:P {id: i, text: $text})", text)
+        used = sum(path.stat().st_blocks * 512 for path in pathlib.Path(self.path("G")).rglob("*"))
+        self.configure({"path": "G", "quota": f"{(used >> 20) + 2}M", "memory": "64M"})
+        self.serve(env={"SLUICE_TEST_SPOOL": "1"})
+
+        def run(statement: str) -> Any:
+            return self.say(self.start("query", "G", statement, text, "--json"))
+
+        rewrite = "MATCH (p:P) SET p.text = CASE p.id WHEN 1 THEN 'short' ELSE $text END"
+        self.assertEqual(run(rewrite).document["updated"], 1)
+        litter = pathlib.Path(self.path("G/attempts"), str(uuid.uuid4()), "effect-1.transient")
+        litter.parent.mkdir()
+        with litter.open("wb") as file:  # as killed runners leave it
+            os.posix_fallocate(file.fileno(), 0, 64 << 20)
+        self.assertEqual(run(rewrite).error["code"], "QUOTA")
+        self.assertEqual(run("MATCH (p:P) DELETE p").document["deleted"], 200)
+        self.end()
 
 
 if __name__ == "__main__":
