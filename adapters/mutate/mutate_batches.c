@@ -136,6 +136,50 @@ static sluice_status apply_pieces(const mut_batch *batch, mut_job *job, const co
     return SLUICE_OK;
 }
 
+/* Notes the fault if a stored row has the key of this new one. */
+static sluice_status check_key_is_free(mut_job *job, const mut_object *object, sluice_error *err)
+{
+    const mut_type *type = object->type;
+    st_column storage[ST_RUN_COLUMNS_MAX];
+    const st_column *members[ST_RUN_COLUMNS_MAX];
+    char key[MUT_KEY_ROOM];
+    bool is_taken = false;
+    mut_key_views(type, storage, members);
+    PF_TRY(st_table_find_key(type->reader, members, type->key_members, object->key, &is_taken, &(uint32_t){0},
+                             &(uint64_t){0}, err));
+    if (is_taken) {
+        mut_key_text(object, key);
+        mut_fault_key(job, object->record, type, key);
+    }
+    return SLUICE_OK;
+}
+
+/* A spool's batch with a fault may also have a key that is taken, which comes first. So it still stages its valid rows
+ * for the probe of the keys, and looks the others up. */
+static sluice_status keep_valid_inserts(mut_job *job, mut_type *type, outcome *result, sluice_error *err)
+{
+    const wk_fault found = job->fault;
+    wk_fault own = result->applied ? (wk_fault){0} : found;
+    for (uint32_t i = 0; i < type->object_count; i++) {
+        mut_object *object = type->objects[i];
+        object->changed = false;
+        if (object->existed || !object->exists)
+            continue;
+        const bool is_complete = result->applied || object->record < found.record;
+        job->fault = (wk_fault){0};
+        for (uint32_t column = type->ends; is_complete && column < type->count; column++)
+            PF_TRY(mut_check_value(job, type, column, object->values[column], object->record, err));
+        object->exists = is_complete && !mut_failed(job);
+        job->fault = (wk_fault){0};
+        if (!object->exists)
+            PF_TRY(check_key_is_free(job, object, err));
+        wk_fault_least(&own, &job->fault);
+    }
+    job->fault = own.present ? own : found;
+    *result = (outcome){.applied = !own.present, .staged = true};
+    return SLUICE_OK;
+}
+
 static sluice_status apply_batch(const phase *now, mut_job *job, co_task *task, sluice_error *err)
 {
     const mut_batch *batch = batch_of(now, task->index);
@@ -148,6 +192,8 @@ static sluice_status apply_batch(const phase *now, mut_job *job, co_task *task, 
         PF_TRY(mut_check(job, err));
         result = (outcome){job->inserted, job->updated, job->skipped, true, !mut_failed(job)};
     }
+    if (job->text->spool && mut_failed(job) && type->key_count > 0)
+        PF_TRY(keep_valid_inserts(job, type, &result, err));
     PF_TRY(co_put(&task->result, &result, sizeof result, err));
     PF_TRY(co_put(&task->result, &job->fault, sizeof job->fault, err));
     PF_TRY(co_put(&task->result, job->detached.data, job->detached.length, err));

@@ -2,16 +2,22 @@
  * Taking the effect from a graph on which statements have run (adapters/query/statement.h).
  *
  * A small effect lists its writes in memory. Those of a large one go to a spool under the write's attempt
- * (adapters/mutate/mutate_spool.h). The route is chosen from their numbers, before anything is planned.
+ * (adapters/mutate/mutate_spool.h). The route is chosen from their numbers, before anything is planned. On a nearly full
+ * disk, an effect that fits in memory stays there, unless it spools no values or saves space by borrowing.
  */
 #include "adapters/mutate/mutate_spool.h"
 #include "adapters/query/statement.h"
 #include "platform/check.h"
+#include "platform/test_switch.h"
+#include "platform/volume/free_space.h"
 #include "query/graph/graph_memory.h"
+#include "store/read/reader.h"
 #include "worker/load/borrow.h"
 
+#define ROOM_FACTOR 4u /* times the pending writes: for the spool, a scratch copy, and the commit with its runs */
+
 typedef struct type_writes {
-    uint64_t all, updates;
+    uint64_t all, updates, deletes;
 } type_writes;
 
 static sluice_status count_write(void *context, const qy_write *write, sluice_error *err)
@@ -20,7 +26,15 @@ static sluice_status count_write(void *context, const qy_write *write, sluice_er
     (void)err;
     counts->all++;
     counts->updates += write->kind == QY_WRITE_UPDATE;
+    counts->deletes += write->kind == QY_WRITE_DELETE;
     return SLUICE_OK;
+}
+
+static bool has_room_for_spool(const st_snapshot *base, const qy_graph *graph)
+{
+    /* SLUICE_TEST_FULL_DISK=1: it has none. */
+    return !pf_test_switch("SLUICE_TEST_FULL_DISK", 0) &&
+           pf_volume_free_bytes(st_graph_volume(base->graph)) / ROOM_FACTOR >= qy_graph_memory(graph);
 }
 
 sluice_status ad_effect_is_large(st_snapshot *base, qy_graph *graph, bool *ret_large, sluice_error *err)
@@ -29,18 +43,23 @@ sluice_status ad_effect_is_large(st_snapshot *base, qy_graph *graph, bool *ret_l
     const uint64_t rows = qy_graph_pending_rows(graph);
     type_writes *counts = NULL;
     uint32_t tables = 0;
-    bool may_borrow = false;
-    *ret_large = qy_graph_has_spilled(graph) || mut_needs_spool(schema, rows, schema->type_count, false);
-    if (*ret_large || !mut_needs_spool(schema, rows, 1, true)) /* it does not matter how the rows are spread */
+    bool may_borrow = false, only_deletes = true;
+    *ret_large = qy_graph_has_spilled(graph);
+    if (*ret_large || !mut_needs_spool(schema, rows, 1, true))
+        return SLUICE_OK;
+    const bool has_room = has_room_for_spool(base, graph);
+    *ret_large = has_room && mut_needs_spool(schema, rows, schema->type_count, false);
+    if (*ret_large) /* it does not matter how the rows are spread */
         return SLUICE_OK;
     PF_TRY(PF_NEW(counts, schema->type_count, err));
     sluice_status status = qy_graph_each_write(graph, count_write, counts, err);
     for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++) {
         tables += counts[i].all > 0;
+        only_deletes &= counts[i].deletes == counts[i].all;
         if (counts[i].updates > 0 && !may_borrow)
             status = wk_may_borrow(base, &schema->types[i], counts[i].updates, &may_borrow, err);
     }
-    *ret_large = mut_needs_spool(schema, rows, tables, may_borrow);
+    *ret_large = (has_room || may_borrow || only_deletes) && mut_needs_spool(schema, rows, tables, may_borrow);
     free(counts);
     return status;
 }

@@ -74,6 +74,11 @@ INVALID = [
     "MATCH (p:P)-[:K]->(c) CREATE (p)-[:K]->(c)",
     "MATCH (p:P) UNWIND ['x', 'y'] AS part CREATE (p)-[:K]->(:C {id: p.id, part: part})",
     "MATCH (p:P) DELETE p",
+    # Several violations, of which the first taken key is reported:
+    "UNWIND [7, 100] + range(100, 140) AS i CREATE (:P {id: i, n: 0})",
+    "UNWIND range(100, 140) + [100, 140] + range(200, 210) AS i CREATE (:P {id: i, n: 0})",
+    "UNWIND range(100, 140) + [101] AS i CREATE (:P {id: i, n: i - 101})",
+    "UNWIND range(100, 140) + [7] AS i CREATE (:P {id: i})",
 ]
 GROWING = [
     "MATCH (p:P) SET p.fresh = [p.n], p:Seen CREATE (p)-[:NEW {at: date('2020-01-01')}]->(:A {id: p.id})",
@@ -81,6 +86,13 @@ GROWING = [
     "MATCH (p:C) SET p = {id: p.id} REMOVE p:C",
 ]
 CONTENT = ["MATCH (p) RETURN labels(p), properties(p)", "MATCH (a)-[e]->(b) RETURN a.id, type(e), properties(e), b.id"]
+RACES = [  # in either order, the second to commit must see the first
+    ("MATCH (p:P {id: 1}) SET p.u = 'x'", "MATCH (p:P {id: 2}) SET p.u = 'x'"),
+    ("MATCH (p:P {id: 1}) SET p.b = true", "MATCH (p:P {id: 2}) SET p.f = 1.5"),
+    ("MATCH (l:L {id: 1}) SET l.n = 1", "MATCH (:P {id: 1})-[:TO]->(l) SET l.n = coalesce(l.n, 5) + 1"),
+    ("MATCH (p:P {id: 1}) DETACH DELETE p", "MATCH (p:P {id: 1}), (q:P {id: 9}) CREATE (q)-[:E]->(p)"),
+    tuple(f"MATCH (p:P {{id: 1}}) CREATE (p)-[:K]->(:C {{id: 1, part: '{part}'}})" for part in "xy"),
+]
 MIXED = (
     "MATCH (p:P) SET p.n = p.n + 1 CREATE (p)-[:E]->(:P {id: p.id + 1000, n: 0}) WITH p MATCH (p)-[k:K]->() DELETE k"
 )
@@ -145,6 +157,34 @@ class SpooledEffects(ProgramTest):
     def test_an_open_graph(self) -> None:
         self.fill({"open": True, "nodes": {}}, "CREATE CONSTRAINT FOR (p:P) REQUIRE p.u IS UNIQUE")
         self.compare(GROWING + VALID[2:8], DUPLICATES)
+
+    def race(self, statement: str, rival: str, env: dict[str, str]) -> None:
+        raced, serial = self.fork(), self.fork()
+        pausing = {**env, "SLUICE_FAILPOINT": "prepare.after_plan=stop@1", "SLUICE_CHECK_READS": "1"}
+        process = self.start("query", "G", statement, "--branch", raced, "--json", env=pausing)
+        self.addCleanup(process.kill)
+        stopped = self.stopped_process(process)
+        with mock.patch.dict(os.environ, env):
+            self.graph.query(rival, branch=raced)
+        os.kill(stopped, signal.SIGCONT)
+        code = self.finish(process).code
+        self.graph.query(rival, branch=serial)
+        wanted = self.run_program("query", "G", statement, "--branch", serial, "--json")
+        self.assertEqual((code, self.state(raced)), (wanted.code, self.state(serial)))
+
+    def test_a_race_ends_as_if_the_rival_had_come_first(self) -> None:
+        self.fill(DECLARED)
+        for one, other in RACES:
+            with self.subTest(one):
+                self.race(one, other, SPOOLED)
+                self.race(other, one, BORROWING)
+
+    def test_a_full_disk_takes_no_spool_of_values(self) -> None:
+        self.fill(DECLARED)
+        for statement, spools in (VALID[-1], False), (VALID[5], True):
+            env = {**SPOOLED, "SLUICE_TEST_FULL_DISK": "1", "SLUICE_FAILPOINT_TRACE": self.write("trace", "")}
+            self.done("query", "G", statement, env=env)
+            self.assertEqual("load.after_spooling" in pathlib.Path(self.path("trace")).read_text(), spools)
 
     def test_a_transaction_also_after_its_head_has_moved(self) -> None:
         self.fill(DECLARED)
