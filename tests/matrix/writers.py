@@ -265,6 +265,8 @@ WRITERS = [
            **mutating("many.jsonl")),
     Writer("mutate-segment", ("mutate", "G", "big.jsonl"), insert_big, full=True, **mutating("big.jsonl")),
     Writer("query", ("query", "G", STATEMENT), change, **running(STATEMENT)),
+    Writer("query-spooled", ("query", "G", STATEMENT), change, env={"SLUICE_TEST_SPOOL": "1"}, route={"load.after_spooling": 1},
+           **running(STATEMENT)),
     Writer("query-schema", ("query", "G", GROWING), both(change, widen), prepare=OPEN, **running(GROWING)),
     Writer("create-index", ("query", "G", INDEX), declare, declares="by_note", other={INDEX: CONSTRAINT},
            bad={INDEX: "DROP INDEX by_note"}),
