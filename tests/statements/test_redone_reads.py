@@ -42,6 +42,17 @@ class RedoneReads(RedoCases):
         self.assertEqual(self.value("MATCH (p:P) RETURN sum(p.fresh)"), ROWS)
         self.clean()
 
+    def test_only_the_second_run_of_an_algorithm_warns(self) -> None:
+        self.fill(OPEN, self.path("G"))
+        for options, rival, warns in [
+            ("{}", "CREATE (:P)", True),
+            ("{}", "MATCH (p:P {id: 1}) SET p.m = -1", False),
+            ("{snapshot: true}", "CREATE (:P)", False),
+        ]:
+            self.graph.query("MATCH (p:P) REMOVE p.s")
+            result = self.race_with(f"CALL algo.pageRank({options}) YIELD node, score SET node.s = score", rival)
+            self.assertEqual("`snapshot: true`" in result.out + result.err, warns)
+
     def test_a_batch_that_failed_on_a_deleted_relationship_runs_again(self) -> None:
         keyed = {"from": "P", "to": "P", "key": "k", "properties": {"k": "int64"}}
         edges = {"E": {"from": "P", "to": "P", "properties": {"w": "int64?"}}, "K": keyed}
