@@ -11,6 +11,10 @@ from bolting import BoltTest
 from coord.reservations import STEPWISE
 from support.program import TIMEOUT, main
 
+import support.package  # noqa: F401
+
+import sluice  # noqa: E402
+
 ROWS = 2400
 RANK = "CALL algo.pageRank({snapshot: true}) YIELD node, score SET node.s = score"
 
@@ -18,19 +22,20 @@ RANK = "CALL algo.pageRank({snapshot: true}) YIELD node, score SET node.s = scor
 class HostedRedo(BoltTest):
     def race(self, rank: Callable[[], object], over_http: bool = False) -> None:
         self.assertEqual(self.say(self.start("init", "G", "--open")).code, 0)
-        self.command("query", "G", f"UNWIND range(1, {ROWS}) AS i CREATE (:P {{id: i, m: 0}})")
+        graph = self.enterContext(sluice.Graph.open(self.path("G")))  # a command would go through the host
+        graph.query(f"UNWIND range(1, {ROWS}) AS i CREATE (:P {{id: i, m: 0}})")
         (self.configure_api if over_http else self.configure_bolt)("G")
         self.serve(env=STEPWISE)
         pool = ThreadPoolExecutor(1)
         self.addCleanup(pool.shutdown, wait=False)
         job = pool.submit(rank)
         stopped = self.stopped_process(self.server)
-        self.command("query", "G", "MATCH (p:P {id: 1}) SET p.m = 7 CREATE (:P {id: 0})")
+        graph.query("MATCH (p:P {id: 1}) SET p.m = 7 CREATE (:P {id: 0})")
         os.kill(stopped, signal.SIGCONT)
         os.kill(self.stopped_process(self.server), signal.SIGCONT)
         job.result(TIMEOUT)
-        found = self.command("query", "G", "MATCH (p:P) RETURN [count(p), count(p.s), sum(p.m)] AS counts")
-        self.assertEqual(found[0], {"counts": [ROWS + 1, ROWS, 7]})
+        found = graph.query("MATCH (p:P) RETURN [count(p), count(p.s), sum(p.m)]")
+        self.assertEqual([row[0] for row in found], [[ROWS + 1, ROWS, 7]])
 
     def driver(self) -> neo4j.Driver:
         address = f"bolt://127.0.0.1:{self.port}"
