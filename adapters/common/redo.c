@@ -45,3 +45,19 @@ void ad_redo_read_purges(co_write *write)
     if (pf_id_is_nil(&write->request->if_head))
         write->reads.moved_by = AD_PURGE_KIND;
 }
+
+bool ad_redo_find_claim(const st_schema *schema, const st_change *change, co_read *ret_read)
+{
+    const bool is_key = change->space == ST_SPACE_KEY_INSERTED;
+    *ret_read = (co_read){is_key ? CO_READ_KEY_ABSENT : CO_READ_UNIQUE_ABSENT, *change};
+    if (change->space != ST_SPACE_UNIQUE_SET)
+        return is_key;
+    const st_type_def *type = st_schema_find_table(schema, change->table);
+    const st_unique *tuple = type ? st_type_find_unique(type, change->unique) : NULL;
+    return !tuple || !tuple->lookup;
+}
+
+bool ad_redo_is_update(const st_change *change)
+{
+    return change->space == ST_SPACE_ROW_UPDATED;
+}

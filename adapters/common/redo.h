@@ -16,4 +16,8 @@ sluice_status ad_redo_refuse_purge(st_snapshot *base, uint64_t after, sluice_err
 /* Makes arbitration find a purge that begins after the write's base. */
 void ad_redo_read_purges(co_write *write);
 
+/* For a change set of the lost plan: does it take keys or unique values? The read that guards them borrows the set. */
+bool ad_redo_find_claim(const st_schema *schema, const st_change *change, co_read *ret_read);
+bool ad_redo_is_update(const st_change *change);
+
 #endif

@@ -13,15 +13,6 @@
 
 /* ---- constraints on the kept rows ---- */
 
-static bool claims_values(const st_schema *schema, const st_change *change)
-{
-    if (change->space != ST_SPACE_UNIQUE_SET)
-        return change->space == ST_SPACE_KEY_INSERTED;
-    const st_type_def *type = st_schema_find_table(schema, change->table);
-    const st_unique *tuple = type ? st_type_find_unique(type, change->unique) : NULL;
-    return !tuple || !tuple->lookup;
-}
-
 /* Has no other commit taken a key or a unique value of the lost plan? Endpoints and edge counts are part of the usage, and
  * the validator checks the rules of labels for each plan. */
 static sluice_status check_claims(const ad_redo *redo, bool *ret_hold, sluice_error *err)
@@ -35,12 +26,9 @@ static sluice_status check_claims(const ad_redo *redo, bool *ret_hold, sluice_er
                       .seen = lost->base.generation};
     co_finding finding = CO_HOLDS;
     PF_TRY(PF_ARENA_NEW(&redo->write->arena, reads.reads, lost->changes.count, err));
-    for (uint32_t i = 0; i < lost->changes.count; i++) {
-        const st_change *change = &lost->changes.items[i];
-        if (claims_values(redo->schema, change))
-            reads.reads[reads.count++] =
-                (co_read){change->space == ST_SPACE_KEY_INSERTED ? CO_READ_KEY_ABSENT : CO_READ_UNIQUE_ABSENT, *change};
-    }
+    for (uint32_t i = 0; i < lost->changes.count; i++)
+        if (ad_redo_find_claim(redo->schema, &lost->changes.items[i], &reads.reads[reads.count]))
+            reads.count++;
     PF_TRY(st_graph_log(claim.graph, lost->base.incarnation, &claim.log, err));
     const sluice_status status = reads.count > 0 ? co_arbitrate(&claim, 0, &finding, &(co_found){0}, err) : SLUICE_OK;
     co_open_runs_free(reads.open);

@@ -11,7 +11,7 @@
 #include "store/fragment/unpacked.h"
 #include "store/labels/element_text.h"
 #include "store/read/row_cursor.h"
-#include "store/schema/extra.h"
+#include "store/schema/row_properties.h"
 #include "store/state/codec.h"
 #include "store/state/list.h"
 #include <inttypes.h>
@@ -109,23 +109,27 @@ void ad_lost_free(ad_lost *lost)
 
 typedef PF_ARRAY(co_dependency) dependencies;
 
-static sluice_status add_column(dependencies *all, const st_type_def *type, int column, sluice_error *err)
+static sluice_status add_column(dependencies *all, const st_properties *view, st_named column, sluice_error *err)
 {
-    return column < 0 ? SLUICE_OK : PF_ARRAY_PUSH(all, err, (co_dependency){type->table, type->properties[column].id});
+    const st_property *property = st_named_definition(view, &column);
+    return property ? PF_ARRAY_PUSH(all, err, (co_dependency){view->type->table, property->id}) : SLUICE_OK;
 }
 
 /* A property with a column rarely spills, so it does not hold back the writers of `_extra`. */
 static sluice_status add_dependencies(dependencies *all, const st_type_def *type, const qy_table_usage *use,
                                       sluice_error *err)
 {
+    const st_properties view = st_properties_of(type);
     const bool ignores_new_rows = use->is_yielded && !use->is_listed && !use->creates && use->searches.count == 0;
     if (use->reads_all || !ignores_new_rows)
         PF_TRY(PF_ARRAY_PUSH(all, err, (co_dependency){type->table, use->reads_all ? 0 : CO_WHICH_ROWS}));
-    PF_TRY(add_column(all, type, st_type_find_property(type, st_label_property(type->edge)), err));
+    if (view.label_column >= 0)
+        PF_TRY(add_column(all, &view, st_properties_column(&view, (uint32_t)view.label_column), err));
     for (size_t i = 0; i < use->properties.count; i++) {
         const qy_used_property *property = &use->properties.items[i];
-        const int column = st_type_find_property(type, property->name.text);
-        PF_TRY(add_column(all, type, column < 0 && property->uses & QY_USE_READ ? st_extra_index(type) : column, err));
+        const st_named named = st_properties_find(&view, property->name.text);
+        PF_TRY(add_column(all, &view,
+                          named.column < 0 && property->uses & QY_USE_READ ? st_properties_holder(&view) : named, err));
     }
     return SLUICE_OK;
 }

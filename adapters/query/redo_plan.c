@@ -29,7 +29,7 @@ static bool updates_keep_rule_values(const ad_redo *redo)
 {
     const st_changes *changes = &redo->lost->changes;
     for (uint32_t i = 0; i < changes->count; i++)
-        if (changes->items[i].space == ST_SPACE_ROW_UPDATED && may_change_rule_value(redo->schema, &changes->items[i]))
+        if (ad_redo_is_update(&changes->items[i]) && may_change_rule_value(redo->schema, &changes->items[i]))
             return false;
     return true;
 }

@@ -16,6 +16,7 @@
 #include "query/graph/graph_impl.h"
 #include "query/graph/usage.h"
 #include "store/labels/element_text.h"
+#include "store/schema/row_properties.h"
 
 #define SUSPECTS_MAX ((size_t)1 << 20)
 #define FILTER_BITS  ((size_t)1 << 17)
@@ -26,6 +27,7 @@ typedef struct versions { /* of one row */
     const qy_touched_row *row;
     qy_table *tables[QY_VERSIONS];
     sluice_error *err;
+    int holder, labels; /* the hidden properties with spilled values and with labels; negative: none */
 } versions;
 
 static bool exists(const versions *of, qy_version version)
@@ -75,7 +77,7 @@ static sluice_status compare_property(const versions *of, qy_version later, qy_n
     PF_TRY(compare_column(of, later, qy_table_column(table, name), ret_differs));
     if (*ret_differs)
         return SLUICE_OK;
-    PF_TRY(compare_column(of, later, table->extra_column, ret_differs));
+    PF_TRY(compare_column(of, later, of->holder, ret_differs));
     if (!*ret_differs)
         return SLUICE_OK;
     for (unsigned i = 0; i < 2; i++) {
@@ -99,7 +101,7 @@ static bool uses_entire_column(const versions *of, uint32_t column)
     const qy_table *table = of->tables[QY_BEFORE];
     if (of->use->reads_all)
         return true;
-    if ((int)column == table->extra_column) /* an effect holds all of its members */
+    if ((int)column == of->holder) /* an effect holds all of its members */
         return of->use->writes_extra && !of->all->completed && may_be_written(of);
     return st_property_is_hidden(&table->type->properties[column]) || st_type_key_has(table->type, column);
 }
@@ -199,18 +201,26 @@ static sluice_status complete_row(const versions *of, uint32_t type)
         PF_TRY(read_property(of, QY_PLANNED, &property->name, &value));
         PF_TRY(qy_graph_set(graph, row, &property->name, value, of->err));
     }
-    PF_TRY(compare_column(of, QY_PLANNED, table->labels_column, &differs));
+    PF_TRY(compare_column(of, QY_PLANNED, of->labels, &differs));
     if (!differs)
         return SLUICE_OK;
-    PF_TRY(qy_cell(of->all->graphs[QY_PLANNED], ref_in(of, QY_PLANNED), table->labels_column, &of->all->values_, &value,
-                   of->err));
-    return qy_put_cell(graph, row, table->labels_column, value, of->err);
+    PF_TRY(
+        qy_cell(of->all->graphs[QY_PLANNED], ref_in(of, QY_PLANNED), of->labels, &of->all->values_, &value, of->err));
+    return qy_put_cell(graph, row, of->labels, value, of->err);
 }
 
 sluice_status qy_compare_row(qy_usage_check *all, qy_table_usage *use, uint32_t type, const qy_touched_row *row,
                              sluice_error *err)
 {
-    versions of = {all, use, row, .err = err};
+    const qy_table *table = qy_stored_table(all->graphs[QY_NOW], type);
+    const st_properties view = st_properties_of(table->type);
+    const int first = (int)qy_first_property(table);
+    versions of = {all,
+                   use,
+                   row,
+                   .err = err,
+                   .holder = st_properties_holder(&view).column - first,
+                   .labels = view.label_column - first};
     bool is_suspect = exists(&of, QY_BEFORE) != exists(&of, QY_NOW);
     PF_ASSERT(!row->is_edited || (all->completed && exists(&of, QY_BEFORE)));
     pf_arena_reset(&all->values_);
