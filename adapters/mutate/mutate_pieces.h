@@ -36,6 +36,7 @@ struct mut_spool {
     wk_spool folder;
     char name[WK_SPOOL_NAME];
     bool is_sealed;
+    st_row_set *const *carriable; /* by mut_spool_limit_carrying; NULL: all rows */
     /* Until it is sealed: */
     wk_spool_file file;
     PF_ARRAY(mut_open_piece) open;

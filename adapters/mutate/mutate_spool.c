@@ -62,6 +62,11 @@ sluice_status mut_spool_discard(mut_spool *spool, sluice_error *err)
     return pf_remove(spool->folder.volume, spool->file.path, err);
 }
 
+void mut_spool_limit_carrying(mut_spool *spool, st_row_set *const *ids)
+{
+    spool->carriable = ids;
+}
+
 void mut_spool_close(mut_spool *spool)
 {
     if (!spool)

@@ -30,6 +30,9 @@ sluice_status mut_spool_insert(mut_spool *spool, const mut_typed *record, sluice
 sluice_status mut_spool_update(mut_spool *spool, uint64_t place, const mut_typed *record, sluice_error *err);
 sluice_status mut_spool_delete(mut_spool *spool, uint32_t type, uint64_t place, sluice_error *err);
 sluice_status mut_spool_seal(mut_spool *spool, sluice_error *err);
+/* For a plan that other edits will join: a thin fragment may take over only rows with these ids. The sets are by type, for
+ * each updated one, and are borrowed until the spool is planned. */
+void mut_spool_limit_carrying(mut_spool *spool, st_row_set *const *ids);
 void mut_spool_close(mut_spool *spool); /* NULL allowed; also after the write has ended */
 
 /* Like mut_plan_typed, and then removes the spool's file. Forked workers call `worker_watch` in place of `watch`, so it must use no handle. */

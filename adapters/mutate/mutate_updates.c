@@ -392,6 +392,17 @@ static sluice_status add_to_slices(update_phase *phase, piece_range range, sluic
     return SLUICE_OK;
 }
 
+static sluice_status check_has_live_rows(const st_row_set *ids, st_table_reader *reader, uint32_t fragment,
+                                         bool *ret_has_all, sluice_error *err)
+{
+    *ret_has_all = true;
+    for (uint64_t at = 0, id = 0; *ret_has_all && at < reader->list.fragments[fragment].fragment.rows; at++) {
+        PF_TRY(st_reader_row_id(reader, fragment, at, &id, err));
+        *ret_has_all = st_row_set_contains(ids, id) || st_table_reader_row_is_dead(reader, fragment, at);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status divide_updates(update_phase *phase, uint64_t *ret_rows, sluice_error *err)
 {
     const mut_spool *spool = phase->spool;
@@ -415,6 +426,8 @@ static sluice_status divide_updates(update_phase *phase, uint64_t *ret_rows, slu
             PF_TRY(wk_may_borrow(job->write->base, type->def, st_row_set_count(spool->types[first->type].updated),
                                  &may_borrow, err));
         range.borrows = may_borrow && wk_may_borrow_from(&reader->list.fragments[first->fragment], range.rows);
+        if (range.borrows && spool->carriable)
+            PF_TRY(check_has_live_rows(spool->carriable[first->type], reader, first->fragment, &range.borrows, err));
         PF_TRY(range.borrows ? PF_ARRAY_PUSH(&phase->tasks, err, range) : add_to_slices(phase, range, err));
     }
     return SLUICE_OK;

@@ -322,7 +322,7 @@ static sluice_status keep_edit(const ad_redo *redo, const st_edit *lost, st_edit
     PF_TRY(st_row_set_remove_set(gone, stale, err));
     const uint64_t sum = st_row_set_count(gone) + edit->deletes.rows + edit->delete_count;
     PF_TRY(st_deleted_rows(write->graph, edit, gone, err));
-    /* Both edits may delete the edges of a stale node. A node is in both only if a new fragment has taken over its neighbours. */
+    /* Both edits may delete the edges of a stale node. A node in both would be stored twice. */
     if (sum != st_row_set_count(gone) && !redo->schema->types[type].edge)
         return ad_redo_give_up(err);
     write->delta.commit.deleted -= sum - st_row_set_count(gone);

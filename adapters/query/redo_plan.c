@@ -6,6 +6,7 @@
  * replace. New ones stay so unless a row that others have touched now has one of their values. In any other case, the validator
  * checks the entire plan.
  */
+#include "adapters/mutate/mutate_spool.h"
 #include "adapters/query/redo.h"
 #include "coord/read_set/rule_reads.h"
 #include "coord/stages/validate.h"
@@ -137,6 +138,8 @@ sluice_status ad_redo_plan_graph(ad_redo *redo, qy_graph *graph, sluice_error *e
     PF_TRY(ad_take_effect(write, graph, &redo->effect, &redo->spool, err));
     if (redo->keeps_edits && redo->effect.schema)
         return ad_redo_give_up(err);
+    if (redo->keeps_edits && redo->spool)
+        mut_spool_limit_carrying(redo->spool, redo->stale);
     if (redo->grows)
         redo->effect.schema = st_schema_share(redo->schema);
     PF_TRY(ad_stamp_commit(writer, write, err));

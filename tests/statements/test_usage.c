@@ -195,6 +195,17 @@ static void it_runs_again_only_for_what_it_used(void **state)
     }
 }
 
+/* The rival makes a node stale without moving it out of the fragment that the kept edit replaces. */
+static void stale_rows_carry_no_kept_ones(void **state)
+{
+    const bool was_forced = getenv("SLUICE_TEST_BORROW") != NULL;
+    race.key = 104;
+    assert_int_equal(setenv("SLUICE_TEST_SPOOL", "1", 1) + setenv("SLUICE_TEST_BORROW", "1", 0), 0);
+    const unsigned runs = compare_with_serial(*state, "MATCH (p:P) SET p.s = COUNT { (p)-->() } RETURN count(*)", "e");
+    assert_int_equal(was_forced ? 0 : unsetenv("SLUICE_TEST_BORROW"), 0);
+    assert_int_equal(runs, 1);
+}
+
 static void a_retry_meets_the_rows_in_the_order_of_the_first_run(void **state)
 {
     const char *text = "MATCH (p:P) WITH p LIMIT 1050 SET p.s = 1 RETURN sum(p.id)";
@@ -319,6 +330,7 @@ static int free_origin(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_runs_again_only_for_what_it_used),
+                                       cmocka_unit_test(stale_rows_carry_no_kept_ones),
                                        cmocka_unit_test(a_retry_meets_the_rows_in_the_order_of_the_first_run),
                                        cmocka_unit_test(a_transaction_runs_once_at_its_commit),
                                        cmocka_unit_test(a_snapshot_exempts_only_the_input_of_the_algorithm),
