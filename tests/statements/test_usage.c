@@ -84,14 +84,18 @@ static struct {
     unsigned runs;
 } race;
 
+/* Small ones are not spooled: with forced borrowing, each would touch every row. */
 static void commit_rivals(st_graph *graph)
 {
+    const bool pauses_spool = getenv("SLUICE_TEST_SPOOL") && !strchr(race.letters, 'M');
+    assert_int_equal(pauses_spool ? unsetenv("SLUICE_TEST_SPOOL") : 0, 0);
     char parameters[32];
     co_query_options options = {.parameters = parameters};
     options.parameters_length = (size_t)snprintf(parameters, sizeof parameters, "{\"k\":%u}", (unsigned)race.key);
     for (size_t i = 0; i < RIVALS; i++)
         if (strchr(race.letters, rivals[i].letter))
             assert_true(expect_rows(graph, rivals[i].text, &options, "").receipt.committed);
+    assert_int_equal(pauses_spool ? setenv("SLUICE_TEST_SPOOL", "1", 1) : 0, 0);
 }
 
 static sluice_status encode_then_race(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
