@@ -4,7 +4,7 @@
  * Reading: short decimals, whose digits and power of ten are both exact floats, take one exact operation (Clinger's
  * fast path: one correctly rounded multiplication or division of exact operands), and float64 fractions of up to 19 digits one
  * integer division; anything else goes to strtod in the C
- * locale, which rounds correctly. float32 is read as float32, never through a double. Writing: the least number of
+ * locale, which rounds correctly. float32 is read through a double only where rounding twice cannot differ. Writing: the least number of
  * digits that reads back equal, laid out here, since printf's decimal point follows the locale.
  */
 #include "platform/check.h"
@@ -135,6 +135,15 @@ st_parse st_parse_f64(const char *text, size_t length, double *ret_value)
     return ST_PARSE_OK;
 }
 
+/* Do all numbers that round to this double have the same nearest float32? They do unless it lies halfway between two. */
+static bool decides_float32(double value)
+{
+    const uint64_t half = UINT64_C(1) << (DBL_MANT_DIG - FLT_MANT_DIG - 1);
+    uint64_t bits;
+    memcpy(&bits, &value, sizeof bits);
+    return fabs(value) >= (double)FLT_MIN && fabs(value) <= (double)FLT_MAX && bits % (2 * half) != half;
+}
+
 st_parse st_parse_f32(const char *text, size_t length, float *ret_value)
 {
     static const float narrow_powers[] = {1e0F, 1e1F, 1e2F, 1e3F, 1e4F, 1e5F, 1e6F, 1e7F, 1e8F, 1e9F, 1e10F};
@@ -150,6 +159,10 @@ st_parse st_parse_f32(const char *text, size_t length, float *ret_value)
         float narrow = (float)number.digits;
         narrow = number.power < 0 ? narrow / narrow_powers[-number.power] : narrow * narrow_powers[number.power];
         *ret_value = number.minus ? -narrow : narrow;
+        return ST_PARSE_OK;
+    }
+    if (number.exact && st_parse_f64(text, length, &value) == ST_PARSE_OK && decides_float32(value)) {
+        *ret_value = (float)value;
         return ST_PARSE_OK;
     }
     if (!convert(text, length, true, &value) || isinf(value))
@@ -278,23 +291,25 @@ static size_t take_few_digits(double value, char ret_digits[20], int *ret_expone
     return count;
 }
 
-/* The digits that format_float's loop finds for a positive double, in exact integer arithmetic; 0 outside the range in which
- * 128 bits suffice. value * 10^power = mantissa * 5^power / 2^shift, so the next double is 5^power units of 2^-shift away. */
-static size_t take_many_digits(double value, char ret_digits[20], int *ret_exponent)
+/* The digits that format_float's loop finds for a positive value, in exact integer arithmetic; 0 outside the range in which
+ * 128 bits suffice. value * 10^power = mantissa * 5^power / 2^shift, so the next float is 5^power units of 2^-shift away. */
+static size_t take_many_digits(double value, bool narrow, char ret_digits[20], int *ret_exponent)
 {
+    const int bits = narrow ? FLT_MANT_DIG : DBL_MANT_DIG;
+    const uint64_t least = (uint64_t)powers[(narrow ? FLT_DIG : DBL_DIG) - 1]; /* with that many digits */
     int binary = 0, power = 0;
-    if (value < 1e-14 || value >= 1e14)
+    if (value < 1e-14 || value >= (double)least)
         return 0;
-    const uint64_t mantissa = (uint64_t)(frexp(value, &binary) * 0x1p53);
+    const uint64_t mantissa = (uint64_t)(frexp(value, &binary) * 0x1p53) >> (DBL_MANT_DIG - bits);
     for (unsigned __int128 gap = 1;; gap *= 5, power++) {
-        const int shift = DBL_MANT_DIG - binary - power;
+        const int shift = bits - binary - power;
         const unsigned __int128 scaled = mantissa * gap, one = (unsigned __int128)1 << shift, rest = scaled & (one - 1);
         const uint64_t digits = (uint64_t)(scaled >> shift);
-        if (digits < UINT64_C(100000000000000)) /* fewer than DBL_DIG */
+        if (digits < least)
             continue;
-        const bool up = 2 * rest + (digits & 1) > one;                 /* ties to even */
-        const unsigned closer = mantissa == UINT64_C(1) << 52 ? 2 : 1; /* the double below a power of two */
-        if (2 * (up ? one - rest : closer * rest) > gap) /* it would be read as another; never with 17 digits */
+        const bool up = 2 * rest + (digits & 1) > one;                         /* ties to even */
+        const unsigned closer = mantissa == UINT64_C(1) << (bits - 1) ? 2 : 1; /* the float below a power of two */
+        if (2 * (up ? one - rest : closer * rest) > gap) /* it would be read as another; never with the most digits */
             continue;
         size_t count = st_format_u64(digits + up, ret_digits);
         *ret_exponent = (int)count - 1 - power;
@@ -314,8 +329,8 @@ static size_t format_float(double value, int least, int most, bool narrow, char 
     if (value < 0)
         ret_text[at++] = '-';
     count = narrow ? 0 : take_few_digits(fabs(value), digits, &exponent);
-    if (count == 0 && !narrow)
-        count = take_many_digits(fabs(value), digits, &exponent);
+    if (count == 0)
+        count = take_many_digits(fabs(value), narrow, digits, &exponent);
     if (count > 0)
         return lay_out(digits, count, exponent, ret_text + at) + at;
     for (int precision = least; precision <= most; precision++) {
