@@ -232,8 +232,14 @@ typedef struct window {   /* one batch of a column */
     bool has_extra;
 } window;
 
+static bool is_float_list(st_type type)
+{
+    return st_vector_length(type) > 0 || type == ST_LIST_OF(ST_FLOAT32) || type == ST_LIST_OF(ST_FLOAT64);
+}
+
 /* Without rows unless the property has a stored column of a common type. */
-static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, window *ret, sluice_error *err)
+static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, bool only_presence, window *ret,
+                                 sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, row);
     const uint32_t property = (uint32_t)qy_table_column(table, name);
@@ -243,7 +249,8 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, win
     if (row.id & QY_NEW_ROW || property >= table->stored->property_count)
         return SLUICE_OK;
     const st_type type = table->stored->properties[property].type;
-    if (type != ST_INT64 && type != ST_INT32 && type != ST_FLOAT64 && type != ST_STRING)
+    if (type != ST_INT64 && type != ST_INT32 && type != ST_FLOAT64 && type != ST_STRING &&
+        !(only_presence && is_float_list(type)))
         return SLUICE_OK;
     PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &ret->column, &at, err));
     ret->first = row.id - at;
@@ -286,6 +293,8 @@ static inline __attribute__((always_inline)) const uint16_t *read_typed(const wi
             if (local.has_extra)
                 break;
             values[*row] = qy_null();
+        } else if (type == ST_VECTOR) { /* only its presence is wanted */
+            values[*row] = qy_boolean(true);
         } else if (type == ST_STRING) {
             values[*row] = qy_string((const char *)column.data + column.offsets[at],
                                      (size_t)(column.offsets[at + 1] - column.offsets[at]));
@@ -307,10 +316,12 @@ static const uint16_t *read_window(const window *w, qy_vector subjects, const ui
            : type == ST_FLOAT64                   ? read_typed(w, ST_FLOAT64, subjects, row, end, values)
            : type == ST_INT32                     ? read_typed(w, ST_INT32, subjects, row, end, values)
            : type == ST_STRING && w->column->data ? read_typed(w, ST_STRING, subjects, row, end, values)
+           : is_float_list(type)                  ? read_typed(w, ST_VECTOR, subjects, row, end, values)
                                                   : row;
 }
 
-sluice_status qy_graph_gather(qy_context *cx, qy_vector subjects, qy_rows rows, qy_name *name, qy_value *values)
+static sluice_status gather(qy_context *cx, qy_vector subjects, qy_rows rows, qy_name *name, bool only_presence,
+                            qy_value *values)
 {
     window windows[WINDOWS]; /* direct-mapped, by place */
     uint64_t opened = 0;
@@ -324,7 +335,7 @@ sluice_status qy_graph_gather(qy_context *cx, qy_vector subjects, qy_rows rows, 
         const size_t slot = (7 * (ref.id >> 32) + (ref.id >> 14)) % WINDOWS;
         window *w = &windows[slot];
         if (!(opened >> slot & 1) || w->table != ref.table || ref.id - w->first >= w->rows) {
-            PF_TRY(open_window(cx->graph, ref, name, w, cx->err));
+            PF_TRY(open_window(cx->graph, ref, name, only_presence, w, cx->err));
             opened |= UINT64_C(1) << slot;
         }
         const bool stored = ref.id - w->first < w->rows && (w->plain || is_plain_row(cx->graph, ref, rows.count));
@@ -336,6 +347,17 @@ sluice_status qy_graph_gather(qy_context *cx, qy_vector subjects, qy_rows rows, 
             PF_TRY(qy_graph_property(cx->graph, ref, name, cx->arena, &values[*row], cx->err));
     }
     return SLUICE_OK;
+}
+
+sluice_status qy_graph_gather(qy_context *cx, qy_vector subjects, qy_rows rows, qy_name *name, qy_value *values)
+{
+    return gather(cx, subjects, rows, name, false, values);
+}
+
+sluice_status qy_graph_gather_presence(qy_context *cx, qy_vector subjects, qy_rows rows, qy_name *name,
+                                       qy_value *values)
+{
+    return gather(cx, subjects, rows, name, true, values);
 }
 
 sluice_status qy_graph_filter(qy_graph *graph, qy_name *name, qy_operator op, qy_value constant, qy_refs *elements,

@@ -9,6 +9,9 @@
 
 /* Sets `subject.name` for each of the rows. A subject may be of any kind (graph_rows.c). */
 sluice_status qy_graph_gather(qy_context *cx, qy_vector subjects, qy_rows rows, qy_name *name, qy_value *values);
+/* The same for a caller that only tests for null. It may get `true` in place of a vector or a list of floats. */
+sluice_status qy_graph_gather_presence(qy_context *cx, qy_vector subjects, qy_rows rows, qy_name *name,
+                                       qy_value *values);
 
 /* Do the types alone decide which relationships the step follows from nodes with the labels? */
 bool qy_graph_can_scan_step(qy_graph *graph, const qy_names *labels, const qy_step *step);

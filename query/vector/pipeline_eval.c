@@ -98,13 +98,26 @@ static sluice_status eval_function(qy_run *run, const qy_expr *e, const qy_vecto
     return SLUICE_OK;
 }
 
+/* As eval, where it only matters which values are null. That spares the conversion of each item of a stored vector. */
+static sluice_status eval_presence(qy_flow *flow, qy_stage_state *stage, qy_expr *e, qy_rows rows, qy_vector *ret)
+{
+    qy_vector subjects;
+    qy_value *out;
+    if (e->kind != QY_X_PROPERTY || !qy_columns_read(flow->plan, e))
+        return eval(flow, stage, e, rows, ret);
+    PF_TRY(QY_NEW_VECTOR(flow, stage, out));
+    *ret = (qy_vector){out, SIZE_MAX};
+    PF_TRY(eval(flow, stage, e->args.items[0], rows, &subjects));
+    return qy_graph_gather_presence(&flow->run->cx, subjects, rows, &e->name, out);
+}
+
 /* The kinds of expression that always evaluate all of their operands. */
 static sluice_status eval_strict(qy_flow *flow, qy_stage_state *stage, qy_expr *e, qy_rows rows, qy_value *out)
 {
     qy_vector operands[FEW_OPERANDS] = {0};
     PF_ALWAYS(e->args.count >= (e->kind == QY_X_BINARY ? 2u : 1u) && e->args.count <= FEW_OPERANDS);
     for (size_t i = 0; i < e->args.count; i++)
-        PF_TRY(eval(flow, stage, e->args.items[i], rows, &operands[i]));
+        PF_TRY((e->kind == QY_X_IS_NULL ? eval_presence : eval)(flow, stage, e->args.items[i], rows, &operands[i]));
     if (e->kind == QY_X_PROPERTY)
         return qy_graph_gather(&flow->run->cx, operands[0], rows, &e->name, out);
     if (e->kind == QY_X_BINARY)
@@ -160,13 +173,32 @@ static sluice_status eval(qy_flow *flow, qy_stage_state *stage, qy_expr *e, qy_r
                       : qy_stage_probe(flow, stage, e, rows, out);
 }
 
+/* Is this value the argument of a count() without DISTINCT? An aggregation's values are its keys, and then all arguments. */
+static bool is_only_counted(const qy_stage *plan, size_t value)
+{
+    if (plan->op->type != &qy_op_aggregate)
+        return false;
+    size_t first = plan->op->clause->keys.count;
+    QY_EACH (aggregate, plan->op->clause->aggregates) {
+        const qy_expr *e = aggregate->expr;
+        if (first == value && e->args.count > 0)
+            return qy_expr_calls(e, "count") && !e->variant;
+        first += e->args.count;
+    }
+    return false;
+}
+
 sluice_status qy_stage_compute(qy_flow *flow, qy_stage_state *stage, bool by_rows)
 {
     const qy_stage *plan = stage->plan;
     qy_run *run = flow->run;
     uint16_t *kept = NULL;
     for (size_t i = 0; i < plan->values.count; i++) {
-        PF_TRY((by_rows ? eval_rows : eval)(flow, stage, plan->values.items[i], stage->batch.rows, &stage->values[i]));
+        qy_expr *e = plan->values.items[i];
+        if (!by_rows && is_only_counted(plan, i))
+            PF_TRY(eval_presence(flow, stage, e, stage->batch.rows, &stage->values[i]));
+        else
+            PF_TRY((by_rows ? eval_rows : eval)(flow, stage, e, stage->batch.rows, &stage->values[i]));
         if (plan->kind == QY_STAGE_PROJECT)
             stage->batch.columns[__builtin_ctz(qy_column_of(flow->plan, plan->op->items.items[i].slot))] =
                 stage->values[i];
