@@ -4,6 +4,7 @@
  * A refused row leaves no bytes. A skipping load puts it into the first segment of its input, since the loader reports rejects.
  */
 #include "ops/bind/bound_rows.h"
+#include "ops/bind/float_lists.h"
 #include "ops/bind/verdicts.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
@@ -419,9 +420,11 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
         PF_TRY(open_target(binder, field, place, err));
     const bool has_column = place->at >= 0 && !place->is_provisional && !(value->tagged && value->type == ST_JSON);
     const st_type of = has_column ? type->properties[place->at].type : WK_UNTYPED;
+    if (of == value->type && is_final(binder, value))
+        return put_value(&own->pending, of, value->datum, err);
+    PF_TRY(bind_print_floats(input, column, err));
     if (of == value->type)
-        return is_final(binder, value) ? put_value(&own->pending, of, value->datum, err)
-                                       : put_converted(binder, &own->pending, column, of, err);
+        return put_converted(binder, &own->pending, column, of, err);
     if (has_column && binder->extra.length > 0) /* a type's scan prints such a number in both places */
         PF_TRY(bind_has_member(st_bytes_of(&binder->extra), field->name, &repeated, err));
     binder->task->summary.needed |= repeated;

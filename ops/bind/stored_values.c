@@ -8,6 +8,7 @@
  * some columns. A group of elements is indexed at its first search. The hash only proposes; each value is then compared.
  */
 #include "ops/bind/binder.h"
+#include "ops/bind/float_lists.h"
 #include "store/labels/source_impl.h"
 
 #define LOOKALIKES 2u /* their set among job->keys */
@@ -105,6 +106,7 @@ static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed st
         field->value.kept = true;
         return SLUICE_OK;
     }
+    PF_TRY(bind_print_floats(binder->input, column, err));
     PF_TRY(equals_json(binder, column, stored, member, &equal, err));
     if (!equal)
         PF_TRY(equals_typed(binder, column, stored, &equal, err));

@@ -2,6 +2,7 @@
  * The value of a cell, as its field says that it is read (fields.c). A value that cannot be read so has its natural type.
  */
 #include "ops/bind/binder.h"
+#include "ops/bind/float_lists.h"
 #include <inttypes.h>
 
 static bool is_time(st_type type)
@@ -163,10 +164,16 @@ void bind_read_value(const bind_state *binder, uint32_t column)
     const bind_input *input = binder->input;
     bind_field *field = &input->fields.items[column];
     const wk_cell *cell = &input->table->cells[column];
+    const wk_floats *floats = input->table->columns[column].floats;
 
     field->value = (bind_value){field->type, .present = cell->kind > WK_CELL_NULL};
     if (!field->value.present)
         return;
+    if (floats && floats->value.bytes) {
+        PF_ASSERT(floats->type == field->type);
+        field->value.datum = floats->value;
+        return;
+    }
     if (field->type == ST_JSON && cell->kind == WK_CELL_STRING) {
         pf_buffer *json = &field->room.buffer;
         json->length = 0;

@@ -1,5 +1,6 @@
 /* The rows of a task (window.h). A row that is malformed or long is not held, but taken at once after those before it. */
 #include "ops/bind/window.h"
+#include "ops/bind/float_lists.h"
 
 #define WINDOW_BYTES ((size_t)64 << 10)
 #define WINDOW_CELLS 4096u
@@ -125,10 +126,12 @@ static sluice_status take_piece(window *own, const bind_piece *piece, sluice_err
     bind_state *binder = own->binder;
     imp_table *table = binder->input->table;
     const uint32_t fitting = WINDOW_CELLS / (table->count + 1);
+    bool has_floats; /* which cannot be held */
 
-    own->room = !own->walk.look_ahead || !binder->uses_index ? 0
-                : fitting < BIND_WINDOW_ROWS                 ? fitting
-                                                             : BIND_WINDOW_ROWS;
+    PF_TRY(bind_floats_open(binder, &has_floats, err));
+    own->room = !own->walk.look_ahead || !binder->uses_index || has_floats ? 0
+                : fitting < BIND_WINDOW_ROWS                               ? fitting
+                                                                           : BIND_WINDOW_ROWS;
     own->end = piece->first_row + piece->rows;
     binder->piece = piece;
     binder->row = piece->first_row;
@@ -152,8 +155,10 @@ sluice_status bind_each_row(bind_state *binder, bind_walk walk, sluice_error *er
     own->used = 0;
     for (uint32_t i = first; status == SLUICE_OK && i < end; i++) {
         binder->input = &binder->inputs[binder->pieces.items[i].input];
-        if (!walk.is_wanted || walk.is_wanted(binder, binder->input))
-            status = take_piece(own, &binder->pieces.items[i], err);
+        if (walk.is_wanted && !walk.is_wanted(binder, binder->input))
+            continue;
+        status = take_piece(own, &binder->pieces.items[i], err);
+        bind_floats_close(binder->input->table);
     }
     binder->held = NULL;
     free(own);
