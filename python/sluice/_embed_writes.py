@@ -1,7 +1,7 @@
 """Stores the vectors of Graph.embed (embed.py).
 
 Arrays go to an upsert with `if_same`, and JSON goes to a mutation with "if". Both write a vector together with its
-hash, and only into a row that still exists and has the same text. An upsert needs a key and columns, so a label is
+hash, and only into a row that still exists and has its text and label. An upsert needs a key and columns, so a label is
 divided among its types. Only a single commit adds columns: they change what a scan of the type shows, and what its
 bare name means.
 """
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .snapshot import Snapshot
 
 VECTOR_TYPES = ("vector<", "list<float")
-_LOAD_COST, _RECORD_COST = 4096, 32  # of a load's files and of a mutation's record, in floats written as JSON
+_LOAD_COST, _RECORD_COST = 12288, 32  # of a load's files and of a mutation's record, in floats written as JSON
 _RETRY_SECONDS = 600
 
 
@@ -89,6 +89,9 @@ class Columns:
     def __init__(self, target: Target, snapshot: Snapshot, types: dict[str, Document], scanned: pyarrow.Schema) -> None:
         """`types` has the value types of each type's properties, and `scanned` the columns of the target's rows."""
         self._target, self.types, self._scanned = target, types, scanned
+        self.conditions = list(target.sources)  # for `if_same`
+        if target.name not in types and not target.is_edge:  # a node can lose its label
+            self.conditions.append(":" + target.name.removeprefix(":"))
         self._readers: dict[str, pyarrow.RecordBatchReader] = {}
         if target.name not in types and (len(types) > 1 or target.is_edge):
             with warnings.catch_warnings():  # that the label has further rows
@@ -192,13 +195,13 @@ def _mutate(target: Target, rows: list[Row]) -> int:
     return _mutate(target, rows[:half]) + _mutate(target, rows[half:])
 
 
-def _upsert(target: Target, data: list[tuple[str, Any]], *retried: str) -> int:
+def _upsert(target: Target, columns: Columns, data: list[tuple[str, Any]], *retried: str, **flags: Any) -> int:
     """Tries again after a conflict, and after the errors in `retried`, since the model's work would be lost."""
     deadline, pause = time.monotonic() + _RETRY_SECONDS, 0.01
     while True:
         try:
             return target.graph.load(
-                data, mode="upsert", if_same=target.sources, branch=target.branch, message="embed"
+                data, mode="upsert", if_same=columns.conditions, branch=target.branch, message="embed", **flags
             ).updated
         except SluiceError as error:
             if error.code not in ("WRITE_CONFLICT", "REBASE_EXHAUSTED", *retried) or time.monotonic() > deadline:
@@ -222,7 +225,8 @@ def commit_batch(target: Target, columns: Columns | None, rows: list[Row]) -> in
     packed = columns.pack(rows)
     if isinstance(packed, Row):
         return _mutate(target, rows)
-    return _upsert(target, [(type, pyarrow.Table.from_batches([batch])) for type, batch in packed])
+    data = [(type, pyarrow.Table.from_batches([batch])) for type, batch in packed]
+    return _upsert(target, columns, data, no_index=True)  # later batches compact these fragments
 
 
 def _add_columns(target: Target, columns: Columns, value_type: str) -> None:
@@ -278,4 +282,4 @@ def commit_all(target: Target, columns: Columns, value_type: str | None, all_row
             with open(path, "wb") as file, pyarrow.ipc.new_file(file, schema) as writer:
                 for _, batch in group:
                     writer.write_batch(batch)
-        return _upsert(target, files, "WRITER_BUSY", "LIVE_WRITER_CONTENTION", "QUEUE_FULL") if files else 0
+        return _upsert(target, columns, files, "WRITER_BUSY", "LIVE_WRITER_CONTENTION", "QUEUE_FULL") if files else 0

@@ -200,7 +200,7 @@ class DistributedLoad:
 def check_flags(flags: dict[str, Any]) -> None:
     """Refuses the arguments of Graph.load that staging lacks, and removes those that ask for nothing."""
     of_commit = ("where", "max_deleted", "keep", "emptied", "workers", "memory")
-    for name in ("evolve", "schema_changes", "create_branch", "start", "dry_run", *of_commit):
+    for name in ("evolve", "schema_changes", "create_branch", "start", "dry_run", "if_same", *of_commit):
         value = flags.pop(name, None)
         if value is None or value is False:
             continue

@@ -32,6 +32,8 @@ FILES = {
     "edges.csv": "from,to\n" + "".join("%d,%d\n" % edge for edge in sorted(NEW_EDGES)),
     "bad.csv": "id,name\n" + "".join("%d,%s\n" % item for item in NEWCOMERS.items()) + "nobody,x\n",
     "up.csv": "id,name\n" + "".join("%d,%s\n" % item for item in CHANGED.items()),
+    "same.csv": "id,name,note\n1,other,\n2,stale,differs\n50,fifty,\n",
+    "same-taken.csv": "id,name,note\n1,n2,\n",
     "upk.csv": "from,to\n1,2\n50,1\n",
     "over.csv": "id,name\n" + "".join("%d,over %d\n" % (i, i) for i in (1, 2, 3, 4, 5, 77)),
     "m.jsonl": '{"op":"insert","node":"P","set":{"id":20,"name":"twenty"}}\n{"op":"insert","edge":"K","from":20,"to":1}\n'
@@ -83,6 +85,10 @@ def insert(state):
 def upsert(state):
     state["branches"]["main"]["P"].update(CHANGED)
     state["branches"]["main"]["K"] |= {(1, 2), (50, 1)}
+
+
+def upsert_if_same(state):
+    state["branches"]["main"]["P"][1] = "other"
 
 
 def overwrite(state):
@@ -225,6 +231,8 @@ WRITERS = [
            **loading("P=up.csv")),
     Writer("upsert-by-label", ("load", "G", ":P=up.csv", ":K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True,
            **loading(":P=up.csv")),
+    Writer("upsert-if-same", ("load", "G", "P=same.csv", "--mode", "upsert", "--if-same", "note"), upsert_if_same, pool=True,
+           other={"note": "id"}, bad={"P=same.csv": "P=same-taken.csv"}),
     Writer("redo", ("load", "G", "P=up.csv", "K=upk.csv", "--mode", "upsert", "--workers", "2"), upsert, pool=True, **REDOING,
            **loading("P=up.csv")),
     Writer("load-wide", ("load", "G", ":P=aged.csv"), both(insert_big, widen), pool=True, **WIDE, **loading(":P=aged.csv")),

@@ -31,6 +31,9 @@ def racing(write: Callable[[], Any]) -> Callable[[list[str]], Any]:
 
 
 class Arrays(unittest.TestCase):
+    def setUp(self) -> None:
+        self.enterContext(mock.patch("sluice._embed_writes._LOAD_COST", 4096))  # so that a few rows go as arrays
+
     def create(self, properties: dict[str, str] = EMBEDDED, rows: int = ROWS, key: Any = "n", **more: Any) -> None:
         declared = {"properties": properties, **({"key": key} if key else {})}
         self.graph = self.enterContext(sluice.Graph.temporary({"nodes": {"D": declared}, **more}))
@@ -126,6 +129,32 @@ class Arrays(unittest.TestCase):
             self.assertEqual([row[0] for row in self.graph.query("MATCH (o:Other) RETURN o.v")], [None])
             self.graph.verify()
 
+    def test_nodes_that_lose_their_label(self) -> None:
+        def relabel(n: int) -> Callable[..., Any]:
+            return lambda *_: self.graph.query(f"MATCH (a:D {{n: {n}}}), (b:D {{n: 9}}) REMOVE a:D SET b:Also{n}")
+
+        for schema, name in (({"open": True}, ":D"), ({"shared_types": True}, "D")):
+            self.graph = self.enterContext(sluice.Graph.temporary(schema))
+            self.graph.query("UNWIND range(0, 9) AS n CREATE (:D:X {n: n, t: 'x'})")
+            self.assertEqual(self.embed(name, using=racing(relabel(0)), single_commit=True), 9)
+            self.assertEqual(self.embed(name, using=racing(relabel(1)), model="2"), 8)
+            self.check(":X", [0], 10)
+            (type,) = self.graph.schema()["nodes"]
+            ids = self.graph.to_arrow(":D")["_id"].to_pylist()
+            for n, switches in ((2, {}), (3, {"SLUICE_TEST_BORROW": "1"})):  # while the commit runs
+                with sluice.Graph.open(self.graph.path) as loader, mock.patch.dict(os.environ, switches):
+                    rows = [{"_id": id, "t": str(n)} for id in ids]
+                    receipt = loader.load({type: rows}, mode="upsert", if_same=[":D"], progress=relabel(n))
+                self.assertEqual(receipt.updated, 9 - n)
+
+    def test_batches_build_no_index_files(self) -> None:
+        declared = {"key": "n", "properties": EMBEDDED, "indexes": {"words": {"kind": "text", "on": "t"}}}
+        self.graph = self.enterContext(sluice.Graph.temporary({"nodes": {"D": declared}}))
+        self.graph.load({"D": [{"n": n, "t": "x"} for n in range(80)]})
+        for single_commit in (False, True):
+            self.assertEqual(self.embed(model=str(single_commit), single_commit=single_commit), 80)
+            self.assertEqual(any(Path(self.graph.path).glob("derived/*/*/*")), single_commit)
+
     def test_a_single_commit_adds_the_column_and_waits_for_a_busy_graph(self) -> None:
         self.create(TEXT)
         busy, model = sluice.SluiceError({"code": "WRITER_BUSY", "message": "busy"}), mock.Mock(wraps=encode)
@@ -167,11 +196,14 @@ class Arrays(unittest.TestCase):
         with mock.patch.dict(os.environ, SLUICE_TEST_SLICE="2"):
             self.assertIsNone(load(rows[2:]).commit)
             self.assertEqual(load(rows[::-1], operation="once", workers=2, compress=True).updated, 1)
+        self.graph.query("MATCH (d:D {n: 1}) SET d.t = 'x'")  # a retry must not apply to it
+        self.assertEqual(load(rows[::-1], operation="once", compress=True).updated, 1)
         self.assertEqual(self.graph.to_arrow("D", where="other = 1")["n"].to_pylist(), [0])
         for options, said in (
             ({"if_same": ["t"], "operation": "once"}, "IDEMPOTENCY_CONFLICT"),
             ({"if_same": ["v"]}, "lacks v"),
             ({"if_same": ["w"]}, "no column w"),
+            ({"if_same": [":Unknown"]}, "Unknown"),
             ({"mode": "sync"}, "requires"),
             ({"on_error": "skip"}, "cannot be combined"),
             ({"name": ":D"}, "USAGE"),

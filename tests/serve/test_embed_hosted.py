@@ -28,17 +28,23 @@ class HostedEmbedding(ManagedTest):
             done.output = done.output.replace(b',"if_same":true', b"")
             return done
 
+        self.enterContext(mock.patch("sluice._embed_writes._LOAD_COST", 4096))  # so that a few rows go as arrays
         self.manage()
         self.operator.create("a", open=True)
         token = self.operator.grant("a", "admin", role="admin")["token"]
         graph = self.enterContext(sluice.connect(self.url("a"), token=token))
         graph.query("UNWIND range(1, 5) AS n CREATE (:D {t: toString(n)}), (:D:X {t: toString(-n)})")
         self.assertEqual(embed("1", single_commit=True), (9, "load"))
+        token = self.operator.grant("a", "writer", role="write", branches="main")["token"]
+        graph = self.enterContext(sluice.connect(self.url("a"), token=token))
         self.assertEqual(embed("2"), (8, "load"))
         self.assertEqual([row[0] for row in graph.query("MATCH (d:D) RETURN d.v[9] = toFloat(d.t)")], [True] * 8)
         with mock.patch.object(RemoteSnapshot, "_run", answer_as_older_host):
             self.assertRaisesRegex(sluice.SluiceError, "too old", embed, "3", single_commit=True)
             self.assertEqual(embed("3"), (7, "mutate"))
+        self.operator.update("a", quota="64K")
+        with self.assertRaisesRegex(sluice.SluiceError, "quota"):
+            graph.embed(":D", "v", source="t", using=lambda texts: [[0.5] * 1024] * len(texts), model="4")
         self.end()
 
 

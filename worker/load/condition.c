@@ -1,11 +1,11 @@
-/* See condition.h. Only the compared columns are read, and `_extra` where one of them is null. */
+/* See condition.h. Only the compared columns are read, and the whole row where a null may hide a spilled value. */
 #include "worker/load/condition.h"
 
 #include "store/arrow/bits.h"
 #include "store/labels/element_text.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/equality.h"
-#include "store/schema/extra.h"
+#include "store/schema/row_properties.h"
 #include "worker/ingest/rows.h"
 
 typedef struct comparison {
@@ -27,22 +27,23 @@ static sluice_status refuse_missing_value(const st_type_def *type, const char *n
     return SLUICE_USAGE;
 }
 
-static sluice_status compare_spilled(comparison *state, st_element element, const char *name, const st_column *given,
+static sluice_status compare_spilled(comparison *state, uint64_t place, const char *name, const st_column *given,
                                      uint64_t row, bool *ret_same, sluice_error *err)
 {
     const st_datum value = st_column_is_null(given, row) ? (st_datum){0} : st_column_datum(given, row);
-    st_extra extra = {0};
-    st_datum cell;
+    st_properties stored = st_properties_of(state->request->type);
+    st_row_cursor cursor = {.reader = state->reader};
     sluice_status status;
 
-    PF_TRY(st_element_cell(element, st_extra_column(state->request->type), &cell, err));
-    PF_TRY(st_extra_parse(cell, &extra, err));
+    PF_GOTO(status, done, st_row_cursor_load(&cursor, place, err));
+    PF_GOTO(status, done, st_properties_read(&stored, cursor.columns, cursor.row, err));
     state->given.length = state->stored.length = 0;
-    PF_GOTO(status, done, st_canonical_node(st_extra_find(&extra, name, strlen(name)), &state->stored, err));
+    PF_GOTO(status, done, st_canonical_node(st_properties_find(&stored, name).member, &state->stored, err));
     PF_GOTO(status, done, st_canonical_datum(given->type, value, &state->given, err));
     *ret_same = st_canonical_equal(st_bytes_of(&state->given), st_bytes_of(&state->stored));
 done:
-    st_tree_free(extra.tree);
+    st_properties_free(&stored);
+    free(cursor.columns);
     return status;
 }
 
@@ -57,7 +58,7 @@ static sluice_status compare_row(comparison *state, uint32_t property, const st_
     PF_TRY(st_element_column(element, state->endpoints + property, &stored, &stored_row, err));
     bool is_same = st_value_same(given, row, &stored, stored_row);
     if (st_column_is_null(&stored, stored_row) && st_type_spills(type))
-        PF_TRY(compare_spilled(state, element, type->properties[property].name, given, row, &is_same, err));
+        PF_TRY(compare_spilled(state, *place, type->properties[property].name, given, row, &is_same, err));
     st_reader_limit_unpacked(state->reader, (uint32_t)(*place >> 32), &state->row_bytes);
     if (!is_same)
         *place = WK_COMPLETE_PASSED;
@@ -92,6 +93,31 @@ static sluice_status compare_property(comparison *state, const char *name, uint6
     return SLUICE_OK;
 }
 
+/* What follows the colon may also be an alias (store/labels/source.h). */
+static sluice_status require_label(comparison *state, const char *name, uint64_t *places, sluice_error *err)
+{
+    const wk_complete *request = state->request;
+    st_source *source = NULL;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(st_source_find(st_snapshot_view(request->base)->schema, name, ST_WANT_NODES, &source, err));
+    const bool is_label = source != NULL;
+    st_source_close(source);
+    PF_TRY(st_source_open(request->base, is_label ? name : name + 1, ST_WANT_NODES, &source, err));
+    for (uint64_t i = 0; i < request->high - request->low; i++) {
+        bool has_label = false;
+        if (places[i] < WK_COMPLETE_PASSED) {
+            PF_GOTO(status, done, st_source_has_row(source, request->type, places[i], &has_label, err));
+            st_reader_limit_unpacked(state->reader, (uint32_t)(places[i] >> 32), &state->row_bytes);
+        }
+        if (!has_label)
+            places[i] = WK_COMPLETE_PASSED;
+    }
+done:
+    st_source_close(source);
+    return status;
+}
+
 sluice_status wk_condition_apply(const wk_complete *request, sluice_error *err)
 {
     const st_type_def *type = request->type;
@@ -110,8 +136,10 @@ sluice_status wk_condition_apply(const wk_complete *request, sluice_error *err)
         PF_GOTO(status, done,
                 wk_spool_get_range(request->spool, request->absent, request->low * state.stride, rows * state.stride,
                                    &state.absent, err));
-    for (uint32_t i = 0; i < request->if_same_count; i++)
-        PF_GOTO(status, done, compare_property(&state, request->if_same[i], request->places, err));
+    for (uint32_t i = 0; i < request->if_same_count; i++) {
+        const char *name = request->if_same[i];
+        PF_GOTO(status, done, (name[0] == ':' ? require_label : compare_property)(&state, name, request->places, err));
+    }
 done:
     st_fragment_close(state.staged);
     pf_buffer_free(&state.absent);

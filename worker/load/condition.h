@@ -1,6 +1,7 @@
 /*
  * The condition of an upsert with --if-same. A staged row applies only if the base has its key, and the stored row has the same
  * values in the named properties. So a value that was computed from them neither revives a deleted row nor replaces a newer one.
+ * A name such as :Doc requires instead that the stored row has that label.
  *
  * The upsert reads the row of every staged key. A concurrent write to one makes it test the condition again on the new base.
  */
