@@ -114,19 +114,19 @@ def measure_reads(path: str, rows: str, samples: str) -> None:
                 report(f"{branch}/{name}", "ms", 1e3 * statistics.median(taken))
 
 
-def count_cpu() -> float:
+def count_cpu(harness: int) -> float:
     """Seconds of this process, and of the harness's other descendants, which are the host's."""
     ticks = 0
-    for pid in set(descendants(os.getppid())) - {os.getppid(), os.getpid()}:
+    for pid in set(descendants(harness)) - {harness, os.getpid()}:
         try:
             with open(f"/proc/{pid}/stat") as file:
                 ticks += sum(map(int, file.read().rpartition(")")[2].split()[11:15]))
         except (FileNotFoundError, ProcessLookupError):  # its time has moved to its parent
-            return count_cpu()
+            return count_cpu(harness)
     return ticks / os.sysconf("SC_CLK_TCK") + time.process_time() + sum(os.times()[2:4])
 
 
-def measure_embedding(address: str, name: str, rows: str) -> None:
+def measure_embedding(address: str, name: str, rows: str, harness: str) -> None:
     """Each way has a branch. The stand-in model looks its vectors up."""
     vectors, key = dice.standard_normal((int(rows), DIMENSIONS), dtype="float32"), "_id" if name[0] == ":" else "id"
     with sluice.connect(address, token=TOKEN) if "://" in address else sluice.Graph.open(address) as graph:
@@ -135,7 +135,7 @@ def measure_embedding(address: str, name: str, rows: str) -> None:
         needs_admin = "://" in address and "v" not in graph.schema()["nodes"]["N"]["properties"]  # to add the column
         for way in ("upserts", "embed") if needs_admin else ("upserts", "embed", "single_commit"):
             graph.create_branch(way)
-            began = count_cpu()
+            began = count_cpu(int(harness))
             if way == "upserts":
                 for first in range(0, len(vectors), BATCH):
                     batch = {key: keys[first : first + BATCH], "v": to_column(vectors[first : first + BATCH])}
@@ -151,7 +151,7 @@ def measure_embedding(address: str, name: str, rows: str) -> None:
                     single_commit=way != "embed",
                     using=lambda texts: vectors[[int(text.partition(" ")[0]) for text in texts]],
                 )
-            report(way, "us/row", 1e6 * (count_cpu() - began) / len(vectors))
+            report(way, "us/row", 1e6 * (count_cpu(int(harness)) - began) / len(vectors))
             stored = graph.to_arrow(name, columns=["id", "v"], branch=way).sort_by("id")["v"]
             assert numpy.array_equal(pyarrow.compute.list_flatten(stored).to_numpy(), vectors.ravel()), way
 

@@ -1,7 +1,8 @@
-"""Bulk updates, in three sections that --section chooses from:
+"""Bulk updates, in four sections that --section chooses from:
 
 columns     one float into each row with text and a vector, by upsert and by PageRank; then reads after ten updates
-statements  SET, DETACH DELETE and LOAD CSV with MERGE under --memory 256M, beside the loads with the same effect
+statements  SET and DETACH DELETE under --memory 256M, beside the loads with the same effect
+merge       the same for LOAD CSV with MERGE
 embed       Graph.embed without a model, beside upserts of the same batches
 
 Each database is loaded once. Every result is compared with a checksum that the maker of the inputs has computed.
@@ -19,7 +20,7 @@ import shutil
 import subprocess
 import time
 from pathlib import Path
-from typing import Any, Callable, Sequence
+from typing import Any, Callable, Iterator, Sequence
 
 from harness import measure
 from harness.bars import Bar
@@ -27,8 +28,10 @@ from harness.bench import SOURCES
 from harness.parts.api import hosting
 from harness.parts.jobs import PYTHON, finish, library, longest
 
-PART, SECTIONS, PEERS = "updates", ("columns", "statements", "embed"), ("duckdb", "ladybug", "pylance")
+PART, SECTIONS, PEERS = "updates", ("columns", "statements", "merge", "embed"), ("duckdb", "ladybug", "pylance")
 ROUNDS, RATE, LIMIT = 10, 50, ("--memory", "256M")
+REPEAT_SECONDS = 10  # a case that has taken longer starts no further run
+PATIENCE_SECONDS = 240  # for one program, so that a job that starves costs only its own result
 UPSERT, RANK, READS, EMBED = "columns: upsert", "columns: PageRank with SET", "columns: reads", "embed: CPU time"
 LOAD, FRESH, UPDATED = "sluice load", "fresh load", "after ten updates"
 SETTER, INSERTER, BOTH = "sluice, beside updates", "sluice, beside inserts", "sluice, beside both"
@@ -42,7 +45,7 @@ STATEMENTS = {  # the case, the statement, and the load's arguments
         ["N=delete.parquet", "--mode", "delete", "--detach"],
     ),
     "merge": (
-        "statements: LOAD CSV with MERGE",
+        "merge: LOAD CSV with MERGE",
         "LOAD CSV WITH HEADERS FROM 'file:///merge.csv' AS r "
         "MERGE (n:N {id: toInteger(r.id)}) SET n.score = toFloat(r.score)",
         ["N=merge.csv", "--mode", "upsert"],
@@ -62,7 +65,7 @@ PLACES = ("embedded", "hosted")
 
 def make_bars() -> list[Bar]:
     def bound(case: str, subject: str, name: str, limit: float) -> Bar:
-        return Bar(f"{case}{subject.removeprefix('sluice')}: {name}", "", (PART, case, subject, name), None, limit)
+        return Bar(f"{case}, {subject}: {name}".replace(", sluice", ""), "", (PART, case, subject, name), None, limit)
 
     def ratio(case: str, subject: str, other: str, name: str, limit: float) -> Bar:
         return Bar(f"{case}, {subject}: {name}", other, (PART, case, subject, name), (PART, case, other, name), limit)
@@ -78,6 +81,8 @@ def make_bars() -> list[Bar]:
             for case in (UPSERT, RANK)
             for each in (("bytes a row", 40), ("new index files", 0))
         ),
+        bound(UPSERT, UPDATED, "bytes a row", 40),  # the mean, since a median hides an update that copies the rows
+        bound(UPSERT, UPDATED, "new index files", 0),
         *(ratio(UPSERT, "sluice", peer, "cpu", 1) for peer in PEERS),
         *(
             ratio(READS, UPDATED, FRESH, name, 1.1)
@@ -98,6 +103,15 @@ def expect(name: str, found: float, expected: float) -> None:
         raise measure.Failed(f"{name} is {found}, not {expected}")
 
 
+@contextlib.contextmanager
+def containing_errors() -> Iterator[None]:
+    """A full disk or an unexpected output fails like a program, after which the harness goes on."""
+    try:
+        yield
+    except (OSError, ValueError, LookupError) as error:
+        raise measure.Failed(repr(error)) from error
+
+
 class Section:
     """Programs run in its directory, where each engine has a directory of its name."""
 
@@ -106,7 +120,9 @@ class Section:
         self.add = functools.partial(bench.results.add, PART)
 
     def start(self, *words: Any) -> Any:
-        return measure.run(words, self.directory, library(self.bench))
+        return measure.run(
+            ["timeout", "--foreground", "-v", "-k10", PATIENCE_SECONDS, *words], self.directory, library(self.bench)
+        )
 
     def sluice(self, command: str, *words: str) -> Any:
         return self.start(self.bench.program, *command.split(), "sluice", *words)
@@ -178,8 +194,14 @@ class Section:
                 raise measure.Failed(f"small writes failed with {', '.join(sorted(set(codes)))}")
 
     def take_turns(self, case: str, once: Callable[[str, int], None], *subjects: str, runs: int | None = None) -> None:
+        @containing_errors()
+        def take_turn(subject: str, number: int) -> None:
+            if is_due.setdefault(number, time.monotonic() < deadline):
+                once(subject, number)
+
+        is_due, deadline = {0: True}, time.monotonic() + REPEAT_SECONDS
         present = [name for name in subjects if name not in PEERS or name in self.bench.peers]
-        self.bench.in_turns(PART, case, {name: functools.partial(once, name) for name in present}, runs)
+        self.bench.in_turns(PART, case, {name: functools.partial(take_turn, name) for name in present}, runs)
 
 
 class Columns(Section):
@@ -202,6 +224,15 @@ class Columns(Section):
         self.update(
             UPSERT, subject, number, words, lambda: expect("the checksum", self.read_checksum(), self.sums[turn])
         )
+
+    def upsert_repeatedly(self, _subject: str, _number: int) -> None:
+        """A failure leaves no figures for reads, which would be those of fewer updates."""
+        files, size = self.list_index_files(), self.size_of("sluice")
+        for number in range(ROUNDS):
+            self.upsert("sluice", number)
+        self.add(UPSERT, UPDATED, "bytes a row", "", 0, (self.size_of("sluice") - size) / self.rows / ROUNDS)
+        self.add(UPSERT, UPDATED, "new index files", "", 0, len(self.list_index_files() - files))
+        self.take_turns(READS, self.read, "sluice")
 
     def upsert_peer(self, subject: str, number: int) -> None:
         if number == 0:
@@ -239,15 +270,18 @@ class Columns(Section):
         self.indexes = list(self.directory.glob("sluice/derived/*/*/"))
         expect("the number of indexes with files", len(self.indexes), len(INDEXES))
         self.sluice("branch create", "fresh")
-        self.take_turns(UPSERT, self.upsert, "sluice", runs=ROUNDS)
+        self.take_turns(UPSERT, self.upsert_repeatedly, "sluice", runs=1)
         self.take_turns(UPSERT, self.upsert_peer, *PEERS)
-        self.take_turns(READS, self.read, "sluice")
         self.take_turns(RANK, self.rank, "sluice")
         self.take_turns(UPSERT, self.upsert, SETTER, INSERTER)
         self.take_turns(RANK, self.rank, SETTER, INSERTER)
 
 
 class Statements(Section):
+    def __init__(self, bench: Any, rows: int, *steps: str) -> None:
+        super().__init__(bench, rows)
+        self.steps = steps
+
     def restore(self, engine: str) -> None:
         """The first call saves the loaded database, and later ones copy it back."""
         used, saved = self.directory / engine, self.directory / f"{engine} saved"
@@ -294,7 +328,8 @@ class Statements(Section):
         self.sums = {"": self.run_step("records", self.rows, "")}
         self.create_graph(properties={**SCORED, "name": "string?"})
         self.sluice("load", "N=nodes.parquet", "E=edges.parquet", "--index")
-        for step, (case, _, _) in STATEMENTS.items():
+        for step in self.steps:
+            case = STATEMENTS[step][0]
             self.take_turns(case, functools.partial(self.change, step), "sluice", LOAD, BOTH)
             self.take_turns(case, functools.partial(self.change_peer, step), *PEERS)
 
@@ -308,8 +343,7 @@ class Embed(Section):
             if place == "hosted":
                 _, port = running.enter_context(hosting(self.bench.program, address, 2))
                 address = f"http://127.0.0.1:{port}/v1/graphs/G"
-            rows = self.rows if naming == "by type" else self.rows // 4  # upserts by label take far longer
-            for way, value in self.run_step("embed", address, name, rows).items():
+            for way, value in self.run_step("embed", address, name, self.rows, os.getpid()).items():
                 self.add(EMBED, subject, way, "us/row", number, value)
 
     def run(self) -> None:
@@ -318,11 +352,17 @@ class Embed(Section):
 
 def run(bench: Any) -> None:
     rows = bench.sizes.graphs[0][1]
-    sections = Columns(bench, rows), Statements(bench, 10 * rows), Embed(bench, max(rows // 100, 1024))
+    sections = (
+        Columns(bench, rows),
+        Statements(bench, 10 * rows, "set", "delete"),
+        Statements(bench, 10 * rows, "merge"),
+        Embed(bench, max(rows // 100, 1024)),
+    )
     for name in bench.sections or SECTIONS:
         os.mkdir(bench.path(PART))
         try:
-            sections[SECTIONS.index(name)].run()
+            with containing_errors():
+                sections[SECTIONS.index(name)].run()
         except measure.Failed as failed:
             bench.results.fail(PART, name, "sluice", str(failed))
         bench.remove(PART)
