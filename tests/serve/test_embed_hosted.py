@@ -42,9 +42,11 @@ class HostedEmbedding(ManagedTest):
         with mock.patch.object(RemoteSnapshot, "_run", answer_as_older_host):
             self.assertRaisesRegex(sluice.SluiceError, "too old", embed, "3", single_commit=True)
             self.assertEqual(embed("3"), (7, "mutate"))
-        self.operator.update("a", quota="64K")
+        self.operator.update("a", quota="8M")
+        graph.query("UNWIND range(1, 2500) AS n CREATE (:D {t: 'same'})")
         with self.assertRaisesRegex(sluice.SluiceError, "quota"):
             graph.embed(":D", "v", source="t", using=lambda texts: [[0.5] * 1024] * len(texts), model="4")
+        self.assertEqual(graph.log(limit=1)[0].message, "embed")  # the batches that fit stay
         self.end()
 
 
