@@ -162,6 +162,7 @@ typedef struct ad_writer {
     uint64_t effect_incarnation; /* of that view: a branch that is created again can have the same digest */
     co_query_result *lone;       /* the statement, if it commits by itself */
     struct ad_lost *lost;        /* its last plan, if a redo can use it */
+    bool repeats_algorithm;      /* because others have changed what the statements used */
     mut_spool *spool;            /* the writes of a large `effect`, until they are planned */
     /* A transaction's graph on `effect_base`, if its effect is large: a spool needs the write's attempt. */
     qy_graph *pending;
@@ -181,7 +182,7 @@ co_step_fn ad_query_plan; /* its context is an ad_writer */
 
 /* ---- redo.c ---- */
 
-sluice_status ad_redo_note(ad_writer *writer, const co_write *write, sluice_error *err); /* after a full pass */
+sluice_status ad_redo_note(ad_writer *writer, co_write *write, sluice_error *err); /* after a full pass */
 /* Needs writer->lost. *ret_done false: it has forgotten that, and the plan needs a full pass. */
 sluice_status ad_redo_plan(ad_writer *writer, co_write *write, bool *ret_done, sluice_error *err);
 void ad_redo_forget(ad_writer *writer);
@@ -219,7 +220,7 @@ sluice_status ad_query_plan_text(co_write *write, sluice_error *err);
 
 /* ---- spool.c ---- */
 
-sluice_status ad_effect_is_large(qy_graph *graph, bool *ret_large, sluice_error *err);
+sluice_status ad_effect_is_large(st_snapshot *base, qy_graph *graph, bool *ret_large, sluice_error *err);
 /* qy_graph_effect for a graph on the write's base. If the effect is large, its writes are in *ret_spool instead, which is
  * otherwise NULL. The caller frees both, also after a failure. */
 sluice_status ad_take_effect(co_write *write, qy_graph *graph, qy_effect *ret_effect, mut_spool **ret_spool,

@@ -3,6 +3,7 @@
  */
 #include "ops/query/statement.h"
 #include "ops/indexes.h"
+#include "ops/query/peaks.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
 #include "platform/process/thread.h"
@@ -98,6 +99,8 @@ static void put_remarks(st_json *json, const co_query_summary *summary)
             st_json_lossy_text(json, summary->analysis.items[i].text, summary->analysis.items[i].length);
         st_json_array_end(json);
     }
+    if (summary->peaks)
+        op_put_peaks(json, summary->peaks);
     if (summary->warning_count == 0)
         return;
     op_put_array(json, "warnings");
@@ -160,10 +163,15 @@ uint64_t op_query_memory(const op_call *call)
     return half;
 }
 
-/* A host grants a statement one worker, its runner. The shell may have threads left from SQL. */
+static bool has_one_thread(const op_call *call)
+{
+    return call->owns_process && pf_abandoned_count() == 0; /* the shell may have run SQL before */
+}
+
+/* A host grants a statement one worker, its runner. */
 static co_caller choose_pool(const op_call *call)
 {
-    if (!call->owns_process || call->hosted || pf_abandoned_count() > 0)
+    if (!has_one_thread(call) || call->hosted)
         return (co_caller){0};
     return (co_caller){
         .graph_path = call->path, .memory = op_number(call, "memory"), .stopped_seconds = call->stopped_seconds};
@@ -182,6 +190,7 @@ static co_commit_options commit_options(op_call *call, wk_executor *executor)
                                .actor = call->actor,
                                .executor = executor,
                                .pool = choose_pool(call),
+                               .spills_heap = has_one_thread(call),
                                .carrier = call->hosting ? call->hosting->carrier : NULL,
                                .unqueued = call->hosting && !call->hosting->carrier && !call->hosting->carries};
 }

@@ -5,11 +5,11 @@
  * |--------------------------------------|-------------------------|-----------------------------------------------|
  * | a property that is not used          | no                      | their value stays                             |
  * | one that is only written             | yes, or deletes the row | the plan's value replaces it                  |
- * | one that is only written             | no                      | suspect: the plan may have set the old value  |
+ * | one that is only written             | no                      | suspect if it may have set the old value      |
  * | one that is read, or a hidden column | either                  | suspect                                       |
  * | the row's existence                  | either                  | suspect                                       |
  *
- * A suspect row changes the outcome if it was listed, reached or sought.
+ * A suspect row changes the outcome if it was listed, reached, yielded or sought.
  */
 #include "platform/check.h"
 #include "query/graph/graph_identity.h"
@@ -46,21 +46,25 @@ static sluice_status read_property(const versions *of, qy_version version, qy_na
 
 /* ---- differences from QY_BEFORE ---- */
 
-static sluice_status compare_column(const versions *of, qy_version later, int column, bool *ret_differs)
+/* `column`: in the layout, where an edge's endpoints come first. */
+static sluice_status compare_cells(const versions *of, qy_version later, uint32_t column, bool *ret_differs)
 {
     st_column cells[2];
     uint64_t rows[2];
-    *ret_differs = false;
-    if (column < 0)
-        return SLUICE_OK;
     for (unsigned i = 0; i < 2; i++) {
         const qy_version version = i == 0 ? QY_BEFORE : later;
-        PF_TRY(st_element_column((st_element){of->tables[version]->reader, ref_in(of, version).id},
-                                 qy_first_property(of->tables[version]) + (uint32_t)column, &cells[i], &rows[i],
-                                 of->err));
+        PF_TRY(st_element_column((st_element){of->tables[version]->reader, ref_in(of, version).id}, column, &cells[i],
+                                 &rows[i], of->err));
     }
     *ret_differs = !st_value_same(&cells[0], rows[0], &cells[1], rows[1]);
     return SLUICE_OK;
+}
+
+static sluice_status compare_column(const versions *of, qy_version later, int column, bool *ret_differs)
+{
+    *ret_differs = false;
+    return column < 0 ? SLUICE_OK
+                      : compare_cells(of, later, qy_first_property(of->tables[later]) + (uint32_t)column, ret_differs);
 }
 
 /* Spilled values are compared as tagged JSON: 1 is not 1.0, and the writers' spellings do not count. */
@@ -84,25 +88,35 @@ static sluice_status compare_property(const versions *of, qy_version later, qy_n
     return SLUICE_OK;
 }
 
+static bool may_be_written(const versions *of)
+{
+    const size_t at = PF_ARRAY_LOWER_BOUND(&of->use->written, &of->row->id, pf_compare_u64);
+    return !of->use->knows_written || (at < of->use->written.count && of->use->written.items[at] == of->row->id);
+}
+
 static bool uses_entire_column(const versions *of, uint32_t column)
 {
     const qy_table *table = of->tables[QY_BEFORE];
     if (of->use->reads_all)
         return true;
     if ((int)column == table->extra_column) /* an effect holds all of its members */
-        return of->use->writes_extra && !of->all->completed;
+        return of->use->writes_extra && !of->all->completed && may_be_written(of);
     return st_property_is_hidden(&table->type->properties[column]) || st_type_key_has(table->type, column);
 }
 
 static sluice_status check_update(const versions *of, bool *ret_is_suspect)
 {
     *ret_is_suspect = of->row->is_edited && of->use->creates && of->use->deletes; /* the plan may have replaced it */
+    for (uint32_t end = 0; end < qy_first_property(of->tables[QY_BEFORE]) && !*ret_is_suspect; end++)
+        PF_TRY(compare_cells(of, QY_NOW, end, ret_is_suspect)); /* a deleted edge's id may be given again */
     for (uint32_t i = 0; i < of->tables[QY_BEFORE]->type->property_count && !*ret_is_suspect; i++)
         if (uses_entire_column(of, i))
             PF_TRY(compare_column(of, QY_NOW, (int)i, ret_is_suspect));
     for (size_t i = 0; i < of->use->properties.count && !*ret_is_suspect; i++) {
         qy_used_property *property = &of->use->properties.items[i];
         bool is_overwritten = true;
+        if (!(property->uses & QY_USE_READ) && !may_be_written(of))
+            continue;
         PF_TRY(compare_property(of, QY_NOW, &property->name, ret_is_suspect));
         if (!*ret_is_suspect || property->uses & QY_USE_READ || !of->row->is_edited)
             continue;
@@ -114,6 +128,14 @@ static sluice_status check_update(const versions *of, bool *ret_is_suspect)
 }
 
 /* ---- suspects ---- */
+
+static bool counts_without_search(const versions *of)
+{
+    const qy_table_usage *use = of->use;
+    const bool can_be_skipped =
+        !exists(of, QY_NOW) && of->all->only_updates && (of->all->completed || !may_be_written(of));
+    return use->is_listed || (exists(of, QY_BEFORE) && (use->is_reached || (use->is_yielded && !can_be_skipped)));
+}
 
 /* Adds the hashes by which a search could find this version. */
 static sluice_status add_suspect(const versions *of, qy_version version)
@@ -201,10 +223,9 @@ sluice_status qy_compare_row(qy_usage_check *all, qy_table_usage *use, uint32_t 
     if (exists(&of, QY_BEFORE) && exists(&of, QY_NOW))
         PF_TRY(check_update(&of, &is_suspect));
     if (is_suspect) {
-        all->differs |=
-            use->is_listed || (use->is_reached && exists(&of, QY_BEFORE)) || all->suspects_.count >= SUSPECTS_MAX;
+        all->differs |= counts_without_search(&of) || all->suspects_.count >= SUSPECTS_MAX;
         PF_TRY(add_suspect(&of, QY_BEFORE));
-        return add_suspect(&of, QY_NOW); /* if it was not sought, the plan has at most copied it */
+        return add_suspect(&of, QY_NOW); /* if it was not sought, the plan has at most copied it, or skips it */
     }
     return row->is_edited ? complete_row(&of, type) : SLUICE_OK;
 }

@@ -841,9 +841,11 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
     if (!state->ready)
         PF_TRY(resolve_column(&file, batch, &(uint32_t){column}, err));
     if (!state->ready && (state->evictions == EVICTIONS_MAX || must_spill(fragment, file, batch))) {
+        const uint64_t before = fragment->spilled.unpacked;
         fragment->spilled.spills = true;
         state->ready =
             fg_read_column(fragment, batch, column, &fragment->spilled, &fragment->cache[at], NULL) == SLUICE_OK;
+        st_unpacked_count_file(fragment->spilled.unpacked - before);
         if (!state->ready) /* memory is used instead, and damage is met again there */
             state->evictions = 0;
     }

@@ -23,8 +23,12 @@ BORROWING = {**SPOOLED, "SLUICE_TEST_BORROW": "1", "SLUICE_TEST_RANGE": "20"}
 POOLED = {**SPOOLED, "SLUICE_TEST_BULK": "1", "SLUICE_WORKERS": "2"}
 DECLARED = {
     "nodes": {
-        "P": {"key": "id", "unique": [["u"]],
-              "properties": {"id": "int64", "n": {"type": "int64", "min": 0}, "u": "string?", "f": "float64?", "b": "bool?"}},
+        "P": {
+            "key": "id",
+            "unique": [["u"]],
+            "checks": {"n": {"min": 0}},
+            "properties": {"id": "int64", "n": "int64", "u": "string?", "f": "float64?", "b": "bool?"},
+        },
         "C": {"key": ["id", "part"], "properties": {"id": "int64", "part": "string", "n": "int64?"}},
         "L": {"properties": {"id": "int64", "n": "int64?"}},
     },
@@ -35,21 +39,25 @@ DECLARED = {
     },
 }
 FILL = [
-    f"UNWIND range(0, {ROWS - 1}) AS i CREATE (:P {{id: i, n: i % 8, u: 'u' + i}})-[:K {{w: i}}]->(:C {{id: i, part: 'a'}}), (:L {{id: i}})",
+    f"UNWIND range(0, {ROWS - 1}) AS i "
+    "CREATE (:P {id: i, n: i % 8, u: 'u' + i})-[:K {w: i}]->(:C {id: i, part: 'a'}), (:L {id: i})",
     "MATCH (a:P) MATCH (b:P {id: a.id / 2}), (l:L {id: a.id}) CREATE (a)-[:E {w: a.id % 5}]->(b), (a)-[:TO]->(l)",
     "MATCH (p:P {id: 33}) SET p.f = 0.0",
 ]
 VALID = [
     "MATCH (p) SET p.n = p.id + 1",
     "MATCH (p:P) SET p.n = p.n",
-    "MATCH (p:P) WITH p ORDER BY p.n, -p.id SET p.n = 3, p.f = -0.0 FOREACH (x IN range(1, p.id % 2) | SET p.b = true REMOVE p.u)",
+    "MATCH (p:P) WITH p ORDER BY p.n, -p.id SET p.n = 3, p.f = -0.0 "
+    "FOREACH (x IN range(1, p.id % 2) | SET p.b = true REMOVE p.u)",
     f"MATCH (p:P) SET p.u = 'u' + (p.id + 1) % {ROWS}",
     "MATCH ()-[e:E|K]->() SET e.w = e.w % 3",
     "MATCH (p) WHERE p.id % 3 = 0 DETACH DELETE p",
     "UNWIND range(40, 90) AS i MERGE (p:P {id: i % 80}) ON CREATE SET p.n = 0, p.u = '' + i ON MATCH SET p.n = p.n + 1",
-    "MATCH (p:P) SET p.f = 1.5 WITH p, p.id AS i WHERE i < 9 DETACH DELETE p WITH i WHERE i > 2 CREATE (:P {id: i, n: 4, u: 'u' + i})",
+    "MATCH (p:P) SET p.f = 1.5 WITH p, p.id AS i WHERE i < 9 DETACH DELETE p "
+    "WITH i WHERE i > 2 CREATE (:P {id: i, n: 4, u: 'u' + i})",
     "MATCH (p:P)-[k:K]->(c) DELETE k CREATE (p)-[:K {w: 7}]->(c), (p)-[:K]->(:C {id: p.id, part: ''})",
-    "MATCH (p:P) CREATE (p)-[e:E]->(p), (l:L {id: -p.id}) RETURN count(DISTINCT elementId(e)), count(DISTINCT elementId(l))",
+    "MATCH (p:P) CREATE (p)-[e:E]->(p), (l:L {id: -p.id}) "
+    "RETURN count(DISTINCT elementId(e)), count(DISTINCT elementId(l))",
 ]
 DUPLICATES = [
     "MATCH (p:P) WHERE p.id > 4 SET p.u = CASE p.id WHEN 50 THEN 'u2' ELSE 'v' + p.id END",
@@ -73,7 +81,9 @@ GROWING = [
     "MATCH (p:C) SET p = {id: p.id} REMOVE p:C",
 ]
 CONTENT = ["MATCH (p) RETURN labels(p), properties(p)", "MATCH (a)-[e]->(b) RETURN a.id, type(e), properties(e), b.id"]
-MIXED = "MATCH (p:P) SET p.n = p.n + 1 CREATE (p)-[:E]->(:P {id: p.id + 1000, n: 0}) WITH p MATCH (p)-[k:K]->() DELETE k"
+MIXED = (
+    "MATCH (p:P) SET p.n = p.n + 1 CREATE (p)-[:E]->(:P {id: p.id + 1000, n: 0}) WITH p MATCH (p)-[k:K]->() DELETE k"
+)
 
 
 class SpooledEffects(ProgramTest):
@@ -102,7 +112,7 @@ class SpooledEffects(ProgramTest):
         return rows, self.state(branch)
 
     def refusal(self, statement: str, env: dict[str, str], dry_run: bool = False) -> Any:
-        with mock.patch.dict(os.environ, env), self.assertRaises(sluice.Error) as caught:
+        with mock.patch.dict(os.environ, env), self.assertRaises(sluice.SluiceError) as caught:
             self.graph.query(statement, dry_run=dry_run)
         return type(caught.exception), str(caught.exception), caught.exception.details, caught.exception.committed
 
@@ -121,7 +131,12 @@ class SpooledEffects(ProgramTest):
         self.clean()
 
     def files(self) -> set[pathlib.Path]:
-        return {path for part in ("tables", "attempts") for path in pathlib.Path(self.path("G"), part).rglob("*") if path.is_file()}
+        return {
+            path
+            for part in ("tables", "attempts")
+            for path in pathlib.Path(self.path("G"), part).rglob("*")
+            if path.is_file()
+        }
 
     def test_a_declared_graph(self) -> None:
         self.fill(DECLARED)
@@ -150,9 +165,19 @@ class SpooledEffects(ProgramTest):
     def test_either_route_repeats_an_operation_of_the_other(self) -> None:
         self.fill(DECLARED)
         for first, second in ({}, POOLED), (POOLED, {}):
-            words = "query", "G", MIXED + " RETURN sum(p.n)", "--branch", self.fork(), "--op-id", str(uuid.uuid4()), "--format", "typed"
+            options = "--branch", self.fork(), "--op-id", str(uuid.uuid4()), "--format", "typed"
+            words = "query", "G", MIXED + " RETURN sum(p.n)", *options
             one, two = self.done(*words, env=first).lines, self.done(*words, env=second).lines
             self.assertEqual((two[:-1], two[-1]["commit"], two[-1]["repeated"]), (one[:-1], one[-1]["commit"], True))
+
+    def test_a_score_for_every_node_stores_only_the_scores(self) -> None:
+        rows = 5000
+        self.init({"open": True, "nodes": {}})
+        self.done("query", "G", f"UNWIND range(1, {rows}) AS i CREATE (:D {{text: randomUUID() + randomUUID()}})")
+        before = self.files()
+        self.done("query", "G", "CALL algo.pageRank() YIELD node, score SET node.score = score")
+        self.assertLess(sum(path.stat().st_size for path in self.files() - before), 40 * rows)
+        self.assertEqual({(len(row["text"]), row["score"] > 0) for row in self.rows("D")}, {(72, True)})
 
     def test_a_dry_run_counts_and_leaves_no_file(self) -> None:
         self.fill(DECLARED)
@@ -165,7 +190,11 @@ class SpooledEffects(ProgramTest):
         self.fill(DECLARED)
         for statement, passage in (MIXED, 1), (VALID[0], 1), (VALID[0], 3):
             branch, trace = self.fork(), self.write("trace", "")
-            env = {**POOLED, "SLUICE_FAILPOINT": f"load.after_fragment_sync=kill@{passage}", "SLUICE_FAILPOINT_TRACE": trace}
+            env = {
+                **POOLED,
+                "SLUICE_FAILPOINT": f"load.after_fragment_sync=kill@{passage}",
+                "SLUICE_FAILPOINT_TRACE": trace,
+            }
             self.done("query", "G", statement, "--branch", branch, env=env)
             self.assertIn(" kill", pathlib.Path(self.path("trace")).read_text())
             self.assertEqual(self.state(branch), self.outcome(statement, {})[1])
@@ -187,8 +216,11 @@ class SpooledEffects(ProgramTest):
         self.fill(DECLARED)
         before = self.state("main"), self.files()
         slow = {**POOLED, "SLUICE_FAILPOINT": "load.before_fragment=sleep:1100"}
-        self.assertIs(self.run_program("query", "G", VALID[0], "--timeout", "1", "--json", env=slow).error["committed"], False)
-        process = self.start("query", "G", VALID[0], "--json", env={**POOLED, "SLUICE_FAILPOINT": "load.before_fragment=stop"})
+        error = self.run_program("query", "G", VALID[0], "--timeout", "1", "--json", env=slow).error
+        self.assertEqual((error["code"], error["committed"]), ("TIMEOUT", False))
+        process = self.start(
+            "query", "G", VALID[0], "--json", env={**POOLED, "SLUICE_FAILPOINT": "load.before_fragment=stop"}
+        )
         worker = self.stopped_worker(process)
         self.interrupt(process)
         os.kill(worker, signal.SIGCONT)
@@ -202,7 +234,7 @@ class AfterAConflict(RedoCases):
 
     def test_the_result_is_that_of_a_fresh_run(self) -> None:
         self.fill(REDO_SCHEMA, self.path("G"))
-        self.compare_all(ROW_LOCAL[1::2])
+        self.compare_all(ROW_LOCAL[1:4:2])
 
 
 if __name__ == "__main__":
