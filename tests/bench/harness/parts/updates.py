@@ -35,8 +35,9 @@ PATIENCE_SECONDS = 240  # for one program, so that a job that starves costs only
 UPSERT, RANK, READS, EMBED = "columns: upsert", "columns: PageRank with SET", "columns: reads", "embed: CPU time"
 LOAD, FRESH, UPDATED = "sluice load", "fresh load", "after ten updates"
 SETTER, INSERTER, BOTH = "sluice, beside updates", "sluice, beside inserts", "sluice, beside both"
-WRITERS = {SETTER: ["update"], INSERTER: ["insert"], BOTH: ["update", "insert"]}
-PAGE_RANK = "CALL algo.pageRank({maxIterations: 20, dampingFactor: %s}) YIELD node, score "
+SNAPSHOT = "sluice, with snapshot beside inserts"
+WRITERS = {SETTER: ["update"], INSERTER: ["insert"], SNAPSHOT: ["insert"], BOTH: ["update", "insert"]}
+PAGE_RANK = "CALL algo.pageRank({maxIterations: 20, dampingFactor: %s, snapshot: %s}) YIELD node, score "
 STATEMENTS = {  # the case, the statement, and the load's arguments
     "set": ("statements: SET", "MATCH (n:N) SET n.score = n.score + 1", ["N=set.parquet", "--mode", "upsert"]),
     "delete": (
@@ -71,9 +72,8 @@ def make_bars() -> list[Bar]:
         return Bar(f"{case}, {subject}: {name}", other, (PART, case, subject, name), (PART, case, other, name), limit)
 
     large = [case for case, _, _ in STATEMENTS.values()]
-    live = [(case, subject) for case in (UPSERT, RANK) for subject in (SETTER, INSERTER)] + [
-        (case, BOTH) for case in large
-    ]
+    live = [(case, subject) for case in (UPSERT, RANK) for subject in (SETTER, INSERTER)]
+    live += [(RANK, SNAPSHOT), *((case, BOTH) for case in large)]
     embeds = [f"{naming}, {place}" for naming in NAMINGS for place in PLACES]
     return [
         *(
@@ -245,7 +245,7 @@ class Columns(Section):
     def rank(self, subject: str, number: int) -> None:
         """Each run has another damping factor, so that it changes every score."""
         self.damping -= 0.001
-        call = PAGE_RANK % self.damping
+        call = PAGE_RANK % (self.damping, json.dumps(subject == SNAPSHOT))
         if subject == "sluice":  # this also builds the topology's files, which are no cost of the update
             expected = self.ask(call + "RETURN sum(node.id * score)")
 
@@ -274,7 +274,7 @@ class Columns(Section):
         self.take_turns(UPSERT, self.upsert_peer, *PEERS)
         self.take_turns(RANK, self.rank, "sluice")
         self.take_turns(UPSERT, self.upsert, SETTER, INSERTER)
-        self.take_turns(RANK, self.rank, SETTER, INSERTER)
+        self.take_turns(RANK, self.rank, SETTER, INSERTER, SNAPSHOT)
 
 
 class Statements(Section):
