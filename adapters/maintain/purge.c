@@ -55,11 +55,12 @@ typedef struct purge {
     wk_executor *executor;
     pf_sha256 digest; /* of the request */
     purge_step step;
-    uint64_t incarnation;                /* 0 during step 0 */
-    uint64_t boundary;                   /* the last generation before the new segment */
-    unsigned round;                      /* from 0 */
-    const co_maintain_result *rewritten; /* during step 5: the tables of step 2 */
-    bool found_thin;                     /* in one of those, so step 5 has not committed */
+    uint64_t incarnation;      /* 0 during step 0 */
+    uint64_t boundary;         /* the last generation before the new segment */
+    unsigned round;            /* from 0 */
+    PF_ARRAY(uint64_t) tables; /* those that it purges, as they were named when it began */
+    bool refuses_thin;         /* during step 5 */
+    bool found_thin;           /* in one of the tables, so step 5 has not committed */
 } purge;
 
 /* ---- the commits of steps 1 and 5 ---- */
@@ -124,12 +125,11 @@ static sluice_status has_attempts(st_graph *graph, bool *ret_has, sluice_error *
                                      : pf_list(st_graph_volume(graph), "attempts", note_directory, ret_has, err);
 }
 
-static sluice_status seek_thin_fragment(st_snapshot *base, const co_maintain_result *rewritten, bool *ret_found,
-                                        sluice_error *err)
+static sluice_status seek_thin_fragment(const purge *job, st_snapshot *base, bool *ret_found, sluice_error *err)
 {
     *ret_found = false;
-    for (uint32_t t = 0; t < rewritten->table_count && !*ret_found; t++) {
-        const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, rewritten->tables[t].table);
+    for (size_t t = 0; t < job->tables.count && !*ret_found; t++) {
+        const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, job->tables.items[t]);
         st_table_reader *reader = NULL;
         if (!type || type->edge)
             continue;
@@ -147,8 +147,8 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
     const st_view *view = st_snapshot_view(write->base);
     if (job->incarnation && view->incarnation != job->incarnation)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
-    if (job->rewritten) {
-        PF_TRY(seek_thin_fragment(write->base, job->rewritten, &job->found_thin, err));
+    if (job->refuses_thin) {
+        PF_TRY(seek_thin_fragment(job, write->base, &job->found_thin, err));
         if (job->found_thin)
             return SLUICE_OK;
         write->reads.opposes_borrowing = true;
@@ -194,7 +194,7 @@ static sluice_status look_up(purge *job, co_receipt *ret_receipt, sluice_error *
 /* ---- steps 1 and 2 ---- */
 
 /* Unknown types are refused before the first commit. */
-static sluice_status find_branch(purge *job, sluice_error *err)
+static sluice_status find_tables(purge *job, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
     const st_type_def *type = NULL;
@@ -202,8 +202,14 @@ static sluice_status find_branch(purge *job, sluice_error *err)
     PF_TRY(st_snapshot_open(job->graph, job->options->branch ? job->options->branch : ST_MAIN_BRANCH, NULL, &snapshot,
                             err));
     job->incarnation = st_snapshot_view(snapshot)->incarnation;
-    for (uint32_t i = 0; i < job->options->type_count && status == SLUICE_OK; i++)
-        status = st_snapshot_type(snapshot, job->options->types[i], &type, err);
+    const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    for (uint32_t i = 0; i < job->options->type_count; i++) {
+        PF_GOTO(status, done, st_snapshot_type(snapshot, job->options->types[i], &type, err));
+        PF_GOTO(status, done, PF_ARRAY_PUSH(&job->tables, err, type->table));
+    }
+    for (uint32_t i = 0; job->options->type_count == 0 && i < schema->type_count; i++)
+        PF_GOTO(status, done, PF_ARRAY_PUSH(&job->tables, err, schema->types[i].table));
+done:
     st_snapshot_close(snapshot);
     return status;
 }
@@ -408,14 +414,14 @@ static sluice_status run_steps(purge *job, bool pooled, co_maintain_result *ret_
     const pf_id *operation = &job->options->operation;
     const int64_t began_ns = pf_monotonic_ns();
     bool purged = false;
-    sluice_status status = find_branch(job, err);
+    sluice_status status = find_tables(job, err);
     if (status == SLUICE_OK)
         status = prepare(job, pooled, ret_result, &purged, err);
     while (status == SLUICE_OK) {
-        job->rewritten = ret_result;
+        job->refuses_thin = true;
         job->found_thin = false;
         status = commit(job, purged ? NOTHING : FOLD_ALL, operation, &(pf_id){0}, &ret_result->receipt, err);
-        job->rewritten = NULL;
+        job->refuses_thin = false;
         if (status != SLUICE_OK || ret_result->receipt.committed || !job->found_thin)
             return status;
         job->round++;
@@ -457,8 +463,6 @@ static sluice_status finish(purge *job, co_maintain_result *result, st_reach *re
 {
     bool folded = false;
     PF_TRY(PF_FAILPOINT(PURGE_AFTER_COMMIT, err));
-    if (job->round > 0)
-        PF_TRY(wk_borrowing_pause(job->graph, job->incarnation, 0, err));
     if (result->receipt.repeated)
         PF_TRY(resume(job, &result->receipt, &folded, err));
     *ret_clean = (st_reach){.incarnation = job->incarnation, .generation = result->receipt.generation};
@@ -478,8 +482,12 @@ sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool
     *ret_result = (co_maintain_result){0};
     PF_TRY(co_maintain_digest(options, &job.digest, err));
     PF_TRY(look_up(&job, &ret_result->receipt, err));
-    if (!ret_result->receipt.repeated)
-        PF_GOTO(status, failed, run_steps(&job, pooled, ret_result, err));
+    status = ret_result->receipt.repeated ? SLUICE_OK : run_steps(&job, pooled, ret_result, err);
+    PF_ARRAY_FREE(&job.tables);
+    if (job.round > 0) /* if this fails, the pause expires, and the purge's outcome is the same */
+        (void)wk_borrowing_pause(graph, job.incarnation, 0, &(sluice_error){0});
+    if (status != SLUICE_OK)
+        goto failed;
     status = finish(&job, ret_result, ret_clean, err);
     if (status == SLUICE_OK)
         return SLUICE_OK;

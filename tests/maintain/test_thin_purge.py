@@ -65,12 +65,12 @@ class Lenders:
     def stop_purge(self, failpoint: str, *words: str) -> Stopped:
         return self.stop_at(failpoint, "optimize", self.location, "--purge", *words)
 
-    def stop_update(self, by_statement: bool = False) -> Stopped:
+    def stop_update(self, by_statement: bool = False, later: str = "") -> Stopped:
         before, words = self.list_thin(), ("load", self.location, "P=" + self.write_scores(), "--mode=upsert")
         if by_statement:
             self.environment["SLUICE_TEST_SPOOL"] = "1"
             words = ("query", self.location, f"MATCH (p:P) SET p.n = {self.updates}")
-        stopped = self.stop_at("prepare.after_plan=stop@1", *words)
+        stopped = self.stop_at("prepare.after_plan=stop@1" + later, *words)
         self.assertTrue(self.list_thin() - before)
         return stopped
 
@@ -127,6 +127,19 @@ class Lenders:
         self.assertEqual(self.done("optimize", self.location, "--purge", "--json", *words).document["commit"], commit)
         self.assertEqual(self.graph.log()[0].kind, "load")
 
+    def test_a_retry_whose_rewrite_has_expired_still_finds_the_lenders(self) -> None:
+        self.create(make_schema())
+        self.begin_race()
+        words = ("P", "--op-id", str(uuid.uuid4()), "--if-head", self.graph.log()[0].commit)
+        process, pid = self.stop_purge("maintain.after_list=stop@1,purge.after_rewrite=kill@1", *words)
+        update = self.stop_update()
+        os.kill(pid, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, -signal.SIGKILL)
+        self.assertEqual(self.resume(update)["restarts"], 0)
+        self.graph.gc(keep=1)
+        self.done("optimize", self.location, "--purge", *words)
+        self.check_race()
+
 
 class Local(Lenders, test_purge.Local):
     def test_a_lender_that_has_only_replaced_values(self) -> None:
@@ -160,6 +173,45 @@ class Local(Lenders, test_purge.Local):
                 self.assertEqual(self.resume(update)["restarts"], int("after_commit" in point))
                 self.resume(purge)
                 self.check_race()
+
+    def test_a_statement_that_is_redone_before_or_during_a_purge(self) -> None:
+        self.create(make_schema())
+        for is_during in (False, True):
+            self.begin_race()
+            purge = self.stop_purge("maintain.after_list=stop@1") if is_during else None
+            process, pid = self.stop_update(True, ",prepare.after_plan=stop@2")
+            self.graph.mutate([{"op": "update", "node": "P", "key": 3, "set": {"bio": "new"}}])
+            os.kill(pid, signal.SIGCONT)
+            update = process, self.stopped_process(process)
+            if purge:
+                self.resume(purge)
+            else:
+                self.graph.optimize(purge=True)
+            self.assertEqual(self.resume(update)["restarts"], 2)
+            self.graph.gc(keep=1)
+            self.assertEqual((self.found(), self.graph.verify()["problems"]), ({}, []))
+            self.assertEqual(self.graph.get("P", 3), {"id": 3, "name": "name 3", "bio": "new", "n": self.updates})
+
+    def test_a_second_purge_erases_the_lenders_that_a_merge_has_brought_back(self) -> None:
+        self.create(make_schema())
+        self.begin()
+        self.graph.create_branch("b")
+        self.delete(self.key)
+        self.assertTrue(self.graph.optimize(purge=True)["holders"])
+        self.update({"bio": "public"}, branch="b")
+        self.done("merge", self.location, "b", "--delete-source", env={"SLUICE_TEST_BULK": "1"})
+        self.graph.gc(keep=1)
+        self.assertEqual((self.graph.get("P", self.key), self.graph.get("P", 0)["bio"]), (None, "public"))
+        self.erase()
+
+    def test_a_failed_purge_ends_its_pause(self) -> None:
+        self.create(make_schema())
+        self.begin_race()
+        process, pid = self.stop_purge("maintain.after_list=stop@1,purge.after_rewrite=error@2")
+        self.assertTrue(self.score())
+        os.kill(pid, signal.SIGCONT)
+        self.assertGreater(self.finish(process).code, 0)
+        self.assertTrue(self.score())
 
     def test_the_pause_of_a_killed_purge_expires_and_its_retry_is_complete(self) -> None:
         self.create(make_schema())
