@@ -6,9 +6,8 @@
 #include "store/state/codec.h"
 #include <stdio.h>
 
-/* The name begins like the fragment's, so that salvage finds it without the log. */
-static sluice_status write_dead(const co_write *write, uint64_t table, const st_row_set *dead, st_edit_add *add,
-                                sluice_error *err)
+sluice_status ad_carry_write_dead(const co_write *write, uint64_t table, const st_row_set *dead, st_edit_add *add,
+                                  sluice_error *err)
 {
     char name[sizeof add->dead.name];
     const int length = snprintf(name, sizeof name, "%.*s-g%x.dead", (int)strcspn(add->fragment.name, "."),
@@ -66,7 +65,7 @@ sluice_status ad_carry_add(co_write *write, const ad_carry *carry, st_edit *edit
     if (carry->removed)
         PF_GOTO(status, done, st_row_set_add_part(dead, 0, carry->removed, carry->source, err));
     if (st_row_set_count(dead) > 0)
-        PF_GOTO(status, done, write_dead(write, carry->type->table, dead, add, err));
+        PF_GOTO(status, done, ad_carry_write_dead(write, carry->type->table, dead, add, err));
     const uint64_t live = add->fragment.rows - st_row_set_count(dead);
     PF_ALWAYS(carry->changed > 0 && carry->changed <= live);
     edit->carried += live - carry->changed;

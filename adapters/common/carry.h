@@ -25,5 +25,9 @@ typedef struct ad_carry { /* all is borrowed */
  * The caller counts and declares the changed rows. If the add has a deletion file, the caller syncs its directory. */
 sluice_status ad_carry_add(co_write *write, const ad_carry *carry, st_edit *edit, st_row_set *deleted,
                            sluice_error *err);
+/* Writes the deletion file of a thin fragment, at most once in a plan. Its name begins like the fragment's, so that salvage
+ * finds it without the log. */
+sluice_status ad_carry_write_dead(const co_write *write, uint64_t table, const st_row_set *dead, st_edit_add *add,
+                                  sluice_error *err);
 
 #endif

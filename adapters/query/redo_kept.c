@@ -1,6 +1,7 @@
 /*
  * The edits of a lost plan, and their way into the next one without the stale rows (adapters/query/redo.h).
  */
+#include "adapters/common/carry.h"
 #include "adapters/common/commit.h"
 #include "adapters/common/deletes.h"
 #include "adapters/query/redo.h"
@@ -284,7 +285,9 @@ static sluice_status keep_fragment(co_write *write, st_item item, const st_row_s
     if (st_row_set_count(dead) == item.add.fragment.rows)
         goto done;
     if (st_row_set_count(dead) > earlier)
-        PF_GOTO(status, done, st_deletion_write(volume, edit->table, name, dead, &item.add.dead, err));
+        PF_GOTO(status, done,
+                item.add.borrows.count > 0 ? ad_carry_write_dead(write, edit->table, dead, &item.add, err)
+                                           : st_deletion_write(volume, edit->table, name, dead, &item.add.dead, err));
     status = append_add(edit, &item.add, err);
 done:
     st_row_set_free(dead);

@@ -41,7 +41,16 @@ static sluice_status note_name(void *context, const char *name, pf_kind kind, sl
     return grown[found->count] ? (found->count++, SLUICE_OK) : pf_fail_memory(err);
 }
 
-/* The newest attempt first; of one attempt in the order of its numbers. */
+/* Such a name begins with "<attempt>-<plan in base 36>f" (coord/stages/compact.c). */
+static bool is_of_fold(const char *name)
+{
+    enum { PLAN_DIGITS = 7 };
+    return strlen(name) > PF_ID_TEXT && strcspn(name + PF_ID_TEXT, "-.") > PLAN_DIGITS &&
+           name[PF_ID_TEXT + PLAN_DIGITS] == 'f';
+}
+
+/* The newest attempt first; of one attempt in the order of its numbers. Its folds come last, because they have the rows
+ * from before its commit. */
 static int by_age(const void *a, const void *b)
 {
     const char *left = *(char *const *)a, *right = *(char *const *)b;
@@ -49,6 +58,8 @@ static int by_age(const void *a, const void *b)
     size_t left_length = strlen(left), right_length = strlen(right);
     if (attempts != 0)
         return attempts;
+    if (is_of_fold(left) != is_of_fold(right))
+        return is_of_fold(left) ? 1 : -1;
     if (left_length != right_length)
         return left_length < right_length ? -1 : 1;
     return strcmp(left, right);

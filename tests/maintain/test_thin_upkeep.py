@@ -187,6 +187,31 @@ class Damage(ThinTest):
             self.check("N")
             self.tidy()
 
+    def test_without_a_log_a_redone_statement_hides_no_newer_row(self) -> None:
+        stop = {"SLUICE_NO_ATTACH": "1", "SLUICE_TEST_SPOOL": "1", "SLUICE_FAILPOINT": "prepare.after_plan=stop@1"}
+        process = self.start("query", "G", "MATCH (p:P) SET p.a = 1", env=stop)
+        pid = self.stopped_process(process)
+        self.graph.mutate([{"op": "update", "node": "P", "key": 0, "set": {"b": 5}}])
+        os.kill(pid, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        self.salvage(*Path(self.location).glob("branches/1/log/*"))
+        self.assertEqual(self.salvaged_values(), {(1, 0), (1, 5)})
+
+    def test_rows_without_a_key_are_salvaged_once(self) -> None:
+        self.location = self.path("keyless")
+        self.environment["SLUICE_TEST_SPOOL"] = "1"
+        self.graph = self.enterContext(sluice.Graph.create(self.location, {"nodes": {"P": {"properties": PROPERTIES}}}))
+        self.graph.load({"P": list(self.model.values())})
+        for text in ("SET p.a = 1", "WHERE p.id > 9 SET p.b = 1"):
+            self.done("query", "keyless", "MATCH (p:P) " + text)
+        lender, borrower = list_thin(self.location)
+        for _ in ("in edits", "in a list page"):
+            log = list(Path(self.location).glob("branches/1/log/*"))
+            for lost, values in ((log, {(1, 0), (1, 1)}), ([borrower], {(1, 0)}), ([lender], {(0, 0)})):
+                self.salvage(*lost)
+                self.assertEqual((self.salvaged_values(), len(self.rows("P", "N"))), (values, ROWS))
+            self.tidy()
+
 
 if __name__ == "__main__":
     main()
