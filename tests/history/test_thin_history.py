@@ -1,5 +1,6 @@
 """Borrowing changes no answer: of one random program on two graphs, and of real processes that are killed."""
 
+import contextlib
 import logging
 import os
 import random
@@ -29,6 +30,7 @@ def make_schema(is_open: bool) -> dict[str, Any]:
     properties = {"id": "int64", "name": "string?", "a": "int32?", "b": "int64?", "c": "string?"}
     indexes = {"by_name": {"kind": "sorted", "on": "name"}}
     nodes = {"P": {"key": "id", "properties": properties, "unique": [["name"]], "indexes": indexes}}
+    nodes["N"] = {"properties": {"id": "int64", "a": "int64?", "b": "int64?"}}  # without a key
     return {"open": is_open, "nodes": nodes, "edges": {"K": {"from": "P", "to": "P", "key": []}}}
 
 
@@ -50,8 +52,8 @@ class Program:
     def choose(self) -> tuple[str, str, Action]:
         self.step += 1
         kinds = [self.upsert] * 5 + [self.merge, self.alter, self.maintain, self.run_statement] * 2
-        kind = self.dice.choice([*kinds, self.delete, self.revert, self.mark])
-        branch = self.dice.choice(BRANCHES)
+        kind = self.dice.choice([*kinds, self.delete, self.revert, self.mark, self.fork_again, self.run_statement])
+        branch = "main" if kind == self.fork_again else self.dice.choice(BRANCHES)
         return kind.__name__, branch, kind(branch)
 
     def upsert(self, branch: str) -> Action:
@@ -66,7 +68,8 @@ class Program:
 
     def run_statement(self, branch: str) -> Action:
         change = self.dice.choice(("SET p.a = $n", "SET p.x = $n", "SET p.x = 'text'", "REMOVE p.b", "SET p:Q"))
-        text = f"MATCH (p:P) WHERE p.id % {self.dice.choice((1, 2, 17))} = 0 {change} RETURN count(*)"
+        label = self.dice.choice("PN")
+        text = f"MATCH (p:{label}) WHERE p.id % {self.dice.choice((1, 2, 17))} = 0 {change} RETURN count(*)"
         return lambda graph: str(list(graph.query(text, {"n": self.step}, branch=branch)))
 
     def delete(self, branch: str) -> Action:
@@ -90,12 +93,31 @@ class Program:
 
     def merge(self, branch: str) -> Action:
         source = self.dice.choice([each for each in BRANCHES if each != branch])
-        rule = self.dice.choice(("ours", "theirs", "theirs", "fail"))
+        rule = self.dice.choice(("ours", "theirs", "ours-value", "theirs-value", "fail"))
         return lambda graph: count_rows(graph.merge(source, into=branch, on_conflict=rule).receipt)
 
     def mark(self, branch: str) -> Action:
         self.checkpoints[branch].append(f"k{self.step}")
         return lambda graph: bool(graph.create_checkpoint(f"k{self.step}", branch=branch))
+
+    def fork_again(self, _main: str) -> Action:
+        """Merges and deletes the other branches, so that only borrowers keep the old files from gc."""
+        names = sorted(set().union(*self.checkpoints.values()))
+        self.checkpoints = {branch: [f"k{self.step}"] for branch in BRANCHES}
+
+        def run(graph: sluice.Graph) -> None:
+            for name in names:
+                graph.delete_checkpoint(name)
+            for branch in BRANCHES[1:]:
+                with contextlib.suppress(sluice.MergeConflict):
+                    graph.merge(branch, on_conflict="theirs-value")
+                graph.delete_branch(branch)
+            graph.gc(keep=1)
+            graph.create_checkpoint(f"k{self.step}")
+            for branch in BRANCHES[1:]:
+                graph.create_branch(branch)
+
+        return run
 
     def revert(self, branch: str) -> Action:
         place = self.dice.choice(self.checkpoints[branch][-2:])
@@ -122,7 +144,7 @@ def observe(graph: sluice.Graph, branch: str, action: Action) -> dict[str, Any]:
             return {"error": error.code}
         with graph.snapshot(branch=branch) as after:
             seen["diff"] = describe(before.diff(after))
-            seen["rows"] = sorted(map(str, after.to_arrow("P").to_pylist()))
+            seen["rows"] = sorted(str(row) for name in "PN" for row in after.to_arrow(name).to_pylist())
             seen["lookups"] = [after.get("P", key) for key in range(0, KEYS, 7)]
             seen["paths"] = str(list(after.query("MATCH (p:P)-->() WHERE p.name > '2' RETURN p.id ORDER BY p.id")))
     if seen["result"] is not None:  # else gc may have expired the cursor
@@ -136,6 +158,7 @@ class Twins(ProgramTest):
         graph = sluice.Graph.create(self.path(name), make_schema(is_open))
         rows = [{"id": key, "name": f"n{key}", "a": key, "b": key, "c": str(key)} for key in range(KEYS)]
         graph.load({"P": rows, "K": [{"from": key, "to": key} for key in range(0, KEYS, 2)]})
+        graph.load({"N": [{"id": key, "a": key, "b": key} for key in range(KEYS)]})
         graph.create_checkpoint("start")
         for branch in BRANCHES[1:]:
             graph.create_branch(branch)

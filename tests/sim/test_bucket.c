@@ -18,6 +18,7 @@
 #include "store/bucket/bucket.h"
 #include "store/read/key_text.h"
 #include "store/state/summary.h"
+#include "store/state/thin.h"
 #include "tests/support/sample.h"
 #include "tests/support/seeds.h"
 #include <stdio.h>
@@ -44,7 +45,7 @@ typedef struct history {
 } history;
 
 static struct {
-    unsigned committed, unknown, fenced, images, segments, shards, sweeps;
+    unsigned committed, unknown, fenced, images, segments, shards, sweeps, thin_states;
 } seen; /* over all histories */
 
 static sim_request_fate on_request(void *context, const pf_object_request *request)
@@ -216,6 +217,21 @@ static sluice_status check_shards(void *graph, uint64_t incarnation, sluice_erro
     return st_summaries_objects(graph, incarnation, open_shard, graph, err);
 }
 
+static void count_thin_state(st_graph *graph)
+{
+    sluice_error err = {0};
+    st_snapshot *snapshot = NULL;
+    const st_type_def *type = NULL;
+    st_table_reader *reader = NULL;
+
+    ASSERT_OK(st_snapshot_open(graph, NULL, NULL, &snapshot, &err));
+    ASSERT_OK(st_snapshot_type(snapshot, "K", &type, &err));
+    ASSERT_OK(st_table_reader_get(snapshot, type->table, &reader, &err));
+    const st_table_list *list = st_table_reader_list(reader);
+    seen.thin_states += st_edit_borrows(&(st_edit){.adds = list->fragments, .add_count = list->count});
+    st_snapshot_close(snapshot);
+}
+
 /* No other actor runs meanwhile. */
 static void verify(history *run)
 {
@@ -223,6 +239,8 @@ static void verify(history *run)
     st_graph *graph = site_graph(&run->site, NULL);
     site_verify(&run->site, graph);
     ASSERT_OK(st_branch_list(graph, check_shards, graph, &err));
+    if (st_thin_is_forced())
+        count_thin_state(graph);
     st_graph_close(graph);
 }
 
@@ -372,8 +390,24 @@ static void every_answer_is_true_and_nothing_is_lost(void **state)
     assert_true(count < 200 || seen.segments > 0);
 }
 
+/* The statement over all rows then borrows from files that optimize replaces and gc wants to remove. */
+static void lenders_are_kept_while_they_are_needed(void **state)
+{
+    const uint64_t first = site_setting("SLUICE_SIM_FIRST", 1);
+    const uint64_t count = site_setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 1000 : 2);
+    (void)state;
+    assert_int_equal(setenv("SLUICE_TEST_BORROW", "1", 1), 0);
+    assert_int_equal(setenv("SLUICE_TEST_SPOOL", "1", 1), 0);
+    /* Only odd seeds have that statement, and it does not commit in all of them. */
+    for (uint64_t seed = first | 1; seed < first + count + (seen.thin_states ? 0 : 100); seed += 2)
+        run_history(seed);
+    print_message("%u verified states had thin fragments\n", seen.thin_states);
+    assert_true(seen.thin_states > 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_answer_is_true_and_nothing_is_lost)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(every_answer_is_true_and_nothing_is_lost),
+                                       cmocka_unit_test(lenders_are_kept_while_they_are_needed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
