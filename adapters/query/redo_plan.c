@@ -6,6 +6,7 @@
  * replace. New ones stay so unless a row that others have touched now has one of their values. In any other case, the validator
  * checks the entire plan.
  */
+#include "adapters/mutate/mutate_spool.h"
 #include "adapters/query/redo.h"
 #include "coord/read_set/rule_reads.h"
 #include "coord/stages/validate.h"
@@ -29,7 +30,7 @@ static bool updates_keep_rule_values(const ad_redo *redo)
 {
     const st_changes *changes = &redo->lost->changes;
     for (uint32_t i = 0; i < changes->count; i++)
-        if (changes->items[i].space == ST_SPACE_ROW_UPDATED && may_change_rule_value(redo->schema, &changes->items[i]))
+        if (ad_redo_is_update(&changes->items[i]) && may_change_rule_value(redo->schema, &changes->items[i]))
             return false;
     return true;
 }
@@ -137,6 +138,8 @@ sluice_status ad_redo_plan_graph(ad_redo *redo, qy_graph *graph, sluice_error *e
     PF_TRY(ad_take_effect(write, graph, &redo->effect, &redo->spool, err));
     if (redo->keeps_edits && redo->effect.schema)
         return ad_redo_give_up(err);
+    if (redo->keeps_edits && redo->spool)
+        mut_spool_limit_carrying(redo->spool, redo->stale);
     if (redo->grows)
         redo->effect.schema = st_schema_share(redo->schema);
     PF_TRY(ad_stamp_commit(writer, write, err));

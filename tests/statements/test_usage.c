@@ -84,14 +84,18 @@ static struct {
     unsigned runs;
 } race;
 
+/* Small ones are not spooled: with forced borrowing, each would touch every row. */
 static void commit_rivals(st_graph *graph)
 {
+    const bool pauses_spool = getenv("SLUICE_TEST_SPOOL") && !strchr(race.letters, 'M');
+    assert_int_equal(pauses_spool ? unsetenv("SLUICE_TEST_SPOOL") : 0, 0);
     char parameters[32];
     co_query_options options = {.parameters = parameters};
     options.parameters_length = (size_t)snprintf(parameters, sizeof parameters, "{\"k\":%u}", (unsigned)race.key);
     for (size_t i = 0; i < RIVALS; i++)
         if (strchr(race.letters, rivals[i].letter))
             assert_true(expect_rows(graph, rivals[i].text, &options, "").receipt.committed);
+    assert_int_equal(pauses_spool ? setenv("SLUICE_TEST_SPOOL", "1", 1) : 0, 0);
 }
 
 static sluice_status encode_then_race(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
@@ -193,6 +197,17 @@ static void it_runs_again_only_for_what_it_used(void **state)
             if (is_long || k == chosen)
                 expect_runs(*state, &random, text, (char[]){again[k], '\0'}, 2);
     }
+}
+
+/* The rival makes a node stale without moving it out of the fragment that the kept edit replaces. */
+static void stale_rows_carry_no_kept_ones(void **state)
+{
+    const bool was_forced = getenv("SLUICE_TEST_BORROW") != NULL;
+    race.key = 104;
+    assert_int_equal(setenv("SLUICE_TEST_SPOOL", "1", 1) + setenv("SLUICE_TEST_BORROW", "1", 0), 0);
+    const unsigned runs = compare_with_serial(*state, "MATCH (p:P) SET p.s = COUNT { (p)-->() } RETURN count(*)", "e");
+    assert_int_equal(was_forced ? 0 : unsetenv("SLUICE_TEST_BORROW"), 0);
+    assert_int_equal(runs, 1);
 }
 
 static void a_retry_meets_the_rows_in_the_order_of_the_first_run(void **state)
@@ -319,6 +334,7 @@ static int free_origin(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_runs_again_only_for_what_it_used),
+                                       cmocka_unit_test(stale_rows_carry_no_kept_ones),
                                        cmocka_unit_test(a_retry_meets_the_rows_in_the_order_of_the_first_run),
                                        cmocka_unit_test(a_transaction_runs_once_at_its_commit),
                                        cmocka_unit_test(a_snapshot_exempts_only_the_input_of_the_algorithm),
