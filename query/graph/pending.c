@@ -3,7 +3,12 @@
 
 static qy_pending_block *writable_block_of(qy_pending *row)
 {
-    return (qy_pending_block *)(row - row->number % QY_BLOCK_ROWS);
+    return (void *)((char *)(row - qy_position_in_block(row->number)) - offsetof(qy_pending_block, rows));
+}
+
+static uint32_t count_block_rows(uint32_t number)
+{
+    return number < QY_SINGLE_ROWS ? 1 : QY_BLOCK_ROWS;
 }
 
 static sluice_status append_row(qy_pending_table *rows, pf_arena *arena, qy_ref ref, sluice_error *err)
@@ -11,10 +16,13 @@ static sluice_status append_row(qy_pending_table *rows, pf_arena *arena, qy_ref 
     const uint32_t number = (uint32_t)rows->count;
     if (number == INT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a commit changes at most %d rows", INT32_MAX);
-    if (number % QY_BLOCK_ROWS == 0) {
+    if (qy_position_in_block(number) == 0) {
         PF_TRY(PF_ARENA_RESERVE(arena, &rows->blocks, 1, err));
-        PF_TRY(PF_ARENA_NEW(arena, rows->blocks.items[rows->blocks.count], 1, err));
-        rows->blocks.count++;
+        qy_pending_block *block =
+            pf_arena_alloc(arena, 1, sizeof *block + count_block_rows(number) * sizeof(qy_pending));
+        if (!block)
+            return pf_fail_memory(err);
+        rows->blocks.items[rows->blocks.count++] = block;
     }
     rows->count++;
     *qy_pending_at(rows, number) = (qy_pending){.id = ref.id, .number = number, .table = ref.table};
@@ -56,11 +64,11 @@ sluice_status qy_pending_reserve_cell(qy_pending *row, pf_arena *arena, uint32_t
         block->width = width;
     }
     if (!block->columns[column]) {
-        PF_TRY(PF_ARENA_NEW(arena, block->columns[column], QY_BLOCK_ROWS, err));
-        for (uint32_t i = 0; i < QY_BLOCK_ROWS; i++)
+        PF_TRY(PF_ARENA_NEW(arena, block->columns[column], count_block_rows(row->number), err));
+        for (uint32_t i = 0; i < count_block_rows(row->number); i++)
             block->columns[column][i].kind = QY_KINDS;
     }
-    *ret_cell = &block->columns[column][row->number % QY_BLOCK_ROWS];
+    *ret_cell = &block->columns[column][qy_position_in_block(row->number)];
     return SLUICE_OK;
 }
 
@@ -70,12 +78,12 @@ sluice_status qy_pending_connect(qy_pending_table *rows, pf_arena *arena, qy_pen
     qy_pending_block *block = writable_block_of(edge);
     PF_ASSERT(edge->id & QY_NEW_ROW);
     if (!block->ends)
-        PF_TRY(PF_ARENA_NEW(arena, block->ends, QY_BLOCK_ROWS, err));
+        PF_TRY(PF_ARENA_NEW(arena, block->ends, count_block_rows(edge->number), err));
     for (uint32_t end = 0; end < 2; end++) {
         uint32_t *last = NULL;
         PF_TRY(qy_row_map_enter(&rows->by_end[end], arena, nodes[end], &last, err));
         const qy_pending *previous = qy_pending_follow(rows, *last);
-        block->ends[edge->number % QY_BLOCK_ROWS][end] =
+        block->ends[qy_position_in_block(edge->number)][end] =
             (qy_new_end){nodes[end], *last, previous ? qy_new_ends(previous)[end].degree + 1 : 1};
         *last = edge->number + 1;
     }

@@ -2,7 +2,8 @@
  * The pending rows of one table: those that a statement or a transaction has created, changed or deleted.
  *
  * Rows are numbered in the order of their first write, and stored in blocks. A block has cells only for the columns that
- * were written to one of its rows, so a change takes the same space in a wide table as in a narrow one.
+ * were written to one of its rows, so a change takes the same space in a wide table as in a narrow one. Each of the first
+ * rows has a block of its own, so that a statement over thousands of tables does not pay for a full block in each.
  *
  * Invariants:
  *   1. All memory is the given arena's. When that continues in temporary files, the rows are read and changed as before,
@@ -18,8 +19,10 @@
 #include "query/graph/row_maps.h"
 #include "query/value/value.h"
 
-#define QY_NEW_ROW    (UINT64_C(1) << 63)
-#define QY_BLOCK_ROWS 16u
+#define QY_NEW_ROW     (UINT64_C(1) << 63)
+#define QY_BLOCK_ROWS  16u
+#define QY_SINGLE_ROWS 32u /* that have blocks of their own */
+_Static_assert(QY_SINGLE_ROWS % QY_BLOCK_ROWS == 0, "a full block begins at a multiple of its size");
 
 typedef struct qy_pending {
     uint64_t id; /* a stored row's place, or QY_NEW_ROW | number */
@@ -39,10 +42,10 @@ typedef struct qy_new_end { /* an endpoint of a new relationship */
 } qy_new_end;
 
 typedef struct qy_pending_block {
-    qy_pending rows[QY_BLOCK_ROWS]; /* first, for qy_block_of */
-    qy_value **columns;             /* each is NULL, or has a cell for each row; one of kind QY_KINDS was not written */
-    qy_new_end (*ends)[2];          /* by row; NULL without new relationships */
-    uint32_t width;                 /* of `columns` */
+    qy_value **columns;    /* each is NULL, or has a cell for each row; one of kind QY_KINDS was not written */
+    qy_new_end (*ends)[2]; /* by row; NULL without new relationships */
+    uint32_t width;        /* of `columns` */
+    qy_pending rows[];
 } qy_pending_block;
 
 typedef struct qy_pending_table { /* empty when zeroed */
@@ -52,10 +55,16 @@ typedef struct qy_pending_table { /* empty when zeroed */
     qy_row_map by_end[2];       /* by node: 1 + the number of its last new relationship */
 } qy_pending_table;
 
+static inline size_t qy_position_in_block(size_t number)
+{
+    return number < QY_SINGLE_ROWS ? 0 : number % QY_BLOCK_ROWS;
+}
+
 static inline qy_pending *qy_pending_at(const qy_pending_table *rows, size_t number)
 {
     PF_ASSERT(number < rows->count);
-    return &rows->blocks.items[number / QY_BLOCK_ROWS]->rows[number % QY_BLOCK_ROWS];
+    const size_t block = number < QY_SINGLE_ROWS ? number : QY_SINGLE_ROWS + (number - QY_SINGLE_ROWS) / QY_BLOCK_ROWS;
+    return &rows->blocks.items[block]->rows[qy_position_in_block(number)];
 }
 
 /* `link` is 1 + a number, or 0 for NULL. */
@@ -77,7 +86,7 @@ static inline qy_ref qy_pending_ref(const qy_pending *row)
 
 static inline const qy_pending_block *qy_block_of(const qy_pending *row)
 {
-    return (const qy_pending_block *)(row - row->number % QY_BLOCK_ROWS);
+    return (const void *)((const char *)(row - qy_position_in_block(row->number)) - offsetof(qy_pending_block, rows));
 }
 
 /* NULL unless the cell was written. The row may be NULL, and the column -1. */
@@ -85,14 +94,14 @@ static inline const qy_value *qy_written_cell(const qy_pending *row, int column)
 {
     if (!row || row->hidden || (uint32_t)column >= qy_block_of(row)->width || !qy_block_of(row)->columns[column])
         return NULL;
-    const qy_value *cell = &qy_block_of(row)->columns[column][row->number % QY_BLOCK_ROWS];
+    const qy_value *cell = &qy_block_of(row)->columns[column][qy_position_in_block(row->number)];
     return cell->kind != QY_KINDS ? cell : NULL;
 }
 
 /* Both endpoints of a new relationship. */
 static inline const qy_new_end *qy_new_ends(const qy_pending *edge)
 {
-    return qy_block_of(edge)->ends[edge->number % QY_BLOCK_ROWS];
+    return qy_block_of(edge)->ends[qy_position_in_block(edge->number)];
 }
 
 /* Finds the row or adds it. To add a new one, pass the id QY_NEW_ROW | rows->count. */
