@@ -162,6 +162,7 @@ typedef struct ad_writer {
     uint64_t effect_incarnation; /* of that view: a branch that is created again can have the same digest */
     co_query_result *lone;       /* the statement, if it commits by itself */
     struct ad_lost *lost;        /* its last plan, if a redo can use it */
+    bool repeats_algorithm;      /* because others have changed what the statements used */
     mut_spool *spool;            /* the writes of a large `effect`, until they are planned */
     /* A transaction's graph on `effect_base`, if its effect is large: a spool needs the write's attempt. */
     qy_graph *pending;
@@ -181,7 +182,7 @@ co_step_fn ad_query_plan; /* its context is an ad_writer */
 
 /* ---- redo.c ---- */
 
-sluice_status ad_redo_note(ad_writer *writer, const co_write *write, sluice_error *err); /* after a full pass */
+sluice_status ad_redo_note(ad_writer *writer, co_write *write, sluice_error *err); /* after a full pass */
 /* Needs writer->lost. *ret_done false: it has forgotten that, and the plan needs a full pass. */
 sluice_status ad_redo_plan(ad_writer *writer, co_write *write, bool *ret_done, sluice_error *err);
 void ad_redo_forget(ad_writer *writer);
