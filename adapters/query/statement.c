@@ -287,6 +287,8 @@ void ad_run_end(ad_run *run)
     pf_buffer_free(&run->json);
 }
 
+#define LARGE_RESULT_SHARE 8u
+
 sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limits *limits, ad_outcome *outcome,
                          sluice_error *err)
 {
@@ -298,10 +300,15 @@ sluice_status ad_execute(const ad_statement *statement, qy_graph *graph, ad_limi
     if (status == SLUICE_OK)
         status = ad_run_fetch(&run, memory > 0 ? (size_t)memory : SIZE_MAX, &outcome->rows, &done, err);
     ad_run_end(&run);
-    if (status != SLUICE_OK || done)
+    /* The kernel's bound stops the buffer from doubling long before its length reaches the limit. */
+    const bool cannot_grow = status == SLUICE_RESOURCE_LIMIT && pf_error_is(err, PF_REASON_NO_MEMORY) && memory > 0 &&
+                             outcome->rows.capacity >= memory / LARGE_RESULT_SHARE;
+    if (!cannot_grow && (status != SLUICE_OK || done))
         return status;
+    pf_error_clear(err);
     pf_fail(err, SLUICE_RESOURCE_LIMIT, "the result exceeds the memory limit");
-    pf_hint(err, "results of writes and transactions are held in memory: return less, or raise --memory");
+    pf_hint(err, "results of writes and transactions are held in memory: return less, as with RETURN count(*), "
+                 "or raise --memory");
     pf_set_reason(err, PF_REASON_MEMORY_LIMIT);
     return SLUICE_RESOURCE_LIMIT;
 }
