@@ -142,6 +142,34 @@ class SpilledWrites(unittest.TestCase):
             transaction.rollback()
         self.assertFalse(self.has_mapped_files())
 
+    def test_one_row_in_each_of_many_wide_tables_does_not_spill(self) -> None:
+        row = {f"c{i}": i for i in range(40)}
+        table = {"key": "c0", "properties": dict.fromkeys(row, "int64")}
+        graph = self.create("g", {"nodes": {f"T{i}": table for i in range(100)}})
+        with graph.transaction() as transaction:
+            transaction.query("UNWIND range(0, 99) AS i CREATE (:$('T' + i) $row)", {"row": row}, memory="4M")
+            self.assertFalse(self.has_mapped_files())
+            transaction.rollback()
+
+    def test_failed_batches_are_undone_after_their_rows_have_spilled(self) -> None:
+        graph = self.create("g", DECLARED)
+        text = """UNWIND range(0, 5999) AS i WITH {i: i, s: 'row ' + i} AS r
+                  CALL (r) { MERGE (p:P {id: r.i % 3000}) SET p.s = r.s
+                             SET p.n = 1 / (r.i % 700 - 99) RETURN [p.s] AS l }
+                  IN TRANSACTIONS OF 100 ROWS ON ERROR CONTINUE RETURN count(l), min(l), max(r.s)"""
+        kept = [i for i in range(6000) if i % 700 >= 100]
+        with graph.transaction() as transaction:
+            self.assertEqual(tuple(transaction.query(text, memory="1M").single()), (len(kept), ["row 100"], "row 999"))
+            self.assertTrue(self.has_mapped_files())
+        stored = {row[0]: row[1] for row in graph.query("MATCH (p:P) RETURN p.id, p.s")}
+        self.assertEqual(stored, {i % 3000: f"row {i}" for i in kept})
+
+    def test_writes_that_fit_need_no_temporary_directory(self) -> None:
+        graph = self.create("g", DECLARED)
+        self.scratch.rmdir()
+        graph.query("UNWIND range(1, 3000) AS i MERGE (p:P {id: i}) SET p.n = 2", memory="1M")
+        self.assertEqual(graph.query("MATCH (p:P) RETURN sum(p.n)").single()[0], 6000)
+
     def test_many_nodes_are_detached_by_lookups_or_by_a_join(self) -> None:
         graph = self.create("g", DECLARED)
         graph.query("UNWIND range(0, 1999) AS i CREATE (:P {id: i})")
@@ -156,6 +184,16 @@ class SpilledWrites(unittest.TestCase):
         values += [values[:], *({f"k{i // 2 % 6}": value, "z": i} for i, value in enumerate(values * 3))]
         rows = self.create("g", None).query("UNWIND $values AS v CREATE () RETURN v", {"values": values})
         self.assertEqual([row[0] for row in rows], values)
+
+    def test_the_command_writes_any_number_of_rows_but_returns_only_some(self) -> None:
+        """Here the kernel enforces the limit, except under a sanitizer."""
+        graph = self.create("g", DECLARED)
+        command = [os.environ["SLUICE"], "query", str(self.path / "g"), "--memory", "12M"]
+        subprocess.run([*command, "UNWIND range(1, 16000) AS i CREATE (:P {id: i, n: 1})"], check=True)
+        text = f"MATCH (p:P) SET p.n = 2 RETURN '{'x' * 1000}' AS s"
+        refused = subprocess.run([*command, text], capture_output=True, text=True, check=False)
+        self.assertIn("return less, as with RETURN count(*)", refused.stderr)
+        self.assertEqual(graph.query("MATCH (p:P) RETURN sum(p.n)").single()[0], 16000)
 
     def test_what_cannot_spill_names_a_remedy_and_commits_nothing(self) -> None:
         graph = self.create("g", DECLARED)
