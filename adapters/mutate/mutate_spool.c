@@ -9,11 +9,13 @@
 #include "adapters/mutate/mutate_pieces.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/process/memory.h"
 #include "platform/test_switch.h"
 #include "store/schema/large.h"
 #include <stdio.h>
 
 #define COPIED_ROWS  4096u                   /* the most that are planned in memory although they could borrow */
+#define ROW_BYTES    3072u                   /* of the memory bound, for each row that is planned in memory */
 #define OPEN_ROWS    (MUT_BATCH_RECORDS / 2) /* in all pieces that are still in memory */
 #define OPEN_BYTES   (UINT64_C(2) << 20)
 #define NUMBER_BYTES ((size_t)10)
@@ -28,7 +30,7 @@ bool mut_needs_spool(const st_schema *schema, uint64_t rows, uint32_t tables, bo
 {
     if (is_forced())
         return rows > 0;
-    return rows > (may_borrow ? COPIED_ROWS : MUT_SMALL_RECORDS) &&
+    return rows > pf_memory_part(ROW_BYTES, 1, may_borrow ? COPIED_ROWS : MUT_SMALL_RECORDS) &&
            !(st_schema_is_large(schema) && rows <= mut_wide_bytes_max(tables) / MUT_LEAST_ROW_BYTES);
 }
 

@@ -8,10 +8,7 @@
 #include "adapters/query/statement.h"
 #include "platform/check.h"
 #include "query/graph/graph_memory.h"
-#include "store/schema/large.h"
 #include "worker/load/borrow.h"
-
-#define PLANNED_ROW_BYTES 3072u /* of the limit, for each row of an effect that is planned in memory */
 
 typedef struct type_writes {
     uint64_t all, updates;
@@ -26,14 +23,6 @@ static sluice_status count_write(void *context, const qy_write *write, sluice_er
     return SLUICE_OK;
 }
 
-/* In a large schema, a spool can take more memory for its tables than it saves for its rows. */
-static bool outgrows_memory(qy_graph *graph, uint64_t rows)
-{
-    const uint64_t limit = qy_graph_ledger(graph)->limit;
-    return qy_graph_has_spilled(graph) ||
-           (limit > 0 && rows > limit / PLANNED_ROW_BYTES && !st_schema_is_large(qy_graph_schema(graph)));
-}
-
 sluice_status ad_effect_is_large(st_snapshot *base, qy_graph *graph, bool *ret_large, sluice_error *err)
 {
     const st_schema *schema = qy_graph_schema(graph);
@@ -41,7 +30,7 @@ sluice_status ad_effect_is_large(st_snapshot *base, qy_graph *graph, bool *ret_l
     type_writes *counts = NULL;
     uint32_t tables = 0;
     bool may_borrow = false;
-    *ret_large = outgrows_memory(graph, rows) || mut_needs_spool(schema, rows, schema->type_count, false);
+    *ret_large = qy_graph_has_spilled(graph) || mut_needs_spool(schema, rows, schema->type_count, false);
     if (*ret_large || !mut_needs_spool(schema, rows, 1, true)) /* it does not matter how the rows are spread */
         return SLUICE_OK;
     PF_TRY(PF_NEW(counts, schema->type_count, err));
