@@ -56,7 +56,7 @@ class Bounds(StatementTest):
         self.end()
 
     def test_the_largest_transaction_of_the_host_is_dropped_at_its_bound(self):
-        self.begin(env={"SLUICE_TEST_KEPT_BYTES": str(7 << 20)}, G={}, H={})
+        self.begin(env={"SLUICE_TEST_KEPT_BYTES": str(14 << 20)}, G={}, H={})
         large, small = Transaction(self), Transaction(self)
         create = f"UNWIND range(1, %d) AS i CREATE (:P {{id: -i, v: {MIB}}})"
         self.assertEqual([large.run(create % 5), large.run("RETURN 1")], [[], [[1]]])
