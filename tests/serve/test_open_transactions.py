@@ -39,7 +39,7 @@ class OpenTransactions(StatementTest):
 
     def test_other_jobs_avoid_a_large_one_until_they_need_its_memory(self):
         self.begin(slowness=1, G={"max_jobs": 2, "memory": "64M"})
-        large = "UNWIND range(2, 10) AS i CREATE (:P {id: i, v: reduce(s = 'a', k IN range(1, 20) | s + s)})"
+        large = "UNWIND range(2, 10) AS i CREATE (:P {id: i, v: reduce(s = 'a', k IN range(1, 21) | s + s)})"
         transactions = [Transaction(self) for _ in range(5)]  # one more than the graph can have runners
         for each in transactions:
             self.assertEqual(each.run(large), [])
