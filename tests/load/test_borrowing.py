@@ -1,4 +1,4 @@
-"""An upsert or a sync of many rows stores only the changed columns, and has the same result as one that copies the rows."""
+"""An upsert or a sync of many rows stores only the changed columns, with the same result as copying the rows."""
 
 import os
 import random

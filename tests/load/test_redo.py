@@ -463,7 +463,8 @@ class Counted(Racing):
             "K": {"from": "P", "to": "P", "key": [], "cardinality": {"out": "0..1"}, "properties": {"n": "int64"}},
         },
     }
-    ENV = {"SLUICE_TEST_SLICE": "1000", "SLUICE_NO_RESERVATIONS": "1"}
+    # These are the costs of copied rows; test_borrowing.py has those of thin fragments.
+    ENV = {"SLUICE_TEST_SLICE": "1000", "SLUICE_NO_RESERVATIONS": "1", "SLUICE_TEST_WITHOUT": "borrowing"}
 
     def fill(self, location: str | None = None) -> None:
         self.make(self.SCHEMA, location)
