@@ -25,6 +25,9 @@
 /* The batches are the source's, however much the values grow. Readers map vectors, but may decompress other values. */
 #define BATCH_BYTES_MAX (UINT64_C(32) << 20)
 #define VECTOR_DISCOUNT 32u
+/* A scan copies a batch that has deleted rows, which must be possible with the memory that the writer had. */
+#define READ_PART      3u
+#define READ_BYTES_MIN (UINT64_C(8) << 20)
 
 typedef struct new_column {     /* one batch of a column that changes */
     st_column_builder *builder; /* of a type with offsets, it holds only the nulls */
@@ -48,7 +51,8 @@ typedef struct borrowing {
     /* From the first pass: */
     bool *row_changes, *column_changes;
     uint64_t changed_rows;
-    uint64_t batch_rows, batch_bytes; /* the most of any batch */
+    uint64_t batch_rows; /* the most of any batch */
+    bool has_huge_batch;
     /* For the second: */
     st_thin_writer *writer;
     uint64_t number; /* in its name */
@@ -133,8 +137,7 @@ static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
     st_fragment_form form;
 
     *ret_borrows = false;
-    if (!wk_may_borrow_from(b->source, b->changed_rows) || b->batch_rows > WK_SINK_ROWS ||
-        b->batch_bytes > BATCH_BYTES_MAX)
+    if (!wk_may_borrow_from(b->source, b->changed_rows) || b->batch_rows > WK_SINK_ROWS || b->has_huge_batch)
         return SLUICE_OK;
     if (carries && st_fragment_has_dropped_column(b->overlay.fragment, b->type))
         return SLUICE_OK; /* a merge may restore that property, and then needs the values of the unchanged rows */
@@ -183,8 +186,8 @@ static sluice_status compare_batch(borrowing *b, sluice_error *err)
                     changes[row] ? column->value.length : wk_overlay_cell(&column->stored, row).length;
         }
     }
-    const uint64_t weight = bytes[0] + bytes[1] / VECTOR_DISCOUNT;
-    b->batch_bytes = weight > b->batch_bytes ? weight : b->batch_bytes;
+    b->has_huge_batch |= bytes[0] + bytes[1] / VECTOR_DISCOUNT > BATCH_BYTES_MAX ||
+                         bytes[0] + bytes[1] > pf_memory_part(READ_PART, READ_BYTES_MIN, UINT64_MAX);
     return SLUICE_OK;
 }
 
