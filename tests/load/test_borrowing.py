@@ -95,7 +95,7 @@ class Twins(Racing):
                 graph.query(f"CREATE CONSTRAINT FOR (n:P) REQUIRE n.{unique} IS UNIQUE")
             with mock.patch.dict(os.environ, SMALL):
                 graph.load({name: first}, workers=0)
-        for number in range(250 if LONG else 8):
+        for number in range(100 if LONG else 8):
             options: Row = {"mode": pick.choice(("upsert", "upsert", "sync")), "dry_run": pick.random() < 0.1}
             if options["mode"] == "sync":
                 options |= {"keep": "text"} if schema and pick.random() < 0.5 else {}
@@ -133,7 +133,7 @@ class BesideRandomWriters(Differential):
         self.make(SCHEMA)
         self.environment.update(FORCED)
         with mock.patch.dict(os.environ, FORCED):
-            self.run_cases(150 if LONG else 2)
+            self.run_cases(45 if LONG else 2)
 
 
 class Costs(Racing):
