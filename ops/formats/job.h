@@ -44,6 +44,8 @@ typedef struct imp_column {
     bool plain;       /* a colon in the heading is part of the name */
     bool ignored;     /* by the plan */
     uint64_t used_at; /* the last row in which a mapping read it */
+
+    struct wk_floats *floats; /* if set, a scan puts lists there where it can, and leaves their cells' text empty */
 } imp_column;
 
 typedef struct imp_table {

@@ -5,6 +5,7 @@
 #include "ops/formats/job.h"
 #include "platform/files/user_tree.h"
 #include "platform/reason.h"
+#include "worker/ingest/arrow_floats.h"
 #include "worker/ingest/hints.h"
 #include "worker/ingest/text.h"
 #include "worker/ingest/tidy.h"
@@ -287,6 +288,13 @@ static sluice_status read_cells(void *context, wk_record *record, sluice_error *
         PF_TRY(show_record(table, record, err));
     table->text.length = 0;
     for (uint32_t i = 0; i < table->count - table->partition_columns && !r->fault.present; i++) {
+        wk_floats *floats = table->columns[i].floats;
+        if (floats)
+            wk_arrow_read_floats(record, i, floats);
+        if (floats && floats->value.bytes) {
+            table->cells[i] = (wk_cell){WK_CELL_STORED, "", 0};
+            continue;
+        }
         PF_TRY(table->input.format->cell(&table->input, record, i, &table->cells[i], &r->fault, err));
         if (!r->fault.present && table->cells[i].kind == WK_CELL_STORED)
             PF_TRY(pf_buffer_append(&table->text, table->cells[i].text, table->cells[i].length, err));

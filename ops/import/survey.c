@@ -3,6 +3,7 @@
  */
 #include "ops/import/survey.h"
 #include "store/schema/scope.h"
+#include "worker/ingest/arrow_floats.h"
 #include "worker/ingest/arrow_input.h"
 
 #define GROUPS_MAX     4096u      /* of a table */
@@ -195,6 +196,46 @@ static sluice_status group_of_row(imp_inference *in, imp_source *source, imp_gro
     return SLUICE_OK;
 }
 
+/* Do all groups store the column as a list in a type of the graph? The survey begins without groups. */
+static bool stays_a_list(const imp_source *source, uint32_t column)
+{
+    for (uint32_t i = 0; i < source->group_count; i++) {
+        const imp_group *group = source->groups[i];
+        const imp_property *property = group->fields[column].property;
+        if (!group->type || !group->type->known || !property || !st_type_has_items(property->type))
+            return false;
+    }
+    return true;
+}
+
+/* Printing the floats of a vector would take far longer than loading it. A list of finite numbers tells inference nothing
+ * that its column's type does not. */
+static sluice_status scan_without_floats(const imp_scan *scan, const imp_source *source, sluice_error *err)
+{
+    const imp_layout *layout = &source->layout;
+    imp_column *columns = scan->table->columns;
+    const uint32_t count = scan->table->json ? 0 : scan->table->count;
+    wk_floats *floats = calloc((size_t)count + 1, sizeof *floats);
+
+    if (!floats)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < count; i++) {
+        const st_type type = floats[i].type = columns[i].stored;
+        const bool shapes_row = i == layout->labels[0] || i == layout->labels[1] || i == layout->ends[0] ||
+                                i == layout->ends[1] || i == layout->kind || i == layout->section;
+        if (!shapes_row && stays_a_list(source, i) && st_type_has_items(type) &&
+            (st_type_item(type) == ST_FLOAT32 || st_type_item(type) == ST_FLOAT64))
+            columns[i].floats = &floats[i];
+    }
+    const sluice_status status = imp_scan_run(scan, err);
+    for (uint32_t i = 0; i < count; i++) {
+        columns[i].floats = NULL;
+        pf_buffer_free(&floats[i].room.buffer);
+    }
+    free(floats);
+    return status;
+}
+
 typedef struct group_scan {
     imp_inference *in;
     imp_source *source;
@@ -224,8 +265,8 @@ sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, imp_group_fn *e
         for (uint32_t i = 0; i < source->group_count; i++)
             wanted |= source->groups[i]->work != NULL;
         if (wanted)
-            PF_TRY(
-                imp_scan_run(&(imp_scan){in->job, source->table, limit, visit_row, &s, .with_malformed = false}, err));
+            PF_TRY(scan_without_floats(
+                &(imp_scan){in->job, source->table, limit, visit_row, &s, .with_malformed = false}, source, err));
     }
     return SLUICE_OK;
 }
@@ -313,9 +354,9 @@ static sluice_status survey_table(imp_inference *in, imp_source *source, imp_tab
         source->set = ++in->job->sets;
         /* The labels of nodes are never guessed from a sample, but the other tables need not wait for that. */
         bool labelled = source->layout.labels[0] != IMP_NONE && source->layout.ends[0] == IMP_NONE;
-        PF_TRY(imp_scan_run(
+        PF_TRY(scan_without_floats(
             &(imp_scan){in->job, table, labelled ? IMP_ALL_ROWS : in->limit, survey_row, &s, .with_malformed = false},
-            err));
+            source, err));
     } while (s.restart);
     in->job->sampled |= table->sampled = table->truncated;
     if (table->row > 0 && source->group_count == 0)

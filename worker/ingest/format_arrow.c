@@ -5,7 +5,9 @@
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/arrow/bits.h"
+#include "store/arrow/list.h"
 #include "store/format/json.h"
+#include "worker/ingest/arrow_floats.h"
 #include "worker/ingest/arrow_input.h"
 #include "worker/ingest/arrow_value.h"
 #include "worker/ingest/hints.h"
@@ -623,7 +625,8 @@ static sluice_status add_alike(wk_rows *rows, wk_record *record, uint64_t most, 
     for (uint32_t i = 0; i < record->kept; i++)
         if (r->slots[i] != NO_SLOT)
             PF_TRY(st_append_values(rows->builders[targets[i].column],
-                                    r->native[i].values + (r->row + 1) * (r->native[i].narrow ? 4 : 8), *ret_count, err));
+                                    r->native[i].values + (r->row + 1) * (r->native[i].narrow ? 4 : 8), *ret_count,
+                                    err));
     r->next += *ret_count;
     return SLUICE_OK;
 }
@@ -688,6 +691,32 @@ static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_
     return SLUICE_OK;
 }
 
+static bool is_finite_item(st_datum item)
+{
+    const uint32_t narrow = UINT32_C(0xFF) << 23; /* the bits of the exponent */
+    const uint64_t wide = UINT64_C(0x7FF) << 52;
+
+    return item.bytes && (item.length == sizeof(float) ? (pf_get_u32(item.bytes) & narrow) != narrow
+                                                       : (pf_get_u64(item.bytes) & wide) != wide);
+}
+
+void wk_arrow_read_floats(wk_record *record, uint32_t i, wk_floats *floats)
+{
+    arrow_reader *r = (arrow_reader *)record;
+    st_arrow_value list;
+    st_datum packed;
+
+    floats->value = (st_datum){0};
+    if (is_absent(r, i) || r->slots[i] == NO_SLOT || get(r, i, &list, NULL) != SLUICE_OK ||
+        list.class != ST_CLASS_LIST || list.items->field->kind != ST_ARROW_FLOATING_POINT ||
+        wk_arrow_datum(floats->type, NULL, &list, &floats->room, &packed, NULL) != SLUICE_OK)
+        return;
+    for (st_datum rest = packed, item; st_items_next(floats->type, &rest, &item);)
+        if (!is_finite_item(item))
+            return;
+    floats->value = packed;
+}
+
 const wk_format_ops wk_arrow_ops = {.prepare = prepare,
                                     .release = wk_arrow_release,
                                     .scan = wk_arrow_scan,
@@ -698,7 +727,7 @@ const wk_format_ops wk_arrow_ops = {.prepare = prepare,
                                     .place = place,
                                     .close = close_reader,
                                     .add = add,
-.add_alike = add_alike,
+                                    .add_alike = add_alike,
                                     .columns = list_columns,
                                     .cell = read_cell,
                                     .text = text_of,
