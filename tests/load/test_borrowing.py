@@ -127,6 +127,15 @@ class Twins(Racing):
     def test_by_label(self) -> None:
         self.compare(None, ":P", ["mail", "text", "flag", "mixed", "real", "odd name"])
 
+    def test_a_value_or_a_null_in_its_column_replaces_a_spilled_one(self) -> None:
+        with sluice.Graph.create(self.path("G")) as graph, mock.patch.dict(os.environ, FORCED):
+            graph.query("CREATE CONSTRAINT FOR (n:P) REQUIRE n.id IS UNIQUE")
+            for values in ([1, 2, 3], ["one", "two", 3], [4, None, 5], [None, None, 6]):
+                file = self.files({"P": [{"id": i, "x": x} for i, x in enumerate(values)]})["P"]
+                graph.load({":P": file}, mode="upsert", workers=0)
+                self.assertEqual([row["x"] for row in graph.query("MATCH (n:P) RETURN n.x AS x ORDER BY n.id")], values)
+        self.assertEqual(len(thin_files(self.path("G"))), 3)
+
 
 class BesideRandomWriters(Differential):
     def test_it_ends_as_if_it_had_run_alone_afterwards(self) -> None:

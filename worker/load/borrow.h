@@ -4,7 +4,7 @@
  *
  * A first pass compares the given values with the stored ones, and so finds the rows and columns that change. If a thin
  * fragment is smaller than copies of those rows, a second pass writes it. Neither reads a column that no record gives,
- * unless a unique tuple or the limit on a row's size needs it.
+ * except `_extra`, unless a unique tuple or the limit on a row's size needs it.
  *
  * Invariants:
  *   1. A changed row has the values that complete.h would give it.

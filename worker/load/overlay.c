@@ -33,13 +33,13 @@ done:
     return status;
 }
 
-/* What an object store must download: also ids and commits, and the other members of a unique tuple that may change. */
+/* What an object store must download: also ids, commits, `_extra`, and the other members of a unique tuple that may change. */
 static bool wants_column(const void *context, const st_fragment *fragment, uint32_t column)
 {
     const wk_overlay *overlay = context;
     const st_type_def *type = overlay->staged->type;
     const uint64_t property = st_fragment_spec(fragment, column)->property;
-    bool wanted = property == 0;
+    bool wanted = property == 0 || (overlay->holder >= 0 && type->properties[overlay->holder].id == property);
 
     for (size_t i = 0; i < overlay->given.count; i++)
         wanted |= type->properties[overlay->given.items[i]].id == property;
@@ -52,6 +52,24 @@ static bool wants_column(const void *context, const st_fragment *fragment, uint3
         wanted |= is_member && may_change;
     }
     return wanted;
+}
+
+/* A given column also removes the stored member with its name, so `_extra` may change wherever it has a value. */
+static sluice_status find_stored_members(wk_overlay *overlay, sluice_error *err)
+{
+    if (overlay->holder < 0)
+        return SLUICE_OK;
+    const uint32_t holder = (uint32_t)overlay->holder;
+    const int at = st_layout_find(overlay->staged->type, overlay->fragment, holder);
+    for (uint32_t i = 0; at >= 0 && !overlay->is_given[holder] && i < st_fragment_batches(overlay->fragment); i++) {
+        st_column cells;
+        PF_TRY(st_fragment_column(overlay->fragment, i, (uint32_t)at, &cells, err));
+        overlay->is_given[holder] = cells.nulls < cells.length;
+        if (overlay->is_given[holder])
+            PF_TRY(PF_ARRAY_PUSH(&overlay->given, err, holder));
+        st_fragment_drop_unpacked(overlay->fragment);
+    }
+    return SLUICE_OK;
 }
 
 sluice_status wk_overlay_open(wk_overlay *overlay, const wk_match *like, const wk_keep *keep,
@@ -73,10 +91,12 @@ sluice_status wk_overlay_open(wk_overlay *overlay, const wk_match *like, const w
     upsert->keep = keep;
     upsert->only = overlay->is_given;
     PF_TRY(find_given(overlay, staged, updates, source->rows, err));
+    PF_TRY(st_fragment_open_columns(like->spool->volume, like->type->table, source, &choice, &overlay->fragment, err));
+    PF_TRY(find_stored_members(overlay, err));
     overlay->is_numeric = !keep;
     for (size_t k = 0; k < overlay->given.count; k++)
         overlay->is_numeric &= st_type_width(upsert->specs[overlay->given.items[k]].type) > 0;
-    return st_fragment_open_columns(like->spool->volume, like->type->table, source, &choice, &overlay->fragment, err);
+    return SLUICE_OK;
 }
 
 void wk_overlay_close(wk_overlay *overlay)
@@ -143,12 +163,14 @@ static inline bool needs_rules(const wk_overlay *overlay, const wk_staged_row *s
 {
     const int extra = overlay->holder;
 
-    if (extra >= 0 && overlay->is_given[extra] && !st_column_is_null(&staged->columns[extra], staged->row))
+    if (extra >= 0 && overlay->is_given[extra] &&
+        (!st_column_is_null(&staged->columns[extra], staged->row) ||
+         !st_column_is_null(&overlay->columns[extra].stored, row)))
         return true;
     for (size_t k = 0; overlay->upsert.keep && k < overlay->given.count; k++) {
         const uint32_t i = overlay->given.items[k];
-        if (((int)i == extra || is_absent(staged, i)) && !is_same(wk_overlay_cell(&staged->columns[i], staged->row),
-                                                                  wk_overlay_cell(&overlay->columns[i].stored, row)))
+        if (is_absent(staged, i) && !is_same(wk_overlay_cell(&staged->columns[i], staged->row),
+                                             wk_overlay_cell(&overlay->columns[i].stored, row)))
             return true;
     }
     return false;
