@@ -625,7 +625,8 @@ static sluice_status add_alike(wk_rows *rows, wk_record *record, uint64_t most, 
     for (uint32_t i = 0; i < record->kept; i++)
         if (r->slots[i] != NO_SLOT)
             PF_TRY(st_append_values(rows->builders[targets[i].column],
-                                    r->native[i].values + (r->row + 1) * (r->native[i].narrow ? 4 : 8), *ret_count, err));
+                                    r->native[i].values + (r->row + 1) * (r->native[i].narrow ? 4 : 8), *ret_count,
+                                    err));
     r->next += *ret_count;
     return SLUICE_OK;
 }
@@ -726,7 +727,7 @@ const wk_format_ops wk_arrow_ops = {.prepare = prepare,
                                     .place = place,
                                     .close = close_reader,
                                     .add = add,
-.add_alike = add_alike,
+                                    .add_alike = add_alike,
                                     .columns = list_columns,
                                     .cell = read_cell,
                                     .text = text_of,
