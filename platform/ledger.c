@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define FIRST_OPTIONAL PF_FOR_NOTES
+#define MINIMUM_PART   16 /* of the limit, the heap that sorts, joins and algorithms get even without room */
 
 static const struct rule {
     const char *name;
@@ -84,9 +85,19 @@ static inline uint64_t total_of(const pf_ledger *ledger)
     return ledger->heap + (ledger->parent ? ledger->parent->heap : 0);
 }
 
+/* Columns in use exceed their ceiling if one is large or no file can be made, and later statements inherit them. If that
+ * excess took room, each of those statements would evict the other caches and build them again. */
+static uint64_t unevictable_excess(const pf_ledger *ledger)
+{
+    const uint64_t held = ledger->evicted & PF_BIT_OF(PF_FOR_COLUMNS) ? pf_ledger_held(ledger, PF_FOR_COLUMNS) : 0;
+    const uint64_t ceiling = pf_consumer_ceiling(PF_FOR_COLUMNS, ledger->limit);
+    return held > ceiling ? held - ceiling : 0;
+}
+
 static inline bool fits(const pf_ledger *ledger, uint64_t bytes)
 {
-    return !ledger->limit || total_of(ledger) + bytes <= ledger->limit - ledger->limit / 4;
+    const uint64_t wanted = total_of(ledger) + bytes, room = ledger->limit - ledger->limit / 4;
+    return !ledger->limit || wanted <= room || wanted - unevictable_excess(ledger) <= room;
 }
 
 static void raise_peak(uint64_t *peak, uint64_t bytes)
@@ -169,15 +180,21 @@ bool pf_ledger_evict(pf_ledger *ledger, uint64_t kept)
     return total_of(ledger) < before;
 }
 
+static void forget_evictions(pf_ledger *ledger)
+{
+    ledger->evicted = ledger->evicted && unevictable_excess(ledger) > 0 ? PF_BIT_OF(PF_FOR_COLUMNS) : 0;
+}
+
 void pf_ledger_begin(pf_ledger *ledger, uint64_t limit)
 {
     PF_ASSERT(ledger->pinned == 0);
     ledger->limit = limit;
     ledger->lacks_file = 0;
-    ledger->denied_bytes = ledger->evicted = 0;
+    ledger->denied_bytes = 0;
+    forget_evictions(ledger);
     if (!fits(ledger, 0))
         (void)pf_ledger_make_room(ledger, 0);
-    ledger->evicted = 0; /* this statement has not built them */
+    forget_evictions(ledger); /* this statement has not built them */
 }
 
 /* ---- budgets ---- */
@@ -333,13 +350,15 @@ bool pf_budget_spills(const pf_budget *budget)
     return budget->ledger->limit && rules[consumer_of(budget)].spills;
 }
 
-/* Pending writes take another route to the commit once they have spilled, so other consumers never make them spill. */
+/* Pending writes take another route to the commit once they have spilled, so other consumers never make them spill.
+ * Without its minimum, an operator that starts again for each row would make a file for each. */
 static bool finds_room(pf_budget *budget, size_t bytes)
 {
     const pf_consumer consumer = consumer_of(budget);
     if (consumer >= FIRST_OPTIONAL)
         return pf_budget_has_room(budget, bytes);
-    return pf_ledger_make_room(budget->ledger, bytes) || consumer == PF_FOR_WRITES;
+    return pf_ledger_make_room(budget->ledger, bytes) || consumer == PF_FOR_WRITES ||
+           pool_of(budget).heap + bytes <= budget->ledger->limit / MINIMUM_PART;
 }
 
 pf_extent pf_budget_map_block(pf_budget *budget, size_t bytes, size_t spare)

@@ -122,6 +122,23 @@ class Ledger(unittest.TestCase):
             graph.query(text, memory=16 * MIB, dry_run=True)
             self.assertEqual(self.analyze("RETURN 1", graph)[1]["consumers"]["topologies"]["peak"] > 0, stays)
 
+    def test_a_small_operator_makes_no_file_for_each_row(self) -> None:
+        text = (
+            "WITH range(size($ids), 850000) AS held UNWIND range(1, 3) AS i "
+            "CALL { WITH i UNWIND range(i, i + 700) AS j RETURN count(DISTINCT j) AS n } RETURN sum(n + held[0])"
+        )
+        consumers = self.analyze(text, memory=16 * MIB)[1]["consumers"]
+        self.assertGreater(consumers["values"]["peak"], 12 * MIB)
+        self.assertEqual(consumers["sorts"]["spilled"], 0)
+
+    def test_columns_that_cannot_spill_leave_the_other_caches_to_later_statements(self) -> None:
+        graph = self.enterContext(sluice.Graph.open(self.path))
+        with mock.patch.dict(os.environ, TMPDIR=self.path + "/missing"):
+            self.analyze(chain("decompressed_columns", "memos") + "RETURN n", graph, memory=1600 << 10)
+            consumers = self.analyze("RETURN 1", graph, memory=1600 << 10)[1]["consumers"]
+        self.assertGreater(consumers["decompressed_columns"]["peak"], 1200 << 10)
+        self.assertGreater(consumers["memos"]["peak"], 0)
+
     def test_a_refusal_names_the_consumer(self) -> None:
         said = self.command(chain() + hold(20 * MIB) + "RETURN n", "--memory=16M")
         self.assertRegex(said.stderr, r"largest consumers: values 20\.0 MiB.*\nhint: .*--memory")
