@@ -2,6 +2,7 @@
  * A graph's life cycle, scans over its tables, and what the planner asks about them (query/graph/graph_impl.h).
  */
 #include "platform/test_switch.h"
+#include "platform/volume/allowance.h"
 #include "query/graph/graph_impl.h"
 #include "store/arrow/list.h"
 #include "store/fragment/unpacked.h"
@@ -135,6 +136,10 @@ size_t qy_graph_footprint(const qy_graph *graph)
 
 bool qy_graph_is_worth_keeping(const qy_graph *graph)
 {
+    /* The files of its columns last until it is closed, and count towards a quota. */
+    const uint64_t files = graph->ledger.budgets[PF_FOR_COLUMNS].mapped;
+    if (files > 0 && (pf_allowance_quota() > 0 || files > st_unpacked_budget()))
+        return false;
     return (graph->unpacked == 0 && graph->held.count == 0) || !st_unpacked_is_over_budget();
 }
 
