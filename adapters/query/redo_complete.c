@@ -13,15 +13,6 @@
 
 /* ---- constraints on the kept rows ---- */
 
-static bool claims_values(const st_schema *schema, const st_change *change)
-{
-    if (change->space != ST_SPACE_UNIQUE_SET)
-        return change->space == ST_SPACE_KEY_INSERTED;
-    const st_type_def *type = st_schema_find_table(schema, change->table);
-    const st_unique *tuple = type ? st_type_find_unique(type, change->unique) : NULL;
-    return !tuple || !tuple->lookup;
-}
-
 /* Has no other commit taken a key or a unique value of the lost plan? Endpoints and edge counts are part of the usage, and
  * the validator checks the rules of labels for each plan. */
 static sluice_status check_claims(const ad_redo *redo, bool *ret_hold, sluice_error *err)
@@ -35,12 +26,9 @@ static sluice_status check_claims(const ad_redo *redo, bool *ret_hold, sluice_er
                       .seen = lost->base.generation};
     co_finding finding = CO_HOLDS;
     PF_TRY(PF_ARENA_NEW(&redo->write->arena, reads.reads, lost->changes.count, err));
-    for (uint32_t i = 0; i < lost->changes.count; i++) {
-        const st_change *change = &lost->changes.items[i];
-        if (claims_values(redo->schema, change))
-            reads.reads[reads.count++] =
-                (co_read){change->space == ST_SPACE_KEY_INSERTED ? CO_READ_KEY_ABSENT : CO_READ_UNIQUE_ABSENT, *change};
-    }
+    for (uint32_t i = 0; i < lost->changes.count; i++)
+        if (ad_redo_find_claim(redo->schema, &lost->changes.items[i], &reads.reads[reads.count]))
+            reads.count++;
     PF_TRY(st_graph_log(claim.graph, lost->base.incarnation, &claim.log, err));
     const sluice_status status = reads.count > 0 ? co_arbitrate(&claim, 0, &finding, &(co_found){0}, err) : SLUICE_OK;
     co_open_runs_free(reads.open);
@@ -59,7 +47,7 @@ static sluice_status compare_rows(const ad_redo *redo, qy_usage_check *all, qy_t
         if (redo->lost->edits.items[i].table == use->table)
             PF_TRY(st_deleted_rows(redo->write->graph, &redo->lost->edits.items[i], edited, err));
     for (uint64_t id, count = 1; !all->differs && st_row_next(&ids, &id); count++) {
-        qy_touched_row row = {.is_edited = st_row_set_contains(edited, id)};
+        qy_touched_row row = {id, .is_edited = st_row_set_contains(edited, id)};
         for (qy_version version = QY_BEFORE; version < QY_VERSIONS; version++)
             PF_TRY(ad_redo_find_row(redo, version, use->table, id, &row.places[version], err));
         PF_TRY(qy_compare_row(all, use, type, &row, err));
@@ -107,6 +95,7 @@ static sluice_status complete_rows(ad_redo *redo, qy_usage_check *all, bool *ret
 {
     ad_writer *writer = redo->writer;
     PF_TRY(compare_tables(redo, all, err));
+    writer->repeats_algorithm |= all->differs && all->usage->has_algorithm;
     if (!all->differs)
         PF_TRY(check_claims(redo, ret_done, err));
     if (!*ret_done)
@@ -117,12 +106,13 @@ static sluice_status complete_rows(ad_redo *redo, qy_usage_check *all, bool *ret
         return ad_redo_plan_graph(redo, all->completed, err);
     PF_TRY(ad_stamp_commit(writer, redo->write, err));
     redo->effect.schema = writer->effect.schema ? st_schema_share(writer->effect.schema) : NULL;
-    return ad_plan_effect(writer, redo->write, &writer->effect, NULL, err);
+    PF_TRY(ad_plan_effect(writer, redo->write, &writer->effect, NULL, err));
+    return ad_redo_read_tables(redo, err);
 }
 
 sluice_status ad_redo_complete(ad_redo *redo, bool *ret_done, sluice_error *err)
 {
-    qy_usage_check all = {.usage = redo->lost->usage};
+    qy_usage_check all = {.usage = redo->lost->usage, .only_updates = redo->lost->inserted + redo->lost->deleted == 0};
     *ret_done = false;
     if (redo->others_grew && (all.usage->reads_schema || (!redo->keeps_edits && redo->lost->grown)))
         return SLUICE_OK;

@@ -4,7 +4,7 @@
  *
  * A first pass compares the given values with the stored ones, and so finds the rows and columns that change. If a thin
  * fragment is smaller than copies of those rows, a second pass writes it. Neither reads a column that no record gives,
- * unless a unique tuple or the limit on a row's size needs it.
+ * except `_extra`, unless a unique tuple or the limit on a row's size needs it.
  *
  * Invariants:
  *   1. A changed row has the values that complete.h would give it.
@@ -39,7 +39,7 @@ typedef struct wk_borrow {
     st_compression compression; /* that the user asks for; ST_COMPRESSION_UNSET: the table's */
 } wk_borrow;
 
-/* Adds the positions of the rows that change to `changed`. If *ret_thin has no rows, the caller must copy those.
+/* Adds the positions of the rows that change to the empty set `changed`. If *ret_thin has no rows, the caller must copy those.
  * Otherwise they are also added to `gone`. The caller frees *ret_thin, also on failure. */
 sluice_status wk_borrow_update(const wk_borrow *request, st_row_set *changed, wk_gone *gone, wk_staged *ret_thin,
                                sluice_error *err);
