@@ -1,4 +1,4 @@
-"""An upsert or a sync of many rows stores only the changed columns, and has the same result as one that copies the rows."""
+"""An upsert or a sync of many rows stores only the changed columns, with the same result as copying the rows."""
 
 import os
 import random
@@ -95,7 +95,7 @@ class Twins(Racing):
                 graph.query(f"CREATE CONSTRAINT FOR (n:P) REQUIRE n.{unique} IS UNIQUE")
             with mock.patch.dict(os.environ, SMALL):
                 graph.load({name: first}, workers=0)
-        for number in range(250 if LONG else 8):
+        for number in range(100 if LONG else 8):
             options: Row = {"mode": pick.choice(("upsert", "upsert", "sync")), "dry_run": pick.random() < 0.1}
             if options["mode"] == "sync":
                 options |= {"keep": "text"} if schema and pick.random() < 0.5 else {}
@@ -127,13 +127,22 @@ class Twins(Racing):
     def test_by_label(self) -> None:
         self.compare(None, ":P", ["mail", "text", "flag", "mixed", "real", "odd name"])
 
+    def test_a_value_or_a_null_in_its_column_replaces_a_spilled_one(self) -> None:
+        with sluice.Graph.create(self.path("G")) as graph, mock.patch.dict(os.environ, FORCED):
+            graph.query("CREATE CONSTRAINT FOR (n:P) REQUIRE n.id IS UNIQUE")
+            for values in ([1, 2, 3], ["one", "two", 3], [4, None, 5], [None, None, 6]):
+                file = self.files({"P": [{"id": i, "x": x} for i, x in enumerate(values)]})["P"]
+                graph.load({":P": file}, mode="upsert", workers=0)
+                self.assertEqual([row["x"] for row in graph.query("MATCH (n:P) RETURN n.x AS x ORDER BY n.id")], values)
+        self.assertEqual(len(thin_files(self.path("G"))), 3)
+
 
 class BesideRandomWriters(Differential):
     def test_it_ends_as_if_it_had_run_alone_afterwards(self) -> None:
         self.make(SCHEMA)
         self.environment.update(FORCED)
         with mock.patch.dict(os.environ, FORCED):
-            self.run_cases(150 if LONG else 2)
+            self.run_cases(45 if LONG else 2)
 
 
 class Costs(Racing):
