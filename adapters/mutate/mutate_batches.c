@@ -367,6 +367,7 @@ static void free_table(mut_table *table)
     st_row_set_free(table->updating);
     pf_buffer_free(&table->deletions);
     wk_gone_free(&table->gone);
+    wk_changed_cells_free(&table->cells);
     st_edit_free(&table->thin);
     for (size_t i = 0; i < table->sources.count; i++)
         st_row_set_free(table->sources.items[i].unchanged);

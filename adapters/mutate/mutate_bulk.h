@@ -20,6 +20,7 @@
 
 #include "adapters/mutate/mutate_job.h"
 #include "coord/pool/fork.h"
+#include "worker/load/changed_cells.h"
 #include "worker/load/gone.h"
 
 #define MUT_SMALL_RECORDS   16384u /* the most that one model plans, except for a wide commit */
@@ -54,6 +55,7 @@ typedef struct mut_table { /* what the batches of a type have done */
     pf_buffer deletions;     /* of nodes: st_run_entry with the place and the record */
     /* Of the updates of a spool: */
     wk_gone gone;
+    wk_changed_cells cells;
     st_edit thin;                      /* the adds that borrow columns; they join `edit` last */
     PF_ARRAY(mut_thin_source) sources; /* for each of those */
     st_row_set *replaced; /* places of the rows that its inserts have changed, which no thin fragment may carry */

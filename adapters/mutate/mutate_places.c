@@ -63,12 +63,15 @@ static sluice_status declare_changed(co_write *write, const mut_type *type, cons
 {
     ad_keys in_runs;
     PF_TRY(list_fragments(write, table, &in_runs, err));
-    ad_keys keys = type->key_count > 0 && st_row_set_count(places) > mut_listed_max() ? in_runs : keys_at(type, places);
+    const ad_keys keys =
+        type->key_count > 0 && st_row_set_count(places) > mut_listed_max() ? in_runs : keys_at(type, places);
     PF_TRY(ad_commit_read(write, CO_READ_ROW, &keys, err));
     for (uint32_t i = 0; i < type->def->property_count; i++) {
-        keys.property = type->def->properties[i].id;
-        if (st_bit((const uint8_t *)table->gone.changed, type->ends + i))
-            PF_TRY(ad_commit_change(write, AD_UPDATE, &keys, err));
+        const st_row_set *changed = table->cells.properties[i].places;
+        PF_ALWAYS((changed != NULL) == st_bit((const uint8_t *)table->gone.changed, type->ends + i));
+        ad_keys of_property = st_row_set_count(changed) > table->cells.limit ? keys : keys_at(type, changed);
+        of_property.property = type->def->properties[i].id;
+        PF_TRY(ad_commit_change(write, AD_UPDATE, &of_property, err));
     }
     for (uint32_t i = 0; i < type->def->unique_count; i++)
         PF_TRY(declare_tuples(write, &table->gone, i, in_runs, err));

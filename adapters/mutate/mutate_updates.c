@@ -41,6 +41,7 @@ typedef struct update_task {
     mut_type *type;  /* its pools hold one batch of given values */
     char prefix[48]; /* of the names of fragments */
     wk_gone gone;
+    wk_changed_cells cells;
     st_edit edit;        /* one thin fragment, or the copies */
     st_row_set *changed; /* positions in the thin fragment */
     bool is_thin;
@@ -207,7 +208,8 @@ static sluice_status borrow_columns(update_task *own, const given_rows *given, s
                                .updates = given->matches,
                                .prefix = own->prefix,
                                .number = given->number,
-                               .compression = ST_COMPRESSION_UNSET};
+                               .compression = ST_COMPRESSION_UNSET,
+                               .cells = &own->cells};
     wk_staged thin = {0};
     sluice_status status;
     PF_GOTO(status, done, wk_staged_rows_add(&staged, &given->staged, given->absent_name, err));
@@ -253,7 +255,8 @@ static sluice_status copy_rows(update_task *own, const given_rows *given, sluice
                                  .prefix = own->prefix,
                                  .number = given->number,
                                  .high = given->rows,
-                                 .compression = ST_COMPRESSION_UNSET};
+                                 .compression = ST_COMPRESSION_UNSET,
+                                 .cells = &own->cells};
     wk_completed completed;
     PF_TRY(wk_complete_slice(&request, &completed, err));
     PF_ASSERT(completed.added.add.fragment.rows == 0);
@@ -306,6 +309,17 @@ static sluice_status update_rows(update_task *own, piece_range all, sluice_error
     return SLUICE_OK;
 }
 
+static sluice_status put_cells(co_task *task, const wk_changed_cells *cells, sluice_error *err)
+{
+    for (uint32_t i = 0; i < cells->count; i++) {
+        const bool is_changed = cells->properties[i].places != NULL;
+        PF_TRY(co_put(&task->result, &is_changed, sizeof is_changed, err));
+        if (is_changed)
+            PF_TRY(co_put_rows(&task->result, cells->properties[i].places, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status run_opened_task(update_task *own, piece_range range, sluice_error *err)
 {
     co_task *task = own->task;
@@ -316,12 +330,14 @@ static sluice_status run_opened_task(update_task *own, piece_range range, sluice
     own->edit.table = own->type->def->table;
     PF_TRY(mut_reader(&own->job, own->type, &(st_table_reader *){0}, err));
     PF_TRY(wk_gone_new(own->type->def, &own->gone, err));
+    PF_TRY(wk_changed_cells_new(own->type->def, mut_listed_max(), &own->cells, err));
     PF_TRY(st_row_set_new(&own->changed, err));
     PF_TRY(update_rows(own, range, err));
     st_reader_drop_unpacked(own->type->reader);
     name_task(task->write, task->index, stem);
     PF_TRY(wk_gone_put(&task->spool, stem, &own->gone, err));
     PF_TRY(co_put(&task->result, &own->job.fault, sizeof own->job.fault, err));
+    PF_TRY(put_cells(task, &own->cells, err));
     PF_TRY(co_put(&task->result, &own->is_thin, sizeof own->is_thin, err));
     PF_TRY(co_put_adds(&task->result, &own->edit, err));
     return own->is_thin ? co_put_rows(&task->result, own->changed, err) : SLUICE_OK;
@@ -337,6 +353,7 @@ static sluice_status run_task(void *context, co_task *task, sluice_error *err)
     st_row_set_free(own.changed);
     st_edit_free(&own.edit);
     wk_gone_free(&own.gone);
+    wk_changed_cells_free(&own.cells);
     mut_model_free(&own.job);
     return status;
 }
@@ -361,6 +378,20 @@ done:
     return status;
 }
 
+static sluice_status take_cells(co_result *result, wk_changed_cells *sum, sluice_error *err)
+{
+    for (uint32_t i = 0; i < sum->count; i++) {
+        bool is_changed = false;
+        co_take_copy(result, &is_changed, sizeof is_changed);
+        if (!is_changed)
+            continue;
+        if (!sum->properties[i].places)
+            PF_TRY(st_row_set_new(&sum->properties[i].places, err));
+        PF_TRY(co_take_rows(result, sum->properties[i].places, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status collect_task(void *context, uint32_t index, co_result *result, sluice_error *err)
 {
     const update_phase *phase = context;
@@ -371,11 +402,14 @@ static sluice_status collect_task(void *context, uint32_t index, co_result *resu
     const uint32_t first_add = table->edit.add_count;
     char stem[STEM_ROOM];
     bool is_thin = false;
-    if (!table->gone.type)
+    if (!table->gone.type) {
         PF_TRY(wk_gone_new(job->types[piece->type].def, &table->gone, err));
+        PF_TRY(wk_changed_cells_new(table->gone.type, mut_listed_max(), &table->cells, err));
+    }
     name_task(job->write, index, stem);
     PF_TRY(wk_gone_add(&folder, stem, &table->gone, err));
     mut_take_fault(result, &phase->bulk->invalid);
+    PF_TRY(take_cells(result, &table->cells, err));
     co_take_copy(result, &is_thin, sizeof is_thin);
     if (is_thin)
         return take_thin(table, piece->fragment, result, err);

@@ -179,6 +179,25 @@ class SpooledEffects(ProgramTest):
                 self.race(one, other, SPOOLED)
                 self.race(other, one, BORROWING)
 
+    def test_a_mutation_conflicts_only_with_the_values_that_changed(self) -> None:
+        self.fill(DECLARED)
+        numbers = "MATCH (p:P) SET p.f = 1.5, p.n = CASE WHEN p.id < 9 THEN 9 ELSE p.n END"
+        cases = [(numbers, SPOOLED), (numbers, BORROWING), (numbers + ", p.u = p.u", BORROWING)]
+        for (statement, env), key in itertools.product(cases, (8, 9)):
+            with self.subTest(statement=statement, env=env, key=key):
+                branch = self.fork()
+                records = self.write("m.jsonl", {"op": "update", "node": "P", "key": key, "set": {"n": 77}})
+                pausing = {"SLUICE_FAILPOINT": "prepare.after_plan=stop@1"}
+                process = self.start("mutate", "G", records, "--branch", branch, "--json", env=pausing)
+                self.addCleanup(process.kill)
+                stopped = self.stopped_process(process)
+                with mock.patch.dict(os.environ, env):
+                    self.graph.query(statement, branch=branch)
+                os.kill(stopped, signal.SIGCONT)
+                code = self.finish(process).document.get("error", {}).get("code")
+                row = self.graph.get("P", key, branch=branch)
+                self.assertEqual((code, row["n"], row["f"]), ("WRITE_CONFLICT", 9, 1.5) if key < 9 else (None, 77, 1.5))
+
     def test_a_full_disk_takes_no_spool_of_values(self) -> None:
         self.fill(DECLARED)
         for statement, spools in (VALID[-1], False), (VALID[5], True):

@@ -475,6 +475,8 @@ static sluice_status create_file(borrowing *b, wk_staged *thin, sluice_error *er
 static sluice_status write_batch(borrowing *b, uint32_t batch, sluice_error *err)
 {
     PF_TRY(wk_overlay_read_batch(&b->overlay, batch, err));
+    b->overlay.cells = b->request->cells;
+    b->overlay.first_place = wk_row_code(b->request->source, b->first);
     PF_TRY(b->overlay.is_numeric ? build_numbers(b, err) : build_columns(b, err));
     PF_TRY(check_row_sizes(b, err));
     if (b->commits)

@@ -16,6 +16,7 @@
 #ifndef WORKER_LOAD_BORROW_H
 #define WORKER_LOAD_BORROW_H
 
+#include "worker/load/changed_cells.h"
 #include "worker/load/gone.h"
 #include "worker/load/keep.h"
 #include "worker/load/match.h"
@@ -37,6 +38,7 @@ typedef struct wk_borrow {
     const char *prefix;      /* of the names of its files, which take one of WK_SINK_NAMES numbers from `number` on */
     uint64_t number;
     st_compression compression; /* that the user asks for; ST_COMPRESSION_UNSET: the table's */
+    wk_changed_cells *cells;    /* gets those that the thin fragment changes; may be NULL */
 } wk_borrow;
 
 /* Adds the positions of the rows that change to the empty set `changed`. If *ret_thin has no rows, the caller must copy those.

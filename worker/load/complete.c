@@ -176,6 +176,20 @@ static sluice_status note_gone(completing *c, sluice_error *err)
                                               : SLUICE_OK;
 }
 
+/* Takes the columns that the last completed row has changed. */
+static sluice_status note_columns(completing *c, uint64_t place, sluice_error *err)
+{
+    for (uint32_t word = 0; word < wk_gone_column_words(c->request->type); word++) {
+        for (uint64_t bits = c->upsert.changed[word]; c->request->cells && bits != 0; bits &= bits - 1) {
+            const uint32_t column = 64 * word + (uint32_t)__builtin_ctzll(bits);
+            PF_TRY(wk_changed_cells_add(c->request->cells, column - c->upsert.endpoints, place, err));
+        }
+        c->gone.changed[word] |= c->upsert.changed[word];
+        c->upsert.changed[word] = 0;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status update_row(completing *c, const match *found, sluice_error *err)
 {
     static const pf_id of_the_list; /* the row may be committed by a later plan, under another commit id */
@@ -190,6 +204,7 @@ static sluice_status update_row(completing *c, const match *found, sluice_error 
     PF_TRY(st_append_u64(out->rows.builders[c->upsert.count], found->row, err));
     PF_TRY(st_append_bytes(out->rows.builders[c->upsert.count + 1], of_the_list.bytes, sizeof of_the_list, err));
     PF_TRY(note_tuples(c, change.tuples, err));
+    PF_TRY(note_columns(c, *place_of(c, found->position), err));
     c->ids[c->noted] = found->row;
     c->old_places[c->noted++] = *place_of(c, found->position);
     if (c->noted == ST_ROW_WINDOW)
@@ -233,7 +248,6 @@ static sluice_status write_gone(completing *c, sluice_error *err)
 {
     if (st_row_set_count(c->gone.ids) == 0)
         return SLUICE_OK;
-    memcpy(c->gone.changed, c->upsert.changed, wk_gone_column_words(c->request->type) * sizeof *c->gone.changed);
     PF_TRY(wk_emptied_add(&c->gone.emptied, st_bytes_of(&c->upsert.emptied.entries), err));
     return wk_gone_put(c->request->spool, c->request->stem, &c->gone, err);
 }

@@ -12,6 +12,7 @@
 #define WORKER_LOAD_COMPLETE_H
 
 #include "worker/load/absent.h"
+#include "worker/load/changed_cells.h"
 #include "worker/load/gone.h"
 #include "worker/load/keep.h"
 #include "worker/load/match.h"
@@ -39,6 +40,7 @@ typedef struct wk_complete {
     st_compression compression; /* ST_COMPRESSION_UNSET: the table's */
     const char *const *if_same; /* properties (condition.h) */
     uint32_t if_same_count;
+    wk_changed_cells *cells; /* gets those that change; may be NULL */
 } wk_complete;
 
 typedef struct wk_completed {

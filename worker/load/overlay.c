@@ -154,6 +154,13 @@ static inline bool is_same(st_datum a, st_datum b)
                                         : memcmp(a.bytes, b.bytes, a.length) == 0;
 }
 
+static inline sluice_status note_change(wk_overlay *overlay, uint32_t column, uint64_t row, bool *row_changes,
+                                        sluice_error *err)
+{
+    *row_changes = overlay->columns[column].changed = true;
+    return overlay->cells ? wk_changed_cells_add(overlay->cells, column, overlay->first_place + row, err) : SLUICE_OK;
+}
+
 static inline bool is_absent(const wk_staged_row *staged, uint32_t column)
 {
     return staged->absent && st_bit(staged->absent, column);
@@ -229,7 +236,7 @@ sluice_status wk_overlay_update(wk_overlay *overlay, uint64_t row, uint64_t code
         const st_datum stored = wk_overlay_cell(&column->stored, row);
         column->value = is_absent(&staged, i) ? stored : wk_overlay_cell(&staged.columns[i], staged.row);
         if (!is_same(column->value, stored))
-            any = column->changed = true;
+            PF_TRY(note_change(overlay, i, row, &any, err));
     }
     *ret_changed = any;
     return SLUICE_OK;
@@ -278,7 +285,7 @@ static sluice_status update_numbers(wk_overlay *overlay, uint32_t i, const uint6
         const uint8_t *value = located[row % WK_OVERLAY_AHEAD];
         const uint8_t *old = st_column_is_null(&stored, row) ? NULL : (const uint8_t *)stored.values + row * width;
         if (!is_same((st_datum){value, width}, (st_datum){old, width}))
-            changes[row] = column->changed = true;
+            PF_TRY(note_change(overlay, i, row, &changes[row], err));
         if (!value) {
             memset(values + row * width, 0, width);
             st_bit_clear(validity, row);

@@ -8,6 +8,7 @@
 #ifndef WORKER_LOAD_OVERLAY_H
 #define WORKER_LOAD_OVERLAY_H
 
+#include "worker/load/changed_cells.h"
 #include "worker/load/staged_rows.h"
 #include "worker/load/upsert.h"
 
@@ -32,6 +33,9 @@ typedef struct wk_overlay {
     bool is_numeric; /* all given columns have a fixed width, and no row needs more rules */
     wk_upsert upsert;
     wk_upsert_output completed;
+    /* The caller may set these before it updates a batch: */
+    wk_changed_cells *cells;
+    uint64_t first_place;
 } wk_overlay;
 
 /* `updates` is as in wk_borrow. Only spool, schema, type and base of `like` count. Call wk_overlay_close also on failure. */
