@@ -1,5 +1,6 @@
 /* See cli/delegate.h. */
 #include "cli/delegate.h"
+#include "ops/query/statement.h"
 #include "ops/write/parts.h"
 #include "platform/failpoint.h"
 #include "platform/process/watch.h"
@@ -49,6 +50,7 @@ static sluice_status run_text(op_call *call, const char *request, size_t length,
         return pf_fail(err, SLUICE_USAGE, "the request is not JSON: %s", problem);
     PF_TRY(status);
     PF_GOTO(status, done, op_request_decode(call, st_tree_root(tree), err));
+    op_query_route(call);
     PF_GOTO(status, done, pf_output_open("-", PF_OUTPUT_REPLACE, &call->out, err));
     PF_GOTO(status, done, op_run(call, err));
     status = pf_output_flush(call->out, err);

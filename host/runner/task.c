@@ -58,7 +58,7 @@ static void apply_task(const co_host_task *task, op_call *call)
     }
     if (task->output >= 0)
         pf_output_give(op_output_path(call), task->output);
-    if (has_field(call, "workers"))
+    if (call->op->fields == op_query_def.fields ? op_given(call, "workers") : has_field(call, "workers"))
         op_set_number(call, "workers", task->workers);
     if (has_field(call, "memory") && (!op_given(call, "memory") || op_number(call, "memory") > task->memory))
         op_set_number(call, "memory", task->memory);

@@ -152,8 +152,17 @@ static void set_submitter(host_job *job, const host_client *client)
     }
 }
 
+/* The steps of a transaction need the runner that keeps it. */
+static bool statement_asks_for_pool(const st_node *params)
+{
+    const st_node *request = op_member(params, "request");
+    return op_member_number(request, "workers") > 1 && !op_member(request, "transaction");
+}
+
 static host_lane lane_of(const op_def *op, const st_node *params)
 {
+    if (op == &op_query_write_def && statement_asks_for_pool(params))
+        return HOST_POOL;
     if (op == &op_query_def || op == &op_query_write_def) /* a new index is built by a pool */
         return HOST_SMALL;
     if (op != &op_changes_def)
@@ -191,9 +200,10 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->attached = request->id.length > 0 && host_rpc_is_true(request, "wait", true);
     job->once = host_rpc_is_true(request, "once", false) || host_rpc_is_true(request, "output", false);
     uint64_t workers = host_rpc_number_of(request, "workers");
-    workers = job->command == &op_query_schema_def ? 1
-              : workers                            ? workers
-                                                   : op_member_number(op_member(request->params, "request"), "workers");
+    if (job->command == &op_query_schema_def && !statement_asks_for_pool(request->params))
+        workers = 1;
+    else if (workers == 0)
+        workers = op_member_number(op_member(request->params, "request"), "workers");
     job->workers = workers < HOST_WORKERS_MAX ? (uint32_t)workers : HOST_WORKERS_MAX;
     uint64_t within = host_rpc_number_of(request, "start_within_ms");
     const int64_t arrived_ns = request->client->parked_ns ? request->client->parked_ns : pf_monotonic_ns();

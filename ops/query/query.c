@@ -23,6 +23,8 @@ static const op_field fields[] = {
     OP_COMMIT_FIELDS,
     {"transaction", 0, OP_TEXT, "JSON", "for clients of a host: the transaction of this statement", OP_OBJECT},
     {"import-dir", 0, OP_TEXT, "DIR", "LOAD CSV reads only below it (the command's default: the current directory)", 0},
+    {"workers", 0, OP_NUMBER, "N", "the most worker processes for a large write (default: as for load; on a host 1)",
+     OP_POSITIVE},
     {0},
 };
 

@@ -3,6 +3,7 @@
  */
 #include "ops/query/statement.h"
 #include "ops/indexes.h"
+#include "ops/pool.h"
 #include "ops/query/peaks.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
@@ -168,13 +169,10 @@ static bool has_one_thread(const op_call *call)
     return call->owns_process && pf_abandoned_count() == 0; /* the shell may have run SQL before */
 }
 
-/* A host grants a statement one worker, its runner. */
+/* A host grants workers before the size of the effect is known, so only to a statement that asks for them. */
 static co_caller choose_pool(const op_call *call)
 {
-    if (!has_one_thread(call) || call->hosted)
-        return (co_caller){0};
-    return (co_caller){
-        .graph_path = call->path, .memory = op_number(call, "memory"), .stopped_seconds = call->stopped_seconds};
+    return has_one_thread(call) && (!call->hosted || op_number(call, "workers") > 1) ? op_caller(call) : (co_caller){0};
 }
 
 static co_commit_options commit_options(op_call *call, wk_executor *executor)

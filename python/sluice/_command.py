@@ -78,7 +78,8 @@ def _follow(process: subprocess.Popen[bytes], operation: Operation) -> None:
             failure = from_document(event)
         else:
             operation.on_event(event)
-    if process.wait() != 0 or failure or (operation.writes and not hasattr(operation, "receipt")):
+    needs_receipt = operation.writes and operation.name != "query"  # a statement's is in its output
+    if process.wait() != 0 or failure or (needs_receipt and not hasattr(operation, "receipt")):
         message = f"the sluice command exited with status {process.returncode} and no result"
         raise failure or SluiceError({"code": "INTERNAL", "message": message,
                                       "text": f"{message} {other.decode(errors='replace')}".strip(),
@@ -101,7 +102,7 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
             records.seek(0)
             request["file"] = "-"
         text = to_json(request)
-        if operation.name == "load_commit":  # so are the results of its parts
+        if operation.name in ("load_commit", "query"):  # so are the results of parts, and parameters
             records = files.enter_context(tempfile.TemporaryFile(dir=scratch_directory()))
             records.write(text.encode())
             records.seek(0)

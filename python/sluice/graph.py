@@ -27,7 +27,7 @@ from .feed import Feed, change_from_json
 from .result import EXPLAIN_SECONDS, Result
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Hop, MergeReceipt,
                       Neighbor, Receipt, Reject)
-from .snapshot import Snapshot, joined, read_through_file, sql_request, sql_table
+from .snapshot import Snapshot, joined, query_request, read_through_file, sql_request, sql_table
 from .table import Table
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     import polars
     import pyarrow
 
-_NO_OPTIONS = (*[None] * 8, False, None)
+_NO_OPTIONS = (*[None] * 8, False, None, None)
 _MODES = {"optimistic": lib.SLUICE_OPTIMISTIC, "single": lib.SLUICE_SINGLE, "queued": lib.SLUICE_QUEUED}
 # In 0.3.0 ":memory:" was a directory, which a program could close and open again. So this maps each such absolute path
 # to the newest temporary graph created for it: its path, and the object whose life keeps it on disk.
@@ -280,16 +280,18 @@ class Graph:
     def query(self, text: str, parameters: Mapping[str, Any] | None = None, *, branch: str | None = None,
               at: Place | None = None, memory: int | str | None = None, timeout: float | None = None,
               message: str | None = None, actor: str | None = None, operation: str | None = None,
-              if_head: str | None = None, dry_run: bool = False, import_dir: Path | None = None) -> Result:
+              if_head: str | None = None, dry_run: bool = False, import_dir: Path | None = None,
+              workers: int | None = None) -> Result:
         """Runs one openCypher statement. `parameters` bind $name. A write is one commit, durable when this returns.
 
-        LOAD CSV reads only below `import_dir`.
+        LOAD CSV reads only below `import_dir`. With `workers`, that many processes may store the rows of a large write.
         """
-        if (branch, at, memory, timeout, message, actor, operation, if_head, dry_run, import_dir) == _NO_OPTIONS:
+        if (branch, at, memory, timeout, message, actor, operation, if_head, dry_run, import_dir, workers) == _NO_OPTIONS:
             result = self._query(text, parameters, None)
         else:
+            run = functools.partial(self._query_with_workers, workers=workers) if workers else self._query
             try:
-                result = self._query(text, parameters, {
+                result = run(text, parameters, {
                     "branch": branch, "at": place(at), "memory": memory, "timeout": timeout, "message": message,
                     "actor": actor, "operation": operation, "if_head": if_head, "dry_run": bool(dry_run), **({} if
                     import_dir is None else {"import_dir": os.fspath(import_dir)})})
@@ -301,6 +303,15 @@ class Graph:
             result._explain = functools.partial(self._query, "EXPLAIN " + text, None,
                                                 {"branch": branch, "at": place(at), "timeout": EXPLAIN_SECONDS})
         return result
+
+    def _query_with_workers(self, text: str, parameters: Mapping[str, Any] | None, options: Document,
+                            workers: int) -> Result:
+        request = query_request(text, parameters, workers=workers, **options)
+        operation = Operation("query", request, actor=request.pop("actor", None))
+        if not operation.writes or not self._local.uses_pool(operation):
+            return self._query(text, parameters, options)
+        self._local.run_in_pool(operation)
+        return Result(operation.output)
 
     def transaction(self, *, branch: str | None = None, message: str | None = None, actor: str | None = None,
                     operation: str | None = None, retry: bool = False, defer_unique: bool = False) -> Transaction:

@@ -163,6 +163,10 @@ class RemoteGraph(Graph):
         fields = {name: value for name, value in (options or {}).items() if name != "actor"}  # the token names it
         return from_pieces(self._open_host().stream(Operation("query", query_request(text, parameters, **fields))))
 
+    def _query_with_workers(self, text: str, parameters: Mapping[str, Any] | None, options: Document,
+                            workers: int) -> Result:
+        return self._query(text, parameters, {**options, "workers": workers})
+
     def _sql(self, request: Document, branch: str | None, at: Place | None) -> Operation:
         return RemoteSnapshot(self._open_host(), branch, at)._sql(request)
 
