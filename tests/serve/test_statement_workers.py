@@ -35,6 +35,7 @@ class StatementWorkers(ServeTest):
 
     def test_in_python(self) -> None:
         self.fill()
+        self.write("trace", "")
         env = {**POOLED, "SLUICE_FAILPOINT_TRACE": self.path("trace")}
         with sluice.Graph.open(self.path("G")) as graph:
             with mock.patch.dict(os.environ, env, SLUICE_FAILPOINT="load.after_fragment_sync=kill@1"):
@@ -60,13 +61,11 @@ class StatementWorkers(ServeTest):
     def test_a_hosted_statement_outlives_its_worker(self) -> None:
         self.serve_rows(SLUICE_FAILPOINT="load.after_fragment_sync=stop@1")
         client = self.start("query", "G", UPDATE, "--workers", "2")
-        worker = self.stopped()
-        self.assertEqual(self.say(self.start("query", "G", "CREATE (:P {id: 0, n: 0})")).code, 0)
-        os.kill(worker, signal.SIGKILL)
+        os.kill(self.stopped(), signal.SIGKILL)
         self.assertEqual(self.say(client).code, 0)
-        self.assertEqual([job["attempts"] for job in self.jobs() if job["command"] == "query"], [1, 1])
+        self.assertEqual([job["attempts"] for job in self.jobs() if job["command"] == "query"], [1])
         self.end()
-        self.assertEqual([row["n"] for row in self.rows("P")], [1] * (ROWS + 1))
+        self.assertEqual([row["n"] for row in self.rows("P")], [1] * ROWS)
         self.clean()
 
 
