@@ -208,6 +208,14 @@ typedef struct upserted {
     ad_keys all, added, updated;
 } upserted;
 
+static bool has_thin_fragment(const ad_keys *keys)
+{
+    for (uint32_t i = 0; i < keys->fragment_count; i++)
+        if (keys->fragments[i]->borrows.count > 0)
+            return true;
+    return false;
+}
+
 static bool changes_few_properties(const upserted *rows)
 {
     enum { FEW = 4 }; /* each names the runs of all fragments */
@@ -223,9 +231,13 @@ static bool changes_few_properties(const upserted *rows)
 static sluice_status declare_upserted_keys(const upserted *rows, co_write *write, sluice_error *err)
 {
     const st_type_def *type = rows->all.type;
-    const uint64_t count = ad_keys_count(&rows->updated);
+    uint64_t count = ad_keys_count(&rows->updated);
     ad_keys updated = rows->updated;
 
+    if (has_thin_fragment(&updated)) { /* a list of hashes could not tell carried rows from changed ones */
+        updated.listed_max = 0;
+        count = st_row_set_count(rows->gone->ids);
+    }
     if (ad_keys_count(&rows->added) > 0)
         PF_TRY(ad_commit_change(write, AD_ADD, &rows->added, err));
     if (count > LISTED_MAX && !changes_few_properties(rows))

@@ -10,6 +10,8 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
+#include "store/fragment/fragment_columns.h"
+#include "store/fragment/fragment_format.h"
 #include "store/fragment/key.h"
 #include <stdlib.h>
 #include <string.h>
@@ -49,6 +51,7 @@ typedef struct join_state {
     co_join_rule rule;
     open_fragment small_place, large_place;
     PF_ARRAY(hash_hit) hits;
+    st_row_set **unchanged; /* positions, for each run of theirs; read at the run's first hit */
 } join_state;
 
 void co_open_runs_free(co_open_runs *open)
@@ -259,12 +262,77 @@ static sluice_status confirm(join_state *join, const hash_hit *hit, uint32_t run
     return SLUICE_OK;
 }
 
+/* ---- rows that a thin fragment only carries ---- */
+
+static bool is_thin_commits(const void *context, const st_fragment *fragment, uint32_t column)
+{
+    (void)context;
+    return st_fragment_borrows(fragment)->count > 0 &&
+           st_fragment_find_name(fragment, ST_FRAGMENT_COMMIT) == (int)column;
+}
+
+static sluice_status add_older_rows(st_fragment *fragment, uint32_t column, st_row_set *positions, sluice_error *err)
+{
+    uint64_t first = 0;
+    for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++) {
+        st_column commits;
+        PF_TRY(st_fragment_column(fragment, batch, column, &commits, err));
+        if (commits.type != ST_COMMIT_ID)
+            return pf_fail(err, SLUICE_CORRUPT, "a thin fragment lacks the commits of its rows");
+        for (uint64_t row = 0; row < commits.length; row++)
+            if (!pf_id_is_nil((const pf_id *)commits.values + row))
+                PF_TRY(st_row_set_add(positions, first + row, err));
+        first += commits.length;
+        st_fragment_drop_unpacked(fragment);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status read_unchanged(st_graph *graph, const struct st_change_run *run, st_row_set *positions,
+                                    sluice_error *err)
+{
+    static const st_column_choice choice = {.wants = is_thin_commits};
+    st_fragment *fragment = NULL;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_fragment_open_columns(st_graph_volume(graph), run->table, &run->fragment, &choice, &fragment, err));
+    const int column = st_fragment_find_name(fragment, ST_FRAGMENT_COMMIT);
+    if (column >= 0 && st_fragment_borrows(fragment)->count > 0)
+        status = add_older_rows(fragment, (uint32_t)column, positions, err);
+    st_fragment_close(fragment);
+    return status;
+}
+
+/* Does this entry of theirs stand for a row that their update left as it was? */
+static sluice_status is_unchanged(join_state *join, hash_hit entry, bool *ret_unchanged, sluice_error *err)
+{
+    const st_change *theirs = join->mine_is_small ? join->large : join->small;
+    *ret_unchanged = false;
+    if (theirs->space != ST_SPACE_ROW_UPDATED || entry.run == NO_RUN || !theirs->runs[entry.run].fragment.explicit_ids)
+        return SLUICE_OK;
+    if (!join->unchanged)
+        PF_TRY(PF_NEW(join->unchanged, theirs->run_count, err));
+    if (!join->unchanged[entry.run]) {
+        join->touched = theirs;
+        PF_TRY(st_row_set_new(&join->unchanged[entry.run], err));
+        PF_TRY(read_unchanged(join->graph, &theirs->runs[entry.run], join->unchanged[entry.run], err));
+    }
+    *ret_unchanged = st_row_set_contains(join->unchanged[entry.run], entry.position);
+    return SLUICE_OK;
+}
+
+/* ---- the join ---- */
+
 /* One entry of the larger side against all hits of its hash. */
 static sluice_status match(join_state *join, uint64_t hash, uint32_t run, uint64_t position, bool *ret_meet,
                            sluice_error *err)
 {
-    for (size_t i = find(join, hash); i < join->hits.count && join->hits.items[i].hash == hash && !*ret_meet; i++)
-        PF_TRY(confirm(join, &join->hits.items[i], run, position, ret_meet, err));
+    for (size_t i = find(join, hash); i < join->hits.count && join->hits.items[i].hash == hash && !*ret_meet; i++) {
+        const hash_hit *hit = &join->hits.items[i];
+        bool unchanged = false;
+        PF_TRY(is_unchanged(join, join->mine_is_small ? (hash_hit){hash, position, run} : *hit, &unchanged, err));
+        if (!unchanged)
+            PF_TRY(confirm(join, hit, run, position, ret_meet, err));
+    }
     return SLUICE_OK;
 }
 
@@ -370,6 +438,9 @@ sluice_status co_join(st_graph *graph, const pf_sha256 *identity, const st_chang
     }
     st_fragment_close(join.small_place.fragment);
     st_fragment_close(join.large_place.fragment);
+    for (uint32_t i = 0; join.unchanged && i < theirs->run_count; i++)
+        st_row_set_free(join.unchanged[i]);
+    free(join.unchanged);
     st_schema_free(join.schema);
     free(join.hits.items);
     return status;

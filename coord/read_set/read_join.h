@@ -5,6 +5,9 @@
  * index). Equal hashes of two runs are confirmed on the keys in the fragments, so that a collision is not a conflict; a
  * list, or a run whose fragment has 0 rows, has nothing to confirm with, so there equal hashes count. The smaller side is held in memory, one slice of the
  * hash space at a time, so that memory is bounded however large both are.
+ *
+ * The run of a thin fragment also has the keys of its carried and dead rows. Those keep an older commit, and do not count as
+ * updated. Edits delete by row id, so a plan still holds after its rows have been carried, as it does after compaction.
  */
 #ifndef COORD_READ_SET_READ_JOIN_H
 #define COORD_READ_SET_READ_JOIN_H
