@@ -11,6 +11,8 @@
  * Commit ids repeat, and few readers need them. So even a plain fragment of narrow rows compresses that column. Without
  * `compress_ids` its first batch stays plain, since that batch decides whether such a fragment counts as compressed.
  */
+#include "platform/files/spill_buffer.h"
+#include "platform/process/memory.h"
 #include "store/arrow/ipc.h"
 #include "store/arrow/list.h"
 
@@ -26,6 +28,8 @@
 #define IDS_BYTES     1024u  /* fewer bytes of ids in a batch are not compressed alone */
 #define COMMITS_SHARE 10u    /* commit ids are compressed alone from this part of a batch on, */
 #define COMMITS_BYTES 65536u /* and from this size */
+
+#define SCRATCH_PART 8u /* of the process's memory, for the copy of a marked buffer */
 
 typedef enum content { NUMBERS, FLOATS, TEXT, OFFSETS, ROW_IDS, COMMITS, DECIMALS, VECTORS } content;
 
@@ -422,11 +426,40 @@ static bool should_compress(const st_ipc_options *options, content kind)
     return kind == COMMITS || kind == DECIMALS || (kind == ROW_IDS && options->compress_ids);
 }
 
+static sluice_status put_buffer(st_ipc_writer *writer, const uint8_t *bytes, size_t length, sluice_error *err)
+{
+    PF_TRY(see(writer, ST_IPC_BUFFER, bytes, length, err));
+    PF_TRY(put(writer, bytes, length, err));
+    return put_zeros_to(writer, ST_IPC_ALIGNMENT, err);
+}
+
+/* Joins the mark and the bytes in a mapped file. A batch of a thin fragment may exceed the process's memory. */
+static sluice_status put_long_marked(st_ipc_writer *writer, const piece *part, sluice_error *err)
+{
+    pf_spill_buffer joined = {0};
+    const uint8_t *bytes = NULL;
+    sluice_status status;
+
+    PF_GOTO(status, done, pf_spill_buffer_append(&joined, &(uint64_t){PLAIN_MARK}, 8, err));
+    PF_GOTO(status, done, pf_spill_buffer_append(&joined, piece_bytes(writer, part), part->length, err));
+    PF_GOTO(status, done, pf_spill_buffer_read(&joined, &bytes, err));
+    status = put_buffer(writer, bytes, stored_length(part), err);
+done:
+    pf_spill_buffer_free(&joined);
+    return status;
+}
+
 static sluice_status put_body(st_ipc_writer *writer, sluice_error *err)
 {
+    const bool is_thin = writer->options.compress_commits;
+
     for (uint32_t i = 0; i < writer->buffers; i++) {
         const piece *part = &writer->pieces[i];
         const uint8_t *bytes = piece_bytes(writer, part);
+        if (part->marked && is_thin && part->length > pf_memory_part(SCRATCH_PART, 0, UINT64_MAX)) {
+            PF_TRY(put_long_marked(writer, part, err));
+            continue;
+        }
         if (part->marked) { /* `see` takes it in one piece */
             PF_TRY(pf_buffer_reserve(&writer->scratch, stored_length(part), err));
             uint8_t *copy = writer->scratch.data + writer->scratch.length;
@@ -434,9 +467,7 @@ static sluice_status put_body(st_ipc_writer *writer, sluice_error *err)
             memcpy(copy + 8, piece_bytes(writer, part), part->length);
             bytes = copy;
         }
-        PF_TRY(see(writer, ST_IPC_BUFFER, bytes, stored_length(part), err));
-        PF_TRY(put(writer, bytes, stored_length(part), err));
-        PF_TRY(put_zeros_to(writer, ST_IPC_ALIGNMENT, err));
+        PF_TRY(put_buffer(writer, bytes, stored_length(part), err));
     }
     return SLUICE_OK;
 }

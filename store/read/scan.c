@@ -6,6 +6,9 @@
  * (it was added later) is what it was said to be then, or null. One fragment is open at a time, or they stay open with
  * the snapshot's reader (st_scan_open_kept).
  *
+ * A thin fragment keeps the batches of its source, however much their values have grown. Such a batch comes in *pieces*,
+ * so that neither the scan nor its caller copies more at once than a load would have put into a batch.
+ *
  * A detached scan runs on another thread, so it cannot share the reader's fragment. The reader keeps a second instance of
  * a compressed one, and lends it to one detached scan at a time. The scan returns it by closing it.
  */
@@ -21,6 +24,9 @@
 #include "store/read/skipping.h"
 #include <stdlib.h>
 #include <string.h>
+
+#define PIECE_BYTES (UINT64_C(2) << 20)
+#define PIECE_STEP  8u /* rows, as st_column_slice requires */
 
 typedef struct scan_column {
     uint32_t layout;            /* index into the type's layout */
@@ -48,7 +54,9 @@ struct st_scan {
     st_column_choice choice; /* the same for a fragment, on an object store */
     st_fragment *fragment;
     uint32_t fragment_number, next_batch;
-    uint64_t first; /* position of the next batch in its fragment */
+    uint64_t first;    /* position of the next batch in its fragment */
+    uint64_t next_row; /* where the next piece begins in that batch */
+    st_picks picks;    /* from there on, if there is a filter */
     st_batch batch;
     st_column *views;
     bool *borrowed; /* views that lie in the fragment */
@@ -353,10 +361,12 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
 
 /* ---- one batch ---- */
 
-typedef struct living {    /* the rows of a batch that are not deleted and pass the filter; all, if both are NULL */
-    uint8_t *keep;         /* without a filter: a byte for each row of the batch, 1 when it lives */
-    const uint32_t *picks; /* with one */
-    uint64_t first, rows, live;
+typedef struct living {    /* the rows of a piece that are not deleted and pass the filter; all, if both are NULL */
+    uint8_t *keep;         /* without a filter: a byte for each row of the piece, 1 when it lives */
+    const uint32_t *picks; /* with one; they count from the start of the batch */
+    uint64_t first;        /* the position of the batch */
+    uint64_t start;        /* of the piece in the batch */
+    uint64_t rows, live;
 } living;
 
 static sluice_status own_builder(scan_column *column, const st_column_spec *spec, sluice_error *err)
@@ -382,12 +392,14 @@ static sluice_status fill_column(st_scan *scan, uint32_t i, uint32_t batch, cons
     if (!st_type_reads_as(scan->views[i].type, scan->specs[i].type))
         return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
                        (unsigned long long)scan->type->table);
+    const st_column whole = scan->views[i];
+    scan->views[i] = st_column_slice(&whole, rows->start, rows->rows);
     scan->borrowed[i] = rows->live == rows->rows && !widens;
     if (scan->borrowed[i])
         return SLUICE_OK;
     st_column from = scan->views[i];
     PF_TRY(own_builder(column, &scan->specs[i], err));
-    PF_TRY(rows->picks  ? st_append_picks(column->builder, &from, (st_picks){rows->picks, rows->live}, err)
+    PF_TRY(rows->picks  ? st_append_picks(column->builder, &whole, (st_picks){rows->picks, rows->live}, err)
            : rows->keep ? st_append_masked(column->builder, &from, rows->keep, rows->live, err)
                         : st_append_slice(column->builder, &from, 0, rows->rows, err));
     st_builder_view(column->builder, &scan->views[i]);
@@ -414,10 +426,10 @@ static sluice_status fill_row_ids(st_scan *scan, uint32_t batch, const living *r
     const living local = *rows; /* which no store can change, so the loop is vectorized */
     const uint64_t first = add->first_row + rows->first;
     uint64_t *to = scan->row_ids;
-    for (uint64_t row = 0, live = 0; live < local.live; row++) {
+    for (uint64_t row = local.start, live = 0; live < local.live; row++) {
         row = local.picks ? local.picks[live] : row;
         to[live] = ids ? ids[row] : first + row;
-        live += local.keep ? local.keep[row] : 1u;
+        live += local.keep ? local.keep[row - local.start] : 1u;
     }
     return SLUICE_OK;
 }
@@ -441,10 +453,10 @@ static sluice_status fill_commits(st_scan *scan, uint32_t batch, const living *r
     const living local = *rows;
     const pf_id listed = add->commit, nil = {0};
     pf_id *to = scan->commits;
-    for (uint64_t row = 0, live = 0; live < local.live; row++) {
+    for (uint64_t row = local.start, live = 0; live < local.live; row++) {
         row = local.picks ? local.picks[live] : row;
         to[live] = commits && memcmp(&commits[row], &nil, sizeof nil) != 0 ? commits[row] : listed;
-        live += local.keep ? local.keep[row] : 1u;
+        live += local.keep ? local.keep[row - local.start] : 1u;
     }
     return SLUICE_OK;
 }
@@ -468,36 +480,89 @@ static sluice_status fill_batch(st_scan *scan, uint32_t batch, const living *row
     return SLUICE_OK;
 }
 
-/* *ret_any false: no row of it lives. */
-static sluice_status next_batch(st_scan *scan, bool *ret_any, sluice_error *err)
+/* The bytes of the piece's values that vary in length. */
+static sluice_status measure_piece(st_scan *scan, const living *rows, uint64_t *ret_bytes, sluice_error *err)
 {
-    uint32_t batch = scan->next_batch;
-    living rows = {.first = scan->first, .rows = st_fragment_batch_rows(scan->fragment, batch)};
+    *ret_bytes = 0;
+    for (uint32_t i = 0; i < scan->count; i++) {
+        st_column column = {0};
+        if (scan->columns[i].at >= 0 && st_type_has_offsets(scan->specs[i].type))
+            PF_TRY(st_fragment_column(scan->fragment, scan->next_batch, (uint32_t)scan->columns[i].at, &column, err));
+        if (column.offsets)
+            *ret_bytes += (uint64_t)(column.offsets[rows->start + rows->rows] - column.offsets[rows->start]);
+    }
+    return SLUICE_OK;
+}
 
-    const st_row_set *dead = scan->list->dead[scan->next_fragment - 1];
-    rows.live = rows.rows - st_row_set_count_range(dead, rows.first, rows.rows);
+static sluice_status shorten_piece(st_scan *scan, living *rows, sluice_error *err)
+{
+    while (rows->rows > PIECE_STEP) {
+        uint64_t bytes = 0;
+        PF_TRY(measure_piece(scan, rows, &bytes, err));
+        if (bytes <= PIECE_BYTES)
+            break;
+        rows->rows = (rows->rows / 2 + PIECE_STEP - 1) / PIECE_STEP * PIECE_STEP;
+    }
+    return SLUICE_OK;
+}
+
+static uint64_t count_living(const st_scan *scan, const st_row_set *dead, const living *rows)
+{
+    uint64_t count = 0;
+    if (!scan->selector)
+        return rows->rows - st_row_set_count_range(dead, rows->first + rows->start, rows->rows);
+    if (scan->picks.count == 0 || scan->picks.rows[scan->picks.count - 1] < rows->start + rows->rows)
+        return scan->picks.count;
+    while (scan->picks.rows[count] < rows->start + rows->rows)
+        count++;
+    return count;
+}
+
+static sluice_status enter_batch(st_scan *scan, const st_row_set *dead, uint64_t rows, sluice_error *err)
+{
     if (scan->loan == NOT_LENT)
         st_fragment_drop_unpacked(scan->fragment);
     else if (scan->loan == LENT_FIRST || st_unpacked_is_over_budget())
         st_fragment_force_drop_unpacked(scan->fragment);
-    if (scan->selector && rows.live > 0) {
-        st_picks picks;
-        PF_TRY(st_selector_pick(scan->selector, scan->fragment, batch, rows.first, &picks, err));
-        PF_TRY(st_watch_step(scan->watch, rows.live - picks.count, err));
-        rows.picks = picks.rows;
-        rows.live = picks.count;
-    } else if (rows.live > 0 && rows.live < rows.rows) {
+    scan->picks = (st_picks){0};
+    const uint64_t tested = scan->selector ? rows - st_row_set_count_range(dead, scan->first, rows) : 0;
+    if (tested == 0)
+        return SLUICE_OK;
+    PF_TRY(st_selector_pick(scan->selector, scan->fragment, scan->next_batch, scan->first, &scan->picks, err));
+    return st_watch_step(scan->watch, tested - scan->picks.count, err);
+}
+
+/* *ret_any false: no row of it lives. After a failure, the next call tries the same piece. */
+static sluice_status next_piece(st_scan *scan, bool *ret_any, sluice_error *err)
+{
+    const uint64_t batch_rows = st_fragment_batch_rows(scan->fragment, scan->next_batch);
+    const st_row_set *dead = scan->list->dead[scan->fragment_number];
+    living rows = {.first = scan->first, .start = scan->next_row, .rows = batch_rows - scan->next_row};
+
+    if (rows.start == 0)
+        PF_TRY(enter_batch(scan, dead, batch_rows, err));
+    if (st_fragment_borrows(scan->fragment)->count > 0 && count_living(scan, dead, &rows) > 0)
+        PF_TRY(shorten_piece(scan, &rows, err));
+    rows.live = count_living(scan, dead, &rows);
+    rows.picks = scan->picks.rows;
+    if (!scan->selector && rows.live > 0 && rows.live < rows.rows) {
         rows.keep = malloc(rows.rows);
         if (!rows.keep)
             return pf_fail_memory(err);
-        st_row_set_mask(dead, rows.first, rows.rows, rows.keep);
+        st_row_set_mask(dead, rows.first + rows.start, rows.rows, rows.keep);
     }
     *ret_any = rows.live > 0;
-    sluice_status status = *ret_any ? fill_batch(scan, batch, &rows, err) : SLUICE_OK;
+    sluice_status status = *ret_any ? fill_batch(scan, scan->next_batch, &rows, err) : SLUICE_OK;
     free(rows.keep);
     PF_TRY(status);
-    scan->next_batch++;
-    scan->first += rows.rows;
+    if (rows.picks)
+        scan->picks = (st_picks){rows.picks + rows.live, scan->picks.count - rows.live};
+    scan->next_row += rows.rows;
+    if (scan->next_row == batch_rows) {
+        scan->next_batch++;
+        scan->next_row = 0;
+        scan->first += batch_rows;
+    }
     return SLUICE_OK;
 }
 
@@ -553,7 +618,7 @@ sluice_status st_scan_next(st_scan *scan, const st_batch **ret_batch, sluice_err
                 return SLUICE_OK;
             continue;
         }
-        PF_TRY(next_batch(scan, &any, err));
+        PF_TRY(next_piece(scan, &any, err));
         if (!any)
             continue;
         *ret_batch = &scan->batch;

@@ -395,6 +395,26 @@ static sluice_status test_rows(const st_filter *filter, const st_column *const *
     return SLUICE_OK;
 }
 
+/* Picked rows are copied. The batch of a thin fragment may be too large for that, so it is tested in steps. */
+static sluice_status test_picks(st_selector *selector, st_fragment *fragment, uint32_t batch, st_picks picks,
+                                sluice_error *err)
+{
+    enum { THIN_STEPS = 32 };
+    const bool has_steps = picks.rows && st_fragment_borrows(fragment)->count > 0;
+    const uint64_t step = has_steps ? st_fragment_batch_rows(fragment, batch) / THIN_STEPS + 1 : picks.count;
+    for (uint64_t done = 0; done < picks.count; done += step) {
+        const st_picks some = {picks.rows ? picks.rows + done : NULL,
+                               picks.count - done < step ? picks.count - done : step};
+        for (size_t i = 0; i < selector->tested.count; i++) {
+            tested_column *column = &selector->tested.items[i];
+            PF_TRY(read_column(selector->reader->type, fragment, batch, some, column, err));
+            selector->by_layout[column->layout] = &column->view;
+        }
+        PF_TRY(test_rows(selector->filter, selector->by_layout, some.count, selector->keep.items + done, err));
+    }
+    return SLUICE_OK;
+}
+
 sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uint32_t batch, uint64_t first,
                                st_picks *ret_picks, sluice_error *err)
 {
@@ -419,13 +439,7 @@ sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uin
         st_row_set_mask(dead, first, rows, keep);
     else
         memset(keep, 1, count);
-    for (size_t i = 0; i < selector->tested.count; i++) {
-        tested_column *column = &selector->tested.items[i];
-        PF_TRY(read_column(selector->reader->type, fragment, batch,
-                           (st_picks){candidates->narrowed ? picks : NULL, count}, column, err));
-        selector->by_layout[column->layout] = &column->view;
-    }
-    PF_TRY(test_rows(selector->filter, selector->by_layout, count, keep, err));
+    PF_TRY(test_picks(selector, fragment, batch, (st_picks){candidates->narrowed ? picks : NULL, count}, err));
     uint64_t kept = 0;
     for (const uint8_t *at = keep; (at = memchr(at, 1, count - (size_t)(at - keep)));) {
         uint64_t i = (uint64_t)(at - keep);
