@@ -526,8 +526,7 @@ static sluice_status add_fold(st_graph *graph, const st_view *view, st_delta *de
         folding->limits = limit_merges(graph, view, edit->table, edit->replace ? changed : count_written(edit));
         if (edit->replace)
             return fold_adopted_list(folding, edit, delta, err);
-        if (st_edit_borrows(edit)) /* it replaces the files that would be merged, so only dead ones go */
-            folding->limits.total = (st_fold_size){0};
+        folding->limits.borrower = st_edit_borrows(edit) ? edit : NULL;
     }
     PF_TRY(merge ? stage_at_once(folding, fold, err)
                  : st_fold_stage_small(graph, view, delta, edit->table, stem, fold, err));

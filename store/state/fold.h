@@ -33,6 +33,7 @@ typedef struct st_merge_limits { /* zeroed: only attached fragments move */
     uint32_t fan_in;             /* of the tiered rule, which frees no space; 0: it is off */
     bool whole_list;             /* all pages are read */
     st_fold_size group, total;
+    const st_edit *borrower; /* NULL, or the write's edit: the sources of its thin fragments are not merged */
 } st_merge_limits;
 
 #define ST_GROUPS_MAX    16u

@@ -123,7 +123,7 @@ static sluice_status drop_dead_file(fold_choice *choice, st_item *item, sluice_e
 static sluice_status keep_compression(fold_choice *choice, sluice_error *err)
 {
     st_compression compression = ST_COMPRESSION_UNSET;
-    if (choice->first_dropped && choice->files.count == 0 && choice->attached.rows == 0)
+    if (choice->first_dropped && choice->files.count == 0 && choice->attached.rows == 0 && !choice->limits.borrower)
         PF_TRY(st_compression_inherit(st_graph_volume(choice->list->graph), choice->list->table,
                                       (st_largest_file){.info = &choice->first_dropped->add.fragment}, &compression,
                                       err));
@@ -132,6 +132,17 @@ static sluice_status keep_compression(fold_choice *choice, sluice_error *err)
         choice->groups.files--;
     }
     return SLUICE_OK;
+}
+
+/* Does the write replace this file by a thin fragment? */
+static bool is_source(const fold_choice *choice, const st_edit_add *add)
+{
+    const st_edit *edit = choice->limits.borrower;
+    for (uint32_t i = 0; edit && i < edit->add_count; i++)
+        if (edit->adds[i].borrows.count > 0 && edit->adds[i].fragment.rows == add->fragment.rows &&
+            strcmp(st_add_base_name(&edit->adds[i]), st_add_base_name(add)) == 0)
+            return true;
+    return false;
 }
 
 static sluice_status collect_item(fold_choice *choice, st_item *item, sluice_error *err)
@@ -143,7 +154,7 @@ static sluice_status collect_item(fold_choice *choice, st_item *item, sluice_err
         choice->attached = add_sizes(choice->attached, measure_item(item, 0));
     } else if (choice->limits.merges && st_item_live_rows(item) == 0) {
         return drop_dead_file(choice, item, err);
-    } else if (choice->limits.merges) {
+    } else if (choice->limits.merges && !is_source(choice, &item->add)) {
         return PF_ARRAY_PUSH(&choice->files, err, (candidate){.item = item});
     }
     return SLUICE_OK;

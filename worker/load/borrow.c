@@ -3,13 +3,16 @@
 
 #include "platform/failpoint.h"
 #include "platform/files/spill_buffer.h"
+#include "platform/files/user_file.h"
 #include "platform/process/memory.h"
+#include "platform/volume/allowance.h"
 #include "store/arrow/bits.h"
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
 #include "store/read/reader.h"
 #include "store/schema/equality.h"
 #include "store/state/fold.h"
+#include "store/state/footprint.h"
 #include "store/state/thin.h"
 #include "worker/load/borrow_pause.h"
 #include "worker/load/overlay.h"
@@ -22,12 +25,22 @@
 #define KEPT_PART        8u  /* of the replaced bytes, which stay in the lender, at least so many must be borrowed */
 #define COPIED_ROW_BYTES 32u /* of a copy's id, commit and key run */
 #define VALUES_PART      8u  /* of the process's memory, for the long values of one batch */
-/* The batches are the source's, however much the values grow. Readers map vectors, but may decompress other values. */
-#define BATCH_BYTES_MAX (UINT64_C(32) << 20)
-#define VECTOR_DISCOUNT 32u
-/* A scan copies a batch that has deleted rows, which must be possible with the memory that the writer had. */
-#define READ_PART      3u
-#define READ_BYTES_MIN (UINT64_C(8) << 20)
+
+/* The batches are the source's, however much the values grow. A lookup verifies one column of a batch, and may have to
+ * download or decompress it. Beyond these sizes of the changed values, copying the rest of the rows adds little. */
+#define BATCH_BYTES_MAX      (UINT64_C(128) << 20)
+#define COMPRESSED_BYTES_MAX (4 * ST_COMPRESSED_BATCH_BYTES) /* of a batch, without vectors */
+#define FILE_BYTES_MAX       (UINT64_C(2) << 30)
+
+/* Compaction cannot merge fragments that each update replaces. So small thin ones are copied once there are enough. */
+#define MERGED_WRITES 8u
+#define MERGED_BYTES  (UINT64_C(8) << 20) /* of the fragments that stem from one write, at most */
+#define INDEXED_SHARE 8u                  /* of that for a type with indexes, which a copy must build again */
+#define TAIL_PART     32u                 /* of a table's rows, which are copied if small writes have stored them */
+
+typedef struct value_bytes { /* of a given column whose values vary in length */
+    uint64_t batch, largest_batch, all;
+} value_bytes;
 
 typedef struct new_column {     /* one batch of a column that changes */
     st_column_builder *builder; /* of a type with offsets, it holds only the nulls */
@@ -52,7 +65,7 @@ typedef struct borrowing {
     bool *row_changes, *column_changes;
     uint64_t changed_rows;
     uint64_t batch_rows; /* the most of any batch */
-    bool has_huge_batch;
+    value_bytes *sizes;  /* per property */
     /* For the second: */
     st_thin_writer *writer;
     uint64_t number; /* in its name */
@@ -116,6 +129,101 @@ static sluice_status is_worthwhile(borrowing *b, bool *ret_worthwhile, sluice_er
     return SLUICE_OK;
 }
 
+/* A batch that does not fit into memory is in up to two temporary files while it is written. A copy needs none. */
+static bool has_room_for_batch(uint64_t bytes)
+{
+    pf_scratch *scratch = NULL;
+
+    if (bytes <= pf_memory_part(VALUES_PART, 0, UINT64_MAX))
+        return true;
+    const bool has_room = pf_allowance_left() / 3 >= bytes && pf_scratch_open(&scratch, NULL) == SLUICE_OK;
+    pf_scratch_close(scratch);
+    return has_room;
+}
+
+static bool is_too_large(const borrowing *b, const st_fragment_form *form)
+{
+    uint64_t batch = 0, compressed = 0, all = 0;
+
+    for (uint32_t i = 0; i < b->type->property_count; i++) {
+        if (!b->column_changes[i])
+            continue;
+        all += b->sizes[i].all;
+        batch += b->sizes[i].largest_batch;
+        if (form->compression == ST_COMPRESSION_ON && st_vector_length(b->type->properties[i].type) == 0)
+            compressed += b->sizes[i].largest_batch;
+    }
+    return batch > BATCH_BYTES_MAX || compressed > COMPRESSED_BYTES_MAX || all > FILE_BYTES_MAX ||
+           !has_room_for_batch(batch);
+}
+
+/* The name of a file begins with the id of the attempt that wrote it. */
+static bool has_same_origin(const st_edit_add *a, const st_edit_add *b)
+{
+    return strncmp(st_add_base_name(a), st_add_base_name(b), PF_ID_TEXT - 1) == 0;
+}
+
+/* The bytes of the live thin fragments from *next on whose rows one write first stored. Moves *next past them. */
+static uint64_t measure_origin(const st_table_list *list, uint32_t *next)
+{
+    const st_edit_add *first = NULL;
+    uint64_t bytes = 0;
+
+    for (; *next < list->count; ++*next) {
+        const st_edit_add *add = &list->fragments[*next];
+        if (add->borrows.count == 0 || list->dead_count[*next] == add->fragment.rows)
+            continue;
+        if (first && !has_same_origin(first, add))
+            break;
+        first = add;
+        bytes += st_add_row_bytes(add);
+    }
+    return bytes;
+}
+
+/* The sparse and tiered rules of store/state/fold_choose.c. They depend only on the list, so all tasks agree. */
+static bool is_due_for_compaction(const borrowing *b)
+{
+    const st_table_list *list = &b->reader->list;
+    const uint32_t source = b->request->source;
+    uint64_t own = 0, limit = MERGED_BYTES / (b->type->index_count > 0 ? INDEXED_SHARE : 1);
+
+    if (2 * list->dead_count[source] >= b->source->fragment.rows)
+        return true;
+    for (uint32_t next = 0; b->source->borrows.count > 0 && next <= source;)
+        own = measure_origin(list, &next);
+    while (own > 0 && own <= limit) {
+        uint64_t sum = 0, largest = 0;
+        for (uint32_t next = 0; next < list->count;) {
+            const uint64_t bytes = measure_origin(list, &next);
+            sum += bytes <= limit ? bytes : 0;
+            largest = bytes <= limit && bytes > largest ? bytes : largest;
+        }
+        if (sum >= MERGED_WRITES * largest)
+            return true;
+        limit = largest - 1;
+    }
+    return false;
+}
+
+/* Small writes leave their rows at the end of the list, and soon merge those files. A load that has lost a source
+ * that way needs another full pass, for which they would wait. */
+static bool is_in_tail(const borrowing *b)
+{
+    const st_table_list *list = &b->reader->list;
+    uint64_t all_rows = 0, rows = 0, bytes = 0;
+
+    for (uint32_t i = 0; i < list->count; i++) {
+        const st_edit_add *add = &list->fragments[i];
+        const uint64_t live = add->fragment.rows - list->dead_count[i];
+        all_rows += live;
+        rows += i >= b->request->source ? live : 0;
+        bytes += i >= b->request->source && live > 0 ? st_add_row_bytes(add) : 0;
+    }
+    return b->source->borrows.count == 0 && b->source->fragment.explicit_ids && rows <= all_rows / TAIL_PART &&
+           bytes <= ST_SMALL_MERGE.bytes;
+}
+
 static sluice_status plan_file(borrowing *b, sluice_error *err)
 {
     const st_thin_setup setup = {.volume = b->request->staged->spool->volume,
@@ -137,13 +245,15 @@ static sluice_status decide(borrowing *b, bool *ret_borrows, sluice_error *err)
     st_fragment_form form;
 
     *ret_borrows = false;
-    if (!wk_may_borrow_from(b->source, b->changed_rows) || b->batch_rows > WK_SINK_ROWS || b->has_huge_batch)
+    if (!wk_may_borrow_from(b->source, b->changed_rows) || b->batch_rows > WK_SINK_ROWS)
         return SLUICE_OK;
     if (carries && st_fragment_has_dropped_column(b->overlay.fragment, b->type))
         return SLUICE_OK; /* a merge may restore that property, and then needs the values of the unchanged rows */
     PF_TRY(st_fragment_get_form(b->overlay.fragment, &form, err));
     if (request->compression != ST_COMPRESSION_UNSET && request->compression != form.compression)
         return SLUICE_OK; /* only a copy can change the setting */
+    if (is_too_large(b, &form) || (!st_thin_is_forced() && (is_due_for_compaction(b) || is_in_tail(b))))
+        return SLUICE_OK;
     PF_TRY(plan_file(b, err));
     return is_worthwhile(b, ret_borrows, err);
 }
@@ -170,7 +280,6 @@ static sluice_status compare_batch(borrowing *b, sluice_error *err)
     wk_overlay *overlay = &b->overlay;
     const uint64_t *updates = b->request->updates + b->first;
     bool *changes = b->row_changes + b->first;
-    uint64_t bytes[2] = {0}; /* of other values, and of vectors */
 
     if (overlay->is_numeric)
         return wk_overlay_update_batch(overlay, updates, changes, err);
@@ -182,12 +291,15 @@ static sluice_status compare_batch(borrowing *b, sluice_error *err)
         for (size_t k = 0; k < overlay->given.count; k++) {
             const wk_overlay_column *column = &overlay->columns[overlay->given.items[k]];
             if (column->stored.offsets)
-                bytes[st_vector_length(column->stored.type) > 0] +=
+                b->sizes[overlay->given.items[k]].batch +=
                     changes[row] ? column->value.length : wk_overlay_cell(&column->stored, row).length;
         }
     }
-    b->has_huge_batch |= bytes[0] + bytes[1] / VECTOR_DISCOUNT > BATCH_BYTES_MAX ||
-                         bytes[0] + bytes[1] > pf_memory_part(READ_PART, READ_BYTES_MIN, UINT64_MAX);
+    for (value_bytes *size = b->sizes; size < b->sizes + b->type->property_count; size++) {
+        size->largest_batch = size->batch > size->largest_batch ? size->batch : size->largest_batch;
+        size->all += size->batch;
+        size->batch = 0;
+    }
     return SLUICE_OK;
 }
 
@@ -200,6 +312,7 @@ static sluice_status compare(borrowing *b, st_row_set *changed, sluice_error *er
             b->batch_rows = st_fragment_batch_rows(fragment, batch);
     PF_TRY(PF_NEW(b->numbers, b->batch_rows, err));
     PF_TRY(PF_NEW(b->row_changes, b->source->fragment.rows, err));
+    PF_TRY(PF_NEW(b->sizes, b->type->property_count, err));
     PF_TRY(PF_NEW(b->column_changes, b->type->property_count, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++, b->first += b->overlay.rows) {
         PF_TRY(wk_overlay_read_batch(&b->overlay, batch, err));
@@ -519,6 +632,7 @@ static void close_all(borrowing *b)
     wk_overlay_close(&b->overlay);
     free(b->row_changes);
     free(b->column_changes);
+    free(b->sizes);
     free(b->columns);
     free(b->views);
     free(b->commits);
