@@ -16,6 +16,9 @@
  * borrowing (worker/load/borrow_pause.h) and starts another *round* at step 1. An update that is still under way conflicts
  * with step 5 (adapters/common/carry.h). So every later lender is a file of the purged head, or newer.
  *
+ * Step 1 cannot see a write that has an older base but has staged nothing yet. Its redo may add a fragment with erased rows,
+ * marked as deleted. So unless step 1 has committed, such a fragment also starts another round, in which it always commits.
+ *
  * The adapter of steps 1 and 5 writes no intent: recovery would publish the commit without its folds. Truth table of
  * what recovery finds:
  *
@@ -37,6 +40,7 @@
 #include "platform/failpoint.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/transaction.h"
+#include "store/state/thin.h"
 #include "worker/load/borrow_pause.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,8 +63,12 @@ typedef struct purge {
     uint64_t boundary;         /* the last generation before the new segment */
     unsigned round;            /* from 0 */
     PF_ARRAY(uint64_t) tables; /* those that it purges, as they were named when it began */
-    bool refuses_thin;         /* during step 5 */
-    bool found_thin;           /* in one of the tables, so step 5 has not committed */
+    uint64_t next_unchecked;   /* the first generation that may have added erased rows; 0 if step 1 has committed */
+    unsigned final_plans;      /* of step 5 */
+    int64_t began_ns;
+    bool refuses_thin; /* during step 5 */
+    bool needs_round;  /* a table may have erased values again, so step 5 has not committed */
+    bool has_paused;   /* borrowing */
 } purge;
 
 /* ---- the commits of steps 1 and 5 ---- */
@@ -125,10 +133,9 @@ static sluice_status has_attempts(st_graph *graph, bool *ret_has, sluice_error *
                                      : pf_list(st_graph_volume(graph), "attempts", note_directory, ret_has, err);
 }
 
-static sluice_status seek_thin_fragment(const purge *job, st_snapshot *base, bool *ret_found, sluice_error *err)
+static sluice_status seek_thin_fragment(purge *job, st_snapshot *base, sluice_error *err)
 {
-    *ret_found = false;
-    for (size_t t = 0; t < job->tables.count && !*ret_found; t++) {
+    for (size_t t = 0; t < job->tables.count && !job->needs_round; t++) {
         const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, job->tables.items[t]);
         st_table_reader *reader = NULL;
         if (!type || type->edge)
@@ -136,9 +143,57 @@ static sluice_status seek_thin_fragment(const purge *job, st_snapshot *base, boo
         PF_TRY(st_table_reader_get(base, type->table, &reader, err));
         const st_table_list *list = st_table_reader_list(reader);
         for (uint32_t i = 0; i < list->count; i++)
-            *ret_found |= list->fragments[i].borrows.count > 0;
+            job->needs_round |= list->fragments[i].borrows.count > 0;
     }
     return SLUICE_OK;
+}
+
+static bool is_purged_table(const purge *job, uint64_t table)
+{
+    for (size_t i = 0; i < job->tables.count; i++)
+        if (job->tables.items[i] == table)
+            return true;
+    return false;
+}
+
+static sluice_status check_commit(purge *job, const st_judged *judged, uint32_t index, sluice_error *err)
+{
+    const st_commit *commit = &judged->generation->commits[index];
+    for (uint32_t i = 0; i < commit->edit_count && !job->needs_round; i++) {
+        st_edit edit = {0};
+        if (!is_purged_table(job, commit->edits[i].table))
+            continue;
+        PF_TRY(st_judged_edit(job->graph, judged, index, i, &edit, err));
+        job->needs_round = st_edit_adds_dead_rows(&edit);
+        st_edit_free(&edit);
+    }
+    return SLUICE_OK;
+}
+
+/* An expired generation may have added erased rows too. */
+static sluice_status seek_dead_rows(purge *job, uint64_t last, sluice_error *err)
+{
+    st_log *log = NULL;
+    PF_TRY(st_graph_log(job->graph, job->incarnation, &log, err));
+    for (; job->next_unchecked > 0 && job->next_unchecked <= last && !job->needs_round; job->next_unchecked++) {
+        st_judged judged = {0};
+        sluice_status status = st_judged_open(job->graph, log, job->next_unchecked, &judged, err);
+        for (uint32_t i = 0; status == SLUICE_OK && !judged.collected && i < judged.generation->commit_count; i++)
+            status = check_commit(job, &judged, i, err);
+        job->needs_round |= judged.collected || status == SLUICE_NOT_FOUND;
+        st_judged_close(&judged);
+        if (status != SLUICE_OK && status != SLUICE_NOT_FOUND)
+            return status;
+        pf_error_clear(err);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status pause_borrowing(purge *job, sluice_error *err)
+{
+    const int64_t spent_us = (pf_monotonic_ns() - job->began_ns) / 1000;
+    job->has_paused = true;
+    return wk_borrowing_pause(job->graph, job->incarnation, PAUSE_FACTOR * spent_us + PAUSE_US, err);
 }
 
 static sluice_status plan(void *context, co_write *write, sluice_error *err)
@@ -148,14 +203,17 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
     if (job->incarnation && view->incarnation != job->incarnation)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "the branch was deleted and recreated");
     if (job->refuses_thin) {
-        PF_TRY(seek_thin_fragment(job, write->base, &job->found_thin, err));
-        if (job->found_thin)
+        PF_TRY(seek_thin_fragment(job, write->base, err));
+        PF_TRY(seek_dead_rows(job, view->generation, err));
+        if (job->needs_round)
             return SLUICE_OK;
+        if (job->final_plans++ > 0) /* thin fragments of other tables conflict too, and must not use up its retries */
+            PF_TRY(pause_borrowing(job, err));
         write->reads.opposes_borrowing = true;
     }
     for (uint32_t i = 0; job->step != NOTHING && i < view->table_count; i++)
         PF_TRY(plan_table(job, write, &view->tables[i], err));
-    write->lineage = job->step == FOLD_ALL || write->delta.fold_count > 0;
+    write->lineage = job->step == FOLD_ALL || write->delta.fold_count > 0 || (job->step == MOVE_ROWS && job->round > 0);
     if (job->step == MOVE_ROWS && !write->lineage)
         PF_TRY(has_attempts(write->graph, &write->lineage, err));
     return ad_gate_branch(write, err);
@@ -202,6 +260,7 @@ static sluice_status find_tables(purge *job, sluice_error *err)
     PF_TRY(st_snapshot_open(job->graph, job->options->branch ? job->options->branch : ST_MAIN_BRANCH, NULL, &snapshot,
                             err));
     job->incarnation = st_snapshot_view(snapshot)->incarnation;
+    job->next_unchecked = st_snapshot_view(snapshot)->generation + 1;
     const st_schema *schema = st_snapshot_view(snapshot)->schema;
     for (uint32_t i = 0; i < job->options->type_count; i++) {
         PF_GOTO(status, done, st_snapshot_type(snapshot, job->options->types[i], &type, err));
@@ -249,6 +308,10 @@ static sluice_status rewrite(purge *job, bool pooled, co_maintain_result *ret_re
         options.if_head = moved.commit;
     options.operation = step_id(job, 2);
     PF_TRY(pooled ? co_maintain(&options, ret_result, err) : co_maintain_inline(job->graph, &options, ret_result, err));
+    if (moved.committed)
+        job->next_unchecked = 0;
+    else if (ret_result->receipt.repeated)
+        job->next_unchecked = ret_result->receipt.generation + 1;
     PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));
     return PF_FAILPOINT(PURGE_AFTER_REWRITE, err);
 }
@@ -387,8 +450,8 @@ static sluice_status prepare(purge *job, bool pooled, co_maintain_result *ret_re
 }
 
 /* Steps 1 to 4 once more. The result keeps the sizes from before the first round. */
-static sluice_status prepare_again(purge *job, bool pooled, int64_t spent_us, co_maintain_result *result,
-                                   bool *ret_purged, sluice_error *err)
+static sluice_status prepare_again(purge *job, bool pooled, co_maintain_result *result, bool *ret_purged,
+                                   sluice_error *err)
 {
     if (job->round == ROUNDS_MAX) {
         pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION,
@@ -396,7 +459,7 @@ static sluice_status prepare_again(purge *job, bool pooled, int64_t spent_us, co
         pf_hint(err, "run it again while no merge, revert or bulk update changes the branch");
         return SLUICE_LIVE_WRITER_CONTENTION;
     }
-    PF_TRY(wk_borrowing_pause(job->graph, job->incarnation, PAUSE_FACTOR * spent_us + PAUSE_US, err));
+    PF_TRY(pause_borrowing(job, err));
     co_maintain_result earlier = *result;
     *result = (co_maintain_result){0};
     const sluice_status status = prepare(job, pooled, result, ret_purged, err);
@@ -412,20 +475,20 @@ static sluice_status prepare_again(purge *job, bool pooled, int64_t spent_us, co
 static sluice_status run_steps(purge *job, bool pooled, co_maintain_result *ret_result, sluice_error *err)
 {
     const pf_id *operation = &job->options->operation;
-    const int64_t began_ns = pf_monotonic_ns();
+    job->began_ns = pf_monotonic_ns();
     bool purged = false;
     sluice_status status = find_tables(job, err);
     if (status == SLUICE_OK)
         status = prepare(job, pooled, ret_result, &purged, err);
     while (status == SLUICE_OK) {
         job->refuses_thin = true;
-        job->found_thin = false;
+        job->needs_round = false;
         status = commit(job, purged ? NOTHING : FOLD_ALL, operation, &(pf_id){0}, &ret_result->receipt, err);
         job->refuses_thin = false;
-        if (status != SLUICE_OK || ret_result->receipt.committed || !job->found_thin)
+        if (status != SLUICE_OK || ret_result->receipt.committed || !job->needs_round)
             return status;
         job->round++;
-        status = prepare_again(job, pooled, (pf_monotonic_ns() - began_ns) / 1000, ret_result, &purged, err);
+        status = prepare_again(job, pooled, ret_result, &purged, err);
     }
     if (err && !pf_id_is_nil(operation)) {
         const co_request request = co_job_request(job->options->branch, operation);
@@ -484,7 +547,7 @@ sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool
     PF_TRY(look_up(&job, &ret_result->receipt, err));
     status = ret_result->receipt.repeated ? SLUICE_OK : run_steps(&job, pooled, ret_result, err);
     PF_ARRAY_FREE(&job.tables);
-    if (job.round > 0) /* if this fails, the pause expires, and the purge's outcome is the same */
+    if (job.has_paused) /* if this fails, the pause expires, and the purge's outcome is the same */
         (void)wk_borrowing_pause(graph, job.incarnation, 0, &(sluice_error){0});
     if (status != SLUICE_OK)
         goto failed;

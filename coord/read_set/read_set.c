@@ -11,6 +11,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
+#include "store/state/thin.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -114,7 +115,7 @@ static bool comes_again(const st_edit *edit, const char *fragment)
 
 bool co_read_set_misses(const co_read_set *set, const st_edit *edit)
 {
-    if (set->opposes_borrowing && st_edit_borrows(edit))
+    if (set->opposes_borrowing && (st_edit_borrows(edit) || st_edit_adds_dead_rows(edit)))
         return true;
     for (uint32_t i = 0; i < set->count; i++) {
         const st_change *mine = &set->reads[i].set;

@@ -21,6 +21,15 @@ static inline bool st_thin_is_forced(void)
     return pf_test_switch("SLUICE_TEST_BORROW", 0) != 0;
 }
 
+/* Does it add a fragment with rows that are deleted from the start? Like a lender, that keeps values from a purge. */
+static inline bool st_edit_adds_dead_rows(const st_edit *edit)
+{
+    for (uint32_t i = 0; edit->out_count == 0 && i < edit->add_count; i++)
+        if (edit->adds[i].dead.name[0])
+            return true;
+    return false;
+}
+
 typedef struct st_thin_setup { /* its members outlive the writer */
     pf_volume *volume;
     const st_schema *schema;

@@ -5,6 +5,7 @@ import signal
 import subprocess
 import uuid
 from typing import Any
+from unittest import mock
 
 from maintain import test_purge
 from support.clock import Clock
@@ -203,6 +204,37 @@ class Local(Lenders, test_purge.Local):
         self.graph.gc(keep=1)
         self.assertEqual((self.graph.get("P", self.key), self.graph.get("P", 0)["bio"]), (None, "public"))
         self.erase()
+
+    def test_a_statement_that_has_staged_nothing_when_a_purge_begins(self) -> None:
+        """It copies the deleted row from its older base, and its redo keeps that fragment."""
+        self.create(make_schema())
+        self.environment["SLUICE_TEST_SPOOL"] = "1"
+        for point in ("purge.after_segment=stop@1", "prepare.after_plan=stop@3"):
+            self.begin()
+            self.graph.optimize(purge=True)
+            self.graph.gc(keep=1)
+            text = "UNWIND range(1, 1100) AS i MATCH (p:P {id: 0}) WITH count(*) AS c "  # so that it is large
+            text += "CALL algo.pageRank({snapshot: true}) YIELD node SET node.n = c"
+            with mock.patch.dict(self.environment, SLUICE_TEST_BORROW="0"):
+                update = self.stop_at("prepare.after_pin=stop@1", "query", self.location, text)
+            self.delete(self.key)
+            purge = self.stop_purge(point)
+            self.assertEqual(self.resume(update)["restarts"], 1)
+            self.assertFalse(self.list_thin())
+            self.resume(purge)
+            self.graph.gc(keep=1)
+            self.assertEqual((self.found(), self.graph.verify()["problems"]), ({}, []))
+
+    def test_updates_of_another_type_delay_the_last_commit_only_once(self) -> None:
+        self.create({"nodes": {**make_schema()["nodes"], "Q": {"key": "id", "properties": {"id": "int64"}}}})
+        self.begin()
+        process, pid = self.stop_purge("prepare.after_plan=stop@3,prepare.after_plan=stop@4", "Q")
+        self.assertTrue(self.score())
+        os.kill(pid, signal.SIGCONT)
+        purge = process, self.stopped_process(process)
+        self.assertFalse(self.score())
+        self.assertEqual(self.resume(purge)["restarts"], 1)
+        self.assertTrue(self.score())
 
     def test_a_failed_purge_ends_its_pause(self) -> None:
         self.create(make_schema())
