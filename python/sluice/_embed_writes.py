@@ -19,10 +19,10 @@ import warnings
 from typing import TYPE_CHECKING, Any, Iterable, Iterator
 
 from ._command import scratch_directory
-from ._dicts import _properties
+from ._dicts import Encoder, _properties
 from ._sources import OPEN_INPUTS
 from ._values import Document
-from ._vectors import build_column, items_of, pack_vector
+from ._vectors import build_column, items_of, pack_vector, print_vectors
 from .errors import SluiceError, batches, refusal
 
 if TYPE_CHECKING:
@@ -169,20 +169,31 @@ def open_columns(target: Target, snapshot: Snapshot, scanned: pyarrow.Schema, si
     return Columns(target, snapshot, types, scanned)
 
 
-def _mutate(target: Target, rows: list[Row]) -> int:
-    """Skips the rows that another writer has deleted, or is embedding too."""
-    changes = [
-        {
-            "op": "update",
-            **target.identify(row),
-            "set": {
-                target.property: row.vector.tolist() if isinstance(row.vector, array.array) else row.vector,
-                target.marker: row.digest,
-            },
-            "if": {name: row.values[name] for name in target.sources},
-        }
+def _is_small(rows: list[Row]) -> bool:
+    return sum(_RECORD_COST + len(items_of(row.vector)) for row in rows) < _LOAD_COST
+
+
+def _make_changes(target: Target, rows: list[Row]) -> str | list[Document]:
+    changes: list[Document] = [
+        {"op": "update", **target.identify(row), "if": {name: row.values[name] for name in target.sources}}
         for row in rows
     ]
+    if not _is_small(rows) and (vectors := print_vectors([row.vector for row in rows])):
+        lines = Encoder(lambda: target.graph.schema(branch=target.branch)).changes(changes)
+        property, marker = (json.dumps(name, ensure_ascii=False) for name in (target.property, target.marker))
+        return "".join(
+            f'{line[:-1]},"set":{{{property}:{vector},{marker}:{json.dumps(row.digest)}}}}}\n'
+            for line, vector, row in zip(lines, vectors, rows)
+        )
+    for change, row in zip(changes, rows):
+        items = row.vector.tolist() if isinstance(row.vector, array.array) else row.vector
+        change["set"] = {target.property: items, target.marker: row.digest}
+    return changes
+
+
+def _mutate(target: Target, rows: list[Row]) -> int:
+    """Skips the rows that another writer has deleted, or is embedding too."""
+    changes = _make_changes(target, rows)
     try:
         return target.graph.mutate(changes, branch=target.branch, message="embed").updated
     except SluiceError as error:
@@ -219,8 +230,7 @@ def commit_batch(target: Target, columns: Columns | None, rows: list[Row]) -> in
     """A mutation takes a small batch, and vectors that do not fit their column: it converts, spills or refuses them."""
     import pyarrow
 
-    is_small = sum(_RECORD_COST + len(items_of(row.vector)) for row in rows) < _LOAD_COST
-    if columns is None or is_small or (target.name not in columns.types and not all(map(_has_floats, rows))):
+    if columns is None or _is_small(rows) or (target.name not in columns.types and not all(map(_has_floats, rows))):
         return _mutate(target, rows)
     packed = columns.pack(rows)
     if isinstance(packed, Row):

@@ -1,4 +1,4 @@
-"""A model's vectors as an Arrow column. It needs neither NumPy nor pyarrow.compute, whose import takes long."""
+"""A model's vectors as an Arrow column or as JSON, without NumPy. Only JSON needs the slow import of pyarrow.compute."""
 
 from __future__ import annotations
 
@@ -81,3 +81,26 @@ def build_column(packed: Sequence[bytes | None], value_type: str) -> pyarrow.Arr
         [pyarrow.py_buffer(valid), *([] if length else [pyarrow.py_buffer(offsets)])],
         children=[pyarrow.Array.from_buffers(item, offsets[-1], [None, data])],
     )
+
+
+def print_vectors(vectors: Sequence[Any]) -> list[str] | None:
+    """The JSON of each vector, several times faster than by `json`. None unless all items are floats, which are finite."""
+    import pyarrow
+    from pyarrow import compute
+
+    given = [each for each in vectors if each is not None]
+    if not all(isinstance(each, array.array) or set(map(type, items_of(each))) == {float} for each in given):
+        return None
+    is_narrow = all(isinstance(each, array.array) and each.typecode == "f" for each in given)
+    value_type = "list<float32>" if is_narrow else "list<float64>"
+    column = build_column([pack_vector(each, value_type) for each in vectors], value_type)
+    items = column.values.cast(pyarrow.float64())
+    # Arrow prints no ".0", which would make an integer, and has its own rule for exponents.
+    size = compute.abs(items)
+    is_extreme = compute.or_(compute.less(size, 1e-4), compute.greater(size, 1e9))
+    differs = compute.or_(is_extreme, compute.equal(items, compute.floor(items)))
+    corrected = pyarrow.array(list(map(repr, items.filter(differs).to_pylist())), pyarrow.large_string())
+    texts = compute.replace_with_mask(items.cast(pyarrow.large_string()), differs, corrected)
+    comma = pyarrow.scalar(",", texts.type)
+    joined = compute.binary_join(pyarrow.LargeListArray.from_arrays(column.offsets, texts), comma).to_pylist()
+    return ["null" if vector is None else f"[{text}]" for vector, text in zip(vectors, joined)]

@@ -147,6 +147,20 @@ class Arrays(unittest.TestCase):
                     receipt = loader.load({type: rows}, mode="upsert", if_same=[":D"], progress=relabel(n))
                 self.assertEqual(receipt.updated, 9 - n)
 
+    def test_a_label_without_columns_stores_the_same_text_from_any_batch(self) -> None:
+        random = numpy.random.default_rng(1)
+        scaled = random.standard_normal(5000) * 10.0 ** random.integers(-8, 20, 5000)
+        wide = numpy.array([0, -0.0, 1, 1e-4, 1e9 - 0.5, 1e16, 5e-324, *scaled])
+        for vector in (wide, wide.astype("float32"), wide.tolist(), [1, *wide.tolist()]):
+            stored = []
+            for cost in (1, 10**6):
+                with sluice.Graph.temporary() as graph, mock.patch("sluice._embed_writes._LOAD_COST", cost):
+                    graph.query("CREATE (:D {t: 'x'}), (:D {t: '', v_source: 'old'})")
+                    model = mock.Mock(return_value=[vector])
+                    self.assertEqual(graph.embed(":D", "v", source="t", using=model, model="m"), 2)
+                    stored.append((graph.schema(), graph.to_arrow("D").sort_by("t")["_extra"].to_pylist()))
+            self.assertTrue(stored[0] == stored[1])
+
     def test_batches_build_no_index_files(self) -> None:
         declared = {"key": "n", "properties": EMBEDDED, "indexes": {"words": {"kind": "text", "on": "t"}}}
         self.graph = self.enterContext(sluice.Graph.temporary({"nodes": {"D": declared}}))
