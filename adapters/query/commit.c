@@ -106,7 +106,7 @@ static sluice_status warn_of_second_run(ad_outcome *outcome, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status plan_full_pass(ad_writer *writer, co_write *write, sluice_error *err)
+static sluice_status plan_statements(ad_writer *writer, co_write *write, sluice_error *err)
 {
     PF_TRY(prepare_effect(writer, write, err));
     if (writer->lone && writer->repeats_algorithm)
@@ -118,21 +118,61 @@ static sluice_status plan_full_pass(ad_writer *writer, co_write *write, sluice_e
     return ad_redo_note(writer, write, err);
 }
 
+static sluice_status plan_full_pass(ad_writer *writer, co_write *write, sluice_error *err)
+{
+    const sluice_status status = plan_statements(writer, write, err);
+    mut_spool_close(writer->spool);
+    writer->spool = NULL;
+    return status;
+}
+
+static sluice_status begin_plan_on(co_write *write, st_snapshot *base, sluice_error *err)
+{
+    write->base = base;
+    return co_write_begin_plan_again(write, err);
+}
+
+/* If the head has moved, plans a transaction on the state that it has read, as if that plan had then lost a conflict. */
+static sluice_status plan_on_snapshot(ad_writer *writer, co_write *write, sluice_error *err)
+{
+    const st_view *seen = qy_graph_view(writer->pending);
+    const st_reach place = {seen->incarnation, seen->generation, seen->index};
+    const bool row_records = write->row_records;
+    st_snapshot *head = write->base, *old = NULL;
+    if (seen->incarnation != write->reads.incarnation || seen->generation >= st_snapshot_view(head)->generation)
+        return SLUICE_OK;
+    sluice_status status = st_snapshot_open_commit(write->graph, &place, &old, err);
+    if (status == SLUICE_NOT_FOUND) { /* gc has expired it, so the statements run again */
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    PF_GOTO(status, done, co_write_need_attempt(write, err));
+    write->attempt->litter = true;
+    PF_GOTO(status, done, begin_plan_on(write, old, err));
+    PF_GOTO(status, done, plan_full_pass(writer, write, err));
+    status = begin_plan_on(write, head, err);
+done:
+    write->base = head;
+    write->row_records = row_records;
+    st_snapshot_close(old);
+    return status;
+}
+
 sluice_status ad_query_plan(void *context, co_write *write, sluice_error *err)
 {
     ad_writer *writer = context;
     bool redone = false;
     PF_TRY(ad_limits_step(writer->limits, 0, err));
+    if (writer->pending && qy_usage_has_snapshot(writer->pending))
+        PF_TRY(plan_on_snapshot(writer, write, err));
     if (writer->lost)
         PF_TRY(ad_redo_plan(writer, write, &redone, err));
     if (redone)
         return SLUICE_OK;
     if (writer->clock_us && pf_id_is_nil(&writer->planned) && st_graph_mode(write->graph) == ST_MODE_QUEUED)
         writer->clock_us = write->delta.commit.minted_us; /* or its commit would be dated before a long wait */
-    const sluice_status status = plan_full_pass(writer, write, err);
-    mut_spool_close(writer->spool);
-    writer->spool = NULL;
-    return status;
+    return plan_full_pass(writer, write, err);
 }
 
 sluice_status ad_commit(st_graph *handle, ad_writer *writer, co_request *request, st_datum statements,

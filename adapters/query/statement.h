@@ -164,7 +164,8 @@ typedef struct ad_writer {
     struct ad_lost *lost;        /* its last plan, if a redo can use it */
     bool repeats_algorithm;      /* because others have changed what the statements used */
     mut_spool *spool;            /* the writes of a large `effect`, until they are planned */
-    /* A transaction's graph on `effect_base`, if its effect is large: a spool needs the write's attempt. */
+    /* A transaction's graph on `effect_base`, if its effect is large, since a spool needs the write's attempt, or if an
+     * algorithm had the option `snapshot`. */
     qy_graph *pending;
     void (*close_pending)(struct ad_writer *writer);
 } ad_writer;

@@ -4,7 +4,7 @@
  * Nothing is written before the commit. If the head has moved by then, the plan runs all statements again, the
  * reading ones too, and requires the outcomes that the client has seen. So the commit is what the same client would have
  * made on the new base, and its read set is that of all its statements there. Sorts keep the order of their ties
- * (query/run/ties.h).
+ * (query/run/ties.h). After an algorithm with the option `snapshot`, they run again only if their usage has changed (redo.h).
  *
  * In the single and queued modes the first write takes admission, and moves the transaction to the head in the same way.
  * The head then stays until the commit, unless the transaction's own thread writes beside it. A host's transaction, which
@@ -226,7 +226,7 @@ size_t co_transaction_bytes(const co_transaction *transaction)
     if (!transaction->graph)
         return 0;
     return sizeof *transaction + transaction->bytes + transaction->request.capacity +
-           qy_graph_footprint(transaction->graph);
+           qy_graph_footprint(transaction->graph) + qy_usage_footprint(transaction->graph);
 }
 
 pf_id co_transaction_base(const co_transaction *transaction)
@@ -591,7 +591,7 @@ static sluice_status pass_effect(co_transaction *transaction, ad_writer *writer,
     writer->effect_incarnation = transaction->incarnation;
     qy_graph_begin(transaction->graph, (st_watch){0});
     PF_TRY(ad_effect_is_large(transaction->snapshot, transaction->graph, &is_large, err));
-    if (!is_large)
+    if (!is_large && !qy_usage_has_snapshot(transaction->graph))
         return qy_graph_effect(transaction->graph, &writer->effect, err);
     writer->pending = transaction->graph;
     writer->close_pending = close_pending;

@@ -28,6 +28,18 @@ void qy_usage_free(qy_usage *usage)
     free(usage);
 }
 
+bool qy_usage_has_snapshot(const qy_graph *graph)
+{
+    return graph->usage && graph->usage->has_snapshot;
+}
+
+size_t qy_usage_footprint(const qy_graph *graph)
+{
+    const qy_usage *usage = graph->usage;
+    return usage ? sizeof *usage + usage->arena.bytes + usage->spill.bytes + usage->ledger.budgets[PF_FOR_WRITES].mapped
+                 : 0;
+}
+
 /* NULL if nothing is to be recorded. A failed allocation shows in the arena. */
 static qy_table_usage *get_usage(const qy_graph *graph, const qy_table *table)
 {
@@ -70,6 +82,7 @@ void qy_usage_begin_algorithm(qy_graph *graph, bool is_snapshot)
     if (!graph->usage)
         return;
     graph->usage->has_algorithm |= !is_snapshot;
+    graph->usage->has_snapshot |= is_snapshot;
     graph->usage->is_suspended = is_snapshot;
 }
 

@@ -53,6 +53,7 @@ typedef struct qy_usage {
     uint64_t memory_limit;             /* of the last statement */
     bool reads_schema;
     bool has_algorithm; /* one that could have had the option `snapshot` */
+    bool has_snapshot;  /* one that had it */
     bool is_suspended;  /* while one with that option reads its input */
     bool is_tentative;  /* no statement that writes has begun, so it is kept small */
     bool is_incomplete; /* it proves nothing */
@@ -66,6 +67,8 @@ typedef struct qy_usage {
 /* Before the first statement of a writable graph. */
 sluice_status qy_usage_begin(qy_graph *graph, sluice_error *err);
 void qy_usage_set_tentative(qy_graph *graph, bool is_tentative);
+bool qy_usage_has_snapshot(const qy_graph *graph);
+size_t qy_usage_footprint(const qy_graph *graph); /* bytes, also those in temporary files */
 /* Both after the last one. The caller frees the result, which is NULL if the usage is incomplete. */
 sluice_status qy_use_written_rows(qy_graph *graph, sluice_error *err);
 qy_usage *qy_usage_end(qy_graph *graph);

@@ -59,6 +59,18 @@ class HostedRedo(BoltTest):
 
         self.race(rank)
 
+    def test_beside_a_commit_during_a_transaction(self) -> None:
+        self.assertEqual(self.say(self.start("init", "G", "--open")).code, 0)
+        self.configure_bolt("G")
+        self.serve()
+        with self.driver() as driver, driver.session() as session:
+            driver.execute_query(f"UNWIND range(1, {ROWS}) AS i CREATE (:P {{id: i, m: 0}})")
+            with session.begin_transaction() as transaction:
+                transaction.run(RANK).consume()
+                driver.execute_query("MATCH (p:P {id: 1}) SET p.m = 7 CREATE (:P {id: 0})")
+            found = session.run("MATCH (p:P) RETURN count(p), count(p.s), sum(p.m)").values()
+        self.assertEqual(found, [[ROWS + 1, ROWS, 7]])
+
 
 if __name__ == "__main__":
     main()

@@ -316,6 +316,54 @@ static void a_snapshot_exempts_only_the_input_of_the_algorithm(void **state)
     expect_runs(*state, &random, SNAPSHOT RANK "WITH count(*) AS c MATCH (p:P) RETURN count(p)", "i", 2);
 }
 
+/* A new relationship can get the id of a deleted one. Here two stored ones stand for those versions. */
+static void a_relationship_with_other_endpoints_differs(void **state)
+{
+    sluice_error err = {0};
+    pf_sim_disk *disk = statement_disk("{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\"}}},"
+                                       "\"edges\":{\"E\":{\"from\":\"P\",\"to\":\"P\"}}}",
+                                       NULL);
+    st_graph *handle = statement_open(disk);
+    st_snapshot *snapshot = NULL;
+    const st_type_def *type = NULL;
+    qy_graph *graph = NULL;
+    (void)state;
+    (void)expect_rows(handle, "CREATE (a:P {id: 1})-[:E]->(a), (a)-[:E]->(a), (a)-[:E]->(b:P {id: 2}), (b)-[:E]->(a)",
+                      NULL, "");
+    ASSERT_OK(st_snapshot_open(handle, NULL, NULL, &snapshot, &err));
+    ASSERT_OK(st_snapshot_type(snapshot, "E", &type, &err));
+    ASSERT_OK(qy_graph_open(snapshot, NULL, &graph, &err));
+    qy_graph_begin(graph, (st_watch){0});
+    for (uint64_t place = 1; place < 4; place++) {
+        qy_usage_check all = {.graphs = {[QY_BEFORE] = graph, [QY_NOW] = graph}};
+        const qy_touched_row row = {.places = {[QY_PLANNED] = UINT64_MAX, [QY_NOW] = place}};
+        ASSERT_OK(qy_compare_row(&all, &(qy_table_usage){type->table, .is_listed = true},
+                                 (uint32_t)(type - st_snapshot_view(snapshot)->schema->types), &row, &err));
+        assert_int_equal(all.differs, place > 1);
+        qy_usage_check_free(&all);
+    }
+    qy_graph_close(graph);
+    st_snapshot_close(snapshot);
+    st_graph_close(handle);
+    pf_sim_disk_free(disk);
+}
+
+static void a_transaction_counts_the_bytes_of_its_searches(void **state)
+{
+    enum { SEARCHES = 20000 };
+    sluice_error err = {0};
+    st_graph *graph = statement_open(*state);
+    co_transaction *transaction = NULL;
+    ASSERT_OK(co_transaction_begin(graph, NULL, NULL, &transaction, &err));
+    const co_query_options options = {.transaction = transaction};
+    (void)expect_rows(graph, "UNWIND range(1, 20000) AS i MATCH (p:P {id: -i}) SET p.m = 1", &options, "");
+    const size_t before = co_transaction_bytes(transaction);
+    (void)expect_rows(graph, "UNWIND range(1, 20000) AS i MATCH (p:P {id: -i}) SET p.m = 1", &options, "");
+    assert_true(co_transaction_bytes(transaction) >= before + SEARCHES * sizeof(uint64_t));
+    co_transaction_close(transaction);
+    st_graph_close(graph);
+}
+
 static int make_origin(void **state)
 {
     st_graph *graph = statement_open(*state = statement_disk(OPEN_SCHEMA, NULL));
@@ -335,6 +383,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(it_runs_again_only_for_what_it_used),
                                        cmocka_unit_test(stale_rows_carry_no_kept_ones),
+                                       cmocka_unit_test(a_relationship_with_other_endpoints_differs),
+                                       cmocka_unit_test(a_transaction_counts_the_bytes_of_its_searches),
                                        cmocka_unit_test(a_retry_meets_the_rows_in_the_order_of_the_first_run),
                                        cmocka_unit_test(a_transaction_runs_once_at_its_commit),
                                        cmocka_unit_test(a_snapshot_exempts_only_the_input_of_the_algorithm),
