@@ -1,4 +1,4 @@
-"""A model's vectors as an Arrow column or as JSON, without NumPy. Only JSON needs the slow import of pyarrow.compute."""
+"""A model's vectors as an Arrow column or as JSON, without NumPy. Only JSON imports the slow pyarrow.compute."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def build_column(packed: Sequence[bytes | None], value_type: str) -> pyarrow.Arr
 
 
 def print_vectors(vectors: Sequence[Any]) -> list[str] | None:
-    """The JSON of each vector, several times faster than by `json`. None unless all items are floats, which are finite."""
+    """The JSON of each finite vector, several times faster than by `json`. None unless all items are floats."""
     import pyarrow
     from pyarrow import compute
 

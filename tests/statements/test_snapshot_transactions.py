@@ -1,4 +1,4 @@
-"""A transaction keeps the results of an algorithm with `snapshot`, although others have committed before its commit begins."""
+"""A transaction keeps the results of an algorithm with `snapshot`, although others commit before it."""
 
 import os
 import unittest

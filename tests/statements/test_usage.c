@@ -328,6 +328,7 @@ static void a_relationship_with_other_endpoints_differs(void **state)
     const st_type_def *type = NULL;
     qy_graph *graph = NULL;
     (void)state;
+    assert_int_equal(unsetenv("SLUICE_TEST_SPOOL"), 0); /* so that they share a fragment */
     (void)expect_rows(handle, "CREATE (a:P {id: 1})-[:E]->(a), (a)-[:E]->(a), (a)-[:E]->(b:P {id: 2}), (b)-[:E]->(a)",
                       NULL, "");
     ASSERT_OK(st_snapshot_open(handle, NULL, NULL, &snapshot, &err));
