@@ -286,7 +286,8 @@ class Graph:
 
         LOAD CSV reads only below `import_dir`. With `workers`, that many processes may store the rows of a large write.
         """
-        if (branch, at, memory, timeout, message, actor, operation, if_head, dry_run, import_dir, workers) == _NO_OPTIONS:
+        given = (branch, at, memory, timeout, message, actor, operation, if_head, dry_run, import_dir, workers)
+        if given == _NO_OPTIONS:
             result = self._query(text, parameters, None)
         else:
             run = functools.partial(self._query_with_workers, workers=workers) if workers else self._query
