@@ -4,6 +4,7 @@
  * The leader can die anywhere. Its successor finds the results of finished tasks in the attempt's directory, and its
  * commit, if there is one, by the operation id; its intent, if it was armed, by recovery at the barrier.
  */
+#include "adapters/load/load_unused.h"
 #include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
 #include "store/labels/source.h"
@@ -112,6 +113,7 @@ static sluice_status lead(void *context, void *result, sluice_error *err)
     request.tables = tables.items;
     request.table_count = (uint32_t)tables.count;
     PF_GOTO(status, done, co_job_write(&job->runner, &request, &ad_load, &answer->job, err));
+    (void)load_delete_unused(job, &answer->job, &(sluice_error){0}); /* the commit stands, and gc removes the rest */
     if (job->spec->options->skip_bad_rows && answer->job.found)
         status = load_skip_again(job, receipt, err);
     else if (job->spec->options->dry_run && !receipt->committed && job->plan.base)

@@ -300,7 +300,7 @@ static sluice_status end_attempt(st_graph *graph, const co_attempt *attempt, boo
     return status;
 }
 
-/* ---- on an object store, where only gc removes objects ---- */
+/* ---- on an object store, where the end of an attempt removes no objects ---- */
 
 static void lease_mark_path(const co_attempt *attempt, char ret_path[80])
 {

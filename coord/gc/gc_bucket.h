@@ -6,7 +6,7 @@
 
 /* Collects only replaced images, for which it reads no log. */
 sluice_status gc_bucket_images(pf_volume *volume, sluice_error *err);
-/* Deletes the objects of co_gc_options.deferred, and their cached copies. */
+/* Deletes objects, listed as in co_gc_options.deferred, and their cached copies. */
 sluice_status gc_bucket_delete(pf_volume *volume, const pf_buffer *keys, sluice_error *err);
 pf_key_kind gc_bucket_classify_key(const char *key);
 
