@@ -9,6 +9,7 @@
 #include "platform/failpoint.h"
 #include "platform/reason.h"
 #include "store/format/document.h"
+#include "store/format/json.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #define PIN_BYTES  (2 * sizeof(uint64_t))
 
 #define NO_GENERATION UINT64_MAX
+#define LEASE_SECONDS (UINT64_C(6) * 3600)
 
 typedef struct lease {
     st_graph *graph;
@@ -179,6 +181,24 @@ sluice_status co_leases_list_pins(st_graph *graph, co_lease_pin_fn *each, void *
 {
     lease_walk walk = {.volume = st_graph_volume(graph), .each_pin = each, .context = context};
     return st_graph_in_bucket(graph) ? pf_list(walk.volume, FOLDER, visit, &walk, err) : SLUICE_OK;
+}
+
+sluice_status co_lease_list_pins(st_graph *graph, const pf_id *attempt, co_lease_pin_fn *each, void *context,
+                                 sluice_error *err)
+{
+    lease_walk walk = {.volume = st_graph_volume(graph), .each_pin = each, .context = context};
+    char name[PF_ID_TEXT];
+    pf_id_text(attempt, name);
+    return visit(&walk, name, PF_KIND_FILE, err);
+}
+
+bool co_lease_get_duration(int64_t *ret_us)
+{
+    const char *setting = getenv("SLUICE_LEASE_SECONDS");
+    uint64_t seconds = LEASE_SECONDS;
+    const bool valid = !setting || !setting[0] || (st_json_text_is_u64(setting, &seconds) && seconds <= INT32_MAX);
+    *ret_us = (int64_t)(valid ? seconds : LEASE_SECONDS) * 1000000;
+    return valid;
 }
 
 bool co_leases_allow_merging(st_graph *graph)

@@ -33,6 +33,11 @@ typedef sluice_status co_lease_fn(void *context, const pf_id *attempt, int64_t t
 sluice_status co_leases_list(st_graph *graph, co_lease_fn *each, void *context, sluice_error *err);
 typedef sluice_status co_lease_pin_fn(void *context, uint64_t incarnation, uint64_t generation, sluice_error *err);
 sluice_status co_leases_list_pins(st_graph *graph, co_lease_pin_fn *each, void *context, sluice_error *err);
+/* The pins of one lease, which must exist. A generation of UINT64_MAX keeps nothing. */
+sluice_status co_lease_list_pins(st_graph *graph, const pf_id *attempt, co_lease_pin_fn *each, void *context,
+                                 sluice_error *err);
+/* For how long gc spares a silent attempt. False, with the default, if SLUICE_LEASE_SECONDS is invalid. */
+bool co_lease_get_duration(int64_t *ret_us);
 /* Is it certain that no attempt with a lease substitutes fragments? */
 bool co_leases_allow_merging(st_graph *graph);
 

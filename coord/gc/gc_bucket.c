@@ -22,14 +22,12 @@
 #include "platform/reason.h"
 #include "platform/sabotage.h"
 #include "store/bucket/owner.h"
-#include "store/format/json.h"
 #include "store/index/files.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define LEASE_SECONDS (UINT64_C(6) * 3600)
-#define BATCH         64u
+#define BATCH 64u
 
 typedef struct listed { /* what the store says of gc_job.objects, or of an image */
     uint64_t size;
@@ -333,15 +331,14 @@ done:
 
 sluice_status gc_bucket(gc_job *gc, sluice_error *err)
 {
-    const char *setting = getenv("SLUICE_LEASE_SECONDS");
-    uint64_t seconds = LEASE_SECONDS;
+    int64_t lease_us = 0;
     co_gc_options quiet = *gc->options;
     collection all = {.gc = gc, .options = gc->options};
     sluice_status status;
 
-    if (setting && setting[0] && (!st_json_text_is_u64(setting, &seconds) || seconds > INT32_MAX))
+    if (!co_lease_get_duration(&lease_us))
         return pf_fail(err, SLUICE_USAGE, "SLUICE_LEASE_SECONDS must be a number of seconds");
-    all.silent_before_us = seconds ? pf_wall_us() - (int64_t)seconds * 1000000 : INT64_MAX;
+    all.silent_before_us = lease_us ? pf_wall_us() - lease_us : INT64_MAX;
     quiet.each = NULL;
     gc->options = &quiet;
     PF_GOTO(status, done, list_images(&all, err));

@@ -85,6 +85,32 @@ static sluice_status list_file(void *context, const char *path, uint64_t bytes, 
     return op_end(call, err);
 }
 
+typedef struct lease_listing {
+    st_json *json;
+    bool dry_run, is_open;
+} lease_listing;
+
+static sluice_status put_lease(void *context, const co_holder *lease, sluice_error *err)
+{
+    lease_listing *list = context;
+    if (list->dry_run && lease->expires_us <= pf_wall_us()) /* it would be evicted */
+        return SLUICE_OK;
+    if (!list->is_open)
+        op_put_array(list->json, "leases");
+    list->is_open = true;
+    return op_put_holder(list->json, lease, err);
+}
+
+/* Adds "leases" if any remain. */
+static sluice_status put_leases(op_call *call, bool dry_run, sluice_error *err)
+{
+    lease_listing list = {.json = &call->json, .dry_run = dry_run};
+    PF_TRY(co_holders_list_leases(call->graph, NULL, put_lease, &list, err));
+    if (list.is_open)
+        st_json_array_end(list.json);
+    return SLUICE_OK;
+}
+
 static sluice_status run_gc(op_call *call, sluice_error *err)
 {
     const char *age = op_text(call, "older-than");
@@ -121,6 +147,7 @@ static sluice_status run_gc(op_call *call, sluice_error *err)
         op_put_number(json, "in_use", report.in_use);
     op_put_bool(json, "dry_run", dry);
     PF_TRY(op_put_readers(call, err));
+    PF_TRY(put_leases(call, dry, err));
     PF_TRY(op_end(call, err));
     if (report.in_use)
         op_note(call, "warning: files that are in use elsewhere stay in trash/ with their content; close the graph's "

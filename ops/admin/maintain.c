@@ -2,7 +2,7 @@
  * optimize and index, by a pool of workers if the call owns its process.
  */
 #include "adapters/maintain/purge.h"
-#include "coord/control/holders.h"
+#include "ops/admin/readers.h"
 #include "ops/compression.h"
 #include "ops/indexes.h"
 #include "platform/array.h"
@@ -37,21 +37,6 @@ static void put_size(st_json *json, const char *name, const co_maintain_size *si
     st_json_object_end(json);
 }
 
-static sluice_status put_holder(void *context, const co_holder *holder, sluice_error *err)
-{
-    st_json *json = context;
-    (void)err;
-    st_json_object(json);
-    op_put_text(json, "kind", holder->kind);
-    op_put_text(json, "name", holder->name);
-    if (holder->reader && holder->reader->process.pid) {
-        op_put_number(json, "pid", holder->reader->process.pid);
-        op_put_text(json, "process", holder->reader->process.command);
-    }
-    st_json_object_end(json);
-    return SLUICE_OK;
-}
-
 /* `clean`: of a purge; else zero. */
 static sluice_status report_tables(op_call *call, const co_maintain_result *result, const st_reach *clean,
                                    sluice_error *err)
@@ -82,7 +67,7 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
         op_put_number(json, "index_files", built);
     if (clean->incarnation) {
         op_put_array(json, "holders");
-        PF_TRY(co_holders_list(call->graph, clean, put_holder, json, err));
+        PF_TRY(co_holders_list(call->graph, clean, op_put_holder, json, err));
         st_json_array_end(json);
     }
     op_put_operation(call);
