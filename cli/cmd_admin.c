@@ -56,10 +56,13 @@ const cli_command cli_status = {.name = "status",
     "{edge?, indexed: {before.indexed} -> {after.indexed}}\n}"                                                         \
     "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s\n|{index_files?|nothing to do\n}}"                             \
     "{index_files?built {index_files} index {index_files=1?file|files}\n}"
+#define LEASE                                                                                                          \
+    "the lease of a running or killed write ({name}), which expires at {expires}; run gc after that, "                 \
+    "or now with SLUICE_LEASE_SECONDS=0, which makes running writes fail"
 static const char optimize_text[] =
     MAINTAINED "{holders*still held by {kind=reader?{pid?a reader (process {pid}, {process})|a backup or reader}"
                " of {name?{name}|a deleted branch}"
-               "|{kind} {name}}\n}"
+               "|{kind=lease?" LEASE "|{kind} {name}}}\n}"
                "{holders?delete these branches and checkpoints, and let backups and readers finish; "
                "then run `sluice gc GRAPH --keep 1`\n|"
                "{$purge?the history holds the old data until it expires: `sluice gc GRAPH --keep 1`\n}}";
@@ -125,7 +128,8 @@ static const char gc_text[] =
     "}}{damaged?{damaged} damaged log segments were kept; sluice verify lists them\n}"
     "{versions?{dry_run?would delete|deleted} {versions} old versions of objects\n}"
     "{versions_kept?the bucket keeps {versions_kept} old versions" STILL_STORED "s3:DeleteObjectVersion" OR_EXPIRE "}"
-    "{versions_unlisted?the bucket keeps old versions" STILL_STORED "s3:ListBucketVersions" OR_EXPIRE "}" READERS;
+    "{versions_unlisted?the bucket keeps old versions" STILL_STORED "s3:ListBucketVersions" OR_EXPIRE "}" READERS
+    "{leases*files are still held by " LEASE "\n}";
 
 const cli_command cli_gc = {.name = "gc",
                             .operands = "GRAPH",

@@ -117,10 +117,12 @@ static const struct {
     /* Maintenance */
     {"MaintenanceResult", "optimize index ",
      "{commit:?CommitRef,tables:{*:{before:Size,after:Size}},index_files?:int,"
-     "holders?:[{kind:text,name:?text,pid?:int,process?:text}]," OPERATION ",seconds:real,memory_peak:int}", NULL},
+     "holders?:[{kind:text,name:?text,pid?:int,process?:text,expires?:text}]," OPERATION
+     ",seconds:real,memory_peak:int}", NULL},
     {"GcResult", "gc ",
      "{paths?:[text],files:int,bytes:int,attempts:int,generations:int,segments:int,damaged:int,versions?:int,"
-     "versions_kept?:int,versions_unlisted?:bool,in_use?:int,dry_run:bool,readers?:[Reader]}", NULL},
+     "versions_kept?:int,versions_unlisted?:bool,in_use?:int,dry_run:bool,readers?:[Reader],"
+     "leases?:[{kind:text,name:text,expires:text}]}", NULL},
     {"Recovery", "recover ",
      LIST("{id:id,commit:?id,slot:int,kind:?text,stage:?text,classification:?text,action:?text,outcome:?text}", ""),
      NULL},
