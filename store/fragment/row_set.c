@@ -216,7 +216,9 @@ sluice_status st_row_set_add_shifted(st_row_set *set, const st_row_set *from, ui
         at = (window[0] - first) / ST_CONTAINER_ROWS * ST_CONTAINER_ROWS;
         uint32_t rows = count - at < ST_CONTAINER_ROWS ? (uint32_t)(count - at) : ST_CONTAINER_ROWS;
         uint64_t present = st_row_set_count_range(from, first + at, rows);
-        if (present > ST_ROW_WINDOW) {
+        if (present == rows) { /* as for each fragment that an update by column replaces */
+            PF_TRY(st_row_set_add_range(set, at, rows, err));
+        } else if (present > ST_ROW_WINDOW) {
             PF_TRY(add_shifted_bits(set, at >> 16, from, first + at, rows, err));
         } else {
             present = st_row_set_read(from, first + at, window, (uint32_t)present);
