@@ -30,14 +30,17 @@ sluice_status wk_directory_find(wk_directory *directory, uint64_t hash, wk_place
  * UINT64_MAX for none. False: the hash is far ahead or has several entries, so it needs wk_directory_find. */
 static inline bool wk_directory_step(wk_directory *directory, uint64_t hash, uint64_t *ret_row)
 {
-    enum { WALK = 32 };
+    enum { STRIDE = 8, WALK = 4 * STRIDE };
     const st_run_entry *entries = (const void *)directory->map.data;
     uint64_t at = directory->at;
 
     if (at + WALK >= directory->map.length / sizeof *entries || entries[at + WALK].hash <= hash)
         return false;
-    while (entries[at].hash < hash)
-        at++;
+    while (entries[at + STRIDE].hash < hash)
+        at += STRIDE;
+    const st_run_entry *stride = entries + at;
+    for (unsigned i = 0; i < STRIDE; i++) /* a branch on each entry would be mispredicted */
+        at += stride[i].hash < hash;
     directory->at = at;
     *ret_row = entries[at].hash == hash ? entries[at].position : UINT64_MAX;
     return entries[at].hash != hash || (entries[at + 1].hash != hash && *ret_row >> 32 < directory->fragments);

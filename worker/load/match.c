@@ -7,7 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define DIRECTORY_COST 3u /* in walks of all keys */
+#define DIRECTORY_COST 3u   /* in walks of all keys */
+#define SELECTED_MAX   256u /* entries that are matched at a time */
 
 typedef struct matching {
     const wk_match *request;
@@ -101,27 +102,43 @@ static sluice_status match_entry(matching *m, const st_run_entry *entry, uint64_
     return SLUICE_OK;
 }
 
-/* The chunk has one run, so its blocks come in the order of the hashes. */
-static sluice_status match_block(void *context, uint32_t fragment, const st_run_entry *entries, uint64_t count,
-                                 sluice_error *err)
+static sluice_status match_entries(matching *m, const st_run_entry *entries, uint64_t count, sluice_error *err)
 {
-    matching *m = context;
     const wk_match *request = m->request;
-    const uint64_t low = request->low, rows = request->high - low;
+    const uint64_t low = request->low;
 
-    PF_ALWAYS(fragment == 0);
     for (uint64_t i = 0; m->places && i < count; i++)
-        if (entries[i].position - low < rows)
-            __builtin_prefetch(&m->places[entries[i].position - low], 1);
+        __builtin_prefetch(&m->places[entries[i].position - low], 1);
     for (const st_run_entry *entry = entries; entry < entries + count && (m->places || m->count == 0); entry++) {
         uint64_t place = WK_MATCH_NONE;
-        if (entry->position - low >= rows || (request->dead && st_row_set_contains(request->dead, entry->position)))
+        if (request->dead && st_row_set_contains(request->dead, entry->position))
             continue;
         if (m->lookup || !m->places || !wk_directory_step(&m->directory, entry->hash, &place))
             PF_TRY(match_entry(m, entry, &place, err));
         m->count += place != WK_MATCH_NONE;
         if (m->places)
             m->places[entry->position - low] = place;
+    }
+    return SLUICE_OK;
+}
+
+/* The chunk has one run, so its blocks come in the order of the hashes. The slice's entries are scattered among them at
+ * random, so they are selected without a branch. */
+static sluice_status match_block(void *context, uint32_t fragment, const st_run_entry *entries, uint64_t count,
+                                 sluice_error *err)
+{
+    matching *m = context;
+    const uint64_t low = m->request->low, rows = m->request->high - low;
+    st_run_entry selected[SELECTED_MAX];
+
+    PF_ALWAYS(fragment == 0);
+    for (uint64_t i = 0; i < count && (m->places || m->count == 0);) {
+        uint64_t used = 0;
+        for (; i < count && used < SELECTED_MAX; i++) {
+            selected[used] = entries[i];
+            used += entries[i].position - low < rows;
+        }
+        PF_TRY(match_entries(m, selected, used, err));
     }
     return SLUICE_OK;
 }
