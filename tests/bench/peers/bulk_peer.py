@@ -19,7 +19,7 @@ import pyarrow.dataset  # which some peers would import while they are timed
 import pyarrow.parquet
 
 SQL = {
-    "documents": """CREATE TABLE N(id BIGINT PRIMARY KEY, age BIGINT, score DOUBLE, text VARCHAR, v FLOAT[384]);
+    "documents": """CREATE TABLE N(id BIGINT PRIMARY KEY, age BIGINT, score DOUBLE, text VARCHAR);
         INSERT INTO N FROM documents""",
     "records": """CREATE TABLE N(id BIGINT PRIMARY KEY, age BIGINT, score DOUBLE, name VARCHAR);
         INSERT INTO N FROM '@nodes.parquet'; CREATE TABLE E AS FROM '@edges.parquet'""",
@@ -52,19 +52,23 @@ def map_table(path: str) -> pyarrow.Table:
     return pyarrow.ipc.open_file(pyarrow.memory_map(path)).read_all()
 
 
+def map_texts(path: str) -> pyarrow.Table:
+    """The documents without their vectors, which DuckDB and Ladybug would take minutes to load."""
+    return map_table(path).drop_columns("v")
+
+
 def run_duckdb(duckdb: Any, step: str, directory: str, given: str) -> Any:
     with duckdb.connect(directory + "/db", config={"autoinstall_known_extensions": False}) as connection:
         if step == "documents":
-            connection.register("documents", map_table(given))
+            connection.register("documents", map_texts(given))
         row = connection.execute(SQL[step].replace("@", given)).fetchone()
         return row and row[0]
 
 
 def run_ladybug(ladybug: Any, step: str, directory: str, given: str) -> Any:
-    """Its documents lack the vectors, which would take minutes to load."""
     with ladybug.Database(directory + "/db") as database, ladybug.Connection(database) as connection:
         for text in CYPHER[step].replace("@", given).split(";"):
-            parameters = {"documents": map_table(given).drop_columns("v")} if "$" in text else {}
+            parameters = {"documents": map_texts(given)} if "$" in text else {}
             rows = connection.execute(text, parameters).get_all()
         return rows and rows[0][0]
 
