@@ -3,6 +3,7 @@
 are those of reading each file alone."""
 
 import datetime
+import glob
 import gzip
 import json
 import os
@@ -74,6 +75,15 @@ class LargeGroups(Reads):
         self.loads_in_pieces("lists", table, 10)
         self.load("P=hidden", "--ignore-unknown", "--workers", "2")
         self.assertEqual([row["id"] for row in self.rows("P", "G", "--columns", "id")], list(range(9000)))
+
+    def test_row_groups_are_spread_over_the_chunks(self):
+        self.environment["SLUICE_TEST_CHUNK"] = "200000"
+        pq.write_table(wide_rows(9000), self.path("groups"), row_group_size=1000)
+        self.load("P=groups")
+        paths = glob.glob(self.path("G/tables/*/fragments/*.arrow"))
+        sizes = [pyarrow.feather.read_table(path).num_rows for path in paths]
+        self.assertEqual(sum(sizes), 9000)
+        self.assertLessEqual(max(sizes), 1000, sizes)
 
     def test_a_row_group_of_one_page_is_not(self):
         self.environment["SLUICE_TEST_CHUNK"] = "200000"

@@ -205,7 +205,10 @@ static sluice_status add_group(wk_parquet *file, const wk_parquet_group *group, 
     }
     for (uint64_t i = 0; i < pieces; i++) {
         const uint64_t low = first + rows * i / pieces, high = first + rows * (i + 1) / pieces;
-        const st_arrow_batch_place batch = {.at.offset = offset_of(file, low), .first_row = low, .rows = high - low};
+        const uint64_t offset = offset_of(file, low);
+        /* It ends where it begins, so all its rows belong to one chunk. */
+        const st_arrow_batch_place batch = {
+            .at = {.offset = offset, .body = offset}, .first_row = low, .rows = high - low};
         PF_TRY(PF_ARRAY_PUSH(&file->batches, err, batch));
     }
     return PF_ARRAY_PUSH(&file->group_ends, err, first + rows);
