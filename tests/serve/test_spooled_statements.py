@@ -50,7 +50,7 @@ class SpooledStatements(ServeTest):
         text = "--param=text=" + "x" * 20000
         self.done("query", "G", "UNWIND range(1, 200) AS i CREATE (:P {id: i, text: $text})", text)
         used = sum(path.stat().st_blocks * 512 for path in pathlib.Path(self.path("G")).rglob("*"))
-        self.configure({"path": "G", "quota": f"{(used >> 20) + 2}M", "memory": "64M"})
+        self.configure({"path": "G", "quota": f"{(used >> 20) + 2}M", "memory": "64M", "maintenance": False})
         self.serve(env={"SLUICE_TEST_SPOOL": "1"})
 
         def run(statement: str) -> Any:
