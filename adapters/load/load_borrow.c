@@ -6,6 +6,7 @@
 #include "store/read/reader.h"
 #include "worker/load/borrow.h"
 #include "worker/load/matches.h"
+#include "worker/load/row_array.h"
 #include <stdio.h>
 
 #define TASK_ROWS 32768u /* of the sources of a task, at least */
@@ -242,7 +243,7 @@ static sluice_status update_source(load_job *job, uint32_t number, wk_gone *gone
                          .compression = job->spec->options->compression};
     const st_table_list *list = NULL;
     st_row_set *changed = NULL;
-    uint64_t *updates = NULL;
+    pf_extent updates = {0};
     wk_staged thin = {0};
     sluice_status status;
 
@@ -253,9 +254,9 @@ static sluice_status update_source(load_job *job, uint32_t number, wk_gone *gone
     PF_TRY(list_of(job, gone->type, &list, err));
     PF_TRY(input_get(job, gone->type, list, request.keep, err));
     const uint64_t rows = list->fragments[request.source].fragment.rows;
-    PF_TRY(PF_RESIZE(updates, rows, err));
-    request.updates = updates;
-    PF_GOTO(status, done, gather_updates(state, request.source, updates, rows, err));
+    PF_TRY(wk_row_array_new(rows, sizeof *request.updates, &updates, err));
+    request.updates = updates.data;
+    PF_GOTO(status, done, gather_updates(state, request.source, updates.data, rows, err));
     PF_GOTO(status, done, st_row_set_new(&changed, err));
     PF_GOTO(status, done, wk_borrow_update(&request, changed, gone, &thin, err));
     if (wk_is_thin(&thin) && gone->type->unique_count > 0) /* no other probe can refuse an updated node */
@@ -265,7 +266,7 @@ static sluice_status update_source(load_job *job, uint32_t number, wk_gone *gone
 done:
     wk_staged_free(&thin);
     st_row_set_free(changed);
-    free(updates);
+    wk_row_array_free(&updates);
     return status;
 }
 

@@ -15,6 +15,7 @@
 #include "worker/ingest/rows.h"
 #include "worker/load/borrow.h"
 #include "worker/load/complete.h"
+#include "worker/load/row_array.h"
 #include <stdio.h>
 
 #define SLICE_PIECES 8u /* full ones, whose rows are copied into one fragment */
@@ -273,14 +274,16 @@ static sluice_status update_range(update_task *own, piece_range range, sluice_er
     const uint64_t room = range.borrows ? own->type->reader->list.fragments[source].fragment.rows : range.rows;
     given_rows given = {own, range, .number = ordinal * 2 * WK_SINK_NAMES,
                         .staged = {.table = own->type->def->table, .records = range.rows}};
+    pf_extent matches = {0}, records = {0};
     sluice_status status;
     (void)snprintf(given.stem, sizeof given.stem, "given-%u-%u" PF_TRANSIENT, own->job.write->plan_number,
                    (unsigned)ordinal);
     (void)snprintf(given.absent_name, sizeof given.absent_name, "%s-absent", given.stem);
-    PF_TRY(PF_RESIZE(given.matches, room, err));
-    memset(given.matches, 0xff, room * sizeof *given.matches);
+    PF_TRY(wk_row_array_new(room, sizeof *given.matches, &matches, err));
+    given.matches = memset(matches.data, 0xff, matches.bytes);
     if (st_type_declares_unique(own->type->def))
-        PF_GOTO(status, done, PF_NEW(given.records, room, err));
+        PF_GOTO(status, done, wk_row_array_new(room, sizeof *given.records, &records, err));
+    given.records = records.data;
     PF_GOTO(status, done, stage_given(&given, err));
     if (!mut_failed(&own->job))
         PF_GOTO(status, done, (range.borrows ? borrow_columns : copy_rows)(own, &given, err));
@@ -288,8 +291,8 @@ static sluice_status update_range(update_task *own, piece_range range, sluice_er
     status = remove_side_file(own, given.staged.add.fragment.name, err);
 done:
     wk_staged_free(&given.staged);
-    free(given.matches);
-    free(given.records);
+    wk_row_array_free(&matches);
+    wk_row_array_free(&records);
     return status;
 }
 

@@ -7,7 +7,10 @@ from pathlib import Path
 
 import support.package  # noqa: F401  isort: skip
 
+import numpy
 import pyarrow as pa
+import pyarrow.feather
+import pyarrow.parquet
 from load.test_borrowing import thin_files
 from load.test_redo import LONG, Racing, Row, text
 from support.program import main, seed_of_run
@@ -129,6 +132,20 @@ class Nights(Table):
 
     def test_fragments_that_no_update_touches_are_merged(self) -> None:
         self.run_nights(scores_new_rows=False)
+
+
+class LargeSource(Table):
+    def test_memory_does_not_grow_with_its_rows(self) -> None:
+        ids = numpy.arange(3_600_000)
+        rows = pa.table({"id": ids, "text": pa.repeat("", len(ids))})
+        options = {"use_dictionary": ["text"], "column_encoding": {"id": "DELTA_BINARY_PACKED"}}
+        pyarrow.parquet.write_table(rows, self.path("rows.parquet"), **options)  # so small that it makes one fragment
+        pyarrow.feather.write_feather(pa.table({"id": ids[::4], "score": ids[::4]}), self.path("scores.arrow"))
+        self.done("load", "G", "P=rows.parquet")
+        self.done("load", "G", "P=scores.arrow", "--mode", "upsert", "--memory", "36M")
+        self.assertEqual(len(thin_files(self.location)), 1)
+        scores = self.graph.to_arrow("P", columns=["score"])["score"].drop_null()
+        self.assertTrue(numpy.array_equal(scores.to_numpy(), ids[::4]))
 
 
 class GrownBatches(Table):

@@ -16,6 +16,7 @@
 #include "store/state/thin.h"
 #include "worker/load/borrow_pause.h"
 #include "worker/load/overlay.h"
+#include "worker/load/row_array.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -63,6 +64,7 @@ typedef struct borrowing {
     uint64_t first; /* position of the overlay's batch */
     /* From the first pass: */
     bool *row_changes, *column_changes;
+    pf_extent row_flags; /* holds `row_changes` */
     uint64_t changed_rows;
     uint64_t batch_rows; /* the most of any batch */
     value_bytes *sizes;  /* per property */
@@ -81,9 +83,21 @@ typedef struct borrowing {
 
 /* ---- whether to borrow ---- */
 
+/* What does not fit into memory takes up to two temporary files of its size. Copying the rows needs none. */
+static bool has_room_for(uint64_t bytes)
+{
+    pf_scratch *scratch = NULL;
+
+    if (bytes <= pf_memory_part(VALUES_PART, 0, UINT64_MAX))
+        return true;
+    const bool has_room = pf_allowance_left() / 3 >= bytes && pf_scratch_open(&scratch, NULL) == SLUICE_OK;
+    pf_scratch_close(scratch);
+    return has_room;
+}
+
 bool wk_may_borrow_from(const st_edit_add *source, uint64_t rows)
 {
-    if (source->fragment.attached || rows == 0)
+    if (source->fragment.attached || rows == 0 || !has_room_for(source->fragment.rows * sizeof(uint64_t)))
         return false;
     return st_thin_is_forced() || (rows * CHANGED_PART >= source->fragment.rows &&
                                    (source->borrows.count > 0 || source->fragment.bytes >= SOURCE_BYTES_MIN));
@@ -129,18 +143,6 @@ static sluice_status is_worthwhile(borrowing *b, bool *ret_worthwhile, sluice_er
     return SLUICE_OK;
 }
 
-/* A batch that does not fit into memory is in up to two temporary files while it is written. A copy needs none. */
-static bool has_room_for_batch(uint64_t bytes)
-{
-    pf_scratch *scratch = NULL;
-
-    if (bytes <= pf_memory_part(VALUES_PART, 0, UINT64_MAX))
-        return true;
-    const bool has_room = pf_allowance_left() / 3 >= bytes && pf_scratch_open(&scratch, NULL) == SLUICE_OK;
-    pf_scratch_close(scratch);
-    return has_room;
-}
-
 static bool is_too_large(const borrowing *b, const st_fragment_form *form)
 {
     uint64_t batch = 0, compressed = 0, all = 0;
@@ -153,8 +155,7 @@ static bool is_too_large(const borrowing *b, const st_fragment_form *form)
         if (form->compression == ST_COMPRESSION_ON && st_vector_length(b->type->properties[i].type) == 0)
             compressed += b->sizes[i].largest_batch;
     }
-    return batch > BATCH_BYTES_MAX || compressed > COMPRESSED_BYTES_MAX || all > FILE_BYTES_MAX ||
-           !has_room_for_batch(batch);
+    return batch > BATCH_BYTES_MAX || compressed > COMPRESSED_BYTES_MAX || all > FILE_BYTES_MAX || !has_room_for(batch);
 }
 
 /* The name of a file begins with the id of the attempt that wrote it. */
@@ -311,7 +312,8 @@ static sluice_status compare(borrowing *b, st_row_set *changed, sluice_error *er
         if (st_fragment_batch_rows(fragment, batch) > b->batch_rows)
             b->batch_rows = st_fragment_batch_rows(fragment, batch);
     PF_TRY(PF_NEW(b->numbers, b->batch_rows, err));
-    PF_TRY(PF_NEW(b->row_changes, b->source->fragment.rows, err));
+    PF_TRY(wk_row_array_new(b->source->fragment.rows, sizeof *b->row_changes, &b->row_flags, err));
+    b->row_changes = b->row_flags.data;
     PF_TRY(PF_NEW(b->sizes, b->type->property_count, err));
     PF_TRY(PF_NEW(b->column_changes, b->type->property_count, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++, b->first += b->overlay.rows) {
@@ -634,7 +636,7 @@ static void close_all(borrowing *b)
         wk_sink_close(b->runs[i].sink);
     st_thin_free(b->writer);
     wk_overlay_close(&b->overlay);
-    free(b->row_changes);
+    wk_row_array_free(&b->row_flags);
     free(b->column_changes);
     free(b->sizes);
     free(b->columns);

@@ -10,7 +10,7 @@
  *   1. A changed row has the values that complete.h would give it.
  *   2. Every other position has the source's values and commit, so the commit can carry it over (adapters/common/carry.h).
  *
- * Memory is a few words for each row of the source; large batches of values spill.
+ * Large batches of values spill, and so do the arrays with an item for each row of the source (row_array.h).
  * Crash rule: the files are synced, but not their directories. They are litter of the attempt until a commit names them.
  */
 #ifndef WORKER_LOAD_BORROW_H
