@@ -201,6 +201,13 @@ class Processes(ProgramTest):
             self.environment["SLUICE_NO_ATTACH"] = "1"
             self.run_storm(Storm(self, seed_of_run() + number), 8 if LONG else 1)
 
+    def update_until_done(self, storm: Storm, updates: list[str]) -> None:
+        """Repeats each update after a kill or a conflict."""
+        for number, update in enumerate(updates):
+            self.assertTrue(any(storm.command(*update.split()).code == 0 for _ in range(50)), update)
+            if number % 4 == 0:
+                storm.commands(0, 1, ())
+
     def run_storm(self, storm: Storm, scale: int) -> None:
         """The checker ignores the scores, but sees any register that an update has carried with a stale value."""
         registers = {"key": "id", "properties": {**SCHEMA["nodes"]["R"]["properties"], "score": "int64?"}}
@@ -215,10 +222,10 @@ class Processes(ProgramTest):
         self.done(*updates.pop().split())
         self.assertTrue(list_thin(self.path("G")))
         upkeep = ("optimize G", "optimize G --purge", "gc G") * scale
-        work = [(storm.commands, 0, scale, updates), (storm.commands, scale, 0, upkeep)]
+        work = [(self.update_until_done, storm, updates), (storm.commands, scale, 0, upkeep)]
         storm.run(work + [(storm.embedded, 10 * scale)] * 2, 3 * scale)
         storm.judge()
-        self.assertEqual(len({row["score"] for row in self.rows("R") if row["id"] > 0}), 1)
+        self.assertEqual({row["score"] for row in self.rows("R") if row["id"] > 0}, {len(updates) - 1})
 
 
 if __name__ == "__main__":
