@@ -6,6 +6,7 @@
 #include "platform/files/user_file.h"
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
+#include "platform/volume/free_space.h"
 #include "store/arrow/bits.h"
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
@@ -90,7 +91,8 @@ static bool has_room_for(uint64_t bytes)
 
     if (bytes <= pf_memory_part(VALUES_PART, 0, UINT64_MAX))
         return true;
-    const bool has_room = pf_allowance_left() / 3 >= bytes && pf_scratch_open(&scratch, NULL) == SLUICE_OK;
+    const bool has_room = pf_allowance_left() / 3 >= bytes && pf_scratch_open(&scratch, NULL) == SLUICE_OK &&
+                          pf_descriptor_free_bytes(pf_scratch_descriptor(scratch)) / 3 >= bytes;
     pf_scratch_close(scratch);
     return has_room;
 }
