@@ -2,6 +2,7 @@
  * The spellings of lists, numbers and bools in GraphML and GEXF (xml_values.h).
  */
 #include "ops/formats/xml_values.h"
+#include "platform/check.h"
 #include <math.h>
 
 #define EXACT_MAX (INT64_C(1) << 53) /* float64 holds all integers up to here */
@@ -52,6 +53,14 @@ sluice_status imp_requote_first_item(imp_sink *sink, wk_name *list)
     return SLUICE_OK;
 }
 
+/* Callers search a value as a C string. */
+static wk_name terminate_text(char room[ST_SCALAR_TEXT_MAX], size_t length)
+{
+    PF_ALWAYS(length < ST_SCALAR_TEXT_MAX);
+    room[length] = '\0';
+    return (wk_name){room, length};
+}
+
 /* Spells a bool or number as the loader reads it, in `room` if needed. Returns its bits of imp_sink.misfits. */
 uint8_t imp_respell_scalar(const char *type, wk_name *value, char room[ST_SCALAR_TEXT_MAX])
 {
@@ -72,7 +81,7 @@ uint8_t imp_respell_scalar(const char *type, wk_name *value, char room[ST_SCALAR
     if (memchr(value->text, 'p', value->length)) /* graph-tool's 0x1.8p+1; a locale with a decimal comma refuses it */
         number = strtod(value->text, &end);
     if (end == value->text + value->length)
-        *value = (wk_name){room, st_format_f64(number, room)};
+        *value = terminate_text(room, st_format_f64(number, room));
     else if (st_parse_f64(value->text, value->length, &number) != ST_PARSE_OK ||
              (type[0] == 'i' && strspn(value->text, "+-0123456789") == value->length))
         return NO_INT64 | NO_FLOAT64;
@@ -80,6 +89,6 @@ uint8_t imp_respell_scalar(const char *type, wk_name *value, char room[ST_SCALAR
         return 0;
     if (number != trunc(number) || fabs(number) >= (double)EXACT_MAX)
         return NO_INT64;
-    *value = (wk_name){room, st_format_i64((int64_t)number, room)};
+    *value = terminate_text(room, st_format_i64((int64_t)number, room));
     return 0;
 }
