@@ -420,13 +420,20 @@ static sluice_status collect_task(void *context, uint32_t index, co_result *resu
     return st_row_set_add_range(table->updating, first_add, table->edit.add_count - first_add, err);
 }
 
+static bool fits_last_slice(const update_phase *phase, size_t piece)
+{
+    const mut_piece *pieces = phase->spool->pieces.items;
+    if (phase->tasks.count == 0)
+        return false;
+    const piece_range *last = &phase->tasks.items[phase->tasks.count - 1];
+    return !last->borrows && pieces[last->first].type == pieces[piece].type && fits_slice(phase->spool, last);
+}
+
 /* The pieces of one fragment join the last slice of their type, as far as they fit. */
 static sluice_status add_to_slices(update_phase *phase, piece_range range, sluice_error *err)
 {
-    const mut_piece *pieces = phase->spool->pieces.items;
     for (size_t at = range.first; at < range.end; at++) {
-        const piece_range *last = phase->tasks.count > 0 ? &phase->tasks.items[phase->tasks.count - 1] : NULL;
-        if (!last || last->borrows || pieces[last->first].type != pieces[at].type || !fits_slice(phase->spool, last))
+        if (!fits_last_slice(phase, at))
             PF_TRY(PF_ARRAY_PUSH(&phase->tasks, err, (piece_range){.first = at, .end = at}));
         extend_range(phase->spool, &phase->tasks.items[phase->tasks.count - 1]);
     }
