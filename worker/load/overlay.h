@@ -57,7 +57,9 @@ void wk_overlay_prefetch(const wk_overlay *overlay, const uint64_t *codes, uint6
 
 static inline st_datum wk_overlay_cell(const st_column *column, uint64_t row)
 {
-    return st_column_is_null(column, row) ? (st_datum){0} : st_column_datum(column, row);
+    if (st_column_is_null(column, row))
+        return (st_datum){0};
+    return st_column_datum(column, row);
 }
 
 #endif
