@@ -108,6 +108,10 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     uint32_t keys[2];    /* the column of a node's key, or those of the endpoints */
     bool by_position[2]; /* the endpoint is the number of a node's row */
     uint32_t first_position[2];
+    uint32_t target_field; /* the heading "to", or that of a node's key; IMP_NONE */
+    char form;             /* of the references in that field (ops/import/links.h); 0: it is taken as it is */
+    const char *to_column; /* of the target, that they refer to; NULL: its key */
+    struct imp_lookup *lookup;
     imp_stream *stream; /* NULL: the loader reads the table itself */
 } imp_mapping;
 
@@ -156,6 +160,7 @@ struct imp_job {
     imp_stream *streams;
     size_t stream_count;
     size_t pending; /* bytes that streams hold in memory */
+    struct imp_lookup *lookups;
     imp_key *keys;
     uint64_t key_count, key_room;
     uint32_t sets;
@@ -251,6 +256,13 @@ sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_
 sluice_status imp_key_get(imp_job *job, uint32_t set, imp_key **ret_entry, sluice_error *err); /* old or new */
 sluice_status imp_key_insert(imp_job *job, imp_key key, imp_key **ret_entry,
                              sluice_error *err); /* likewise, by its digest */
+/* Each row that the graph has of a type, if any: the endpoints of edges, or the key of nodes and then `property`, which may be NULL. */
+typedef sluice_status imp_stored_fn(imp_job *job, void *context, const st_batch *batch, uint64_t row,
+                                    sluice_error *err);
+sluice_status imp_scan_stored(imp_job *job, const char *type, const char *property, imp_stored_fn *each, void *context,
+                              sluice_error *err);
+sluice_status imp_key_of_stored(imp_job *job, const st_column *members, uint32_t count, uint64_t row,
+                                sluice_error *err); /* sets job->key */
 sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err);
 void imp_keys_clear(imp_job *job);
 

@@ -139,28 +139,51 @@ sluice_status imp_key_insert(imp_job *job, imp_key key, imp_key **ret_entry, slu
     return SLUICE_OK;
 }
 
-static sluice_status add_scanned(imp_job *job, st_scan *scan, uint32_t members, uint32_t set, sluice_error *err)
+/* ---- keys that the graph has ---- */
+
+sluice_status imp_key_of_stored(imp_job *job, const st_column *members, uint32_t count, uint64_t row, sluice_error *err)
+{
+    job->key.length = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        PF_TRY(st_value_text(&members[i], row, &job->key, err));
+        PF_TRY(pf_buffer_append(&job->key, "", 1, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status visit_rows(imp_job *job, st_scan *scan, imp_stored_fn *each, void *context, sluice_error *err)
 {
     for (;;) {
         const st_batch *batch = NULL;
-        imp_key *added;
         PF_TRY(op_check_cancelled(job->call, err));
         PF_TRY(st_scan_next(scan, &batch, err));
         if (!batch)
             return SLUICE_OK;
-        for (uint64_t row = 0; row < batch->rows; row++) {
-            job->key.length = 0;
-            for (uint32_t i = 0; i < members; i++) {
-                PF_TRY(st_value_text(&batch->columns[i], row, &job->key, err));
-                PF_TRY(pf_buffer_append(&job->key, "", 1, err));
-            }
-            PF_TRY(imp_key_add(job, set, &added, err));
-        }
+        for (uint64_t row = 0; row < batch->rows; row++)
+            PF_TRY(each(job, context, batch, row, err));
     }
 }
 
-sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err)
+/* Returns their number; 0 if the type lacks one. */
+static uint32_t list_scanned_columns(const st_type_def *type, const char *property, uint32_t *columns)
 {
+    const int at = property ? st_type_find_property(type, property) : 0;
+
+    if (type->edge) {
+        memcpy(columns, (uint32_t[]){0, 1}, 2 * sizeof *columns);
+        return 2;
+    }
+    if (type->key_count == 0 || at < 0)
+        return 0;
+    memcpy(columns, type->key, type->key_count * sizeof *columns);
+    columns[type->key_count] = (uint32_t)at;
+    return type->key_count + (property != NULL);
+}
+
+sluice_status imp_scan_stored(imp_job *job, const char *type, const char *property, imp_stored_fn *each, void *context,
+                              sluice_error *err)
+{
+    uint32_t columns[ST_KEY_MEMBERS_MAX + 1];
     st_snapshot *snapshot = NULL;
     st_scan *scan = NULL;
     sluice_status status = SLUICE_OK;
@@ -170,12 +193,26 @@ sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sl
     PF_TRY(imp_snapshot(job, &snapshot, err));
     const st_type_def *known =
         st_schema_find(st_snapshot_view(snapshot)->schema, type); /* may be newer than the base */
-    if (!known || known->edge || known->key_count == 0)
+    const uint32_t count = known ? list_scanned_columns(known, property, columns) : 0;
+    if (count == 0)
         goto done;
-    PF_GOTO(status, done, st_scan_open(snapshot, known, known->key, known->key_count, &scan, err));
-    status = add_scanned(job, scan, known->key_count, set, err);
+    PF_GOTO(status, done, st_scan_open(snapshot, known, columns, count, &scan, err));
+    status = visit_rows(job, scan, each, context, err);
 done:
     st_scan_close(scan);
     st_snapshot_close(snapshot);
     return status;
+}
+
+static sluice_status add_stored_key(imp_job *job, void *set, const st_batch *batch, uint64_t row, sluice_error *err)
+{
+    imp_key *added;
+
+    PF_TRY(imp_key_of_stored(job, batch->columns, batch->column_count, row, err));
+    return imp_key_add(job, *(const uint32_t *)set, &added, err);
+}
+
+sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err)
+{
+    return imp_scan_stored(job, type, NULL, add_stored_key, &set, err);
 }

@@ -10,10 +10,8 @@
  * also if none is new. */
 sluice_status imp_imply_replaced(imp_inference *in, sluice_error *err);
 
-/* These follow imp_split, for a graph that exists. */
+/* This follows imp_split, for a graph that exists. */
 
-/* Refuses an upsert that would leave a row with the edge of its former foreign key. */
-sluice_status imp_check_links(imp_job *job, sluice_error *err);
 /* A sync of labelled rows covers only the types that their labels name. Refuses a file without rows if that spares
  * stored rows. *ret_warning names such rows, or is NULL; the job owns it. */
 sluice_status imp_check_labels(imp_job *job, const char **ret_warning, sluice_error *err);

@@ -156,6 +156,15 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
     return SLUICE_OK;
 }
 
+/* The nodes that --create-nodes makes have only their key. */
+static sluice_status allow_bare_nodes(const imp_job *job, st_type_def *type, sluice_error *err)
+{
+    for (uint32_t i = 0; imp_evolves(job) && i < type->property_count; i++)
+        if (!st_type_key_has(type, i) && !type->properties[i].default_value.present)
+            PF_TRY(wk_loosen(type, i, type->properties[i].type, true, err));
+    return SLUICE_OK;
+}
+
 static bool has_changed(const st_type_def *before, const st_type_def *after)
 {
     bool same =
@@ -185,6 +194,9 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
         IMP_EACH (const imp_pair, pair, group->pairs)
             PF_TRY(add_target(in, group, job->grown, pair->name, &scratch, err));
     }
+    IMP_EACH (const imp_type, node, in->types)
+        if (node->known && node->implied)
+            PF_TRY(allow_bare_nodes(job, find_type(job->grown, node->name), err));
     sluice_status status = imp_scan_groups(in, in->limit, fit_row, err);
     st_converter_free(&scratch);
     for (uint32_t i = 0; i < job->base->type_count && status == SLUICE_OK; i++)

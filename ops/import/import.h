@@ -71,6 +71,7 @@ void imp_plan_put_options(st_json *json, const imp_table *table);
 sluice_status imp_plan_bind(imp_job *job, sluice_error *err);
 sluice_status imp_plan_indent(const imp_job *job, pf_buffer *text, sluice_error *err);
 sluice_status imp_split(imp_job *job, sluice_error *err);
+bool imp_selects(const imp_job *job, const imp_table *table, const imp_mapping *mapping); /* the current row */
 /* Loads its result. A sync or overwrite spares the other labels of shared types. */
 sluice_status imp_load_split(imp_job *job, co_load_result *result, sluice_error *err);
 /* Appends a CSV field and a comma. */

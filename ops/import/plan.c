@@ -1,6 +1,7 @@
 /*
  * Reads a plan (docs/guides/importing.md): the options of its inputs, its schema and its mappings. Unknown members are errors.
  */
+#include "ops/import/links.h"
 #include "ops/import/survey.h"
 #include "platform/files/path.h"
 #include "store/schema/extra.h"
@@ -392,6 +393,8 @@ static sluice_status bind_columns(imp_job *job, imp_table *table, const st_node 
         mapping->types[i] = property < 0 ? ST_STRING : type->properties[property].type;
         if (strcmp(name, key) == 0 || strcmp(name, "to") == 0)
             mapping->keys[strcmp(name, key) != 0] = mapping->sources[i];
+        if (strcmp(name, type->edge ? "to" : key) == 0)
+            mapping->target_field = i;
     }
     return SLUICE_OK;
 }
@@ -413,6 +416,25 @@ static sluice_status bind_positions(imp_job *job, const st_node *node, imp_mappi
     return SLUICE_OK;
 }
 
+static sluice_status bind_references(imp_job *job, const st_node *node, imp_mapping *mapping, sluice_error *err)
+{
+    const st_node *items = op_member(node, "items"), *column = op_member(node, "to_column");
+    const st_type_def *type = mapping->type, *target = type->edge ? &job->schema->types[type->to] : NULL;
+
+    if (!items && !column)
+        return SLUICE_OK;
+    mapping->form = items ? imp_form_parse((wk_name){items->text, items->length}) : (char)IMP_FORM_ONE;
+    if (!mapping->form)
+        return refuse(job, items, "expected \"one\", \"list\" or a separator", err);
+    if (mapping->target_field == IMP_NONE || mapping->by_endpoints || mapping->by_position[1] ||
+        !(target || (mapping->if_missing && !column)))
+        return refuse(job, items ? items : column, "it needs a column \"to\" that refers to nodes of one type", err);
+    if (column && (target->key_count > 1 || st_type_find_property(target, column->text) < 0))
+        return refuse(job, column, "expected a property of the target, whose key has one column", err);
+    mapping->to_column = column ? column->text : NULL;
+    return SLUICE_OK;
+}
+
 /* In a given plan, a mapping without columns is an oversight unless its input ignores them all. */
 static bool needs_columns(const imp_job *job, const imp_table *table)
 {
@@ -429,13 +451,16 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
                                      {"where", ST_NODE_OBJECT, false},       {"labels", ST_NODE_STRING, false},
                                      {"distinct", ST_NODE_BOOL, false},      {"if_missing", ST_NODE_BOOL, false},
                                      {"by_endpoints", ST_NODE_BOOL, false},  {"from_position", ST_NODE_NUMBER, false},
-                                     {"to_position", ST_NODE_NUMBER, false}, {0}};
+                                     {"to_position", ST_NODE_NUMBER, false}, {"items", ST_NODE_STRING, false},
+                                     {"to_column", ST_NODE_STRING, false},   {0}};
 
     PF_TRY(check_object(job, node, members, err));
-    *mapping =
-        (imp_mapping){st_schema_find(job->schema, op_member_text(node, "type")), .keys = {IMP_NONE, IMP_NONE},
-                      .distinct = op_member_bool(node, "distinct"), .if_missing = op_member_bool(node, "if_missing"),
-                      .by_endpoints = op_member_bool(node, "by_endpoints")};
+    *mapping = (imp_mapping){st_schema_find(job->schema, op_member_text(node, "type")),
+                             .keys = {IMP_NONE, IMP_NONE},
+                             .distinct = op_member_bool(node, "distinct"),
+                             .if_missing = op_member_bool(node, "if_missing"),
+                             .by_endpoints = op_member_bool(node, "by_endpoints"),
+                             .target_field = IMP_NONE};
     if (!mapping->type)
         return refuse(job, op_member(node, "type"), "neither the graph nor the plan's schema has this type", err);
     mapping->as_is = !op_member(node, "columns");
@@ -458,6 +483,7 @@ static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node 
     if (mapping->by_endpoints && (!mapping->type->edge || mapping->keys[0] == IMP_NONE || mapping->keys[1] == IMP_NONE))
         return refuse(job, node, "by_endpoints is for edges with the columns from and to", err);
     PF_TRY(bind_positions(job, node, mapping, err));
+    PF_TRY(bind_references(job, node, mapping, err));
     const st_node *where = op_member(node, "where");
     if (mapping->count == 0 && table->count > 0 && (needs_columns(job, table) || where || table->json))
         return refuse(job, node, "it maps no column", err);

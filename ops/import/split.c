@@ -3,6 +3,7 @@
  * workers read the file. The rows of other mappings are extracted here (worker/ingest/format_mapped.c), nodes before
  * edges, so a table is read at most twice however many types it holds.
  */
+#include "ops/import/links.h"
 #include "ops/import/survey.h"
 #include "store/schema/labels.h"
 #include "store/value/scalar.h"
@@ -78,8 +79,8 @@ static sluice_status try_in_place(imp_job *job, imp_table *table, const imp_mapp
         return SLUICE_OK;
     }
     if (mapping->where_count || mapping->distinct || mapping->if_missing || mapping->by_endpoints ||
-        mapping->by_position[0] || mapping->by_position[1] || mapping->has_labels || table->partitions ||
-        table->document || table->envelope || table->as_text)
+        mapping->by_position[0] || mapping->by_position[1] || mapping->has_labels || mapping->form ||
+        table->partitions || table->document || table->envelope || table->as_text)
         return SLUICE_OK;
     IMP_NEW(job, headings, table->count + 1);
     for (uint32_t i = 0; i < mapping->count; i++) {
@@ -244,14 +245,19 @@ static sluice_status end_row(imp_job *job, const imp_table *table, const imp_map
     return imp_stream_put(mapping->stream, job->key.data, job->key.length, err);
 }
 
-static sluice_status extract(splitter *s, const imp_table *table, const imp_mapping *mapping, sluice_error *err)
+/* `target` replaces the cell of the mapping's target field; NULL. */
+static sluice_status extract_row(splitter *s, const imp_table *table, const imp_mapping *mapping, const wk_cell *target,
+                                 sluice_error *err)
 {
     imp_job *job = s->job;
     uint32_t type = number_of(job, mapping->type);
+    /* A list may repeat an item, but a type with a key has one edge for each pair. */
+    const bool distinct = mapping->distinct || (mapping->form > IMP_FORM_ONE && mapping->type->edge &&
+                                                mapping->type->identity == ST_EDGE_KEYED);
     imp_key *added = NULL;
 
     if (s->key_sets[type] && imp_has_value(table, mapping->keys[0])) {
-        PF_TRY(imp_key_set(job, &table->cells[mapping->keys[0]], key_type(mapping->type), err));
+        PF_TRY(imp_key_set(job, target ? target : &table->cells[mapping->keys[0]], key_type(mapping->type), err));
         PF_TRY(imp_key_add(job, s->key_sets[type], &added, err));
         memset(s->sought[type], 0, sizeof *s->sought);
     }
@@ -261,7 +267,7 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
     if (!mapping->stream || (mapping->if_missing && !added))
         return SLUICE_OK;
     for (uint32_t i = 0; i < mapping->count; i++) {
-        const wk_cell *cell = &table->cells[mapping->sources[i]];
+        const wk_cell *cell = target && i == mapping->target_field ? target : &table->cells[mapping->sources[i]];
         if (cell->kind == WK_CELL_ABSENT && job->options.mode == CO_LOAD_UPSERT)
             return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX,
                             "give it a value or null, or use flat JSON Lines of one type", err,
@@ -277,7 +283,7 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
     }
     if (s->numbered[type].wanted)
         PF_TRY(number_row(job, &s->numbered[type], table, mapping, err));
-    if (mapping->distinct) {
+    if (distinct) {
         size_t length = job->key.length;
         for (uint32_t i = 0; i < mapping->count; i++) /* another file may have other columns */
             PF_TRY(pf_buffer_append(&job->key, mapping->headings[i].text, mapping->headings[i].length + 1, err));
@@ -288,13 +294,57 @@ static sluice_status extract(splitter *s, const imp_table *table, const imp_mapp
     job->missing_nodes += mapping->if_missing;
     /* A retry stores nothing, and an older release's receipt has the digest of unmarked rows (retry.c). */
     const bool marks_absent = job->options.mode == CO_LOAD_SYNC && !job->repeats;
-    return mapping->distinct && !added ? SLUICE_OK : end_row(job, table, mapping, marks_absent, err);
+    return distinct && !added ? SLUICE_OK : end_row(job, table, mapping, marks_absent, err);
+}
+
+/* Has the loader reject the current record, so that it counts and is reported like any other bad row. */
+static sluice_status put_rejected(imp_job *job, const imp_table *table, const imp_mapping *mapping,
+                                  const wk_fault *fault, sluice_status code, sluice_error *err)
+{
+    pf_buffer *row = &job->key;
+
+    row->length = 0;
+    PF_TRY(imp_put_field(row, table->record.text, table->record.length, true, err));
+    PF_TRY(imp_put_field(row, fault->text, strlen(fault->text), true, err));
+    PF_TRY(pf_buffer_append_format(row, err, "!%llu", (unsigned long long)table->line));
+    if (code != SLUICE_INPUT_SYNTAX)
+        PF_TRY(pf_buffer_append_format(row, err, ":%d", (int)code));
+    PF_TRY(pf_buffer_append(row, "\n", 1, err));
+    return imp_stream_put(mapping->stream, row->data, row->length, err);
+}
+
+typedef struct linked_row {
+    splitter *splitter;
+    const imp_table *table;
+    const imp_mapping *mapping;
+} linked_row;
+
+static sluice_status extract_target(void *context, const wk_cell *key, const wk_fault *fault, sluice_error *err)
+{
+    const linked_row *row = context;
+    imp_job *job = row->splitter->job;
+
+    if (key)
+        return extract_row(row->splitter, row->table, row->mapping, key, err);
+    if (job->options.skip_bad_rows)
+        return put_rejected(job, row->table, row->mapping, fault, fault->code, err);
+    return imp_fail(row->table, row->table->line, fault->code,
+                    job->options.mode == CO_LOAD_SYNC
+                        ? "correct the reference or the nodes"
+                        : "correct the reference or the nodes, or add --on-error skip to skip such edges",
+                    err, "%s", fault->text);
+}
+
+static sluice_status extract(splitter *s, const imp_table *table, const imp_mapping *mapping, sluice_error *err)
+{
+    return mapping->form
+               ? imp_each_target(s->job, table, mapping, extract_target, &(linked_row){s, table, mapping}, err)
+               : extract_row(s, table, mapping, NULL, err);
 }
 
 /* Passes a malformed record on to the loader once, unless the loader reads the file itself. */
 static sluice_status extract_malformed(splitter *s, const imp_table *table, sluice_error *err)
 {
-    pf_buffer *row = &s->job->key;
     const imp_mapping *first = table->mappings;
 
     for (uint32_t i = 0; i < table->mapping_count; i++)
@@ -307,19 +357,15 @@ static sluice_status extract_malformed(splitter *s, const imp_table *table, slui
             return SLUICE_OK;
     if ((first->type->edge || first->if_missing) != s->second_pass)
         return SLUICE_OK;
-    row->length = 0;
-    PF_TRY(imp_put_field(row, table->record.text, table->record.length, true, err));
-    PF_TRY(imp_put_field(row, table->fault->text, strlen(table->fault->text), true, err));
-    PF_TRY(pf_buffer_append(row, "!", 1, err));
-    return end_row(s->job, table, first, false, err);
+    return put_rejected(s->job, table, first, table->fault, SLUICE_INPUT_SYNTAX, err);
 }
 
-static bool selects(const imp_job *job, const imp_table *table, const imp_mapping *mapping)
+bool imp_selects(const imp_job *job, const imp_table *table, const imp_mapping *mapping)
 {
     for (const imp_condition *c = mapping->where; c < mapping->where + mapping->where_count; c++) {
         const wk_cell *cell = &table->cells[c->column];
         bool valued = imp_has_value(table, c->column);
-        if (mapping->type->edge && c->column == mapping->keys[1] &&
+        if (mapping->type->edge && !mapping->form && c->column == mapping->keys[1] &&
             key_type(&job->schema->types[mapping->type->to]) != ST_STRING)
             valued &= !imp_is_null_word(cell);
         if (valued == (c->value->kind == ST_NODE_NULL) ||
@@ -384,7 +430,7 @@ static sluice_status split_row(void *context, imp_table *table, sluice_error *er
     s->rows++;
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         int found = 0;
-        if (lacks_source(s, m) || !selects(s->job, table, m))
+        if (lacks_source(s, m) || !imp_selects(s->job, table, m))
             continue;
         selected = true;
         mark_used(table, m, s->rows);
@@ -506,17 +552,20 @@ static sluice_status extract_matrix_nodes(splitter *s, imp_table *table, const i
 
 static sluice_status split_table(splitter *s, imp_table *table, sluice_error *err)
 {
-    bool needed = false;
+    const bool skips = s->job->options.skip_bad_rows;
+    bool needed = false, rejects_records = false;
 
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
         needed |=
             (m->type->edge || m->if_missing) == s->second_pass &&
             (m->stream || s->key_sets[number_of(s->job, m->type)] || s->numbered[number_of(s->job, m->type)].wanted);
     s->duplicates = 0;
+    for (uint32_t i = 0; skips && i < table->mapping_count; i++)
+        rejects_records |= table->mappings[i].to_column != NULL;
     if (needed)
-        PF_TRY(imp_scan_run(
-            &(imp_scan){s->job, table, IMP_ALL_ROWS, split_row, s, .with_malformed = s->job->options.skip_bad_rows},
-            err));
+        PF_TRY(imp_scan_run(&(imp_scan){s->job, table, IMP_ALL_ROWS, split_row, s, .with_malformed = skips,
+                                        .shows_records = rejects_records},
+                            err));
     for (uint32_t i = 0; s->second_pass && i < table->mapping_count; i++)
         PF_TRY(extract_matrix_nodes(s, table, &table->mappings[i], err));
     if (s->duplicates)
@@ -548,7 +597,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
         if (table->mapping_count && !table->mappings[0].as_is && !table->json && !table->skip_other_rows)
             PF_TRY(check_used(&s, table, false, err));
     }
-    sluice_status status = SLUICE_OK;
+    sluice_status status = imp_lookups_open(job, err);
     for (int pass = 0; pass < 2; pass++, s.second_pass = true)
         for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++)
             status = split_table(&s, &job->tables[i], err);
@@ -556,6 +605,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
         pf_buffer_free(&s.numbered[i].keys);
         pf_buffer_free(&s.numbered[i].ends);
     }
+    imp_lookups_close(job);
     PF_TRY(status);
     imp_note_unmapped(job);
     imp_keys_clear(job);

@@ -33,8 +33,8 @@ typedef struct imp_property {
     imp_values values;
     st_type type;
     bool declared, is_id, dropped;
-    const struct imp_type *refers_to; /* it looks like a foreign key */
-    int end;                          /* 0: from; 1: to; -1: neither */
+    struct imp_link *link, *suggested; /* of --link; if it only looks like a foreign key */
+    int end;                           /* 0: from; 1: to; -1: neither */
 } imp_property;
 
 typedef struct imp_type {
@@ -62,7 +62,22 @@ typedef struct imp_type {
     uint64_t conflicts;   /* rows that repeat a key of their own file, with other values */
     imp_example repeated; /* the message about its first repeated key */
     bool repeats_differ;
+    struct imp_lookup *lookups; /* of the columns that links were compared with */
 } imp_type;
+
+typedef struct imp_link { /* edges from each node to those that one of its properties refers to (links.h) */
+    struct imp_link *next;
+    const char *option; /* as it was given; NULL in a suggestion */
+    imp_type *source, *target;
+    imp_property *property;
+    const char *column;           /* of the target; NULL: its key */
+    char form;                    /* 0: each cell is taken as it is */
+    const char *label;            /* that the user gave the edges; NULL */
+    const char *name;             /* of their type */
+    bool names_key, names_form;   /* the flag does so, although it need not */
+    bool is_unmatched;            /* it creates all its targets, although the type has nodes */
+    uint64_t references, missing; /* of a suggestion, as far as they were compared */
+} imp_link;
 
 typedef struct imp_column_pairs { /* that are named like endpoints, the most usual first */
     uint32_t count, ends[IMP_PAIRS_MAX][2];
@@ -132,6 +147,7 @@ typedef struct imp_inference {
     imp_source *sources;
     imp_group *groups, **last_group;
     imp_type *types;
+    imp_link *links; /* of --link */
     uint32_t type_count;
     uint64_t fields;
     uint64_t probed; /* rows whose endpoints were compared with keys */

@@ -3,6 +3,7 @@
  */
 #include "ops/infer/infer.h"
 #include "ops/import/again.h"
+#include "ops/import/links.h"
 #include "store/schema/labels.h"
 #include <inttypes.h>
 
@@ -17,14 +18,6 @@ static bool has_key(const imp_inference *in, const imp_type *type)
 {
     return type->key_count && is_stored(type->key[0]) &&
            (!type->undecided || type->referenced || !in->job->schema_only);
-}
-
-/* The node type that --link TYPE.COLUMN=TARGET makes a property refer to; NULL. */
-static const char *link_target(imp_inference *in, const imp_type *type, const imp_property *property)
-{
-    if (type->edge || type->key_count != 1 || !imp_option(in->job, "link")->given)
-        return NULL;
-    return imp_choice(in->job, "link", imp_format(in->job, "%s.%s", type->name, property->name));
 }
 
 /* A label keeps its name if it joins one pair of node types and no other type has that name. */
@@ -95,7 +88,7 @@ static void put_key(st_json *json, const imp_type *type)
 }
 
 static sluice_status put_edge_type(imp_inference *in, st_json *json, const char *name, const char *from, const char *to,
-                                   const imp_type *type, sluice_error *err)
+                                   const char *label, const imp_type *type, sluice_error *err)
 {
     imp_key *added;
     PF_TRY(imp_key_set(in->job, &(wk_cell){WK_CELL_BARE, name, strlen(name)}, ST_STRING, err));
@@ -107,8 +100,8 @@ static sluice_status put_edge_type(imp_inference *in, st_json *json, const char 
     op_put_text(json, "to", to);
     if (type && type->shared)
         op_put_bool(json, "shared", true);
-    else if (type && strcmp(name, type->name) != 0 && !in->job->schema_only)
-        op_put_text(json, "label", type->name);
+    else if (label && strcmp(name, label) != 0 && !in->job->schema_only)
+        op_put_text(json, "label", label);
     if (type ? type->keyed : imp_mode_needs_key(in->job))
         put_key(json, type);
     put_properties(in, json, type);
@@ -142,11 +135,12 @@ static sluice_status put_schema(imp_inference *in, st_json *json, sluice_error *
     IMP_EACH (const imp_group, group, in->groups) {
         const imp_type *type = group->type;
         IMP_EACH (const imp_pair, pair, group->pairs)
-            PF_TRY(put_edge_type(in, json, pair->name, pair->ends[0]->name, pair->ends[1]->name, type, err));
+            PF_TRY(
+                put_edge_type(in, json, pair->name, pair->ends[0]->name, pair->ends[1]->name, type->name, type, err));
         IMP_EACH (const imp_property, p, type->properties)
-            if (link_target(in, type, p))
-                PF_TRY(put_edge_type(in, json, imp_format(in->job, "%s_%s", type->name, p->name), type->name,
-                                     link_target(in, type, p), NULL, err));
+            if (p->link)
+                PF_TRY(put_edge_type(in, json, p->link->name, type->name, p->link->target->name, p->link->label, NULL,
+                                     err));
     }
     st_json_object_end(json);
     st_json_object_end(json);
@@ -163,9 +157,9 @@ static bool is_loaded(const imp_group *group, uint32_t column)
     return field->suffix && (!group->pairs || (!group->pairs->next && group->pairs->name == group->type->name));
 }
 
-/* Leaves "columns" open. `required`: a column that must have a value. `pair`: of edges; NULL. */
-static void begin_mapping(st_json *json, const imp_group *group, const char *type, const char *flag, uint32_t required,
-                          const imp_pair *pair)
+/* `required`: a column that must have a value. `pair`: of edges; NULL. */
+static void put_mapping_head(st_json *json, const imp_group *group, const char *type, const char *flag,
+                             uint32_t required, const imp_pair *pair)
 {
     const imp_source *source = group->source;
     const imp_column *columns = source->table->columns;
@@ -196,11 +190,10 @@ static void begin_mapping(st_json *json, const imp_group *group, const char *typ
     for (int end = 0; pair && end < 2; end++)
         if (pair->ends[end]->numbered)
             op_put_number(json, end ? "to_position" : "from_position", pair->ends[end]->first_position);
-    if (group->type->has_row_labels && type == group->type->name && source->layout.labels[0] != IMP_NONE)
+    if (group->type->has_row_labels && type == group->type->name && !flag && source->layout.labels[0] != IMP_NONE)
         op_put_text(json, "labels", columns[source->layout.labels[0]].name);
     if (pair && group->type->shared && label != IMP_NONE)
         op_put_text(json, "labels", columns[label].name);
-    op_put_object(json, "columns");
 }
 
 static void end_mapping(st_json *json, bool distinct)
@@ -211,13 +204,37 @@ static void end_mapping(st_json *json, bool distinct)
     st_json_object_end(json);
 }
 
+static void put_link_mappings(imp_job *job, st_json *json, const imp_group *group, const imp_link *link)
+{
+    const imp_column *columns = group->source->table->columns;
+    const uint32_t key = imp_column_of(group, link->source->key[0]), column = imp_column_of(group, link->property);
+
+    if (key == IMP_NONE || column == IMP_NONE)
+        return;
+    if (link->target->implied && !link->column) {
+        put_mapping_head(json, group, link->target->name, "if_missing", column, NULL);
+        op_put_text(json, "items", imp_form_text(job, link->form ? link->form : (char)IMP_FORM_ONE));
+        op_put_object(json, "columns");
+        op_put_text(json, link->target->key[0]->name, columns[column].name);
+        end_mapping(json, false);
+    }
+    put_mapping_head(json, group, link->name, NULL, column, NULL);
+    if (link->form)
+        op_put_text(json, "items", imp_form_text(job, link->form));
+    if (link->column)
+        op_put_text(json, "to_column", link->column);
+    op_put_object(json, "columns");
+    op_put_text(json, "from", columns[key].name);
+    op_put_text(json, "to", columns[column].name);
+    end_mapping(json, imp_option(job, "drop-duplicates")->given);
+}
+
 static void put_mappings(imp_inference *in, st_json *json, const imp_group *group)
 {
     const imp_table *table = group->source->table;
     const imp_type *type = group->type;
     const imp_pair nodes = {.name = type->name}, *first = group->pairs ? group->pairs : &nodes;
     bool distinct = imp_option(in->job, "drop-duplicates")->given;
-    uint32_t key = type->key_count ? imp_column_of(group, type->key[0]) : IMP_NONE;
 
     for (int end = 0; group->pairs && end < 2; end++) {
         bool implied = first->ends[end]->implied;
@@ -225,13 +242,15 @@ static void put_mappings(imp_inference *in, st_json *json, const imp_group *grou
             implied &= pair->ends[end] == first->ends[end];
         if (!implied)
             continue;
-        begin_mapping(json, group, first->ends[end]->name, "if_missing", IMP_NONE, NULL);
+        put_mapping_head(json, group, first->ends[end]->name, "if_missing", IMP_NONE, NULL);
+        op_put_object(json, "columns");
         op_put_text(json, first->ends[end]->key[0]->name, table->columns[group->ends[end]].name);
         end_mapping(json, false);
     }
     IMP_EACH (const imp_pair, pair, first) {
-        begin_mapping(json, group, pair->name, first->next ? "by_endpoints" : NULL, IMP_NONE,
-                      group->pairs ? pair : NULL);
+        put_mapping_head(json, group, pair->name, first->next ? "by_endpoints" : NULL, IMP_NONE,
+                         group->pairs ? pair : NULL);
+        op_put_object(json, "columns");
         for (uint32_t i = 0; i < table->count; i++) {
             const imp_field *field = &group->fields[i];
             if (is_loaded(group, i))
@@ -241,15 +260,9 @@ static void put_mappings(imp_inference *in, st_json *json, const imp_group *grou
         }
         end_mapping(json, distinct && !group->edge); /* equal edges are parallel edges */
     }
-    for (uint32_t i = 0; key != IMP_NONE && i < table->count; i++) {
-        if (!group->fields[i].property || !link_target(in, type, group->fields[i].property))
-            continue;
-        begin_mapping(json, group, imp_format(in->job, "%s_%s", type->name, group->fields[i].property->name), NULL, i,
-                      NULL);
-        op_put_text(json, "from", table->columns[key].name);
-        op_put_text(json, "to", table->columns[i].name);
-        end_mapping(json, distinct);
-    }
+    IMP_EACH (const imp_link, link, in->links)
+        if (link->source == type)
+            put_link_mappings(in->job, json, group, link);
 }
 
 static void put_input(imp_inference *in, st_json *json, const imp_source *source)
@@ -350,16 +363,9 @@ static void report_source(imp_inference *in, const imp_source *source)
 
 static void report_property(imp_inference *in, const imp_type *type, const imp_property *p)
 {
-    char word[PF_WORD_BYTES];
-
     imp_report_values(in->job, type, p);
-    if (in->job->schema_only)
-        return;
-    if (link_target(in, type, p))
-        REPORT(in, "%s_%s: edges from %s to %s", type->name, p->name, type->name, link_target(in, type, p));
-    else if (p->refers_to)
-        op_note(in->job->call, "%s.%s looks like a foreign key; for edges, add --link %s", type->name, p->name,
-                pf_word(word, imp_format(in->job, "%s.%s=%s", type->name, p->name, p->refers_to->name)));
+    if (p->suggested && !p->link)
+        imp_suggest_link(in->job, p->suggested);
 }
 
 /* The unvisited pages of a crawl are such nodes, but so is the other side of a bipartite graph. */
@@ -385,6 +391,8 @@ void imp_report(imp_job *job)
         return;
     for (uint32_t i = 0; i < job->table_count; i++)
         report_source(in, &in->sources[i]);
+    IMP_EACH (const imp_link, link, in->links)
+        imp_report_link(job, link);
     imp_report_decisions(job);
     imp_report_edge_keys(in);
     IMP_EACH (const imp_group, group, in->groups)
@@ -411,15 +419,10 @@ static sluice_status check_choices(imp_inference *in, const char *field, const c
     for (uint64_t i = 0; i < list->number; i++) {
         const char *item = list->items[i], *value = item + strcspn(item, "=") + 1;
         bool ends = strcmp(field, "endpoints") == 0, edges = ends || strcmp(field, "edge-key") == 0, used = false;
-        IMP_EACH (const imp_group, group, in->groups) {
-            if (strcmp(field, "link") == 0) {
-                IMP_EACH (const imp_property, property, group->type->properties)
-                    used |= link_target(in, group->type, property) == value && imp_type_find(in, value, false);
-            } else if (group->edge == edges) {
+        IMP_EACH (const imp_group, group, in->groups)
+            if (group->edge == edges)
                 used |= imp_choice(in->job, field, group->type->name) == value ||
                         (ends && imp_choice(in->job, field, group->source->table->stem) == value);
-            }
-        }
         if (!used || (ends && !strchr(value, ',')))
             return pf_fail_private(err, SLUICE_USAGE, "an option fits no input",
                                    "--%s %s: expected %s, with names that the inputs have", field, item, form);
@@ -439,7 +442,7 @@ static sluice_status check_options(imp_inference *in, sluice_error *err)
                                label);
     PF_TRY(check_choices(in, "key", "TYPE=COLUMN", err));
     PF_TRY(check_choices(in, "edge-key", "EDGE_TYPE=COLUMNS", err));
-    PF_TRY(check_choices(in, "link", "TYPE.COLUMN=TYPE", err));
+    PF_TRY(imp_list_links(in, err));
     return check_choices(in, "endpoints", "TYPE=FROM,TO", err);
 }
 
@@ -470,9 +473,11 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(imp_find_sharing(in, err));
     if (in->again)
         return imp_infer(job, false, err);
+    PF_TRY(imp_settle_links(in, err));
     IMP_EACH (imp_group, group, in->groups)
         IMP_EACH (imp_pair, pair, group->pairs)
             name_pair(in, group->type, pair);
+    PF_TRY(imp_name_links(in, err));
     IMP_EACH (imp_type, type, in->types)
         PF_TRY(imp_find_labels(in, type, NULL, err));
     PF_TRY(imp_imply_replaced(in, err));

@@ -7,6 +7,7 @@
  *   nodes.c           keys; tables that turn out to be edges
  *   import/labels.c   the labels of node types and of their rows
  *   endpoints.c       the node types that edges join
+ *   link_search.h     edges that properties imply
  *   import/sharing.c  shared types, for too many labels
  *   edge_keys.c       the keys of edges
  *   import/evolve.c   what the types of the graph must allow
@@ -33,8 +34,15 @@ sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_erro
 bool imp_names_type(const imp_property *property, const imp_type *node);
 
 /* links.c */
-sluice_status imp_find_links(imp_inference *in, sluice_error *err); /* sets refers_to */
-void imp_suggest_edges(imp_inference *in, const imp_type *type);    /* if these nodes may be edges */
+sluice_status imp_find_links(imp_inference *in, sluice_error *err); /* sets imp_property.suggested */
+void imp_suggest_link(imp_job *job, const imp_link *link);
+void imp_suggest_edges(imp_inference *in, const imp_type *type); /* if these nodes may be edges */
+
+/* link_options.c */
+sluice_status imp_list_links(imp_inference *in, sluice_error *err);   /* sets in->links, without their targets */
+sluice_status imp_settle_links(imp_inference *in, sluice_error *err); /* once the node types are final */
+sluice_status imp_name_links(imp_inference *in, sluice_error *err);
+void imp_report_link(imp_job *job, const imp_link *link);
 
 /* questions.c */
 void imp_report_decisions(imp_job *job);

@@ -103,6 +103,12 @@ sluice_status imp_answer(imp_job *job, imp_answer_kind kind, const char *field, 
     return kind & IMP_ASSUMED ? set_value(job, &job->assumed[index], type, value, &inquiry->revised, err) : SLUICE_OK;
 }
 
+sluice_status imp_restate(imp_job *job, const char *field, const char *type, const char *value, sluice_error *err)
+{
+    return job->assumed ? set_value(job, &job->assumed[op_field_index(job->call->op, field)], type, value, NULL, err)
+                        : SLUICE_OK;
+}
+
 sluice_status imp_end_step(const imp_job *job, sluice_error *err)
 {
     return job->inquiry && job->inquiry->revised

@@ -10,6 +10,7 @@
  */
 #include "ops/bind/bind.h"
 #include "ops/import/again.h"
+#include "ops/import/links.h"
 #include "ops/infer/infer.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
@@ -33,7 +34,7 @@ static const op_field fields[] = {
     {"edge-key", 0, OP_LIST, "TYPE=COLUMNS",
      "identify edges by their endpoints and these columns, or none (repeatable)", 0},
     {"label", 0, OP_TEXT, "COLUMN", "this column holds each row's type", 0},
-    {"link", 0, OP_LIST, "TYPE.COLUMN=TYPE", "make edges from a foreign key (repeatable)", 0},
+    {"link", 0, OP_LIST, "TYPE.COLUMN=TYPE", "make edges from foreign keys; =TYPE:NAME names them (repeatable)", 0},
     {"positions", 0, OP_LIST, "TYPE=FIRST", "edges give the row numbers of these nodes, from 0 or 1 (repeatable)", 0},
     {"create-nodes", 0, OP_FLAG, NULL, "create the nodes that edges refer to and no input lists", 0},
     {"drop-duplicates", 0, OP_FLAG, NULL, "load identical node rows once", 0},
