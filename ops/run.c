@@ -213,7 +213,7 @@ static sluice_status validate(const op_call *call, sluice_error *err)
         const op_value *value = &call->values[i];
         PF_ASSERT(i < OP_FIELDS_MAX);
         if (field->traits & OP_REQUIRED && !value->given) {
-            pf_fail(err, SLUICE_USAGE, "%s wants --%s", op->name, field->name);
+            pf_fail(err, SLUICE_USAGE, "%s needs --%s", op->name, field->name);
             pf_hint(err, "--%s: %s", field->name, field->help);
             return SLUICE_USAGE;
         }
