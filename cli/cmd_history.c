@@ -3,6 +3,7 @@
  */
 #include "cli/plot.h"
 #include "cli/render.h"
+#include <string.h>
 
 static const cli_column commit_columns[] = {{"", "{lines}", 0, 0},
                                             {"commit", "{commit}", 0, 0},
@@ -41,7 +42,7 @@ const cli_command cli_log = {.name = "log",
 static sluice_status render_show(cli_run *run, const st_node *document, sluice_error *err)
 {
     static const char commit[] = "commit {commit}\n"
-                                 "generation {generation}, commit {index} of it\n"
+                                 "generation {generation}{index?, after {index} other commit{index=1?|s} in it}\n"
                                  "kind {kind}, by {actor}, at {time}\n"
                                  "{parents*parent {.}\n}"
                                  "{operation_id?operation {operation_id}\n}"
@@ -70,6 +71,31 @@ const cli_command cli_show = {.name = "show",
                               .most = 2,
                               .forms = {{&op_show_def, .render = render_show}}};
 
+/* One line for each value of a changed row, or a single one if it has none. */
+static sluice_status render_values(cli_run *run, const st_node *row, sluice_error *err)
+{
+    static const cli_column columns[] = {{"change", "{row.change}", 0, 0},
+                                         {"type", "{row.type}", 0, 1},
+                                         {"key", "{row.caption?{row.caption}|{row.key}}", CLI_CUT, 0},
+                                         {"property", "{value.property}", 0, 0},
+                                         {"before", "{value.before}", CLI_CUT, 0},
+                                         {"after", "{value.after}", CLI_CUT, 0},
+                                         {0}};
+    const st_node *value = op_member_first(row, "values");
+    if (!row)
+        return cli_render_row(run, columns, NULL, err);
+    do {
+        const st_node second = {.kind = ST_NODE_OBJECT,
+                                .name = "value",
+                                .name_length = strlen("value"),
+                                .first = value ? value->first : NULL};
+        const st_node first = {
+            .kind = ST_NODE_OBJECT, .name = "row", .name_length = strlen("row"), .first = row->first, .next = &second};
+        PF_TRY(cli_render_row(run, columns, &(st_node){.kind = ST_NODE_OBJECT, .first = &first}, err));
+    } while (value && (value = value->next));
+    return SLUICE_OK;
+}
+
 static sluice_status render_diff(cli_run *run, const st_node *entry, sluice_error *err)
 {
     static const cli_column by_type[] = {{"type", "{type}", 0, 0},
@@ -83,6 +109,8 @@ static sluice_status render_diff(cli_run *run, const st_node *entry, sluice_erro
                                         {"key", "{caption?{caption}|{key}}", 0, 0},
                                         {"properties", "{properties*{.}|, }", 0, 0},
                                         {0}};
+    if (op_given(&run->call, "values"))
+        return render_values(run, entry, err);
     return cli_render_row(run, op_given(&run->call, "keys") ? by_row : by_type, entry, err);
 }
 

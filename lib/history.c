@@ -84,7 +84,7 @@ sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_cha
                         .from = from->snapshot,
                         .to = to->snapshot};
     sluice_status status =
-        op_diff_rows(walk.from, walk.to, (st_watch){0}, &walk.text, tell_difference, &walk, &failure);
+        op_diff_rows(&(op_diff){.from = walk.from, .to = walk.to}, &walk.text, tell_difference, &walk, &failure);
     return finish(&walk, status, &failure, err);
 }
 

@@ -14,6 +14,7 @@
 #include "platform/check.h"
 #include "store/diff/diff.h"
 #include "store/graph/transaction.h"
+#include "store/read/place.h"
 #include "store/schema/grow.h"
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,7 @@
 typedef struct revert_job {
     const co_revert_request *request;
     st_snapshot *target; /* pinned once: what is reverted to never changes */
+    bool is_relative;    /* the place is, so a retry might find another commit */
 } revert_job;
 
 /* Values that come back with their property are part of the schema change, and count as no update. */
@@ -117,7 +119,8 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
     for (uint32_t i = 0; i < base->schema->type_count; i++)
         if (!st_schema_find_table(target->schema, base->schema->types[i].table))
             PF_TRY(revert_table(job, write, base->schema->types[i].table, err));
-    if (write->delta.edit_count == 0 && !schema_moves)
+    write->lineage = job->is_relative && job->request->may_be_retried; /* even an empty commit has a receipt */
+    if (write->delta.edit_count == 0 && !schema_moves && !write->lineage)
         return SLUICE_OK;
     if (schema_moves)
         write->delta.new_schema = schema;
@@ -161,6 +164,11 @@ sluice_status co_revert(st_graph *graph, const co_revert_request *request, co_re
             *err = error;
         return status;
     }
+    /* Resolved after the base, head~1 could count from the commit of a concurrent retry, whose receipt the base lacks.
+     * After a failure the plan tries again and reports it, unless the operation already has a receipt. */
+    job.is_relative = st_place_is_relative(request->to, (char[ST_PLACE_BYTES]){0});
+    if (job.is_relative)
+        (void)st_snapshot_open(graph, request->branch, request->to, &job.target, NULL);
     status = co_write_run(graph, &write, &attempt, &executor, &ad_revert, &job, ret_receipt, err);
     st_snapshot_close(job.target);
     (void)co_attempt_finish(graph, &attempt, NULL); /* what it cannot remove is gc's */

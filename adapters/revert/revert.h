@@ -14,14 +14,15 @@ typedef struct co_revert_request {
     const char *to;     /* a place on it, or a checkpoint */
     pf_id operation;    /* never nil */
     bool operation_given;
+    bool may_be_retried; /* the user chose the id, and may repeat the request at any later time */
     pf_id if_head;
     const char *message;
     bool dry_run;                /* the receipt has the counts, and nothing is changed */
     const wk_executor *executor; /* NULL: one that is never cancelled */
 } co_revert_request;
 
-/* NOT_FOUND and USAGE for the place as st_place_find says them. A branch that is in that state already gets no commit.
- */
+/* NOT_FOUND and USAGE for the place as st_place_find says them. A branch that is in that state already gets no commit,
+ * unless the place is relative and the request may be retried. */
 sluice_status co_revert(st_graph *graph, const co_revert_request *request, co_receipt *ret_receipt, sluice_error *err);
 
 co_step_fn revert_plan; /* of the adapter */

@@ -4,6 +4,7 @@
 #include "coord/branch/branch_impl.h"
 #include "platform/check.h"
 #include "platform/reason.h"
+#include "store/read/place.h"
 #include "store/state/summary.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,47 +33,66 @@ static sluice_status look_in_branch(void *context, const char *name, uint64_t in
     return search->name ? SLUICE_OK : pf_fail_memory(err);
 }
 
-/* A checkpoint stands by itself, whatever became of its branch: it is found from main. */
-static sluice_status find_checkpoint(st_graph *graph, const char *from, bool *ret_found, sluice_error *err)
+/* The branch that has the commit, main first. */
+static sluice_status find_owner(st_graph *graph, const char *text, const pf_id *commit, char **ret_name,
+                                sluice_error *err)
 {
-    st_control control = {0};
-    PF_TRY(st_control_read(graph, &control, err));
-    *ret_found = st_control_find_checkpoint(&control, from) != NULL;
-    st_control_free(&control);
-    return SLUICE_OK;
+    commit_search search = {.graph = graph, .commit = commit};
+    sluice_status status = look_in_branch(&search, ST_MAIN_BRANCH, ST_MAIN_INCARNATION, err);
+    if (status == SLUICE_OK)
+        status = st_ref_list(graph, look_in_branch, &search, err);
+    *ret_name = search.name;
+    if (status == SLUICE_OK && !search.name)
+        return pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "no branch has the commit %s", text);
+    return status;
 }
 
-/* `from` names a branch; where there is none and it is a commit id, the branch that has the commit, main first; or a
- * checkpoint. */
+static sluice_status copy_name(const char *name, char **ret_name, sluice_error *err)
+{
+    return (*ret_name = strdup(name)) ? SLUICE_OK : pf_fail_memory(err);
+}
+
+/* `from` names a branch. Otherwise it is a commit id or a checkpoint, or counts back from head, a branch or one of those.
+ * A checkpoint is found from main, whatever became of its branch. */
 static sluice_status find_source(st_graph *graph, const char *from, char **ret_name, bool *ret_is_place,
                                  sluice_error *err)
 {
-    uint64_t incarnation = 0;
+    st_origin origin;
     pf_id commit;
-    sluice_error read_error = {0};
-    *ret_is_place = false;
-    sluice_status status = st_ref_read(graph, from, &incarnation, &read_error);
-    if (status == SLUICE_NOT_FOUND && pf_id_parse(from, &commit)) {
-        commit_search search = {.graph = graph, .commit = &commit};
-        PF_TRY(st_ref_read(graph, ST_MAIN_BRANCH, &incarnation, err));
-        status = look_in_branch(&search, ST_MAIN_BRANCH, incarnation, err);
-        if (status == SLUICE_OK)
-            status = st_ref_list(graph, look_in_branch, &search, err);
-        *ret_name = search.name;
-        *ret_is_place = true;
-        if (status == SLUICE_OK && !search.name)
-            return pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "no branch has the commit %s", from);
-        return status;
+    sluice_error missing = {0};
+    sluice_status status = st_ref_read(graph, from, &(uint64_t){0}, &missing);
+    *ret_is_place = status == SLUICE_NOT_FOUND;
+    if (status == SLUICE_OK)
+        return copy_name(from, ret_name, err);
+    if (*ret_is_place) {
+        const sluice_status found = st_place_find_origin(graph, from, &origin, err);
+        if (found != SLUICE_USAGE)
+            PF_TRY(found);
+        *ret_is_place = found == SLUICE_OK && (!st_place_is_literal(from) || pf_id_parse(from, &commit));
     }
-    if (status == SLUICE_NOT_FOUND)
-        PF_TRY(find_checkpoint(graph, from, ret_is_place, err));
-    if (status != SLUICE_OK && !*ret_is_place) {
+    if (!*ret_is_place) {
         if (err)
-            *err = read_error;
+            *err = missing;
         return status;
     }
-    *ret_name = strdup(*ret_is_place ? ST_MAIN_BRANCH : from);
-    return *ret_name ? SLUICE_OK : pf_fail_memory(err);
+    if (origin.kind == ST_ORIGIN_LITERAL && pf_id_parse(origin.text, &commit))
+        PF_TRY(find_owner(graph, origin.text, &commit, ret_name, err));
+    else
+        PF_TRY(copy_name(origin.kind == ST_ORIGIN_BRANCH ? origin.text : ST_MAIN_BRANCH, ret_name, err));
+    return origin.kind == ST_ORIGIN_LITERAL ? st_place_check_name(*ret_name, err) : SLUICE_OK;
+}
+
+/* A place that counts back from a branch makes that branch the source, because its gate must be held. */
+static sluice_status follow_origin(st_graph *graph, co_source *source, sluice_error *err)
+{
+    st_origin origin;
+    if (!st_place_is_relative(source->at, origin.text))
+        return SLUICE_OK;
+    PF_TRY(st_place_find_origin(graph, source->at, &origin, err));
+    if (origin.kind != ST_ORIGIN_BRANCH)
+        return SLUICE_OK;
+    free(source->name);
+    return copy_name(origin.text, &source->name, err);
 }
 
 sluice_status co_source_find(st_graph *graph, const char *from, const char *at, co_source *ret_source,
@@ -83,11 +103,10 @@ sluice_status co_source_find(st_graph *graph, const char *from, const char *at, 
     PF_TRY(find_source(graph, from ? from : ST_MAIN_BRANCH, &ret_source->name, &is_place, err));
     if (is_place && at)
         return pf_fail(err, SLUICE_USAGE, "give one starting point: a commit or checkpoint, or a place on a branch");
-    if (is_place || at) {
-        ret_source->at = strdup(is_place ? from : at);
-        if (!ret_source->at)
-            return pf_fail_memory(err);
-    }
+    if (is_place || at)
+        PF_TRY(copy_name(is_place ? from : at, &ret_source->at, err));
+    if (at)
+        PF_TRY(follow_origin(graph, ret_source, err));
     return st_ref_read(graph, ret_source->name, &ret_source->incarnation, err);
 }
 

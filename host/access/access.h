@@ -10,6 +10,7 @@
 /* Decides whether a token of a graph may run a call on it, by its role and its limits to branches; else PERMISSION. Every
  * protocol goes through here. The call's fields are read only if the token is limited. */
 sluice_status host_authorize(const host_token *token, const op_call *call, sluice_error *err);
+bool host_patterns_allow(const char *patterns, const char *name); /* as in host_token */
 static inline bool host_token_is_limited(const host_token *token)
 {
     return token->branches || token->write_branches;
@@ -32,7 +33,7 @@ void host_token_make(char ret_secret[HOST_SECRET_BYTES], char ret_digest[PF_SHA2
 sluice_status host_access_check(const host_token *token, const op_def *op, const st_node *params, sluice_error *err);
 /* Does the job's submitter have the rights of the role admin now? A local user who may write has them. */
 bool host_access_is_admin(const host_job *job);
-bool host_access_reads_all(const host_job *job); /* likewise, the right to read every branch */
+const char *host_access_branches(const host_job *job); /* likewise, the patterns of what it may read; NULL: all */
 bool host_token_has_expired(const host_token *token);
 sluice_status host_token_check_valid(const host_token *token, sluice_error *err);
 host_token *host_token_find(const host_tokens *tokens, const pf_sha256 *digest);

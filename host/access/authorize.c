@@ -7,6 +7,9 @@
  *   - Any other place is the name of a checkpoint or a branch. Both kinds of name are matched against the patterns.
  *   - A commit id in place of a branch finds the commit on any branch, so it needs the right to read them all.
  *
+ * Only the graph shows whether X~1 is a name itself, or counts back from X. So the request needs a right to either, and
+ * the runner checks the name that it finds (st_place_limit_names).
+ *
  * A place hides a branch of the same name from `diff` and `show`, but not from `merge`. So a limited token creates no
  * checkpoint, and writes no branch whose name has the form of a place.
  *
@@ -19,7 +22,7 @@
 #include "platform/reason.h"
 #include "platform/sabotage.h"
 #include "store/feed/cursor.h"
-#include "store/value/scalar.h"
+#include "store/read/place.h"
 #include <string.h>
 
 #define TRANSACTION_NODES (UINT32_C(1) << 16)
@@ -91,7 +94,7 @@ static bool matches(const char *pattern, const char *name)
     return pattern[strspn(pattern, "*")] == '\n';
 }
 
-static bool allows(const char *patterns, const char *name)
+bool host_patterns_allow(const char *patterns, const char *name)
 {
     if (!patterns)
         return true;
@@ -119,8 +122,8 @@ static sluice_status check_all(const host_token *token, bool writes, sluice_erro
 
 static sluice_status check_name(const host_token *token, const char *name, bool writes, sluice_error *err)
 {
-    if (allows(token->branches, name) &&
-        (!writes || allows(token->write_branches, name) || PF_SABOTAGE(write_limit_ignored)))
+    if (host_patterns_allow(token->branches, name) &&
+        (!writes || host_patterns_allow(token->write_branches, name) || PF_SABOTAGE(write_limit_ignored)))
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_PERMISSION,
                     writes ? "the token may not write this branch or checkpoint"
@@ -129,23 +132,10 @@ static sluice_status check_name(const host_token *token, const char *name, bool 
     return refuse("name a branch that the token's patterns match", err);
 }
 
-/* Accepts exactly what st_place_find does not look up by name. st_place_is_plain accepts more, such as an invalid date,
- * which `diff` would then take as a branch. */
-static bool is_literal_place(const char *place)
-{
-    pf_id commit;
-    uint64_t generation;
-    int64_t time_us;
-    if (strcmp(place, "head") == 0 || pf_id_parse(place, &commit) || st_json_text_is_u64(place, &generation))
-        return true;
-    st_parse parsed = st_parse_timestamp(place, strlen(place), &time_us);
-    return parsed == ST_PARSE_OK || parsed == ST_PARSE_INEXACT;
-}
-
 static sluice_status check_branch(const host_token *token, const char *name, bool writes, sluice_error *err)
 {
     pf_id commit;
-    if (writes && name && is_literal_place(name)) {
+    if (writes && name && st_place_is_literal(name)) {
         pf_fail(err, SLUICE_PERMISSION,
                 "a token that is limited to branches may not write one whose name reads as a place");
         return refuse("choose a name that is not head, a number, a time or a commit id", err);
@@ -158,7 +148,13 @@ static sluice_status check_branch(const host_token *token, const char *name, boo
 
 static sluice_status check_place(const host_token *token, const char *place, sluice_error *err)
 {
-    return !place || is_literal_place(place) ? SLUICE_OK : check_name(token, place, false, err);
+    char origin[ST_PLACE_BYTES];
+    if (!place || st_place_is_literal(place))
+        return SLUICE_OK;
+    if (st_place_is_relative(place, origin) &&
+        (st_place_is_literal(origin) || host_patterns_allow(token->branches, origin)))
+        return SLUICE_OK;
+    return check_name(token, place, false, err);
 }
 
 static sluice_status check_transaction(const host_token *token, const char *text, sluice_error *err)

@@ -65,10 +65,10 @@ sluice_status host_access_check(const host_token *token, const op_def *op, const
     return status;
 }
 
-bool host_access_reads_all(const host_job *job)
+const char *host_access_branches(const host_job *job)
 {
     const host_token *token = host_token_find(&job->graph->config.tokens, &job->token);
-    return job->user != HOST_TOKEN_USER || (token && !token->branches);
+    return job->user != HOST_TOKEN_USER ? NULL : token ? token->branches : "";
 }
 
 bool host_access_is_admin(const host_job *job)

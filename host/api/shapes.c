@@ -73,8 +73,8 @@ static const struct {
           "minimum:any,maximum:any,frequent:[{value:any,count:int}]}],"
           "label?:text,edge?:bool,properties?:{*:text},between?:[[text]],rules?:[any]}", ""),
      "`type` and `columns`, or with by=label the other members"},
-    {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time,if_same?:bool,types?:[text]}",
-     "`if_same` shows that a load takes that field"},
+    {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time,if_same?:bool,branch?:text,types?:[text]}",
+     "`if_same` shows that a load takes that field; `branch` is the one that a place such as draft~1 names"},
     {"Schema", "schema_show infer ", "{open?:bool,nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
     {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text}", NULL},
 
@@ -85,7 +85,8 @@ static const struct {
     {"CommitDetails", "show ", "{" COMMIT ",rejected:int,schema:text,types:[{type:text,rows:int,bytes:int}]}", NULL},
     {"Diff", "diff ",
      LIST("{type:text,inserted?:int,updated?:int,deleted?:int,schema?:text,change?:text," ROW_NAME
-          ",id?:text,caption?:text,properties?:[text]}", ""), "Counts by type or label, or with keys=true the changed rows"},
+          ",id?:text,caption?:text,properties?:[text],before?:?Row,after?:?Row}", ""),
+     "Counts by type or label, or with keys=true or values=true the changed rows"},
     {"RowDiff", "snapshot_diff ",
      LIST("{change:text,type:text," ROW_NAME ",id?:text,caption?:text,before:?Row,after:?Row}", ""), NULL},
     {"Changes", "changes ",

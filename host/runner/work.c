@@ -6,6 +6,7 @@
  */
 #include "host/runner/work.h"
 #include "adapters/registry.h"
+#include "host/access/access.h"
 #include "host/disk/bucket.h"
 #include "host/disk/change.h"
 #include "host/request/files.h"
@@ -28,6 +29,7 @@
 #include "store/graph/calls.h"
 #include "store/graph/internal.h"
 #include "store/index/analyzer.h"
+#include "store/read/place.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -99,7 +101,7 @@ static bool next_order(work_state *worker)
     if (!receive(worker, &worker->order, sizeof worker->order))
         return false;
     PF_ALWAYS(worker->order.length <= HOST_LINE_MAX);
-    size_t length = worker->order.length + worker->order.companions;
+    size_t length = worker->order.length + worker->order.companions + worker->order.branches;
     worker->line = malloc(length + 1);
     worker->replies.length = 0;
     return worker->line && receive(worker, worker->line, length) &&
@@ -109,6 +111,7 @@ static bool next_order(work_state *worker)
 
 static void drop_order(work_state *worker)
 {
+    st_place_limit_names(NULL, NULL);
     free(worker->line);
     worker->line = NULL;
     for (uint32_t i = 0; i < worker->descriptor_count; i++)
@@ -259,6 +262,8 @@ static int run(work_state *worker, const st_node *params)
     pf_usage_exclude(worker->place->graph->created ? ST_RESERVE_FILE : NULL);
     pf_usage_omit_transient(worker->order.memory);
     worker->executor.impatient = worker->order.impatient;
+    if (!worker->order.reads_all)
+        st_place_limit_names(host_patterns_allow, worker->line + worker->order.length + worker->order.companions);
     if (list) {
         if (is_true(params, "folder") && !foreign && !task.looks)
             (void)pf_working_folder_set(worker->descriptors[input_count], NULL); /* else the path is told to be wrong */

@@ -12,6 +12,7 @@
 typedef struct host_order {
     uint64_t length;     /* of the parameters */
     uint64_t companions; /* bytes of their orders, which follow those */
+    uint64_t branches;   /* bytes of the token's patterns and their zero byte, which come last; 0: no limit */
     uint64_t memory, quota;
     uint32_t lacks_retention;
     uint16_t is_scheduled, unrequested; /* flags, as wide as this to avoid padding */
@@ -28,7 +29,7 @@ typedef struct host_order {
     bool looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 176, "no padding is sent");
+_Static_assert(sizeof(host_order) == 184, "no padding is sent");
 
 typedef struct host_companion_order { /* before its request */
     uint64_t length;

@@ -245,7 +245,9 @@ void host_runner_send_orders(host_server *host, host_runner *runner)
 sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *err)
 {
     bool stays = job->lane == HOST_SMALL && job->fates == 0;
+    const char *branches = host_access_branches(job);
     host_order order = {.length = job->length,
+                        .branches = branches ? strlen(branches) + 1 : 0,
                         .memory = job->memory,
                         .quota = job->graph->config.quota,
                         .operation = job->operation,
@@ -259,7 +261,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .workers = job->workers,
                         .foreign = job->user != pf_user(),
                         .admin = host_access_is_admin(job),
-                        .reads_all = host_access_reads_all(job),
+                        .reads_all = !branches,
                         .stopped_seconds = host->config.stopped_seconds,
                         .lacks_retention = !host_is_guest(host) && host_grows_without_retention(job->graph),
                         .is_scheduled = job == job->graph->maintenance.job,
@@ -283,11 +285,12 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
     runner->orders.length = 0;
     if (pf_buffer_append(&runner->orders, &order, sizeof order, NULL) != SLUICE_OK ||
         pf_buffer_append(&runner->orders, job->line, job->length, NULL) != SLUICE_OK ||
-        host_group_put_orders(job, &runner->orders, NULL) != SLUICE_OK) {
+        host_group_put_orders(job, &runner->orders, NULL) != SLUICE_OK ||
+        (branches && pf_buffer_append(&runner->orders, branches, order.branches, NULL) != SLUICE_OK)) {
         host_runner_dismiss(host, runner);
         return pf_fail_memory(err);
     }
-    order.companions = runner->orders.length - sizeof order - job->length;
+    order.companions = runner->orders.length - sizeof order - job->length - order.branches;
     memcpy(runner->orders.data, &order, sizeof order);
     runner->state = HOST_RUNNER_BUSY;
     runner->began_ns = runner->resumed_ns = pf_monotonic_ns();

@@ -1,14 +1,12 @@
 /*
- * diff: the changes between two places, one document per type, label or row.
+ * diff: the changes between two places, one document per type or label. diff_rows.c lists the rows instead.
  */
 #include "ops/history/diff.h"
 #include "adapters/merge/merge_pairs.h"
 #include "ops/hosting.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
-#include "store/feed/row_json.h"
 #include "store/labels/element_text.h"
-#include "store/read/key_text.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/rules.h"
 #include "store/state/ancestry.h"
@@ -19,9 +17,12 @@
 #define WORKER_ROWS (UINT64_C(1) << 19) /* whose comparison is worth a worker */
 
 static const op_field fields[] = {
-    {"from", 0, OP_TEXT, "A", "a commit id, generation number, time, checkpoint or branch", OP_OPERAND | OP_REQUIRED},
+    {"from", 0, OP_TEXT, "A", "a commit id, generation number, time, checkpoint, branch or head~N",
+     OP_OPERAND | OP_REQUIRED},
     {"to", 0, OP_TEXT, "B", "the place to compare it with", OP_OPERAND | OP_REQUIRED},
     {"keys", 0, OP_FLAG, NULL, "list each changed row with its key and its updated properties", 0},
+    {"values", 0, OP_FLAG, NULL, "list each changed row with its old and new values", 0},
+    OP_DIFF_TYPE_FIELD,
     {"by", 0, OP_CHOICE, "type|label|both",
      "count by type, by label and relationship type, or both (default: type, but both for a table of an open graph)",
      0},
@@ -32,7 +33,11 @@ static const op_field fields[] = {
     {0},
 };
 
-static const char *const words[] = {[ST_INSERTED] = "inserted", [ST_UPDATED] = "updated", [ST_DELETED] = "deleted"};
+const char *op_difference_name(st_difference kind)
+{
+    static const char *const names[] = {[ST_INSERTED] = "inserted", [ST_UPDATED] = "updated", [ST_DELETED] = "deleted"};
+    return names[kind];
+}
 
 enum { BY_TYPE, BY_LABEL, BY_BOTH }; /* the choices of --by */
 
@@ -46,9 +51,9 @@ typedef PF_ARRAY(group) group_list; /* in the order of their names */
 
 typedef struct comparison {
     op_call *call;
-    st_snapshot *from, *to;
+    const op_diff *diff;
     st_diff_pairs twins;
-    bool keys, by_type, by_label;
+    bool by_type, by_label;
     pf_buffer name;
     const st_type_def *type; /* as the newer place has it, or the older one alone */
     bool reads_labels;       /* of each of its changed rows */
@@ -115,29 +120,6 @@ done:
     return status;
 }
 
-static sluice_status append_name(const comparison *state, const st_row_change *change, pf_buffer *text,
-                                 sluice_error *err)
-{
-    char digits[32];
-    uint32_t at = 0;
-    if (state->type->edge) {
-        PF_TRY(st_value_text(change->key[0], change->key_row, text, err));
-        PF_TRY(pf_buffer_append_text(text, " -> ", err));
-        PF_TRY(st_value_text(change->key[1], change->key_row, text, err));
-        at = 2;
-    }
-    if (change->key_count > at) {
-        if (at > 0)
-            PF_TRY(pf_buffer_append_text(text, ", ", err));
-        PF_TRY(st_key_to_text(change->key + at, change->key_count - at, change->key_row, text, err));
-    }
-    if (change->row_id == 0)
-        return SLUICE_OK;
-    (void)snprintf(digits, sizeof digits, "%s%llu", text->length > 0 ? ", row " : "",
-                   (unsigned long long)change->row_id);
-    return pf_buffer_append_text(text, digits, err);
-}
-
 static int compare_groups(const void *a, const void *b)
 {
     return strcmp(a, b);
@@ -178,12 +160,12 @@ static sluice_status add_to_label(comparison *state, const char *label, st_diffe
 /* Can the labels differ among the type's rows, or between the places? Otherwise they get the type's counts. */
 static bool needs_row_labels(const comparison *state, const st_type_def *type)
 {
-    const st_type_def *older = st_schema_find_table(st_snapshot_view(state->from)->schema, type->table);
+    const st_type_def *older = st_schema_find_table(st_snapshot_view(state->diff->from)->schema, type->table);
     return state->by_label && (type->shared || st_type_stores_labels(type) || (older && st_type_stores_labels(older)));
 }
 
-static sluice_status read_labels(st_snapshot *snapshot, uint64_t table, st_row_place place, pf_buffer *labels,
-                                 sluice_error *err)
+sluice_status op_diff_labels(st_snapshot *snapshot, uint64_t table, st_row_place place, pf_buffer *labels,
+                             sluice_error *err)
 {
     st_element row = {.place = ST_PLACE(place.fragment, place.position)};
     PF_TRY(st_table_reader_get(snapshot, table, &row.reader, err));
@@ -206,9 +188,9 @@ static sluice_status count_by_label(comparison *state, const st_row_change *chan
     pf_buffer *before = &state->row_labels[0], *after = &state->row_labels[1];
     before->length = after->length = 0;
     if (change->kind != ST_INSERTED)
-        PF_TRY(read_labels(state->from, state->type->table, change->from, before, err));
+        PF_TRY(op_diff_labels(state->diff->from, state->type->table, change->from, before, err));
     if (change->kind != ST_DELETED)
-        PF_TRY(read_labels(state->to, state->type->table, change->to, after, err));
+        PF_TRY(op_diff_labels(state->diff->to, state->type->table, change->to, after, err));
     ST_EACH_LABEL(label, after)
     {
         PF_TRY(add_to_label(state, label, has_label(before, label) ? ST_UPDATED : ST_INSERTED, 1, err));
@@ -236,32 +218,10 @@ static sluice_status take_change(void *context, const st_row_change *change, slu
     char alias[ST_ALIAS_BYTES];
     if (state->reads_labels)
         PF_TRY(count_by_label(state, change, err));
-    if (!state->keys && !state->type->shared)
+    if (!state->type->shared)
         return count_change(state->counts, change, err);
-    PF_TRY(st_change_type_name(state->from, state->to, state->type, change, alias, err));
-    if (!state->keys)
-        return add_to_group(&state->groups, alias, change->kind, 1, err);
-    st_json *json = op_begin(state->call);
-    op_put_text(json, "type", alias);
-    op_put_text(json, "change", words[change->kind]);
-    if (state->call->detail) {
-        state->name.length = 0;
-        PF_TRY(append_name(state, change, &state->name, err));
-        op_put_buffer(json, "key", &state->name);
-    } else {
-        PF_TRY(st_row_change_name(state->type, change, json, err));
-    }
-    PF_TRY(st_change_caption(state->from, state->to, state->type->table, change, json, err));
-    if (change->kind == ST_UPDATED) {
-        op_put_array(json, "properties");
-        if (state->call->detail)
-            PF_TRY(st_change_properties(state->from, state->to, state->type, change, json, err));
-        else
-            for (uint32_t i = 0; i < change->property_count; i++)
-                st_json_text(json, st_changed_property(change, i)->name);
-        st_json_array_end(json);
-    }
-    return op_end(state->call, err);
+    PF_TRY(st_change_type_name(state->diff->from, state->diff->to, state->type, change, alias, err));
+    return add_to_group(&state->groups, alias, change->kind, 1, err);
 }
 
 static sluice_status report_counts(const comparison *state, const char *name, const tally counts, const char *schema,
@@ -269,8 +229,8 @@ static sluice_status report_counts(const comparison *state, const char *name, co
 {
     st_json *json = op_begin(state->call);
     op_put_text(json, "type", name);
-    for (unsigned i = 0; i < 3; i++)
-        op_put_number(json, words[i], counts[i]);
+    for (st_difference i = 0; i < 3; i++)
+        op_put_number(json, op_difference_name(i), counts[i]);
     if (schema)
         op_put_text(json, "schema", schema);
     return op_end(state->call, err);
@@ -299,11 +259,7 @@ static sluice_status compare_rows(comparison *state, const st_type_def *type, sl
 {
     state->type = type;
     state->reads_labels = needs_row_labels(state, type);
-    return st_diff_table_with(
-        state->from, state->to, type->table,
-        &(st_diff_options){
-            .pairs = state->twins, .watch = op_watch_rows(state->call), .without_twins = true, CO_DIFF_ELEMENTS},
-        take_change, state, err);
+    return op_diff_table(state->diff, type->table, state->twins, take_change, state, err);
 }
 
 /* A type also takes the counts of the group with its name, so that no name appears twice. */
@@ -315,7 +271,7 @@ static sluice_status compare_type(comparison *state, const st_type_def *type, co
     state->type = type;
     if (counted && !type->shared && !needs_row_labels(state, type))
         memcpy(state->counts, counted, sizeof state->counts);
-    else if (state->keys || !type->shared)
+    else if (!type->shared)
         PF_TRY(compare_rows(state, type, err));
     if (state->by_label && !needs_row_labels(state, type))
         PF_TRY(count_own_labels(state, state->counts, err));
@@ -377,15 +333,18 @@ static sluice_status report_rules(comparison *state, const st_schema *schema, co
     return SLUICE_OK;
 }
 
-static sluice_status compare_types(comparison *state, st_snapshot *from, st_snapshot *to, sluice_error *err)
+static sluice_status compare_types(comparison *state, sluice_error *err)
 {
+    st_snapshot *from = state->diff->from, *to = state->diff->to;
     const st_schema *older = st_snapshot_view(from)->schema, *newer = st_snapshot_view(to)->schema;
     const st_type_def *type;
-    for (uint32_t at = 0; !state->keys && (type = st_diff_next_type(from, to, &at));)
+    for (uint32_t at = 0; (type = st_diff_next_type(from, to, &at));)
         PF_TRY(type->shared ? compare_rows(state, type, err) : SLUICE_OK);
     for (uint32_t at = 0; (type = st_diff_next_type(from, to, &at));) {
         const bool kept = st_schema_find_table(newer, type->table) != NULL;
         const char *schema = "dropped";
+        if (op_diff_coverage(state->diff, type->table) == OP_COVERS_NONE)
+            continue;
         if (kept)
             PF_TRY(compare_definition(older, newer, type, &schema, err));
         PF_TRY(compare_type(state, type, schema, kept && state->counted ? state->counted[type - newer->types] : NULL,
@@ -396,6 +355,8 @@ static sluice_status compare_types(comparison *state, st_snapshot *from, st_snap
     for (size_t i = 0; i < state->labels.count; i++)
         if (!repeats_type(state, &state->labels.items[i]))
             PF_TRY(report_counts(state, state->labels.items[i].name, state->labels.items[i].counts, NULL, err));
+    if (state->diff->chosen.count > 0)
+        return SLUICE_OK;
     PF_TRY(report_rules(state, older, newer, "dropped", err));
     return report_rules(state, newer, older, "added", err);
 }
@@ -453,37 +414,18 @@ static sluice_status count_in_pool(comparison *state, st_snapshot *from, sluice_
     return pool.results ? op_pool_run(state->call, &pool, err) : pf_fail_memory(err);
 }
 
-static sluice_status run_diff(op_call *call, sluice_error *err)
+static sluice_status count_changes(op_call *call, const op_diff *diff, sluice_error *err)
 {
-    comparison state = {.call = call, .keys = op_given(call, "keys")};
-    const char *branches[] = {op_text(call, "branch"), op_text(call, "branch")};
-    sluice_status status;
-    if (state.keys && op_given(call, "by"))
-        return pf_fail(err, SLUICE_USAGE, "--by counts rows, and --keys lists them: give one");
-    PF_TRY(op_limit_memory(call, err));
-    PF_TRY(op_open(call, PF_READ, err));
-    PF_GOTO(status, done, open_place(call->graph, &branches[0], op_text(call, "from"), &state.from, err));
-    PF_GOTO(status, done, open_place(call->graph, &branches[1], op_text(call, "to"), &call->snapshot, err));
-    state.to = call->snapshot;
-    const uint64_t usual = call->detail && st_snapshot_view(state.to)->schema->open ? BY_BOTH : BY_TYPE;
+    const uint64_t usual = call->detail && st_snapshot_view(diff->to)->schema->open ? BY_BOTH : BY_TYPE;
     const uint64_t by = op_given(call, "by") ? op_number(call, "by") : usual;
-    state.by_type = !state.keys && by != BY_LABEL;
-    state.by_label = !state.keys && by != BY_TYPE;
-    if (op_given(call, "since-fork")) {
-        st_snapshot *fork = NULL;
-        PF_GOTO(status, done, op_open_fork(call, branches, state.from, state.to, &fork, err));
-        st_snapshot_close(state.from);
-        state.from = fork;
-    }
-    pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for twins and decompressed columns */
-    PF_GOTO(status, done, co_pair_twins(state.from, state.to, op_watch_rows(call), &state.twins, err));
-    if (!state.keys && state.twins.count == 0)
-        PF_GOTO(status, done, count_in_pool(&state, state.from, err));
-    status = compare_types(&state, state.from, call->snapshot, err);
+    comparison state = {.call = call, .diff = diff, .by_type = by != BY_LABEL, .by_label = by != BY_TYPE};
+    sluice_status status;
+    PF_GOTO(status, done, op_diff_pair_twins(diff, &state.twins, err));
+    if (state.twins.count == 0 && diff->chosen.count == 0)
+        PF_GOTO(status, done, count_in_pool(&state, diff->from, err));
+    status = compare_types(&state, err);
 done:
-    pf_spill_allow(false);
     pf_buffer_free(&state.name);
-    st_snapshot_close(state.from);
     free(state.groups.items);
     free(state.labels.items);
     free(state.types.items);
@@ -491,6 +433,36 @@ done:
     pf_buffer_free(&state.row_labels[1]);
     free(state.twins.items);
     free(state.counted);
+    return status;
+}
+
+static sluice_status run_diff(op_call *call, sluice_error *err)
+{
+    const bool lists = op_given(call, "keys") || op_given(call, "values");
+    const char *branches[] = {op_text(call, "branch"), op_text(call, "branch")};
+    op_diff diff = {.watch = op_watch_rows(call)};
+    sluice_status status;
+    if (lists && op_given(call, "by"))
+        return pf_fail(err, SLUICE_USAGE, "--by counts rows, and --%s lists them: give one",
+                       op_given(call, "keys") ? "keys" : "values");
+    PF_TRY(op_limit_memory(call, err));
+    PF_TRY(op_open(call, PF_READ, err));
+    PF_GOTO(status, done, open_place(call->graph, &branches[0], op_text(call, "from"), &diff.from, err));
+    PF_GOTO(status, done, open_place(call->graph, &branches[1], op_text(call, "to"), &call->snapshot, err));
+    diff.to = call->snapshot;
+    if (op_given(call, "since-fork")) {
+        st_snapshot *fork = NULL;
+        PF_GOTO(status, done, op_open_fork(call, branches, diff.from, diff.to, &fork, err));
+        st_snapshot_close(diff.from);
+        diff.from = fork;
+    }
+    PF_GOTO(status, done, op_diff_choose(&diff, op_arg(call, "type"), err));
+    pf_spill_allow(call->owns_process && op_given(call, "memory")); /* for twins and decompressed columns */
+    status = lists ? op_diff_list(call, &diff, err) : count_changes(call, &diff, err);
+done:
+    pf_spill_allow(false);
+    op_diff_free(&diff);
+    st_snapshot_close(diff.from);
     return op_hint_at_memory(status, PF_SPILL_HINT, err);
 }
 

@@ -18,7 +18,7 @@ static const op_field log_fields[] = {
     {0},
 };
 static const op_field show_fields[] = {
-    {"commit", 0, OP_TEXT, "COMMIT", "a commit id, generation number, time, checkpoint or branch",
+    {"commit", 0, OP_TEXT, "COMMIT", "a commit id, generation number, time, checkpoint, branch or head~N",
      OP_OPERAND | OP_REQUIRED},
     OP_READ_BRANCH_FIELD,
     {0},

@@ -5,7 +5,8 @@
 #include "ops/operation.h"
 
 static const op_field fields[] = {
-    {"to", 0, OP_TEXT, "PLACE", "a commit id, generation number, time or checkpoint; `sluice log GRAPH` lists them",
+    {"to", 0, OP_TEXT, "PLACE",
+     "the commit to restore, such as head~1, an id, a time or a checkpoint; `sluice log GRAPH` lists them",
      OP_REQUIRED},
     OP_WRITE_BRANCH_FIELD,
     OP_DRY_RUN_FIELD,
@@ -21,6 +22,7 @@ static sluice_status run_revert(op_call *call, sluice_error *err)
                                  .to = op_text(call, "to"),
                                  .operation = op_operation_id(call),
                                  .operation_given = op_given(call, "op-id"),
+                                 .may_be_retried = op_given(call, "op-id") && !call->has_generated_id,
                                  .if_head = op_arg(call, "if-head")->id,
                                  .message = op_text(call, "message"),
                                  .dry_run = op_given(call, "dry-run")};

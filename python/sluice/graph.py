@@ -54,6 +54,13 @@ def _located(path: Path) -> tuple[Path, object]:
     return path, None
 
 
+def _chosen_types(types: str | Iterable[str] | None) -> list[str] | None:
+    names = None if types is None else [types] if isinstance(types, str) else list(types)
+    if names == []:
+        raise ValueError("types is empty: name a type or label, or pass None for all")
+    return names
+
+
 def _decoded(content: bytes, name: str) -> str:
     try:
         return content.decode()
@@ -327,8 +334,14 @@ class Graph:
     # ---- reading ----
 
     def snapshot(self, branch: str | None = None, at: Place | None = None) -> Snapshot:
-        """Pins the head of a branch (default: main), or a commit, generation, checkpoint or time on it."""
-        return Snapshot(self, branch, at)
+        """Pins the head of a branch (default: main), or a place on it, such as a commit, a time or "head~1"."""
+        return Snapshot(self, self._branch_of(branch, at), at)
+
+    def _branch_of(self, branch: str | None, at: Place | None) -> str | None:
+        """The branch on which a snapshot finds its commit again: for "draft~1" that is draft."""
+        if not isinstance(at, str) or "~" not in at or at.startswith("head~"):
+            return branch
+        return self._run("snapshot", branch=branch, at=at).document.get("branch", branch)
 
     def schema(self, *, branch: str | None = None, at: Place | None = None) -> Document:
         """The schema, as in a schema file. apply_schema and create take it back."""
@@ -556,26 +569,29 @@ class Graph:
                        each["updated"], each["deleted"]) for each in self._run("log", branch=branch, limit=limit).lines]
 
     def diff(self, a: Place, b: Place, *, branch: str | None = None, memory: int | str | None = None,
-             progress: Progress | None = None, since_fork: bool = False) -> list[Change]:
+             progress: Progress | None = None, since_fork: bool = False,
+             types: str | Iterable[str] | None = None) -> list[Change]:
         """The changes between two places on a branch, or between the heads of two branches.
 
         With `since_fork`, only those of `b` since the last commit that it shares with `a`.
+        `types` chooses rows by type, label or relationship type, such as "Person" or [":Person", "[:KNOWS]"].
         """
         (older, at), (newer, to) = self._place_or_branch(branch, a), self._place_or_branch(branch, b)
         done = self._run("snapshot_diff", branch=older, at=at, to_branch=newer, to=to, memory=memory, progress=progress,
-                         since_fork=bool(since_fork) or None)
+                         since_fork=bool(since_fork) or None, type=_chosen_types(types))
         return list(map(change_from_json, done.lines))
 
     def diff_summary(self, a: Place, b: Place, *, branch: str | None = None, workers: int | None = None,
                      memory: int | str | None = None, progress: Progress | None = None,
-                     since_fork: bool = False, by: str = "type") -> dict[str, Difference]:
+                     since_fork: bool = False, by: str = "type",
+                     types: str | Iterable[str] | None = None) -> dict[str, Difference]:
         """The counts of `diff` for each type whose rows or definition differ. It holds no rows in memory.
 
         by="label" counts for each label instead, such as ":Person" or "[:KNOWS]", and by="both" for both.
         """
         chosen = None if choice(by, ("type", "label", "both")) == "type" else by  # older hosts lack the field
         done = self._run("diff", from_=place(a), to=place(b), branch=branch, workers=workers, memory=memory,
-                         progress=progress, since_fork=bool(since_fork) or None, by=chosen)
+                         progress=progress, since_fork=bool(since_fork) or None, by=chosen, type=_chosen_types(types))
         found: dict[str, Difference] = {}
         for each in done.lines:
             counts = Difference._make(map(each.get, Difference._fields))

@@ -216,6 +216,7 @@ class RemoteSnapshot(Snapshot):
     def pin(self) -> RemoteSnapshot:
         found = self._run("snapshot").document
         self._at = self.commit = found["commit"]
+        self._branch = found.get("branch", self._branch)
         self.generation, self.index, self.time = found["generation"], found["index"], from_timestamp(found["time"])
         return self
 
@@ -377,7 +378,9 @@ class RemoteFeed(Feed):
     def __init__(self, host: Host, branch: str | None, since: Place | None) -> None:
         self._host, self._branch, self._closed = host, branch, False
         self._lock, self._buffer = Lock(), []
-        self._cursor = RemoteSnapshot(host, branch, None).pin().commit if since == "head" else place(since) or ""
+        self._cursor = place(since) or ""
+        if since == "head" or "~" in self._cursor:  # polling must not follow the head
+            self._cursor = RemoteSnapshot(host, branch, since).pin().commit
         self._fill(_READ_AHEAD)
 
     def close(self) -> None:

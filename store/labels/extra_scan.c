@@ -121,6 +121,17 @@ static bool updates(const st_row_change *change, const char *name)
     return false;
 }
 
+bool st_change_relabels(const st_row_change *change)
+{
+    return updates(change, st_label_property(change->newer->edge));
+}
+
+const st_node *st_first_spilled(const st_node *row)
+{
+    const st_node *extra = st_node_member(row, ST_PROPERTY_EXTRA);
+    return extra ? extra->first : NULL;
+}
+
 /* The names of the members that differ, except those whose columns do. */
 static sluice_status put_changed(const st_row_change *change, const st_element rows[2], st_json *json,
                                  sluice_error *err)

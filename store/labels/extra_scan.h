@@ -15,5 +15,10 @@ sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const 
 /* Adds the rows of st_select_extra to *set, which it creates if that is NULL and there are any. */
 sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watch watch, st_row_set **set,
                               sluice_error *err);
+/* The first spilled property of a stored row in JSON, or NULL. The others follow by `next`. */
+const st_node *st_first_spilled(const st_node *row);
+struct st_row_change;
+/* Does an update give the row other labels? */
+bool st_change_relabels(const struct st_row_change *change);
 
 #endif

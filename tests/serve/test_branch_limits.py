@@ -101,6 +101,31 @@ class Limits(ManagedTest):
             reply = self.ok("POST", "snapshot_diff", token=token, branch="shared", to_branch="job/1", since_fork="true")
             self.assertEqual((b'"id":777' in reply.body, b'"id":666' in reply.body), (True, False))
 
+    def test_a_relative_place_gives_no_further_right(self):
+        def is_refused(place):
+            answers = {
+                self.refuses("scan", {**OWN, "type": "P", "at": place}),
+                self.refuses("diff", {**OWN, "from": "head", "to": place, "values": "true"}),
+            }
+            (answer,) = answers
+            return answer
+
+        self.ok("POST", "mutate", insert(1), token="all", branch="job/1")
+        for name in ("head~2", "job/mark", "0~1"):
+            self.ok("POST", "checkpoint_create", token="all", name=name, branch="secret" if "head" in name else "job/1")
+        self.ok("POST", "branch_create", token="all", name="shared~3", **{"from": "secret"})
+        for place in ("head~1", "job/1~1", "shared~0", "0~1", "job/mark~0"):
+            self.assertFalse(is_refused(place), place)
+        for place in ("secret~0", "mark~0", "head~2", "head~2~0", "shared~3", "shared~3~0", "job/mark~1"):
+            self.assertTrue(is_refused(place), place)
+        self.assertTrue(self.refuses("branch_create", {"name": "job/2", "from": self.commit + "~0"}))
+        self.assertFalse(self.refuses("branch_create", {"name": "job/2", "from": "job/1~1"}))
+        self.assertEqual(self.ok("GET", "count", token="all", at="head~2").document["P"], 1)
+        with sluice.connect(self.url(), token="job") as graph, graph.snapshot("shared", "job/1~0") as snapshot:
+            self.assertEqual(snapshot.count("P"), 1)
+            self.assertEqual(len(graph.diff("head~1", "head", branch="job/1", types="P")), 1)
+        self.end()
+
     def test_every_route_and_parameter(self):
         paths = self.ok("GET", "/v1/openapi.json").document["paths"]
         routes = [route for verbs in paths.values() for route in verbs.values() if route["x-role"] != "operator"]

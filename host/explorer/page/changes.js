@@ -109,7 +109,7 @@ export class ChangesView {
       const more =
         limit < ROWS_MAX
           ? button("", () => this.#compare(limit * 5), "More rows")
-          : "sluice diff --keys lists them all.";
+          : "sluice diff --values lists them all.";
       fill(
         this.#body,
         counts,
