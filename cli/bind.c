@@ -91,12 +91,13 @@ static sluice_status bind_operands(cli_run *run, sluice_error *err)
 {
     const op_def *op = run->call.op;
     uint32_t next = op->verb != NULL, count = run->arguments.operand_count;
+    const bool is_replaced = run->form->instead && cli_option_named(run, run->form->instead)->given;
     bool missing = false;
     run->call.path = run->graph = run->arguments.operands[next++];
     for (uint32_t i = 0; op->fields[i].name; i++) {
         if (!(op->fields[i].traits & OP_OPERAND))
             continue;
-        missing |= next == count && op->verb;
+        missing |= next == count && op->verb && !is_replaced;
         while (next < count && op->fields[i].kind == OP_LIST)
             PF_TRY(op_append(&run->call.values[i], run->arguments.operands[next++], err));
         if (next < count)

@@ -81,11 +81,14 @@ static sluice_status render_merge(cli_run *run, const st_node *result, sluice_er
         "{conflicts*conflict {kind}: {type} {key_text}{property?, property {property}}: {text}\n"
         "{values?  values: base {values.base:json}, ours {values.ours:json}, theirs {values.theirs:json}\n}"
         "{ours?  ours:   commit {ours} of {$into?{$into}|main}\n}"
-        "{theirs?  theirs: commit {theirs} of {$source}\n}}";
+        "{theirs?  theirs: commit {theirs} of {$source}\n}}"
+        "{by_property*property {property}: {conflicts} conflict{conflicts=1?|s}"
+        "{flag?; to settle {conflicts=1?it|them}, pass {flag}{rules*={.}| or }}\n}";
     static const char merged[] =
         CLI_REPEATED "{outcome}"
                      "{commit?: " CLI_CHANGES "; " CLI_COMMIT
                      "|{dry_run?: would insert {inserted}, update {updated}, delete {deleted}}}\n"
+                     "{settled?rules settled {settled} value{settled=1?|s}\n}"
                      "{dry_run?" DRY_RUN "}"
                      "{branch_deleted?deleted {$source}\n}"
                      "{reason?the deletion of {$source} is not complete: {reason}\n}";
@@ -118,12 +121,13 @@ static sluice_status render_schema_change(cli_run *run, const st_node *result, s
     return cli_render(run, op_member(result, "steps") ? plan : applied, result, err);
 }
 
-const cli_command cli_schema = {
-    .name = "schema",
-    .operands = "show|plan|apply GRAPH [FILE]",
-    .summary = "Print the schema, or plan or apply a change to it.",
-    .least = 2,
-    .most = 3,
-    .forms = {{&op_schema_show_def, .operands = "GRAPH", .lenient = true},
-              {&op_schema_plan_def, .operands = "GRAPH FILE", .lenient = true, .render = render_schema_change},
-              {&op_schema_apply_def, .operands = "GRAPH FILE", .lenient = true, .render = render_schema_change}}};
+const cli_command cli_schema = {.name = "schema",
+                                .operands = "show|plan|apply GRAPH [FILE]",
+                                .summary = "Print the schema, or plan or apply a change to it.",
+                                .least = 2,
+                                .most = 3,
+                                .forms = {{&op_schema_show_def, .operands = "GRAPH", .lenient = true},
+                                          {&op_schema_plan_def, .operands = "GRAPH FILE", .instead = "merge-rule",
+                                           .lenient = true, .render = render_schema_change},
+                                          {&op_schema_apply_def, .operands = "GRAPH FILE", .instead = "merge-rule",
+                                           .lenient = true, .render = render_schema_change}}};

@@ -23,6 +23,7 @@ typedef struct cli_column { /* an array of them ends with a NULL head */
 typedef struct cli_form {
     const op_def *op;          /* chosen by its verb, if it has one */
     const char *flag;          /* chosen by this option of the command's own */
+    const char *instead;       /* a flag that replaces the operands after GRAPH; may be NULL */
     const char *operands;      /* after the verb, for usage errors; each of them is required */
     bool lenient;              /* options of the command's other forms are ignored rather than refused */
     const char *text;          /* a template for each document */

@@ -1,4 +1,4 @@
-"""Eight processes each write overlapping facts to a branch. Each branch is reviewed and then merged.
+"""Eight processes each stamp and count overlapping facts on a branch. Each branch is reviewed and then merged.
 
 Usage: python agents.py NEW_DIRECTORY
 """
@@ -9,12 +9,17 @@ import sys
 import sluice
 
 AGENTS = 8
+# Every agent stamps and counts for itself. Any other disagreement, such as about a confidence, stops the merge.
+RULES = {"created_at": "min", "uuid": "ours", "mentions": "sum"}
 REMEMBER = """
 UNWIND $facts AS fact
 MERGE (person:Person {name: fact.person})
+  ON CREATE SET person.created_at = datetime(), person.uuid = randomUUID(), person.mentions = 0
 MERGE (topic:Topic {name: fact.topic})
 MERGE (person)-[studies:STUDIES]->(topic)
-SET studies.confidence = fact.confidence, person += fact.notes
+  ON CREATE SET studies.mentions = 0
+SET person.mentions = person.mentions + 1, person += fact.notes,
+    studies.mentions = studies.mentions + 1, studies.confidence = fact.confidence
 """
 
 
@@ -40,6 +45,7 @@ def work(path: str, agent: int) -> None:
 def main(path: str) -> None:
     with sluice.Graph.create(path) as graph:
         graph.query("CREATE CONSTRAINT FOR (p:Person) REQUIRE p.name IS UNIQUE")
+        graph.set_merge_rules(RULES)
         graph.create_branch("start")
         with multiprocessing.get_context("spawn").Pool(AGENTS) as pool:
             pool.starmap(work, [(path, agent) for agent in range(AGENTS)])
@@ -47,8 +53,9 @@ def main(path: str) -> None:
             changes = graph.diff_summary("start", branch).values()
             if any(change.deleted for change in changes):
                 sys.exit(f"{branch} deletes facts, so it is not merged")
-            receipt = graph.merge(branch, delete_source=True).receipt
-            print(f"{branch}: {sum(change.inserted for change in changes)} proposed, {receipt.inserted} new")
+            merged = graph.merge(branch, delete_source=True)
+            proposed = sum(change.inserted for change in changes)
+            print(f"{branch}: {proposed} proposed, {merged.receipt.inserted} new, {merged.settled} values settled")
 
 
 if __name__ == "__main__":

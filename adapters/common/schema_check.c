@@ -391,6 +391,7 @@ static sluice_status check_step(const schema_check *check)
     case ST_STEP_DROP_INDEX:
     case ST_STEP_ADD_RULE:
     case ST_STEP_DROP_RULE:
+    case ST_STEP_MERGE_RULE:
     case ST_STEP_KIND_COUNT:
         break;
     }

@@ -164,6 +164,7 @@ sluice_status co_schema_judge(st_snapshot *base, const st_step *step, co_schema_
     case ST_STEP_DROP_INDEX:
     case ST_STEP_ADD_RULE:
     case ST_STEP_DROP_RULE:
+    case ST_STEP_MERGE_RULE:
     case ST_STEP_KIND_COUNT:
         break;
     }

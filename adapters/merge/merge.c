@@ -8,6 +8,7 @@
  */
 #include "adapters/merge/merge_job.h"
 #include "adapters/merge/merge_pairs.h"
+#include "adapters/merge/merge_ruled.h"
 #include "adapters/registry.h"
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"
@@ -88,6 +89,7 @@ static sluice_status capture_source(mrg_job *job, sluice_error *err)
 static void drop_rows(mrg_job *job)
 {
     mrg_drop_tables(job);
+    mrg_drop_rules(job);
     mrg_drop_schema(job);
     for (uint32_t i = 0; i < job->ancestor_count; i++)
         close_side(&job->bases[i]);
@@ -101,7 +103,7 @@ static void drop_plan(mrg_job *job)
     mrg_keep_lost(job);
     drop_rows(job);
     mrg_conflicts_drop(job->result);
-    job->result->inserted = job->result->updated = job->result->deleted = 0;
+    job->result->inserted = job->result->updated = job->result->deleted = job->result->settled = 0;
     job->result->warning[0] = '\0';
     pf_buffer_free(&job->result->remaining);
     job->large = job->stages = job->is_reusable = false;
@@ -167,6 +169,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
     commit->inserted = job->result->inserted;
     commit->updated = job->result->updated;
     commit->deleted = job->result->deleted;
+    PF_TRY(mrg_warn_of_rules(job, err));
     PF_TRY(mrg_put_schema(job, err));
     PF_TRY(declare_follow_up(job, write, err));
     PF_TRY(mrg_put_rows(job, err));
@@ -177,6 +180,7 @@ static sluice_status align_sides(mrg_job *job, sluice_error *err)
 {
     PF_TRY(mrg_merge_schema(job, err));
     PF_TRY(mrg_revive(job, err));
+    PF_TRY(mrg_find_rules(job, err));
     return mrg_align(job, err);
 }
 
@@ -227,6 +231,7 @@ static sluice_status prepare_fast_forward(mrg_job *job, sluice_error *err)
 
 static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history *target, sluice_error *err)
 {
+    PF_TRY(mrg_find_rules(job, err)); /* a wrong rule fails even if this merge does not need it */
     if (st_history_has(target, &job->source_history.head)) {
         job->result->outcome = CO_MERGE_UP_TO_DATE;
         return SLUICE_OK;
@@ -310,6 +315,10 @@ static sluice_status digest_request(const co_merge_options *options, pf_sha256 *
     pf_sha256_add(stream, options->if_head.bytes, sizeof options->if_head.bytes);
     for (size_t i = 0; i < options->pair_count; i++)
         pf_sha256_add(stream, options->pairs[i], strlen(options->pairs[i]) + 1);
+    for (size_t i = 0; i < options->property_rule_count; i++) {
+        pf_sha256_add(stream, "", 1); /* no pair is empty */
+        pf_sha256_add(stream, options->property_rules[i], strlen(options->property_rules[i]) + 1);
+    }
     *ret_digest = pf_sha256_end(stream);
     return SLUICE_OK;
 }
@@ -333,6 +342,7 @@ static sluice_status tell_repeated(st_graph *graph, co_merge_result *result, slu
     }
     const st_commit *commit = &generation.commits[receipt->index];
     result->source_head = commit->parents[1];
+    result->has_rules = false; /* the commit does not record what they settled */
     PF_GOTO(status, done, st_commit_place(graph, log, receipt->generation - 1, &parent, err));
     PF_GOTO(status, done, st_history_of_merged(graph, commit->merged, commit->merged_count, &merged, err));
     result->outcome = st_history_has(&merged, &parent) ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED;

@@ -40,6 +40,14 @@ typedef struct co_conflict {
     const char *remedy;                 /* static; NULL: that of its kind */
 } co_conflict;
 
+#define CO_DISPUTES_MAX 64u
+
+typedef struct co_dispute { /* the conflicts about the values of one property, listed or not */
+    char *property;
+    uint64_t conflicts;
+    unsigned suitable; /* a bit for each st_settlement that suits the values of all */
+} co_dispute;
+
 typedef struct co_merge_options {
     const char *source; /* a branch */
     const char *into;   /* NULL: main */
@@ -47,6 +55,8 @@ typedef struct co_merge_options {
     bool by_property;         /* the rule decides only the properties that conflict, not their row */
     const char *const *pairs; /* patterns by which new rows are twins (merge_named.h) */
     size_t pair_count;
+    const char *const *property_rules; /* each as SUBJECT=RULE (store/schema/property_rules.h) */
+    size_t property_rule_count;
     bool delete_source;
     bool dry_run;    /* say the outcome, counts and conflicts, and change nothing */
     pf_id operation; /* nil: none given */
@@ -63,11 +73,15 @@ typedef struct co_merge_result {
     uint64_t inserted, updated, deleted;
     co_conflict *conflicts; /* with MERGE_CONFLICT */
     uint32_t conflict_count;
-    uint64_t conflicts_found; /* all, also those not listed */
+    uint64_t conflicts_found;             /* all, also those not listed */
+    co_dispute disputes[CO_DISPUTES_MAX]; /* the first properties; after the merge, most conflicts first */
+    uint32_t dispute_count;
+    bool has_rules;   /* for properties, in the request or in the target's schema */
+    uint64_t settled; /* values that they decided */
     bool branch_deleted;
     char not_deleted[320]; /* when it was to be deleted: is the source there, and why */
     char warning[512];     /* about rows that may be twins but stay apart; or empty */
-    pf_buffer remaining;   /* warnings about values of dropped or renamed properties, each zero-terminated */
+    pf_buffer remaining;   /* warnings about changes of the schema, each zero-terminated */
 } co_merge_result;
 void co_merge_result_free(co_merge_result *result); /* its insides; safe on a zeroed one */
 

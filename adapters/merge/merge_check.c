@@ -6,7 +6,7 @@
  * has changed, and many changes are first joined with those rows rather than with entire tables.
  */
 #include "adapters/common/deletes.h"
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "store/read/key_text.h"
 #include "store/rules/rule_check.h"
@@ -393,8 +393,9 @@ sluice_status mrg_check_rows(mrg_job *job, sluice_error *err)
         if (table->merged)
             PF_TRY(check_edges(job, table, err));
     for (mrg_table *table = job->tables; table < end; table++) {
-        /* The source's values are valid under its own schema. */
-        for (uint32_t i = 0; table->merged && job->source.cast && i < table->type->property_count; i++)
+        /* The source's values are valid under its own schema, but a sum is a value of neither side. */
+        const bool is_unchecked = table->merged && (job->source.cast || mrg_has_rule(job, table->type, ST_SETTLE_SUM));
+        for (uint32_t i = 0; is_unchecked && i < table->type->property_count; i++)
             PF_TRY(check_property(job, table, i, err));
         for (uint32_t i = 0; table->merged && i < table->type->unique_count; i++)
             if (!table->type->uniques[i].lookup)

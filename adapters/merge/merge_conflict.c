@@ -53,6 +53,8 @@ void mrg_conflicts_drop(co_merge_result *result)
     result->conflicts = NULL;
     result->conflict_count = 0;
     result->conflicts_found = 0;
+    for (; result->dispute_count > 0; result->dispute_count--)
+        free(result->disputes[result->dispute_count - 1].property);
 }
 
 static sluice_status add(mrg_job *job, co_conflict_kind kind, const char *type, const char *key, const char *property,
@@ -278,6 +280,35 @@ done:
     return status;
 }
 
+/* ---- by property ---- */
+
+sluice_status mrg_count_dispute(mrg_job *job, const char *property, unsigned suitable, sluice_error *err)
+{
+    co_merge_result *result = job->result;
+    uint32_t at = 0;
+    while (at < result->dispute_count && strcmp(result->disputes[at].property, property) != 0)
+        at++;
+    if (at == CO_DISPUTES_MAX)
+        return SLUICE_OK;
+    co_dispute *dispute = &result->disputes[at];
+    if (at == result->dispute_count) {
+        *dispute = (co_dispute){.property = strdup(property), .suitable = suitable};
+        if (!dispute->property)
+            return pf_fail_memory(err);
+        result->dispute_count++;
+    }
+    dispute->conflicts++;
+    dispute->suitable &= suitable;
+    return SLUICE_OK;
+}
+
+static int compare_disputes(const void *a, const void *b)
+{
+    const co_dispute *one = a, *two = b;
+    return one->conflicts != two->conflicts ? pf_compare_u64(&two->conflicts, &one->conflicts)
+                                            : strcmp(one->property, two->property);
+}
+
 /* ---- the error ---- */
 
 static const char *remedy(const co_conflict *conflict)
@@ -312,13 +343,16 @@ static const char *remedy(const co_conflict *conflict)
     return "the merged rows would violate a constraint: change or delete them on one branch, then merge again";
 }
 
-sluice_status mrg_fail_by_conflicts(const co_merge_result *result, sluice_error *err)
+sluice_status mrg_fail_by_conflicts(co_merge_result *result, sluice_error *err)
 {
     unsigned long long found = result->conflicts_found;
     sluice_status status =
         pf_fail(err, SLUICE_MERGE_CONFLICT, "%llu conflict%s; nothing was changed", found, found == 1 ? "" : "s");
     pf_details(err, "{\"conflicts\":%llu}", found);
+    qsort(result->disputes, result->dispute_count, sizeof *result->disputes, compare_disputes);
     if (result->conflict_count > 0) /* schema, rows and constraints are checked in turn, so the first is typical */
-        pf_hint(err, "%s", remedy(&result->conflicts[0]));
+        pf_hint(err, "%s%s", remedy(&result->conflicts[0]),
+                result->dispute_count > 0 ? "; --rule PROPERTY=ours, theirs, min, max or sum settles one property"
+                                          : "");
     return status;
 }

@@ -15,8 +15,11 @@
  *
  * Where columns cannot decide, a row of an open graph, or one with own labels or spilled values, is merged as an element
  * (merge_element.h). If both sides of an open graph made it, `ours` and `theirs` settle only the properties that conflict.
+ *
+ * Property rules (merge_ruled.h) work on elements too, and come first. They hold even in a row that `ours` or `theirs`
+ * takes from one side.
  */
-#include "adapters/merge/merge_element.h"
+#include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include "store/schema/equality.h"
@@ -44,9 +47,11 @@ typedef struct comparing {
     const st_row_cursor **values; /* of one row for each cursor */
     row source, base, target;
     bool has_extra, has_elements;
+    bool has_rules, has_sums; /* for some row of the table */
     mrg_room room;
     mrg_element elements[CO_SIDES];
     bool clashed; /* these */
+    mrg_element bases[MRG_BASES_MAX];
 } comparing;
 
 static sluice_status read_row(comparing *with, uint32_t side, uint64_t place, row *ret_row, sluice_error *err)
@@ -154,7 +159,40 @@ static sluice_status read_base(comparing *with, mrg_operand operand, row *ret_ro
     return SLUICE_OK;
 }
 
-/* The same as an element. NOLINTNEXTLINE(misc-no-recursion) */
+static sluice_status read_element(comparing *with, st_table_reader *reader, uint64_t place, mrg_element *ret_element,
+                                  sluice_error *err)
+{
+    PF_TRY(mrg_element_read(&with->room, reader, NULL, place, ret_element, err));
+    return with->has_sums ? mrg_element_identify(reader, place, ret_element, err) : SLUICE_OK;
+}
+
+static mrg_ruling ruling_of(comparing *with, const mrg_element sides[CO_SIDES])
+{
+    return (mrg_ruling){.job = with->job,
+                        .room = &with->room,
+                        .type = with->table->type,
+                        .heads = with->elements,
+                        .sides = sides,
+                        .bases = sides == with->elements ? with->bases : NULL};
+}
+
+static sluice_status settle_ancestors(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
+                                      const mrg_item **chosen, sluice_error *err)
+{
+    const mrg_ruling *ruling = context;
+    mrg_verdict verdict;
+    mrg_item *unknown;
+    PF_TRY(mrg_settle(ruling, items, clashes, &verdict, err));
+    *chosen = verdict.is_settled ? verdict.item : *chosen;
+    if (!verdict.obstacle || clashes)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_NEW(&ruling->room->arena, unknown, 1, err));
+    *unknown = (mrg_item){.kind = MRG_PROPERTY, .name = items[CO_SIDE_OURS]->name, .ambiguous = true};
+    *chosen = unknown;
+    return SLUICE_OK;
+}
+
+/* read_base for an element. NOLINTNEXTLINE(misc-no-recursion) */
 static sluice_status read_base_element(comparing *with, mrg_operand operand, mrg_element *ret_base, sluice_error *err)
 {
     mrg_element sides[CO_SIDES];
@@ -165,14 +203,22 @@ static sluice_status read_base_element(comparing *with, mrg_operand operand, mrg
     if (operand < MRG_VIRTUAL) {
         uint64_t place;
         PF_TRY(find_ancestor(with, operand, &place, err));
-        return mrg_element_read(&with->room, with->cursors[ANCESTORS + operand].reader, NULL, place, ret_base, err);
+        PF_TRY(read_element(with, with->cursors[ANCESTORS + operand].reader, place, ret_base, err));
+        if (operand < with->job->base_count)
+            with->bases[operand] = *ret_base;
+        return SLUICE_OK;
     }
     const mrg_virtual *merge = &with->job->virtuals[operand - MRG_VIRTUAL];
     const mrg_operand operands[CO_SIDES] = {merge->base, merge->left, merge->right};
     for (co_merge_side side = 0; side < CO_SIDES; side++)
         PF_TRY(read_base_element(with, operands[side], &sides[side], err));
-    if (sides[CO_SIDE_OURS].exists && sides[CO_SIDE_THEIRS].exists)
-        return mrg_element_merge(&with->room, sides, NULL, NULL, ret_base, err);
+    if (sides[CO_SIDE_OURS].exists && sides[CO_SIDE_THEIRS].exists) {
+        mrg_ruling ruling = ruling_of(with, sides);
+        PF_TRY(mrg_element_merge(&with->room, sides, settle_ancestors, &ruling, ret_base, err));
+        if (mrg_element_same_version(&sides[CO_SIDE_OURS], &sides[CO_SIDE_THEIRS]))
+            ret_base->commit = sides[CO_SIDE_OURS].commit;
+        return SLUICE_OK;
+    }
     for (co_merge_side side = 0; side < CO_SIDES && !unchanged; side++) { /* each pair of the three */
         PF_TRY(mrg_element_same(&with->room, &sides[side], &sides[(side + 1) % CO_SIDES], &unchanged, err));
         *ret_base = unchanged ? sides[side == CO_SIDE_BASE ? CO_SIDE_THEIRS : CO_SIDE_OURS] : *ret_base;
@@ -214,20 +260,48 @@ static sluice_status report_deletion(const comparing *with, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status report_property(const comparing *with, const char *name, bool inserted, bool ambiguous,
+static const char *describe_clash(bool inserted, bool ambiguous)
+{
+    return inserted    ? "both branches inserted it, with different values"
+           : ambiguous ? AMBIGUOUS_TEXT
+                       : "both branches changed it, to different values";
+}
+
+static sluice_status report_property(const comparing *with, const char *name, bool inserted, const char *text,
                                      sluice_error *err)
 {
-    const char *text = inserted    ? "both branches inserted it, with different values"
-                       : ambiguous ? AMBIGUOUS_TEXT
-                                   : "both branches changed it, to different values";
     return report(with, inserted ? CO_CONFLICT_INSERT : CO_CONFLICT_UPDATE, name, text, err);
 }
 
-static sluice_status report_clash(const comparing *with, uint32_t column, sluice_error *err)
+/* Absent values are NULL. If the property's rule has failed, only a choice of sides is left to suggest. */
+static sluice_status count_dispute(comparing *with, const char *name, const mrg_item *ours, const mrg_item *theirs,
+                                   bool has_rule, sluice_error *err)
+{
+    mrg_settlements suitable = 0;
+    PF_TRY(mrg_suitable_rules(&with->room, has_rule ? NULL : ours, theirs, &suitable, err));
+    return mrg_count_dispute(with->job, name, suitable, err);
+}
+
+static const mrg_item *read_item(const row *of, uint32_t column, mrg_item *item)
+{
+    const st_row_cursor *at = of->values[column];
+    if (st_column_is_null(&at->columns[column], at->row))
+        return NULL;
+    *item = (mrg_item){MRG_PROPERTY, .value = st_column_datum(&at->columns[column], at->row),
+                       .type = at->columns[column].type};
+    return item;
+}
+
+static sluice_status report_clash(comparing *with, uint32_t column, sluice_error *err)
 {
     const st_column_spec *spec = &with->table->specs[column];
-    PF_TRY(report_property(with, spec->name, !with->base.exists && !with->base.ambiguous,
-                           !has_value(&with->base, column), err));
+    const bool inserted = !with->base.exists && !with->base.ambiguous;
+    mrg_item ours, theirs;
+    PF_TRY(report_property(with, spec->name, inserted, describe_clash(inserted, !has_value(&with->base, column)), err));
+    pf_arena_reset(&with->room.arena);
+    if (!st_property_is_hidden(&with->table->type->properties[column - with->table->ends]))
+        PF_TRY(count_dispute(with, spec->name, read_item(&with->target, column, &ours),
+                             read_item(&with->source, column, &theirs), false, err));
     for (co_merge_side side = 0; side < CO_SIDES; side++) {
         const row *shown = row_of(with, side);
         if (has_value(shown, column))
@@ -243,30 +317,68 @@ static sluice_status read_elements(comparing *with, sluice_error *err)
 {
     mrg_element *sides = with->elements;
     pf_arena_reset(&with->room.arena);
-    PF_TRY(mrg_element_read(&with->room, with->table->target, NULL, with->change->target, &sides[CO_SIDE_OURS], err));
-    PF_TRY(mrg_element_read(&with->room, with->table->source, NULL, with->change->source, &sides[CO_SIDE_THEIRS], err));
+    PF_TRY(read_element(with, with->table->target, with->change->target, &sides[CO_SIDE_OURS], err));
+    PF_TRY(read_element(with, with->table->source, with->change->source, &sides[CO_SIDE_THEIRS], err));
     return read_base_element(with, with->job->base, &sides[CO_SIDE_BASE], err);
 }
 
-static sluice_status settle_clash(void *context, const mrg_item *const items[CO_SIDES], const mrg_item **ret_chosen,
+/* `obstacle` is as in mrg_verdict. */
+static sluice_status report_items(comparing *with, const mrg_item *const items[CO_SIDES], const char *obstacle,
                                   sluice_error *err)
 {
-    comparing *with = context;
     const mrg_item *any = items[items[CO_SIDE_OURS] ? CO_SIDE_OURS : CO_SIDE_THEIRS];
     const bool ambiguous = items[CO_SIDE_BASE] && items[CO_SIDE_BASE]->ambiguous;
     const bool inserted = !ambiguous && !with->elements[CO_SIDE_BASE].exists;
-    with->clashed = true;
-    *ret_chosen = items[with->job->options->rule == CO_MERGE_THEIRS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
-    if (with->job->options->rule != CO_MERGE_FAIL)
-        return SLUICE_OK;
-    PF_TRY(
-        report_property(with, any->kind == MRG_LABEL ? ST_PROPERTY_LABELS : any->name.bytes, inserted, ambiguous, err));
+    PF_TRY(report_property(with, any->kind == MRG_LABEL ? ST_PROPERTY_LABELS : any->name.bytes, inserted,
+                           obstacle ? obstacle : describe_clash(inserted, ambiguous), err));
+    if (any->kind == MRG_PROPERTY)
+        PF_TRY(count_dispute(with, any->name.bytes, items[CO_SIDE_OURS], items[CO_SIDE_THEIRS], obstacle != NULL, err));
     for (co_merge_side side = inserted || ambiguous ? CO_SIDE_OURS : CO_SIDE_BASE; side < CO_SIDES; side++) {
         const mrg_item item = items[side] ? *items[side] : (mrg_item){0};
         PF_TRY(item.kind == MRG_LABEL ? mrg_conflict_datum(with->job, side, ST_STRING, item.name, err)
                                       : mrg_conflict_datum(with->job, side, item.type, item.value, err));
     }
     return SLUICE_OK;
+}
+
+static sluice_status settle_item(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
+                                 const mrg_item **chosen, sluice_error *err)
+{
+    comparing *with = context;
+    const co_merge_rule rule = with->job->options->rule;
+    const mrg_ruling ruling = ruling_of(with, with->elements);
+    mrg_verdict verdict;
+    PF_TRY(mrg_settle(&ruling, items, clashes, &verdict, err));
+    if (verdict.is_settled) {
+        with->job->result->settled++;
+        *chosen = verdict.item;
+        return SLUICE_OK;
+    }
+    if (!clashes && !verdict.obstacle)
+        return SLUICE_OK;
+    with->clashed = true;
+    *chosen = items[rule == CO_MERGE_THEIRS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
+    return rule == CO_MERGE_FAIL ? report_items(with, items, verdict.obstacle, err) : SLUICE_OK;
+}
+
+static sluice_status keep_ruled(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
+                                const mrg_item **chosen, sluice_error *err)
+{
+    const comparing *with = context;
+    const mrg_item *any = items[items[CO_SIDE_OURS] ? CO_SIDE_OURS : CO_SIDE_THEIRS];
+    const bool is_ruled =
+        any->kind == MRG_PROPERTY && mrg_rules_of(with->job, with->table->type, with->elements, any->name.bytes);
+    (void)clashes, (void)err;
+    *chosen = items[is_ruled ? CO_SIDE_OURS : CO_SIDE_THEIRS];
+    return SLUICE_OK;
+}
+
+/* Replaces the merged element by that of the side which wins conflicts, except for the properties with a rule. */
+static sluice_status take_side(comparing *with, mrg_element *merged, sluice_error *err)
+{
+    const co_merge_side winner = with->job->options->rule == CO_MERGE_THEIRS ? CO_SIDE_THEIRS : CO_SIDE_OURS;
+    const mrg_element both[CO_SIDES] = {[CO_SIDE_OURS] = *merged, [CO_SIDE_THEIRS] = with->elements[winner]};
+    return mrg_element_merge(&with->room, both, keep_ruled, with, merged, err);
 }
 
 /* Gives the target's row the cells of this element. */
@@ -304,16 +416,24 @@ static sluice_status decide_elements(comparing *with, sluice_error *err)
     with->clashed = false;
     memset(mrg_marks(with->block, with->change), 0, with->block->stride);
     PF_TRY(read_elements(with, err));
-    PF_TRY(mrg_element_merge(&with->room, sides, settle_clash, with, &merged, err));
-    const bool both_made = (!sides[CO_SIDE_BASE].exists && !sides[CO_SIDE_BASE].ambiguous) ||
-                           (merged.count > 0 && merged.items[merged.count - 1].kind == MRG_TWIN);
+    PF_TRY(mrg_element_merge(&with->room, sides, settle_item, with, &merged, err));
+    const bool both_made =
+        (mrg_schema(with->job)->open && !sides[CO_SIDE_BASE].exists && !sides[CO_SIDE_BASE].ambiguous) ||
+        (merged.count > 0 && merged.items[merged.count - 1].kind == MRG_TWIN);
     if (with->clashed && !both_made && !with->job->options->by_property)
-        merged = sides[with->job->options->rule == CO_MERGE_THEIRS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
+        PF_TRY(take_side(with, &merged, err));
     PF_TRY(mrg_element_same(&with->room, &merged, &sides[CO_SIDE_OURS], &same, err));
     return same && merged.count == sides[CO_SIDE_OURS].count ? SLUICE_OK : blend(with, &merged, err);
 }
 
 /* ---- deciding ---- */
+
+/* Columns cannot show a virtual base that rules have settled, nor equal changes that must be added. */
+static bool may_need_rules(const comparing *with)
+{
+    return with->job->base_count > 1 ? with->has_rules
+                                     : with->has_sums && !same_row(with->table, &with->base, &with->target);
+}
 
 static sluice_status decide_properties(comparing *with, sluice_error *err)
 {
@@ -321,7 +441,8 @@ static sluice_status decide_properties(comparing *with, sluice_error *err)
     const co_merge_rule rule = with->job->options->rule;
     uint8_t *marks = mrg_marks(with->block, with->change);
     const bool as_element =
-        with->has_elements && (with->base.exists || mrg_schema(with->job)->open || with->job->options->by_property);
+        with->has_rules ||
+        (with->has_elements && (with->base.exists || mrg_schema(with->job)->open || with->job->options->by_property));
     bool met[CLASH + 1] = {0};
     memset(marks, 0, with->block->stride);
     for (uint32_t i = table->ends; i < table->count; i++) {
@@ -333,7 +454,7 @@ static sluice_status decide_properties(comparing *with, sluice_error *err)
             st_bit_set(marks, i - table->ends);
     }
     /* A property's column and its spilled value are one value. */
-    if (as_element && (met[CLASH] || with->has_extra))
+    if (as_element && (met[CLASH] || with->has_extra || may_need_rules(with)))
         return decide_elements(with, err);
     if (!met[CLASH] && met[TAKE])
         with->change->action = met[KEEP] ? MRG_COMBINE : MRG_TAKE;
@@ -356,7 +477,7 @@ static sluice_status decide_presence(comparing *with, sluice_error *err)
     const mrg_element *sides = with->elements;
     bool keeps = same_row(with->table, &with->source, &with->base);
     bool takes = same_row(with->table, &with->target, &with->base);
-    if (!keeps && !takes && with->has_elements) {
+    if ((!keeps && !takes && with->has_elements) || (with->has_rules && with->job->base_count > 1)) {
         PF_TRY(read_elements(with, err));
         PF_TRY(mrg_element_same(&with->room, &sides[CO_SIDE_BASE], &sides[CO_SIDE_THEIRS], &keeps, err));
         PF_TRY(mrg_element_same(&with->room, &sides[CO_SIDE_BASE], &sides[CO_SIDE_OURS], &takes, err));
@@ -389,6 +510,8 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
     with.has_extra = st_type_spills(table->type);
     with.has_elements =
         mrg_schema(job)->open || with.has_extra || (!table->type->edge && st_type_stores_labels(table->type));
+    with.has_rules = mrg_has_rule(job, table->type, ST_SETTLE_NONE);
+    with.has_sums = mrg_has_rule(job, table->type, ST_SETTLE_SUM);
     with.values = calloc((size_t)(ANCESTORS + job->ancestor_count) * table->count + 1, sizeof(st_row_cursor *));
     if (!with.values)
         return pf_fail_memory(err);

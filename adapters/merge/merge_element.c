@@ -110,7 +110,9 @@ static sluice_status add_property(mrg_room *room, mrg_element *element, const st
         int64_t integer;
         double real;
     } wide;
-    if (st_type_widens(item.type, property->type)) {
+    if (st_type_widens(item.type, property->type) && st_type_kind(item.type) == ST_DECIMAL) {
+        item.type = property->type; /* the digits stay */
+    } else if (st_type_widens(item.type, property->type)) {
         if (item.type == ST_INT32)
             wide.integer = ((const int32_t *)column->values)[cell->row];
         else
@@ -165,6 +167,20 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
     return SLUICE_OK;
 }
 
+sluice_status mrg_element_identify(st_table_reader *reader, uint64_t place, mrg_element *element, sluice_error *err)
+{
+    if (place == ST_NOWHERE)
+        return SLUICE_OK;
+    if (strncmp(reader->list.fragments[place >> 32].fragment.name, MRG_ALIGNED, strlen(MRG_ALIGNED)) != 0)
+        PF_TRY(st_place_row_id(reader, place, &element->row_id, err));
+    return mrg_row_commit(reader, place, &element->commit, err);
+}
+
+bool mrg_element_same_version(const mrg_element *a, const mrg_element *b)
+{
+    return !pf_id_is_nil(&a->commit) && pf_id_equal(&a->commit, &b->commit);
+}
+
 /* ---- values ---- */
 
 /* Appends the value as `_extra` holds it. */
@@ -179,6 +195,24 @@ static sluice_status put_tagged(mrg_room *room, const mrg_item *item, pf_buffer 
         return pf_buffer_append(json, value.text, value.length, err);
     PF_TRY(qy_move_to_utc(cx, value, false, &value));
     return qy_to_json(cx, value, QY_JSON_TAGGED, json);
+}
+
+static sluice_status read_tagged(mrg_room *room, const mrg_item *item, qy_value *ret_value, sluice_error *err)
+{
+    qy_value list;
+    room->text.length = 0; /* in a list, since the outermost object would not be taken for a tag */
+    PF_TRY(pf_buffer_append_text(&room->text, "[", err));
+    PF_TRY(put_tagged(room, item, &room->text, err));
+    PF_TRY(pf_buffer_append_text(&room->text, "]", err));
+    PF_TRY(qy_from_json(context_of(room, err), (const char *)room->text.data, room->text.length, QY_JSON_EXTRA, &list));
+    *ret_value = list.items[0];
+    return SLUICE_OK;
+}
+
+sluice_status mrg_item_value(mrg_room *room, const mrg_item *item, qy_value *ret_value, sluice_error *err)
+{
+    return item->tagged ? read_tagged(room, item, ret_value, err)
+                        : qy_show_datum(context_of(room, err), item->type, item->value, ret_value);
 }
 
 static sluice_status put_canonical(mrg_room *room, const mrg_item *item, pf_buffer *bytes, sluice_error *err)
@@ -217,6 +251,11 @@ static sluice_status same_value(mrg_room *room, const mrg_item *a, const mrg_ite
     return SLUICE_OK;
 }
 
+sluice_status mrg_item_same(mrg_room *room, const mrg_item *a, const mrg_item *b, bool *ret_same, sluice_error *err)
+{
+    return same_value(room, a, b, true, ret_same, err);
+}
+
 /* ---- writing ---- */
 
 static int find_column(const st_type_def *type, const mrg_item *item)
@@ -241,12 +280,8 @@ static sluice_status to_cell(mrg_room *room, const mrg_item *item, const st_type
         *ret_cell = item->value;
         return SLUICE_OK;
     }
-    room->text.length = 0; /* in a list, since the outermost object would not be taken for a tag */
-    PF_TRY(pf_buffer_append_text(&room->text, "[", err));
-    PF_TRY(put_tagged(room, item, &room->text, err));
-    PF_TRY(pf_buffer_append_text(&room->text, "]", err));
-    PF_TRY(qy_from_json(cx, (const char *)room->text.data, room->text.length, QY_JSON_EXTRA, &value));
-    PF_TRY(qy_to_datum(cx, converted.type, value.items[0], &room->datum, &converted.value, &fit));
+    PF_TRY(read_tagged(room, item, &value, err));
+    PF_TRY(qy_to_datum(cx, converted.type, value, &room->datum, &converted.value, &fit));
     if (fit != QY_FIT_EXACT)
         return SLUICE_OK;
     PF_TRY(keep(room, &converted.value, err));
@@ -322,16 +357,24 @@ static sluice_status need_hidden(mrg_job *job, const st_type_def *type, mrg_item
     return st_schema_add_hidden(job->grown, type->table, name, err);
 }
 
+sluice_status mrg_item_fits(mrg_room *room, const mrg_item *item, const st_schema *schema, const st_type_def *type,
+                            bool *ret_fits, sluice_error *err)
+{
+    st_datum cell;
+    PF_TRY(to_cell(room, item, type, &cell, err));
+    *ret_fits = cell.bytes || !st_spill_needs_growth(schema, type, find_column(type, item));
+    return SLUICE_OK;
+}
+
 static sluice_status fit_property(mrg_job *job, mrg_room *room, const mrg_item *item, const st_type_def *type,
                                   sluice_error *err)
 {
-    const int column = find_column(type, item);
-    st_datum cell;
-    PF_TRY(to_cell(room, item, type, &cell, err));
-    if (cell.bytes || !st_spill_needs_growth(mrg_schema(job), type, column))
+    bool fits = false;
+    PF_TRY(mrg_item_fits(room, item, mrg_schema(job), type, &fits, err));
+    if (fits)
         return SLUICE_OK;
     PF_TRY(mrg_begin_growth(job, err));
-    return st_schema_allow_spill(job->grown, type->table, column, err);
+    return st_schema_allow_spill(job->grown, type->table, find_column(type, item), err);
 }
 
 sluice_status mrg_element_fit(mrg_job *job, mrg_room *room, const mrg_element *element, const st_type_def *type,
@@ -424,7 +467,7 @@ static sluice_status choose(mrg_room *room, const mrg_item *const items[CO_SIDES
     return SLUICE_OK;
 }
 
-sluice_status mrg_element_merge(mrg_room *room, const mrg_element sides[CO_SIDES], mrg_clash_fn *clash, void *context,
+sluice_status mrg_element_merge(mrg_room *room, const mrg_element sides[CO_SIDES], mrg_choose_fn *review, void *context,
                                 mrg_element *ret_merged, sluice_error *err)
 {
     mrg_element merged = {.exists = true};
@@ -437,8 +480,7 @@ sluice_status mrg_element_merge(mrg_room *room, const mrg_element sides[CO_SIDES
             items[CO_SIDE_BASE] = any->kind == MRG_TWIN ? NULL : &unknown;
         PF_TRY(choose(room, items, &side, err));
         const mrg_item *chosen = side == CO_SIDE_BASE ? &unknown : items[side];
-        if (side == CO_SIDE_BASE && clash)
-            PF_TRY(clash(context, items, &chosen, err));
+        PF_TRY(review(context, items, side == CO_SIDE_BASE, &chosen, err));
         if (chosen)
             PF_TRY(add(room, &merged, *chosen, err));
     }

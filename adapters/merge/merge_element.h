@@ -26,6 +26,9 @@ typedef struct mrg_element {
     size_t count, capacity;
     bool exists;
     bool ambiguous; /* of a virtual base: it is unknown whether it exists */
+    /* Of the stored row, if mrg_element_identify has read them; else 0 and nil. An aligned row has no row id of its own. */
+    uint64_t row_id;
+    pf_id commit;
 } mrg_element;
 
 typedef struct mrg_room { /* zeroed at first */
@@ -42,6 +45,9 @@ const char *mrg_name_in(const st_schema *schema, const st_type_def *type, const 
 /* `stored` may be NULL. It reads the same table under its own schema, for what the merge has displaced or renamed. */
 sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table_reader *stored, uint64_t place,
                                mrg_element *ret_element, sluice_error *err);
+sluice_status mrg_element_identify(st_table_reader *reader, uint64_t place, mrg_element *element, sluice_error *err);
+/* Did one commit write both? Never unless both are identified. */
+bool mrg_element_same_version(const mrg_element *a, const mrg_element *b);
 const mrg_item *mrg_element_find(const mrg_element *element, mrg_item_kind kind, const char *name); /* or NULL */
 sluice_status mrg_element_add_twin(mrg_room *room, mrg_element *element, uint64_t token, sluice_error *err);
 /* One cell for each property of the type; that of `_id` is null. The type must be able to hold the element. */
@@ -54,12 +60,21 @@ sluice_status mrg_element_fit(mrg_job *job, mrg_room *room, const mrg_element *e
 /* Twins do not count. */
 sluice_status mrg_element_same(mrg_room *room, const mrg_element *a, const mrg_element *b, bool *ret_same,
                                sluice_error *err);
-/* Chooses the item, or NULL, where both sides have changed one differently. Absent ones are NULL. */
-typedef sluice_status mrg_clash_fn(void *context, const mrg_item *const items[CO_SIDES], const mrg_item **ret_chosen,
-                                   sluice_error *err);
-/* The three-way merge; a base that does not exist has no items. Without `clash`, such an item becomes ambiguous. */
-sluice_status mrg_element_merge(mrg_room *room, const mrg_element sides[CO_SIDES], mrg_clash_fn *clash, void *context,
+/* May replace *chosen, the merged item. That is ambiguous if both sides have changed it differently, so that it `clashes`.
+ * Absent items are NULL. */
+typedef sluice_status mrg_choose_fn(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
+                                    const mrg_item **chosen, sluice_error *err);
+/* The three-way merge; a base that does not exist has no items. It calls `review` for each name. */
+sluice_status mrg_element_merge(mrg_room *room, const mrg_element sides[CO_SIDES], mrg_choose_fn *review, void *context,
                                 mrg_element *ret_merged, sluice_error *err);
+
+/* Of items with one name; either may be NULL. 3 is not 3.0, and an ambiguous item equals nothing. */
+sluice_status mrg_item_same(mrg_room *room, const mrg_item *a, const mrg_item *b, bool *ret_same, sluice_error *err);
+/* As a statement reads the property. It prepares room->cx for other functions of values. */
+sluice_status mrg_item_value(mrg_room *room, const mrg_item *item, qy_value *ret_value, sluice_error *err);
+/* Can the type hold the property without a change of the schema? */
+sluice_status mrg_item_fits(mrg_room *room, const mrg_item *item, const st_schema *schema, const st_type_def *type,
+                            bool *ret_fits, sluice_error *err);
 sluice_status mrg_item_term(mrg_room *room, const mrg_item *item, uint64_t *ret_term, sluice_error *err);
 
 #endif

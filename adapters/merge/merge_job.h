@@ -22,6 +22,8 @@
  *   merge_successors.c rows without a key that one side has replaced and the other has edited
  *   merge_decide.c    what comes of a row that both sides may have changed
  *   merge_element.c   such a row as labels and properties, which merge one by one
+ *   merge_ruled.c     which rule applies to such a property
+ *   merge_settle.c    the value that the rule gives
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
  *   merge_check.c     the constraints, on the result
  *   merge_edits.c     the edits, change sets, reads and gates of the commit
@@ -94,6 +96,8 @@ typedef struct mrg_lost { /* the previous plan */
     pf_id base;
 } mrg_lost;
 
+enum { MRG_REQUESTED, MRG_STORED, MRG_ORIGINS }; /* of property rules, by precedence */
+
 typedef struct mrg_job {
     st_graph *graph;
     const co_merge_options *options;
@@ -126,6 +130,7 @@ typedef struct mrg_job {
     st_snapshot *merged;  /* the target with each finished table's changes applied */
     st_evolution changes; /* of the target's schema */
     bool *rewritten;      /* per type: the source's table is taken as it is; the plan's arena owns it */
+    st_property_rules rules[MRG_ORIGINS]; /* merge_ruled.h */
     mrg_lost lost;
 } mrg_job;
 
@@ -389,8 +394,10 @@ sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_colu
 sluice_status mrg_conflict_datum(mrg_job *job, co_merge_side side, st_type type, st_datum value, sluice_error *err);
 sluice_status mrg_conflict_row(mrg_job *job, co_merge_side side, const mrg_table *table,
                                const st_row_cursor *const *values, sluice_error *err);
+/* Counts the conflict reported last for its property. `suitable` is as in co_dispute. */
+sluice_status mrg_count_dispute(mrg_job *job, const char *property, unsigned suitable, sluice_error *err);
 /* MERGE_CONFLICT, with a hint that fits the listed conflicts. */
-sluice_status mrg_fail_by_conflicts(const co_merge_result *result, sluice_error *err);
+sluice_status mrg_fail_by_conflicts(co_merge_result *result, sluice_error *err);
 void mrg_conflicts_drop(co_merge_result *result);
 
 co_step_fn mrg_plan; /* of the adapter */

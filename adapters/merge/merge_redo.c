@@ -13,7 +13,7 @@
  * Crash rule: they are in memory only, and refer to no staged file.
  */
 #include "adapters/common/deletes.h"
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 
 void mrg_forget_lost(mrg_job *job)
@@ -136,6 +136,8 @@ sluice_status mrg_reuse_decisions(mrg_job *job, mrg_table *table, sluice_error *
     PF_ASSERT(plan->table_count == job->table_count);
     redo state = {.job = job, .table = table, .lost = &plan->tables[table - job->tables]};
     if (!state.lost->gone || state.lost->by_value || state.lost->settled)
+        return SLUICE_OK;
+    if (mrg_has_rule(job, table->type, ST_SETTLE_NONE)) /* the decisions do not say which values its rules settled */
         return SLUICE_OK;
     sluice_status status = st_snapshot_open_commit(job->graph, &plan->target, &old, err);
     if (status == SLUICE_NOT_FOUND) { /* gc has expired it */

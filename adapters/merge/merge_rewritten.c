@@ -5,13 +5,15 @@
  * is, which loses nothing if the other side has not changed a row or has the same rows. All sides are then made to show
  * that table, so the rest of the merge finds no change in it and checks other tables against it.
  *
+ * Equal rows do not suffice if both sides have changed a table with the rule `sum`, which would have to add their changes.
+ *
  * Rows without a key are the same if their values are, since two branches that ran one load gave them different row ids.
  *
  * Edges hold the keys of their nodes, so all tables that a changed key touches are taken from the same side.
  */
 #include "adapters/common/recast.h"
 #include "adapters/common/schema_check.h"
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_ruled.h"
 #include "store/schema/convert.h"
 
 #define ANY_CHANGE (1u << ST_INSERTED | 1u << ST_UPDATED | 1u << ST_DELETED)
@@ -210,6 +212,16 @@ static sluice_status seek_unequal(const group *g, bool source, const st_type_def
     return SLUICE_OK;
 }
 
+static sluice_status seek_sums(const group *g, const st_type_def *type, bool *unequal, sluice_error *err)
+{
+    bool changed = !*unequal && mrg_has_rule(g->job, type, ST_SETTLE_SUM);
+    for (uint32_t side = 0; side < MRG_ANCESTORS && changed; side++)
+        PF_TRY(mrg_has_changed(g->job, mrg_stored_side(g->job, side), type->table, ANY_CHANGE & ~(1u << ST_DELETED),
+                               &changed, err));
+    *unequal |= changed;
+    return SLUICE_OK;
+}
+
 static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice_error *err)
 {
     st_snapshot *taken = mrg_stored_side(g->job, source), *other = mrg_stored_side(g->job, !source);
@@ -221,8 +233,10 @@ static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice
         if (g->has[i])
             PF_TRY(mrg_has_changed(g->job, other, g->schema->types[i].table, ANY_CHANGE, &changed, err));
     for (uint32_t i = 0; i < g->schema->type_count && changed; i++)
-        if (g->has[i])
+        if (g->has[i]) {
             PF_TRY(seek_unequal(g, source, &g->schema->types[i], &unequal, err));
+            PF_TRY(seek_sums(g, &g->schema->types[i], &unequal, err));
+        }
     *ret_may &= !unequal;
     return source ? check_endpoints(g, ret_may, err) : SLUICE_OK;
 }

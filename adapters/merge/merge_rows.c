@@ -6,7 +6,7 @@
  * target may have changed. Only those are joined with the blocks; every other change of the source is taken unread.
  */
 #include "adapters/common/deletes.h"
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/arrow/bits.h"
@@ -281,6 +281,25 @@ static sluice_status add_change(void *context, const st_row_change *row, sluice_
     return SLUICE_OK;
 }
 
+/* A virtual base that is a sum differs from all of its ancestors. So a row that the source has written counts as changed
+ * even if it equals each of them. */
+static sluice_status add_rewritten(comparison *with, const st_row_set *rows, sluice_error *err)
+{
+    const st_join_side source = {.reader = with->block.table->source, .use = ST_RUN_KEY};
+    const st_join_side base = {.reader = with->block.base, .use = ST_RUN_KEY};
+    st_row_iterator written = {.set = rows};
+    for (uint64_t place, before; st_row_next(&written, &place);) {
+        if (st_row_set_contains(with->seen_source, place))
+            continue;
+        PF_TRY(st_join_first(&source, place, &base, &before, err));
+        const st_row_change change = {.kind = before == ST_NOWHERE ? ST_INSERTED : ST_UPDATED,
+                                      .from = {(uint32_t)(before >> 32), (uint32_t)before},
+                                      .to = {(uint32_t)(place >> 32), (uint32_t)place}};
+        PF_TRY(add_change(with, &change, err));
+    }
+    return finish_block(with, err);
+}
+
 static sluice_status compare(comparison *with, st_snapshot *base, const st_diff_rows *theirs, sluice_error *err)
 {
     mrg_job *job = with->job;
@@ -299,6 +318,9 @@ static sluice_status compare(comparison *with, st_snapshot *base, const st_diff_
         st_diff_table_with(base, mrg_rows(&job->source), block->table->type->table, &options, add_change, with, err);
     if (status == SLUICE_OK)
         status = finish_block(with, err);
+    if (status == SLUICE_OK && job->base_count > 1 && !block->from_target &&
+        mrg_has_rule(job, block->table->type, ST_SETTLE_SUM))
+        status = add_rewritten(with, theirs->to, err);
     st_key_set_free(&with->targets);
     pf_arena_free(&block->blends);
     free(block->changes);

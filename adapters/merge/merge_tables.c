@@ -8,11 +8,12 @@
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include <stdlib.h>
+#include <string.h>
 
 #define WORKER_ROWS (UINT64_C(1) << 19) /* changed rows that are worth a worker */
 
 typedef struct outcome {
-    uint64_t conflicts, inserted, updated, deleted;
+    uint64_t conflicts, inserted, updated, deleted, settled;
     bool combines;
 } outcome;
 
@@ -56,7 +57,8 @@ static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t in
     mrg_table *table = &job->tables[index];
     PF_TRY(mrg_compare_table(job, table, err));
     const co_merge_result *counts = job->result;
-    const outcome done = {counts->conflicts_found, counts->inserted, counts->updated, counts->deleted, table->combines};
+    const outcome done = {counts->conflicts_found, counts->inserted, counts->updated,
+                          counts->deleted,         counts->settled,  table->combines};
     PF_TRY(co_put(&task->result, &done, sizeof done, err));
     for (uint32_t i = 0; mrg_set_of(table, i); i++)
         PF_TRY(co_put_rows(&task->result, mrg_set_of(table, i), err));
@@ -78,6 +80,7 @@ static sluice_status run_task(void *context, co_task *task, sluice_error *err)
                    .stages = true,
                    .fragments = (uint64_t)(task->index + 1) << 32}; /* apart from the names of all others */
     options.watch = task->watch;
+    memcpy(job.rules, changed->job->rules, sizeof job.rules); /* borrowed */
     sluice_status status = merge_alone(changed->job, &job, changed->indexes[task->index], task, err);
     mrg_drop_tables(&job);
     mrg_drop_schema(&job);
@@ -101,6 +104,7 @@ static sluice_status collect_table(void *context, uint32_t task, co_result *resu
     job->result->inserted += done->inserted;
     job->result->updated += done->updated;
     job->result->deleted += done->deleted;
+    job->result->settled += done->settled;
     table->combines = done->combines;
     for (uint32_t i = 0; mrg_set_of(table, i); i++)
         PF_TRY(co_take_rows(result, mrg_set_of(table, i), err));

@@ -5,6 +5,8 @@
  * properties do: the side that differs from the base wins, and a group that both sides changed differently is a conflict.
  * So a merged group is always one side's, and has no more rows than that side.
  *
+ * Rows without a key have no base, so a property cannot be summed. In a type with such a rule, equal changes conflict too.
+ *
  * Syncs of different parts of a node type change different rows. So if both sides synced it and no row was added or
  * removed by both, a group is only the nodes with equal values, and none of them conflicts.
  *
@@ -12,6 +14,7 @@
  * a diff are hashed. Groups that do not fit in memory together are decided in several passes, by their hash.
  */
 #include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
 #include "store/schema/pattern_ids.h"
@@ -35,6 +38,7 @@ typedef struct grouping {
     uint64_t slot_count, used; /* a power of two, at most half full */
     uint64_t part, parts;
     bool by_row;   /* a group is the equal rows of a node type */
+    bool sums;     /* a property has the rule `sum` */
     bool overlaps; /* by_row: both sides have changed one */
     pf_buffer text;
 } grouping;
@@ -147,26 +151,27 @@ done:
 
 /* ---- deciding ---- */
 
-static bool is_conflict(const group *of)
+static bool is_conflict(const grouping *all, const group *of)
 {
     const uint64_t ours = of->changes[CO_SIDE_OURS], theirs = of->changes[CO_SIDE_THEIRS];
-    return ours != theirs && (of->changes[CO_SIDE_BASE] != 0 || (ours != 0 && theirs != 0));
+    return (ours != theirs || all->sums) && (of->changes[CO_SIDE_BASE] != 0 || (ours != 0 && theirs != 0));
 }
 
 static bool is_taken(const grouping *all, const group *of)
 {
-    return is_conflict(of) ? all->job->options->rule == CO_MERGE_THEIRS
-                           : of->changes[CO_SIDE_OURS] == 0 && of->changes[CO_SIDE_THEIRS] != 0;
+    return is_conflict(all, of) ? all->job->options->rule == CO_MERGE_THEIRS
+                                : of->changes[CO_SIDE_OURS] == 0 && of->changes[CO_SIDE_THEIRS] != 0;
 }
 
 static sluice_status report(const grouping *all, const group *of, sluice_error *err)
 {
     mrg_job *job = all->job;
+    const char *text = of->changes[CO_SIDE_OURS] == of->changes[CO_SIDE_THEIRS]
+                           ? "both branches replaced the type alike, and without a key its merge rule sum has no base"
+                       : all->table->ends ? "both branches replaced the type, with different edges between these nodes"
+                                          : "both branches replaced the type, with different rows";
     return mrg_conflict(job, CO_CONFLICT_REPLACED, of->reader, of->place, NULL,
-                        &st_snapshot_view(job->write->base)->head, &job->result->source_head,
-                        all->table->ends ? "both branches replaced the type, with different edges between these nodes"
-                                         : "both branches replaced the type, with different rows",
-                        err);
+                        &st_snapshot_view(job->write->base)->head, &job->result->source_head, text, err);
 }
 
 typedef struct taken_rows {
@@ -216,8 +221,8 @@ static sluice_status decide_part(grouping *all, st_diff_rows *taken, sluice_erro
         PF_TRY(add_changes(all, mrg_rows(&job->bases[i]), CO_SIDE_BASE, pf_xxh64_of(&i, sizeof i) | 1, err));
     for (const group *each = all->slots; each && each < all->slots + all->slot_count; each++) {
         if (all->by_row)
-            all->overlaps |= is_conflict(each) || (each->changes[CO_SIDE_OURS] && each->changes[CO_SIDE_THEIRS]);
-        else if (is_conflict(each) && job->options->rule == CO_MERGE_FAIL)
+            all->overlaps |= is_conflict(all, each) || (each->changes[CO_SIDE_OURS] && each->changes[CO_SIDE_THEIRS]);
+        else if (is_conflict(all, each) && job->options->rule == CO_MERGE_FAIL)
             PF_TRY(report(all, each, err));
         takes |= is_taken(all, each);
     }
@@ -262,7 +267,7 @@ static sluice_status decide(grouping *all, st_diff_rows *taken, sluice_error *er
 
 sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err)
 {
-    grouping all = {.job = job, .table = table};
+    grouping all = {.job = job, .table = table, .sums = mrg_has_rule(job, table->type, ST_SETTLE_SUM)};
     st_diff_rows taken = {0};
     PF_TRY(mrg_open_table(job, table, err));
     PF_TRY(st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &table->ours, err));

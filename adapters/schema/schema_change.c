@@ -10,6 +10,7 @@
 #include "adapters/common/commit.h"
 #include "adapters/registry.h"
 #include "adapters/schema/schema_members.h"
+#include "adapters/schema/schema_merge_rules.h"
 #include "coord/stages/validate.h"
 #include "platform/array.h"
 #include "platform/check.h"
@@ -65,6 +66,24 @@ sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t le
     PF_GOTO(status, failed, st_schema_evolve(st_snapshot_view(base)->schema, plan.newer, &plan.evolution, err));
     PF_GOTO(status, failed, judge_steps(base, &plan, err));
     PF_GOTO(status, failed, schema_members_judge(base, &plan, err));
+    PF_GOTO(status, failed, schema_note_merge_rules(st_snapshot_view(base)->schema, &plan, err));
+    *ret_plan = plan;
+    return SLUICE_OK;
+failed:
+    co_schema_plan_free(&plan);
+    return status;
+}
+
+sluice_status co_schema_plan_merge_rules(st_snapshot *base, const char *const *texts, size_t count,
+                                         co_schema_plan *ret_plan, sluice_error *err)
+{
+    const st_schema *older = st_snapshot_view(base)->schema;
+    co_schema_plan plan = {0};
+    sluice_status status;
+    PF_GOTO(status, failed, schema_with_merge_rules(older, texts, count, &plan.newer, err));
+    PF_GOTO(status, failed, st_schema_compare(older, plan.newer, &plan.evolution, err));
+    PF_GOTO(status, failed, judge_steps(base, &plan, err));
+    PF_GOTO(status, failed, schema_note_merge_rules(older, &plan, err));
     *ret_plan = plan;
     return SLUICE_OK;
 failed:
@@ -186,6 +205,7 @@ static bool depends_on_rows(const st_step *step)
     case ST_STEP_DROP_INDEX:
     case ST_STEP_ADD_RULE:
     case ST_STEP_DROP_RULE:
+    case ST_STEP_MERGE_RULE:
     case ST_STEP_KIND_COUNT:
         break;
     }
@@ -258,7 +278,9 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
         writer->has_ids = false;
         writer->older = *older;
     }
-    PF_TRY(co_schema_plan_make(write->base, request->text, request->length, request->file, &plan, err));
+    PF_TRY(request->merge_rule_count > 0
+               ? co_schema_plan_merge_rules(write->base, request->merge_rules, request->merge_rule_count, &plan, err)
+               : co_schema_plan_make(write->base, request->text, request->length, request->file, &plan, err));
     if (request->notes) {
         request->notes->length = 0;
         PF_GOTO(status, done, pf_buffer_append(request->notes, plan.notes.data, plan.notes.length, err));
@@ -284,7 +306,10 @@ static sluice_status digest_request(const co_schema_request *request, pf_sha256 
     pf_sha256_stream *stream = NULL;
     PF_TRY(pf_sha256_begin(&stream, err));
     pf_sha256_add(stream, kind, strlen(kind));
-    pf_sha256_add(stream, request->text, request->length);
+    if (request->merge_rule_count == 0)
+        pf_sha256_add(stream, request->text, request->length);
+    for (size_t i = 0; i < request->merge_rule_count; i++) /* no schema file contains a terminator */
+        pf_sha256_add(stream, request->merge_rules[i], strlen(request->merge_rules[i]) + 1);
     *ret_digest = pf_sha256_end(stream);
     return SLUICE_OK;
 }

@@ -18,6 +18,9 @@ void co_schema_plan_free(co_schema_plan *plan); /* its insides; safe on a zeroed
 /* `text` is a schema file; `file` is its name in messages. The base must outlive the plan. */
 sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t length, const char *file,
                                   co_schema_plan *ret_plan, sluice_error *err);
+/* The same for a change of merge rules alone: each text is SUBJECT=RULE, or SUBJECT=none to drop a rule. */
+sluice_status co_schema_plan_merge_rules(st_snapshot *base, const char *const *texts, size_t count,
+                                         co_schema_plan *ret_plan, sluice_error *err);
 /* Fails with the first row that the plan would not allow. Of a table that it rewrites, it does not check new unique
  * constraints and cardinalities, which need the new files. */
 sluice_status co_schema_plan_check(st_snapshot *base, const co_schema_plan *plan, st_watch watch, sluice_error *err);
@@ -27,6 +30,8 @@ typedef struct co_schema_request {
     const char *text;
     size_t length;
     const char *file;
+    const char *const *merge_rules; /* instead of a text, as for co_schema_plan_merge_rules */
+    size_t merge_rule_count;
     bool allow_data_loss;
     pf_id operation;             /* never nil */
     bool operation_given;        /* by --op-id */

@@ -162,7 +162,7 @@ static void put_body(st_json *json, const api_route *route, bool in_body)
     if (route->body == API_BODY_REQUEST && !in_body)
         return;
     op_put_object(json, "requestBody");
-    op_put_bool(json, "required", true);
+    op_put_bool(json, "required", op_field_index(route->op, "merge-rule") < 0);
     if (route->body == API_BODY_INPUTS)
         op_put_text(
             json, "description",

@@ -53,7 +53,8 @@ static const struct {
     {"Error", "", "{error:Failure,result?:<MergeConflicts|Verification>}", NULL},
     {"MergeConflicts", "",
      "{outcome:text,commit:?CommitRef,conflicts_found:int,conflicts:[{kind:text,type:?text,key:any,property:?text,"
-     "ours:?id,theirs:?id,text:?text,values:Object}]}", NULL},
+     "ours:?id,theirs:?id,text:?text,values:Object}],"
+     "by_property?:[{property:text,conflicts:int,rules:[text],flag:?text}]}", NULL},
 
     /* Reads */
     {"Counts", "count ", "{*:int}", "The number of rows by type"},
@@ -75,7 +76,7 @@ static const struct {
      "`type` and `columns`, or with by=label the other members"},
     {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time,if_same?:bool,branch?:text,types?:[text]}",
      "`if_same` shows that a load takes that field; `branch` is the one that a place such as draft~1 names"},
-    {"Schema", "schema_show infer ", "{open?:bool,nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
+    {"Schema", "schema_show infer ", "{open?:bool,merge_rules?:{*:text},nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
     {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text}", NULL},
 
     /* History */
@@ -105,8 +106,8 @@ static const struct {
     {"LoadResult", "load ", "{" LOAD "}", NULL},
     {"ImportResult", "import ", "{" LOAD ",nodes:int,edges:int,unconnected:?int}", NULL},
     {"MergeResult", "merge ",
-     "{outcome:text,commit:?CommitRef,source:?id," CHANGES ",branch_deleted?:bool,reason?:?text,dry_run:bool,"
-     OPERATION "}", NULL},
+     "{outcome:text,commit:?CommitRef,source:?id," CHANGES ",settled?:int,branch_deleted?:bool,reason?:?text,"
+     "dry_run:bool," OPERATION "}", NULL},
     {"RevertResult", "revert ", "{commit:?CommitRef," CHANGES ",dry_run:bool," OPERATION "}", NULL},
     {"SchemaCommit", "", "{commit:?CommitRef," OPERATION "}", NULL},
     {"SchemaResult", "schema_apply ", "<SchemaCommit|SchemaPlan>", "With dry_run=true, the plan"},

@@ -16,6 +16,7 @@
 #include "host/disk/document.h"
 #include "host/disk/entry.h"
 #include "host/scheduler/scheduler.h"
+#include "store/schema/property_rules.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -409,6 +410,8 @@ static sluice_status read_schema(const st_node *schema, st_schema **ret_schema, 
     sluice_status status = st_node_write(schema, 64, &text, err);
     if (status == SLUICE_OK)
         status = st_schema_parse((const char *)text.data, text.length, "schema", ret_schema, err);
+    if (status == SLUICE_OK)
+        status = st_property_rules_accept(NULL, *ret_schema, err);
     pf_buffer_free(&text);
     return status;
 }

@@ -141,13 +141,10 @@ static sluice_status parse(imp_job *job, sluice_error *err)
 {
     static const member of_plan[] = {
         {"format", ST_NODE_STRING, false}, {"inputs", ST_NODE_ARRAY, true}, {"schema", ST_NODE_OBJECT, false}, {0}};
-    static const member of_schema[] = {{"nodes", ST_NODE_OBJECT, false},
-                                       {"edges", ST_NODE_OBJECT, false},
-                                       {"open", ST_NODE_BOOL, false},
-                                       {"rules", ST_NODE_ARRAY, false},
-                                       {"shared_labels", ST_NODE_ARRAY, false},
-                                       {"shared_types", ST_NODE_BOOL, false},
-                                       {0}};
+    static const member of_schema[] = {{"nodes", ST_NODE_OBJECT, false},        {"edges", ST_NODE_OBJECT, false},
+                                       {"open", ST_NODE_BOOL, false},           {"rules", ST_NODE_ARRAY, false},
+                                       {"shared_labels", ST_NODE_ARRAY, false}, {"shared_types", ST_NODE_BOOL, false},
+                                       {"merge_rules", ST_NODE_OBJECT, false},  {0}};
     static const member of_input[] = {{"file", ST_NODE_STRING, true},           {"options", ST_NODE_OBJECT, false},
                                       {"envelope", ST_NODE_BOOL, false},        {"as_text", ST_NODE_BOOL, false},
                                       {"skip_other_rows", ST_NODE_BOOL, false}, {"ignore", ST_NODE_ARRAY, false},
@@ -262,7 +259,7 @@ sluice_status imp_plan_inputs(imp_job *job, sluice_error *err)
 static void put_head(st_json *json, const st_node *planned)
 {
     IMP_EACH (const st_node, node, planned ? planned->first : NULL)
-        if (node->kind != ST_NODE_OBJECT) {
+        if (node->kind != ST_NODE_OBJECT || strcmp(node->name, "merge_rules") == 0) {
             st_json_name(json, node->name);
             op_put_node(json, node);
         }

@@ -5,6 +5,7 @@
 #include "ops/infer/infer.h"
 #include "ops/write/inputs.h"
 #include "store/schema/placement.h"
+#include "store/schema/property_rules.h"
 #include "store/schema/rules.h"
 #include <string.h>
 
@@ -86,6 +87,8 @@ static sluice_status run_init(op_call *call, sluice_error *err)
         schema->open = true;
         status = st_rules_settle(schema, err);
     }
+    if (status == SLUICE_OK)
+        status = st_property_rules_accept(NULL, schema, err);
     if (status == SLUICE_OK)
         status = st_graph_init(call->path, schema, modes[op_number(call, "mode")], &id, err);
     st_schema_free(schema);

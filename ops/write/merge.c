@@ -7,6 +7,9 @@
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
+#include "store/schema/labels.h"
+#include "store/schema/property_rules.h"
+#include <stdio.h>
 #include <string.h>
 
 static const op_field fields[] = {
@@ -14,6 +17,8 @@ static const op_field fields[] = {
     {"into", 0, OP_TEXT, "B", "the branch to merge into (default: main)", OP_BRANCH},
     {"on-conflict", 0, OP_CHOICE, "fail|ours|theirs|ours-value|theirs-value",
      "if both sides changed an object: fail, or keep the target's or source's row, or only its conflicting values", 0},
+    {"rule", 0, OP_LIST, "[LABEL.]P=RULE",
+     "if both sides changed this property, take ours, theirs, min, max or the sum of their changes (repeatable)", 0},
     {"pair", 0, OP_LIST, "LABEL[.P,...]",
      "in an open graph, unite new nodes or relationships that agree in these properties (repeatable)", 0},
     {"delete-source", 0, OP_FLAG, NULL, "delete the merged branch, unless it has changed since", 0},
@@ -50,6 +55,25 @@ static void put_conflict(op_call *call, const co_conflict *conflict)
     st_json_object_end(json);
 }
 
+static void put_dispute(st_json *json, const co_dispute *dispute)
+{
+    char subject[ST_SUBJECT_TEXT], word[PF_WORD_BYTES], flag[PF_WORD_BYTES + sizeof "--rule "] = "";
+    st_property_rule rule = {0};
+    (void)snprintf(rule.property, sizeof rule.property, "%s", dispute->property);
+    if (st_label_is_valid(dispute->property, strlen(dispute->property))) /* otherwise no rule can name it */
+        (void)snprintf(flag, sizeof flag, "--rule %s", pf_word(word, st_property_rule_subject(&rule, subject)));
+    st_json_object(json);
+    op_put_text(json, "property", dispute->property);
+    op_put_number(json, "conflicts", dispute->conflicts);
+    op_put_array(json, "rules");
+    for (st_settlement each = ST_SETTLE_OURS; each < ST_SETTLEMENTS && flag[0]; each++)
+        if (dispute->suitable >> each & 1)
+            st_json_text(json, st_settlement_name(each));
+    st_json_array_end(json);
+    st_json_named_text(json, "flag", flag);
+    st_json_object_end(json);
+}
+
 static sluice_status report_conflicts(op_call *call, const co_merge_result *result, sluice_error *err)
 {
     st_json *json = op_begin(call);
@@ -60,6 +84,12 @@ static sluice_status report_conflicts(op_call *call, const co_merge_result *resu
     for (uint32_t i = 0; i < result->conflict_count; i++)
         put_conflict(call, &result->conflicts[i]);
     st_json_array_end(json);
+    if (result->dispute_count > 0) {
+        op_put_array(json, "by_property");
+        for (uint32_t i = 0; i < result->dispute_count; i++)
+            put_dispute(json, &result->disputes[i]);
+        st_json_array_end(json);
+    }
     PF_TRY(op_end(call, err));
     return SLUICE_MERGE_CONFLICT;
 }
@@ -71,6 +101,8 @@ static sluice_status report_merge(op_call *call, const co_merge_result *result, 
     op_put_commit(call);
     op_put_id(json, "source", &result->source_head);
     op_put_changes(call);
+    if (result->has_rules)
+        op_put_number(json, "settled", result->settled);
     if (op_given(call, "delete-source") && !op_given(call, "dry-run")) {
         op_put_bool(json, "branch_deleted", result->branch_deleted);
         op_put_text(json, "reason", result->branch_deleted ? NULL : result->not_deleted);
@@ -126,6 +158,8 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
                                 .by_property = by_property,
                                 .pairs = op_arg(call, "pair")->items,
                                 .pair_count = op_number(call, "pair"),
+                                .property_rules = op_arg(call, "rule")->items,
+                                .property_rule_count = op_number(call, "rule"),
                                 .delete_source = op_given(call, "delete-source"),
                                 .operation = op_arg(call, "op-id")->id,
                                 .if_head = op_arg(call, "if-head")->id,

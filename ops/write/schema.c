@@ -13,6 +13,8 @@
 #define CHANGE_FIELDS BRANCH_FIELD, \
     {"file", 0, OP_TEXT, "FILE", "the new schema", OP_OPERAND | OP_INPUT}, \
     {"text", 0, OP_CONTENT, "TEXT", "the new schema itself, instead of a file", 0}, \
+    {"merge-rule", 0, OP_LIST, "[LABEL.]P=RULE", \
+     "instead of a file: store a rule as for merge --rule, or drop it with =none (repeatable)", 0}, \
     OP_MEMORY_FIELD
 /* clang-format on */
 
@@ -87,10 +89,13 @@ static sluice_status plan_change(op_call *call, const char *file, sluice_error *
 {
     co_schema_plan plan = {0};
     sluice_error violation = {0};
+    const op_value *rules = op_arg(call, "merge-rule");
     sluice_status status;
     PF_TRY(op_pin(call, err));
     PF_GOTO(status, done,
-            co_schema_plan_make(call->snapshot, op_text(call, "text"), op_number(call, "text"), file, &plan, err));
+            rules->number > 0 ? co_schema_plan_merge_rules(call->snapshot, rules->items, rules->number, &plan, err)
+                              : co_schema_plan_make(call->snapshot, op_text(call, "text"), op_number(call, "text"),
+                                                    file, &plan, err));
     print_notes(call, &plan.notes);
     status = co_schema_plan_check(call->snapshot, &plan, op_watch_rows(call), &violation);
     if (status == SLUICE_OK || sluice_status_exit(status) == sluice_status_exit(SLUICE_CONSTRAINT_NULL))
@@ -120,6 +125,8 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
                                  .text = op_text(call, "text"),
                                  .length = op_number(call, "text"),
                                  .file = file,
+                                 .merge_rules = op_arg(call, "merge-rule")->items,
+                                 .merge_rule_count = op_number(call, "merge-rule"),
                                  .allow_data_loss = op_given(call, "allow-data-loss"),
                                  .operation = op_operation_id(call),
                                  .operation_given = op_given(call, "op-id"),
@@ -154,11 +161,18 @@ static sluice_status run_change(op_call *call, sluice_error *err)
 {
     const char *file = op_text(call, "file");
     bool plans = call->op->fields == plan_fields || op_given(call, "dry-run");
+    const bool has_rules = op_number(call, "merge-rule") > 0;
     pf_buffer storage = {0};
+    /* Over HTTP, even an empty body is a text. */
+    if (has_rules && (op_given(call, "text") ? op_number(call, "text") > 0 : file != NULL)) {
+        pf_fail(err, SLUICE_USAGE, "--merge-rule cannot be combined with a schema file");
+        pf_hint(err, "put the rules into the file's \"merge_rules\"");
+        return SLUICE_USAGE;
+    }
     PF_TRY(op_limit_memory(call, err));
     if (call->owns_process)
         pf_spill_allow(true); /* for decompressed columns */
-    sluice_status status = op_read_content(call, file, ST_SCHEMA_FILE_MAX, &storage, err);
+    sluice_status status = has_rules ? SLUICE_OK : op_read_content(call, file, ST_SCHEMA_FILE_MAX, &storage, err);
     if (status == SLUICE_OK)
         status = op_hint_at_memory((plans ? plan_change : apply_change)(call, file ? file : "schema", err),
                                    PF_SPILL_HINT, err);

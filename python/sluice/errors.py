@@ -99,9 +99,12 @@ def _unpickled(kind: type[SluiceError], args: tuple[Any, ...]) -> SluiceError:
 
 
 class MergeConflict(SluiceError):
-    """Both branches changed the same objects, listed in `conflicts`. Nothing was committed."""
+    """Both branches changed the same objects, listed in `conflicts`. Nothing was committed.
+
+    `by_property` counts the conflicts about each property's values, including those that are not listed."""
 
     conflicts: list[Conflict] = []
+    by_property: dict[str, int] = {}
 
 
 class GapError(SluiceError):

@@ -110,6 +110,12 @@ def schema_at(path: Path | Graph, request: Document) -> Document:
         raise
 
 
+def _rule_texts(rules: Mapping[str, str | None]) -> list[str]:
+    if not isinstance(rules, Mapping):
+        raise TypeError('rules must map properties to rules, such as {"mentions": "sum"}')
+    return [f"{subject}={'none' if rule is None else rule}" for subject, rule in rules.items()]
+
+
 def _report_emptied(result: Document, emptied: list[str] | None) -> None:
     """Logs, since a warning that a filter turns into an exception would hide the commit."""
     if emptied is not None:
@@ -636,16 +642,20 @@ class Graph:
     def merge(self, source: str, *, into: str | None = None, on_conflict: str = "fail", delete_source: bool = False,
               message: str | None = None, operation: str | None = None, if_head: str | None = None,
               workers: int | None = None, memory: int | str | None = None,
-              progress: Progress | None = None, dry_run: bool = False, pair: str | Iterable[str] = ()) -> MergeReceipt:
+              progress: Progress | None = None, dry_run: bool = False, pair: str | Iterable[str] = (),
+              rules: Mapping[str, str] | None = None) -> MergeReceipt:
         """Merges a branch into another (default: main), as one commit, or raises MergeConflict.
 
         dry_run=True gives the same outcome, counts or conflicts, and changes nothing.
         `pair` names what identifies new rows of an open graph, such as "KNOWS" or "Person.name".
+        `rules` settles properties that both sides changed, such as {"mentions": "sum", "Person.created": "min"}. The
+        rules are "ours", "theirs", "min", "max" and "sum", and they override those of the target's schema.
         """
         try:
             done = self._run("merge", source=source, into=into, message=message, op_id=operation, if_head=if_head,
                              on_conflict=choice(on_conflict, ("fail", "ours", "theirs", "ours-value", "theirs-value")),
                              pair=[pair] if isinstance(pair, str) else list(pair) or None, dry_run=bool(dry_run),
+                             rule=_rule_texts(rules) if rules else None,
                              delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress)
         except MergeConflict as error:
             error.conflicts = []
@@ -653,9 +663,24 @@ class Graph:
                 conflict = Conflict(*map(each.get, Conflict._fields))
                 conflict.values = each["values"]
                 error.conflicts.append(conflict)
+            error.by_property = {each["property"]: each["conflicts"] for each in error.report.get("by_property", ())}
             raise
         done.log_warnings("sluice.merge")
-        return MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
+        merged = MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
+        merged.settled = done.document.get("settled", 0)
+        return merged
+
+    def set_merge_rules(self, rules: Mapping[str, str | None], *, branch: str | None = None,
+                        message: str | None = None, operation: str | None = None,
+                        if_head: str | None = None) -> Receipt:
+        """Stores rules for merges into a branch, as one commit. They are as for merge(), and None drops one.
+
+        Other stored rules stay.
+        """
+        if not rules:
+            raise ValueError("there is no rule to set")
+        return self._run("schema_apply", text="", merge_rule=_rule_texts(rules), branch=branch, message=message,
+                         op_id=operation, if_head=if_head).receipt
 
     def checkpoints(self) -> list[Checkpoint]:
         """All checkpoints."""

@@ -41,12 +41,18 @@ class Commit(NamedTuple):
     deleted: int
 
 
-class MergeReceipt(NamedTuple):
-    """What a merge did: outcome "merged", "fast-forward" or "up-to-date" (then there is no commit)."""
-
+class _MergeFields(NamedTuple):
     outcome: str
     receipt: Receipt
     source_deleted: bool
+
+
+class MergeReceipt(_MergeFields):
+    """What a merge did: outcome "merged", "fast-forward" or "up-to-date" (then there is no commit).
+
+    `settled` counts the values that merge rules decided. It is not part of the tuple, which programs unpack."""
+
+    settled: int = 0
 
 
 class Difference(NamedTuple):

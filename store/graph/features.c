@@ -59,6 +59,12 @@ static bool is_large(const st_schema *before, const st_schema *after)
     return st_schema_is_large(after);
 }
 
+static bool has_merge_rules(const st_schema *before, const st_schema *after)
+{
+    (void)before;
+    return after->merge_rules.count > 0;
+}
+
 const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_DERIVED_IDS] = {"derived-ids", .mark = MARK(0), .used_by = has_derived_ids},
     [ST_FEATURE_REWRITTEN_TYPES] = {"rewritten-types", .readers = true, .mark = MARK(1), .used_by = rewrites_types},
@@ -66,6 +72,7 @@ const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_CONTROL_DELTAS] = {"control-deltas", .readers = true},
     [ST_FEATURE_DROPPED_METADATA] = {"dropped-metadata", .readers = true},
     [ST_FEATURE_BORROWED_COLUMNS] = {"borrowed-columns", .readers = true},
+    [ST_FEATURE_MERGE_RULES] = {"merge-rules", .readers = true, .used_by = has_merge_rules},
 };
 _Static_assert(ST_FEATURE_COUNT <= 8 * sizeof(st_feature_set), "a set has a bit for each feature");
 

@@ -2,6 +2,7 @@
 #include "store/schema/copy.h"
 #include "platform/check.h"
 #include "store/schema/large.h"
+#include "store/schema/property_rules.h"
 #include "store/schema/rules.h"
 
 #define OWNED_MAX 64u /* types that each borrower would copy again; beyond it, a deep copy becomes the next lender */
@@ -84,6 +85,7 @@ static sluice_status make_copy(const st_schema *schema, st_schema *lender, st_sc
     copy->type_texts = (pf_buffer){0};
     copy->positions = (pf_number_map){0};
     own_labels(&copy->shared_labels, &failed);
+    OWN_ITEMS(copy->merge_rules.items, copy->merge_rules.count, &failed);
     OWN_ITEMS(copy->retired, copy->retired_count, &failed);
     OWN_ITEMS(copy->types, copy->type_count, &failed);
     for (uint32_t i = 0; i < copy->type_count; i++) {

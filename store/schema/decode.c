@@ -9,6 +9,7 @@
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/index_forms.h"
+#include "store/schema/property_rules.h"
 #include "store/schema/rule_forms.h"
 #include <stdlib.h>
 #include <string.h>
@@ -381,8 +382,10 @@ static sluice_status read_head(const cJSON *document, st_schema *schema, sluice_
     if (st_json_check_format(document, ST_SCHEMA_FORMAT_1, NULL) != SLUICE_OK &&
         st_json_check_format(document, ST_SCHEMA_FORMAT_2, NULL) != SLUICE_OK &&
         st_json_check_format(document, ST_SCHEMA_FORMAT_3, NULL) != SLUICE_OK &&
-        st_json_check_format(document, ST_SCHEMA_FORMAT_4, NULL) != SLUICE_OK)
-        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_5, err));
+        st_json_check_format(document, ST_SCHEMA_FORMAT_4, NULL) != SLUICE_OK &&
+        st_json_check_format(document, ST_SCHEMA_FORMAT_5, NULL) != SLUICE_OK)
+        PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_6, err));
+    PF_TRY(st_property_rules_decode(st_json_field(document, "merge_rules"), &schema->merge_rules, err));
     PF_TRY(st_rules_decode(st_json_field(document, "rules"), schema, err));
     PF_TRY(read_labels(document, "shared_labels", &schema->shared_labels, err));
     return read_growth(document, schema, err);

@@ -214,6 +214,8 @@ static bool needs_format_5(const st_type_def *type, bool ids, bool indexes)
 
 static const char *format_of(const st_schema *schema, const st_type_def *only, bool ids)
 {
+    if (!only && schema->merge_rules.count > 0)
+        return ST_SCHEMA_FORMAT_6;
     if (!only && (schema->type_count > FORMAT_4_COUNT_MAX || schema->shared_labels.count > 0 ||
                   (schema->rule_count > 0 && schema->rules[0].listed)))
         return ST_SCHEMA_FORMAT_5;

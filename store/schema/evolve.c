@@ -6,6 +6,7 @@
 #include "platform/check.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
+#include "store/schema/property_rules.h"
 #include "store/schema/renames.h"
 #include "store/schema/rules.h"
 #include "store/schema/weakening.h"
@@ -41,6 +42,7 @@ static const char *const names[] = {
     [ST_STEP_DROP_INDEX] = "drop-index",
     [ST_STEP_ADD_RULE] = "add-rule",
     [ST_STEP_DROP_RULE] = "drop-rule",
+    [ST_STEP_MERGE_RULE] = "change-merge-rule",
 };
 
 const char *st_step_name(st_step_kind kind)
@@ -422,6 +424,23 @@ static sluice_status compare_rules(comparison *c, const st_schema *schema, const
     return SLUICE_OK;
 }
 
+static sluice_status compare_merge_rules(comparison *c)
+{
+    const st_step step = {.kind = ST_STEP_MERGE_RULE, .property_before = -1, .property_after = -1};
+    const st_property_rules *older = &c->older->merge_rules, *newer = &c->newer->merge_rules;
+    char subject[ST_SUBJECT_TEXT];
+    for (uint32_t i = 0; i < older->count; i++)
+        if (st_property_rules_get(newer, &older->items[i]) == ST_SETTLE_NONE)
+            PF_TRY(add_step(c, step, "the merge rule for %s is dropped",
+                            st_property_rule_subject(&older->items[i], subject)));
+    for (uint32_t i = 0; i < newer->count; i++)
+        if (st_property_rules_get(older, &newer->items[i]) != newer->items[i].settlement)
+            PF_TRY(add_step(c, step, "the merge rule for %s becomes %s",
+                            st_property_rule_subject(&newer->items[i], subject),
+                            st_settlement_name(newer->items[i].settlement)));
+    return SLUICE_OK;
+}
+
 static sluice_status compare_edge(comparison *c, const st_type_def *older, const st_type_def *type, st_step step)
 {
     uint64_t from = c->newer->types[type->from].table, to = c->newer->types[type->to].table;
@@ -481,6 +500,7 @@ static sluice_status compare_types(comparison *c)
         if (!st_schema_find_table(c->newer, type->table))
             PF_TRY(add_step(c, step, "%s is dropped", type->name));
     }
+    PF_TRY(compare_merge_rules(c));
     PF_TRY(compare_rules(c, c->older, c->newer, ST_STEP_DROP_RULE));
     return compare_rules(c, c->newer, c->older, ST_STEP_ADD_RULE);
 }
@@ -523,6 +543,7 @@ sluice_status st_schema_evolve(const st_schema *older, st_schema *newer, st_evol
     }
     for (uint32_t i = 0; i < older->shared_labels.count; i++)
         PF_GOTO(status, failed, st_labels_add(&newer->shared_labels, older->shared_labels.names[i], err));
+    PF_GOTO(status, failed, st_property_rules_accept(older, newer, err));
     PF_GOTO(status, failed, st_schema_inherit_retired(newer, older, err));
     PF_GOTO(status, failed, compare_types(&c));
     PF_GOTO(status, failed, compare_order(&c, st_schema_shape));

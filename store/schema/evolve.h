@@ -20,6 +20,7 @@
  * | checks added or tighter             | the rows are checked                                             |
  * | add, drop an index                  | metadata; its files are built after the commit                   |
  * | add, drop a listed rule             | as an index or a unique tuple; derived members are no step       |
+ * | set, drop a merge rule              | metadata                                                         |
  * | a unique tuple gone                 | metadata                                                         |
  * | a unique tuple added                | the rows are checked                                             |
  * | cardinality looser / tighter        | metadata / the rows are checked                                  |
@@ -60,6 +61,7 @@ typedef enum st_step_kind {
     ST_STEP_DROP_INDEX,
     ST_STEP_ADD_RULE, /* a listed one; these two have no type */
     ST_STEP_DROP_RULE,
+    ST_STEP_MERGE_RULE, /* it has no type either */
     ST_STEP_KIND_COUNT
 } st_step_kind;
 const char *st_step_name(st_step_kind kind); /* "add-type", ...; static storage */

@@ -11,6 +11,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/indexes.h"
 #include "store/schema/merge_rules.h"
+#include "store/schema/property_rules.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -883,7 +884,9 @@ sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *
             clash(&m, NULL, contested->name, "each branch has its own constraint or index with this name: drop one"));
     if (!m.clashed)
         PF_GOTO(status, done, make_schema(&m, ret_merged));
-    if (*ret_merged && (status = st_merge_rules(sides, &copies.sides, *ret_merged, err)) != SLUICE_OK) {
+    if (*ret_merged && (status = st_merge_rules(sides, &copies.sides, *ret_merged, err)) == SLUICE_OK)
+        status = st_property_rules_merge(sides, *ret_merged, clash_fn, context, &m.clashed, err);
+    if (status != SLUICE_OK || m.clashed) {
         st_schema_free(*ret_merged);
         *ret_merged = NULL;
     }

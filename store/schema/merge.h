@@ -11,7 +11,8 @@
  * | dropped on one side, changed on the other  | a clash                                                       |
  *
  * What statements added on both sides has the same ids (grow.h), so it counts as being on both sides. `other_labels`,
- * `shared_labels` and the retired ids are unions. Rules and rival columns are described in merge_rules.h.
+ * `shared_labels` and the retired ids are unions. Rules and rival columns are described in merge_rules.h,
+ * and `merge_rules` in property_rules.h.
  *
  * Unique tuples are the same by the properties that they are made of; one that comes in gets an id of the target's,
  * whose fragments have runs under these. The order is that of the target, with what comes in behind it. Schemas only:

@@ -10,6 +10,7 @@
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include "store/schema/placement.h"
+#include "store/schema/property_rules.h"
 #include "store/schema/rule_forms.h"
 #include "store/value/scalar.h"
 #include <stdarg.h>
@@ -505,7 +506,8 @@ static sluice_status parse_options(const st_schema_parser *parser, const st_node
 
 static sluice_status parse_root(const st_schema_parser *parser, const st_node *root, st_schema *schema)
 {
-    static const char *const members[] = {"nodes", "edges", "open", "rules", "shared_labels", "shared_types", NULL};
+    static const char *const members[] = {"nodes",         "edges",        "open",        "rules",
+                                          "shared_labels", "shared_types", "merge_rules", NULL};
     void *array = NULL;
     PF_TRY(st_schema_expect_members(parser, root, members));
     const st_node *nodes = st_node_member(root, "nodes"), *edges = st_node_member(root, "edges");
@@ -530,6 +532,7 @@ static sluice_status parse_root(const st_schema_parser *parser, const st_node *r
     if (shares)
         PF_TRY(st_schema_declare_shared(schema, parser->err));
     PF_TRY(parse_label_list(parser, st_node_member(root, "shared_labels"), &schema->shared_labels));
+    PF_TRY(st_property_rules_parse(parser, st_node_member(root, "merge_rules"), &schema->merge_rules));
     PF_TRY(st_rules_parse(parser, st_node_member(root, "rules"), schema));
     return st_rules_settle(schema, parser->err);
 }

@@ -81,6 +81,7 @@ void st_schema_free(st_schema *schema)
     pf_buffer_free(&schema->type_texts);
     pf_number_map_free(&schema->positions);
     st_rules_free(schema);
+    free(schema->merge_rules.items);
     st_labels_free(&schema->shared_labels);
     free(schema->retired);
     free(schema->types);

@@ -92,6 +92,11 @@ typedef struct st_type_def {
     st_labels labels, other_labels; /* the latter may also occur in the property _labels */
 } st_type_def;
 
+typedef struct st_property_rules { /* property_rules.h */
+    struct st_property_rule *items;
+    uint32_t count;
+} st_property_rules;
+
 typedef struct st_schema {
     st_type_def *types; /* nodes first, then edges, each in the order of the file */
     uint32_t type_count;
@@ -101,6 +106,7 @@ typedef struct st_schema {
     uint32_t retired_count;
     struct st_rule *rules; /* rules.h */
     uint32_t rule_count;
+    st_property_rules merge_rules;
     st_labels shared_labels;  /* the relationship types that shared edge types may hold */
     struct st_schema *lender; /* copy.h; or NULL */
     pf_buffer type_texts;     /* of a lender: a line for each type, once a borrower was encoded */
@@ -118,12 +124,13 @@ st_schema *st_schema_share(st_schema *schema);
 /* Hands out ids: types get *next_table++, properties *next_property++ (in order). */
 void st_schema_assign_ids(st_schema *schema, uint64_t *next_table, uint64_t *next_property);
 /* The lowest version that fits is written: 2 has extended types; 3 has `open`, labels and hidden properties; 4 has
- * indexes; 5 has listed rules, derived members and shared types. */
+ * indexes; 5 has listed rules, derived members and shared types; 6 has merge rules. */
 #define ST_SCHEMA_FORMAT_1 "sluice-schema/1"
 #define ST_SCHEMA_FORMAT_2 "sluice-schema/2"
 #define ST_SCHEMA_FORMAT_3 "sluice-schema/3"
 #define ST_SCHEMA_FORMAT_4 "sluice-schema/4"
 #define ST_SCHEMA_FORMAT_5 "sluice-schema/5"
+#define ST_SCHEMA_FORMAT_6 "sluice-schema/6"
 /* Canonical JSON of the accepted schema (with ids), and back; decoding re-encodes and compares bytes (else CORRUPT). */
 sluice_status st_schema_encode(const st_schema *schema, pf_buffer *buffer, sluice_error *err);
 /* Of one type alone, an edge's with those of its ends: a schema by itself. */

@@ -5,6 +5,7 @@
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/index_forms.h"
+#include "store/schema/property_rules.h"
 #include "store/schema/rule_forms.h"
 #include <string.h>
 
@@ -152,6 +153,7 @@ static void show_head(st_json *json, const st_schema *schema, bool editable)
     st_rules_write(json, schema, editable);
     if (schema->shared_labels.count > 0)
         st_labels_write(json, "shared_labels", &schema->shared_labels);
+    st_property_rules_write(json, &schema->merge_rules);
 }
 
 void st_schema_show_head(st_json *json, const st_schema *schema)

@@ -13,6 +13,7 @@
 
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "store/graph/features.h"
 #include "store/state/state.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -184,7 +185,11 @@ static sluice_status make_all(pf_volume *volume, unsigned format, st_schema *sch
         PF_TRY(st_table_make_folders(volume, schema->types[i].table, err));
     PF_TRY(st_schema_store(volume, schema, &identity, err));
     PF_TRY(st_info_write(volume, info, err));
-    PF_TRY(st_control_make(volume, format, &control, err));
+    if (schema->merge_rules.count > 0) /* a new graph has no open handle to lock out, so it is enforced at once */
+        PF_TRY(st_features_list(&control, ST_FEATURE_BIT(ST_FEATURE_MERGE_RULES), true, err));
+    const sluice_status status = st_control_make(volume, format, &control, err);
+    free(control.features);
+    PF_TRY(status);
     PF_TRY(make_main(volume, format, schema, &identity, err));
     return pf_sync_dir(volume, "", err);
 }
@@ -222,6 +227,8 @@ static sluice_status init_on(pf_volume *volume, unsigned format, st_schema *sche
     bool there = false;
     sluice_status status;
 
+    if (schema->merge_rules.count > 0 && format < ST_FORMAT_FEATURES)
+        format = ST_FORMAT_FEATURES;
     PF_TRY(check_place(volume, err));
     PF_TRY(begin(volume, format, err));
     PF_GOTO(status, done, take_init_lock(volume, &lock, err));

@@ -38,8 +38,11 @@ SERIAL = (
     ("", "CREATE (:A_B);CREATE (:A:B)", "CREATE (:A:B);CREATE (:A_B)"),
     ("CREATE INDEX i FOR (p:P) ON (p.k)", "DROP INDEX i", "CREATE (:P:Q {k: 'x'})"),
     ("CREATE CONSTRAINT c FOR (p:P) REQUIRE p.k IS UNIQUE", "DROP CONSTRAINT c", "CREATE (:P {k: 1}), (:P {k: 'x'})"),
-    ("", "CREATE INDEX i FOR ()-[r:R]-() ON (r.k)",
-     "CREATE FULLTEXT INDEX t FOR (p:P) ON EACH [p.k];CREATE (:P {k: 1})"),
+    (
+        "",
+        "CREATE INDEX i FOR ()-[r:R]-() ON (r.k)",
+        "CREATE FULLTEXT INDEX t FOR (p:P) ON EACH [p.k];CREATE (:P {k: 1})",
+    ),
 )
 
 
@@ -50,8 +53,9 @@ def content(graph: sluice.Graph, branch: str = "main") -> list:
     def rows(statement: str) -> list:
         return [tuple(row) for row in graph.query(statement, branch=branch)]
 
-    edges = rows("MATCH (a)-[r]->(b) RETURN labels(a), properties(a), "
-                 "[type(r)], properties(r), labels(b), properties(b)")
+    edges = rows(
+        "MATCH (a)-[r]->(b) RETURN labels(a), properties(a), [type(r)], properties(r), labels(b), properties(b)"
+    )
     return sorted(
         [node(*row) for row in rows("MATCH (n) RETURN labels(n), properties(n)")]
         + [node(*row[:2]) + node(*row[2:4]) + node(*row[4:]) for row in edges]
@@ -137,11 +141,14 @@ class Twins(TwinsTest):
             before = [row[0] for row in self.graph.query(ids, branch=trunk)]
             self.graph.merge(trunk, into=agent)
             self.assertEqual(list(self.graph.diff(trunk, agent)), [])
-            self.assertEqual(self.done("diff", self.path("g"), trunk, agent, "--since-fork", "--keys", "--json").out,
-                             "")
+            self.assertEqual(
+                self.done("diff", self.path("g"), trunk, agent, "--since-fork", "--keys", "--json").out, ""
+            )
             self.graph.query("MATCH (y:Y {k: 1}) SET y.k = 5", branch=agent)
-            self.assertCountEqual([each.change for each in self.graph.diff(trunk, agent, since_fork=True)],
-                                  ["insert", "delete"] if budget == "0" else ["update"])
+            self.assertCountEqual(
+                [each.change for each in self.graph.diff(trunk, agent, since_fork=True)],
+                ["insert", "delete"] if budget == "0" else ["update"],
+            )
             self.graph.merge(agent, into=trunk)
             self.assertEqual([row[0] for row in self.graph.query(ids, branch=trunk)], before)
             self.assertEqual(content(self.graph, trunk), content(self.graph, agent))
@@ -164,8 +171,9 @@ class Twins(TwinsTest):
             self.expect(self.merged(*sides), loop + "SET a.z = 1, r.z = 1")
 
     def test_patterns_follow_a_rename(self) -> None:
-        script = ("MERGE (:P {{{0}: {1}}}) MERGE (:P {{{0}: -{1}}})-[:R]->(:Q) "
-                  "MERGE (p:P {{k: {1}}}) SET p.{0} = 0;").format
+        script = (
+            "MERGE (:P {{{0}: {1}}}) MERGE (:P {{{0}: -{1}}})-[:R]->(:Q) MERGE (p:P {{k: {1}}}) SET p.{0} = 0;"
+        ).format
         base = self.fork("main", script("v", 1))
         a, b = self.fork(base, script("v", 2)), self.fork(base, script("v", 2) + script("v", 3))
         schema = json.loads(self.done("schema", "show", self.path("g"), "--branch", a).out)
@@ -192,13 +200,18 @@ class Twins(TwinsTest):
 
     def test_declared_edges_follow_their_twins(self) -> None:
         edge = {"from": "P", "to": "D", "properties": {"w": "int64?"}}
-        nodes = {"P": {"key": "_id", "properties": {"_id": "int64"}},
-                 "D": {"key": ["a", "b"], "properties": {"a": "string", "b": "int32"}}}
+        nodes = {
+            "P": {"key": "_id", "properties": {"_id": "int64"}},
+            "D": {"key": ["a", "b"], "properties": {"a": "string", "b": "int32"}},
+        }
         schema = {"open": True, "nodes": nodes, "edges": {"PARALLEL": edge, "KEYED": {**edge, "key": []}}}
         self.graph = self.enterContext(sluice.Graph.create(self.path("declared"), schema))
         keyed = ADA + "MERGE (d:D {a: 'x', b: 1}) MERGE (a)-[:KEYED]->(d) "
-        script = [keyed + "SET d.x = 1", keyed + "SET d.y = 1 CREATE (a)-[:PARALLEL]->(d)",
-                  "MATCH ()-[r]->() SET r.w = 1"]
+        script = [
+            keyed + "SET d.x = 1",
+            keyed + "SET d.y = 1 CREATE (a)-[:PARALLEL]->(d)",
+            "MATCH ()-[r]->() SET r.w = 1",
+        ]
         b = self.fork("main", script[1])
         a = self.merged(b, self.fork("main", script[0]))
         self.expect(self.merged(a, b), ";".join(script[:2]))
@@ -228,8 +241,11 @@ class Twins(TwinsTest):
             self.assertEqual(outcome, (False, 1) if keys == "xyz" else (True, 2))
 
     def test_similar_rows_without_a_key_are_reported(self) -> None:
-        schema = {"open": True, "nodes": {"N": {"properties": {"k": "int64"}}},
-                  "edges": {"R": {"from": "N", "to": "N"}}}
+        schema = {
+            "open": True,
+            "nodes": {"N": {"properties": {"k": "int64"}}},
+            "edges": {"R": {"from": "N", "to": "N"}},
+        }
         self.graph = self.enterContext(sluice.Graph.create(self.path("declared"), schema))
         self.graph.query("CREATE (:N {k: 1}), (:N {k: 2})")
         for name, script in (("N", "MERGE (:N {k: 1%d})"), ("R", "MATCH (n {k: %d}) MERGE (n)-[:R]->(n)")):
@@ -261,8 +277,14 @@ class Twins(TwinsTest):
         for agent in range(example["AGENTS"]):
             self.graph.query(example["REMEMBER"], {"facts": example["facts_of"](agent)})
         with sluice.Graph.open(self.path("agents")) as merged:
+            stamps = "MATCH (p:Person) RETURN count(p.created_at), count(DISTINCT p.uuid), sum(p.mentions)"
+            for graph in merged, self.graph:
+                self.assertEqual(tuple(graph.query(stamps).single()), (17, 17, 160))
+                graph.query("MATCH (p:Person) REMOVE p.created_at, p.uuid")
             self.assertEqual(content(merged), content(self.graph))
-            self.assertEqual(merged.query("MATCH ()-[r]->() RETURN count(r)").single()[0], 90)
+            self.assertEqual(
+                tuple(merged.query("MATCH ()-[r]->() RETURN count(r), sum(r.mentions)").single()), (90, 160)
+            )
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""No commit of the role `write` removes or weakens a constraint, whichever operation makes it."""
+"""No commit of the role `write` removes or weakens a constraint, or changes a merge rule, whichever operation makes it."""
 
 from __future__ import annotations
 
@@ -126,12 +126,46 @@ class ProtectedConstraints(ApiTest):
         self.denied("P.k", self.writer.merge, "loose")
         self.assertEqual(self.writer.revert(declared).deleted, 1)
 
+    def merge_rules(self) -> None:
+        count = "MERGE (p:P {k: 1}) SET p.n = coalesce(p.n, 0) + 1, p.s = $s"
+        without = self.head()
+        self.writer.create_branch("older")
+        self.admin.set_merge_rules({"n": "sum"})
+        self.writer.create_branch("agent")
+        for change in {"s": "theirs"}, {"n": None}:
+            self.denied("role admin", lambda rules=change: self.writer.set_merge_rules(rules, branch="agent"))
+        self.denied("merge rules", lambda: self.writer.revert(without, branch="agent"))
+        self.writer.merge("main", into="older")
+        self.assertEqual(self.writer.schema(branch="older")["merge_rules"], {"n": "sum"})
+        self.admin.set_merge_rules({"s": "theirs"}, branch="older")
+        self.denied("merge rules", self.writer.merge, "older")
+        self.denied("merge rules", lambda: self.writer.merge("older", into="agent"))
+        for branch in "main", "agent":
+            self.writer.query(count, {"s": branch}, branch=branch)
+        with self.assertRaises(sluice.MergeConflict) as caught:
+            self.writer.merge("agent")
+        self.assertEqual(caught.exception.by_property, {"s": 1})
+        self.assertEqual(self.writer.merge("agent", rules={"P.s": "min"}).settled, 2)
+        self.assertEqual(tuple(self.writer.query("MATCH (p:P) RETURN p.n, p.s").single()), (2, "agent"))
+
+    def test_merge_rules(self) -> None:
+        self.open()
+        self.merge_rules()
+        self.assertEqual(self.ask("POST", "schema_apply", merge_rule=["s=max", "n=none"]).status, 200)
+        self.done("schema", "apply", "G", "--merge-rule", "k=min", "--socket", self.socket_path)
+        self.assertIn(
+            "no such property",
+            self.refused(2, "merge", "G", "agent", "--rule", "x=sum", "--socket", self.socket_path).err,
+        )
+        self.assertEqual(self.writer.schema()["merge_rules"], {"k": "min", "s": "max"})
+
     def test_an_object_store(self) -> None:
         store = shared_server()
         self.environment = {**without_aws(self.environment), **store.environment}
         self.environment["SLUICE_CACHE_DIR"] = self.path("cache")
         self.open(path=f"s3://{store.make_bucket()}/G")
         self.reverts_and_merges()
+        self.merge_rules()
 
     def test_a_constraint_that_is_added_during_a_revert(self) -> None:
         self.open(failpoint="prepare.after_plan=stop@1")

@@ -1,0 +1,38 @@
+/* The stored merge rules in a change of the schema (schema_merge_rules.h). */
+#include "adapters/schema/schema_merge_rules.h"
+#include "platform/check.h"
+#include "store/schema/property_rules.h"
+
+static sluice_status is_listed(const void *rules, const st_property_rule *rule, bool *ret_exists, sluice_error *err)
+{
+    (void)err;
+    *ret_exists = st_property_rules_get(rules, rule) != ST_SETTLE_NONE;
+    return SLUICE_OK;
+}
+
+sluice_status schema_with_merge_rules(const st_schema *older, const char *const *texts, size_t count,
+                                      st_schema **ret_newer, sluice_error *err)
+{
+    PF_TRY(st_schema_copy(older, ret_newer, err));
+    st_schema *schema = *ret_newer;
+    for (size_t i = 0; i < count; i++) {
+        st_property_rule rule;
+        PF_TRY(st_property_rule_parse("--merge-rule", texts[i], true, &rule, err));
+        PF_TRY(st_property_rule_resolve(&rule, is_listed, &schema->merge_rules, &(bool){0}, err));
+        PF_TRY(st_property_rules_set(&schema->merge_rules, &rule, err));
+    }
+    return st_property_rules_accept(older, schema, err);
+}
+
+sluice_status schema_note_merge_rules(const st_schema *older, co_schema_plan *plan, sluice_error *err)
+{
+    const st_property_rules *rules = &plan->newer->merge_rules;
+    char subject[ST_SUBJECT_TEXT];
+    for (uint32_t i = 0; i < rules->count; i++)
+        if (st_property_rules_get(&older->merge_rules, &rules->items[i]) == ST_SETTLE_NONE &&
+            !st_property_rule_has_column(&rules->items[i], plan->newer))
+            PF_TRY(pf_buffer_append_format(
+                &plan->notes, err, "the schema does not list %s yet; its merge rule applies once it is written\n",
+                st_property_rule_subject(&rules->items[i], subject)));
+    return SLUICE_OK;
+}
