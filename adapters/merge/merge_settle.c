@@ -22,7 +22,7 @@
 #define REMOVED_TEXT    "one branch removed it and the other changed it, which its merge rule cannot settle"
 #define UNORDERED_TEXT  "both branches changed it, to values that its merge rule cannot compare"
 #define NO_NUMBER_TEXT  "both branches changed it, and its merge rule sum needs numbers"
-#define NO_BASE_TEXT    "its merge rule sum needs the value that both branches started from, which is unknown"
+#define NO_BASE_TEXT    "its merge rule needs the value that both branches started from, which is unknown"
 #define OUT_OF_RANGE    "both branches changed it, and its type cannot hold the sum"
 #define UNIQUE_SUM_TEXT "both branches changed it, and its merge rule sum does not apply to a unique property"
 
@@ -237,7 +237,7 @@ static sluice_status apply_rule(const mrg_ruling *ruling, const mrg_item *const 
         verdict->item = rules & MRG_SETTLEMENT(ST_SETTLE_OURS) ? ours : theirs;
         verdict->obstacle = ruling->bases ? NULL : NO_BASE_TEXT;
     } else if (!ours || !theirs) {
-        verdict->obstacle = REMOVED_TEXT;
+        verdict->obstacle = items[CO_SIDE_BASE] && items[CO_SIDE_BASE]->ambiguous ? NO_BASE_TEXT : REMOVED_TEXT;
     } else if (ours->ambiguous || theirs->ambiguous) {
         verdict->obstacle = NO_BASE_TEXT;
     } else if (rules != MRG_SETTLEMENT(ST_SETTLE_SUM)) {

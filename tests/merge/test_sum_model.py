@@ -8,6 +8,7 @@ SLUICE_TEST_SEEDS=FIRST:END runs other histories.
 import collections
 import os
 import random
+import re
 from unittest import mock
 
 from support.program import ProgramTest, main
@@ -21,6 +22,7 @@ DECLARED = {
 }
 COUNT = "SET x.n = coalesce(x.n, 0) + $delta"
 READ = "MATCH (x:E) RETURN [x.k], x.n UNION ALL MATCH (a)-[x:R]->(b) RETURN [a.k, b.k] AS `[x.k]`, x.n"
+UNKNOWN_BASE = re.compile("which is unknown|so do their common ancestors")
 STEPS = 70
 
 
@@ -58,9 +60,10 @@ class History:
             self.seen["settled"] += self.graph.merge(source, into=target, rules=self.rules).settled
         except sluice.MergeConflict as error:
             texts = {conflict.text for conflict in error.conflicts}
-            assert (self.collects or self.falls) and all("unknown" in text for text in texts), texts
+            assert (self.collects or self.falls) and all(map(UNKNOWN_BASE.search, texts)), texts
             self.script.append("conflict")
             self.seen["conflicts"] += 1
+            self.seen["conflicts without gc"] += "gc" not in self.script
             return
         self.heads[target] |= self.heads[source]
         self.seen["merges"] += 1

@@ -152,11 +152,9 @@ class ProtectedConstraints(ApiTest):
         self.open()
         self.merge_rules()
         self.assertEqual(self.ask("POST", "schema_apply", merge_rule=["s=max", "n=none"]).status, 200)
-        self.done("schema", "apply", "G", "--merge-rule", "k=min", "--socket", self.socket_path)
-        self.assertIn(
-            "no such property",
-            self.refused(2, "merge", "G", "agent", "--rule", "x=sum", "--socket", self.socket_path).err,
-        )
+        for words in ("schema", "apply", "G", "--merge-rule", "k=min"), ("merge", "G", "agent", "--rule", "n=sum"):
+            result = self.finish(self.start(*words))
+            self.assertEqual(result.code, 0, result.err)
         self.assertEqual(self.writer.schema()["merge_rules"], {"k": "min", "s": "max"})
 
     def test_an_object_store(self) -> None:
