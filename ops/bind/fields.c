@@ -491,6 +491,7 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
         field->name_hash = pf_xxh64_of(field->name, strlen(field->name));
         input->columns_hash += pf_xxh64_of(field->heading, strlen(field->heading));
     }
+    imp_end_value_report(binder->job);
     IMP_EACH (const wk_partition, partition, bind_directories_of(input))
         input->columns_hash += st_mix(pf_xxh64_of(partition->name, strlen(partition->name)));
     PF_TRY(open_members(binder, err));

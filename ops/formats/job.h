@@ -73,6 +73,7 @@ typedef struct imp_table {
     uint32_t mapping_count;
     bool shared;                        /* inference takes its labelled edges for one group (sharing.c) */
     uint32_t ends[2];                   /* if they differ: the columns that mark its edges (endpoint_columns.c) */
+    const char *why_nodes;              /* although columns are named like endpoints (false_edges.c); NULL */
     bool skip_other_rows;               /* that no mapping selects */
     bool sampled;                       /* inference has seen only its first rows */
     sluice_error *doubt;                /* the open question about its header row or delimiter; NULL */
@@ -161,6 +162,7 @@ struct imp_job {
     size_t stream_count;
     size_t pending; /* bytes that streams hold in memory */
     struct imp_lookup *lookups;
+    struct imp_value_notes *value_notes;
     imp_key *keys;
     uint64_t key_count, key_room;
     uint32_t sets;

@@ -11,7 +11,8 @@
 #include "store/value/scalar.h"
 #include "worker/ingest/text.h"
 
-#define NAME_BYTES 1024
+#define NAME_BYTES    1024
+#define SKIPPED_SHOWN 200 /* bytes of names after which a note lists no more */
 
 typedef struct json_reader {
     const imp_scan *scan;
@@ -174,6 +175,8 @@ static bool starts_with_object(st_tokens tokens)
 static sluice_status scan_sections(json_reader *r, st_tokens *tokens, sluice_error *err)
 {
     imp_table *table = r->scan->table;
+    const char *skipped = ""; /* members, for one note */
+    uint64_t line = 0, count = 0, listed = 0;
     st_token name, value;
 
     while (!table->stop && !tokens->problem && next(tokens, &name) && name.kind == ST_TOKEN_NAME &&
@@ -184,11 +187,18 @@ static sluice_status scan_sections(json_reader *r, st_tokens *tokens, sluice_err
         else if (value.kind == ST_TOKEN_OBJECT && imp_is_one_of(name.text, name.length, "elements graph"))
             PF_TRY(scan_sections(r, tokens, err));
         else if (skip(tokens, &value) && name.text > table->reported) {
-            op_note(r->scan->job->call, "%s:%llu: skipped \"%.*s\", which is not an array of objects",
-                    table->given.path, (unsigned long long)name.line, (int)name.length, name.text);
+            line = count++ ? line : name.line;
+            if (strlen(skipped) < SKIPPED_SHOWN)
+                skipped = imp_format(r->scan->job, "%s%s\"%.*s\"", skipped, listed++ ? ", " : "", (int)name.length,
+                                     name.text);
             table->reported = name.text;
         }
     }
+    if (count)
+        op_note(r->scan->job->call, "%s:%llu: skipped %s%s, which %s", table->given.path, (unsigned long long)line,
+                skipped,
+                count > listed ? imp_format(r->scan->job, " and %llu more", (unsigned long long)(count - listed)) : "",
+                count > 1 ? "are not arrays of objects" : "is not an array of objects");
     return SLUICE_OK;
 }
 

@@ -10,6 +10,8 @@
 #define SAMPLE_ROWS  2000
 #define COLUMNS_SEEN 64u /* of a table, for evidence */
 
+#define TRIPLE_COLUMNS 4u /* at most, with a graph or a time */
+
 #define HEADER_WORDS                                                                                                   \
     "id key name label type title from to src dst source target subject object head tail node1 node2 slug code "       \
     "weight value description category date url email _id _key _from _row_id ~id ~from"
@@ -54,24 +56,33 @@ static wk_cell first_cell(const imp_table *table, uint32_t column)
     return (wk_cell){text[0] ? WK_CELL_BARE : WK_CELL_NULL, text, strlen(text)};
 }
 
-static bool has_header_word(const imp_job *job, const imp_table *table)
+static bool is_header_word(const imp_job *job, const imp_table *table, uint32_t column)
 {
     const st_type_def *known =
         job->base ? st_schema_find(job->base, table->given.type[0] ? table->given.type : table->stem) : NULL;
-    imp_layout layout = {0};
+    const char *text = table->columns[column].heading;
+    wk_heading heading = imp_heading_of(table, column);
     st_type type;
 
-    for (uint32_t i = 0; i < table->count; i++) {
-        const char *text = table->columns[i].heading;
-        wk_heading heading = imp_heading_of(table, i);
-        size_t length = strlen(text);
-        if (imp_is_one_of(text, length, HEADER_WORDS) || imp_has_word(&heading, "ID START_ID END_ID LABEL TYPE") ||
-            wk_heading_type(&heading, &type) || (known && st_type_find_property(known, text) >= 0) ||
-            imp_ends_in_id(text))
+    return imp_is_one_of(text, strlen(text), HEADER_WORDS) || imp_has_word(&heading, "ID START_ID END_ID LABEL TYPE") ||
+           wk_heading_type(&heading, &type) || (known && st_type_find_property(known, text) >= 0) ||
+           imp_ends_in_id(text);
+}
+
+static bool names_endpoints(const imp_job *job, const imp_table *table)
+{
+    imp_column_pairs pairs;
+
+    imp_find_pairs(job, table, &pairs);
+    return pairs.count > 0;
+}
+
+static bool has_header_word(const imp_job *job, const imp_table *table)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (is_header_word(job, table, i))
             return true;
-    }
-    imp_find_layout(job, table, &layout);
-    return layout.ends[0] != IMP_NONE;
+    return names_endpoints(job, table);
 }
 
 static sluice_status collect_values(void *context, imp_table *table, sluice_error *err)
@@ -142,6 +153,61 @@ static verdict weigh_typed(const evidence *e, const imp_table *table)
     return series ? IS_HEADER : period || !alike ? IS_DOUBTFUL : IS_DATA;
 }
 
+/* ---- a first triple that looks like a header ---- */
+
+typedef struct recurrence {     /* of the first row's cells, by column */
+    bool below[TRIPLE_COLUMNS]; /* in its own column */
+    bool anywhere[TRIPLE_COLUMNS];
+    uint64_t rows, prefixed[TRIPLE_COLUMNS]; /* later values with a colon, such as ex:knows */
+    bool as_row;                             /* as where files were concatenated */
+} recurrence;
+
+static sluice_status find_recurrences(void *context, imp_table *table, sluice_error *err)
+{
+    recurrence *r = context;
+    uint32_t same = 0;
+
+    (void)err;
+    r->rows += !table->fault;
+    for (uint32_t i = 0; i < table->count && !table->fault; i++) {
+        const wk_name value = {table->cells[i].text, table->cells[i].length};
+        r->prefixed[i] += value.length > 0 && memchr(value.text, ':', value.length);
+        for (uint32_t first = 0; first < table->count && value.length > 0; first++) {
+            const bool equal = imp_equals(value, table->columns[first].heading);
+            r->anywhere[first] |= equal;
+            r->below[first] |= equal && first == i;
+            same += equal && first == i;
+        }
+    }
+    r->as_row |= same == table->count;
+    return SLUICE_OK;
+}
+
+/* Predicates such as rdf:type, rdfs:label and name are also usual names of columns. They are data if each such word
+ * recurs below, or has a prefix like the values below while another cell of the row recurs. */
+static sluice_status weigh_header_words(imp_job *job, imp_table *table, verdict *ret_verdict, sluice_error *err)
+{
+    recurrence r = {0};
+    bool other_recurs = false, prefix_recurs = false, explained = true;
+
+    *ret_verdict = IS_HEADER;
+    if (job->schema_only || table->count < 3 || table->count > TRIPLE_COLUMNS || names_endpoints(job, table))
+        return SLUICE_OK;
+    PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_recurrences, &r, .with_malformed = true}, err));
+    for (uint32_t i = 0; i < table->count; i++)
+        other_recurs |= r.anywhere[i] && !is_header_word(job, table, i);
+    for (uint32_t i = 0; i < table->count; i++) {
+        const bool has_prefix = strchr(table->columns[i].heading, ':') && r.prefixed[i] * 2 > r.rows;
+        prefix_recurs |= i == 1 && r.below[i] && strchr(table->columns[i].heading, ':');
+        explained &= !is_header_word(job, table, i) || r.below[i] || (has_prefix && (other_recurs || r.below[1]));
+    }
+    if (explained && !r.as_row)
+        *ret_verdict = other_recurs || prefix_recurs ? IS_DATA : r.below[1] ? IS_DOUBTFUL : IS_HEADER;
+    return SLUICE_OK;
+}
+
+/* ---- the decision ---- */
+
 /* Keeps a question that `field` answers, for imp_decide to ask together with all others. */
 static sluice_status defer(imp_job *job, imp_table *table, const char *field, const sluice_error *question,
                            sluice_error *err)
@@ -174,8 +240,7 @@ static sluice_status check_delimiter(imp_job *job, imp_table *table, bool has_ow
     return question.code == SLUICE_OK ? SLUICE_OK : defer(job, table, "delimiter", &question, err);
 }
 
-/* `has_sibling`: another file of its type has a header row that would fit. */
-static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibling, bool *ret_header, sluice_error *err)
+static sluice_status weigh_first_row(evidence *e, imp_table *table, verdict *ret_verdict, sluice_error *err)
 {
     imp_job *job = e->job;
     bool named = has_header_word(job, table), above_typed = false, like_data = false, unlike_data = false,
@@ -185,8 +250,12 @@ static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibli
         wk_cell cell = first_cell(table, i);
         typed |= wk_nature_of(&table->dialect.spelling, &cell).typed;
     }
-    *ret_header = true;
-    if ((named && !typed) || imp_is_one_of(table->columns[0].heading, strlen(table->columns[0].heading), "id ~id :ID"))
+    *ret_verdict = IS_HEADER;
+    if (imp_is_one_of(table->columns[0].heading, strlen(table->columns[0].heading), "id ~id :ID"))
+        return SLUICE_OK;
+    if (named)
+        PF_TRY(weigh_header_words(job, table, ret_verdict, err));
+    if (named && (!typed || *ret_verdict == IS_DATA))
         return SLUICE_OK;
     memset(e->columns, 0, sizeof e->columns);
     e->numbered = 0;
@@ -214,6 +283,17 @@ static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibli
     /* R and pandas leave the column of row numbers without a name. */
     if (!table->columns[0].heading[0] && e->numbered > 0 && e->numbered == e->columns[0].rest.count)
         found = IS_HEADER;
+    *ret_verdict = found;
+    return SLUICE_OK;
+}
+
+/* `has_sibling`: another file of its type has a header row that would fit. */
+static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibling, bool *ret_header, sluice_error *err)
+{
+    imp_job *job = e->job;
+    verdict found;
+
+    PF_TRY(weigh_first_row(e, table, &found, err));
     *ret_header = found != IS_DATA;
     if (found != IS_DOUBTFUL || job->schema_only)
         return SLUICE_OK;

@@ -218,6 +218,34 @@ static bool has_only_edges(const imp_job *job, const imp_table *table, const imp
            imp_lacks_edge_section(table);
 }
 
+static bool names_other_file(const imp_job *job, const imp_table *table)
+{
+    for (const imp_table *other = job->tables; other < job->tables + job->table_count; other++)
+        if (!other->json && strcmp(other->stem, table->stem) == 0)
+            return true;
+    return false;
+}
+
+/* Does --key say so, or a node type of the graph that has the columns as properties? A JSON file may hold both kinds. */
+static bool holds_nodes(const imp_job *job, const imp_table *table, const char *stem, const imp_column_pairs *pairs)
+{
+    const st_type_def *known = job->base && !job->schema_only ? st_schema_find(job->base, stem) : NULL;
+    bool are_properties = known && !known->edge && pairs->count == 1 && !imp_choice(job, "endpoints", stem);
+
+    if (table->json && (table->envelope || table->converted || find_column(table, "_labels @section", "") != IMP_NONE))
+        return false;
+    for (int end = 0; are_properties && end < 2; end++)
+        are_properties = st_type_find_property(known, table->columns[pairs->ends[0][end]].heading) >= 0;
+    return are_properties || (imp_choice(job, "key", stem) && !(table->json && names_other_file(job, table)));
+}
+
+/* With --endpoints and --label, a table of three columns holds triples: the two other columns are the endpoints. */
+static void add_labelled_pair(const imp_table *table, const char *endpoints, uint32_t label, imp_column_pairs *pairs)
+{
+    if (endpoints && table->count == 3 && label != IMP_NONE)
+        add_pair(pairs, label == 0, label == 2 ? 1 : 2);
+}
+
 /* Called with a current row. What an earlier row's values showed is kept. */
 void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *layout)
 {
@@ -226,8 +254,10 @@ void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *lay
     uint32_t type = find_column(table, "type", ""), category = find_column(table, "category", "");
 
     imp_find_pairs(job, table, &layout->pairs);
-    if ((known && !known->edge) || (!table->json && imp_choice(job, "key", stem)))
+    if ((known && !known->edge) || table->why_nodes || holds_nodes(job, table, stem, &layout->pairs))
         layout->pairs.count = 0;
+    else if (!layout->pairs.count && chosen && !table->json)
+        add_labelled_pair(table, imp_choice(job, "endpoints", stem), imp_column_find(table, chosen, 0), &layout->pairs);
     for (int end = 0; end < 2; end++)
         layout->ends[end] = !layout->pairs.count               ? IMP_NONE
                             : table->ends[0] != table->ends[1] ? table->ends[end]

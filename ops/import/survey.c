@@ -69,6 +69,11 @@ uint32_t imp_column_of(const imp_group *group, const imp_property *property)
     return IMP_NONE;
 }
 
+bool imp_is_stored(const imp_property *property)
+{
+    return property->end < 0 && !property->dropped && property->name[0] != '_';
+}
+
 bool imp_is_nullable(const imp_type *type, const imp_property *property)
 {
     return property->values.count < type->rows || (property->values.null_words > 0 && property->type != ST_STRING);

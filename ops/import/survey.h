@@ -21,9 +21,10 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     unsigned unnatural, impossible; /* bits by st_type; of lists, for their items */
     unsigned kinds;                 /* bits by wk_cell_kind */
     uint64_t count, empty, null_words, typed;
-    bool outlier;                    /* of one Arrow column: a value exceeds int64, or has a null item */
-    imp_example untyped;             /* the first plain text */
-    imp_example misfit;              /* the first value that left no type possible */
+    bool outlier;        /* of one Arrow column: a value exceeds int64, or has a null item */
+    imp_example untyped; /* the first plain text */
+    imp_example misfit;  /* the first value that left no type possible */
+    uint64_t useless;    /* the remedies (worker/ingest/remedies.h) that some plain text with digits rules out */
     const char *changed[WK_CHANGES]; /* the first value of each kind, after its place */
 } imp_values;
 
@@ -62,7 +63,9 @@ typedef struct imp_type {
     uint64_t conflicts;   /* rows that repeat a key of their own file, with other values */
     imp_example repeated; /* the message about its first repeated key */
     bool repeats_differ;
-    struct imp_lookup *lookups; /* of the columns that links were compared with */
+    const imp_property *predicate; /* the middle of three columns that look like triples; NULL */
+    bool joins_listed_nodes;       /* the other two hold keys of other types */
+    struct imp_lookup *lookups;    /* of the columns that links were compared with */
 } imp_type;
 
 typedef struct imp_link { /* edges from each node to those that one of its properties refers to (links.h) */
@@ -138,6 +141,7 @@ typedef struct imp_group {
     struct endpoint *endpoints;
     const imp_type *unmatched[2]; /* it gets all these endpoints as new nodes, although none was its key; NULL */
     bool probed;                  /* its endpoints were compared with keys */
+    const char *doubt;            /* a warning that these edges may be something else; NULL */
     void *work;                   /* of the running step */
 } imp_group;
 
@@ -150,8 +154,9 @@ typedef struct imp_inference {
     imp_link *links; /* of --link */
     uint32_t type_count;
     uint64_t fields;
-    uint64_t probed; /* rows whose endpoints were compared with keys */
-    bool again;      /* types are now shared or endpoints changed, so inference must start again */
+    uint64_t probed;  /* rows whose endpoints were compared with keys */
+    bool has_triples; /* some table raises the question whether it holds them */
+    bool again;       /* types are now shared or endpoints changed, so inference must start again */
 } imp_inference;
 
 /* names.c */
@@ -175,7 +180,9 @@ void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, co
 void imp_values_declare(imp_values *values, st_type stored);
 void imp_values_merge(imp_values *values, const imp_values *more);
 st_type imp_values_type(const imp_values *values); /* WK_UNTYPED: only as text */
+/* Notes that many columns share are held back for imp_end_value_report, which prints each once. */
 void imp_report_values(imp_job *job, const imp_type *type, const imp_property *property);
+void imp_end_value_report(imp_job *job);
 /* For wk_remap.inferred, of a table that is loaded as `type`. */
 sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type,
                                 const uint8_t **ret_inferred, sluice_error *err);
@@ -200,6 +207,7 @@ bool imp_stores_column(const st_type_def *edges, const char *name);         /* a
 /* In a table that names this type: would an import take the column for a property `name` that the type lacks? */
 bool imp_is_new_column(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t column,
                        const char *name);
+bool imp_is_stored(const imp_property *property); /* it is no endpoint, and not dropped or hidden */
 bool imp_is_nullable(const imp_type *type, const imp_property *property);
 
 /* labels.c */

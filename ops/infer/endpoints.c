@@ -124,9 +124,9 @@ static const char *missing_hint(imp_inference *in)
     if (type)
         return imp_format(in->job, "%s has no key%s%s", type->name, type->no_key ? ": " : "",
                           type->no_key ? type->no_key : "");
-    return in->job->schema_only ? "add the files of the missing nodes, or use `import`"
-                                : "add the missing nodes, or --create-nodes to make them, or --on-error skip to skip "
-                                  "such edges";
+    return in->job->schema_only
+               ? "add the files of the missing nodes, or use `import`"
+               : imp_format(in->job, "add the missing nodes, or --create-nodes to make them%s", imp_or_skip(in->job));
 }
 
 static sluice_status leave_types_open(imp_job *job, const imp_group *group, sluice_error *err)
@@ -140,6 +140,15 @@ static sluice_status leave_types_open(imp_job *job, const imp_group *group, slui
             imp_format(job, "FROM_TYPE:%s,TO_TYPE:%s", imp_valid_name(job, imp_heading_of(table, group->ends[0]).name),
                        imp_valid_name(job, imp_heading_of(table, group->ends[1]).name));
     return imp_answer(job, IMP_BLANK, "endpoints", group->type->name, types, err);
+}
+
+/* Then the name is more likely a slip than a new type. */
+static bool has_similar_type(const imp_inference *in, const char *name)
+{
+    IMP_EACH (const imp_type, type, in->types)
+        if (!type->edge && strcmp(type->name, name) != 0 && imp_is_similar(type->name, name))
+            return true;
+    return false;
 }
 
 /* No type with a key fits. `wanted` may be NULL. */
@@ -158,8 +167,9 @@ static sluice_status ask_for_type(imp_inference *in, const imp_group *group, int
                 wanted && !keyless ? wanted : "with a key", end_names[end], group->type->name));
     if (keyless)
         return imp_answer(job, IMP_BLANK, "key", keyless->name, "COLUMN", err);
-    return wanted && !chosen_type(in, group, end) ? imp_answer(job, IMP_SUGGESTED, "create-nodes", NULL, NULL, err)
-                                                  : leave_types_open(job, group, err);
+    return wanted && !(chosen_type(in, group, end) && has_similar_type(in, wanted))
+               ? imp_answer(job, IMP_SUGGESTED, "create-nodes", NULL, NULL, err)
+               : leave_types_open(job, group, err);
 }
 
 static sluice_status find_candidates(imp_inference *in, imp_group *group, int end, endpoint *e, sluice_error *err)
@@ -414,7 +424,7 @@ static sluice_status ask_for_nodes(imp_inference *in, const imp_group *group, in
     const char *hint = missing_hint(in);
 
     if (node->numbered)
-        hint = "edges give positions in its rows: add the missing rows, or --on-error skip to skip such edges";
+        hint = imp_format(job, "edges give positions in its rows: add the missing rows%s", imp_or_skip(job));
     else if (!fitting && !job->schema_only && !keyless_type(in))
         hint = imp_format(job,
                           "%s endpoints in this column are keys: add the file of their nodes; or name the types, "

@@ -9,14 +9,9 @@
 
 #define SAMPLE_ROWS 10000
 
-static bool is_stored(const imp_property *property)
-{
-    return property->end < 0 && !property->dropped && property->name[0] != '_';
-}
-
 static bool has_key(const imp_inference *in, const imp_type *type)
 {
-    return type->key_count && is_stored(type->key[0]) &&
+    return type->key_count && imp_is_stored(type->key[0]) &&
            (!type->undecided || type->referenced || !in->job->schema_only);
 }
 
@@ -44,8 +39,8 @@ static void put_provisional(st_json *json, const imp_type *type)
     bool any = false;
 
     IMP_EACH (const imp_property, property, type->properties) {
-        if (!is_stored(property) || property->declared || property->values.count > 0 || property->values.unnatural ||
-            !imp_is_nullable(type, property))
+        if (!imp_is_stored(property) || property->declared || property->values.count > 0 ||
+            property->values.unnatural || !imp_is_nullable(type, property))
             continue;
         if (!any)
             op_put_array(json, "inferred");
@@ -65,7 +60,7 @@ static void put_properties(imp_inference *in, st_json *json, const imp_type *typ
         bool nullable = type->implied || imp_is_nullable(type, property);
         for (uint32_t i = 0; i < type->key_count; i++)
             nullable &= type->key[i] != property;
-        if (is_stored(property))
+        if (imp_is_stored(property))
             op_put_text(json, property->name,
                         imp_format(in->job, "%s%s", st_type_name(property->type), nullable ? "?" : ""));
     }
@@ -299,13 +294,13 @@ static void report_group(imp_inference *in, const imp_group *group, const char *
 {
     const imp_type *type = group->type;
     const imp_column *columns = group->source->table->columns;
-    const char *key = "", *why = type->key_count && !is_stored(type->key[0])
+    const char *key = "", *why = type->key_count && !imp_is_stored(type->key[0])
                                      ? "_row_id names them for the edges of the same load"
                                      : type->no_key;
     uint32_t count = 0;
 
     IMP_EACH (const imp_property, property, type->properties)
-        count += is_stored(property);
+        count += imp_is_stored(property);
     const char *size = imp_format(in->job, "%u column%s", count, count == 1 ? "" : "s");
     if (type->shared)
         REPORT(in, "%sedges of all labels share one type for each pair of node types, %s", indent, size);
@@ -354,18 +349,11 @@ static void report_source(imp_inference *in, const imp_source *source)
         report_group(in, group, by_type ? "" : "  ");
         for (uint32_t i = 0; i < table->count; i++) {
             const imp_property *p = group->fields[i].property;
-            if (p && is_stored(p) && !imp_equals(imp_heading_of(table, i).name, p->name) &&
+            if (p && imp_is_stored(p) && !imp_equals(imp_heading_of(table, i).name, p->name) &&
                 strcmp(p->name, "id") != 0 && !(table->converted && table->columns[i].heading[0] == '~'))
                 REPORT(in, "    column \"%s\" becomes %s", table->columns[i].heading, p->name);
         }
     }
-}
-
-static void report_property(imp_inference *in, const imp_type *type, const imp_property *p)
-{
-    imp_report_values(in->job, type, p);
-    if (p->suggested && !p->link)
-        imp_suggest_link(in->job, p->suggested);
 }
 
 /* The unvisited pages of a crawl are such nodes, but so is the other side of a bipartite graph. */
@@ -383,6 +371,25 @@ static void report_unmatched(imp_job *job, const imp_group *group, int end)
                                      end ? "TO_TYPE" : other)));
 }
 
+/* These may change the nodes and edges, so they come last. */
+static void report_doubts(imp_inference *in)
+{
+    IMP_EACH (const imp_type, type, in->types)
+        IMP_EACH (const imp_property, p, type->properties)
+            if (p->suggested && !p->link && imp_is_stored(p))
+                imp_suggest_link(in->job, p->suggested);
+    IMP_EACH (const imp_type, type, in->types)
+        imp_suggest_edges(in, type);
+    IMP_EACH (const imp_group, group, in->groups) {
+        const char *doubt = group->edge ? group->doubt : group->source->table->why_nodes;
+        if (doubt && (group->edge || group == group->source->groups[0]))
+            op_note(in->job->call, "%s", doubt);
+        for (int end = 0; end < 2; end++)
+            if (group->unmatched[end])
+                report_unmatched(in->job, group, end);
+    }
+}
+
 void imp_report(imp_job *job)
 {
     imp_inference *in = job->inference;
@@ -395,18 +402,15 @@ void imp_report(imp_job *job)
         imp_report_link(job, link);
     imp_report_decisions(job);
     imp_report_edge_keys(in);
-    IMP_EACH (const imp_group, group, in->groups)
-        for (int end = 0; end < 2; end++)
-            if (group->unmatched[end])
-                report_unmatched(job, group, end);
-    IMP_EACH (const imp_type, type, in->types) {
-        imp_suggest_edges(in, type);
+    IMP_EACH (const imp_type, type, in->types)
         if (type->implied)
             REPORT(in, "%s: nodes made from endpoints, key %s", type->name, type->key[0]->name);
-        IMP_EACH (const imp_property, property, type->known || !type->first ? NULL : type->properties)
-            if (is_stored(property))
-                report_property(in, type, property);
-    }
+    IMP_EACH (const imp_type, type, in->types)
+        IMP_EACH (const imp_property, p, type->known || !type->first ? NULL : type->properties)
+            if (imp_is_stored(p))
+                imp_report_values(job, type, p);
+    imp_end_value_report(job);
+    report_doubts(in);
 }
 
 /* ---- options ---- */
@@ -463,7 +467,9 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(imp_survey(in, err));
     PF_TRY(imp_assign_types(in, false, err));
     PF_TRY(imp_find_nodes(in, err));
-    PF_TRY(imp_choose_endpoint_columns(in, err));
+    PF_TRY(imp_find_false_edges(in, err));
+    if (!in->again)
+        PF_TRY(imp_choose_endpoint_columns(in, err));
     if (in->again)
         return imp_infer(job, false, err);
     PF_TRY(imp_assign_types(in, true, err));

@@ -31,7 +31,12 @@ sluice_status imp_infer_schema(imp_job *job, sluice_error *err);
 sluice_status imp_find_nodes(imp_inference *in, sluice_error *err);
 sluice_status imp_read_keys(imp_inference *in, sluice_error *err); /* of every node type that has no set yet */
 sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err); /* adds them to its set */
+/* The flags that make edges of a type's triples, quoted for a shell. */
+const char *imp_triple_flags(imp_inference *in, const imp_type *type);
 bool imp_names_type(const imp_property *property, const imp_type *node);
+
+/* false_edges.c */
+sluice_status imp_find_false_edges(imp_inference *in, sluice_error *err); /* may set in->again */
 
 /* links.c */
 sluice_status imp_find_links(imp_inference *in, sluice_error *err); /* sets imp_property.suggested */

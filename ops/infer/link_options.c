@@ -192,11 +192,11 @@ static sluice_status ask_for_nodes(imp_job *job, const imp_link *link, const imp
 
     if (link->column)
         return ask(job, link, &trial->missing,
-                   "add the missing nodes, which need their own keys, or --on-error skip to skip such edges",
+                   imp_format(job, "add the missing nodes, which need their own keys%s", imp_or_skip(job)),
                    imp_format(job, "there is no %s whose %s is %s (%s)", node, link->column, value, counts), err);
     PF_TRY(ask(job, link, &trial->missing,
                trial->hits
-                   ? "add the missing nodes, or --create-nodes to make them, or --on-error skip to skip such edges"
+                   ? imp_format(job, "add the missing nodes, or --create-nodes to make them%s", imp_or_skip(job))
                    : "no column of the target has these values: check its type, or add the missing nodes; "
                      "--create-nodes makes them",
                imp_format(job, "there is no %s with the key %s (%s)", node, value, counts), err));

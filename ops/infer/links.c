@@ -225,13 +225,18 @@ void imp_suggest_edges(imp_inference *in, const imp_type *type)
     char word[PF_WORD_BYTES];
 
     if (in->job->schema_only || type->edge || type->known || !type->first || type->referenced ||
-        imp_choice(in->job, "key", type->name))
+        type->first->source->table->why_nodes || imp_choice(in->job, "key", type->name))
         return;
     IMP_EACH (imp_property, p, type->properties) {
         if (imp_choice(in->job, "link", imp_format(in->job, "%s.%s", type->name, p->name)))
             return;
         if (p != type->key[0] && imp_ends_in_id(p->name) && ids++ < 2)
             ends[ids - 1] = p;
+    }
+    if (type->predicate && type->predicate->type == ST_STRING) {
+        op_note(in->job->call, "%s became nodes; if its rows are triples of subject, label and object, add %s",
+                type->name, imp_triple_flags(in, type));
+        return;
     }
     IMP_EACH (const imp_group, group, in->groups)
         has_edges |= group->edge;

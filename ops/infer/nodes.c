@@ -7,7 +7,7 @@
 #include "ops/infer/questions.h"
 #include <inttypes.h>
 
-#define PROBED 8u /* columns of an undecided table that are compared with keys */
+#define PROBED IMP_PROFILED /* columns of an undecided table that are compared with keys */
 
 /* Its columns, without the unnamed row numbers that pandas and R write first. */
 static imp_property *leading(const imp_type *type)
@@ -44,6 +44,61 @@ static sluice_status answer_kind(imp_job *job, const imp_type *type, leaning to,
     return imp_answer(job, IMP_ASSUMED, "key", type->name, "", err);
 }
 
+/* --label applies to all inputs, so it is left out if another table has a column of that name but no triples. */
+static bool may_name_label(const imp_inference *in, const imp_type *type)
+{
+    IMP_EACH (const imp_group, group, in->groups) {
+        const imp_table *table = group->source->table;
+        const uint32_t column = imp_column_find(table, type->predicate->name, 0);
+        if (column != IMP_NONE && group->type != type &&
+            (table->count != 3 || column != 1 || group->fields[1].values.typed > 0))
+            return false;
+    }
+    return true;
+}
+
+/* TYPE in --endpoints TYPE=FROM,TO. A label column replaces the name of the type, but not that of the file. */
+static const char *triples_name(const imp_type *type)
+{
+    return type->first->source->type ? type->name : type->first->source->table->stem;
+}
+
+/* FROM,TO. If other inputs list the nodes, import finds their types. */
+static const char *triples_endpoints(imp_inference *in, const imp_type *type)
+{
+    const imp_property *subject = leading(type);
+    const char *node = type->joins_listed_nodes ? "" : "Node";
+
+    if (node[0] && may_name_label(in, type) && subject == type->properties)
+        return "Node,Node";
+    return imp_format(in->job, "%s:%s,%s:%s", node, subject->name, node, type->predicate->next->name);
+}
+
+const char *imp_triple_flags(imp_inference *in, const imp_type *type)
+{
+    char words[2][PF_WORD_BYTES];
+    const char *label =
+        may_name_label(in, type) ? imp_format(in->job, "--label %s ", pf_word(words[0], type->predicate->name)) : "";
+
+    return imp_format(in->job, "%s--endpoints %s", label,
+                      pf_word(words[1], imp_format(in->job, "%s=%s", triples_name(type), triples_endpoints(in, type))));
+}
+
+static sluice_status ask_about_triples(imp_inference *in, const imp_type *type, sluice_error *err)
+{
+    imp_job *job = in->job;
+    char word[PF_WORD_BYTES];
+
+    in->has_triples = true;
+    PF_TRY(imp_ask(job, type->first->source->table, 0, SLUICE_INPUT_SYNTAX,
+                   imp_format(job, "for edges, add %s; for nodes, add --key %s", imp_triple_flags(in, type),
+                              pf_word(word, imp_format(job, "%s=", type->name))),
+                   err, "these rows look like triples of subject, label and object"));
+    if (may_name_label(in, type))
+        PF_TRY(imp_answer(job, IMP_SUGGESTED, "label", NULL, type->predicate->name, err));
+    return imp_answer(job, IMP_SUGGESTED, "endpoints", triples_name(type), triples_endpoints(in, type), err);
+}
+
 static sluice_status ask_kind(imp_inference *in, const imp_type *type, leaning to, imp_property *const ends[2],
                               const char *cause, sluice_error *err)
 {
@@ -54,6 +109,8 @@ static sluice_status ask_kind(imp_inference *in, const imp_type *type, leaning t
         op_note(in->job->call, "warning: %s may hold edges, not nodes: %s", table->given.path, cause);
         return SLUICE_OK;
     }
+    if (type->predicate && type->predicate->type == ST_STRING && to != TO_NODES)
+        return ask_about_triples(in, type, err);
     pf_word(word, type->name);
     PF_TRY(imp_ask(in->job, table, 0, SLUICE_INPUT_SYNTAX,
                    imp_format(in->job,
@@ -328,9 +385,18 @@ static sluice_status make_edges(imp_inference *in, imp_type *type, imp_property 
     return SLUICE_OK;
 }
 
+/* A label column may be kept as a property, but it is never an endpoint. */
+static imp_property *skip_label(const imp_type *type, imp_property *property)
+{
+    const uint32_t label = type->first->source->layout.labels[0];
+
+    return property && label != IMP_NONE && type->first->fields[label].property == property ? property->next : property;
+}
+
 static sluice_status edges_by_choice(imp_inference *in, imp_type *type, const char *choice, sluice_error *err)
 {
-    imp_property *first = leading(type), *ends[2] = {first, first ? first->next : NULL};
+    imp_property *first = skip_label(type, leading(type)),
+                 *ends[2] = {first, first ? skip_label(type, first->next) : NULL};
 
     for (int end = 0; end < 2 && choice; end++, choice = strchr(choice, ',')) {
         choice += end;
@@ -436,19 +502,24 @@ static bool starts_with_u_v(const imp_inference *in, const imp_type *type)
            !imp_choice(in->job, "key", type->name);
 }
 
-static sluice_status ask_about_triples(imp_inference *in, const imp_type *type, const char *label, sluice_error *err)
+/* The values choose the columns that the question offers as endpoints, if they can. Otherwise `pair` stays. */
+static sluice_status ask_about_columns(imp_inference *in, const imp_type *type, const probe *p, leaning to, bool alone,
+                                       imp_property *pair[2], const char *cause, sluice_error *err)
 {
-    imp_job *job = in->job;
-    const imp_table *table = type->first->source->table;
-    char words[3][PF_WORD_BYTES];
+    imp_property *foreign[2];
+    bool holds_keys[PROBED] = {0}, similar = false;
+    uint32_t count = 0;
 
-    PF_TRY(imp_ask(job, table, 0, SLUICE_INPUT_SYNTAX,
-                   imp_format(job, "for edges, add --label %s --endpoints %s; for nodes, add --key %s",
-                              pf_word(words[0], label), pf_word(words[1], imp_format(job, "%s=Node,Node", table->stem)),
-                              pf_word(words[2], imp_format(job, "%s=", type->name))),
-                   err, "these rows look like triples of subject, label and object"));
-    PF_TRY(imp_answer(job, IMP_SUGGESTED, "label", NULL, label, err));
-    return imp_answer(job, IMP_SUGGESTED, "endpoints", table->stem, "Node,Node", err);
+    for (uint32_t i = 0; i < PROBED && p->properties[i]; i++) {
+        holds_keys[i] = p->foreign[i] * 2 > type->rows;
+        if (holds_keys[i] && (i < 2 || p->properties[i]->type == ST_STRING) && count < 2)
+            foreign[count++] = p->properties[i];
+    }
+    if (count == 2 && to == TO_NEITHER)
+        memcpy(pair, foreign, sizeof foreign);
+    if (to != TO_NODES && !in->job->schema_only)
+        PF_TRY(imp_find_similar_pair(in, type, p->properties, holds_keys, pair, &similar, err));
+    return ask_kind(in, type, similar && alone && pair[0]->type == ST_STRING ? TO_EDGES : to, pair, cause, err);
 }
 
 /* Rows without a key, whose first two columns are not clearly endpoints. */
@@ -461,9 +532,8 @@ static sluice_status decide_keyless(imp_inference *in, imp_type *type, const pro
     imp_property *pair[2];
     uint32_t foreign = 0;
 
-    if (!in->job->schema_only && alone && type->property_count == 3 && p->properties[2] && p->own[2] && !p->own[1] &&
-        p->properties[1]->type == ST_STRING)
-        return ask_about_triples(in, type, p->properties[1]->name, err);
+    if (type->predicate && type->predicate->type == ST_STRING && alone && type->property_count == 3 && p->own[2])
+        return ask_about_triples(in, type, err);
     bool paired = !in->job->schema_only && imp_find_named_pair(type, pair);
     if (paired)
         PF_TRY(imp_share_values(in, type, pair, &shared, err));
@@ -485,18 +555,19 @@ static sluice_status decide_keyless(imp_inference *in, imp_type *type, const pro
             continue;
         pair[0] = p->properties[0];
         pair[1] = p->properties[i ? i : 1];
-        return ask_kind(in, type,
-                        own && alone && pair[1]->type == ST_STRING ? TO_EDGES
-                        : own || alike || foreign > 1              ? TO_NEITHER
-                                                                   : TO_NODES,
-                        pair,
-                        imp_format(in->job, "they have no key, and column %s holds %s", p->properties[i]->name,
-                                   p->foreign[i] ? "keys of another type" : "values of the first column"),
-                        err);
+        return ask_about_columns(in, type, p,
+                                 own && alone && pair[1]->type == ST_STRING ? TO_EDGES
+                                 : own || alike || foreign > 1              ? TO_NEITHER
+                                                                            : TO_NODES,
+                                 alone, pair,
+                                 imp_format(in->job, "they have no key, and column %s holds %s", p->properties[i]->name,
+                                            p->foreign[i] ? "keys of another type" : "values of the first column"),
+                                 err);
     }
-    return alike || named_references(in, type, pair)
-               ? ask_kind(in, type, alike ? TO_NEITHER : TO_NODES, p->properties, "they have no key", err)
-               : SLUICE_OK;
+    if (!alike && !named_references(in, type, pair))
+        return SLUICE_OK;
+    memcpy(pair, p->properties, sizeof pair);
+    return ask_about_columns(in, type, p, alike ? TO_NEITHER : TO_NODES, alone, pair, "they have no key", err);
 }
 
 static sluice_status refuse_matrix(imp_inference *in, const imp_type *type, sluice_error *err)
@@ -535,6 +606,8 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     IMP_EACH (const imp_group, group, in->groups)
         alone &= !group->edge || !type->key_count;
     PF_TRY(imp_scan_type(in, type, probe_row, &p, err));
+    PF_TRY(imp_find_predicate(in, type, p.properties, err));
+    type->joins_listed_nodes = p.foreign[0] * 2 > type->rows && p.foreign[2] * 2 > type->rows;
     bool twins = are_twins(p.properties[0], p.properties[1]) && !in->job->schema_only;
     bool contained = p.foreign[0] == type->rows && p.foreign[1] == type->rows,
          numbers = p.properties[1]->type != ST_STRING;
@@ -548,6 +621,15 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
                         p.properties, "the file is named like a table of features", err);
     if (edges && twins && numbers && type->property_count > 4 && type->first->source->table->dialect.no_header)
         return ask_kind(in, type, TO_NEITHER, p.properties, "they have more unnamed columns than an edge list", err);
+    const bool triples = type->predicate && imp_may_name_predicates(type, type->predicate);
+    if (triples && !numbers && (edges || in->has_triples))
+        return ask_about_triples(in, type, err);
+    if (edges && triples)
+        type->first->doubt = imp_format(in->job,
+                                        "warning: %s: the edges end at %s, which has far fewer values than %s; if the "
+                                        "rows are triples of subject, label and object, add %s",
+                                        type->first->source->table->given.path, p.properties[1]->name,
+                                        p.properties[2]->name, imp_triple_flags(in, type));
     if (edges)
         return make_edges(in, type, p.properties, err);
     if (twins && alone && numbers && type->property_count <= 3)

@@ -109,6 +109,11 @@ sluice_status imp_restate(imp_job *job, const char *field, const char *type, con
                         : SLUICE_OK;
 }
 
+const char *imp_or_skip(const imp_job *job)
+{
+    return job->options.mode == CO_LOAD_SYNC ? "" : ", or --on-error skip to skip such edges";
+}
+
 sluice_status imp_end_step(const imp_job *job, sluice_error *err)
 {
     return job->inquiry && job->inquiry->revised

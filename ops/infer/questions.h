@@ -5,6 +5,8 @@
  *   references.c   the column, or the row positions, that endpoints refer to
  *   integers.c     keys that are written as floats
  *   evidence.c     what the names and the form of a table say about nodes or edges
+ *   profile.c      what its values say: triples, and likely endpoints
+ *   false_edges.c  nodes with columns that are named like endpoints
  *   links.c        foreign keys, and other rows that might become edges
  */
 #ifndef OPS_INFER_QUESTIONS_H
@@ -30,6 +32,7 @@ sluice_status imp_answer(imp_job *job, imp_answer_kind kind, const char *field, 
 sluice_status imp_restate(imp_job *job, const char *field, const char *type, const char *value, sluice_error *err);
 /* Fails, which starts the next round, if this one has made an assumption. */
 sluice_status imp_end_step(const imp_job *job, sluice_error *err);
+const char *imp_or_skip(const imp_job *job); /* ", or --on-error skip ...", if the mode allows that; else "" */
 /* Also fails if there is any question, for a step that cannot go on without the answers. */
 sluice_status imp_require_answers(const imp_job *job, sluice_error *err);
 /* Records that the edges decided how `type` is referred to; `line` is for the report. */
@@ -72,5 +75,26 @@ sluice_status imp_share_values(imp_inference *in, const imp_type *type, imp_prop
                                sluice_error *err);
 sluice_status imp_is_matrix(imp_inference *in, const imp_type *type, bool *ret_matrix, sluice_error *err);
 bool imp_is_named_features(const imp_type *type); /* node-feat.csv, labels.txt */
+
+/* ---- profile.c. Arrays of properties end at IMP_PROFILED or with NULL. ---- */
+
+#define IMP_PROFILED 8u /* leading columns of a table */
+
+typedef struct imp_profile {
+    uint64_t rows;
+    uint64_t common[IMP_PROFILED][IMP_PROFILED]; /* the distinct values that two columns both have, or that one has */
+} imp_profile;
+
+/* Reads at most `limit` rows. A column may be IMP_NONE. */
+sluice_status imp_profile_columns(imp_inference *in, const imp_group *group, const uint32_t *columns, uint32_t count,
+                                  uint64_t limit, imp_profile *ret_profile, sluice_error *err);
+bool imp_may_name_predicates(const imp_type *type, const imp_property *property); /* it has no name, or one like p */
+/* Sets type->predicate. */
+sluice_status imp_find_predicate(imp_inference *in, imp_type *type, imp_property *const columns[IMP_PROFILED],
+                                 sluice_error *err);
+/* Finds two columns that share most of their values, `preferred` ones if possible. Otherwise `ret_pair` is unchanged. */
+sluice_status imp_find_similar_pair(imp_inference *in, const imp_type *type, imp_property *const columns[IMP_PROFILED],
+                                    const bool preferred[IMP_PROFILED], imp_property *ret_pair[2], bool *ret_found,
+                                    sluice_error *err);
 
 #endif

@@ -174,7 +174,7 @@ static sluice_status add_text(wk_rows *rows, const wk_target *target, const wk_c
             fault->present = false;
             return wk_rows_nothing(rows, target, false, fault, err);
         }
-        if (!rows->checks[target->column].is_key && cell->length > 0)
+        if (!wk_rows_is_key(rows, target->column) && cell->length > 0)
             wk_hint(fault, "if this means null, --evolve allows nulls in the column");
     }
     if (!quoted && wk_rows_may_be_null(rows, target))

@@ -23,14 +23,15 @@ void wk_hint_type(st_type type, wk_fault *fault)
         wk_hint(fault, "%s", st_type_hint(type));
 }
 
-void wk_hint_wider(const wk_spelling *spelling, st_type type, const char *text, size_t length, wk_fault *fault)
+void wk_hint_wider(const wk_spelling *spelling, st_type type, bool is_key, const char *text, size_t length,
+                   wk_fault *fault)
 {
     st_converter scratch = {0};
     const st_type wider = wk_widened_type(spelling, type, text, length, &scratch);
     const char *own = st_type_hint(type);
 
     st_converter_free(&scratch);
-    if (wider != type)
+    if (wider != type && (!is_key || wider == ST_INT64)) /* as wk_loosen */
         wk_hint(fault, "%s%s--evolve gives the property the type %s", own ? own : "", own ? "; " : "",
                 st_type_name(wider));
 }

@@ -14,7 +14,8 @@ void wk_hint(wk_fault *fault, const char *fmt, ...) PF_PRINTF(2, 3);
 /* Of a text that is no value of a type. */
 void wk_hint_type(st_type type, wk_fault *fault);
 /* Replaces that hint by one that names --evolve too, if a wider type holds the text. */
-void wk_hint_wider(const wk_spelling *spelling, st_type type, const char *text, size_t length, wk_fault *fault);
+void wk_hint_wider(const wk_spelling *spelling, st_type type, bool is_key, const char *text, size_t length,
+                   wk_fault *fault);
 /* An unquoted text that was no value of its column: does it say that there is none? */
 void wk_hint_null(const char *text, size_t length, wk_fault *fault);
 /* A field with text behind its closing quote. */

@@ -26,12 +26,9 @@ typedef struct wk_key_group {
 
 /* ---- making ---- */
 
-static bool is_key_property(const st_type_def *type, uint32_t property)
+bool wk_rows_is_key(const wk_rows *rows, uint32_t column)
 {
-    for (uint32_t i = 0; i < type->key_count; i++)
-        if (type->key[i] == property)
-            return true;
-    return false;
+    return column < rows->ends || st_type_key_has(rows->columns->type, column - rows->ends);
 }
 
 static sluice_status make_checks(wk_rows *rows, sluice_error *err)
@@ -45,7 +42,7 @@ static sluice_status make_checks(wk_rows *rows, sluice_error *err)
     for (uint32_t i = 0; i < rows->count; i++) {
         bool end = i < rows->ends;
         const st_property *property = end ? NULL : &type->properties[i - rows->ends];
-        bool key = end || is_key_property(type, i - rows->ends);
+        const bool key = wk_rows_is_key(rows, i);
         PF_TRY(wk_check_make(property, rows->specs[i].type, key, &rows->checks[i], err));
         wk_check_hidden(&rows->checks[i], type);
         for (uint32_t m = 0; end && m < rows->specs[i].child_count; m++)
@@ -259,7 +256,7 @@ sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_d
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_NULL, target->name, "there is no value, and it may not be null");
     wk_hint(fault, "give it a value%s, or use --on-error skip to skip such rows%s",
             wk_rows_slot(rows, target).spec->type == ST_STRING ? " (an empty string is \"\")" : "",
-            rows->checks[column].is_key ? "" : "; --evolve allows nulls in it");
+            wk_rows_is_key(rows, column) ? "" : "; --evolve allows nulls in it");
     fault->reason = PF_REASON_BAD_ROW;
     return SLUICE_OK;
 }
@@ -383,8 +380,9 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
     }
     PF_TRY(wk_rows_reject(target, &error, fault, err));
     wk_hint_type(slot.spec->type, fault);
-    if (!slot.check->is_key)
-        wk_hint_wider(&rows->input->dialect->spelling, slot.spec->type, text, length, fault);
+    if (target->column >= rows->ends)
+        wk_hint_wider(&rows->input->dialect->spelling, slot.spec->type, wk_rows_is_key(rows, target->column), text,
+                      length, fault);
     const wk_format_ops *format = rows->input->format;
     const char *flag = slot.spec->type > ST_UINT64 && (format->has_header || format == &wk_jsonl_ops)
                            ? wk_spelling_hint(text, length, format->has_header)

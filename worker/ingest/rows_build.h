@@ -59,6 +59,7 @@ sluice_status wk_rows_cell(wk_rows *rows, const wk_target *target, uint32_t fiel
 sluice_status wk_rows_nothing(wk_rows *rows, const wk_target *target, bool may_default, wk_fault *fault,
                               sluice_error *err);
 bool wk_rows_may_be_null(const wk_rows *rows, const wk_target *target);
+bool wk_rows_is_key(const wk_rows *rows, uint32_t column); /* or an endpoint */
 /* What a column holds that must name the type itself: among labels joined by ";", unless it is empty. */
 void wk_rows_label(const wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault);
 void wk_rows_refuse(wk_fault *fault, sluice_status code, const char *name, const char *what);

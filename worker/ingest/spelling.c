@@ -4,6 +4,7 @@
 #include "store/format/utf8.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/fault.h"
+#include "worker/ingest/remedies.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -195,61 +196,107 @@ sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_typ
                            st_type_name(type));
 }
 
-/* For a date whose order is beyond doubt. */
-static const char *format_hint(const char *text)
-{
+/* ---- remedies ---- */
+
+#define ADD_FORMAT(format) "if it is a date, add --date-format '" format "'"
 #define FORMAT(format)                                                                                                 \
     {                                                                                                                  \
-        format, "if it is a date, add --date-format '" format "'"                                                      \
+        format, ADD_FORMAT(format), NULL                                                                               \
     }
-    static const char *const formats[][2] = {FORMAT("%Y/%m/%d"),  FORMAT("%Y.%m.%d"), FORMAT("%Y/%m/%d %H:%M:%S"),
-                                             FORMAT("%d %b %Y"),  FORMAT("%d-%b-%Y"), FORMAT("%d-%b-%y"),
-                                             FORMAT("%b %d, %Y"), FORMAT("%b %d %Y")};
-#undef FORMAT
-    char copy[WK_SPELLED_MAX];
+#define EITHER(day_first, month_first)                                                                                 \
+    {day_first, ADD_FORMAT(day_first),                                                                                 \
+     "the order of day and month is ambiguous: add --date-format '" day_first "' or --date-format '" month_first "'"}, \
+        FORMAT(month_first)
+#define ORDERS(mark, rest) EITHER("%d" mark "%m" mark rest, "%m" mark "%d" mark rest)
+#define TIMES(mark, year)  ORDERS(mark, year), ORDERS(mark, year " %H:%M"), ORDERS(mark, year " %H:%M:%S")
 
-    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
-        (void)snprintf(copy, sizeof copy, "%s", text);
-        if (by_format(formats[i][0], ST_TIMESTAMP, copy))
-            return formats[i][1];
-    }
-    return NULL;
+/* Bit i of a set of remedies is formats[i]. */
+static const struct date_remedy {
+    const char *format, *hint;
+    const char *ambiguous; /* the hint if the next format fits too */
+} formats[] = {FORMAT("%Y/%m/%d"),
+               FORMAT("%Y.%m.%d"),
+               FORMAT("%Y/%m/%d %H:%M"),
+               FORMAT("%Y/%m/%d %H:%M:%S"),
+               FORMAT("%d %b %Y"),
+               FORMAT("%d-%b-%Y"),
+               FORMAT("%d-%b-%y"),
+               FORMAT("%b %d, %Y"),
+               FORMAT("%b %d %Y"),
+               TIMES("/", "%Y"),
+               TIMES("/", "%y"),
+               TIMES(".", "%Y"),
+               TIMES(".", "%y"),
+               TIMES("-", "%Y"),
+               TIMES("-", "%y"),
+               ORDERS("/", "%Y %I:%M %p"),
+               ORDERS("/", "%Y %I:%M:%S %p")};
+
+#define FORMAT_COUNT  (sizeof formats / sizeof *formats)
+#define DECIMAL_COMMA (UINT64_C(1) << 62)
+#define NO_THOUSANDS  (UINT64_C(1) << 63)
+_Static_assert(FORMAT_COUNT <= 62, "each remedy needs a bit");
+
+/* Versions and codes such as 2.9.10 and 1-2-3 would pass for dates with a short year. */
+static bool is_written_like_date(const char *format, const char *text)
+{
+    const size_t length = strcspn(text, " ");
+
+    if (!strstr(format, "%y") || strstr(format, "%b"))
+        return true;
+    return format[2] == '/' ? length > 3 && text[length - 3] == '/' : length == strlen("31.01.26");
 }
 
-/* 1,5 and numbers with thousands separators. */
-static const char *number_hint(const char *start, bool csv)
+/* 1,5 and numbers with thousands separators. 1,234 may be either. */
+static uint64_t number_remedies(const char *start)
 {
     const char *first = start + strspn(start, DIGITS);
-    const char *groups = strchr(".,' ", *first) ? skip_groups(start, *first) : NULL, *mark = groups ? groups : first;
-    bool fraction = (*mark == ',' || *mark == '.') && mark[1] && !mark[1 + strspn(mark + 1, DIGITS)];
 
-    if (groups ? (*first == '.' && fraction && *mark == ',') || (*first == ',' && groups == first + 4 && !*groups)
-               : fraction && *mark == ',')
-        return csv ? "if the comma is a decimal mark, add --decimal-comma"
-                   : "a plan (import --plan-out) can declare a decimal comma";
-    if (groups && (!*groups ? *first != '.' || groups > first + 4 : fraction && *mark != *first))
-        return "if it is a number, remove its thousands separators";
-    return NULL;
+    if (first == start || !*first)
+        return 0;
+    const char *groups = strchr(".,' ", *first) ? skip_groups(start, *first) : NULL, *mark = groups ? groups : first;
+    const bool fraction = (*mark == ',' || *mark == '.') && mark[1] && !mark[1 + strspn(mark + 1, DIGITS)];
+    if (!groups)
+        return fraction && *mark == ',' ? DECIMAL_COMMA : 0;
+    if (*first == '.' && fraction && *mark == ',')
+        return DECIMAL_COMMA;
+    if (*first == ',' && groups == first + 4 && !*groups)
+        return DECIMAL_COMMA | NO_THOUSANDS;
+    return (!*groups ? *first != '.' || groups > first + 4 : fraction && *mark != *first) ? NO_THOUSANDS : 0;
 }
 
-const char *wk_spelling_hint(const char *text, size_t length, bool csv)
+uint64_t wk_find_remedies(const char *text, size_t length, uint64_t candidates)
 {
-    char copy[32];
-    (void)snprintf(copy, sizeof copy, "%.*s", (int)(length < sizeof copy ? length : sizeof copy), length ? text : "");
+    char copy[32], read[WK_SPELLED_MAX];
+
+    if (length == 0 || length >= sizeof copy)
+        return 0;
+    (void)snprintf(copy, sizeof copy, "%.*s", (int)length, text);
     for (char *at; (at = strstr(copy, "\xC2\xA0")) || (at = strstr(copy, "\xE2\x80\xAF"));) { /* no-break spaces */
         const char *after = at + (*at == '\xC2' ? 2 : 3);
         *at = ' ';
         memmove(at + 1, after, strlen(after) + 1);
     }
-    const char *start = copy + (*copy == '-'), *first = start + strspn(start, DIGITS);
-    const char *hint = format_hint(copy);
-    if (hint || first == start || !*first)
-        return hint;
-    const char *second = first + 1 + strspn(first + 1, DIGITS);
-    if ((hint = number_hint(start, csv)))
-        return hint;
-    if (!strchr("/.-", *first) || *second != *first || second - first > 3 || first - start > (*first == '-' ? 2 : 4) ||
-        strchr(second + 1, *first))
-        return NULL;
-    return "the order of day and month is ambiguous without a format that matches, as in --date-format %d/%m/%Y";
+    uint64_t found = number_remedies(copy + (*copy == '-'));
+    for (size_t i = 0; i < FORMAT_COUNT && strpbrk(copy, DIGITS); i++)
+        if (candidates >> i & 1 && is_written_like_date(formats[i].format, copy) &&
+            by_format(formats[i].format, ST_TIMESTAMP, memcpy(read, copy, strlen(copy) + 1)))
+            found |= UINT64_C(1) << i;
+    return found & candidates;
+}
+
+const char *wk_remedy_hint(uint64_t remedies, bool csv)
+{
+    for (size_t i = 0; i < FORMAT_COUNT; i++)
+        if (remedies >> i & 1)
+            return formats[i].ambiguous && remedies >> (i + 1) & 1 ? formats[i].ambiguous : formats[i].hint;
+    if (remedies & DECIMAL_COMMA)
+        return csv ? "if the comma is a decimal mark, add --decimal-comma"
+                   : "a plan (import --plan-out) can declare a decimal comma";
+    return remedies & NO_THOUSANDS ? "if it is a number, remove its thousands separators" : NULL;
+}
+
+const char *wk_spelling_hint(const char *text, size_t length, bool csv)
+{
+    return wk_remedy_hint(wk_find_remedies(text, length, UINT64_MAX), csv);
 }
