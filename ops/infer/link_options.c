@@ -68,6 +68,11 @@ static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error
             link->property = imp_property_find(type, name + length + 1);
         }
     }
+    if (!link->property && link->source)
+        return refuse(
+            link->option,
+            imp_format(job, "%s has no column \"%s\"", link->source->name, name + strlen(link->source->name) + 1), NULL,
+            err);
     if (!link->property || link->property->link)
         return refuse(link->option,
                       link->property ? "the column has another link"

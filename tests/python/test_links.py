@@ -205,7 +205,7 @@ class Links(ProgramTest):
 
     def test_a_flag_that_fits_nothing_is_refused(self):
         files = {"countries.csv": COUNTRIES, "regions.csv": REGIONS}
-        for link, cause in [("regions.land=countries", "names that the inputs have"), ("regions.country", "expected"),
+        for link, cause in [("regions.land=countries", 'no column "land"'), ("regions.country", "expected"),
                             ("regions.country=countries.cod", 'no column "cod"'),
                             ("regions.country=countries:", "not valid"), ("regions.country=", "expected"),
                             ("regions.name=countries", "no column of the target has these values")]:

@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+"""Each flag or command that an import or a load suggests leads to the right nodes and edges.
+
+The cases are in import_hints.txt. Each starts in an empty directory, and has lines of these kinds:
+
+    == TITLE
+    file NAME: TEXT   writes a file; TEXT has Python's escapes for bytes
+    base              makes the graph G of the two common files
+    $ COMMAND         runs a command, whose output has the hint that the next lines follow
+    never TEXT        that output does not contain TEXT
+    add FLAGS         repeats the command with flags that the output contains. {A=B} is A in the output, and B in the command
+    try A=B ...       runs the command that the output suggests, with B for the placeholder A
+    run A && B        runs other commands
+    = ELEMENTS        all of the graph: nodes as LABEL:VALUES, and edges as FROM>TYPE:VALUES>TO, with a node's first value.
+                      The value of `id` comes first, and the others in the order of their names
+
+Each `add`, `try` and `run` starts from the graph as it was before the `$` command. At the end, the test reads the source
+code of import and load, and fails if a text there names a flag or a command that no case has followed.
+"""
+
+import collections
+import glob
+import os
+import re
+import shlex
+import shutil
+from pathlib import Path
+
+from support.program import SAMPLED, ProgramTest, main
+
+import support.package  # noqa: F401
+
+import sluice  # noqa: E402
+
+SOURCE = os.environ["SLUICE_SOURCE_DIR"]
+SOURCES = ("ops/infer/*.c ops/import/*.c ops/formats/*.c ops/bind/*.c ops/write/import.c ops/write/load.c "
+           "ops/write/inputs.c worker/ingest/*.[ch] worker/load/*.c adapters/load/*.[ch]")
+C_TOKEN = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])'|static const op_field .*?^};|"""
+                     r"""(?P<text>(?:"(?:\\.|[^"\\])*"[\s\\]*)+)|(?P<call>\w*)\(|(?P<close>\))""", re.S | re.M)
+STATES_A_FAULT = ("pf_fail", "pf_fail_private", "wk_fault_set")
+FLAG = re.compile(r"(?<![\w-])--[a-z][a-z-]+")
+COMMAND = re.compile(r"`(?:sluice )?(import|load|schema apply|scan|export|count|describe)\b")
+VARIABLE = re.compile(r"\{([^{}=]*)=([^{}]*)\}")
+REPEATABLE = ("--key", "--link", "--endpoints")
+
+# The start of each text that has no case, and why.
+WITHOUT_CASE = {
+}
+
+
+def texts_that_name_flags():
+    for pattern in SOURCES.split():
+        for path in sorted(glob.glob(pattern, root_dir=SOURCE)):
+            calls = [""]
+            for token in C_TOKEN.finditer(Path(SOURCE, path).read_text()):
+                if token["call"] is not None:
+                    calls.append(token["call"])
+                elif token["close"]:
+                    calls.pop()
+                elif token["text"] and calls[-1] not in STATES_A_FAULT:
+                    text = re.sub(r"\\(.)", r"\1", "".join(re.findall(r'"((?:\\.|[^"\\])*)"', token["text"])))
+                    if FLAG.search(text) or COMMAND.search(text):
+                        yield path, text
+
+
+def pattern_of(text):
+    """What printf can make of a text. The command fills in GRAPH."""
+    parts = re.split(r"%(?:[.*\d]*l*[sucd]|$)|GRAPH", text.replace("%%", "\0"))
+    return ".*".join(re.escape(part.replace("\0", "%")) for part in parts)
+
+
+def with_flags(command, flags):
+    """A flag replaces the command's own for the same thing."""
+    words = list(command)
+    for flag, value in zip(flags, [*flags[1:], ""], strict=True):
+        for at, (word, old) in enumerate(zip(words, words[1:], strict=False)):
+            if word == flag and FLAG.fullmatch(flag) and (flag not in REPEATABLE or old.split("=")[0] == value.split("=")[0]):
+                del words[at:at + 2]
+                break
+    return words + flags
+
+
+def shown(value):
+    return f"[{','.join(map(shown, value))}]" if isinstance(value, list) else re.sub(r"\s", "_", str(value))
+
+
+def values_of(properties):
+    return [shown(properties[name]) for name in sorted(properties, key=lambda name: (name != "id", name))]
+
+
+class ImportHints(ProgramTest):
+    def setUp(self):
+        super().setUp()
+        self.environment["SLUICE_WORKERS"] = "1"
+        self.followed = collections.defaultdict(str)  # the output with a hint -> the commands that followed it
+
+    def copy_graph(self, source, target):
+        shutil.rmtree(self.path(target), ignore_errors=True)
+        if os.path.exists(self.path(source)):
+            shutil.copytree(self.path(source), self.path(target))
+
+    def elements(self):
+        with sluice.Graph.open(self.path("G")) as graph:
+            nodes = graph.query("MATCH (n) RETURN labels(n)[0], properties(n)")
+            found = [f"{label}:{','.join(values_of(values))}" for label, values in nodes]
+            edges = graph.query("MATCH (a)-[r]->(b) RETURN properties(a), type(r), properties(r), properties(b)")
+            for a, name, values, b in edges:
+                more = ":" + ",".join(values_of(values)) if values else ""
+                found.append(f"{values_of(a)[0]}>{name}{more}>{values_of(b)[0]}")
+        return sorted(found)
+
+    def follow(self, *commands):
+        self.copy_graph("before", "G")
+        for words in commands:
+            self.done(*words)
+            self.followed[self.said] += " " + shlex.join(words)
+
+    def step(self, kind, text):
+        if kind == "file":
+            name, _, content = text.partition(": ")
+            self.write(name, content.encode().decode("unicode_escape").encode("latin-1"))
+        elif kind == "base":
+            self.copy_graph("base", "G")
+        elif kind == "$":
+            if self.is_after_hint:
+                self.copy_graph("before", "G")
+            self.copy_graph("G", "before")
+            self.command = shlex.split(text)
+            self.said, self.is_after_hint = self.run_program(*self.command).err, False
+        elif kind == "never":
+            self.assertNotIn(text, self.said)
+        elif kind == "add":
+            for part in re.split(r" (?=--)", VARIABLE.sub(r"\1", text)):
+                self.assertIn(re.sub("['\"]", "", part).strip(), re.sub("['\"]", "", self.said))
+            self.follow(with_flags(self.command, shlex.split(VARIABLE.sub(r"\2", text))))
+        elif kind == "try":
+            command = re.search(r"`sluice (import [^`]*)`", self.said)
+            self.assertTrue(command, self.said)
+            answers = dict(answer.split("=") for answer in text.split())
+            self.follow(shlex.split(re.sub(r"\w+", lambda word: answers.get(word[0], word[0]), command[1])))
+        elif kind == "run":
+            self.follow(*map(shlex.split, text.split(" && ")))
+        else:
+            self.assertEqual(kind, "=")
+            self.assertEqual(self.elements(), sorted(text.split()), self.said)
+        self.is_after_hint |= kind in ("add", "try", "run")
+
+    def run_lines(self, lines):
+        for line in lines:
+            if line and not line.startswith("#"):
+                kind, _, text = line.partition(" ")
+                self.step(kind, text)
+
+    def has_case(self, text):
+        commands = "".join(after for said, after in self.followed.items() if re.search(pattern_of(text), said))
+        return all(name in commands for name in FLAG.findall(text) + COMMAND.findall(text))
+
+    def test_every_hint_leads_to_the_right_graph(self):
+        common, *cases = Path(__file__).with_name("import_hints.txt").read_text().split("\n== ")
+        self.is_after_hint = False
+        self.run_lines([*common.splitlines(), "$ import base p.csv e.csv"])
+        for case in cases[::4] if SAMPLED else cases:
+            title, *lines = case.splitlines()
+            with self.subTest(title):
+                shutil.rmtree(self.path("G"), ignore_errors=True)
+                self.is_after_hint = False
+                self.run_lines(common.splitlines() + lines)
+        if not SAMPLED:
+            self.check_that_all_hints_were_followed()
+
+    def check_that_all_hints_were_followed(self):
+        unfollowed = [(path, text) for path, text in texts_that_name_flags() if not self.has_case(text)]
+        excused = tuple(start for starts in WITHOUT_CASE.values() for start in starts)
+        missing = [f"{path}: {text}" for path, text in unfollowed if not text.startswith(excused)]
+        if missing:
+            self.fail("add a case to import_hints.txt that follows each flag of these texts:\n" + "\n".join(missing))
+        self.assertEqual([start for start in excused if not any(text.startswith(start) for _, text in unfollowed)], [],
+                         "these no longer belong in WITHOUT_CASE")
+
+    def test_columns_that_share_a_note_have_one(self):
+        self.write("t.csv", "id,x,y,version,z,a,b\n1,0.50,1.250,1.10,2.00,NA,NA\n2,1,1,1,1,u,v\n")
+        notes = [line for line in self.done("import", "G", "t.csv").err.splitlines() if "likewise" in line or "zeros" in line]
+        self.assertRegex("\n".join(notes), r'^.*"1.10" loses its trailing zeros, since t.version .*\(likewise t.y, t.x, t.z\).*\n'
+                                           r".*t.a keeps NULL.*\(likewise t.b\).*$")
+
+
+if __name__ == "__main__":
+    main()
