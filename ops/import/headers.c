@@ -155,8 +155,8 @@ static verdict weigh_typed(const evidence *e, const imp_table *table)
 
 /* ---- a first triple that looks like a header ---- */
 
-typedef struct recurrence {     /* of the first row's cells, by column */
-    bool below[TRIPLE_COLUMNS]; /* in its own column */
+typedef struct recurrence {         /* of the first row's cells, by column */
+    uint64_t below[TRIPLE_COLUMNS]; /* in its own column */
     bool anywhere[TRIPLE_COLUMNS];
     uint64_t rows, prefixed[TRIPLE_COLUMNS]; /* later values with a colon, such as ex:knows */
     bool as_row;                             /* as where files were concatenated */
@@ -175,7 +175,7 @@ static sluice_status find_recurrences(void *context, imp_table *table, sluice_er
         for (uint32_t first = 0; first < table->count && value.length > 0; first++) {
             const bool equal = imp_equals(value, table->columns[first].heading);
             r->anywhere[first] |= equal;
-            r->below[first] |= equal && first == i;
+            r->below[first] += equal && first == i;
             same += equal && first == i;
         }
     }
@@ -199,7 +199,8 @@ static sluice_status weigh_header_words(imp_job *job, imp_table *table, verdict 
     for (uint32_t i = 0; i < table->count; i++) {
         const bool has_prefix = strchr(table->columns[i].heading, ':') && r.prefixed[i] * 2 > r.rows;
         prefix_recurs |= i == 1 && r.below[i] && strchr(table->columns[i].heading, ':');
-        explained &= !is_header_word(job, table, i) || r.below[i] || (has_prefix && (other_recurs || r.below[1]));
+        const bool recurs = r.below[i] > 0 && (r.below[i] * 20 >= r.rows || strchr(table->columns[i].heading, ':'));
+        explained &= !is_header_word(job, table, i) || recurs || (has_prefix && (other_recurs || r.below[1]));
     }
     if (explained && !r.as_row)
         *ret_verdict = other_recurs || prefix_recurs ? IS_DATA : r.below[1] ? IS_DOUBTFUL : IS_HEADER;

@@ -83,29 +83,46 @@ static bool has_other_nodes(const imp_inference *in)
     return false;
 }
 
+typedef enum evidence { FOR_EDGES, INCONCLUSIVE, FOR_NODES } evidence;
+
+static sluice_status weigh(imp_inference *in, const imp_group *group, uint32_t id, uint64_t limit,
+                           evidence *ret_evidence, sluice_error *err)
+{
+    const uint32_t *ends = group->ends, first = ends[0] < ends[1] ? ends[0] : ends[1];
+    const uint32_t title = find_named(in->job, group, TITLE_NAMES);
+    imp_profile p;
+
+    PF_TRY(imp_profile_columns(in, group, (uint32_t[]){ends[0], ends[1], id, title}, 4, limit, &p, err));
+    const uint64_t sources = p.common[0][0], targets = p.common[1][1];
+    const bool may_be_nodes =
+        p.common[2][2] == p.rows && p.common[0][1] * 20 <= (sources < targets ? sources : targets);
+    const bool has_titles = title < first && p.common[3][3] * 10 >= p.rows * 9;
+    const bool holds_categories =
+        (first > 3 || (first > 1 && ends[1] != ends[0] + 1)) && sources <= p.rows / 10 / (targets + !targets);
+    const bool has_gaps =
+        group->fields[ends[0]].values.count * 2 < group->rows || group->fields[ends[1]].values.count * 2 < group->rows;
+
+    if (may_be_nodes &&
+        (has_titles || holds_categories || has_gaps || (first > 1 && mixes_conventions(in->job, group))))
+        *ret_evidence = FOR_NODES;
+    else
+        *ret_evidence = may_be_nodes && !has_other_nodes(in) ? INCONCLUSIVE : FOR_EDGES;
+    return SLUICE_OK;
+}
+
 static sluice_status examine(imp_inference *in, imp_group *group, const char *type, sluice_error *err)
 {
     imp_job *job = in->job;
     imp_table *table = group->source->table;
-    const uint32_t id = find_id(job, group, type), title = find_named(job, group, TITLE_NAMES);
-    const uint32_t first = group->ends[0] < group->ends[1] ? group->ends[0] : group->ends[1];
-    imp_profile p;
+    const uint32_t id = find_id(job, group, type);
+    evidence found = FOR_EDGES;
     bool refers;
 
-    if (id == IMP_NONE || group->rows < ROWS_AT_LEAST)
-        return SLUICE_OK;
-    PF_TRY(imp_profile_columns(in, group, (uint32_t[]){group->ends[0], group->ends[1], id}, 3, IMP_ALL_ROWS, &p, err));
-    const uint64_t sources = p.common[0][0], targets = p.common[1][1];
-    if (p.common[2][2] < p.rows || p.common[0][1] * 20 > (sources < targets ? sources : targets))
-        return SLUICE_OK;
-    PF_TRY(imp_profile_columns(in, group, &title, 1, IMP_ALL_ROWS, &p, err));
-    const bool has_titles = title < first && p.common[0][0] * 10 >= p.rows * 9;
-    const bool holds_categories = first > 1 && sources <= p.rows && sources * targets * 10 <= p.rows;
-    const bool has_gaps = group->fields[group->ends[0]].values.count * 2 < group->rows ||
-                          group->fields[group->ends[1]].values.count * 2 < group->rows;
-    const bool is_convincing =
-        has_titles || holds_categories || has_gaps || (first > 1 && mixes_conventions(job, group));
-    if (!is_convincing && has_other_nodes(in))
+    if (id != IMP_NONE && group->rows >= ROWS_AT_LEAST)
+        PF_TRY(weigh(in, group, id, IMP_FIRST_ROWS, &found, err));
+    if (found != FOR_EDGES && group->rows > IMP_FIRST_ROWS)
+        PF_TRY(weigh(in, group, id, IMP_ALL_ROWS, &found, err));
+    if (found == FOR_EDGES)
         return SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
     PF_TRY(refers_to_nodes(in, group, &refers, err));
@@ -113,7 +130,7 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
         return SLUICE_OK;
     const char *from = name_of(job, group, group->ends[0]), *to = name_of(job, group, group->ends[1]);
     char word[PF_WORD_BYTES];
-    if (!is_convincing) {
+    if (found == INCONCLUSIVE) {
         group->doubt = imp_format(job,
                                   "warning: %s became edges, although %s is unique and %s and %s have no value in "
                                   "common; if its rows are nodes, add --key %s",

@@ -298,7 +298,7 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
         return SLUICE_OK;
     }
     PF_TRY(imp_need_all_rows(job, err));
-    PF_TRY(imp_search_link(in, link, &found, err));
+    PF_TRY(imp_search_link(in, link, IMP_ALL_ROWS, &found, err));
     const imp_trial *trial = &found.stated;
     const bool creates = node->implied || imp_option(job, "create-nodes")->given;
     if (found.other.lookup && trial->hits * 9 <= trial->misses) {

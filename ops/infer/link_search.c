@@ -7,8 +7,7 @@
 #include "ops/infer/link_search.h"
 #include "store/arrow/list.h"
 
-#define COLUMNS_TRIED 32u    /* of a target */
-#define ROWS_SEARCHED 10000u /* against those columns; the best one is then tried on all rows */
+#define COLUMNS_TRIED 32u /* of a target */
 
 static const char text_forms[] = {IMP_FORM_ONE, IMP_FORM_LIST, ';', '|', ',', ' '};
 #define FORMS_MAX (sizeof text_forms)
@@ -257,7 +256,7 @@ static bool fits(const imp_trial *trial)
            trial->hits * 10 >= (trial->hits + trial->misses) * tenths;
 }
 
-static sluice_status search_other_columns(imp_inference *in, const imp_link *link, imp_finding *finding,
+static sluice_status search_other_columns(imp_inference *in, const imp_link *link, uint64_t limit, imp_finding *finding,
                                           sluice_error *err)
 {
     const imp_lookup *lookups[COLUMNS_TRIED];
@@ -268,9 +267,9 @@ static sluice_status search_other_columns(imp_inference *in, const imp_link *lin
     IMP_NEW(in->job, trials, columns * FORMS_MAX + 1);
     for (uint32_t i = 0; i < columns; i++)
         forms = list_trials(link, lookups[i], trials + i * forms);
-    PF_TRY(imp_run_trials(in, link->source, trials, columns * forms, ROWS_SEARCHED, err));
+    PF_TRY(imp_run_trials(in, link->source, trials, columns * forms, IMP_FIRST_ROWS, err));
     if (columns && trials->cells == 0) /* the first rows have no reference */
-        PF_TRY(imp_run_trials(in, link->source, trials, columns * forms, IMP_ALL_ROWS, err));
+        PF_TRY(imp_run_trials(in, link->source, trials, columns * forms, limit, err));
     const imp_trial *best = NULL;
     for (uint32_t i = 0; i < columns; i++) {
         const imp_trial *t = best_form(trials + i * forms, forms);
@@ -286,13 +285,14 @@ static sluice_status search_other_columns(imp_inference *in, const imp_link *lin
     if (!best)
         return SLUICE_OK;
     imp_trial all = {link->property, best->lookup, best->form, .is_strict = false};
-    PF_TRY(imp_run_trials(in, link->source, &all, 1, IMP_ALL_ROWS, err));
+    PF_TRY(imp_run_trials(in, link->source, &all, 1, limit, err));
     if (fits(&all) && all.hits > finding->stated.hits)
         finding->other = all;
     return SLUICE_OK;
 }
 
-sluice_status imp_search_link(imp_inference *in, const imp_link *link, imp_finding *ret_finding, sluice_error *err)
+sluice_status imp_search_link(imp_inference *in, const imp_link *link, uint64_t limit, imp_finding *ret_finding,
+                              sluice_error *err)
 {
     imp_trial trials[FORMS_MAX];
     const imp_lookup *lookup = NULL;
@@ -301,15 +301,15 @@ sluice_status imp_search_link(imp_inference *in, const imp_link *link, imp_findi
     if (link->target->first || link->target->known)
         PF_TRY(imp_find_lookup(in, link->target, link->column, &lookup, err));
     const uint32_t count = list_trials(link, lookup, trials);
-    PF_TRY(imp_run_trials(in, link->source, trials, 1, IMP_ALL_ROWS, err));
+    PF_TRY(imp_run_trials(in, link->source, trials, 1, limit, err));
     if (!link->form && trials->splits_a_key) { /* such as the keys ["a","b"] of a NetworkX graph */
         trials[0] = (imp_trial){link->property, lookup, IMP_FORM_ONE, .is_strict = false};
-        PF_TRY(imp_run_trials(in, link->source, trials, 1, IMP_ALL_ROWS, err));
+        PF_TRY(imp_run_trials(in, link->source, trials, 1, limit, err));
     }
     ret_finding->stated = trials[0];
     if (trials->misses == 0)
         return SLUICE_OK;
-    PF_TRY(imp_run_trials(in, link->source, trials + 1, count - 1, IMP_ALL_ROWS, err));
+    PF_TRY(imp_run_trials(in, link->source, trials + 1, count - 1, limit, err));
     const imp_trial *best = best_form(trials, count);
     ret_finding->stated = *best;
     for (const imp_trial *t = trials + count - 1; best == trials && t > trials; t--)
@@ -317,5 +317,5 @@ sluice_status imp_search_link(imp_inference *in, const imp_link *link, imp_findi
             ret_finding->unsure = *t;
     const bool may_be_other = !link->column && !link->names_key && (link->target->first || link->target->known) &&
                               best->hits < 9 * best->misses;
-    return may_be_other ? search_other_columns(in, link, ret_finding, err) : SLUICE_OK;
+    return may_be_other ? search_other_columns(in, link, limit, ret_finding, err) : SLUICE_OK;
 }

@@ -42,7 +42,8 @@ bool imp_has_column(const imp_type *node, const char *column, st_type *ret_type)
 /* Runs trials of one type's properties in one pass over at most `limit` rows of each table. */
 sluice_status imp_run_trials(imp_inference *in, const imp_type *type, imp_trial *trials, uint32_t count, uint64_t limit,
                              sluice_error *err);
-sluice_status imp_search_link(imp_inference *in, const imp_link *link, imp_finding *ret_finding, sluice_error *err);
+sluice_status imp_search_link(imp_inference *in, const imp_link *link, uint64_t limit, imp_finding *ret_finding,
+                              sluice_error *err);
 
 /* ---- link_options.c ---- */
 

@@ -9,8 +9,9 @@
 #define SELF_LISTS                                                                                                     \
     "references refs cites citations cited_by dependencies dependsOn depends_on depends requires children parents "    \
     "friends follows neighbors neighbours links related"
-#define TRIALS_MAX   1024u /* per type */
-#define SECTIONS_MAX 16u   /* of a JSON document whose types are examined; each costs a pass over it */
+#define TRIALS_MAX   1024u   /* per type */
+#define SEARCHED_MAX 100000u /* rows of a target whose other columns are compared for a suggestion */
+#define SECTIONS_MAX 16u     /* of a JSON document whose types are examined; each costs a pass over it */
 
 typedef enum naming { UNNAMED, MENTIONED, LOOSELY_NAMED, NAMED } naming;
 
@@ -99,13 +100,19 @@ typedef struct candidates {
     uint32_t count, trial_count;
 } candidates;
 
+static bool is_text(const imp_property *p)
+{
+    return p->type == ST_STRING || p->type == ST_LIST_OF(ST_STRING);
+}
+
 static void add_candidate(candidates *found, candidate c, const imp_lookup *keys)
 {
     if (found->count == TRIALS_MAX)
         return;
     if (keys) {
         found->trials[found->trial_count] =
-            (imp_trial){c.link.property, keys, c.link.form, c.naming == UNNAMED, .hits = 0};
+            (imp_trial){c.link.property, keys, c.link.form,
+                        c.naming == UNNAMED || (c.naming == MENTIONED && is_text(c.link.property)), .hits = 0};
         c.trial = &found->trials[found->trial_count++];
     }
     found->all[found->count++] = c;
@@ -146,8 +153,10 @@ static sluice_status search_further(imp_inference *in, candidate *c, sluice_erro
     IMP_NEW(in->job, finding, 1);
     imp_link open = c->link;
     open.form = IMP_FORM_NONE;
-    open.names_key = mentions_own_type(c) && open.property->type == ST_STRING;
-    PF_TRY(imp_search_link(in, &open, finding, err));
+    open.names_key = (mentions_own_type(c) && open.property->type == ST_STRING) || open.target->rows > SEARCHED_MAX;
+    PF_TRY(imp_search_link(in, &open, IMP_FIRST_ROWS, finding, err));
+    if (finding->stated.misses == 0 && finding->stated.form == c->link.form && !c->trial->is_strict)
+        return SLUICE_OK; /* the references that are missing come later */
     const bool by_column = finding->other.lookup && !finding->rival.lookup &&
                            finding->other.lookup->type == ST_STRING &&
                            finding->stated.hits * 9 <= finding->stated.misses;
@@ -165,11 +174,9 @@ static sluice_status find_links_of(imp_inference *in, imp_type *type, candidates
                 PF_TRY(consider(in, (imp_link){.source = type, .target = node, .property = p}, found, err));
     PF_TRY(imp_run_trials(in, type, found->trials, found->trial_count, IMP_ALL_ROWS, err));
     const candidate *end = found->all + found->count;
-    for (candidate *c = found->all; c < end; c++) {
-        const st_type own = c->link.property->type;
-        if (c->naming != UNNAMED && c->trial && c->trial->misses && (own == ST_STRING || own == ST_LIST_OF(ST_STRING)))
+    for (candidate *c = found->all; c < end; c++)
+        if (c->naming != UNNAMED && c->trial && c->trial->misses && is_text(c->link.property))
             PF_TRY(search_further(in, c, err));
-    }
     for (const candidate *c = found->all; c < end; c++) {
         bool best = score(c) > 0;
         for (const candidate *other = found->all; best && other < end; other++)

@@ -7,7 +7,6 @@
 #include "ops/infer/questions.h"
 
 #define PREDICATE_NAMES "p r rel relation relationship predicate pred property verb interaction"
-#define FIRST_ROWS      10000u /* that must look like triples before the others are read for that */
 
 typedef struct profiling {
     const uint32_t *columns;
@@ -96,12 +95,10 @@ sluice_status imp_find_predicate(imp_inference *in, imp_type *type, imp_property
         !imp_is_key_type(columns[1]->type) || !imp_is_key_type(columns[2]->type))
         return SLUICE_OK;
     const bool names_allow = imp_may_name_predicates(type, columns[1]);
-    PF_TRY(profile_properties(in, type, columns, FIRST_ROWS, &profile, err));
-    if (type->first->rows > FIRST_ROWS) {
-        if (profile.common[1][1] > profile.common[2][2] && profile.common[0][1] > 0)
-            return SLUICE_OK;
+    PF_TRY(profile_properties(in, type, columns, IMP_FIRST_ROWS, &profile, err));
+    const bool stands_apart = columns[1]->type == ST_STRING && !profile.common[0][1] && !profile.common[1][2];
+    if (type->first->rows > IMP_FIRST_ROWS && (stands_apart || has_triples(&profile, columns, names_allow)))
         PF_TRY(profile_properties(in, type, columns, IMP_ALL_ROWS, &profile, err));
-    }
     type->predicate = has_triples(&profile, columns, names_allow) ? columns[1] : NULL;
     return SLUICE_OK;
 }

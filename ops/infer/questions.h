@@ -78,7 +78,8 @@ bool imp_is_named_features(const imp_type *type); /* node-feat.csv, labels.txt *
 
 /* ---- profile.c. Arrays of properties end at IMP_PROFILED or with NULL. ---- */
 
-#define IMP_PROFILED 8u /* leading columns of a table */
+#define IMP_FIRST_ROWS 10000u /* that must raise a doubt before the others are read to settle it */
+#define IMP_PROFILED   8u     /* leading columns of a table */
 
 typedef struct imp_profile {
     uint64_t rows;

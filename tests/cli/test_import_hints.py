@@ -5,6 +5,7 @@ The cases are in import_hints.txt. Each starts in an empty directory, and has li
 
     == TITLE
     file NAME: TEXT   writes a file; TEXT has Python's escapes for bytes
+    table NAME: JSON  writes these columns as Parquet or Arrow
     base              makes the graph G of the two common files
     $ COMMAND         runs a command, whose output has the hint that the next lines follow
     never TEXT        that output does not contain TEXT
@@ -20,12 +21,15 @@ code of import and load, and fails if a text there names a flag or a command tha
 
 import collections
 import glob
+import json
 import os
 import re
 import shlex
 import shutil
 from pathlib import Path
 
+import pyarrow.feather
+import pyarrow.parquet
 from support.program import SAMPLED, ProgramTest, main
 
 import support.package  # noqa: F401
@@ -45,6 +49,24 @@ REPEATABLE = ("--key", "--link", "--endpoints")
 
 # The start of each text that has no case, and why.
 WITHOUT_CASE = {
+    "it reports what a flag that was given has done, and suggests nothing": [
+        ", because --mode upsert needs one", "warning: no value of %s is a key", "are skipped because of",
+        "--where covers only", "without --on-error skip, the first", "%s: --ignore-unknown skips column",
+        "--ignore-unknown skipped", "--where applies to every type", "--where compares",
+        " of the part, and --max-errors"],
+    "its command only shows the graph, or repeats a result": [
+        "warning: %s adds rows; a label's scan", "warning: %s; `scan --where`", "the load is committed; the same",
+        "%.80s has no key: edges name its nodes", "a scan with --columns _row_id", "no synced type has this property",
+        "remove the bad rows, which"],
+    "the user has to design a change of the schema": [
+        "add the type with", "a map needs a column", "name a type, or add one", 'give it "other_labels"',
+        "add one with `schema apply`", "change it with `schema apply` first", "this is the property's default"],
+    "it needs a pipe, a memory limit, a cluster or a very long command": [
+        "a pipe is read as", "the limit follows from --memory", "increase --memory", "unpack it first",
+        "commit with --on-error skip, too", "%s the command above, which adds"],
+    "it needs a damaged or unusual file, or an unusual graph": [
+        "remove its zero byte", "write it again as plain Parquet", "%s with --ignore-unknown", "%s, and pass --delimiter",
+        "the value comes from a directory", "use --mode sync, or a statement", "--on-error skip keeps the existing rows"],
 }
 
 
@@ -66,7 +88,7 @@ def texts_that_name_flags():
 def pattern_of(text):
     """What printf can make of a text. The command fills in GRAPH."""
     parts = re.split(r"%(?:[.*\d]*l*[sucd]|$)|GRAPH", text.replace("%%", "\0"))
-    return ".*".join(re.escape(part.replace("\0", "%")) for part in parts)
+    return ".*".join(re.escape(part.replace("\0", "%")) for part in parts).removeprefix(".*")
 
 
 def with_flags(command, flags):
@@ -118,7 +140,12 @@ class ImportHints(ProgramTest):
     def step(self, kind, text):
         if kind == "file":
             name, _, content = text.partition(": ")
+            os.makedirs(os.path.dirname(self.path(name)), exist_ok=True)
             self.write(name, content.encode().decode("unicode_escape").encode("latin-1"))
+        elif kind == "table":
+            name, _, content = text.partition(": ")
+            write = pyarrow.parquet.write_table if name.endswith(".parquet") else pyarrow.feather.write_feather
+            write(pyarrow.table(json.loads(content)), self.path(name))
         elif kind == "base":
             self.copy_graph("base", "G")
         elif kind == "$":
@@ -152,7 +179,8 @@ class ImportHints(ProgramTest):
                 self.step(kind, text)
 
     def has_case(self, text):
-        commands = "".join(after for said, after in self.followed.items() if re.search(pattern_of(text), said))
+        pattern = re.compile(pattern_of(text))
+        commands = "".join(after for said, after in self.followed.items() if pattern.search(said))
         return all(name in commands for name in FLAG.findall(text) + COMMAND.findall(text))
 
     def test_every_hint_leads_to_the_right_graph(self):
