@@ -53,6 +53,14 @@ class Connect(ApiTest):
             remote.load({"P": parts}, mode="overwrite")
             self.assertEqual(remote.count("P"), count)
 
+    def test_import_links_a_list_to_another_column(self):
+        remote = self.open()
+        files = [self.path(self.write("lands.csv", "id,code\n7,NO\n8,IT\n")),
+                 self.path(self.write("ships.csv", "id,ports\n1,IT;NO\n2,IT\n"))]
+        sluice.import_graph(remote, *files, link={"ships.ports": "lands:VISITS"})
+        edges = remote.query("MATCH (a)-[:VISITS]->(b) RETURN a.id, b.id")
+        self.assertEqual(sorted(map(tuple, edges)), [(1, 7), (1, 8), (2, 8)])
+
     def open_by_name(self):
         self.graphs("G")
         self.configure({"path": "G", "name": "people"})
