@@ -130,6 +130,28 @@ class Values(RuleTest):
             if case[4] is not None:
                 self.assertEqual(row[f"v{i}"], case[4])
 
+    def test_values_of_all_types_survive_beside_a_rule(self):
+        cells = {
+            "bool": ("true", "false"),
+            "bytes": ("AAE=", "/w=="),
+            "string": ('""', "x"),
+            "float32": ("NaN", "0.1"),
+            "timestamp": ("2020-01-01T00:00:00Z", "2021-01-01T00:00:00Z"),
+            "json": ('"{""$date"":1}"', "18446744073709551616"),
+            "list<string>": ("[]", '"[""a""]"'),
+            "vector<2>": ('"[1,2]"', '"[0.1,4]"'),
+        }
+        properties = {f"v{i}": type + "?" for i, type in enumerate(cells)}
+        self.create(declared(properties={"k": "int64", "n": "int64", **properties}))
+        self.graph.create_branch("side")
+        for side, branch in enumerate((None, "side")):
+            rows = (f"{k},1,{','.join(pair[(side + k) % 2] for pair in cells.values())}\n" for k in (0, 1))
+            self.load(f"k,n,{','.join(properties)}\n" + "".join(rows), branch)
+        self.assertEqual(len(self.conflicts(rules={"n": "sum"})), 2 * len(cells))
+        self.graph.merge("side", rules={"n": "sum"}, on_conflict="theirs")
+        theirs = self.rows("P", self.name, "--branch", "side")
+        self.assertEqual(repr(self.rows("P", self.name)), repr([{**row, "n": 2} for row in theirs]))
+
     def test_a_widened_decimal(self):
         self.create(declared(properties={"k": "int64", "n": "decimal(3,2)"}))
         self.load("k,n\n1,1.25\n")
@@ -172,7 +194,17 @@ class EqualChanges(RuleTest):
                 self.graph.create_branch("side")
                 for type, (branch, end) in itertools.product("PQ", ((None, 2500), ("side", 3000))):
                     self.load("k,n\n" + "".join(f"{k},2\n" for k in range(end)), branch, type=type)
-                merged = self.done("merge", self.name, "side", "--rule", "n=sum", "--workers", "2", "--json")
+                merged = self.done(
+                    "merge",
+                    self.name,
+                    "side",
+                    "--rule",
+                    "n=sum",
+                    "--workers",
+                    "2",
+                    "--json",
+                    env={"SLUICE_TEST_BULK": "1"},
+                )
                 self.assertEqual(merged.document["settled"], 5000)
                 self.assertEqual(self.graph.query("MATCH (p) RETURN sum(p.n)").single()[0], 2 * (2500 * 3 + 500 * 2))
 

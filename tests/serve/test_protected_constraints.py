@@ -136,7 +136,7 @@ class ProtectedConstraints(ApiTest):
             self.denied("role admin", lambda rules=change: self.writer.set_merge_rules(rules, branch="agent"))
         self.denied("merge rules", lambda: self.writer.revert(without, branch="agent"))
         self.writer.merge("main", into="older")
-        self.assertEqual(self.writer.schema(branch="older")["merge_rules"], {"n": "sum"})
+        self.assertEqual(self.writer.schema(branch="older")["merge_rules"]["n"], "sum")
         self.admin.set_merge_rules({"s": "theirs"}, branch="older")
         self.denied("merge rules", self.writer.merge, "older")
         self.denied("merge rules", lambda: self.writer.merge("older", into="agent"))
@@ -161,7 +161,7 @@ class ProtectedConstraints(ApiTest):
         store = shared_server()
         self.environment = {**without_aws(self.environment), **store.environment}
         self.environment["SLUICE_CACHE_DIR"] = self.path("cache")
-        self.open(path=f"s3://{store.make_bucket()}/G")
+        self.open({"open": True, "merge_rules": {"t": "max"}}, path=f"s3://{store.make_bucket()}/G")
         self.reverts_and_merges()
         self.merge_rules()
 
