@@ -4,7 +4,8 @@
  * The first of these that exists decides: the request's LABEL.PROPERTY, the request's PROPERTY, the stored
  * LABEL.PROPERTY, the stored PROPERTY. If two labels of an element have different rules at that rank, none applies.
  *
- * Invariant: stored rules are those of the target before the merge. So a branch cannot decide its own merge.
+ * Invariant: stored rules are those of the target before the merge. So a branch cannot decide its own merge. Only main's
+ * rules apply as they arrive: a branch that is older than a rule `sum` would otherwise lose counts when it catches up.
  */
 #include "adapters/merge/merge_ruled.h"
 #include "store/labels/extra_scan.h"
@@ -64,8 +65,9 @@ sluice_status mrg_find_rules(mrg_job *job, sluice_error *err)
         st_property_rules_free(&by_side[side]);
     }
     PF_TRY(status);
-    job->result->has_rules = job->options->property_rule_count > 0 || target->merge_rules.count > 0;
-    return st_property_rules_follow(&target->merge_rules, target, merged, &job->rules[MRG_STORED], err);
+    const st_schema *stored = job->source_incarnation == ST_MAIN_INCARNATION ? merged : target;
+    job->result->has_rules = job->options->property_rule_count > 0 || stored->merge_rules.count > 0;
+    return st_property_rules_follow(&stored->merge_rules, stored, merged, &job->rules[MRG_STORED], err);
 }
 
 void mrg_drop_rules(mrg_job *job)
@@ -78,6 +80,8 @@ sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err)
 {
     const st_schema *merged = job->takes_schema ? st_snapshot_view(job->source.snapshot)->schema : mrg_schema(job);
     static const char text[] = "the merge changes the target's merge rules, for later merges; `schema show` lists them";
+    if (job->source_incarnation == ST_MAIN_INCARNATION)
+        return SLUICE_OK;
     return st_property_rules_equal(&st_snapshot_view(job->write->base)->schema->merge_rules, &merged->merge_rules)
                ? SLUICE_OK
                : pf_buffer_append(&job->result->remaining, text, sizeof text, err);

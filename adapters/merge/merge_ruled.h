@@ -15,7 +15,7 @@ typedef unsigned mrg_settlements; /* a set */
  * request is malformed, or names a property that neither side has. */
 sluice_status mrg_find_rules(mrg_job *job, sluice_error *err);
 void mrg_drop_rules(mrg_job *job);
-/* Adds a warning if the merged schema has other stored rules than the target. */
+/* Adds a warning if the merged schema has other stored rules than the target, unless they come from main. */
 sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err);
 
 /* May a row of the type have a rule with this settlement, or with any if it is ST_SETTLE_NONE? */

@@ -80,11 +80,12 @@ static sluice_status follow_rule(const following *in, const st_property_rule *ru
 /* Rules with a label go first, since one without may get the same label. */
 static sluice_status follow_rules(const following *in, const st_property_rules *rules, sluice_error *err)
 {
-    for (uint32_t i = 0; i < 2 * rules->count; i++) {
-        const st_property_rule *rule = &rules->items[i % rules->count];
-        if ((rule->label[0] != '\0') == (i < rules->count))
-            PF_TRY(follow_rule(in, rule, err));
-    }
+    for (uint32_t i = 0; i < rules->count; i++)
+        if (rules->items[i].label[0])
+            PF_TRY(follow_rule(in, &rules->items[i], err));
+    for (uint32_t i = 0; i < rules->count; i++)
+        if (!rules->items[i].label[0])
+            PF_TRY(follow_rule(in, &rules->items[i], err));
     return SLUICE_OK;
 }
 

@@ -314,7 +314,8 @@ class Choice(RuleTest):
         self.assertEqual(
             lines,
             [
-                "property a.b $c: 600 conflicts; to settle them, pass --rule '`a.b $c`'=ours or =theirs or =min or =max",
+                "property a.b $c: 600 conflicts; to settle them, "
+                "pass --rule '`a.b $c`'=ours or =theirs or =min or =max",
                 "property n: 600 conflicts; to settle them, pass --rule n=ours or =theirs or =min or =max or =sum",
                 "property list: 1 conflict; to settle it, pass --rule list=ours or =theirs",
             ],
@@ -426,6 +427,14 @@ class Stored(RuleTest):
             self.rename("P", "n", "m", renamer)
             self.graph.merge("side", rules=rules)
             self.assertEqual((self.values("p.m"), self.stored()), ([(3,)], None if rules else {"m": "sum"}))
+
+    def test_the_rules_of_main_apply_to_an_older_branch_that_merges_it(self):
+        self.create(declared(), "CREATE (:P {k: 1, n: 1})")
+        self.diverge(*["MATCH (p) SET p.n = 2"] * 2)
+        self.graph.set_merge_rules({"n": "sum"})
+        self.graph.merge("main", into="side")
+        self.graph.merge("side")
+        self.assertEqual(self.values(), [(3,)])
 
     def test_rules_merge_but_do_not_decide_their_own_merge(self):
         self.create({**declared(), "merge_rules": {"t": "min"}}, "CREATE (:P {k: 1})")

@@ -1,7 +1,7 @@
 """The merge rule `sum` counts each increment once, in seeded histories with repeated and criss-cross merges.
 
-The model of a branch is the set of increments in its history, so it knows nothing of merge bases. A merge may conflict only
-where its base is unknown: after gc, or if a counter can fall back to an ancestor's value.
+The model of a branch is the set of increments in its history, so it knows nothing of merge bases. A merge may conflict
+only where its base is unknown: after gc, or if a counter can fall back to an ancestor's value.
 SLUICE_TEST_SEEDS=FIRST:END runs other histories.
 """
 

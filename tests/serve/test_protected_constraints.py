@@ -1,4 +1,4 @@
-"""No commit of the role `write` removes or weakens a constraint, or changes a merge rule, whichever operation makes it."""
+"""No commit of the role `write` removes or weakens a constraint or changes a merge rule, by any operation."""
 
 from __future__ import annotations
 
