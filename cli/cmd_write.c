@@ -17,6 +17,7 @@ const cli_command cli_init = {.name = "init",
 static const char load_text[] = "{plan_file?plan in {plan_file}|{schema_changes*schema: {text}\n}"
                                 "{synced?{rows*{.?{@}: {.} rows\n}}|{rows*{@}: {.} rows\n}}"
                                 "{updated?" REPLACED "|{deleted?" REPLACED "}}"
+                                "{superseded?superseded by a later row with the same key: {superseded} rows\n}"
                                 "{rejected?left out: {rejected} bad rows\n}"
                                 "{commit?" CLI_REPEATED CLI_COMMIT ", {seconds:2} s|" UNCHANGED "}}\n";
 static const op_field infer_option = {"infer", 0, OP_FLAG, NULL, "print the inferred schema, and load nothing", 0};
@@ -44,8 +45,9 @@ const cli_command cli_load = {
     .forms = {{&op_load_def, .text = load_text},
               {&op_infer_def, .flag = "infer", .lenient = true, .text = "schema of {types} types in {schema_file}\n"}}};
 
-static const char *const import_everyday[] = {"key",    "endpoints", "link",  "create-nodes", "open",    "mode",
-                                              "evolve", "on-error",  "index", "branch",       "dry-run", NULL};
+static const char *const import_everyday[] = {"key",    "endpoints", "link",   "create-nodes", "open",
+                                              "mode",   "as-before", "evolve", "on-error",     "index",
+                                              "branch", "dry-run",   NULL};
 
 const cli_command cli_import = {"import",
                                 "GRAPH [TYPE=]PATH...",
@@ -54,6 +56,18 @@ const cli_command cli_import = {"import",
                                 UINT32_MAX,
                                 .forms = {{&op_import_def, .text = load_text}},
                                 .everyday = import_everyday};
+
+static const cli_column imports_columns[] = {
+    {"name", "{name}", 0, 0}, {"kind", "{kind}", 0, 0}, {"flags", "{flags}", 0, 0}, {0}};
+
+const cli_command cli_imports = {.name = "imports",
+                                 .operands = "show|forget GRAPH [NAME...]",
+                                 .summary = "Show or forget what `import --as-before` applies.",
+                                 .least = 2,
+                                 .most = UINT32_MAX,
+                                 .forms = {{&op_imports_show_def, .operands = "GRAPH", .columns = imports_columns},
+                                           {&op_imports_forget_def, .operands = "GRAPH NAME...",
+                                            .text = "{commit?" CLI_REPEATED CLI_COMMIT "|" UNCHANGED "}\n"}}};
 
 static const char mutate_text[] = CLI_CHANGES "\n"
                                               "{skipped?skipped: {skipped} whose \"if\" did not hold\n}"

@@ -23,6 +23,8 @@
     X(gc)                                                                                                              \
     X(get)                                                                                                             \
     X(import)                                                                                                          \
+    X(imports_forget)                                                                                                  \
+    X(imports_show)                                                                                                    \
     X(index)                                                                                                           \
     X(infer)                                                                                                           \
     X(init)                                                                                                            \

@@ -16,13 +16,16 @@
  * | confirmed | not                          | met by others | undo, discard; the winners are untouched               |
  * | any       | branch incarnation gone      | -             | undo, discard                                          |
  */
+#include "adapters/common/commit.h"
 #include "adapters/load/load_redo.h"
 #include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
 #include "coord/stages/validate.h"
+#include "store/graph/schemas.h"
 #include "store/graph/transaction.h"
 #include "store/rules/rule_check.h"
+#include "store/state/notes.h"
 
 #define REQUEST_NOTE "request"
 
@@ -129,6 +132,8 @@ static sluice_status run_full_pass(load_job *job, co_write *write, sluice_error 
 
     PF_TRY(load_index_for_probes(job, true, err));
     PF_TRY(options->skip_bad_rows ? load_skip_run(job, err) : load_strict_run(job, err));
+    if (options->mode == CO_LOAD_UPSERT)
+        PF_TRY(load_count_superseded(job, err));
     if (mode->after)
         PF_TRY(mode->after(job, write, err));
     if (mode->added)
@@ -165,7 +170,8 @@ static sluice_status declare(load_job *job, co_write *write, sluice_error *err)
     if (job->spec->options->evolved)
         PF_TRY(stage_schema(job, write, err));
     PF_TRY(load_declare(job, write, err));
-    PF_TRY(load_redo_note(job, write, !rewrites && job->scoped.count == 0, err));
+    PF_TRY(
+        load_redo_note(job, write, !rewrites && job->scoped.count == 0 && job->spec->options->moved_count == 0, err));
     return write->delta.edit_count > 0 ? PF_FAILPOINT(LOAD_AFTER_EDITS, err) : SLUICE_OK;
 }
 
@@ -206,6 +212,22 @@ static sluice_status plan_wide_rows(load_job *job, co_write *write, sluice_error
     return plan_staged_rows(job, write, err);
 }
 
+static sluice_status annotate(load_job *job, co_write *write, sluice_error *err)
+{
+    const co_load_options *options = load_given(job)->spec->options;
+    const st_view *base = st_snapshot_view(write->base);
+    st_schema *evolved = NULL;
+
+    if (!options->annotate || options->dry_run)
+        return SLUICE_OK;
+    if (st_delta_changes_schema(&write->delta))
+        PF_TRY(st_graph_fetch_new_schema(write->graph, &write->delta.new_schema, &evolved, err));
+    const sluice_status status =
+        options->annotate(options->annotate_context, base, evolved ? evolved : base->schema, &write->delta, err);
+    st_schema_free(evolved);
+    return status == SLUICE_OK && st_delta_changes_notes(&write->delta) ? ad_gate_branch(write, err) : status;
+}
+
 /* Runs again after each conflict, over the same staged rows unless a binding no longer holds. */
 static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
 {
@@ -220,6 +242,7 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
     if (job->layout)
         PF_TRY(job->given->spec->options->binder->check_limits(job, write->base, err));
     PF_TRY((job->wide ? plan_wide_rows : plan_staged_rows)(job, write, err));
+    PF_TRY(annotate(job, write, err));
     if (job->layout)
         PF_TRY(job->given->spec->options->binder->add_reads(job, &write->reads, err));
     return job->given ? load_layout_note(job, &write->delta.commit.id, err) : SLUICE_OK;

@@ -87,7 +87,7 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
 {
     const co_load_input *given = &spec->options->inputs[number];
     load_input *input = &spec->inputs[number];
-    wk_dialect dialect = given->dialect ? *given->dialect : spec->options->dialect;
+    wk_dialect dialect = *co_load_dialect(spec->options, given);
 
     input->type = given->type;
     input->path = given->path;
@@ -323,7 +323,8 @@ sluice_status load_find_types(st_graph *graph, load_spec *spec, sluice_error *er
         spec->inputs[i].table = status == SLUICE_OK ? type->table : 0;
         if (status == SLUICE_OK && takes_blank_rows(type))
             spec->inputs[i].dialect.skip_blank_rows = false;
-        if (status == SLUICE_OK && spec->mode->refuse_keyless && !wk_type_has_key(type))
+        if (status == SLUICE_OK && spec->mode->refuse_keyless && !wk_type_has_key(type) &&
+            !load_moves(spec->options, type))
             status = spec->mode->refuse_keyless(type, err);
         if (status == SLUICE_OK && spec->mode->match)
             status = choose_scratch(snapshot, type, spec->options, &spec->inputs[i], err);
@@ -561,8 +562,8 @@ sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_res
     PF_GOTO(status, done, load_find_types(graph, spec, &error));
     PF_GOTO(status, done, load_rejects_open(spec, &rejects, &error));
     status = co_job_run(&spec->job, &answer.job, &error);
-    *ret_result =
-        (co_load_result){answer.job.receipt, .seconds = spec->job.seconds, .memory_peak = spec->job.memory_peak};
+    *ret_result = (co_load_result){answer.job.receipt, .superseded = answer.superseded, .seconds = spec->job.seconds,
+                                   .memory_peak = spec->job.memory_peak};
     if (status == SLUICE_OK)
         status = (spec->options->binder ? tell_bound : tell)(graph, spec, &answer, rejects, ret_result, &error);
     else

@@ -25,10 +25,11 @@ typedef enum co_load_mode { CO_LOAD_MODES(CO_LOAD_ENUM) } co_load_mode;
 #define CO_LOAD_CHOICES                       (&CO_LOAD_MODES(CO_LOAD_CHOICE)[1]) /* "insert|upsert|..." */
 
 typedef struct co_load_input {
-    const char *type;          /* as named in the command */
-    const char *path;          /* as named in the command; for messages on the terminal only */
-    const pf_scratch *scratch; /* its bytes lie here; NULL: in the file of that path */
-    const char *format;        /* NULL: as the dialect says */
+    const char *type;           /* as named in the command */
+    const char *path;           /* as named in the command; for messages on the terminal only */
+    const pf_scratch *scratch;  /* its bytes lie here; NULL: in the file of that path */
+    const char *format;         /* NULL: as the dialect says */
+    const wk_dialect *defaults; /* instead of the load's dialect; unlike with a plan, the rest is detected */
     /* From a plan: */
     const wk_dialect *dialect; /* instead of the load's */
     const wk_source *source;   /* its plain bytes, which are a part of `scratch` */
@@ -50,6 +51,18 @@ typedef struct co_load_limit {
     bool is_share;    /* `value` is in millionths of each type's covered rows, not in rows of all types */
     uint64_t value;
 } co_load_limit;
+
+/* Edges that a strict upsert deletes, because the input gives their nodes other ones (load_moved.c). The input's rows of these
+ * types are all new, so the types need no key. */
+typedef struct co_load_moved {
+    const char *type;
+    struct st_row_set *ids; /* of the rows that it deletes */
+    st_reach seen;          /* they were found in this state. READ_SET_CHANGED if the table has changed since */
+} co_load_moved;
+
+/* Adds a patch of notes (store/state/notes.h) to the delta of a plan, which will have this schema. It runs in the leader. */
+typedef sluice_status co_load_annotate_fn(void *context, const st_view *base, const st_schema *schema, st_delta *delta,
+                                          sluice_error *err);
 
 typedef struct co_load_options {
     const char *graph_path;
@@ -87,6 +100,10 @@ typedef struct co_load_options {
     const co_load_scope *scopes;      /* NULL: all rows of the types (load_scope.h) */
     uint32_t scope_count;
     bool overwrites; /* the sync stands for an overwrite of the scopes, so it keeps no value */
+    const co_load_moved *moved;
+    uint32_t moved_count;
+    co_load_annotate_fn *annotate; /* NULL: the notes stay */
+    void *annotate_context;
     const char *message;
     const char *actor; /* NULL: "cli" */
     void *progress_context;
@@ -96,9 +113,15 @@ typedef struct co_load_options {
     void (*reject)(void *context, const char *file, uint64_t line, const char *code, const char *text);
 } co_load_options;
 
+static inline const wk_dialect *co_load_dialect(const co_load_options *options, const co_load_input *input)
+{
+    return input->dialect ? input->dialect : input->defaults ? input->defaults : &options->dialect;
+}
+
 typedef struct co_load_result {
     co_receipt receipt;
     uint64_t rejected;
+    uint64_t superseded; /* upsert: rows that a later one with their key has replaced; 0 if it is repeated */
     double seconds;
     uint64_t memory_peak; /* of all processes together, as sampled; 0 inline */
     uint32_t type_count;

@@ -123,6 +123,7 @@ static sluice_status lead(void *context, void *result, sluice_error *err)
     answer->outcome = receipt->committed ? receipt->commit : job->outcome;
     answer->request = job->request;
     answer->older = job->older;
+    answer->superseded = receipt->repeated ? 0 : job->superseded;
     answer->layout = load_layout_number(job);
     for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
         wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);

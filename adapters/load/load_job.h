@@ -124,6 +124,7 @@ typedef struct load_job {
     pf_sha256 older;        /* the leader's: the schema of its last base */
     pf_sha256 request;      /* the leader's: the request's digest */
     pf_id outcome;          /* the leader's: under which the last plan noted what it skipped or emptied */
+    uint64_t superseded;    /* the leader's: see co_load_result */
     /* With a binder (load_bound.h): */
     struct load_job *given; /* has only the spec and the files of the request */
     load_layout *layout;    /* NULL: `spec` is that of the request */
@@ -149,6 +150,7 @@ typedef struct load_answer {
     pf_id outcome;
     pf_sha256 request, older;
     uint32_t layout; /* of the leader's last plan */
+    uint64_t superseded;
     char unknown[WK_UNKNOWN_BYTES];
 } load_answer;
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */

@@ -135,6 +135,16 @@ sluice_status load_passed_get(load_job *job, sluice_error *err)
     return job->spec->options->skip_bad_rows ? load_dead_get(job, WK_RULE_STRANDED, err) : superseded_get(job, err);
 }
 
+sluice_status load_count_superseded(load_job *job, sluice_error *err)
+{
+    PF_TRY(load_passed_get(job, err));
+    st_row_set *const *rows = job->spec->options->skip_bad_rows ? job->plan.superseded : job->catalogue.dead;
+    job->superseded = 0;
+    for (uint32_t item = 0; item < job->catalogue.count; item++)
+        job->superseded += load_row_sets_count(rows, item);
+    return SLUICE_OK;
+}
+
 sluice_status load_chunk_request(load_job *job, uint32_t item, load_chunk_names *names, wk_complete *ret_request,
                                  sluice_error *err)
 {

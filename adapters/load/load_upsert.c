@@ -35,7 +35,8 @@ static sluice_status directory_of(const load_job *job, uint32_t task, wk_match *
     for (uint32_t i = 0; i < schema->type_count; i++) {
         bool wants = false;
         ret_keys->type = &schema->types[i];
-        PF_TRY(wk_match_wants_directory(ret_keys, &job->catalogue, load_slice_rows(), &wants, err));
+        if (wk_type_has_key(ret_keys->type))
+            PF_TRY(wk_match_wants_directory(ret_keys, &job->catalogue, load_slice_rows(), &wants, err));
         if (wants && (*ret_tasks)++ == task)
             return SLUICE_OK;
     }
@@ -108,6 +109,8 @@ static sluice_status complete_chunk(void *context, co_task *task, sluice_error *
     PF_TRY(load_borrow_has_matched(job, task->index, &matched, &all_new, err));
     if (job->spec->mode->match)
         PF_TRY(st_snapshot_count(request.base, request.type, &stored, err));
+    else if (!wk_type_has_key(request.type)) /* moved edges */
+        known = false;
     else if (matched)
         known = !all_new || slices == 1 || request.dead;
     else if (slices > 1 && request.dead == NULL && request.if_same_count == 0)
@@ -207,10 +210,12 @@ sluice_status load_complete_run(load_job *job, sluice_error *err)
 
 sluice_status load_upsert_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
 {
+    const st_row_set *moved = NULL;
     wk_gone *gone = NULL;
 
     PF_TRY(load_gone_get(job, type, &gone, err));
-    return load_declare_upsert(job, gone, NULL, write, err);
+    PF_TRY(load_moved_get(job, type, &moved, err));
+    return load_declare_upsert(job, gone, moved, write, err);
 }
 
 void load_upsert_drop(load_job *job)
@@ -220,6 +225,8 @@ void load_upsert_drop(load_job *job)
     for (uint32_t i = 0; state->gone && i < job->payload.schema->type_count; i++)
         wk_gone_free(&state->gone[i]);
     free(state->gone);
+    if (state->moved)
+        load_row_sets_free(state->moved, job->payload.schema->type_count);
     load_row_sets_free(state->rows.dead, state->rows.count);
     load_catalogue_free(&state->rows);
     load_borrow_drop(job);
@@ -277,6 +284,7 @@ const load_redo_mode load_upsert_redo = {.open = open_redo, .decide = decide};
 
 static sluice_status complete_last_rows(load_job *job, sluice_error *err)
 {
+    PF_TRY(load_moved_check(job, err));
     PF_TRY(load_complete_prepare(job, err));
     PF_TRY(load_superseded_run(job, err));
     return load_complete_run(job, err);
@@ -293,6 +301,9 @@ static sluice_status make_probes(load_job *job, sluice_error *err)
         if (!load_is_key_probe(&job->plan.probes[i]))
             job->plan.probes[kept++] = job->plan.probes[i];
     job->plan.probe_count = kept;
+    for (wk_probe *probe = job->plan.probes; probe < job->plan.probes + kept; probe++)
+        if (probe->rule == WK_RULE_COUNTS)
+            PF_TRY(load_moved_get(job, probe->type, &probe->removed, err));
     return SLUICE_OK;
 }
 
@@ -305,6 +316,7 @@ const load_mode load_upsert = {
     .drop = load_upsert_drop,
     .before = complete_last_rows,
     .probes = make_probes,
+    .after = load_moved_declare,
     .added = load_upsert_added,
     .declare = load_upsert_declare,
     .redo = &load_upsert_redo};

@@ -15,6 +15,7 @@ typedef struct load_upsert_state {
     wk_probe *keys;    /* strict: of all staged rows, whatever the base has */
     uint32_t key_count, key_tasks;
     struct load_borrowing *borrowing;
+    st_row_set **moved;     /* per type of the schema; see load_moved_get */
     struct load_last_pass { /* the leader's */
         bool declared, reusable;
         st_reach base;
@@ -29,6 +30,7 @@ extern const co_task_phase load_last_phase;
 sluice_status load_superseded_run(load_job *job, sluice_error *err);
 /* In an upsert, the staged rows that are not completed become dead. */
 sluice_status load_passed_get(load_job *job, sluice_error *err);
+sluice_status load_count_superseded(load_job *job, sluice_error *err); /* the leader, after the checks */
 
 #define LOAD_STEM_ROOM 40u
 uint64_t load_slice_rows(void); /* that are completed at a time */
@@ -47,6 +49,16 @@ sluice_status load_chunk_request(load_job *job, uint32_t item, load_chunk_names 
                                  sluice_error *err);
 /* Sets the places of a slice of that item. */
 sluice_status load_slice_match(load_job *job, uint32_t item, wk_complete *slice, sluice_error *err);
+
+/* ---- load_moved.c ---- */
+
+bool load_moves(const co_load_options *options, const st_type_def *type);
+/* The places in the base of the edges that the load deletes; NULL if it moves none of this type. They belong to the plan. */
+sluice_status load_moved_get(load_job *job, const st_type_def *type, const st_row_set **ret_places, sluice_error *err);
+/* The leader, before any task: fails if the edges are no longer those that the caller has seen. */
+sluice_status load_moved_check(load_job *job, sluice_error *err);
+/* The `after` of an upsert: counts the edges, and reads their tables. */
+sluice_status load_moved_declare(load_job *job, co_write *write, sluice_error *err);
 
 /* ---- load_upsert.c ---- */
 

@@ -17,6 +17,7 @@
 #include "store/graph/schemas.h"
 #include "store/log/horizon.h"
 #include "store/schema/large.h"
+#include "store/state/notes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -158,6 +159,15 @@ static sluice_status declare_follow_up(mrg_job *job, co_write *write, sluice_err
     return mrg_begin_staging(job, err);
 }
 
+/* Of several merge bases, any serves: a note that it lacks or has otherwise stays as the target has it. */
+static sluice_status merge_notes(const mrg_job *job, co_write *write, sluice_error *err)
+{
+    const st_view *source = st_snapshot_view(job->source.snapshot);
+    PF_ALWAYS(job->base_count > 0);
+    return st_notes_merge(st_snapshot_view(job->bases[0].snapshot), st_snapshot_view(write->base), source,
+                          job->takes_schema ? source->schema : mrg_schema(job), &write->delta, err);
+}
+
 static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
@@ -171,6 +181,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
     commit->deleted = job->result->deleted;
     PF_TRY(mrg_warn_of_rules(job, err));
     PF_TRY(mrg_put_schema(job, err));
+    PF_TRY(merge_notes(job, write, err));
     PF_TRY(declare_follow_up(job, write, err));
     PF_TRY(mrg_put_rows(job, err));
     return mrg_put_reads(job, err);

@@ -16,6 +16,7 @@
 #include "store/graph/transaction.h"
 #include "store/read/place.h"
 #include "store/schema/grow.h"
+#include "store/state/notes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -119,8 +120,9 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
     for (uint32_t i = 0; i < base->schema->type_count; i++)
         if (!st_schema_find_table(target->schema, base->schema->types[i].table))
             PF_TRY(revert_table(job, write, base->schema->types[i].table, err));
+    PF_TRY(st_notes_merge(base, base, target, target->schema, &write->delta, err));
     write->lineage = job->is_relative && job->request->may_be_retried; /* even an empty commit has a receipt */
-    if (write->delta.edit_count == 0 && !schema_moves && !write->lineage)
+    if (write->delta.edit_count == 0 && !schema_moves && !write->lineage && !st_delta_changes_notes(&write->delta))
         return SLUICE_OK;
     if (schema_moves)
         write->delta.new_schema = schema;

@@ -8,11 +8,14 @@
 #include "platform/array.h"
 #include "platform/bytes.h"
 #include "platform/sabotage.h"
+#include "store/format/document.h"
+#include "store/state/notes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define HEAD 24u
+#define HEAD       24u
+#define NOTES_PATH 96u
 static const char magic[8] = {'S', 'L', 'U', 'I', 'C', 'P', 'L', 'N'};
 
 sluice_status co_plan_encode(const co_read_set *reads, const st_delta *delta, pf_buffer *buffer, sluice_error *err)
@@ -79,11 +82,11 @@ sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_
     return status;
 }
 
-sluice_status co_plan_write(pf_volume *volume, const co_intent *intent, const pf_buffer *plan, sluice_error *err)
+static sluice_status write_side_file(pf_volume *volume, const co_intent *intent, const char *path,
+                                     const pf_buffer *plan, sluice_error *err)
 {
-    char path[96], folder[64], id[PF_ID_TEXT];
+    char folder[64], id[PF_ID_TEXT];
     pf_file *file = NULL;
-    co_plan_path(intent, path);
     pf_id_text(&intent->scope.attempt, id);
     (void)snprintf(folder, sizeof folder, "attempts/%s", id);
     PF_TRY(pf_create(volume, path, &file, err));
@@ -94,6 +97,38 @@ sluice_status co_plan_write(pf_volume *volume, const co_intent *intent, const pf
     PF_TRY(status);
     PF_TRY(closed);
     return pf_sync_dir(volume, folder, err);
+}
+
+sluice_status co_plan_write(pf_volume *volume, const co_intent *intent, const pf_buffer *plan, sluice_error *err)
+{
+    char path[96];
+    co_plan_path(intent, path);
+    return write_side_file(volume, intent, path, plan, err);
+}
+
+static void make_notes_path(const co_intent *intent, char ret_path[NOTES_PATH])
+{
+    char attempt[PF_ID_TEXT], commit[PF_ID_TEXT];
+    pf_id_text(&intent->scope.attempt, attempt);
+    pf_id_text(&intent->scope.commit, commit);
+    (void)snprintf(ret_path, NOTES_PATH, "attempts/%s/notes-%s", attempt, commit);
+}
+
+sluice_status co_plan_write_notes(pf_volume *volume, const co_intent *intent, const st_delta *delta, sluice_error *err)
+{
+    char path[NOTES_PATH];
+    pf_buffer bytes = {0};
+    sluice_status status;
+    if (!st_delta_changes_notes(delta))
+        return SLUICE_OK;
+    const pf_sha256 digest = pf_sha256_of(delta->trailer.data, delta->trailer.length);
+    make_notes_path(intent, path);
+    PF_GOTO(status, done, pf_buffer_append(&bytes, delta->trailer.data, delta->trailer.length, err));
+    PF_GOTO(status, done, pf_buffer_append(&bytes, &digest, sizeof digest, err));
+    status = write_side_file(volume, intent, path, &bytes, err);
+done:
+    pf_buffer_free(&bytes);
+    return status;
 }
 
 static sluice_status check_digest(const pf_buffer *plan, const pf_sha256 *digest, sluice_error *err)
@@ -125,6 +160,24 @@ done:
     return status;
 }
 
+static sluice_status read_notes(pf_volume *volume, const co_intent *intent, pf_buffer *patch, sluice_error *err)
+{
+    char path[NOTES_PATH];
+    pf_sha256 digest;
+    make_notes_path(intent, path);
+    const sluice_status status = st_document_read(volume, path, CO_PLAN_BYTES_MAX, patch, err);
+    if (status == SLUICE_NOT_FOUND) { /* the write changes no note */
+        pf_error_clear(err);
+        return SLUICE_OK;
+    }
+    PF_TRY(status);
+    if (patch->length < sizeof digest)
+        return pf_fail(err, SLUICE_CORRUPT, "the notes of an intent are truncated");
+    patch->length -= sizeof digest;
+    memcpy(&digest, patch->data + patch->length, sizeof digest);
+    return check_digest(patch, &digest, err);
+}
+
 sluice_status co_plan_read(pf_volume *volume, const co_intent *intent, co_read_set *ret_reads, st_delta *ret_delta,
                            sluice_error *err)
 {
@@ -146,6 +199,8 @@ sluice_status co_plan_read(pf_volume *volume, const co_intent *intent, co_read_s
         (!pf_sha256_equal(&delta, &intent->delta) || !pf_id_equal(&ret_delta->commit.id, &intent->scope.commit) ||
          ret_reads->incarnation != intent->scope.incarnation))
         status = pf_fail(err, SLUICE_CORRUPT, "the plan of an intent is another write's");
+    if (status == SLUICE_OK && !pf_id_is_nil(&intent->scope.attempt))
+        status = read_notes(volume, intent, &ret_delta->trailer, err);
     if (status != SLUICE_OK) {
         co_read_set_free(ret_reads);
         st_delta_free(ret_delta);

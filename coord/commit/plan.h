@@ -10,6 +10,9 @@
  *
  * The intent's frame holds the plan's SHA-256. It also holds the plan itself, if that fits and has no attached
  * fragments. Otherwise the plan is in a side file in the attempt's directory.
+ *
+ * The delta's patch of notes (store/state/notes.h) is in a second side file, because releases up to 0.4.0 would quarantine an
+ * intent whose plan has it. They publish the write without the patch. The file holds the patch and its SHA-256.
  */
 #ifndef COORD_COMMIT_PLAN_H
 #define COORD_COMMIT_PLAN_H
@@ -26,6 +29,8 @@ sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_
                              sluice_error *err);
 /* Writes the side file of an intent, and syncs it and the attempt's directory. */
 sluice_status co_plan_write(pf_volume *volume, const co_intent *intent, const pf_buffer *plan, sluice_error *err);
+/* The same for the delta's patch of notes, if it has one. */
+sluice_status co_plan_write_notes(pf_volume *volume, const co_intent *intent, const st_delta *delta, sluice_error *err);
 /* Reads an intent's plan from its frame or its side file, and checks the length, digest, commit and delta against the
  * frame. CORRUPT if the plan is missing or does not match. */
 sluice_status co_plan_read(pf_volume *volume, const co_intent *intent, co_read_set *ret_reads, st_delta *ret_delta,

@@ -112,6 +112,7 @@ static sluice_status arm(co_run *run, sluice_error *err)
     PF_GOTO(status, done, PF_FAILPOINT(ARM_BEFORE_SIDE_FILE, err));
     if (!run->intent.plan_inline)
         PF_GOTO(status, done, co_plan_write(run->volume, &run->intent, &side, err));
+    PF_GOTO(status, done, co_plan_write_notes(run->volume, &run->intent, &run->write.delta, err));
     PF_GOTO(status, done, PF_FAILPOINT(ARM_AFTER_SIDE_FILE, err));
     status = st_delta_changes_schema(&run->write.delta) && !st_is_bucket(run->volume)
                  ? write_frame_with_schema(run, err)

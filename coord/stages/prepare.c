@@ -17,6 +17,7 @@
 #include "platform/join.h"
 #include "platform/number_map.h"
 #include "platform/sabotage.h"
+#include "store/state/notes.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -253,7 +254,8 @@ sluice_status co_stage_prepare(co_run *run, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(judge_left(run, err));
     PF_TRY(run_plan(run, err));
-    bool changes = write->delta.edit_count || write->lineage || st_delta_changes_schema(&write->delta);
+    bool changes = write->delta.edit_count || write->lineage || st_delta_changes_schema(&write->delta) ||
+                   st_delta_changes_notes(&write->delta);
     if (run->speculative && (!changes || write->arms) && !PF_SABOTAGE(speculation_believed)) {
         run->restart = CO_RESTART_FREE;
         return SLUICE_OK;
@@ -337,7 +339,7 @@ static sluice_status make_room_for_plan(co_run *run, sluice_error *err)
     if (write->attempt || !(write->arms || write->effect_count > 0))
         return SLUICE_OK;
     sluice_status status = co_plan_encode(&write->reads, &write->delta, &plan, err);
-    if (status == SLUICE_OK && plan.length > CO_FRAME_BYTES / 2)
+    if (status == SLUICE_OK && (plan.length > CO_FRAME_BYTES / 2 || st_delta_changes_notes(&write->delta)))
         status = co_write_need_attempt(write, err);
     pf_buffer_free(&plan);
     return status;

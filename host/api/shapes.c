@@ -15,7 +15,7 @@
 #define COMMIT    "commit:id," POSITION ",parents:[id],kind:text,actor:?text,time:time,message:?text,operation_id:?id," CHANGES
 #define ROW_NAME  "key?:any,from?:any,to?:any,stored_in?:text,_row_id?:int"
 #define LOAD      "commit:?CommitRef,rows:{*:int}," CHANGES ",synced?:bool,emptied?:[text],rejected:int," OPERATION \
-                  ",seconds:real,memory_peak:int,schema_changes?:[{" STEP "}]" \
+                  ",superseded?:int,seconds:real,memory_peak:int,schema_changes?:[{" STEP "}]" \
                   ",rejects?:[{input:text,line:int,code:text,text:text}],warnings?:[text]"
 #define STEP      "step:text,type:?text,property:?text,text:text"
 #define TYPE      "key?:<text|[text]>,properties?:{*:<text|Property>},unique?:[[text]],checks?:{*:Object}," \
@@ -105,6 +105,8 @@ static const struct {
     {"MutateResult", "mutate ", "{commit:?CommitRef," CHANGES ",skipped:int,dry_run:bool," OPERATION "}", NULL},
     {"LoadResult", "load ", "{" LOAD "}", NULL},
     {"ImportResult", "import ", "{" LOAD ",nodes:int,edges:int,unconnected:?int}", NULL},
+    {"Imports", "imports_show ", LIST("{name:text,kind:text,flags:text}", ""), NULL},
+    {"ForgetResult", "imports_forget ", "{commit:?CommitRef,dry_run:bool," OPERATION "}", NULL},
     {"MergeResult", "merge ",
      "{outcome:text,commit:?CommitRef,source:?id," CHANGES ",settled?:int,branch_deleted?:bool,reason?:?text,"
      "dry_run:bool," OPERATION "}", NULL},

@@ -33,11 +33,16 @@ sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code
     return wk_fault_fail(&fault, table->given.path, err);
 }
 
+const op_value *imp_request(const imp_job *job)
+{
+    return job->recalled ? job->recalled : job->call->values;
+}
+
 const op_value *imp_option(const imp_job *job, const char *name)
 {
     static const op_value absent;
     int index = op_field_index(job->call->op, name);
-    return index < 0 ? &absent : &(job->assumed ? job->assumed : job->call->values)[index];
+    return index < 0 ? &absent : &(job->assumed ? job->assumed : imp_request(job))[index];
 }
 
 bool imp_replaces_types(const imp_job *job)
@@ -174,8 +179,15 @@ void imp_forget_steps(imp_job *job)
     job->options.evolved = job->options.evolved_from = NULL;
 }
 
+void imp_forget_moves(imp_job *job)
+{
+    while (job->options.moved_count > 0)
+        st_row_set_free(job->options.moved[--job->options.moved_count].ids);
+}
+
 void imp_close(imp_job *job)
 {
+    imp_forget_moves(job);
     for (uint32_t i = 0; i < job->table_count; i++)
         imp_table_close(&job->tables[i]);
     for (imp_stream *stream = job->streams; stream; stream = stream->next) {
@@ -191,6 +203,7 @@ void imp_close(imp_job *job)
     imp_forget_steps(job);
     st_schema_free(job->grown);
     st_schema_free(job->exported);
+    st_schema_free(job->recalled_schema);
     st_schema_free(job->base);
     st_labels_free(&job->shared_labels);
     st_labels_free(&job->shared_nodes);

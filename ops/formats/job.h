@@ -145,6 +145,9 @@ struct imp_job {
     struct imp_inference *inference;
     struct imp_inquiry *inquiry; /* of imp_decide */
     op_value *assumed;           /* the request, with the answers that imp_decide assumes */
+    struct imp_recall *recall;   /* what --as-before applies (ops/import/recall.h); NULL: nothing */
+    st_schema *recalled_schema;  /* into which that points */
+    const op_value *recalled;    /* the request, with the choices of `recall` */
     const char *summary;         /* of imp_summarize, like the next two */
     uint64_t loaded[2];          /* nodes, edges */
     uint64_t unconnected;        /* UINT64_MAX: not counted */
@@ -172,7 +175,9 @@ struct imp_job {
 
 /* ---- job.c ---- */
 
+const op_value *imp_request(const imp_job *job); /* by position in the operation's fields */
 void imp_close(imp_job *job);
+void imp_forget_moves(imp_job *job); /* frees job->options.moved */
 void imp_forget_steps(imp_job *job); /* before job->base or job->schema changes */
 sluice_status imp_check_in(const imp_job *job,
                            sluice_error *err); /* during long work: CANCELLED, or renews a reservation */

@@ -1,5 +1,6 @@
 /* See again.h. */
 #include "ops/import/again.h"
+#include "ops/import/recall.h"
 
 #define NAMES_SHOWN 64 /* bytes of type names after which a message lists no more */
 
@@ -34,12 +35,20 @@ static bool is_made_from_endpoints(const imp_inference *in, const imp_type *node
     return made;
 }
 
+static bool may_be_created(const imp_inference *in, const imp_type *node)
+{
+    IMP_EACH (const imp_group, group, in->groups)
+        if (imp_creates_nodes(in->job, group->source->table, node))
+            return true;
+    return false;
+}
+
 sluice_status imp_imply_replaced(imp_inference *in, sluice_error *err)
 {
-    if (!in->job->base || !imp_replaces_types(in->job) || !imp_option(in->job, "create-nodes")->given)
+    if (!in->job->base || !imp_replaces_types(in->job))
         return SLUICE_OK;
     IMP_EACH (imp_type, node, in->types)
-        if (is_made_from_endpoints(in, node)) {
+        if (may_be_created(in, node) && is_made_from_endpoints(in, node)) {
             PF_TRY(imp_need_all_rows(in->job, err));
             node->implied = true;
         }

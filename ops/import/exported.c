@@ -2,7 +2,7 @@
  * Imports an export under the schema that came with it, without inference. GraphML holds its schema; the other formats
  * have it in a hidden file beside the files of the types, which travels to a host as one more input.
  */
-#include "ops/import/survey.h"
+#include "ops/import/recall.h"
 #include "ops/read/export.h"
 #include "platform/files/path.h"
 
@@ -28,7 +28,7 @@ bool imp_has_inference_flag(const imp_job *job)
     for (int i = 0; i < op_field_index(job->call->op, "plan"); i++)
         if (job->call->values[i].given && i != op_field_index(job->call->op, "plan-out"))
             return true;
-    return false;
+    return imp_recalls_inference(job);
 }
 
 /* The input that is the schema of an export, and the extension of that export's files; NULL. */

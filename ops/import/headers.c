@@ -2,6 +2,7 @@
  * Decides where the column names of each table are: in its first row, in another file, in an envelope, or nowhere.
  * A first row is taken for a header only on evidence; without evidence either way, import refuses the file.
  */
+#include "ops/import/recall.h"
 #include "ops/import/survey.h"
 #include "platform/files/path.h"
 #include "store/value/scalar.h"
@@ -233,7 +234,7 @@ static sluice_status check_delimiter(imp_job *job, imp_table *table, bool has_ow
         (void)imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
                        imp_format(job, "choose one, for example: --delimiter '%c'", table->dialect.rival), &question,
                        "the delimiter may be '%c' or '%c'", table->dialect.delimiter, table->dialect.rival);
-    else if (inner && !job->options.dialect.delimiter)
+    else if (inner && !imp_states_delimiter(job, table))
         (void)imp_fail(
             table, 1, SLUICE_INPUT_SYNTAX,
             imp_format(job, "if that is several columns, add: --delimiter '%c'; if it is one: --delimiter ,", *inner),
@@ -348,8 +349,8 @@ static const imp_table *list_owners(imp_job *job)
     const imp_table *first = NULL;
 
     for (uint32_t i = job->table_count; i-- > 0;)
-        if (job->options.dialect.header_first_only ||
-            (is_header_file(&job->tables[i]) && !job->schema_only && !imp_option(job, "header")->given)) {
+        if (imp_shares_first_header(job, &job->tables[i]) ||
+            (is_header_file(&job->tables[i]) && !job->schema_only && !imp_states_headers(job, &job->tables[i]))) {
             job->tables[i].next_owner = first;
             first = &job->tables[i];
         }
@@ -360,8 +361,8 @@ static const imp_table *list_owners(imp_job *job)
 static const imp_table *header_owner(const imp_job *job, const imp_table *owners, const imp_table *table)
 {
     for (const imp_table *other = owners; other; other = other->next_owner)
-        if (are_parts(other, table) && (job->options.dialect.header_first_only ||
-                                        strcmp(other->columns[0].heading, table->columns[0].heading) != 0))
+        if (are_parts(other, table) &&
+            (imp_shares_first_header(job, table) || strcmp(other->columns[0].heading, table->columns[0].heading) != 0))
             return other;
     return table;
 }
@@ -447,7 +448,7 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
     evidence e = {.job = job, .set = job->sets + 1};
     imp_table *end = job->tables + job->table_count;
     const imp_table *owners = list_owners(job);
-    bool doubt = false, stated = imp_option(job, "header")->given;
+    bool doubt = false;
 
     job->sets += 2;
     for (imp_table *table = job->tables; table < end; table++) {
@@ -458,7 +459,8 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
             PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_envelope, job, .with_malformed = true}, err));
             table->count = 0;
         }
-        doubt |= table->format == WK_FORMAT_CSV && !stated && !table->dialect.no_header && !has_header_word(job, table);
+        doubt |= table->format == WK_FORMAT_CSV && !imp_states_headers(job, table) && !table->dialect.no_header &&
+                 !has_header_word(job, table);
     }
     for (imp_table *table = job->tables; doubt && table < end; table++)
         if (!table->doubt)
@@ -470,7 +472,7 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
         bool header = true;
         if (owner != table)
             PF_TRY(borrow_header(job, table, owner, err));
-        else if (!stated)
+        else if (!imp_states_headers(job, table) && !imp_had_header(job, table))
             PF_TRY(decide_header(&e, table, find_sibling(job, table, table) != NULL, &header, err));
         table->dialect.no_header |= !header;
         if (!header)

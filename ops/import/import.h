@@ -68,6 +68,10 @@ void imp_put_summary(const imp_job *job, st_json *json);        /* its counts, a
 sluice_status imp_plan_inputs(imp_job *job, sluice_error *err); /* of --plan: sets job->inputs and entries */
 void imp_plan_begin(imp_job *job, st_json *json);               /* starts job->plan, up to its open list of inputs */
 void imp_plan_put_options(st_json *json, const imp_table *table);
+/* The "options" of a plan's input, which the record of an import also has. Reading copies texts into the arena. */
+void imp_dialect_put(st_json *json, const wk_dialect *dialect);
+sluice_status imp_dialect_read(const st_node *object, pf_arena *arena, wk_dialect *dialect, sluice_error *err);
+void imp_dialect_overlay(wk_dialect *dialect, const wk_dialect *stated); /* copies those that are set */
 sluice_status imp_plan_bind(imp_job *job, sluice_error *err);
 sluice_status imp_plan_indent(const imp_job *job, pf_buffer *text, sluice_error *err);
 sluice_status imp_split(imp_job *job, sluice_error *err);

@@ -5,7 +5,7 @@
  *
  *   link_items.c   a cell -> its references
  *   link_lookup.c  a reference -> the key of its node
- *   link_upsert.c  refuses an upsert that would leave the edge of a former reference
+ *   link_upsert.c  moves the edges of an upsert's rows, or refuses one that would leave the edge of a former reference
  *
  * ops/infer/link_search.h finds the form and the column of a link. They reach this code as the members "items" and
  * "to_column" of a plan's mapping.
@@ -67,7 +67,9 @@ sluice_status imp_each_target(imp_job *job, const imp_table *table, const imp_ma
 
 /* ---- link_upsert.c ---- */
 
-/* It follows imp_split, for a graph that exists. */
+/* The property of the same rows from which a mapping makes edges; NULL if it is no link. */
+const char *imp_linked_property(imp_job *job, const imp_table *table, const imp_mapping *edges);
+/* It follows imp_split, for a graph that exists, and may set job->options.moved. */
 sluice_status imp_check_links(imp_job *job, sluice_error *err);
 
 #endif

@@ -1,6 +1,7 @@
 /*
  * Naming conventions of published graphs: which columns are ids, endpoints and labels, and what types are called.
  */
+#include "ops/import/recall.h"
 #include "ops/import/survey.h"
 #include <strings.h>
 
@@ -250,7 +251,7 @@ static void add_labelled_pair(const imp_table *table, const char *endpoints, uin
 void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *layout)
 {
     const st_type_def *known = job->base ? st_schema_find(job->base, table->given.type) : NULL;
-    const char *stem = table->given.type[0] ? table->given.type : table->stem, *chosen = imp_option(job, "label")->text;
+    const char *stem = table->given.type[0] ? table->given.type : table->stem, *chosen = imp_label_column(job, table);
     uint32_t type = find_column(table, "type", ""), category = find_column(table, "category", "");
 
     imp_find_pairs(job, table, &layout->pairs);

@@ -1,13 +1,13 @@
 /*
  * Opens the inputs of an import as tables, and finds their header rows and partitions.
  */
-#include "ops/import/survey.h"
+#include "ops/import/recall.h"
 #include "platform/files/path.h"
 
 /* The loader knows JSON only as lines; json.c finds the actual layout. */
 static void accept_json(imp_job *job, co_load_input *input)
 {
-    const char *format = input->dialect ? input->dialect->format : job->options.dialect.format;
+    const char *format = co_load_dialect(&job->options, input)->format;
     const char *json = strcasestr(format ? imp_format(job, ".%s", format) : pf_path_name(input->path), ".json");
 
     if (!input->format && json && (!json[5] || imp_is_one_of(json + 5, strlen(json + 5), ".gz .zst")))
@@ -22,13 +22,15 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
         PF_TRY(imp_plan_inputs(job, err));
     PF_TRY(imp_read_base(job, err));
     PF_TRY(imp_open_export(job, err));
+    PF_TRY(imp_recall_inputs(job, err));
     co_load_input *inputs = (void *)job->inputs.data;
     uint32_t count = (uint32_t)(job->inputs.length / sizeof *inputs);
     for (uint32_t i = 0; i < count; i++)
         accept_json(job, &inputs[i]);
     job->options.inputs = inputs;
     job->options.input_count = count;
-    return imp_open_tables(job, err);
+    PF_TRY(imp_open_tables(job, err));
+    return imp_recall_choices(job, err);
 }
 
 sluice_status imp_open_tables(imp_job *job, sluice_error *err)
@@ -44,6 +46,7 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
         job->tables[i] = (imp_table){.given = inputs[i], .number = i};
         pf_input_park(job->spec.inputs[i].file); /* the loader opens it again */
         PF_TRY(imp_table_open(job, &job->tables[i], &job->spec.inputs[i], err));
+        job->tables[i].stem = imp_recalled_stem(job, &job->tables[i]);
         if (i > 0)
             job->tables[i - 1].input.next = &job->tables[i].input;
     }

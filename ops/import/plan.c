@@ -49,18 +49,11 @@ void imp_plan_begin(imp_job *job, st_json *json)
     op_put_array(json, "inputs");
 }
 
-void imp_plan_put_options(st_json *json, const imp_table *table)
+void imp_dialect_put(st_json *json, const wk_dialect *dialect)
 {
-    wk_dialect dialect = table->dialect;
-
-    if (table->format != WK_FORMAT_CSV)
-        dialect.delimiter = dialect.quote = 0;
-    if (table->document)
-        dialect.format = "json";
-    op_put_text(json, "file", table->given.path);
     op_put_object(json, "options");
     for (const struct option *option = options; option->name; option++) {
-        const void *value = (const char *)&dialect + option->offset;
+        const void *value = (const char *)dialect + option->offset;
         if (option->kind == OPTION_TEXT && *(const char *const *)value)
             op_put_text(json, option->name, *(const char *const *)value);
         else if (option->kind == OPTION_BYTE && *(const char *)value)
@@ -71,6 +64,33 @@ void imp_plan_put_options(st_json *json, const imp_table *table)
             op_put_number(json, option->name, *(const uint32_t *)value);
     }
     st_json_object_end(json);
+}
+
+void imp_dialect_overlay(wk_dialect *dialect, const wk_dialect *stated)
+{
+    static const size_t sizes[] = {[OPTION_BYTE] = sizeof(char),
+                                   [OPTION_FLAG] = sizeof(bool),
+                                   [OPTION_TEXT] = sizeof(const char *),
+                                   [OPTION_COUNT] = sizeof(uint32_t)};
+    static const wk_dialect unset;
+
+    for (const struct option *option = options; option->name; option++) {
+        const void *value = (const char *)stated + option->offset;
+        if (memcmp(value, (const char *)&unset + option->offset, sizes[option->kind]) != 0)
+            memcpy((char *)dialect + option->offset, value, sizes[option->kind]);
+    }
+}
+
+void imp_plan_put_options(st_json *json, const imp_table *table)
+{
+    wk_dialect dialect = table->dialect;
+
+    if (table->format != WK_FORMAT_CSV)
+        dialect.delimiter = dialect.quote = 0;
+    if (table->document)
+        dialect.format = "json";
+    op_put_text(json, "file", table->given.path);
+    imp_dialect_put(json, &dialect);
     if (table->envelope)
         op_put_bool(json, "envelope", true);
     if (table->format != WK_FORMAT_CSV && table->as_text)
@@ -170,7 +190,8 @@ static sluice_status parse(imp_job *job, sluice_error *err)
 
 /* ---- inputs ---- */
 
-static sluice_status read_option(imp_job *job, const st_node *node, wk_dialect *dialect, sluice_error *err)
+/* Returns what is wrong with the option, or NULL. A text points into the node. */
+static const char *read_option(const st_node *node, wk_dialect *dialect)
 {
     static const char *const expected[] = {"expected one character", "expected true or false", "expected a string",
                                            "expected a count"};
@@ -181,7 +202,7 @@ static sluice_status read_option(imp_job *job, const st_node *node, wk_dialect *
         option++;
     void *value = (char *)dialect + option->offset;
     if (!option->name)
-        return refuse(job, node, "unknown option", err);
+        return "unknown option";
     if (option->kind == OPTION_TEXT && node->kind == ST_NODE_STRING)
         *(const char **)value = node->text;
     else if (option->kind == OPTION_BYTE && node->kind == ST_NODE_STRING && node->length == 1)
@@ -192,7 +213,19 @@ static sluice_status read_option(imp_job *job, const st_node *node, wk_dialect *
              count <= UINT32_MAX)
         *(uint32_t *)value = (uint32_t)count;
     else
-        return refuse(job, node, expected[option->kind], err);
+        return expected[option->kind];
+    return NULL;
+}
+
+sluice_status imp_dialect_read(const st_node *object, pf_arena *arena, wk_dialect *dialect, sluice_error *err)
+{
+    IMP_EACH (const st_node, node, object ? object->first : NULL) {
+        st_node copy = *node;
+        if (node->kind == ST_NODE_STRING && !(copy.text = pf_arena_copy(arena, node->text, node->length)))
+            return pf_fail_memory(err);
+        if (!node->name || read_option(&copy, dialect))
+            return pf_fail(err, SLUICE_UNSUPPORTED_FORMAT, "the record of an import has an unknown option");
+    }
     return SLUICE_OK;
 }
 
@@ -246,8 +279,11 @@ sluice_status imp_plan_inputs(imp_job *job, sluice_error *err)
             PF_TRY(match_entry(job, &inputs[i], &entry, err));
         IMP_NEW(job, dialect, 1);
         *dialect = job->options.dialect;
-        IMP_EACH (const st_node, option, op_member_first(entry, "options"))
-            PF_TRY(read_option(job, option, dialect, err));
+        IMP_EACH (const st_node, option, op_member_first(entry, "options")) {
+            const char *problem = read_option(option, dialect);
+            if (problem)
+                return refuse(job, option, problem, err);
+        }
         inputs[i].dialect = dialect;
         job->entries[i] = entry;
     }

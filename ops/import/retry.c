@@ -11,7 +11,7 @@
  *   | up to 0.3.0, added types or rewrote rows | the digest BY_PATH; it was a merge     |
  *   | up to 0.3.0, any other                   | the load's digest                      |
  */
-#include "ops/import/survey.h"
+#include "ops/import/recall.h"
 #include "ops/write/inputs.h"
 #include "platform/files/path.h"
 #include <stdlib.h>
@@ -37,10 +37,12 @@ static sluice_status digest_source(pf_sha256_stream *stream, const wk_source *so
 }
 
 /* The parts of a path that can affect the rows: the type's name, and directories COLUMN=VALUE. */
-static void digest_name(pf_sha256_stream *stream, const imp_table *table)
+static void digest_name(imp_job *job, pf_sha256_stream *stream, const imp_table *table)
 {
-    const char *type = table->given.type[0] ? table->given.type : table->stem, *path = table->given.path;
+    const char *type = imp_requested_type(job, table), *path = table->given.path;
 
+    if (!type[0])
+        type = imp_file_stem(job, path);
     pf_sha256_add(stream, type, strlen(type) + 1);
     for (const char *end = pf_path_name(path), *name; end > path; end = name) {
         name = pf_path_name_before(path, end - 1);
@@ -83,7 +85,7 @@ static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error
         pf_sha256_add(stream, job->plan.data, job->plan.length);
     for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++) {
         if (kind == BY_CONTENT)
-            digest_name(stream, &job->tables[i]);
+            digest_name(job, stream, &job->tables[i]);
         status = digest_source(stream, &job->tables[i].input.source, err);
     }
     job->digest = pf_sha256_end(stream);

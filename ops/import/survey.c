@@ -2,6 +2,7 @@
  * The first pass of inference: sorts rows into groups, names their types, and gives each type its properties.
  */
 #include "ops/import/survey.h"
+#include "ops/import/recall.h"
 #include "store/schema/scope.h"
 #include "worker/ingest/arrow_floats.h"
 #include "worker/ingest/arrow_input.h"
@@ -516,6 +517,10 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
                *name = imp_valid_name(job, heading.name);
     if (known && st_type_find_property(known, own) >= 0)
         name = own;
+    else if (imp_renamed_link(job, table, known, own))
+        return imp_renamed_link(job, table, known, own);
+    else if (known && known->edge && is_id && st_type_find_property(known, "id") >= 0 && !known->key_count)
+        return "id";
     else if (strcmp(own, "_row_id") == 0 || (known && is_id && !known->key_count))
         return "_row_id";
     else if (known && is_id)

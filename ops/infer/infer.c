@@ -4,6 +4,7 @@
 #include "ops/infer/infer.h"
 #include "ops/import/again.h"
 #include "ops/import/links.h"
+#include "ops/import/recall.h"
 #include "store/schema/labels.h"
 #include <inttypes.h>
 
@@ -221,7 +222,7 @@ static void put_link_mappings(imp_job *job, st_json *json, const imp_group *grou
     op_put_object(json, "columns");
     op_put_text(json, "from", columns[key].name);
     op_put_text(json, "to", columns[column].name);
-    end_mapping(json, imp_option(job, "drop-duplicates")->given);
+    end_mapping(json, imp_drops_duplicates(job, group->source->table));
 }
 
 static void put_mappings(imp_inference *in, st_json *json, const imp_group *group)
@@ -229,7 +230,7 @@ static void put_mappings(imp_inference *in, st_json *json, const imp_group *grou
     const imp_table *table = group->source->table;
     const imp_type *type = group->type;
     const imp_pair nodes = {.name = type->name}, *first = group->pairs ? group->pairs : &nodes;
-    bool distinct = imp_option(in->job, "drop-duplicates")->given;
+    bool distinct = imp_drops_duplicates(in->job, table);
 
     for (int end = 0; group->pairs && end < 2; end++) {
         bool implied = first->ends[end]->implied;
@@ -427,7 +428,7 @@ static sluice_status check_choices(imp_inference *in, const char *field, const c
             if (group->edge == edges)
                 used |= imp_choice(in->job, field, group->type->name) == value ||
                         (ends && imp_choice(in->job, field, group->source->table->stem) == value);
-        if (!used || (ends && !strchr(value, ',')))
+        if ((!used && !imp_is_recalled(in->job, field, item)) || (ends && !strchr(value, ',')))
             return pf_fail_private(err, SLUICE_USAGE, "an option fits no input",
                                    "--%s %s: expected %s, with names that the inputs have", field, item, form);
     }

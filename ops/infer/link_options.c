@@ -4,6 +4,7 @@
  * What the flag leaves open is settled by the values (link_search.c), and written back into the request, so that the
  * same link can be stated in full. A link never changes the key of its target, unless that has none.
  */
+#include "ops/import/recall.h"
 #include "ops/infer/link_search.h"
 
 /* ---- the flag ---- */
@@ -68,6 +69,8 @@ static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error
             link->property = imp_property_find(type, name + length + 1);
         }
     }
+    if (!link->property && imp_is_recalled(job, "link", link->option))
+        return SLUICE_OK;
     if (!link->property && link->source)
         return refuse(
             link->option,
@@ -89,6 +92,11 @@ static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error
     return SLUICE_OK;
 }
 
+static bool creates_targets(const imp_job *job, const imp_link *link)
+{
+    return imp_creates_nodes(job, link->source->first->source->table, link->target);
+}
+
 /* A type that is in no input is made of the references. */
 static sluice_status add_target(imp_inference *in, const char *text, imp_link *link, sluice_error *err)
 {
@@ -99,7 +107,7 @@ static sluice_status add_target(imp_inference *in, const char *text, imp_link *l
     if (!st_name_is_valid(name, strlen(name), false) || !st_name_is_valid(key, strlen(key), false) ||
         imp_type_find(in, name, true))
         return refuse(link->option, "expected TYPE.COLUMN=TYPE, where both types are nodes", NULL, err);
-    if (!imp_option(job, "create-nodes")->given)
+    if (!creates_targets(job, link))
         return refuse(link->option, imp_format(job, "there is no node type %s", name),
                       "add its file, or --create-nodes to make a node of each value", err);
     PF_TRY(imp_need_all_rows(job, err));
@@ -281,7 +289,7 @@ static sluice_status create_targets(imp_inference *in, imp_link *link, const imp
 static bool is_plain(const imp_job *job, const imp_link *link)
 {
     return !link->column && !link->form && link->target->key_count == 1 && !link->target->implied &&
-           link->property->type == link->target->key[0]->type && !imp_option(job, "create-nodes")->given;
+           link->property->type == link->target->key[0]->type && !creates_targets(job, link);
 }
 
 static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err)
@@ -300,7 +308,7 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
     PF_TRY(imp_need_all_rows(job, err));
     PF_TRY(imp_search_link(in, link, IMP_ALL_ROWS, &found, err));
     const imp_trial *trial = &found.stated;
-    const bool creates = node->implied || imp_option(job, "create-nodes")->given;
+    const bool creates = node->implied || creates_targets(job, link);
     if (found.other.lookup && trial->hits * 9 <= trial->misses) {
         if (found.rival.lookup)
             return ask_for_column(job, link, &found.other, &found.rival, err);
@@ -333,11 +341,15 @@ sluice_status imp_list_links(imp_inference *in, sluice_error *err)
     const op_value *list = imp_option(in->job, "link");
     imp_link **last = &in->links;
 
-    for (uint64_t i = 0; i < list->number; i++, last = &(*last)->next) {
-        IMP_NEW(in->job, *last, 1);
-        (*last)->option = list->items[i];
-        PF_TRY(find_source(in, *last, err));
-        (*last)->property->link = *last;
+    for (uint64_t i = 0; i < list->number; i++) {
+        imp_link *link;
+        IMP_NEW(in->job, link, 1);
+        link->option = list->items[i];
+        PF_TRY(find_source(in, link, err));
+        if (!link->property) /* a remembered link, whose column is in no input */
+            continue;
+        *last = link->property->link = link;
+        last = &link->next;
     }
     return SLUICE_OK;
 }

@@ -4,6 +4,7 @@
  * A table whose names reveal neither endpoints nor a key is undecided. Its first column is tried as a key; then its
  * columns are compared with the keys of all other types.
  */
+#include "ops/import/recall.h"
 #include "ops/infer/questions.h"
 #include <inttypes.h>
 
@@ -246,7 +247,7 @@ static sluice_status repeated_key(imp_job *job, imp_type *type, const imp_table 
     bool exact = first->row_hash == hash_row(table), same = first->table == table->number;
     char shown[WK_SHOWN_ROOM];
 
-    if ((exact && imp_option(job, "drop-duplicates")->given) ||
+    if ((exact && imp_drops_duplicates(job, table)) ||
         (!is_tentative(job, type) &&
          (job->options.skip_bad_rows || job->options.mode == CO_LOAD_UPSERT || type->known)))
         return SLUICE_OK;

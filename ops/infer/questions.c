@@ -307,7 +307,7 @@ sluice_status imp_decide(imp_job *job, bool sample, sluice_error *err)
 
     IMP_NEW(job, job->inquiry, 1);
     IMP_NEW(job, job->assumed, OP_FIELDS_MAX);
-    memcpy(job->assumed, job->call->values, sizeof job->call->values);
+    memcpy(job->assumed, imp_request(job), sizeof job->call->values);
     memcpy(job->inquiry->shown, job->call->values, sizeof job->call->values);
     PF_TRY(check_placeholders(job, err));
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)

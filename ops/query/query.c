@@ -1,6 +1,7 @@
 /*
  * query: one openCypher statement, which reads a snapshot or writes one commit.
  */
+#include "ops/import/stale_links.h"
 #include "ops/indexes.h"
 #include "ops/output/rows.h"
 #include "ops/query/peaks.h"
@@ -100,6 +101,8 @@ static sluice_status print_result(op_call *call, op_statement *statement, uint64
     PF_TRY(op_query_print(call, statement, format, err));
     for (size_t i = 0; i < summary->warning_count; i++)
         op_note(call, "warning: %s", summary->warnings[i]);
+    for (const char *text = NULL; (text = imp_next_warning(&statement->stale, text));)
+        op_note(call, "warning: %s", text);
     for (size_t i = 0; i < summary->analysis.length; i++)
         op_note(call, "%.*s", (int)summary->analysis.items[i].length, summary->analysis.items[i].text);
     if (summary->peaks)

@@ -2,6 +2,7 @@
  * Starting a statement from a request, and its result in the format "typed" (statement.h).
  */
 #include "ops/query/statement.h"
+#include "ops/import/stale_links.h"
 #include "ops/indexes.h"
 #include "ops/pool.h"
 #include "ops/query/peaks.h"
@@ -92,8 +93,9 @@ void op_put_statement_receipt(op_call *call)
     op_put_number(&call->json, "time_us", (uint64_t)call->receipt.time_us);
 }
 
-static void put_remarks(st_json *json, const co_query_summary *summary)
+static void put_remarks(st_json *json, const op_statement *statement)
 {
+    const co_query_summary *summary = co_query_summary_of(statement->result);
     if (summary->analysis.length > 0) {
         op_put_array(json, "profile");
         for (size_t i = 0; i < summary->analysis.length; i++)
@@ -102,11 +104,13 @@ static void put_remarks(st_json *json, const co_query_summary *summary)
     }
     if (summary->peaks)
         op_put_peaks(json, summary->peaks);
-    if (summary->warning_count == 0)
+    if (summary->warning_count == 0 && statement->stale.length == 0)
         return;
     op_put_array(json, "warnings");
     for (size_t i = 0; i < summary->warning_count; i++)
         st_json_lossy_text(json, summary->warnings[i], strlen(summary->warnings[i]));
+    for (const char *text = NULL; (text = imp_next_warning(&statement->stale, text));)
+        st_json_text(json, text);
     st_json_array_end(json);
 }
 
@@ -131,7 +135,7 @@ static sluice_status summarize_write(op_call *call, op_statement *statement, slu
     if (!statement->transaction)
         op_put_statement_receipt(call);
     put_mark(json, statement);
-    put_remarks(json, summary);
+    put_remarks(json, statement);
     st_json_object_end(json);
     return st_json_end(json, true, err);
 }
@@ -258,6 +262,8 @@ sluice_status op_statement_start(op_call *call, const char *parameters, op_state
         op_follow_commit(call);
     else
         op_follow_statements(call, before, statement->timeout_ms);
+    if (summary->writes && !options.commit.carrier) /* a host's companions are small writes */
+        imp_find_stale_links(call, call->graph, NULL, &statement->stale);
     return summary->writes ? summarize_write(call, statement, err) : SLUICE_OK;
 }
 
@@ -286,7 +292,7 @@ sluice_status op_statement_read(op_statement *statement, sluice_error *err)
     st_json_begin(&json, &statement->text);
     st_json_object(&json);
     put_mark(&json, statement);
-    put_remarks(&json, summary);
+    put_remarks(&json, statement);
     st_json_object_end(&json);
     return st_json_end(&json, true, err);
 }
@@ -300,6 +306,7 @@ void op_statement_close(op_statement *statement)
         co_transaction_close(statement->transaction);
     pf_buffer_free(&statement->text);
     pf_buffer_free(&statement->summary);
+    pf_buffer_free(&statement->stale);
 }
 
 /* ---- transactions ---- */

@@ -49,6 +49,7 @@ typedef struct op_statement {
     void *context;
     pf_buffer text;    /* what op_statement_read last returned */
     pf_buffer summary; /* of a write: a JSON object and a newline */
+    pf_buffer stale;   /* of a write: its warnings about links (ops/import/stale_links.h) */
     bool began, done;
     bool resumed;    /* it owns its transaction, and its summary has a mark and the commit that it read */
     op_kept *keeper; /* takes that transaction at the end, as `kept`; or NULL */

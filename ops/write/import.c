@@ -11,6 +11,8 @@
 #include "ops/bind/bind.h"
 #include "ops/import/again.h"
 #include "ops/import/links.h"
+#include "ops/import/record.h"
+#include "ops/import/stale_links.h"
 #include "ops/infer/infer.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
@@ -27,6 +29,7 @@
 
 #define NAMES_SHOWN   64 /* bytes of type names after which a message lists no more */
 #define DRAFT_POLL_NS 20000000
+#define MOVE_TRIES    32u
 
 static const op_field fields[] = {
     {"plan-out", 0, OP_TEXT, "FILE", "write the decisions as an editable plan, and load nothing", OP_OUTPUT},
@@ -39,6 +42,7 @@ static const op_field fields[] = {
     {"create-nodes", 0, OP_FLAG, NULL, "create the nodes that edges refer to and no input lists", 0},
     {"drop-duplicates", 0, OP_FLAG, NULL, "load identical node rows once", 0},
     OP_LOAD_FIELDS,
+    {"as-before", 0, OP_FLAG, NULL, "apply the links, formats and other decisions of the graph's earlier imports", 0},
     {"open", 0, OP_FLAG, NULL, "let statements add labels and properties to the new graph", 0},
     {"shared-types", 0, OP_FLAG, NULL, "like --open, but labels share tables: for many sets of labels", 0},
     {0},
@@ -151,6 +155,8 @@ static sluice_status find_keyless(imp_job *job, bool *ret_any, const char **ret_
         bool loaded = false, keyed = type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0;
         for (uint32_t i = 0; !keyed && i < job->options.input_count; i++)
             loaded |= strcmp(job->options.inputs[i].type, type->name) == 0;
+        for (uint32_t i = 0; i < job->options.moved_count; i++)
+            loaded &= strcmp(job->options.moved[i].type, type->name) != 0;
         *ret_any |= loaded;
         if (loaded && known)
             status = st_snapshot_count(snapshot, known, &rows, err);
@@ -199,11 +205,40 @@ static sluice_status load_missing_nodes(imp_job *job, co_load_result *result, sl
     }
 }
 
+static sluice_status has_head_moved(imp_job *job, const st_reach *seen, bool *ret_moved, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+
+    PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    *ret_moved = st_snapshot_view(snapshot)->generation != seen->generation;
+    st_snapshot_close(snapshot);
+    return SLUICE_OK;
+}
+
+/* Another writer may change the edges that an upsert moves. They are then compared again. */
+static sluice_status load_moved_edges(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    for (unsigned tries = 1;; tries++) {
+        const sluice_status status = load_missing_nodes(job, result, err);
+        bool has_moved = false;
+        if (status == SLUICE_READ_SET_CHANGED && job->options.moved_count > 0 && tries < MOVE_TRIES &&
+            pf_id_is_nil(&job->options.if_head))
+            PF_TRY(has_head_moved(job, &job->options.moved[0].seen, &has_moved, err));
+        if (!has_moved)
+            return status;
+        forget_failure(job, result, err);
+        PF_TRY(imp_split(job, err));
+        PF_TRY(imp_guard_values(job, job->schema, err));
+        PF_TRY(imp_check_links(job, err));
+    }
+}
+
 /* Loads under job->schema, which may differ from the graph's. */
 static sluice_status load_with_schema(imp_job *job, co_load_result *result, sluice_error *err)
 {
     PF_TRY(imp_find_steps(job, err));
-    PF_TRY(load_missing_nodes(job, result, err));
+    PF_TRY(load_moved_edges(job, result, err));
     imp_summarize(job, job->schema->type_count > job->base->type_count ? job->call->path : NULL, job->options.branch,
                   result);
     return SLUICE_OK;
@@ -217,9 +252,9 @@ static sluice_status load_existing_graph(imp_job *job, co_load_result *result, s
     bool keyless = false;
     sluice_status status;
 
+    PF_TRY(imp_check_links(job, err));
     if (job->options.mode != CO_LOAD_OVERWRITE && job->options.mode != CO_LOAD_SYNC)
         PF_TRY(find_keyless(job, &keyless, &filled, err));
-    PF_TRY(imp_check_links(job, err));
     PF_TRY(imp_check_labels(job, &spared, err));
     status = load_with_schema(job, result, err);
     if (status == SLUICE_CONSTRAINT_ENDPOINT)
@@ -289,6 +324,13 @@ static sluice_status attempt_load(imp_job *job, bool sample, co_load_result *res
     return load_with_schema(job, result, err);
 }
 
+/* A load with a plan is no import, and records nothing. */
+static void choose_record(imp_job *job, co_load_annotate_fn *remember)
+{
+    job->options.annotate = job->call->op == &op_import_def ? remember : NULL;
+    job->options.annotate_context = job;
+}
+
 static sluice_status attempt_import(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
     if (!job->entries)
@@ -298,6 +340,7 @@ static sluice_status attempt_import(imp_job *job, bool sample, co_load_result *r
     PF_TRY(imp_guard_values(job, job->schema, err));
     if (!job->entries && !prints_rejects(job))
         imp_report(job);
+    choose_record(job, imp_remember_mapped);
     if (job->base)
         return load_existing_graph(job, result, err);
     return job->call->op == &op_import_def ? load_new_graph(job, result, err)
@@ -307,6 +350,7 @@ static sluice_status attempt_import(imp_job *job, bool sample, co_load_result *r
 static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
     imp_forget_steps(job);
+    imp_forget_moves(job);
     PF_TRY(imp_identify(job, err));
     if (job->merged)
         return imp_repeat(job, result, err);
@@ -430,6 +474,7 @@ static sluice_status load_as_type_or_label(imp_job *job, load_fn *by_type, co_lo
         return status;
     const char *refusal = imp_format(job, "%s", err ? err->text : sluice_status_name(status));
     forget_failure(job, result, err);
+    choose_record(job, imp_remember_bound);
     PF_TRY(bind_load(job, BIND_IF_REFUSED, result, err));
     op_note(job->call,
             "warning: the name means the label, since no new type could take the rows (%s); write a colon before the "
@@ -444,6 +489,7 @@ static sluice_status bind_and_load(imp_job *job, bind_need need, load_fn *by_typ
     PF_TRY(open_tables(job, err));
     if (need == BIND_IF_REFUSED)
         return load_as_type_or_label(job, by_type, result, err);
+    choose_record(job, imp_remember_bound);
     PF_TRY(bind_load(job, need, result, err));
     if (!result->declined)
         return SLUICE_OK;
@@ -506,12 +552,14 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
         pf_hint(err, "%s",
                 imp_format(job, "%s%sif the value is right, change the property's type with `schema apply`", err->hint,
                            err->hint[0] ? "; " : ""));
+    imp_hint_at_links(job, status, err);
     PF_TRY(status);
     if (prints_rejects(job) && !job->as_loaded)
         imp_report(job);
     if (job->summary)
         op_on_info(call, job->summary);
     call->receipt = result->receipt;
+    imp_warn_of_stale_links(call, job->graph, result);
     if (!job->base && !job->options.dry_run)
         PF_TRY(op_note_filesystem(call, err));
     st_json *json = op_load_begin_report(call, result);

@@ -2,6 +2,7 @@
  * load: files or Arrow streams as one commit, by a pool of workers if the call owns its process.
  */
 #include "ops/import/import.h"
+#include "ops/import/stale_links.h"
 #include "ops/write/inputs.h"
 #include "platform/process/watch.h"
 #include "store/schema/placement.h"
@@ -156,6 +157,8 @@ st_json *op_load_begin_report(op_call *call, const co_load_result *result)
     if (op_load_mode(call) == CO_LOAD_SYNC)
         put_synced(json, result);
     op_put_number(json, "rejected", result->rejected);
+    if (result->superseded > 0)
+        op_put_number(json, "superseded", result->superseded);
     op_put_operation(call);
     op_put_double(json, "seconds", result->seconds);
     op_put_number(json, "memory_peak", result->memory_peak);
@@ -240,8 +243,12 @@ static sluice_status run_load(op_call *call, sluice_error *err)
     if (op_given(call, "evolve"))
         return op_load_evolving(call, &job.options, err);
     PF_GOTO(status, done, read_inputs(&job, err));
-    PF_GOTO(status, done,
-            op_given(call, "plan") ? imp_load_split(&job, &result, err) : op_load_listed(&job, &result, err));
+    status = op_given(call, "plan") ? imp_load_split(&job, &result, err) : op_load_listed(&job, &result, err);
+    imp_hint_at_links(&job, status, err);
+    if (status != SLUICE_OK)
+        goto done;
+    call->receipt = result.receipt;
+    imp_warn_of_stale_links(call, job.graph, &result);
     status = op_load_report(call, &result, err);
 done:
     co_load_result_free(&result);

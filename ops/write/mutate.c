@@ -3,6 +3,7 @@
  */
 #include "adapters/mutate/mutate_input.h"
 #include "ops/hosting.h"
+#include "ops/import/stale_links.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
@@ -106,6 +107,7 @@ static sluice_status run_mutate(op_call *call, sluice_error *err)
     call->skipped = result.skipped;
     if (!call->out && !call->each) /* sluice_commit reads only the receipt, and is a hot path */
         return SLUICE_OK;
+    imp_warn_of_stale_links(call, call->graph, NULL);
     return report(call, err);
 }
 

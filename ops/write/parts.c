@@ -1,4 +1,5 @@
 #include "ops/write/parts.h"
+#include "ops/import/stale_links.h"
 #include "ops/write/inputs.h"
 #include "ops/write/part_inputs.h"
 
@@ -145,8 +146,11 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
     sluice_status status = co_parts_commit(call->graph, op_text(call, "ticket"), parts, results->items, results->number,
                                            &options, &((op_parts_call *)call)->scheduler,
                                            &(co_parts_loader){load_by_name, &job}, &names, &result, err);
-    if (status == SLUICE_OK)
+    if (status == SLUICE_OK) {
+        call->receipt = result.receipt;
+        imp_warn_of_stale_links(call, call->graph, &result);
         status = op_load_report(call, &result, err);
+    }
     co_load_result_free(&result);
     imp_close(&job);
     pf_buffer_free(&names);

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     import pyarrow
 
 POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
-_SHORT_READS = ("branch_list", "checkpoint_list", "log", "search")
+_SHORT_READS = ("branch_list", "checkpoint_list", "imports_show", "log", "search")
 _LONG_READS = ("describe", "diff", "export", "scan", "snapshot_diff", "status", "verify")
 _TRAVERSALS = ("neighbors", "path")
 _WARN_OF_REREAD = None if missing else ffi.callback("void(void)", lambda: warnings.warn(

@@ -18,7 +18,7 @@ from .results import Receipt, Reject
 
 Progress = Callable[[int, int], Any]
 WITH_ID = ("load", "import", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create",
-           "branch_delete", "checkpoint_create", "checkpoint_delete")
+           "branch_delete", "checkpoint_create", "checkpoint_delete", "imports_forget")
 _MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b|^commit$", re.IGNORECASE)
 
 
@@ -63,7 +63,7 @@ class Operation:
         elif event["event"] == "note" and "holder_pid" in event:
             log_wait(event["text"])
         elif event["event"] in ("info", "note"):
-            if event.keys() & {"input", "option", "emptied"}:  # the last is in the result too
+            if event.keys() & {"input", "option", "stale", "emptied"}:  # the last is in the result too
                 self.reported.add(len(self.info))
             self.info.append(event["text"])
             self.label = event.get("label", self.label)
@@ -71,6 +71,8 @@ class Operation:
                 log(event["text"].removeprefix("warning: "))
             elif "option" in event:  # as a Python warning, it could become an error and hide the commit
                 logging.getLogger("sluice.schema").warning("%s", event["text"].removeprefix("warning: "))
+            elif "stale" in event:  # likewise
+                logging.getLogger("sluice.load").warning("%s", event["text"].removeprefix("warning: "))
         elif event["event"] == "reject" and self.rejects is not None:
             self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
         elif event["event"] == "progress" and self.progress is not None:

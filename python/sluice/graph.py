@@ -135,6 +135,7 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
     `path` may also be an open or connected graph. `operation` and `emptied` are as for Graph.load.
     Each of `data` is a file, directory or glob, or typed sources as for Graph.load. Other arguments are the command's
     flags; repeatable ones take a list, one text, or a dict such as key={"City": "code"}.
+    as_before=True applies the links and formats that the graph remembers (see Graph.imports).
     workers=0 runs in this process. Returns the command's JSON result, with the
     lines of its report in "decisions". After a refusal, the error's `report` has them, with every question.
     """
@@ -681,6 +682,16 @@ class Graph:
             raise ValueError("there is no rule to set")
         return self._run("schema_apply", text="", merge_rule=_rule_texts(rules), branch=branch, message=message,
                          op_id=operation, if_head=if_head).receipt
+
+    def imports(self, *, branch: str | None = None, at: Place | None = None) -> list[Document]:
+        """What import_graph(as_before=True) applies: dicts with a "name", a "kind" and the command's "flags"."""
+        return self._run("imports_show", branch=branch, at=place(at)).lines
+
+    def forget_imports(self, *names: str, branch: str | None = None, message: str | None = None,
+                       operation: str | None = None, if_head: str | None = None) -> Receipt:
+        """Removes these names of `imports` from what a branch remembers, as one commit. Rows and edges stay."""
+        return self._run("imports_forget", names=list(names), branch=branch, message=message, op_id=operation,
+                         if_head=if_head).receipt
 
     def checkpoints(self) -> list[Checkpoint]:
         """All checkpoints."""

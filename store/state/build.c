@@ -16,6 +16,7 @@
 #include "store/state/fold.h"
 #include "store/state/head.h"
 #include "store/state/manifest_parts.h"
+#include "store/state/notes.h"
 #include "store/state/places.h"
 #include "store/state/row_record.h"
 #include "store/state/workspace.h"
@@ -484,6 +485,17 @@ static sluice_status adopt_schema(generation_build *build, st_graph *graph, st_d
     return SLUICE_OK;
 }
 
+static sluice_status apply_notes(generation_build *build, st_delta *const *deltas, uint32_t count, sluice_error *err)
+{
+    const st_schema *older = build->head->schema, *newer = build->new_schema ? build->new_schema : older;
+    bool changed = false;
+    for (uint32_t i = 0; count > 1 && i < count; i++)
+        PF_ASSERT(!st_delta_changes_notes(deltas[i]));
+    if (count == 1 && (build->new_schema || st_delta_changes_notes(deltas[0])))
+        PF_TRY(st_notes_apply(&build->entries, older, newer, deltas[0], &changed, err));
+    return changed ? note_changed(build, ST_NOTES_TABLE, err) : SLUICE_OK;
+}
+
 sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta *const *deltas, uint32_t count,
                                   uint64_t new_row_block, pf_buffer *ret_manifest, pf_buffer *ret_attachments,
                                   sluice_error *err)
@@ -503,6 +515,7 @@ sluice_status st_generation_build(st_graph *graph, const st_view *head, st_delta
     PF_GOTO(status, done, start(&build, graph, count, err));
     PF_GOTO(status, done, choose_block(&build, deltas, count, new_row_block, err));
     PF_GOTO(status, done, adopt_schema(&build, graph, deltas, count, err));
+    PF_GOTO(status, done, apply_notes(&build, deltas, count, err));
     for (uint32_t i = 0; i < count; i++)
         PF_GOTO(status, done, add_commit(&build, deltas[i], err));
     for (uint32_t i = 0; i < count; i++)

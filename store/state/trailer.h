@@ -2,14 +2,16 @@
  * A commit's trailer: an optional line of text that its writer leaves for itself, as the attachment after the change set.
  * The writer puts it into st_delta.trailer.
  *
- * No manifest names it and no delta's digest covers it, so every release ignores one that it does not know. Nothing may
- * depend on it: a commit that recovery publishes has none, and gc removes it with its segment.
+ * No manifest names it and no delta's digest covers it, so every release ignores one that it does not know. No reader may
+ * depend on it: gc removes it with its segment, and a commit that recovery publishes has none, unless it has a patch of notes (notes.h).
  */
 #ifndef STORE_STATE_TRAILER_H
 #define STORE_STATE_TRAILER_H
 
 #include "store/state/manifest.h"
 
+/* Puts the writer's line, which ends in LF, before any patch of notes. */
+sluice_status st_trailer_put(st_delta *delta, const char *line, sluice_error *err);
 /* The commit's trailer, if it starts with `prefix`, as no other attachment may; otherwise *ret_length is 0. The bytes are
  * the record's. */
 sluice_status st_trailer_find(const st_record *record, const st_attachments *attachments, const st_commit *commit,

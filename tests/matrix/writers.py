@@ -260,6 +260,8 @@ WRITERS = [
            **loading("P=aged.csv")),
     Writer("import-branch", ("import", "G", "Q=q.csv", "--create-branch", "--branch", "made"), pool=True, branches=("made", "main"),
            does=both(make_branch, lambda state: add_type(state, "made")), other={"Q=q.csv": "Q=two.csv"}),
+    Writer("notes", ("imports", "forget", "G", "P"), nothing, other={"P": "K"}, bad={"P": "Q"},
+           prepare=(("import", "G", "P=base.csv", "K=base-k.csv", "--mode", "sync", "--as-before"),)),
     Writer("parts", ("sluice_parts_commit", "G", "insert", "P", "new.csv", "K", "edges.csv"), insert, **loading("new.csv")),
     Writer("parts-upsert", ("sluice_parts_commit", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
     Writer("parts-by-label", ("sluice_parts_commit", "G", "upsert", ":P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),

@@ -19,6 +19,22 @@ class Imports(GraphTest):
         self.assertEqual(sorted(row["n"] for row in rows), [0.5, 2])
         self.beside("verify", self.graph)
 
+    def test_the_next_night_is_as_before(self) -> None:
+        self.write("City.csv", "id\n1\n2\n")
+        night = ("import", self.graph, "City.csv", "Shop.csv", "--as-before")
+        self.write("Shop.csv", "id,city\n1,1\n2,1\n")
+        self.beside(*night, "--link", "Shop.city=City")
+        self.write("Shop.csv", "id,city\n1,2\n3,1\n")
+        self.beside(*night, "--mode", "sync")
+        self.beside("gc", self.graph, "--keep", "1")
+        self.write("Shop.csv", "id,city\n3,2\n")
+        self.beside("import", self.graph, "Shop.csv", "--as-before", "--mode", "upsert")
+        edges = self.beside("scan", self.graph, "Shop_city", "--json").lines
+        self.assertEqual(sorted((edge["from"], edge["to"]) for edge in edges), [(1, 2), (3, 2)])
+        self.write("Shop.csv", "id,city\n3,1\n")
+        self.assertIn("--as-before", self.beside("load", self.graph, "Shop=Shop.csv", "--mode", "upsert").err)
+        self.beside("verify", self.graph)
+
     def test_one_creates_the_graph_and_all_commit(self) -> None:
         started = [self.start("import", self.url("new"), self.people(i, 1), env=self.elsewhere()) for i in range(3)]
         for result in list(map(self.finish, started)):

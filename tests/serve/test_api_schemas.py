@@ -34,6 +34,8 @@ REQUESTS = [
     ("schema_plan", "", GROWN),
     ("schema_apply", "allow_data_loss=true", GROWN),
     ("import", "type=Town", [{"id": 1}, {"id": 2}]),
+    ("imports_show", ""),
+    ("imports_forget", "names=Town"),
     ("checkpoint_create", "name=then"),
     ("branch_create", "name=side"),
     ("branch_create", "name=other"),

@@ -34,6 +34,8 @@ VALID = {
     "diff": ({**OWN, "from": "head", "to": "head"}, None),
     "snapshot_diff": ({**OWN, "to_branch": "job/1"}, None),
     "merge": ({"source": "shared", "into": "job/1"}, None),
+    "imports_show": (OWN, None),
+    "imports_forget": ({**OWN, "names": "P"}, None),
     "revert": ({**OWN, "to": "head"}, None),
     "branch_create": ({"name": "job/1", "from": "shared"}, None),
     "branch_delete": ({"name": "job/absent"}, None),

@@ -382,7 +382,7 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
         (body == top || prose || read_row(top, d, d->delimiter).fields != best.first.fields) && best.start > top)
         d->skip_lines = count_lines(text, best.start);
     d->skip_blank_rows |= has_blank_row(best.start, d);
-    d->skip_initial_space = has_initial_spaces(best.start, d);
+    d->skip_initial_space |= has_initial_spaces(best.start, d);
     if (!seekable || s->length < HEAD || s->source->size < HEAD)
         return SLUICE_OK;
     PF_TRY(wk_source_read(s->source, s->source->size - 4096, s->text + HEAD - 4096, 4096, err));

@@ -1,0 +1,53 @@
+#!/usr/bin/env python3
+"""A host remembers imports, and applies them for the command, over its socket and over HTTP, and for Python."""
+
+import pathlib
+
+from serve.gateway import ApiTest
+from support.program import main
+
+import support.package  # noqa: F401
+
+import sluice  # noqa: E402
+
+
+class AsBefore(ApiTest):
+    def sluice(self, *words):
+        result = self.finish(self.start(*words))
+        self.assertEqual(result.code, 0, (words, result.err))
+        return result
+
+    def test_the_next_night(self):
+        self.environment["SLUICE_TOKEN"] = "G-admin"
+        self.host("G")
+        pathlib.Path(self.path("private")).mkdir()
+        cities = self.write("private/City.csv", "id\n1\n2\n3\n")
+
+        def shops(day, city):
+            return self.path(self.write(f"private/2026-03-0{day}_secret.csv", f"id;city;staff\n1;{city};?\n2;1;4\n"))
+
+        def edges():
+            return sorted((edge["from"], edge["to"]) for edge in self.sluice("scan", "G", "Shop_city", "--json").lines)
+
+        self.sluice("import", self.url(), cities, "Shop=" + shops(1, 1), "--link", "Shop.city=City", "--null", "?")
+        for graph, city, mode in (("G", 2, "sync"), (self.url(), 3, "upsert")):
+            self.sluice("import", graph, shops(city, city), "--as-before", "--mode", mode)
+            self.assertEqual(edges(), [(1, city), (2, 1)])
+            self.assertIn("nothing to do", self.sluice("import", graph, shops(9, city), "--as-before", "--mode", "sync").out)
+            self.assertIn("--link 'Shop.city=City'", self.sluice("imports", "show", graph).out)
+            stale = self.sluice("load", graph, "Shop=" + shops(8, 1), "--mode", "upsert", "--null", "?")
+            self.assertIn("--as-before", stale.err)
+        with sluice.connect(self.url(), token="G-admin") as graph:
+            sluice.import_graph(graph, shops(4, 2), as_before=True, mode="sync")
+            self.assertEqual(edges(), [(1, 2), (2, 1)])
+            graph.forget_imports("Shop.city")
+            self.assertEqual([item["name"] for item in graph.imports()], ["City", "Shop"])
+        self.sluice("imports", "forget", "G", "City", "Shop")
+        self.assertEqual(self.sluice("imports", "show", self.url(), "--json").lines, [])
+        self.end()
+        for path in filter(pathlib.Path.is_file, pathlib.Path(self.path("G")).rglob("*")):
+            self.assertNotRegex(path.read_bytes(), b"private|secret", path)
+
+
+if __name__ == "__main__":
+    main()
