@@ -328,6 +328,11 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
                            !link->form && !link->column && !link->label && !creates;
     link->form = is_simple ? (char)IMP_FORM_NONE : trial->form;
     PF_TRY(imp_restate(job, "link", source_of(job, link), imp_link_value(job, link), err));
+    if (trial->misses && creates && !link->column && node->key[0]->name[0] == '_')
+        return refuse(
+            link->option,
+            imp_format(job, "the keys of %s are generated, so references cannot become its nodes", node->name),
+            "load the missing nodes first", err);
     if (trial->misses && creates && !link->column)
         return create_targets(in, link, &found, err);
     /* A writer ahead of this one may add the nodes to the graph, so the loader decides. */

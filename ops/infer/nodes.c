@@ -276,7 +276,6 @@ static sluice_status ask_about_repeats(imp_job *job, imp_type *type, sluice_erro
 {
     const imp_example first = type->repeated;
     bool no_key = type->candidate && type->conflicts * 2 >= type->rows;
-    imp_property *ends[2];
     char word[PF_WORD_BYTES];
 
     type->repeated.shown = NULL;
@@ -291,7 +290,11 @@ static sluice_status ask_about_repeats(imp_job *job, imp_type *type, sluice_erro
         err, "%s", first.shown));
     if (!type->repeats_differ)
         return imp_answer(job, IMP_SUGGESTED, "drop-duplicates", NULL, NULL, err);
-    return no_key ? answer_kind(job, type, imp_find_named_pair(type, ends) ? TO_NEITHER : TO_NODES, ends, err)
+    /* In userId,id,rating, the id is that of the rated item. */
+    imp_property *ends[2] = {leading(type), type->key[0]};
+    const bool may_join =
+        no_key && (imp_find_named_pair(type, ends) || (ends[0]->next == ends[1] && imp_ends_in_id(ends[0]->name)));
+    return no_key ? answer_kind(job, type, may_join ? TO_NEITHER : TO_NODES, ends, err)
                   : imp_answer(job, IMP_BLANK, "key", type->name, "COLUMN", err);
 }
 

@@ -9,14 +9,15 @@ The cases are in import_hints.txt. Each starts in an empty directory, and has li
     base              makes the graph G of the two common files
     $ COMMAND         runs a command, whose output has the hint that the next lines follow
     never TEXT        that output does not contain TEXT
-    add FLAGS         repeats the command with flags that the output contains. {A=B} is A in the output, and B in the command
+    add FLAGS         repeats the command with flags that the output contains.
+                      {A=B} is A in the output, and B in the command
     try A=B ...       runs the command that the output suggests, with B for the placeholder A
     run A && B        runs other commands
-    = ELEMENTS        all of the graph: nodes as LABEL:VALUES, and edges as FROM>TYPE:VALUES>TO, with a node's first value.
-                      The value of `id` comes first, and the others in the order of their names
+    = ELEMENTS        all of the graph: nodes as LABEL:VALUES, and edges as FROM>TYPE:VALUES>TO, with a node's
+                      first value. The value of `id` comes first, and the others in the order of their names
 
-Each `add`, `try` and `run` starts from the graph as it was before the `$` command. At the end, the test reads the source
-code of import and load, and fails if a text there names a flag or a command that no case has followed.
+Each `add`, `try` and `run` starts from the graph as it was before the `$` command. At the end, the test reads the
+source code of import and load, and fails if a text there names a flag or a command that no case has followed.
 """
 
 import collections
@@ -65,8 +66,9 @@ WITHOUT_CASE = {
         "a pipe is read as", "the limit follows from --memory", "increase --memory", "unpack it first",
         "commit with --on-error skip, too", "%s the command above, which adds"],
     "it needs a damaged or unusual file, or an unusual graph": [
-        "remove its zero byte", "write it again as plain Parquet", "%s with --ignore-unknown", "%s, and pass --delimiter",
-        "the value comes from a directory", "use --mode sync, or a statement", "--on-error skip keeps the existing rows"],
+        "remove its zero byte", "write it again as plain Parquet", "%s with --ignore-unknown",
+        "%s, and pass --delimiter", "the value comes from a directory", "use --mode sync, or a statement",
+        "--on-error skip keeps the existing rows"],
 }
 
 
@@ -96,7 +98,8 @@ def with_flags(command, flags):
     words = list(command)
     for flag, value in zip(flags, [*flags[1:], ""], strict=True):
         for at, (word, old) in enumerate(zip(words, words[1:], strict=False)):
-            if word == flag and FLAG.fullmatch(flag) and (flag not in REPEATABLE or old.split("=")[0] == value.split("=")[0]):
+            is_same = flag not in REPEATABLE or old.split("=")[0] == value.split("=")[0]
+            if word == flag and FLAG.fullmatch(flag) and is_same:
                 del words[at:at + 2]
                 break
     return words + flags
@@ -207,9 +210,9 @@ class ImportHints(ProgramTest):
 
     def test_columns_that_share_a_note_have_one(self):
         self.write("t.csv", "id,x,y,version,z,a,b\n1,0.50,1.250,1.10,2.00,NA,NA\n2,1,1,1,1,u,v\n")
-        notes = [line for line in self.done("import", "G", "t.csv").err.splitlines() if "likewise" in line or "zeros" in line]
-        self.assertRegex("\n".join(notes), r'^.*"1.10" loses its trailing zeros, since t.version .*\(likewise t.y, t.x, t.z\).*\n'
-                                           r".*t.a keeps NULL.*\(likewise t.b\).*$")
+        zeros, words = re.findall(".*(?:zeros|keeps).*", self.done("import", "G", "t.csv").err)
+        self.assertRegex(zeros, r'"1.10" loses its trailing zeros, since t.version .*\(likewise t.y, t.x, t.z\)')
+        self.assertRegex(words, r"t.a keeps NULL.*\(likewise t.b\)")
 
 
 if __name__ == "__main__":

@@ -40,7 +40,8 @@ class Links(ProgramTest):
             if isinstance(content, str):
                 Path(name).write_text(content)
             else:
-                (pyarrow.parquet.write_table if name.endswith("parquet") else pyarrow.feather.write_feather)(content, name)
+                write = pyarrow.parquet.write_table if name.endswith("parquet") else pyarrow.feather.write_feather
+                write(content, name)
         result = sluice.import_graph(f"g{self.graphs}", *files, workers=0, link=list(links) or None, **flags)
         self.said = "\n".join(result["decisions"])
         return self.edges()
@@ -84,7 +85,8 @@ class Links(ProgramTest):
         link = "regions.country=countries"
         self.imported({"countries.csv": COUNTRIES})
         self.assertEqual(self.again({"regions.csv": REGIONS}, link, mode="upsert"), "1 71, 2 72, 3 73")
-        self.assertEqual(self.again({"regions.csv": REGIONS.replace("NO", "IT")}, link, mode="sync"), "1 72, 2 72, 3 73")
+        self.assertEqual(self.again({"regions.csv": REGIONS.replace("NO", "IT")}, link, mode="sync"),
+                         "1 72, 2 72, 3 73")
         swapped = COUNTRIES.replace("71,NO", "71,IT").replace("72,IT", "72,NO")
         self.assertEqual(self.again({"countries.csv": swapped, "regions.csv": REGIONS}, link, mode="sync"),
                          "1 72, 2 71, 3 73")
@@ -104,7 +106,8 @@ class Links(ProgramTest):
         self.assertEqual(self.imported(files, "regions.country=countries.code", on_error="skip", rejects=(bad := [])),
                          "1 71, 3 73")
         self.assertEqual([(each.line, each.code, each.text) for each in bad],
-                         [(3, "CONSTRAINT_ENDPOINT", 'column country: there is more than one countries whose code is "IT"'),
+                         [(3, "CONSTRAINT_ENDPOINT",
+                           'column country: there is more than one countries whose code is "IT"'),
                           (6, "CONSTRAINT_ENDPOINT", 'column country: there is no countries whose code is "ZZ"')])
 
     def test_two_columns_that_fit_are_a_question(self):
@@ -133,7 +136,8 @@ class Links(ProgramTest):
     def test_lists_of_integers_of_objects_and_of_another_column(self):
         for files in ({"w.jsonl": works({1: [2, 3, 3], 2: [], 3: [1]})},
                       {"w.csv": "id,cites\n1,2;3;3\n2,NA\n3,1\n"},
-                      {"w.jsonl": works({1: [{"n": 1, "id": 2}, {"id": 3}, {"id": 3}], 2: [{"id": None}], 3: {"id": 1}})},
+                      {"w.jsonl": works({1: [{"n": 1, "id": 2}, {"id": 3}, {"id": 3}], 2: [{"id": None}],
+                                         3: {"id": 1}})},
                       {"w.jsonl": lines({"id": 1, "doi": "é", "cites": ["y", "z", "z"]}, {"id": 2, "doi": "y"},
                                         {"id": 3, "doi": "z", "cites": ["é"]})}):
             self.assertEqual(self.imported(files, "w.cites=w"), "1 2, 1 3, 1 3, 3 1")
@@ -149,16 +153,21 @@ class Links(ProgramTest):
     def test_the_nights_after_a_list(self):
         link = "works.cites=works:CITES"
         self.imported({"works.jsonl": works(CITES)}, link, mode="upsert")
-        self.assertEqual(self.again({"works.jsonl": works({"b": ["a", "c"]})}, link, mode="upsert"), "a b, a c, b a, b c")
+        self.assertEqual(self.again({"works.jsonl": works({"b": ["a", "c"]})}, link, mode="upsert"),
+                         "a b, a c, b a, b c")
         for shorter in ["c"], []:
             self.assertIn("old edge of CITES",
                           self.refusal(self.again, {"works.jsonl": works({"b": shorter})}, link, mode="upsert"))
-        self.assertEqual(self.again({"works.jsonl": works({"a": ["c", "c"], "c": ["a"]})}, link, mode="sync"), "a c, c a")
-        self.assertEqual(self.again({"works.jsonl": works({"a": [], "c": []})}, link, mode="sync", max_deleted="100%"), "")
+        self.assertEqual(self.again({"works.jsonl": works({"a": ["c", "c"], "c": ["a"]})}, link, mode="sync"),
+                         "a c, c a")
+        self.assertEqual(self.again({"works.jsonl": works({"a": [], "c": []})}, link, mode="sync", max_deleted="100%"),
+                         "")
 
     def test_missing_targets_are_created(self):
-        files = {"works.jsonl": lines({"id": "a", "year": 1999, "cites": ["b", "x"]}, {"id": "b", "year": 1, "cites": ["x"]})}
-        self.assertRegex(self.refusal(self.imported, files, "works.cites=works"), 'works.jsonl:1: .*"x"(?s:.*)create_nodes')
+        files = {"works.jsonl": lines({"id": "a", "year": 1999, "cites": ["b", "x"]},
+                                      {"id": "b", "year": 1, "cites": ["x"]})}
+        self.assertRegex(self.refusal(self.imported, files, "works.cites=works"),
+                         'works.jsonl:1: .*"x"(?s:.*)create_nodes')
         self.assertEqual(self.imported(files, "works.cites=works", create_nodes=True), "a b, a x, b x")
         self.assertEqual(self.query("MATCH (n) RETURN n.id, n.year"), ["a 1999", "b 1", "x None"])
         self.imported({"works.jsonl": files["works.jsonl"].replace('"x"', '"a"')}, "works.cites=works")
@@ -175,7 +184,8 @@ class Links(ProgramTest):
         self.imported(films, link, create_nodes=True)
         self.assertEqual(self.query(named), ["1 Crime", "1 Drama", "2 Drama"])
         for genres, left in ("Drama|War", ["Drama", "War"]), ("Drama", ["Drama"]):
-            self.again({"films.csv": f"id,genres,year\n1,{genres},1999.0\n2,Drama,\n"}, link, create_nodes=True, mode="sync")
+            self.again({"films.csv": f"id,genres,year\n1,{genres},1999.0\n2,Drama,\n"}, link, create_nodes=True,
+                       mode="sync")
             self.assertEqual(self.query("MATCH (g:Genre) RETURN g.name"), left)
             self.assertEqual(self.query(named), [f"1 {genre}" for genre in left] + ["2 Drama"])
 
