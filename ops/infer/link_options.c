@@ -201,7 +201,7 @@ static sluice_status ask_for_nodes(imp_job *job, const imp_link *link, const imp
 {
     const char *node = link->target->name, *value = trial->missing.shown;
     const char *counts = imp_format(job, "%llu of %llu references", (unsigned long long)trial->misses,
-                                    (unsigned long long)(trial->hits + trial->misses));
+                                    (unsigned long long)trial->hits + trial->misses);
 
     if (link->column)
         return ask(job, link, &trial->missing,
