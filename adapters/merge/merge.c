@@ -39,6 +39,7 @@ void co_merge_result_free(co_merge_result *result)
 {
     mrg_conflicts_drop(result);
     pf_buffer_free(&result->remaining);
+    pf_buffer_free(&result->similar);
 }
 
 /* ---- the source ---- */
@@ -107,6 +108,7 @@ static void drop_plan(mrg_job *job)
     job->result->inserted = job->result->updated = job->result->deleted = job->result->settled = 0;
     job->result->warning[0] = '\0';
     pf_buffer_free(&job->result->remaining);
+    pf_buffer_free(&job->result->similar);
     job->large = job->stages = job->is_reusable = false;
     job->fragments = job->attached_bytes = 0;
 }

@@ -80,7 +80,8 @@ typedef struct co_merge_result {
     uint64_t settled; /* values that they decided */
     bool branch_deleted;
     char not_deleted[320]; /* when it was to be deleted: is the source there, and why */
-    char warning[512];     /* about rows that may be twins but stay apart; or empty */
+    char warning[512];     /* about rows that could not be searched for twins; or empty */
+    pf_buffer similar;     /* warnings about rows that look alike but stay apart, each zero-terminated */
     pf_buffer remaining;   /* warnings about changes of the schema, each zero-terminated */
 } co_merge_result;
 void co_merge_result_free(co_merge_result *result); /* its insides; safe on a zeroed one */

@@ -277,9 +277,9 @@ static sluice_status align_columns(mrg_job *job, uint32_t side, uint32_t type, m
 static sluice_status align_once(mrg_job *job, mrg_moves *moves, sluice_error *err)
 {
     PF_TRY(mrg_choose_rewritten(job, err));
-    if (job->result->conflicts_found > 0 || !mrg_schema(job)->open)
+    if (job->result->conflicts_found > 0)
         return SLUICE_OK;
-    for (uint32_t side = MRG_SOURCE; mrg_stored_side(job, side); side++)
+    for (uint32_t side = MRG_SOURCE; mrg_schema(job)->open && mrg_stored_side(job, side); side++)
         for (uint32_t i = 0; i < mrg_schema(job)->type_count && mrg_shown_side(job, side)->recast; i++)
             PF_TRY(align_columns(job, side, i, moves, err));
     PF_TRY(move_rows(job, moves, err));

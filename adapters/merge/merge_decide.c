@@ -441,8 +441,8 @@ static sluice_status decide_properties(comparing *with, sluice_error *err)
     const co_merge_rule rule = with->job->options->rule;
     uint8_t *marks = mrg_marks(with->block, with->change);
     const bool as_element =
-        with->has_rules ||
-        (with->has_elements && (with->base.exists || mrg_schema(with->job)->open || with->job->options->by_property));
+        with->has_rules || (with->has_elements && (with->base.exists || mrg_pairs_rows(with->job, table->type) ||
+                                                   with->job->options->by_property));
     bool met[CLASH + 1] = {0};
     memset(marks, 0, with->block->stride);
     for (uint32_t i = table->ends; i < table->count; i++) {
@@ -508,8 +508,8 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
     comparing with = {
         .job = job, .block = block, .table = table, .cursors = {{.reader = table->source}, {.reader = table->target}}};
     with.has_extra = st_type_spills(table->type);
-    with.has_elements =
-        mrg_schema(job)->open || with.has_extra || (!table->type->edge && st_type_stores_labels(table->type));
+    with.has_elements = mrg_pairs_rows(job, table->type) || with.has_extra ||
+                        (!table->type->edge && st_type_stores_labels(table->type));
     with.has_rules = mrg_has_rule(job, table->type, ST_SETTLE_NONE);
     with.has_sums = mrg_has_rule(job, table->type, ST_SETTLE_SUM);
     with.values = calloc((size_t)(ANCESTORS + job->ancestor_count) * table->count + 1, sizeof(st_row_cursor *));

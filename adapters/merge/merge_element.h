@@ -40,6 +40,12 @@ typedef struct mrg_room { /* zeroed at first */
 } mrg_room;
 void mrg_room_free(mrg_room *room);
 
+/* Do rows of the type that both sides have added merge as elements? In a closed schema, only once it has had twins. */
+static inline bool mrg_pairs_rows(const mrg_job *job, const st_type_def *type)
+{
+    return mrg_schema(job)->open || st_type_find_property(type, ST_PROPERTY_TWINS) >= 0;
+}
+
 /* The name that a property of this type of `schema` has in `other`, where it may have a rival. Unchanged if it is absent. */
 const char *mrg_name_in(const st_schema *schema, const st_type_def *type, const char *name, const st_schema *other);
 /* `stored` may be NULL. It reads the same table under its own schema, for what the merge has displaced or renamed. */

@@ -12,7 +12,7 @@
  *   merge_schema.c    schemas that went apart
  *   merge_align.c     the other sides of an open graph, with the target's keys and columns
  *   merge_twins.c     rows with different keys that are one element
- *   merge_match.c     which new rows are such twins
+ *   merge_match.c     which new rows are such twins, with the files that merge_match.h lists
  *   merge_named.c     patterns of twins that the caller names
  *   merge_tables.c    all tables, in this process or in workers
  *   merge_rows.c      the source's changes of a table, a block at a time, and the target's rows with the same keys

@@ -172,14 +172,28 @@ sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_r
     return SLUICE_OK;
 }
 
+uint64_t mrg_count_added(const mrg_twins *all, uint32_t side, bool edges)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < all->schema->type_count; i++)
+        count += all->schema->types[i].edge == edges ? st_row_set_count(*mrg_added_rows(all, side, i)) : 0;
+    return count;
+}
+
+void mrg_free_side_sets(const mrg_twins *all, st_row_set **sets)
+{
+    for (size_t slot = 0; sets && slot < mrg_side_slot(0, all->schema->type_count); slot++)
+        st_row_set_free(sets[slot]);
+    free(sets);
+}
+
 /* ---- classes ---- */
 
 static sluice_status add_recorded(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
     mrg_twins *all = context;
     const int column = st_hidden_column(identity->reader->type, ST_PROPERTY_TWINS);
-    const bool may_reverse = identity->reader->type->edge && st_has_generated_key(identity->reader->type) &&
-                             st_id_may_have_pattern(identity->id);
+    const bool may_reverse = identity->reader->type->edge;
     st_datum rest, item;
     uint64_t token;
     if (is_rewired(identity))
@@ -211,6 +225,12 @@ static sluice_status add_member(void *context, mrg_ref row, const mrg_identity *
     root->crowded |= (root->value & sides) != 0;
     root->value |= sides;
     return PF_ARRAY_PUSH(&all->members, err, (mrg_member){row, identity->id, identity->name, .set = set});
+}
+
+bool mrg_is_paired(const mrg_twins *all, uint32_t side, uint64_t name)
+{
+    const mrg_set *root = mrg_sets_find(&all->classes, name);
+    return root && (root->value & ~(UINT64_C(1) << side)) != 0;
 }
 
 sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err)
@@ -644,9 +664,8 @@ static void free_twins(mrg_twins *all)
     for (size_t i = 0; all->added && i < (size_t)all->schema->type_count * all->side_count; i++) {
         st_diff_rows_free(&all->rows[i]);
         st_diff_rows_free(&all->changed[i]);
-        st_row_set_free(all->added[i]);
     }
-    free(all->added);
+    mrg_free_side_sets(all, all->added);
     free(all->changed);
     free(all->rows);
     free(all->readers);
@@ -660,6 +679,12 @@ static void free_twins(mrg_twins *all)
 sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err)
 {
     mrg_twins all;
+    bool may_have_twins = false;
+    for (uint32_t i = 0; i < mrg_schema(job)->type_count; i++)
+        may_have_twins |= mrg_may_have_twins(&mrg_schema(job)->types[i]);
+    job->result->similar.length = 0; /* alignment may start again */
+    if (!may_have_twins)
+        return SLUICE_OK;
     sluice_status status = begin_twins(job, &all, err);
     if (status == SLUICE_OK)
         status = find_moves(&all, moves, err);

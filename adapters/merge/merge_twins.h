@@ -8,14 +8,15 @@
  * | class | the names that are one element. Its **leader** is the row of the first side that has one             |
  * | new   | only this side has a row of the class                                                                |
  *
- * A new row of the source and one of the target become twins by their values (merge_match.c). The merged row lists the
+ * A new row of the source and one of the target become twins by their values (merge_match.h). The merged row lists the
  * other's token in `_twins`. So they stay twins in every later merge, on any branch, whatever becomes of those values.
  * A revert removes the tokens but not the twins, so the commit before it is read too. So are the heads of main and of
  * the branches that the sides were forked from, which may have merged both.
  * If one side has two rows of a class, the class is ignored.
  *
- * Only rows in which the sides differ are read. Memory grows with the twins among nodes. Edges of one class have the same
- * endpoints, so edges count only between nodes of the **focus**: the endpoints of those that the source has changed.
+ * Only rows in which the sides differ are read. Memory grows with the twins among nodes, and with the paths that MERGE has
+ * made. Edges of one class have the same endpoints, so edges count only between nodes of the **focus**: the endpoints of those
+ * that the source has changed.
  */
 #ifndef ADAPTERS_MERGE_MERGE_TWINS_H
 #define ADAPTERS_MERGE_MERGE_TWINS_H
@@ -83,11 +84,24 @@ static inline st_diff_rows *mrg_twin_rows(const mrg_twins *all, uint32_t side, u
     return &all->rows[(size_t)type * all->side_count + side];
 }
 
-static inline st_row_set **mrg_added_rows(const mrg_twins *all, uint32_t side, uint32_t type)
+static inline uint32_t mrg_other_side(uint32_t side) /* of the target and the source */
+{
+    return side == MRG_TARGET ? MRG_SOURCE : MRG_TARGET;
+}
+
+static inline size_t mrg_side_slot(uint32_t side, uint32_t type) /* in an array like mrg_twins.added */
 {
     PF_ASSERT(side < MRG_ANCESTORS);
-    return &all->added[(size_t)type * MRG_ANCESTORS + side];
+    return (size_t)type * MRG_ANCESTORS + side;
 }
+
+static inline st_row_set **mrg_added_rows(const mrg_twins *all, uint32_t side, uint32_t type)
+{
+    return &all->added[mrg_side_slot(side, type)];
+}
+
+uint64_t mrg_count_added(const mrg_twins *all, uint32_t side, bool edges);
+void mrg_free_side_sets(const mrg_twins *all, st_row_set **sets); /* such an array and its sets; NULL allowed */
 
 /* The hash of a value together with the row's endpoints. */
 static inline uint64_t mrg_between(const mrg_identity *row, uint64_t value)
@@ -100,6 +114,12 @@ static inline uint64_t mrg_between_reversed(const mrg_identity *row, uint64_t va
     return mrg_between(&(mrg_identity){.ends = {row->ends[1], row->ends[0]}}, value);
 }
 
+/* The same for both directions, and different from mrg_between for either. */
+static inline uint64_t mrg_between_either(const mrg_identity *row, uint64_t value)
+{
+    return mrg_between(row, value) + mrg_between_reversed(row, 1);
+}
+
 sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret_reader, sluice_error *err);
 /* The element is valid until the next call. */
 sluice_status mrg_twin_element(mrg_twins *all, mrg_ref row, mrg_element *ret_element, sluice_error *err);
@@ -107,9 +127,11 @@ sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identi
 typedef sluice_status mrg_visit_fn(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err);
 sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_row_set *places, mrg_visit_fn *each,
                         void *context, sluice_error *err);
+/* Is another side known to have a twin of the row with this name? It reads nothing, so a row may be neither paired nor new. */
+bool mrg_is_paired(const mrg_twins *all, uint32_t side, uint64_t name);
 sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err);
 sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err); /* two new rows */
-/* Warns that rows of the type stay apart although they may be twins. The first reason is kept. */
+/* Warns that rows of the type could not be paired, although they may be twins. The first reason is kept. */
 void mrg_doubt(const mrg_twins *all, uint32_t type, const char *reason);
 
 /* merge_match.c: fuses the new nodes, or the new edges. */

@@ -20,7 +20,7 @@ static const op_field fields[] = {
     {"rule", 0, OP_LIST, "[LABEL.]P=RULE",
      "if both sides changed this property, take ours, theirs, min, max or the sum of their changes (repeatable)", 0},
     {"pair", 0, OP_LIST, "LABEL[.P,...]",
-     "in an open graph, unite new nodes or relationships that agree in these properties (repeatable)", 0},
+     "unite new nodes or relationships that agree in these properties (repeatable)", 0},
     {"delete-source", 0, OP_FLAG, NULL, "delete the merged branch, unless it has changed since", 0},
     OP_DRY_RUN_FIELD,
     OP_POOL_WORKERS_FIELD,
@@ -139,13 +139,19 @@ static void fill_sink(op_merge_sink *sink, sluice_status status, const co_merge_
     }
 }
 
+static void print_each(op_call *call, const pf_buffer *warnings)
+{
+    const char *texts = (const char *)warnings->data;
+    for (size_t at = 0; at < warnings->length; at += strlen(texts + at) + 1)
+        op_note(call, "warning: %s", texts + at);
+}
+
 static void print_warnings(op_call *call, const co_merge_result *result)
 {
-    const char *texts = (const char *)result->remaining.data;
+    print_each(call, &result->similar);
     if (result->warning[0])
         op_note(call, "warning: %s", result->warning);
-    for (size_t at = 0; at < result->remaining.length; at += strlen(texts + at) + 1)
-        op_note(call, "warning: %s", texts + at);
+    print_each(call, &result->remaining);
 }
 
 static sluice_status run_merge(op_call *call, sluice_error *err)

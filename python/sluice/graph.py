@@ -648,7 +648,7 @@ class Graph:
         """Merges a branch into another (default: main), as one commit, or raises MergeConflict.
 
         dry_run=True gives the same outcome, counts or conflicts, and changes nothing.
-        `pair` names what identifies new rows of an open graph, such as "KNOWS" or "Person.name".
+        `pair` names what identifies new rows without a declared key, such as "KNOWS" or "Person.name".
         `rules` settles properties that both sides changed, such as {"mentions": "sum", "Person.created": "min"}. The
         rules are "ours", "theirs", "min", "max" and "sum", and they override those of the target's schema.
         """

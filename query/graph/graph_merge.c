@@ -1,4 +1,4 @@
-/* See graph_merge.h. Both functions do nothing in a closed schema. */
+/* See graph_merge.h. */
 #include "query/graph/graph_merge.h"
 #include "query/graph/graph_impl.h"
 
@@ -7,7 +7,8 @@ sluice_status qy_graph_sum_terms(qy_graph *graph, qy_ref element, qy_value prope
 {
     qy_value labels, stored;
     *ret_sum = 0;
-    if (!graph->schema->open)
+    const st_type_def *type = qy_table_of(graph, element)->type;
+    if (!graph->schema->open && !st_has_generated_key(type) && !qy_is_keyless(type)) /* it can have no twin */
         return SLUICE_OK;
     pf_arena_reset(&graph->scratch);
     PF_TRY(qy_row_labels(graph, element, &graph->scratch, &labels, err));
@@ -30,11 +31,11 @@ sluice_status qy_graph_record_pattern(qy_graph *graph, qy_ref element, uint64_t 
     const qy_table *table = qy_table_of(graph, element);
     uint64_t place = QY_NO_ROW;
     PF_ASSERT(element.id & QY_NEW_ROW);
-    if (!graph->schema->open || !st_has_generated_key(table->type) || (link && link->count > ST_LINKS_MAX))
+    if (!st_has_generated_key(table->type) || (link && link->count > ST_LINKS_MAX))
         return SLUICE_OK;
     do {
-        const uint64_t id =
-            link ? st_link_id(sum, *link) : st_pattern_id(sum, graph->next_id++) | (undirected ? ST_ID_UNDIRECTED : 0);
+        const uint64_t id = link ? st_link_id(sum, *link, undirected)
+                                 : st_pattern_id(sum, graph->next_id++) | (undirected ? ST_ID_UNDIRECTED : 0);
         PF_TRY(qy_put_cell(graph, element, (int)table->type->key[0], qy_integer((int64_t)id), err));
         PF_TRY(qy_locate_same_key(graph, element, &place, err));
         PF_TRY(qy_graph_step(graph, err));

@@ -11,7 +11,7 @@
  * | a **link**: a relationship with a new node   | its terms, and those of its new endpoints   | mark, links, position, ends  |
  * | a new node of a path                         | random                                      | random                       |
  *
- * This is a stored format.
+ * The lowest bit of a link's mark is clear if its pattern has no direction. This is a stored format.
  */
 #ifndef STORE_SCHEMA_PATTERN_IDS_H
 #define STORE_SCHEMA_PATTERN_IDS_H
@@ -22,8 +22,9 @@
 
 #define ST_PROPERTY_TWINS "_twins" /* hidden, list<int64>?: the rows that merges have fused with this one */
 
-#define ST_LINKS_MAX 63u /* of a pattern; with more, they get random ids */
-#define ST_LINK_MARK UINT64_C(0x1B5A7)
+#define ST_LINKS_MAX     63u /* of a pattern; with more, they get random ids */
+#define ST_LINK_MARK     UINT64_C(0x1B5A7)
+#define ST_LINK_DIRECTED (UINT64_C(1) << 14) /* the lowest bit of the mark */
 
 #define ST_ID_UNDIRECTED (UINT64_C(1) << 29) /* the pattern matches a relationship in either direction */
 
@@ -49,10 +50,15 @@ static inline uint64_t st_pattern_id(uint64_t sum, uint64_t random)
     return (uint64_t)(uint32_t)~sum << 31 | (random & (ST_ID_UNDIRECTED - 1));
 }
 
-static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link)
+static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link, bool undirected)
 {
-    return st_pattern_id(sum, 0) | ST_LINK_MARK << 14 | link.count << 8 | link.position << 2 |
-           (unsigned)link.creates[1] << 1 | (unsigned)link.creates[0];
+    return st_pattern_id(sum, 0) | (ST_LINK_MARK << 14 ^ (undirected ? ST_LINK_DIRECTED : 0)) | link.count << 8 |
+           link.position << 2 | (unsigned)link.creates[1] << 1 | (unsigned)link.creates[0];
+}
+
+static inline uint64_t st_link_directed(uint64_t id) /* the id of that link in a pattern with a direction */
+{
+    return id | ST_LINK_DIRECTED;
 }
 
 static inline uint32_t st_id_fingerprint(uint64_t id) /* the low half of the sum */
@@ -69,7 +75,13 @@ static inline bool st_id_may_have_pattern(uint64_t id)
 static inline bool st_id_may_be_link(uint64_t id, st_pattern_link *ret_link)
 {
     *ret_link = (st_pattern_link){id >> 8 & ST_LINKS_MAX, id >> 2 & ST_LINKS_MAX, {id & 1, id >> 1 & 1}};
-    return (id >> 14 & 0x1FFFF) == ST_LINK_MARK && (id & 3) != 0;
+    return (st_link_directed(id) >> 14 & 0x1FFFF) == ST_LINK_MARK && (id & 3) != 0;
+}
+
+static inline bool st_id_is_undirected(uint64_t id) /* of a relationship, if it has a pattern */
+{
+    return st_id_may_be_link(id, &(st_pattern_link){0}) ? !(id & ST_LINK_DIRECTED)
+                                                        : st_id_may_have_pattern(id) && (id & ST_ID_UNDIRECTED) != 0;
 }
 
 #endif

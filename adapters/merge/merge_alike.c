@@ -1,0 +1,356 @@
+/*
+ * The warnings about new rows that look alike but stay apart (merge_match.h). Besides the proposals that were not fused,
+ * these are rows without a unique value that share a label or relationship type and, for edges, their endpoints:
+ *
+ * | likeness | the rows                                                                                              |
+ * |----------|-------------------------------------------------------------------------------------------------------|
+ * | EQUAL    | have the same properties. Nodes must have some                                                        |
+ * | AGREEING | alone have one value of a property. For nodes it must be a property that names them                   |
+ * | PARALLEL | are the only edges there. In a type without a key there may be more, since no MERGE can be recognized |
+ *
+ * Only EQUAL counts for two rows that MERGE made, because their patterns say that they differ. Nothing counts for rows that a
+ * pattern of the caller distinguishes.
+ *
+ * There is one warning for each label. It suggests the properties in which all its look-alikes agree, so that this `--pair`
+ * unites them all. Nodes that agree in none of those begin another suggestion.
+ */
+#include "adapters/merge/merge_match.h"
+#include "adapters/merge/merge_tally.h"
+#include <stdio.h>
+#include <strings.h>
+
+#define SUGGESTIONS_MAX 20u
+
+typedef enum likeness { EQUAL, AGREEING, PARALLEL, LIKENESSES } likeness;
+
+typedef struct suggestion {
+    mrg_named pair; /* without a property, it is of no use for nodes */
+    mrg_obstacle obstacle;
+    bool is_fallback; /* it stands only for several parallel edges, and yields to another for its type */
+} suggestion;
+
+typedef struct mrg_advice {
+    PF_ARRAY(suggestion) suggestions;
+    bool has_more;
+    bool *warned; /* per type */
+} mrg_advice;
+
+void mrg_advice_free(mrg_advice *advice)
+{
+    if (!advice)
+        return;
+    PF_ARRAY_FREE(&advice->suggestions);
+    free(advice->warned);
+    free(advice);
+}
+
+static sluice_status begin_advice(mrg_matcher *m, sluice_error *err)
+{
+    if (m->advice)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(m->advice, 1, err));
+    return PF_NEW(m->advice->warned, m->all->schema->type_count, err);
+}
+
+/* ---- suggestions ---- */
+
+typedef struct agreement { /* of two rows */
+    mrg_element shared;    /* the labels and properties that both have */
+    bool is_complete;      /* neither has another property */
+} agreement;
+
+static sluice_status find_agreement(mrg_twins *all, const mrg_ref rows[MRG_ANCESTORS], agreement *ret,
+                                    sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    mrg_element ours, theirs;
+    size_t unshared = 0;
+    PF_TRY(mrg_twin_element(all, rows[MRG_TARGET], &ours, err));
+    PF_TRY(mrg_twin_reader(all, rows[MRG_SOURCE], &reader, err));
+    PF_TRY(mrg_element_read(&all->room, reader, NULL, rows[MRG_SOURCE].place, &theirs, err));
+    *ret = (agreement){.shared = {.items = ours.items}};
+    for (size_t i = 0; i < theirs.count; i++)
+        unshared += theirs.items[i].kind == MRG_PROPERTY;
+    for (size_t i = 0; i < ours.count && ours.items[i].kind != MRG_TWIN; i++) {
+        const mrg_item own = ours.items[i], *other = mrg_element_find(&theirs, own.kind, own.name.bytes);
+        uint64_t terms[2] = {0, 1};
+        if (other) {
+            PF_TRY(mrg_item_term(&all->room, &own, &terms[0], err));
+            PF_TRY(mrg_item_term(&all->room, other, &terms[1], err));
+        }
+        if (own.kind == MRG_PROPERTY)
+            unshared = terms[0] == terms[1] ? unshared - 1 : unshared + 1;
+        if (terms[0] == terms[1])
+            ret->shared.items[ret->shared.count++] = own;
+    }
+    ret->is_complete = unshared == 0;
+    return SLUICE_OK;
+}
+
+static mrg_named name_agreement(const agreement *rows, bool edges)
+{
+    mrg_named pair = {.count = 1};
+    bool is_cut = false;
+    for (size_t i = 0; i < rows->shared.count; i++) {
+        const mrg_item *item = &rows->shared.items[i];
+        const bool fits = item->name.length < sizeof *pair.names && pair.count <= ST_KEY_MEMBERS_MAX;
+        if (item->kind == MRG_LABEL ? i == 0 : fits)
+            (void)snprintf(pair.names[item->kind == MRG_LABEL ? 0 : pair.count++], sizeof *pair.names, "%s",
+                           (const char *)item->name.bytes);
+        is_cut |= item->kind == MRG_PROPERTY && !fits;
+    }
+    pair.all_properties = rows->is_complete && (is_cut || (!edges && pair.count == 1));
+    pair.count = pair.all_properties ? 1 : pair.count;
+    return pair;
+}
+
+/* Drops the properties in which these rows differ, unless the pattern would then be of no use. */
+static bool widen_pair(mrg_named *pair, const agreement *rows, bool edges)
+{
+    uint32_t count = 1;
+    if (pair->names[0][0] && !mrg_element_find(&rows->shared, MRG_LABEL, pair->names[0]))
+        return false;
+    if (pair->all_properties)
+        return rows->is_complete;
+    for (uint32_t i = 1; i < pair->count; i++)
+        if (mrg_element_find(&rows->shared, MRG_PROPERTY, pair->names[i]))
+            memmove(pair->names[count++], pair->names[i], sizeof *pair->names);
+    if (count == 1 && !edges)
+        return false;
+    pair->count = count;
+    return true;
+}
+
+static bool is_usable(const mrg_named *pair, bool edges)
+{
+    return edges || pair->count > 1 || pair->all_properties;
+}
+
+static bool suggests_label(const mrg_advice *advice, const char *label, bool fallbacks)
+{
+    for (size_t i = 0; i < advice->suggestions.count; i++)
+        if (advice->suggestions.items[i].is_fallback == fallbacks &&
+            strcmp(advice->suggestions.items[i].pair.names[0], label) == 0)
+            return true;
+    return false;
+}
+
+static sluice_status suggest(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_obstacle obstacle, bool is_fallback,
+                             sluice_error *err)
+{
+    agreement common;
+    bool named, agree;
+    PF_TRY(mrg_compare_named(m, rows, &named, &agree, err));
+    if (named && !agree)
+        return SLUICE_OK;
+    PF_TRY(begin_advice(m, err));
+    mrg_advice *advice = m->advice;
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
+        const st_type_def *type = &m->all->schema->types[rows[side].type];
+        advice->warned[rows[side].type] |= !type->shared;
+        obstacle = mrg_is_keyless(type) ? MRG_NO_KEY : obstacle;
+    }
+    PF_TRY(find_agreement(m->all, rows, &common, err));
+    for (size_t i = 0; i < advice->suggestions.count; i++)
+        if (advice->suggestions.items[i].is_fallback == is_fallback &&
+            widen_pair(&advice->suggestions.items[i].pair, &common, m->edges))
+            return SLUICE_OK;
+    suggestion added = {name_agreement(&common, m->edges), obstacle, is_fallback};
+    added.is_fallback |= !is_usable(&added.pair, m->edges);
+    if (added.is_fallback && suggests_label(advice, added.pair.names[0], true))
+        return SLUICE_OK;
+    advice->has_more |= advice->suggestions.count == SUGGESTIONS_MAX;
+    return advice->has_more ? SLUICE_OK : PF_ARRAY_PUSH(&advice->suggestions, err, added);
+}
+
+sluice_status mrg_advise(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_obstacle obstacle, sluice_error *err)
+{
+    return suggest(m, rows, obstacle, false, err);
+}
+
+/* ---- warnings ---- */
+
+static sluice_status put_warning(const mrg_matcher *m, const suggestion *each, pf_buffer *out, sluice_error *err)
+{
+    static const char *const reasons[] = {
+        [MRG_NO_PATTERN] = "they record no common MERGE",
+        [MRG_NO_KEY] = "the type has no key, so it does not record whether MERGE made them",
+        [MRG_TOO_WIDE] = "they have too many properties to tell whether one MERGE pattern made them",
+        [MRG_AMBIGUOUS] = "a MERGE matches them in more than one way",
+        [MRG_OPPOSITE] = "an undirected MERGE matches one that has the opposite direction"};
+    const char *label = each->pair.names[0];
+    PF_ASSERT(each->obstacle != MRG_NO_OBSTACLE);
+    PF_TRY(pf_buffer_append_format(out, err, "both branches added similar %s%s, and all are kept: %s; ",
+                                   *label ? "rows to " : "nodes", label, reasons[each->obstacle]));
+    if (!is_usable(&each->pair, m->edges))
+        return pf_buffer_append_text(out, "they agree in no property, so --pair cannot unite them", err);
+    PF_TRY(pf_buffer_append_format(
+        out, err, "the option pair unites such rows%s: --pair ",
+        m->all->job->options->dry_run ? "" : " if you repeat the merge on a branch from the commit before it"));
+    return mrg_named_format(&each->pair, out, err);
+}
+
+static sluice_status put_warnings(const mrg_matcher *m, sluice_error *err)
+{
+    const mrg_advice *advice = m->advice;
+    pf_buffer *out = &m->all->job->result->similar;
+    for (size_t i = 0; i < advice->suggestions.count; i++) {
+        const suggestion *each = &advice->suggestions.items[i];
+        if (each->is_fallback && suggests_label(advice, each->pair.names[0], false))
+            continue;
+        PF_TRY(put_warning(m, each, out, err));
+        PF_TRY(pf_buffer_append(out, "", 1, err));
+    }
+    static const char more[] = "both branches added further similar rows, which are listed once those above are paired";
+    return advice->has_more ? pf_buffer_append(out, more, sizeof more, err) : SLUICE_OK;
+}
+
+/* ---- finding look-alikes ---- */
+
+/* `Person.name`, `Person.person_id` or `Person.personId`. */
+static bool is_naming_property(const char *label, const char *name)
+{
+    static const char *const usual[] = {"id",    "uid", "uuid", "key",  "name", "title",
+                                        "email", "url", "uri",  "code", "sku",  "slug"};
+    if (strncasecmp(name, label, strlen(label)) == 0 && name[strlen(label)])
+        name += strlen(label) + (name[strlen(label)] == '_');
+    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++)
+        if (strcasecmp(name, usual[i]) == 0)
+            return true;
+    return false;
+}
+
+/* A usual name; an id if there is one. If both sides have replaced rows, the first column will do. */
+static const mrg_item *find_naming_item(const mrg_twins *all, const st_type_def *type, const mrg_element *node,
+                                        const char *label)
+{
+    const mrg_item *found = NULL;
+    for (const mrg_item *item = node->items; item < node->items + node->count; item++) {
+        const char *name = item->name.bytes;
+        if (item->kind == MRG_PROPERTY && is_naming_property(label, name) &&
+            (!found || strcasecmp(name + item->name.length - 2, "id") == 0))
+            found = item;
+    }
+    for (uint32_t i = 0; i < type->property_count && !found && all->deletes[MRG_TARGET] && all->deletes[MRG_SOURCE];
+         i++)
+        found = mrg_element_find(node, MRG_PROPERTY, type->properties[i].name);
+    return found;
+}
+
+static sluice_status claim_likeness(mrg_tally *tally, const mrg_identity *row, uint64_t sum, likeness kind,
+                                    sluice_error *err)
+{
+    return mrg_claim(tally, (mrg_between(row, sum) >> 2) * LIKENESSES + kind, err);
+}
+
+static sluice_status claim_edge(mrg_tally *tally, mrg_matcher *m, mrg_ref row, const mrg_identity *edge,
+                                sluice_error *err)
+{
+    m->terms.list.count = 0;
+    PF_TRY(mrg_add_terms(&m->terms, row, MRG_OWN, err));
+    const mrg_term *terms = m->terms.list.items;
+    PF_ALWAYS(m->terms.list.count > 0 && terms[0].is_label);
+    uint64_t sum = terms[0].value;
+    for (size_t i = 1; i < m->terms.list.count; i++) {
+        sum += terms[i].value;
+        PF_TRY(claim_likeness(tally, edge, terms[0].value + terms[i].value, AGREEING, err));
+    }
+    PF_TRY(claim_likeness(tally, edge, sum, EQUAL, err));
+    return claim_likeness(tally, edge, terms[0].value, PARALLEL, err);
+}
+
+static sluice_status claim_node(mrg_tally *tally, mrg_twins *all, mrg_ref row, const mrg_identity *identity,
+                                sluice_error *err)
+{
+    mrg_element node;
+    uint64_t properties = 0, term;
+    size_t labels = 0;
+    PF_TRY(mrg_twin_element(all, row, &node, err));
+    for (size_t i = 0; i < node.count && node.items[i].kind != MRG_TWIN; i++) {
+        PF_TRY(mrg_item_term(&all->room, &node.items[i], &term, err));
+        labels += node.items[i].kind == MRG_LABEL;
+        properties += node.items[i].kind == MRG_PROPERTY ? term : 0;
+    }
+    for (size_t i = 0; properties != 0 && (i < labels || i == 0); i++) {
+        const char *label = labels > 0 ? node.items[i].name.bytes : "";
+        const uint64_t scope = pf_xxh64_of(label, strlen(label));
+        const mrg_item *naming = find_naming_item(all, identity->reader->type, &node, label);
+        PF_TRY(claim_likeness(tally, identity, scope + properties, EQUAL, err));
+        if (!naming)
+            continue;
+        PF_TRY(mrg_item_term(&all->room, naming, &term, err));
+        PF_TRY(claim_likeness(tally, identity, scope + term, AGREEING, err));
+    }
+    return SLUICE_OK;
+}
+
+/* With one merge base, nearly all added rows are new, and are checked only when they meet. */
+static sluice_status claim_row(mrg_tally *tally, void *context, mrg_ref row, const mrg_identity *identity,
+                               sluice_error *err)
+{
+    mrg_matcher *m = context;
+    bool is_new = !mrg_is_paired(m->all, row.side, identity->name);
+    if (is_new && m->all->job->ancestor_count > 1)
+        PF_TRY(mrg_is_new(m->all, row, &is_new, err));
+    if (!is_new)
+        return SLUICE_OK;
+    return m->edges ? claim_edge(tally, m, row, identity, err) : claim_node(tally, m->all, row, identity, err);
+}
+
+static sluice_status are_new(mrg_twins *all, const mrg_ref rows[MRG_ANCESTORS], bool *ret_new, sluice_error *err)
+{
+    PF_TRY(mrg_is_new(all, rows[MRG_TARGET], ret_new, err));
+    return *ret_new ? mrg_is_new(all, rows[MRG_SOURCE], ret_new, err) : SLUICE_OK;
+}
+
+static sluice_status judge_likeness(void *context, const mrg_meeting *meeting, sluice_error *err)
+{
+    mrg_matcher *m = context;
+    const likeness kind = (likeness)(meeting->hash % LIKENESSES);
+    const bool is_crowd = kind != EQUAL && (meeting->counts[MRG_TARGET] > 1 || meeting->counts[MRG_SOURCE] > 1);
+    bool both_new = false, both_merged = kind != EQUAL;
+    if (is_crowd && !(kind == PARALLEL && mrg_is_keyless(&m->all->schema->types[meeting->rows[MRG_TARGET].type])))
+        return SLUICE_OK;
+    for (uint32_t side = 0; side < MRG_ANCESTORS && both_merged; side++)
+        PF_TRY(mrg_was_merged(m, meeting->rows[side], &both_merged, err));
+    if (!both_merged)
+        PF_TRY(are_new(m->all, meeting->rows, &both_new, err));
+    return both_new ? suggest(m, meeting->rows, MRG_NO_PATTERN, is_crowd, err) : SLUICE_OK;
+}
+
+static sluice_status add_identified(void *context, mrg_ref row, uint64_t hash, sluice_error *err)
+{
+    st_row_set **places = (st_row_set **)context + mrg_side_slot(row.side, row.type);
+    (void)hash;
+    if (!*places)
+        PF_TRY(st_row_set_new(places, err));
+    return st_row_set_add(*places, row.place, err);
+}
+
+static sluice_status find_alike(mrg_matcher *m, st_row_set **identified, sluice_error *err)
+{
+    const mrg_tally_plan plan = {m->edges, m->smaller, identified, m->advice->warned, claim_row, judge_likeness, m};
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
+        PF_TRY(mrg_visit_unique(m, side, add_identified, identified, err));
+    /* A type that has a warning from one part of the join is not read for the others. */
+    memset(m->advice->warned, 0, m->all->schema->type_count * sizeof *m->advice->warned);
+    return mrg_tally_run(m->all, &plan, err);
+}
+
+sluice_status mrg_warn_of_alike(mrg_matcher *m, sluice_error *err)
+{
+    st_row_set **identified = NULL;
+    PF_TRY(begin_advice(m, err));
+    for (size_t i = 0; i < m->doubts.count; i++) {
+        const mrg_proposal *doubt = &m->doubts.items[i];
+        bool both_new = false;
+        PF_TRY(are_new(m->all, doubt->rows, &both_new, err));
+        if (both_new)
+            PF_TRY(mrg_advise(m, doubt->rows, doubt->obstacle, err));
+    }
+    PF_TRY(PF_NEW(identified, mrg_side_slot(0, m->all->schema->type_count), err));
+    const sluice_status status = find_alike(m, identified, err);
+    mrg_free_side_sets(m->all, identified);
+    PF_TRY(status);
+    return put_warnings(m, err);
+}

@@ -1,0 +1,193 @@
+/*
+ * Twins that two differently spelled MERGEs have made (step 6 of merge_match.h), and the proposals of steps 6 and 7.
+ *
+ * The pattern of each side's new rows is matched against all rows that the other side has added, as if that MERGE ran
+ * there. The pattern of a link counts for its relationship alone, once the nodes are paired.
+ *
+ * | the pattern matches                                        | the rows                                         |
+ * |------------------------------------------------------------|--------------------------------------------------|
+ * | one row, which MERGE made                                  | are proposed as twins                            |
+ * | one row that a load or CREATE made                         | stay two, with a warning                         |
+ * | several rows                                               | stay apart, with a warning                       |
+ * | a directed MERGE of the source, against the target's arrow | stay two, with a warning: a twin would lose its  |
+ * |                                                            | direction, because the target is never rewritten |
+ */
+#include "adapters/merge/merge_match.h"
+#include "adapters/merge/merge_tally.h"
+
+#define DOUBTS_MAX 16384u /* that wait for a later step to resolve them; further ones are warned of at once */
+
+/* ---- proposals ---- */
+
+static sluice_status read_pattern(mrg_matcher *m, mrg_ref row, mrg_pattern *ret_pattern, sluice_error *err)
+{
+    mrg_identity identity;
+    PF_TRY(mrg_identify(m->all, row, &identity, err));
+    return mrg_read_pattern(&m->terms, row, &identity, ret_pattern, err);
+}
+
+sluice_status mrg_was_merged(mrg_matcher *m, mrg_ref row, bool *ret_was, sluice_error *err)
+{
+    const st_row_set *made = m->path_nodes ? m->path_nodes[mrg_side_slot(row.side, row.type)] : NULL;
+    mrg_pattern pattern = {.found = made && st_row_set_contains(made, row.place)};
+    if (!pattern.found)
+        PF_TRY(read_pattern(m, row, &pattern, err));
+    *ret_was = pattern.found;
+    return SLUICE_OK;
+}
+
+static sluice_status add_doubt(mrg_matcher *m, const mrg_proposal *doubt, sluice_error *err)
+{
+    return m->doubts.count < DOUBTS_MAX ? PF_ARRAY_PUSH(&m->doubts, err, *doubt)
+                                        : mrg_advise(m, doubt->rows, doubt->obstacle, err);
+}
+
+sluice_status mrg_propose(mrg_matcher *m, mrg_ref a, mrg_ref b, mrg_obstacle obstacle, sluice_error *err)
+{
+    mrg_proposal proposal = {.obstacle = obstacle};
+    PF_ASSERT(a.side == mrg_other_side(b.side));
+    proposal.rows[a.side] = a;
+    proposal.rows[b.side] = b;
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
+        mrg_identity identity;
+        bool is_new = false;
+        PF_TRY(mrg_is_new(m->all, proposal.rows[side], &is_new, err));
+        if (!is_new)
+            return SLUICE_OK;
+        PF_TRY(mrg_identify(m->all, proposal.rows[side], &identity, err));
+        proposal.names[side] = identity.name;
+    }
+    return obstacle == MRG_NO_OBSTACLE ? PF_ARRAY_PUSH(&m->proposals, err, proposal) : add_doubt(m, &proposal, err);
+}
+
+/* Marks the proposals that give a row different twins. `first` maps a row's name to its first proposal. */
+static sluice_status mark_competing(mrg_matcher *m, pf_number_map *first, sluice_error *err)
+{
+    mrg_proposal *all = m->proposals.items;
+    for (unsigned round = 0; round < 2; round++) /* the second spreads the marks of the first proposals */
+        for (size_t i = 0; i < MRG_ANCESTORS * m->proposals.count; i++) {
+            mrg_proposal *own = &all[i / MRG_ANCESTORS];
+            const uint32_t side = i % MRG_ANCESTORS, other = mrg_other_side(side);
+            PF_TRY(pf_number_map_add(first, own->names[side], i / MRG_ANCESTORS, err));
+            mrg_proposal *rival = &all[pf_number_map_find(first, own->names[side])];
+            if (rival->names[other] != own->names[other] || rival->obstacle != MRG_NO_OBSTACLE)
+                own->obstacle = rival->obstacle = MRG_AMBIGUOUS;
+        }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_settle_proposals(mrg_matcher *m, sluice_error *err)
+{
+    pf_number_map first = {0};
+    size_t fused = 0;
+    const sluice_status status = mark_competing(m, &first, err);
+    pf_number_map_free(&first);
+    PF_TRY(status);
+    for (size_t i = 0; i < m->proposals.count; i++) {
+        const mrg_proposal proposal = m->proposals.items[i];
+        PF_TRY(mrg_step(m->all->job, m->all->steps++, err));
+        if (proposal.obstacle != MRG_NO_OBSTACLE) {
+            PF_TRY(add_doubt(m, &proposal, err));
+        } else if (!mrg_is_paired(m->all, MRG_TARGET, proposal.names[MRG_TARGET])) { /* both sides may propose it */
+            PF_TRY(mrg_fuse(m->all, proposal.rows[MRG_TARGET], proposal.rows[MRG_SOURCE], err));
+            m->proposals.items[fused++] = proposal;
+        }
+    }
+    m->proposals.count = fused;
+    return SLUICE_OK;
+}
+
+/* ---- the patterns of one side against the rows of the other ---- */
+
+typedef struct pattern_search {
+    mrg_matcher *m;
+    uint32_t side; /* of the patterns */
+    mrg_shapes shapes;
+    bool has_undirected;
+} pattern_search;
+
+static sluice_status claim_pattern(mrg_tally *tally, pattern_search *search, mrg_ref row, const mrg_identity *identity,
+                                   sluice_error *err)
+{
+    mrg_terms *terms = &search->m->terms;
+    mrg_pattern pattern;
+    uint64_t sum = 0;
+    if (mrg_is_paired(search->m->all, row.side, identity->name))
+        return SLUICE_OK;
+    PF_TRY(mrg_read_pattern(terms, row, identity, &pattern, err));
+    if (!pattern.found)
+        return SLUICE_OK;
+    for (size_t i = 0; i < terms->list.count; i++) {
+        mrg_term *term = &terms->list.items[i];
+        term->in_pattern &= term->end == MRG_OWN;
+        sum += term->in_pattern ? term->value : 0;
+    }
+    PF_TRY(mrg_shapes_add(&search->shapes, terms, err));
+    search->has_undirected |= pattern.undirected;
+    return mrg_claim(tally, (pattern.undirected ? mrg_between_either : mrg_between)(identity, sum), err);
+}
+
+static sluice_status claim_matches(mrg_tally *tally, void *context, mrg_ref row, const mrg_identity *identity,
+                                   sluice_error *err)
+{
+    pattern_search *search = context;
+    mrg_terms *terms = &search->m->terms;
+    if (row.side == search->side)
+        return claim_pattern(tally, search, row, identity, err);
+    terms->list.count = 0;
+    PF_TRY(mrg_add_terms(terms, row, MRG_OWN, err));
+    PF_TRY(mrg_shapes_apply(&search->shapes, terms, err));
+    for (size_t i = 0; i < search->shapes.sums.count; i++) {
+        PF_TRY(mrg_claim(tally, mrg_between(identity, search->shapes.sums.items[i]), err));
+        if (search->has_undirected)
+            PF_TRY(mrg_claim(tally, mrg_between_either(identity, search->shapes.sums.items[i]), err));
+    }
+    return SLUICE_OK;
+}
+
+/* Of edges that an undirected pattern has matched. Step 3 pairs no opposite edges, so the caller's patterns count here. */
+static sluice_status check_direction(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_obstacle *obstacle,
+                                     sluice_error *err)
+{
+    mrg_identity ours, theirs;
+    bool named, agree;
+    PF_TRY(mrg_identify(m->all, rows[MRG_TARGET], &ours, err));
+    PF_TRY(mrg_identify(m->all, rows[MRG_SOURCE], &theirs, err));
+    if (ours.ends[0] == theirs.ends[0])
+        return SLUICE_OK;
+    if (*obstacle == MRG_NO_OBSTACLE && !st_id_is_undirected(theirs.id))
+        *obstacle = MRG_OPPOSITE;
+    PF_TRY(mrg_compare_named(m, rows, &named, &agree, err));
+    *obstacle = agree ? MRG_NO_OBSTACLE : *obstacle;
+    return SLUICE_OK;
+}
+
+static sluice_status judge_match(void *context, const mrg_meeting *meeting, sluice_error *err)
+{
+    const pattern_search *search = context;
+    const uint32_t matched = mrg_other_side(search->side);
+    bool was_merged = false;
+    if (meeting->paired[matched])
+        return SLUICE_OK;
+    PF_TRY(mrg_was_merged(search->m, meeting->rows[matched], &was_merged, err));
+    mrg_obstacle obstacle = was_merged ? MRG_NO_OBSTACLE : MRG_NO_PATTERN;
+    if (meeting->counts[MRG_TARGET] > 1 || meeting->counts[MRG_SOURCE] > 1)
+        obstacle = MRG_AMBIGUOUS;
+    if (search->has_undirected)
+        PF_TRY(check_direction(search->m, meeting->rows, &obstacle, err));
+    return mrg_propose(search->m, meeting->rows[MRG_TARGET], meeting->rows[MRG_SOURCE], obstacle, err);
+}
+
+sluice_status mrg_match_patterns(mrg_matcher *m, sluice_error *err)
+{
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
+        pattern_search search = {.m = m, .side = side};
+        const mrg_tally_plan plan = {m->edges, side, .claim = claim_matches, .judge = judge_match, .context = &search};
+        const sluice_status status = mrg_tally_run(m->all, &plan, err);
+        mrg_shapes_free(&search.shapes);
+        PF_TRY(status);
+    }
+    PF_TRY(mrg_settle_proposals(m, err));
+    PF_ARRAY_FREE(&m->proposals);
+    return SLUICE_OK;
+}
