@@ -7,6 +7,7 @@
 #include "cli/error.h"
 #include "cli/output.h"
 #include "cli/shell.h"
+#include "cli/shell_sql.h"
 #include "cli/words.h"
 #include "ops/query/sql.h"
 #include "ops/query/sql_text.h"
@@ -196,6 +197,8 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
     if (strcmp(statement, "-") == 0) /* the command would read standard input */
         statement = "- ";
     PF_TRY(run_command(shell, is_sql(text) ? "sql" : "query", NULL, SHELL_SETTINGS, statement, err));
+    if (shell->run->exit_status != 0 && !is_sql(text))
+        cli_shell_hint_at_sql(text);
     if (shell->held.graph && shell->run->exit_status != 0) /* the others must not commit without it */
         op_transaction_abort(shell->held.transaction);
     (void)snprintf(took, sizeof took, "time: %.1f ms", (double)(pf_monotonic_ns() - began) / 1e6);

@@ -135,13 +135,15 @@ static sluice_status render_schema_change(cli_run *run, const st_node *result, s
     return cli_render(run, op_member(result, "steps") ? plan : applied, result, err);
 }
 
-const cli_command cli_schema = {.name = "schema",
-                                .operands = "show|plan|apply GRAPH [FILE]",
-                                .summary = "Print the schema, or plan or apply a change to it.",
-                                .least = 2,
-                                .most = 3,
-                                .forms = {{&op_schema_show_def, .operands = "GRAPH", .lenient = true},
-                                          {&op_schema_plan_def, .operands = "GRAPH FILE", .instead = "merge-rule",
-                                           .lenient = true, .render = render_schema_change},
-                                          {&op_schema_apply_def, .operands = "GRAPH FILE", .instead = "merge-rule",
-                                           .lenient = true, .render = render_schema_change}}};
+const cli_command cli_schema = {
+    .name = "schema",
+    .operands = "show|plan|apply|open GRAPH [FILE]",
+    .summary = "Print the schema, plan or apply a change to it, or open it to new labels and properties.",
+    .least = 2,
+    .most = 3,
+    .forms = {{&op_schema_show_def, .operands = "GRAPH", .lenient = true},
+              {&op_schema_plan_def, .operands = "GRAPH FILE", .instead = "merge-rule", .lenient = true,
+               .render = render_schema_change},
+              {&op_schema_apply_def, .operands = "GRAPH FILE", .instead = "merge-rule", .lenient = true,
+               .render = render_schema_change},
+              {&op_schema_open_def, .operands = "GRAPH", .render = render_schema_change}}};

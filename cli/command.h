@@ -32,7 +32,7 @@ typedef struct cli_form {
     sluice_status (*render)(cli_run *run, const st_node *document, sluice_error *err);
 } cli_form;
 
-#define CLI_FORMS_MAX 3
+#define CLI_FORMS_MAX 4
 
 typedef struct cli_command {
     const char *name;

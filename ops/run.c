@@ -6,6 +6,7 @@
 #include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "ops/remote/remote.h"
+#include "ops/spell.h"
 #include "ops/waiting.h"
 #include "platform/check.h"
 #include "platform/process/interruption.h"
@@ -241,6 +242,8 @@ static sluice_status run_current(op_call *call, sluice_error *err)
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
         st_bucket_release_copies(st_graph_volume(call->graph));
     }
+    if (status != SLUICE_OK && err && op_field_index(call->op, "branch") >= 0)
+        op_hint_branch(err, op_text(call, "branch"));
     if (status == SLUICE_NOT_FOUND && pf_error_is(err, PF_REASON_NO_ATTEMPT_FILE) && call->path &&
         pf_is_s3_url(call->path)) {
         err->code = status = SLUICE_IO;

@@ -2,7 +2,9 @@
  * Spells the request fields that an error refers to (`--on-error skip`) for front ends that have no flags.
  * Only declared fields are rewritten, and the word after one is its value only if the field accepts it.
  */
+#include "ops/spell.h"
 #include "ops/op.h"
+#include "store/schema/open_hint.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -158,6 +160,35 @@ static sluice_status append_arguments(pf_buffer *out, const char **at, bool pyth
     return SLUICE_OK;
 }
 
+/* ---- the command that opens a schema ---- */
+
+void op_hint_branch(sluice_error *err, const char *branch)
+{
+    char hint[sizeof err->hint], word[PF_WORD_BYTES];
+    const char *command = strstr(err->hint, ST_OPEN_COMMAND "`");
+    if (!command || !branch || strcmp(branch, ST_MAIN_BRANCH) == 0)
+        return;
+    const char *end = command + strlen(ST_OPEN_COMMAND);
+    if (snprintf(hint, sizeof hint, "%.*s --branch %s%s", (int)(end - err->hint), err->hint, pf_word(word, branch),
+                 end) < (int)sizeof hint)
+        memcpy(err->hint, hint, sizeof hint);
+}
+
+/* As a call, or a request. Moves *at behind the command. */
+static sluice_status append_opening(pf_buffer *out, const char **at, bool python)
+{
+    static const char flag[] = " --branch ";
+    command_word branch = {0};
+    *at += strlen(ST_OPEN_COMMAND);
+    if (strncmp(*at, flag, strlen(flag)) == 0)
+        *at = take_word(*at + strlen(flag), &branch);
+    *at += **at == '`';
+    PF_TRY(pf_buffer_append_text(out, python ? "graph.open_schema(" : "POST schema_open", NULL));
+    if (branch.text[0])
+        PF_TRY(pf_buffer_append_format(out, NULL, python ? "branch='%s'" : "?branch=%s", branch.text));
+    return pf_buffer_append_text(out, python ? ")" : "", NULL);
+}
+
 /* Without memory or room the text stays as it is, which is still correct. */
 static void spell(char *text, size_t size, bool python)
 {
@@ -169,6 +200,10 @@ static void spell(char *text, size_t size, bool python)
         if (strncmp(at, IMPORT_COMMAND, strlen(IMPORT_COMMAND)) == 0 &&
             ((status = append_arguments(&out, &at, python)) != SLUICE_OK || at != start))
             continue;
+        if (strncmp(at, ST_OPEN_COMMAND, strlen(ST_OPEN_COMMAND)) == 0) {
+            status = append_opening(&out, &at, python);
+            continue;
+        }
         if ((at == text || at[-1] == ' ' || at[-1] == '(') && find_reference(at, &reference)) {
             status = append_reference(&out, &reference, python);
             at = reference.end;

@@ -42,6 +42,7 @@
     X(salvage)                                                                                                         \
     X(scan)                                                                                                            \
     X(schema_apply)                                                                                                    \
+    X(schema_open)                                                                                                     \
     X(schema_plan)                                                                                                     \
     X(schema_show)                                                                                                     \
     X(search)                                                                                                          \

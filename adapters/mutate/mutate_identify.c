@@ -14,6 +14,7 @@
 #include "adapters/mutate/mutate_bind.h"
 #include "store/format/tokens.h"
 #include "store/fragment/fragment_format.h"
+#include "store/schema/open_hint.h"
 #include "store/schema/placement.h"
 #include "store/value/scalar.h"
 
@@ -432,7 +433,7 @@ static void choose_table(mut_job *job, mut_draft *draft)
     } else if (is_new_node) {
         mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the schema has no type for a new node of %s",
                   draft->name->text);
-        mut_hint(job, "name a type, or add one with `sluice schema apply GRAPH FILE`");
+        mut_hint(job, "name a type, or " ST_OPEN_HINT);
     } else {
         mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the record does not identify a %s of %s",
                   draft->given.is_edge ? "relationship" : "node", draft->name->text);

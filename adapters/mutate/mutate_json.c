@@ -7,6 +7,7 @@
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
+#include "store/schema/open_hint.h"
 #include <string.h>
 
 static const mut_binding *binding_of(const mut_job *job)
@@ -115,8 +116,11 @@ static int property_of(mut_job *job, const mut_type *type, const st_node *member
         st_nearest_offer(&nearest, type->def->properties[i].name);
     mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "%s has no property %s", type->def->name,
               wk_shown(member->name, member->name_length, shown));
+    const bool may_open = !job->schema->open && member->name[0] != '_';
     if (nearest.best)
-        mut_hint(job, "did you mean %s?", nearest.best);
+        mut_hint(job, "did you mean %s?%s", nearest.best, may_open ? " If not, " ST_OPEN_HINT : "");
+    else if (may_open)
+        mut_hint(job, ST_OPEN_HINT);
     return -1;
 }
 

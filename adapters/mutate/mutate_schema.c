@@ -7,6 +7,7 @@
 #include "store/labels/source_impl.h"
 #include "store/schema/copy.h"
 #include "store/schema/nearest.h"
+#include "store/schema/open_hint.h"
 #include <stdio.h>
 
 /* ---- names ---- */
@@ -133,8 +134,11 @@ sluice_status mut_find_own_name(mut_binder *binder, mut_draft *draft, sluice_err
     const char *nearest = st_schema_nearest(job->schema, given->name->text);
     mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "there is no %s type %s", given->is_edge ? "edge" : "node",
               wk_shown(given->name->text, given->name->length, shown));
+    const bool may_open = !job->schema->open && mut_op_creates(given->op);
     if (nearest)
-        mut_hint(job, "did you mean %s?", nearest);
+        mut_hint(job, "did you mean %s?%s", nearest, may_open ? " If not, " ST_OPEN_HINT : "");
+    else if (may_open)
+        mut_hint(job, ST_OPEN_HINT);
     return SLUICE_OK;
 }
 

@@ -264,6 +264,25 @@ static sluice_status fit_rows(schema_writer *writer, co_write *write, const co_s
     return rewrites ? schema_rewrite_run(&writer->rewrite, write, plan, err) : SLUICE_OK;
 }
 
+static sluice_status plan_request(st_snapshot *base, const co_schema_request *request, co_schema_plan *ret_plan,
+                                  sluice_error *err)
+{
+    if (request->merge_rule_count > 0)
+        return co_schema_plan_merge_rules(base, request->merge_rules, request->merge_rule_count, ret_plan, err);
+    if (!request->opens)
+        return co_schema_plan_make(base, request->text, request->length, request->file, ret_plan, err);
+    st_schema opened = *st_snapshot_view(base)->schema; /* a shallow copy, only to be printed */
+    pf_buffer text = {0};
+    if (opened.open)
+        return SLUICE_OK;
+    opened.open = true;
+    sluice_status status = st_schema_format(&opened, &text, err);
+    if (status == SLUICE_OK)
+        status = co_schema_plan_make(base, (const char *)text.data, text.length, request->file, ret_plan, err);
+    pf_buffer_free(&text);
+    return status;
+}
+
 sluice_status schema_change_plan(void *context, co_write *write, sluice_error *err)
 {
     schema_writer *writer = context;
@@ -278,9 +297,7 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
         writer->has_ids = false;
         writer->older = *older;
     }
-    PF_TRY(request->merge_rule_count > 0
-               ? co_schema_plan_merge_rules(write->base, request->merge_rules, request->merge_rule_count, &plan, err)
-               : co_schema_plan_make(write->base, request->text, request->length, request->file, &plan, err));
+    PF_TRY(plan_request(write->base, request, &plan, err));
     if (request->notes) {
         request->notes->length = 0;
         PF_GOTO(status, done, pf_buffer_append(request->notes, plan.notes.data, plan.notes.length, err));
@@ -302,11 +319,13 @@ done:
 
 static sluice_status digest_request(const co_schema_request *request, pf_sha256 *ret_digest, sluice_error *err)
 {
-    const char *kind = request->allow_data_loss ? "schema, loss allowed:" : "schema:";
+    const char *kind = request->opens             ? "schema, opened"
+                       : request->allow_data_loss ? "schema, loss allowed:"
+                                                  : "schema:";
     pf_sha256_stream *stream = NULL;
     PF_TRY(pf_sha256_begin(&stream, err));
     pf_sha256_add(stream, kind, strlen(kind));
-    if (request->merge_rule_count == 0)
+    if (request->merge_rule_count == 0 && !request->opens)
         pf_sha256_add(stream, request->text, request->length);
     for (size_t i = 0; i < request->merge_rule_count; i++) /* no schema file contains a terminator */
         pf_sha256_add(stream, request->merge_rules[i], strlen(request->merge_rules[i]) + 1);

@@ -111,7 +111,7 @@ static const struct {
      "{outcome:text,commit:?CommitRef,source:?id," CHANGES ",settled?:int,branch_deleted?:bool,reason?:?text,"
      "dry_run:bool," OPERATION "}", NULL},
     {"RevertResult", "revert ", "{commit:?CommitRef," CHANGES ",dry_run:bool," OPERATION "}", NULL},
-    {"SchemaCommit", "", "{commit:?CommitRef," OPERATION "}", NULL},
+    {"SchemaCommit", "schema_open ", "{commit:?CommitRef," OPERATION "}", NULL},
     {"SchemaResult", "schema_apply ", "<SchemaCommit|SchemaPlan>", "With dry_run=true, the plan"},
     {"BranchResult", "branch_create branch_delete ",
      "{branch:text,incarnation?:int,commit:?CommitRef,dry_run:bool," OPERATION "}", NULL},

@@ -8,6 +8,7 @@
 #include "ops/bind/verdicts.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
+#include "store/schema/open_hint.h"
 #include "store/schema/pattern_ids.h"
 #include "worker/ingest/widen.h"
 
@@ -434,7 +435,7 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
                                        (st_typed){value->type, {cell->text, cell->length}}))
         return put_converted(binder, &own->pending, column, of, err);
     if (place->at < 0 && !binder->base->open && !input->policy.evolves)
-        return BIND_REFUSE(binder, SLUICE_INPUT_SYNTAX, "--evolve adds such columns",
+        return BIND_REFUSE(binder, SLUICE_INPUT_SYNTAX, "--evolve adds such columns; or " ST_OPEN_HINT,
                            "column \"%s\": type %s has no such property", field->name, type->name);
     if (!binder->task->summary.needed)
         binder->task->summary.needed = needs_binder(binder, place, column);

@@ -14,6 +14,7 @@
 #include "ops/bind/bound_rows.h"
 #include "ops/bind/verdicts.h"
 #include "store/format/mix.h"
+#include "store/schema/open_hint.h"
 #include "store/value/scalar.h"
 
 typedef struct edge_group {
@@ -76,7 +77,7 @@ static sluice_status make_new_edge(bind_state *binder, bool has_value, sluice_er
     if (binder->mode == CO_LOAD_DELETE && (!type || st_has_generated_key(type)))
         return bind_refuse_missing(binder, err);
     if (!type && !binder->base->open)
-        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_ENDPOINT, "add the type with `schema apply`",
+        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_ENDPOINT, ST_OPEN_HINT "; or add the type with `schema apply`",
                            "the schema has no type for %s between these nodes", input->labels.names[0]);
     binder->gives_id = bind_cell(input, BIND_ID) != NULL;
     binder->element.id = bind_new_edge_id(binder, input, binder->row, has_value);

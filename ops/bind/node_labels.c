@@ -5,6 +5,7 @@
  */
 #include "ops/bind/verdicts.h"
 #include "store/arrow/list.h"
+#include "store/schema/open_hint.h"
 
 #define LABEL_LIST ST_LIST_OF(ST_STRING)
 
@@ -87,7 +88,7 @@ static sluice_status find_table(bind_state *binder, st_schema *schema, const st_
     }
     if (schema->open)
         return st_route_node(&input->policy, schema, labels, ret_table, err);
-    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_CHECK, "name a type, or add one with `schema apply`",
+    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_CHECK, "name a type, or " ST_OPEN_HINT,
                        "the schema has no type for this node of %s", input->name);
 }
 
@@ -102,7 +103,8 @@ static sluice_status give_labels(bind_state *binder, st_schema *schema, const st
     if (!node->labels.bytes && st_type_is_exactly(type, &set))
         return SLUICE_OK;
     if (!schema->open && !st_type_stores_labels(type))
-        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_CHECK, "give it \"other_labels\" with `schema apply`",
+        return BIND_REFUSE(binder, SLUICE_CONSTRAINT_CHECK,
+                           ST_OPEN_HINT "; or give it \"other_labels\" with `schema apply`",
                            "a node of type %s cannot have these labels", type->name);
     if (schema->open && !st_type_takes_labels(schema, type, &set))
         PF_TRY(st_route_labels(&binder->input->policy, schema, node->table, &set, err));

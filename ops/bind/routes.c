@@ -8,6 +8,7 @@
 #include "store/format/mix.h"
 #include "store/fragment/sorter.h"
 #include "store/schema/large.h"
+#include "store/schema/open_hint.h"
 
 #define NO_SEGMENT    SIZE_MAX
 #define EDGE_RUNS     3u                  /* its key and its endpoints */
@@ -142,7 +143,7 @@ static sluice_status borrow_table(route_list *all, open_route *own, sluice_error
     for (const open_route *other = all->routes.items; other < all->routes.items + all->routes.count; other++)
         table = other->route.table ? other->route.table : table;
     if (!table && !schema->open)
-        return imp_fail(input->table, 0, SLUICE_INPUT_SYNTAX, "add one with `schema apply`", err,
+        return imp_fail(input->table, 0, SLUICE_INPUT_SYNTAX, ST_OPEN_HINT "; or add one with `schema apply`", err,
                         "the schema has no type for %s", input->name);
     if (!table)
         PF_TRY(input->edge && first ? st_route_edge(&input->policy, schema, labels.labels[0], first, first, &table, err)

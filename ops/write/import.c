@@ -24,6 +24,7 @@
 #include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
+#include "store/schema/open_hint.h"
 #include "store/schema/placement.h"
 #include "store/state/init.h"
 
@@ -386,7 +387,7 @@ static sluice_status check_opening(const imp_job *job, sluice_error *err)
     if (!imp_option(job, "open")->given || !job->base || job->base->open || job->base->type_count == 0)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "--open cannot open a graph that already has types");
-    pf_hint(err, "import into a new graph, or add \"open\": true to this one's schema with `schema apply`");
+    pf_hint(err, "open it first with " ST_OPEN_COMMAND "`, which checks the stored rows as `schema apply` does");
     return SLUICE_USAGE;
 }
 

@@ -1,5 +1,5 @@
 /*
- * schema_show, schema_plan and schema_apply.
+ * schema_show, schema_plan, schema_apply and schema_open.
  */
 #include "ops/write/schema.h"
 #include "adapters/schema/schema_change.h"
@@ -34,6 +34,8 @@ static const op_field apply_fields[] = {
     OP_COMMIT_FIELDS,
     {0},
 };
+static const op_field open_fields[] = {BRANCH_FIELD,          OP_MEMORY_FIELD,  OP_NO_INDEX_FIELD,
+                                       OP_POOL_WORKERS_FIELD, OP_COMMIT_FIELDS, {0}};
 
 static sluice_status run_show(op_call *call, sluice_error *err)
 {
@@ -118,16 +120,13 @@ static sluice_status find_identity(op_call *call, const char *place, pf_sha256 *
 
 static sluice_status apply_change(op_call *call, const char *file, sluice_error *err)
 {
+    const bool opens = call->op->fields == open_fields;
     wk_executor executor = op_executor(call);
     pf_sha256 expected;
     co_schema_request request = {.executor = &executor,
                                  .branch = op_text(call, "branch"),
-                                 .text = op_text(call, "text"),
-                                 .length = op_number(call, "text"),
+                                 .opens = opens,
                                  .file = file,
-                                 .merge_rules = op_arg(call, "merge-rule")->items,
-                                 .merge_rule_count = op_number(call, "merge-rule"),
-                                 .allow_data_loss = op_given(call, "allow-data-loss"),
                                  .operation = op_operation_id(call),
                                  .operation_given = op_given(call, "op-id"),
                                  .if_head = op_arg(call, "if-head")->id,
@@ -135,11 +134,18 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
                                  .pool = op_caller(call),
                                  .watch = op_watch_rows(call)};
     co_receipt receipt = {0};
+    if (!opens) {
+        request.text = op_text(call, "text");
+        request.length = op_number(call, "text");
+        request.merge_rules = op_arg(call, "merge-rule")->items;
+        request.merge_rule_count = op_number(call, "merge-rule");
+        request.allow_data_loss = op_given(call, "allow-data-loss");
+    }
     if (call->owns_process)
         pf_hold_interrupts();
     call->cancelled = executor.cancelled; /* so that the watch hears of interrupts too */
     PF_TRY(op_open(call, PF_WRITE, err));
-    if (op_given(call, "if-schema")) {
+    if (!opens && op_given(call, "if-schema")) {
         PF_TRY(find_identity(call, op_text(call, "if-schema"), &expected, err));
         request.if_schema = &expected;
     }
@@ -180,6 +186,15 @@ static sluice_status run_change(op_call *call, sluice_error *err)
     return status;
 }
 
+static sluice_status run_open(op_call *call, sluice_error *err)
+{
+    PF_TRY(op_limit_memory(call, err));
+    if (call->owns_process)
+        pf_spill_allow(true); /* constraints extend to labels, so rows may be checked */
+    return op_hint_at_memory(apply_change(call, "schema", err), PF_SPILL_HINT, err);
+}
+
+const op_def op_schema_open_def = {"schema", "open", OP_WRITES | OP_COMMITS, open_fields, run_open};
 const op_def op_schema_show_def = {"schema", "show", 0, show_fields, run_show};
 const op_def op_schema_plan_def = {"schema", "plan", 0, plan_fields, run_change};
 const op_def op_schema_apply_def = {"schema", "apply", OP_WRITES | OP_COMMITS, apply_fields, run_change};

@@ -18,7 +18,7 @@ from .results import Receipt, Reject
 
 Progress = Callable[[int, int], Any]
 WITH_ID = ("load", "import", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create",
-           "branch_delete", "checkpoint_create", "checkpoint_delete", "imports_forget")
+           "branch_delete", "checkpoint_create", "checkpoint_delete", "imports_forget", "schema_open")
 _MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b|^commit$", re.IGNORECASE)
 
 

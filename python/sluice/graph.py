@@ -536,6 +536,14 @@ class Graph:
                          allow_data_loss=bool(allow_data_loss), op_id=operation, if_head=if_head, workers=workers,
                          memory=memory).receipt
 
+    def open_schema(self, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
+                    if_head: str | None = None) -> Receipt:
+        """Opens the schema of a branch, so that writes add the labels and properties that they use.
+
+        An open schema stays as it is, without a commit.
+        """
+        return self._run("schema_open", branch=branch, message=message, op_id=operation, if_head=if_head).receipt
+
     def add_property(self, type: str, name: str, value_type: str, *, default: Any = None, branch: str | None = None,
                      message: str | None = None) -> Receipt:
         """Adds a property to a type, such as add_property("Person", "city", "string"), as one commit.

@@ -6,6 +6,7 @@
 #include "store/schema/extra.h"
 #include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
+#include "store/schema/open_hint.h"
 #include "store/schema/placement.h"
 #include "store/schema/rule_forms.h"
 #include <strings.h>
@@ -327,7 +328,7 @@ static sluice_status want_type(qy_graph *graph, bool edges, const char *label, s
     if (edges) {
         const sluice_status status =
             qy_fail(err, QY_SEMANTIC_ERROR, "UnknownRelationshipType", "the schema has no relationship %s", label);
-        pf_hint(err, "declare its type with `sluice schema apply`");
+        pf_hint(err, ST_OPEN_HINT "; or declare its type with `schema apply`");
         return status;
     }
     const qy_value text = qy_cstring(label);

@@ -12,6 +12,7 @@
 #include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
+#include "store/schema/open_hint.h"
 #include "store/schema/placement.h"
 #include <stdio.h>
 
@@ -76,10 +77,9 @@ static sluice_status label_texts(qy_graph *graph, const qy_value *labels, uint32
 static sluice_status hint_closed(sluice_status status, const char *nearest, sluice_error *err)
 {
     if (nearest)
-        pf_hint(err, "did you mean %s?", nearest);
+        pf_hint(err, "did you mean %s? If not, " ST_OPEN_HINT, nearest);
     else
-        pf_hint(err, "add it with `sluice schema apply GRAPH FILE`, or set \"open\": true in the schema, "
-                     "as `import --open` and `tenant create --open` do for a new graph");
+        pf_hint(err, ST_OPEN_HINT ", as after `import --open`; to keep it closed, change its schema instead");
     return status;
 }
 

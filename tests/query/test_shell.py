@@ -149,6 +149,12 @@ class Script(Case):
         with open(self.path(self.write("script", text))) as file:
             return self.run_program("shell", "G", "--format", "csv", *words, stdin=file)
 
+    def test_sql_that_is_read_as_cypher_names_its_prefix(self) -> None:
+        for text in ("SHOW TABLES;", "WITH x AS (SELECT 1 AS n) SELECT n FROM x;"):
+            self.assertIn("put the word SQL before it", self.script(text).err)
+            self.assertEqual(self.script("SQL " + text).code, 0)
+        self.assertNotIn("SQL", self.script("WITH 1 AS x RETURN y;").err)
+
     def test_statements_settings_and_parameters(self) -> None:
         self.done("branch", "create", "G", "side")
         result = self.script("""// it's a comment;

@@ -24,7 +24,7 @@ WRITERS = {
     "checkpoint_create",
     "checkpoint_delete",
 }
-ADMINS = {"import", "imports_forget", "schema_apply", "optimize", "index", "gc", "recover"}
+ADMINS = {"import", "imports_forget", "schema_apply", "schema_open", "optimize", "index", "gc", "recover"}
 
 
 class Access(ApiTest):

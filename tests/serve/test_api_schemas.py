@@ -33,6 +33,7 @@ REQUESTS = [
     ("infer", "type=T", [{"id": 1}]),
     ("schema_plan", "", GROWN),
     ("schema_apply", "allow_data_loss=true", GROWN),
+    ("schema_open", ""),
     ("import", "type=Town", [{"id": 1}, {"id": 2}]),
     ("imports_show", ""),
     ("imports_forget", "names=Town"),
