@@ -7,6 +7,7 @@
 #include "store/graph/transaction.h"
 #include "store/read/table_compression.h"
 #include "store/schema/grow.h"
+#include "store/schema/open_hint.h"
 #include "worker/ingest/widen.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,6 +33,8 @@ sluice_status load_type(const load_spec *spec, const st_snapshot *base, const ch
         pf_hint(err, "did you mean \"%s\"? (--evolve adds a new type)", nearest);
     else
         pf_hint(err, "`sluice count GRAPH` lists the types; --evolve adds a new one");
+    if (!nearest && !load_schema(spec, base)->open)
+        st_hint_also_opening(err);
     return SLUICE_USAGE;
 }
 

@@ -2,12 +2,14 @@
  * The order of the steps that find twins, and steps 1 to 4 (merge_match.h).
  *
  * Each of these is a join on hashes, called offers. Those of the smaller side are held in memory, in several passes if
- * necessary. Rows that cannot have a twin are dropped first: nodes whose labels no added node of the other side has, and
+ * necessary. Rows that cannot have a twin are dropped first: those whose labels no added row of the other side has, and
  * edges between nodes that it has added no edge between.
  */
 #include "adapters/merge/merge_match.h"
 #include "adapters/merge/merge_tally.h"
 #include "store/labels/rule_values.h"
+
+#define FEW_IN_MANY 16u /* times as many edges as the other side has added, beyond which those are looked up */
 
 /* ---- joining ---- */
 
@@ -248,13 +250,14 @@ static uint64_t hash_label(const st_type_def *type, uint32_t index)
     return pf_xxh64_of(st_type_label(type, index), strlen(st_type_label(type, index)));
 }
 
-/* Only a pattern without a label matches a node whose labels all differ from those of its own node. */
-static sluice_status drop_other_labels(mrg_twins *all, uint32_t side, pf_number_map *labels, sluice_error *err)
+/* Only a pattern without a label matches a row whose labels all differ from those of its own row. */
+static sluice_status drop_other_labels(mrg_twins *all, uint32_t side, bool edges, pf_number_map *labels,
+                                       sluice_error *err)
 {
     const st_type_def *types = all->schema->types;
     pf_number_map_clear(labels);
     for (uint32_t i = 0; i < all->schema->type_count; i++) {
-        if (types[i].edge || st_row_set_count(*mrg_added_rows(all, mrg_other_side(side), i)) == 0)
+        if (types[i].edge != edges || st_row_set_count(*mrg_added_rows(all, mrg_other_side(side), i)) == 0)
             continue;
         if (!has_fixed_labels(&types[i]))
             return SLUICE_OK;
@@ -262,7 +265,7 @@ static sluice_status drop_other_labels(mrg_twins *all, uint32_t side, pf_number_
             PF_TRY(pf_number_map_add(labels, hash_label(&types[i], k), 0, err));
     }
     for (uint32_t i = 0; i < all->schema->type_count; i++) {
-        bool may_match = types[i].edge || !has_fixed_labels(&types[i]);
+        bool may_match = types[i].edge != edges || !has_fixed_labels(&types[i]);
         for (uint32_t k = 0; !may_match && k < st_type_label_count(&types[i]); k++)
             may_match = pf_number_map_find(labels, hash_label(&types[i], k)) != PF_NO_POSITION;
         if (!may_match) {
@@ -271,6 +274,37 @@ static sluice_status drop_other_labels(mrg_twins *all, uint32_t side, pf_number_
         }
     }
     return SLUICE_OK;
+}
+
+/* Can edges of this type meet only those of the same type and direction, whose start nodes have the same keys? */
+static bool meets_only_own_type(const mrg_twins *all, uint32_t side, uint32_t index)
+{
+    const st_type_def *types = all->schema->types, *own = &types[index];
+    if (!mrg_is_keyless(own) || own->shared || mrg_may_have_twins(&types[own->from]) || all->job->retyped)
+        return false;
+    for (uint32_t i = 0; i < all->schema->type_count; i++)
+        if (i != index && types[i].edge && st_row_set_count(*mrg_added_rows(all, mrg_other_side(side), i)) > 0 &&
+            st_type_may_have_label(&types[i], st_type_label(own, 0)))
+            return false;
+    return true;
+}
+
+/* Spares reading a large load of edges: the other side's few start nodes are looked up in it. */
+static sluice_status drop_other_starts(mrg_twins *all, uint32_t side, uint32_t type, sluice_error *err)
+{
+    st_row_set **rows = mrg_added_rows(all, side, type), *kept = NULL;
+    st_join_side many = {.rows = *rows, .use = ST_RUN_FROM};
+    st_join_side few = {.rows = *mrg_added_rows(all, mrg_other_side(side), type), .use = ST_RUN_FROM};
+    if (st_row_set_count(few.rows) == 0 || st_row_set_count(many.rows) <= FEW_IN_MANY * st_row_set_count(few.rows) ||
+        !meets_only_own_type(all, side, type))
+        return SLUICE_OK;
+    PF_TRY(mrg_twin_reader(all, (mrg_ref){.side = side, .type = type}, &many.reader, err));
+    PF_TRY(mrg_twin_reader(all, (mrg_ref){.side = mrg_other_side(side), .type = type}, &few.reader, err));
+    PF_TRY(st_row_set_new(&kept, err));
+    const sluice_status status = mrg_semi_join(all->job, many, few, kept, err);
+    st_row_set_free(*rows);
+    *rows = kept;
+    return status;
 }
 
 static sluice_status claim_endpoints(mrg_tally *tally, void *context, mrg_ref row, const mrg_identity *edge,
@@ -287,17 +321,17 @@ static uint32_t find_smaller(const mrg_twins *all, bool edges)
 
 static sluice_status drop_unrelated(mrg_twins *all, bool edges, sluice_error *err)
 {
-    const mrg_tally_plan plan = {.edges = true, .build = find_smaller(all, edges), .claim = claim_endpoints};
     pf_number_map labels = {0};
     sluice_status status = SLUICE_OK;
-    if (mrg_count_added(all, plan.build, edges) == 0)
-        return SLUICE_OK;
-    if (edges)
-        return mrg_tally_narrow(all, &plan, err);
     for (uint32_t side = 0; side < MRG_ANCESTORS && status == SLUICE_OK; side++)
-        status = drop_other_labels(all, side, &labels, err);
+        status = drop_other_labels(all, side, edges, &labels, err);
     pf_number_map_free(&labels);
-    return status;
+    PF_TRY(status);
+    for (uint32_t i = 0; edges && i < all->schema->type_count; i++)
+        for (uint32_t side = 0; side < MRG_ANCESTORS && all->schema->types[i].edge; side++)
+            PF_TRY(drop_other_starts(all, side, i, err));
+    const mrg_tally_plan plan = {.edges = true, .build = find_smaller(all, true), .claim = claim_endpoints};
+    return edges && mrg_count_added(all, plan.build, true) > 0 ? mrg_tally_narrow(all, &plan, err) : SLUICE_OK;
 }
 
 /* ---- all steps ---- */

@@ -134,7 +134,7 @@ sluice_status mut_find_own_name(mut_binder *binder, mut_draft *draft, sluice_err
     const char *nearest = st_schema_nearest(job->schema, given->name->text);
     mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "there is no %s type %s", given->is_edge ? "edge" : "node",
               wk_shown(given->name->text, given->name->length, shown));
-    const bool may_open = !job->schema->open && mut_op_creates(given->op);
+    const bool may_open = !job->schema->open && mut_op_creates(given->op) && given->name->text[0] == ':';
     if (nearest)
         mut_hint(job, "did you mean %s?%s", nearest, may_open ? " If not, " ST_OPEN_HINT : "");
     else if (may_open)

@@ -6,6 +6,7 @@
 #include "store/format/mix.h"
 #include "store/labels/source_impl.h"
 #include "store/schema/nearest.h"
+#include "store/schema/open_hint.h"
 #include <ctype.h>
 
 /* ---- names ---- */
@@ -55,8 +56,12 @@ static sluice_status open_new_source(bind_state *binder, bind_input *input, slui
     const bool bracketed = name != input->name;
     bool valid = true;
 
-    if (!binder->base->open || binder->mode == CO_LOAD_DELETE)
-        return st_source_open(binder->snapshot, input->name, ST_WANT_ANY, &input->source, err);
+    if (!binder->base->open || binder->mode == CO_LOAD_DELETE) {
+        const sluice_status status = st_source_open(binder->snapshot, input->name, ST_WANT_ANY, &input->source, err);
+        if (status == SLUICE_USAGE && binder->mode != CO_LOAD_DELETE)
+            st_hint_also_opening(err);
+        return status;
+    }
     const bool spelled = name[0] == ':' && name[1] && !input->only; /* by the user, not by an imported file */
     char *rest = spelled ? pf_arena_copy(&binder->job->arena, name + 1, strlen(name + 1) - bracketed) : NULL;
     if (!rest)

@@ -79,7 +79,7 @@ static sluice_status hint_closed(sluice_status status, const char *nearest, slui
     if (nearest)
         pf_hint(err, "did you mean %s? If not, " ST_OPEN_HINT, nearest);
     else
-        pf_hint(err, ST_OPEN_HINT ", as after `import --open`; to keep it closed, change its schema instead");
+        pf_hint(err, ST_OPEN_HINT "; a new graph is opened by `import --open` or `tenant create --open`");
     return status;
 }
 

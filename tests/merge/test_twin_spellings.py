@@ -163,7 +163,8 @@ class Spellings(TwinsTest):
                 pairs, merged = self.follow(b, a)
                 self.assertEqual(pairs, [pair])
                 self.expect(merged, f"{START};{united}")
-                self.assertGreater(len(content(self.graph, self.merged(b, a))), len(content(self.graph, merged)))
+                self.assertIn("--pair", self.warning(b, a))
+                self.assertGreater(len(content(self.graph, a)), len(content(self.graph, merged)))
 
     def test_an_ambiguous_match_is_not_guessed(self) -> None:
         base = self.fork("main", START)
@@ -212,6 +213,17 @@ class Spellings(TwinsTest):
         self.assertNotIn("open", self.graph.schema(branch=merged))
         self.graph.verify()
 
+    def test_one_relationship_against_many_loaded_ones(self) -> None:
+        schema = {"nodes": {"P": {"key": "k", "properties": {"k": "int64"}}}, "edges": {"R": {"from": "P", "to": "P"}}}
+        self.graph = self.enterContext(sluice.Graph.create(self.path("closed"), schema))
+        base = self.fork("main", "UNWIND range(0, 999) AS k CREATE (:P {k: k})")
+        many = self.load(self.fork(base), "R", "from,to\n" + "".join(f"{k},{k + 1}\n" for k in range(999)))
+        for end, pairs in ((8, ["R"]), (9, [])):
+            one = self.fork(base, f"MATCH (a:P {{k: 7}}), (b:P {{k: {end}}}) MERGE (a)-[:R]->(b)")
+            for sides in ((one, many), (many, one)):
+                suggested, merged = self.follow(*sides)
+                self.assertEqual((suggested, self.count(merged, "()-->()")), (pairs, 1000 - len(pairs)))
+
     def test_many_rows_within_little_memory(self) -> None:
         def rows(first: int) -> str:
             return "name\n" + "".join(f"n{i}\n" for i in range(first, first + 70_000))
@@ -219,6 +231,10 @@ class Spellings(TwinsTest):
         a, b = self.load(self.fork("main"), ":T", rows(0)), self.load(self.fork("main"), ":T", rows(69_999))
         said = self.done("merge", "g", b, "--into", a, "--dry-run", "--memory", "64M").err
         self.assertRegex(said, "--pair T.name\n")
+        a, b = (self.fork("main", f"UNWIND range({first}, {first + 29_999}) AS k MERGE (:U {{{pattern}}})")
+                for first, pattern in ((0, "k: k"), (29_000, "k: k, x: 1")))
+        said = self.done("merge", "g", b, "--into", a, "--memory", "32M")
+        self.assertEqual((said.err, self.count(a)), ("", 59_000))
 
 
 if __name__ == "__main__":
