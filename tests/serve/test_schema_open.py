@@ -10,6 +10,7 @@ from managed import ManagedTest
 from support.program import main
 
 SCORE = "MATCH (p:P) SET p.region = 1"
+REGION = json.dumps({"op": "update", "node": "P", "key": 1, "set": {"region": 1}})
 CURED = (
     ("query", SCORE),
     ("query", "MATCH (p:P) SET p.nam = 1"),
@@ -30,7 +31,7 @@ class SchemaOpen(ManagedTest):
 
     def test_the_hint_leads_to_a_write_that_succeeds(self) -> None:
         self.import_graph()
-        self.write("property.jsonl", json.dumps({"op": "update", "node": "P", "key": 1, "set": {"region": 1}}))
+        self.write("property.jsonl", REGION)
         self.write("label.jsonl", json.dumps({"op": "insert", "node": ":Zone", "set": {"region": 1}}))
         for number, (command, operand) in enumerate(CURED):
             with self.subTest(operand=operand):
@@ -51,8 +52,8 @@ class SchemaOpen(ManagedTest):
         writer, admin = (self.enterContext(sluice.connect(self.url("hosted"), token=each)) for each in tokens.values())
         admin.query("CREATE (:P {id: 1, name: 'x'})")
         self.fails("PERMISSION", writer.open_schema)
-        headers = {"Content-Type": "application/json"}
-        answer = self.ask("POST", "/v1/graphs/hosted/query_write", json.dumps({"text": SCORE}), headers, token=tokens["admin"])
+        answer = self.ask("POST", "/v1/graphs/hosted/mutate", REGION, {"Content-Type": "application/x-ndjson"},
+                          token=tokens["admin"])
         self.assertIn("POST schema_open", answer.body.decode())
         for graph in (self.enterContext(sluice.Graph.open(self.path("closed"))), admin):
             graph.create_branch("side")
