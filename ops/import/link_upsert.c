@@ -36,7 +36,7 @@ const char *imp_linked_property(imp_job *job, const imp_table *table, const imp_
 {
     const st_type_def *types = job->schema->types, *type = edges->type;
 
-    if (!type->edge || edges->keys[0] == IMP_NONE || types[type->from].key_count != 1 || types[type->to].key_count != 1)
+    if (!type->edge || edges->keys[0] == IMP_NONE || types[type->from].key_count != 1)
         return NULL;
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
         for (uint32_t i = 0; m->type == &types[type->from] && m->keys[0] == edges->keys[0] && i < m->count; i++) {
@@ -263,7 +263,7 @@ sluice_status imp_check_links(imp_job *job, sluice_error *err)
     job->options.moved = moved;
     sluice_status status = imp_lookups_open(job, err);
     for (uint32_t i = 0; i < job->schema->type_count && status == SLUICE_OK; i++)
-        if (job->schema->types[i].edge)
+        if (job->schema->types[i].edge && job->schema->types[job->schema->types[i].to].key_count == 1)
             status = check_type(job, &job->schema->types[i], moved, err);
     imp_lookups_close(job);
     imp_keys_clear(job);

@@ -335,10 +335,9 @@ static bool all_have_columns(imp_job *job, const char *name, const char *const c
 static sluice_status recall_endpoints(imp_job *job, const imp_table *table, imp_stored_endpoints ends,
                                       sluice_error *err)
 {
-    const op_value *stated = op_arg(job->call, "endpoints");
     const char *name = ends.label ? ends.label : name_of(table);
 
-    if (is_chosen(stated, 0, stated->number, imp_format(job, "%s=", table->stem)))
+    if (imp_is_requested(job, "endpoints", table->stem))
         return SLUICE_OK;
     if (ends.columns[0] && !all_have_columns(job, name_of(table), ends.columns))
         ends.columns[0] = ends.columns[1] = NULL;
@@ -355,6 +354,8 @@ static sluice_status recall_reading(imp_job *job, const imp_table *table, const 
 
     for (size_t i = 0; i < reading->endpoints.count; i++)
         PF_TRY(recall_endpoints(job, table, reading->endpoints.items[i], err));
+    for (size_t i = 0; i < reading->keyed.count; i++)
+        PF_TRY(add_choice(job, "key", imp_key_choice(&recall->record, reading->keyed.items[i].type), err));
     for (size_t i = 0; i < reading->numbered.count; i++) {
         const imp_stored_type *nodes = &reading->numbered.items[i];
         PF_TRY(add_choice(job, "positions", imp_format(job, "%s=%u", nodes->type->name, nodes->first_position), err));
@@ -486,6 +487,12 @@ uint32_t imp_count_recalled_links(const imp_job *job, const char *edges)
     for (size_t i = 0; job->recall && i < job->recall->record.links.count; i++)
         count += strcmp(job->recall->record.links.items[i].edges->name, edges) == 0;
     return count;
+}
+
+bool imp_is_requested(imp_job *job, const char *field, const char *name)
+{
+    const op_value *list = op_arg(job->call, field);
+    return list->given && is_chosen(list, 0, list->number, imp_format(job, "%s=", name));
 }
 
 bool imp_recalls_inference(const imp_job *job)

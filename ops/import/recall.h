@@ -2,7 +2,7 @@
  * import --as-before: the record of earlier imports (record.h) supplies what the request leaves open.
  *
  * Each input gets at most one reading. Its name and syntax become the input's defaults before the file is opened. Links,
- * endpoints and positions are appended to the request's own choices. The other decisions apply to single files, so inference
+ * keys, endpoints and positions are appended to the request's own choices. The other decisions apply to single files, so inference
  * asks for them through the functions below, which also answer without --as-before.
  */
 #ifndef OPS_IMPORT_RECALL_H
@@ -34,6 +34,7 @@ bool imp_had_header(const imp_job *job, const imp_table *table); /* an earlier i
 /* An item of a list such as --link. Unlike the request's own, it need not fit any input. */
 bool imp_is_recalled(const imp_job *job, const char *field, const char *item);
 uint32_t imp_count_recalled_links(const imp_job *job, const char *edges); /* that fill this type */
+bool imp_is_requested(imp_job *job, const char *field, const char *name); /* the request itself has --FIELD NAME=... */
 bool imp_recalls_inference(const imp_job *job);                           /* a choice that only inference can follow */
 const char *imp_requested_type(const imp_job *job, const imp_table *table); /* of TYPE=FILE; else "" */
 bool imp_was_recalled(const imp_job *job, const imp_table *table, const struct imp_reading *reading); /* of any state */

@@ -165,6 +165,7 @@ static sluice_status read_decisions(const imp_record *record, const st_node *roo
     reading->drops_duplicates = op_member_bool(root, "drop_duplicates");
     reading->was_planned = op_member_bool(root, "planned");
     PF_TRY(read_types(record, root, "implied", &reading->implied, 0, err));
+    PF_TRY(read_types(record, root, "keyed", &reading->keyed, 0, err));
     PF_TRY(read_types(record, root, "positions_0", &reading->numbered, 0, err));
     PF_TRY(read_types(record, root, "positions_1", &reading->numbered, 1, err));
     IMP_EACH (const st_node, item, op_member_first(root, "endpoints"))
@@ -302,6 +303,7 @@ static void put_decisions(st_json *json, const void *value)
     put_flag(json, "drop_duplicates", reading->drops_duplicates);
     put_flag(json, "planned", reading->was_planned);
     put_types(json, "implied", &reading->implied, 0);
+    put_types(json, "keyed", &reading->keyed, 0);
     put_types(json, "positions_0", &reading->numbered, 0);
     put_types(json, "positions_1", &reading->numbered, 1);
     if (reading->endpoints.count == 0)
@@ -394,6 +396,15 @@ const char *imp_link_choice(const imp_record *record, const imp_stored_link *lin
                   strcmp(usual, link->edges->name) != 0 ? format(record, ":%s", link->edges->name) : "");
 }
 
+const char *imp_key_choice(const imp_record *record, const st_type_def *type)
+{
+    const char *choice = format(record, "%s=", type->name);
+
+    for (uint32_t i = 0; i < type->key_count; i++)
+        choice = format(record, "%s%s%s", choice, i ? "," : "", type->properties[type->key[i]].name);
+    return choice;
+}
+
 const char *imp_endpoints_choice(const imp_record *record, const imp_stored_endpoints *e)
 {
     const char *ends[2];
@@ -415,7 +426,7 @@ static const char *add_flag(const imp_record *record, const char *flags, const c
                              : "''");
 }
 
-static const char *dialect_flags(const imp_record *record, const wk_dialect *d)
+static const char *add_dialect_flags(const imp_record *record, const char *flags, const wk_dialect *d)
 {
     const struct {
         const char *name, *value;
@@ -435,7 +446,6 @@ static const char *dialect_flags(const imp_record *record, const wk_dialect *d)
         {"no-header", NULL, d->no_header},
         {"columns", d->columns, d->columns},
     };
-    const char *flags = "";
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         flags = rows[i].is_set ? add_flag(record, flags, rows[i].name, rows[i].value) : flags;
@@ -444,8 +454,12 @@ static const char *dialect_flags(const imp_record *record, const wk_dialect *d)
 
 const char *imp_reading_flags(const imp_record *record, const imp_reading *reading)
 {
-    const char *flags = dialect_flags(record, &reading->dialect), *name = imp_reading_name(reading);
+    const st_type_def *type = reading->type;
+    const char *flags = "", *name = imp_reading_name(reading);
 
+    if (type && (!type->edge || type->identity == ST_EDGE_KEYED)) /* it is the schema's, but users look for it here */
+        flags = add_flag(record, flags, type->edge ? "edge-key" : "key", imp_key_choice(record, type));
+    flags = add_dialect_flags(record, flags, &reading->dialect);
     if (reading->header != IMP_HEADER_UNKNOWN)
         flags = add_flag(record, flags, "header", reading->header == IMP_HEADER_FIRST ? "first" : "each");
     if (reading->label)

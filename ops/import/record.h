@@ -1,6 +1,6 @@
 /*
  * What a branch remembers of its imports (docs/reference/importing.md#what-an-import-remembers): its links, and how the files
- * of each name were read. Each is a note (store/state/notes.h). Keys are not here, since the schema has them.
+ * of each name were read. Each is a note (store/state/notes.h). The columns of keys are not here, since the schema has them.
  *
  *   record.c       notes <-> these structs, and their flags
  *   remember.c     an import -> the notes that its commit changes
@@ -66,6 +66,7 @@ typedef struct imp_reading { /* how the files of one name were read */
     bool as_text;      /* see imp_table */
     bool has_one_column, creates_nodes, drops_duplicates, was_planned;
     imp_stored_types implied;  /* node types that were made from endpoints, even without creates_nodes */
+    imp_stored_types keyed;    /* node types whose key was stated, which settles what edges refer to */
     imp_stored_types numbered; /* node types to whose rows the edges refer by position */
     PF_ARRAY(imp_stored_endpoints) endpoints;
 } imp_reading;
@@ -109,6 +110,7 @@ bool imp_stored_types_have(const imp_stored_types *types, const char *name);
 
 /* These texts lie in the record's arena, and are "" without memory. */
 const char *imp_link_choice(const imp_record *record, const imp_stored_link *link);        /* the value of --link */
+const char *imp_key_choice(const imp_record *record, const st_type_def *type);             /* of --key or --edge-key */
 const char *imp_endpoints_choice(const imp_record *record, const imp_stored_endpoints *e); /* what follows TYPE= */
 const char *imp_reading_flags(const imp_record *record, const imp_reading *reading);       /* quoted for a shell */
 

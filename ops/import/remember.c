@@ -243,6 +243,8 @@ static sluice_status observe_mappings(const recording *r, const imp_table *table
 
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         const st_type_def *type = stored_type(r, m->type->name);
+        if (!m->type->edge && imp_is_requested(r->job, "key", m->type->name))
+            PF_TRY(imp_stored_types_add(arena, &reading->keyed, (imp_stored_type){type, 0}, err));
         if (m->if_missing)
             PF_TRY(imp_stored_types_add(arena, &reading->implied, (imp_stored_type){type, 0}, err));
         else if (!reading->type && reading->filled.count < FILLED_MAX)
@@ -268,6 +270,8 @@ static sluice_status inherit(const recording *r, const imp_reading *earlier, imp
     reading->label = earlier->label;
     reading->creates_nodes = earlier->creates_nodes;
     reading->drops_duplicates = earlier->drops_duplicates;
+    for (size_t i = 0; i < earlier->keyed.count; i++)
+        PF_TRY(imp_stored_types_add(r->record.arena, &reading->keyed, earlier->keyed.items[i], err));
     for (size_t i = 0; i < earlier->implied.count; i++)
         PF_TRY(imp_stored_types_add(r->record.arena, &reading->implied, earlier->implied.items[i], err));
     PF_TRY(PF_ARENA_RESERVE(r->record.arena, &reading->endpoints, earlier->endpoints.count, err));

@@ -30,28 +30,6 @@ static const char *name_of(const imp_reading *reading)
                                    : NULL;
 }
 
-/* The key is the schema's, but users look for it among the flags. */
-static sluice_status put_flags(const imp_record *record, const imp_reading *reading, pf_buffer *flags,
-                               sluice_error *err)
-{
-    const st_type_def *type = reading->type;
-    const char *others = imp_reading_flags(record, reading);
-    char word[PF_WORD_BYTES];
-
-    flags->length = 0;
-    if (type && (!type->edge || type->identity == ST_EDGE_KEYED)) {
-        PF_TRY(pf_buffer_append_format(flags, err, "%s=", type->name));
-        for (uint32_t i = 0; i < type->key_count; i++)
-            PF_TRY(pf_buffer_append_format(flags, err, "%s%s", i ? "," : "", type->properties[type->key[i]].name));
-        PF_TRY(pf_buffer_append(flags, "", 1, err));
-        pf_word(word, (const char *)flags->data);
-        flags->length = 0;
-        PF_TRY(pf_buffer_append_format(flags, err, "--%s %s%s", type->edge ? "edge-key" : "key", word,
-                                       others[0] ? " " : ""));
-    }
-    return pf_buffer_append(flags, others, strlen(others) + 1, err);
-}
-
 /* Files of several names that were read alike are one item. */
 static sluice_status is_repeated(const imp_record *record, size_t at, bool *ret_repeated, sluice_error *err)
 {
@@ -64,7 +42,7 @@ static sluice_status is_repeated(const imp_record *record, size_t at, bool *ret_
     return SLUICE_OK;
 }
 
-static sluice_status put_record(op_call *call, const imp_record *record, pf_buffer *text, sluice_error *err)
+static sluice_status put_record(op_call *call, const imp_record *record, sluice_error *err)
 {
     char word[PF_WORD_BYTES];
 
@@ -75,9 +53,8 @@ static sluice_status put_record(op_call *call, const imp_record *record, pf_buff
             PF_TRY(is_repeated(record, i, &skipped, err));
         if (skipped)
             continue;
-        PF_TRY(put_flags(record, reading, text, err));
-        PF_TRY(
-            put_item(call, name_of(reading), reading->was_planned ? "plan" : "files", (const char *)text->data, err));
+        PF_TRY(put_item(call, name_of(reading), reading->was_planned ? "plan" : "files",
+                        imp_reading_flags(record, reading), err));
     }
     for (size_t i = 0; i < record->links.count; i++) {
         const imp_stored_link *link = &record->links.items[i];
@@ -91,15 +68,13 @@ static sluice_status put_record(op_call *call, const imp_record *record, pf_buff
 static sluice_status run_show(op_call *call, sluice_error *err)
 {
     pf_arena arena = {0};
-    pf_buffer text = {0};
 
     PF_TRY(op_pin(call, err));
     const st_view *view = st_snapshot_view(call->snapshot);
     imp_record record = {.schema = view->schema, .arena = &arena};
     sluice_status status = imp_record_read(view, &record, err);
     if (status == SLUICE_OK)
-        status = put_record(call, &record, &text, err);
-    pf_buffer_free(&text);
+        status = put_record(call, &record, err);
     pf_arena_free(&arena);
     return status;
 }

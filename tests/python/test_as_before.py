@@ -114,6 +114,11 @@ class NextNight(Nights):
              {"e.csv": ":ID,:START_ID,:END_ID,:TYPE\ne2,a,b,K\n"}, "MATCH ()-[k:K]->() RETURN k.id", [("e2",)]),
             ({"C.csv": "id,code\n7,NO\n8,IT\n", "R.csv": "id,in\n1,NO;IT\n"}, {"link": "R.in=C.code[;]:IN"},
              {"R.csv": "id,in\n1,IT\n2,IT;NO\n"}, "MATCH (r)-[:IN]->(c) RETURN r.id, c.id", [(1, 8), (2, 7), (2, 8)]),
+            ({"N.csv": "a,b\n1,x\n2,y\n", "M.jsonl": '{"id": 7, "ref": [1, "x"]}\n'}, {"link": "M.ref=N", "key": "N=a,b"},
+             {"M.jsonl": '{"id": 7, "ref": [2, "y"]}\n'}, "MATCH (:M)-->(n) RETURN n.b", [("y",)]),
+            ({"N.csv": "id,rank\n11,1\n12,2\n13,3\n", "E.csv": "from,to\n11,1\n12,2\n13,3\n"}, {"key": "N=id", "create_nodes": True},
+             {"N.csv": "id,rank\n11,1\n12,2\n13,3\n", "E.csv": "from,to\n11,2\n12,3\n13,1\n"},
+             "MATCH (:N {id: 11})-->(n) RETURN n.id", [(2,)]),
             ({"R.csv": "id,tag\n1,a\n"}, {"link": "R.tag=Tag", "create_nodes": True}, {"R.csv": "id,tag\n1,b\n"},
              "MATCH (r)-->(t:Tag) RETURN t.id", [("b",)]),
         ]
