@@ -2,10 +2,10 @@
  * The adapter of commits that change only notes (notes.h). It stages nothing and writes no intent, so no release has to
  * recover its kind:
  *
- * | intent | in the branch's history | what is done            |
- * |--------|-------------------------|-------------------------|
- * | none   | not                     | nothing: it never was   |
- * | none   | its commit              | nothing: it is complete |
+ * | intent | in the branch's history | read set | what is done            |
+ * |--------|-------------------------|----------|-------------------------|
+ * | none   | not                     | -        | nothing: it never was   |
+ * | none   | its commit              | -        | nothing: it is complete |
  */
 #include "adapters/common/commit.h"
 #include "adapters/notes/notes.h"

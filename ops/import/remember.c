@@ -137,13 +137,19 @@ static bool is_same_reading(const imp_reading *a, const imp_reading *b)
     return a->file == b->file && imp_have_same_target(a, b);
 }
 
-/* The next table that belongs to the same reading; NULL. */
+static const imp_table *end_of_tables(const recording *r)
+{
+    return r->job->tables + r->job->table_count;
+}
+
+/* The next table that belongs to the same reading, or their end. */
 static const imp_table *next_part(const recording *r, const imp_table *table)
 {
-    for (const imp_table *next = table + 1; next < r->job->tables + r->job->table_count; next++)
-        if (is_same_reading(&r->named[next->number], &r->named[table->number]))
-            return next;
-    return NULL;
+    const imp_table *next = table + 1;
+
+    while (next < end_of_tables(r) && !is_same_reading(&r->named[next->number], &r->named[table->number]))
+        next++;
+    return next;
 }
 
 /* What detection has found in all parts alike becomes a default. Not so where the delimiter depends on runs of spaces or on
@@ -154,7 +160,7 @@ static void observe_syntax(const recording *r, const imp_table *first, const wk_
     wk_dialect *kept = &reading->dialect;
     bool is_uniform = true, lacks_header = true, has_header_file = false;
 
-    for (const imp_table *part = first; part; part = next_part(r, part)) {
+    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part)) {
         const wk_dialect *own = &part->dialect;
         is_uniform &= own->delimiter == found->delimiter && own->quote == found->quote && !own->whitespace &&
                       own->skip_lines == stated->skip_lines && own->skip_initial_space == found->skip_initial_space;
@@ -306,7 +312,7 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
     reading->was_planned = job->entries;
     if (!r->is_mapped)
         return SLUICE_OK;
-    for (const imp_table *part = table; part; part = next_part(r, part)) {
+    for (const imp_table *part = table; part < end_of_tables(r); part = next_part(r, part)) {
         reading->as_text |= part->as_text && part->format != WK_FORMAT_CSV;
         PF_TRY(observe_mappings(r, part, reading, err));
         for (uint32_t i = 0; i < part->mapping_count; i++)

@@ -83,44 +83,134 @@ class NextNight(Nights):
     def test_flags_and_inferred_decisions_come_back(self):
         nodes = {"N.csv": "id\n1\n2\n3\n"}
         cases = [  # the first night and its flags, the next night, a query and its rows
-            ({"T.csv": "id;day;x\n1;01/02/2020;1,5\n"}, {"date_format": "%d/%m/%Y", "decimal_comma": True, "null": "?"},
-             {"T.csv": "id;day;x\n1;03/04/2020;2,5\n"}, "MATCH (t:T) RETURN t.day.month AS m, t.x AS x", [(4, 2.5)]),
-            ({"T.csv": "id,name\n1,Zoë\n".encode("latin-1")}, {"encoding": "windows-1252"},
-             {"T.csv": "id,name\n1,René\n".encode("latin-1")}, "MATCH (t:T) RETURN t.name", [("René",)]),
-            ({"T.csv": "1,a\n"}, {"no_header": True, "columns": "id,name"}, {"T.csv": "2,b\n"},
-             "MATCH (t:T) RETURN t.id, t.name", [(2, "b")]),
+            (
+                {"T.csv": "id;day;x\n1;01/02/2020;1,5\n"},
+                {"date_format": "%d/%m/%Y", "decimal_comma": True, "null": "?"},
+                {"T.csv": "id;day;x\n1;03/04/2020;2,5\n"},
+                "MATCH (t:T) RETURN t.day.month AS m, t.x AS x",
+                [(4, 2.5)],
+            ),
+            (
+                {"T.csv": "id,name\n1,Zoë\n".encode("latin-1")},
+                {"encoding": "windows-1252"},
+                {"T.csv": "id,name\n1,René\n".encode("latin-1")},
+                "MATCH (t:T) RETURN t.name",
+                [("René",)],
+            ),
+            (
+                {"T.csv": "1,a\n"},
+                {"no_header": True, "columns": "id,name"},
+                {"T.csv": "2,b\n"},
+                "MATCH (t:T) RETURN t.id, t.name",
+                [(2, "b")],
+            ),
             ({"T.csv": "Code,Size\nx,1\ny,2\n"}, {}, {"T.csv": "Code,Size\n"}, "MATCH (t:T) RETURN t.Code", []),
-            ({"T.csv": "Code,Town\nNO,Oslo\nIT,Rome\n"}, {"header": "each"}, {"T.csv": "Code,Town\nCH,Bern\n"},
-             "MATCH (t:T) RETURN t.Town", [("Bern",)]),
-            ({"T-1.csv": "id,name\n1,a\n", "T-2.csv": "2,b\n"}, {"header": "first"},
-             {"T-7.csv": "id,name\n1,a\n", "T-8.csv": "3,c\n"}, "MATCH (t:T) RETURN t.id", [(1,), (3,)]),
-            ({"T.txt": "id|a;b\n1|x\n2|y\n"}, {}, {"T.txt": "id|a;b\n1|x;y\n2|y;z\n"}, "MATCH (t:T) RETURN t.`a;b`",
-             [("x;y",), ("y;z",)]),
-            ({"T.dat": '{"id": 1}\n'}, {"format": "jsonl"}, {"T.dat": '\n{"id": 2}\n'}, "MATCH (t:T) RETURN t.id", [(2,)]),
-            ({"T.jsonl": '{"id": 1, "zip": "0150"}\n{"id": 2, "zip": 10115}\n'}, {}, {"T.jsonl": '{"id": 2, "zip": 20095}\n'},
-             "MATCH (t:T) RETURN t.zip", [("20095",)]),
-            ({"T.csv": "id,v\n1,a\n1,a\n"}, {"drop_duplicates": True}, {"T.csv": "id,v\n2,b\n2,b\n"},
-             "MATCH (t:T) RETURN t.id", [(2,)]),
+            (
+                {"T.csv": "Code,Town\nNO,Oslo\nIT,Rome\n"},
+                {"header": "each"},
+                {"T.csv": "Code,Town\nCH,Bern\n"},
+                "MATCH (t:T) RETURN t.Town",
+                [("Bern",)],
+            ),
+            (
+                {"T-1.csv": "id,name\n1,a\n", "T-2.csv": "2,b\n"},
+                {"header": "first"},
+                {"T-7.csv": "id,name\n1,a\n", "T-8.csv": "3,c\n"},
+                "MATCH (t:T) RETURN t.id",
+                [(1,), (3,)],
+            ),
+            (
+                {"T.txt": "id|a;b\n1|x\n2|y\n"},
+                {},
+                {"T.txt": "id|a;b\n1|x;y\n2|y;z\n"},
+                "MATCH (t:T) RETURN t.`a;b`",
+                [("x;y",), ("y;z",)],
+            ),
+            (
+                {"T.dat": '{"id": 1}\n'},
+                {"format": "jsonl"},
+                {"T.dat": '\n{"id": 2}\n'},
+                "MATCH (t:T) RETURN t.id",
+                [(2,)],
+            ),
+            (
+                {"T.jsonl": '{"id": 1, "zip": "0150"}\n{"id": 2, "zip": 10115}\n'},
+                {},
+                {"T.jsonl": '{"id": 2, "zip": 20095}\n'},
+                "MATCH (t:T) RETURN t.zip",
+                [("20095",)],
+            ),
+            (
+                {"T.csv": "id,v\n1,a\n1,a\n"},
+                {"drop_duplicates": True},
+                {"T.csv": "id,v\n2,b\n2,b\n"},
+                "MATCH (t:T) RETURN t.id",
+                [(2,)],
+            ),
             ({"E.csv": "from,to\n1,2\n"}, {}, {"E.csv": "from,to\n2,3\n"}, "MATCH (n) RETURN n.id", [(2,), (3,)]),
-            ({**nodes, "E.csv": "from,to\n1,4\n"}, {"create_nodes": True}, {**nodes, "E.csv": "from,to\n1,5\n"},
-             "MATCH ()-->(n) RETURN n.id", [(5,)]),
-            ({**nodes, "E.csv": "w,a,b\n3,1,2\n"}, {"endpoints": "E=N:b,N:a"}, {"E.csv": "a,w,b\n3,1,2\n"},
-             "MATCH (x)-[e]->(y) RETURN x.id, y.id, e.w", [(2, 3, 1)]),
-            ({"N.csv": "id\na\nb\nc\n", "E.csv": "from,to\n1,2\n"}, {"positions": "N=1"},
-             {"N.csv": "id\na\nb\nc\n", "E.csv": "from,to\n2,1\n"}, "MATCH (x)-->(y) RETURN x.id, y.id", [("b", "a")]),
-            ({"all.csv": "id,kind\n1,A\n2,B\n"}, {"label": "kind"}, {"all.csv": "id,kind\n1,A\n2,B\n3,C\n"},
-             "MATCH (c:C) RETURN c.id", [(3,)]),
-            ({"v.csv": ":ID,:LABEL\na,P\nb,P\n", "e.csv": ":ID,:START_ID,:END_ID,:TYPE\ne1,a,a,K\n"}, {},
-             {"e.csv": ":ID,:START_ID,:END_ID,:TYPE\ne2,a,b,K\n"}, "MATCH ()-[k:K]->() RETURN k.id", [("e2",)]),
-            ({"C.csv": "id,code\n7,NO\n8,IT\n", "R.csv": "id,in\n1,NO;IT\n"}, {"link": "R.in=C.code[;]:IN"},
-             {"R.csv": "id,in\n1,IT\n2,IT;NO\n"}, "MATCH (r)-[:IN]->(c) RETURN r.id, c.id", [(1, 8), (2, 7), (2, 8)]),
-            ({"N.csv": "a,b\n1,x\n2,y\n", "M.jsonl": '{"id": 7, "ref": [1, "x"]}\n'}, {"link": "M.ref=N", "key": "N=a,b"},
-             {"M.jsonl": '{"id": 7, "ref": [2, "y"]}\n'}, "MATCH (:M)-->(n) RETURN n.b", [("y",)]),
-            ({"N.csv": "id,rank\n11,1\n12,2\n13,3\n", "E.csv": "from,to\n11,1\n12,2\n13,3\n"}, {"key": "N=id", "create_nodes": True},
-             {"N.csv": "id,rank\n11,1\n12,2\n13,3\n", "E.csv": "from,to\n11,2\n12,3\n13,1\n"},
-             "MATCH (:N {id: 11})-->(n) RETURN n.id", [(2,)]),
-            ({"R.csv": "id,tag\n1,a\n"}, {"link": "R.tag=Tag", "create_nodes": True}, {"R.csv": "id,tag\n1,b\n"},
-             "MATCH (r)-->(t:Tag) RETURN t.id", [("b",)]),
+            (
+                {**nodes, "E.csv": "from,to\n1,4\n"},
+                {"create_nodes": True},
+                {**nodes, "E.csv": "from,to\n1,5\n"},
+                "MATCH ()-->(n) RETURN n.id",
+                [(5,)],
+            ),
+            (
+                {**nodes, "E.csv": "w,a,b\n3,1,2\n"},
+                {"endpoints": "E=N:b,N:a"},
+                {"E.csv": "a,w,b\n3,1,2\n"},
+                "MATCH (x)-[e]->(y) RETURN x.id, y.id, e.w",
+                [(2, 3, 1)],
+            ),
+            (
+                {"N.csv": "id\na\nb\nc\n", "E.csv": "from,to\n1,2\n"},
+                {"positions": "N=1"},
+                {"N.csv": "id\na\nb\nc\n", "E.csv": "from,to\n2,1\n"},
+                "MATCH (x)-->(y) RETURN x.id, y.id",
+                [("b", "a")],
+            ),
+            (
+                {"all.csv": "id,kind\n1,A\n2,B\n"},
+                {"label": "kind"},
+                {"all.csv": "id,kind\n1,A\n2,B\n3,C\n"},
+                "MATCH (c:C) RETURN c.id",
+                [(3,)],
+            ),
+            (
+                {"v.csv": ":ID,:LABEL\na,P\nb,P\n", "e.csv": ":ID,:START_ID,:END_ID,:TYPE\ne1,a,a,K\n"},
+                {},
+                {"e.csv": ":ID,:START_ID,:END_ID,:TYPE\ne2,a,b,K\n"},
+                "MATCH ()-[k:K]->() RETURN k.id",
+                [("e2",)],
+            ),
+            (
+                {"C.csv": "id,code\n7,NO\n8,IT\n", "R.csv": "id,in\n1,NO;IT\n"},
+                {"link": "R.in=C.code[;]:IN"},
+                {"R.csv": "id,in\n1,IT\n2,IT;NO\n"},
+                "MATCH (r)-[:IN]->(c) RETURN r.id, c.id",
+                [(1, 8), (2, 7), (2, 8)],
+            ),
+            (
+                {"N.csv": "a,b\n1,x\n2,y\n", "M.jsonl": '{"id": 7, "ref": [1, "x"]}\n'},
+                {"link": "M.ref=N", "key": "N=a,b"},
+                {"M.jsonl": '{"id": 7, "ref": [2, "y"]}\n'},
+                "MATCH (:M)-->(n) RETURN n.b",
+                [("y",)],
+            ),
+            (
+                {"N.csv": "id,rank\n11,1\n12,2\n13,3\n", "E.csv": "from,to\n11,1\n12,2\n13,3\n"},
+                {"key": "N=id", "create_nodes": True},
+                {"N.csv": "id,rank\n11,1\n12,2\n13,3\n", "E.csv": "from,to\n11,2\n12,3\n13,1\n"},
+                "MATCH (:N {id: 11})-->(n) RETURN n.id",
+                [(2,)],
+            ),
+            (
+                {"R.csv": "id,tag\n1,a\n"},
+                {"link": "R.tag=Tag", "create_nodes": True},
+                {"R.csv": "id,tag\n1,b\n"},
+                "MATCH (r)-->(t:Tag) RETURN t.id",
+                [("b",)],
+            ),
         ]
         for number, (first, flags, second, query, rows) in enumerate(cases):
             with self.subTest(first=first, **flags):
@@ -137,8 +227,11 @@ class NextNight(Nights):
             self.night({name: TUESDAY})
             self.assertEqual((self.edges(), self.warnings), (MOVED, ""), name)
         self.assertIsNone(self.night({"Person=yet_another.csv": TUESDAY})["commit"])
-        self.night({"City.csv": CITIES, "staff.tsv": "id\tname\tcity\tage\n1\tAnn\t3\t40\n", "Pet.csv": "id,owner\n1,1\n"},
-                   evolve=True, link="Pet.owner=Person")
+        self.night(
+            {"City.csv": CITIES, "staff.tsv": "id\tname\tcity\tage\n1\tAnn\t3\t40\n", "Pet.csv": "id,owner\n1,1\n"},
+            evolve=True,
+            link="Pet.owner=Person",
+        )
         self.assertEqual((self.edges(), self.edges("Pet_owner"), self.warnings), ([(1, 3)], [(1, 1)], ""))
         self.night({"crew.csv": "id,name\n9,Di\n"})
         self.assertRegex(self.warnings, "crew.csv: no earlier import has read a file of this name; .*=crew.csv")
@@ -148,8 +241,13 @@ class NextNight(Nights):
 
     def test_explicit_flags_win_and_stay(self):
         self.monday(null="NA")
-        self.night({"Person.csv": "id;name;city\n1;NA;2\n2;?;?\n"}, delimiter=";", null="?", evolve=True,
-                   link="Person.city=City:HOME")
+        self.night(
+            {"Person.csv": "id;name;city\n1;NA;2\n2;?;?\n"},
+            delimiter=";",
+            null="?",
+            evolve=True,
+            link="Person.city=City:HOME",
+        )
         self.assertIn("did not update the edges Person_city", self.warnings)
         self.night({"Person.csv": "id;name;city\n1;NA;3\n2;?;?\n"})
         self.assertEqual(self.query("MATCH (p:Person) RETURN p.id, p.name"), [(1, "NA"), (2, None)])
@@ -160,10 +258,12 @@ class NextNight(Nights):
     def test_neither_the_mode_nor_a_permission_is_remembered(self):
         graph = self.monday(mode="sync", evolve=True, detach=True, max_deleted="100%")
         graph.query("MATCH (p:Person {id: 2}) SET p.name = 'Bob'")
-        for files, mode, code in (({"Person.csv": MONDAY}, "insert", "KEY_CONFLICT"),
-                                  ({"Person.csv": "id,name,city\n"}, "sync", "CONSTRAINT_CHECK"),
-                                  ({"Person.csv": "id,name,city,age\n1,Ann,1,3\n"}, "sync", "INPUT_SYNTAX"),
-                                  ({"City.csv": "id,name\n2,Rome\n"}, "sync", "CONSTRAINT_ENDPOINT")):
+        for files, mode, code in (
+            ({"Person.csv": MONDAY}, "insert", "KEY_CONFLICT"),
+            ({"Person.csv": "id,name,city\n"}, "sync", "CONSTRAINT_CHECK"),
+            ({"Person.csv": "id,name,city,age\n1,Ann,1,3\n"}, "sync", "INPUT_SYNTAX"),
+            ({"City.csv": "id,name\n2,Rome\n"}, "sync", "CONSTRAINT_ENDPOINT"),
+        ):
             with self.assertRaises(sluice.SluiceError) as caught:
                 self.night(files, mode)
             self.assertEqual(caught.exception.code, code)
@@ -176,19 +276,31 @@ class NextNight(Nights):
         self.assertEqual(self.query("MATCH (p:P) RETURN p.id, p.v"), [(1, "x"), (2, None)])
 
     def test_frames(self):
-        sluice.import_graph("G", {"City": pyarrow.table({"id": [1, 2]}), "Person": pyarrow.table({"id": [1], "city": [1]})},
-                            link="Person.city=City", workers=0)
-        sluice.import_graph("G", {"Person": pyarrow.table({"id": [1], "city": [2]})}, as_before=True, mode="sync", workers=0)
+        sluice.import_graph(
+            "G",
+            {"City": pyarrow.table({"id": [1, 2]}), "Person": pyarrow.table({"id": [1], "city": [1]})},
+            link="Person.city=City",
+            workers=0,
+        )
+        sluice.import_graph(
+            "G", {"Person": pyarrow.table({"id": [1], "city": [2]})}, as_before=True, mode="sync", workers=0
+        )
         self.assertEqual(self.edges(), [(1, 2)])
 
     def test_a_retry_returns_the_first_commit(self):
         first = {"City.csv": CITIES, "Person=staff.csv": "# staff\n" + MONDAY}
-        receipts = [self.night(first, link="Person.city=City", skip_lines=1, operation="a"),
-                    self.night({"staff.csv": "# staff\n" + TUESDAY}, operation="b")]
+        receipts = [
+            self.night(first, link="Person.city=City", skip_lines=1, operation="a"),
+            self.night({"staff.csv": "# staff\n" + TUESDAY}, operation="b"),
+        ]
         self.night({"staff.csv": "#\n#\n" + MONDAY}, skip_lines=2)
-        retries = [self.night(first, link="Person.city=City", skip_lines=1, operation="a"),
-                   self.night({"staff.csv": "# staff\n" + TUESDAY}, operation="b")]
-        self.assertEqual([(each["commit"], each["repeated"]) for each in retries], [(each["commit"], True) for each in receipts])
+        retries = [
+            self.night(first, link="Person.city=City", skip_lines=1, operation="a"),
+            self.night({"staff.csv": "# staff\n" + TUESDAY}, operation="b"),
+        ]
+        self.assertEqual(
+            [(each["commit"], each["repeated"]) for each in retries], [(each["commit"], True) for each in receipts]
+        )
         with self.assertRaises(sluice.SluiceError) as caught:
             self.night({"staff.csv": "# staff\n" + MONDAY}, operation="b")
         self.assertEqual(caught.exception.code, "IDEMPOTENCY_CONFLICT")
@@ -203,21 +315,30 @@ class Upserts(Nights):
                 self.change_schema(lambda schema: schema["edges"]["Person_city"].update(cardinality={"out": "0..1"}))
                 result = self.night({"Person=up.csv": "id,city,name\n1,3,A\n3,2,C\n1,2,A\n"}, "upsert")
                 self.assertEqual((self.edges(), self.warnings), (MOVED, ""))
-                self.assertEqual([result[count] for count in ("inserted", "updated", "deleted", "superseded")], [3, 1, 1, 1])
-                self.assertIsNone(self.night({"Person.csv": TUESDAY.replace("Ann", "A").replace("Cy", "C")}, "upsert")["commit"])
+                self.assertEqual(
+                    [result[count] for count in ("inserted", "updated", "deleted", "superseded")], [3, 1, 1, 1]
+                )
+                self.assertIsNone(
+                    self.night({"Person.csv": TUESDAY.replace("Ann", "A").replace("Cy", "C")}, "upsert")["commit"]
+                )
                 self.night({"Person.csv": "id,name\n1,Ann\n"}, "upsert")
                 self.night({"Person.csv": "id,city\n2,\n"}, "upsert", evolve=True)
                 self.assertEqual((self.edges(), self.warnings), ([(1, 2), (3, 2)], ""))
                 self.clean(self.at)
 
     def test_a_list_gains_and_loses_edges(self):
-        self.run_import({"W.jsonl": '{"id": "a", "c": ["b", "c"]}\n{"id": "b", "c": ["c"]}\n{"id": "c", "c": []}\n'}, link="W.c=W")
+        self.run_import(
+            {"W.jsonl": '{"id": "a", "c": ["b", "c"]}\n{"id": "b", "c": ["c"]}\n{"id": "c", "c": []}\n'}, link="W.c=W"
+        )
         self.night({"W.jsonl": '{"id": "a", "c": ["c", "a"]}\n{"id": "c", "c": ["b"]}\n'}, "upsert")
         self.assertEqual(self.edges("W_c"), [("a", "a"), ("a", "c"), ("b", "c"), ("c", "b")])
 
     def test_edges_that_the_rows_do_not_settle_stay(self):
-        self.run_import({"City.csv": CITIES, "P.csv": "id,home,work\n1,1,2\n"}, mode="upsert",
-                        link=["P.home=City:IN", "P.work=City:IN"])
+        self.run_import(
+            {"City.csv": CITIES, "P.csv": "id,home,work\n1,1,2\n"},
+            mode="upsert",
+            link=["P.home=City:IN", "P.work=City:IN"],
+        )
         for text, flags in (("id,home\n1,3\n", {}), ("id,home,work\n1,3,2\n", {"on_error": "skip"})):
             with self.assertRaisesRegex(sluice.SluiceError, "the reference changes"):
                 self.night({"P.csv": text}, "upsert", **flags)
@@ -227,8 +348,15 @@ class Upserts(Nights):
     def test_another_upsert_of_the_row_commits_first(self):
         self.monday()
         self.write("late.csv", "id,city\n1,2\n")
-        late = self.start("import", "G", "Person=late.csv", "--mode", "upsert", "--as-before",
-                          env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1", "SLUICE_WORKERS": "1"})
+        late = self.start(
+            "import",
+            "G",
+            "Person=late.csv",
+            "--mode",
+            "upsert",
+            "--as-before",
+            env={"SLUICE_FAILPOINT": "prepare.after_plan=stop@1", "SLUICE_WORKERS": "1"},
+        )
         stopped = self.stopped_process(late)
         self.night({"Person.csv": "id,city\n1,3\n2,3\n"}, "upsert")
         while late.poll() is None:  # each new load stops there again
@@ -253,8 +381,12 @@ class Record(Nights):
         before = self.remembered()
         for branch, pet in (("a", "Cat"), ("b", "Dog")):
             graph.create_branch(branch)
-            self.night({f"{pet}.csv": "id,owner\n1,1\n", "Person.csv": MONDAY}, link=f"{pet}.owner=Person", null=branch,
-                       branch=branch)
+            self.night(
+                {f"{pet}.csv": "id,owner\n1,1\n", "Person.csv": MONDAY},
+                link=f"{pet}.owner=Person",
+                null=branch,
+                branch=branch,
+            )
         graph.forget_imports("City", branch="b")
         self.assertEqual(self.remembered(), before)
         self.assertEqual([graph.merge(branch).outcome for branch in "ab"], ["fast-forward", "merged"])
@@ -268,7 +400,11 @@ class Record(Nights):
         self.night({"Person.csv": TUESDAY})
         self.assertEqual((self.edges(), self.warnings), ([(1, 1), (2, 1)], ""))
         graph.revert(2)
-        for words in (("optimize", "G", "--purge"), ("gc", "G", "--keep", "1", "--drop-metadata"), ("backup", "G", "copy")):
+        for words in (
+            ("optimize", "G", "--purge"),
+            ("gc", "G", "--keep", "1", "--drop-metadata"),
+            ("backup", "G", "copy"),
+        ):
             self.done(*words)
         self.at = "copy"
         self.night({"Person.csv": TUESDAY})
@@ -293,7 +429,10 @@ class Record(Nights):
         self.assertEqual(self.edges("IN"), [(1, 1), (2, 1)])
 
     def test_a_dropped_column_or_type_loses_its_link(self):
-        drops = (lambda schema: schema["nodes"]["Person"]["properties"].pop("city"), lambda schema: schema["edges"].clear())
+        drops = (
+            lambda schema: schema["nodes"]["Person"]["properties"].pop("city"),
+            lambda schema: schema["edges"].clear(),
+        )
         for number, drop in enumerate(drops):
             self.at = f"G{number}"
             self.monday()
@@ -305,7 +444,9 @@ class Record(Nights):
     def test_it_is_bounded_and_names_no_file(self):
         self.monday()
         for night in range(12):
-            self.night({f"Person=secret{'abcdefghijkl'[night]}.csv": MONDAY.replace("Ann", str(night) + "x")}, null=f"n{night}")
+            self.night(
+                {f"Person=secret{'abcdefghijkl'[night]}.csv": MONDAY.replace("Ann", str(night) + "x")}, null=f"n{night}"
+            )
         with sluice.Graph.open("G") as graph:
             self.assertEqual(sum(item["name"] == "Person" for item in graph.imports()), 8)
             self.assertTrue(any(item["name"] == "Person" and "--null" not in item["flags"] for item in graph.imports()))
@@ -316,16 +457,21 @@ class Record(Nights):
         self.run_import({"City.csv": CITIES})
         self.write("Person.csv", MONDAY)
         for point, commits in (("prepare.after_plan", False), ("arm.after_side_file", False), ("arm.after", True)):
-            killed = self.run_program("import", "G", "Person.csv", "--link", "Person.city=City",
-                                      env={"SLUICE_FAILPOINT": point + "=killpool"})
+            killed = self.run_program(
+                "import", "G", "Person.csv", "--link", "Person.city=City", env={"SLUICE_FAILPOINT": point + "=killpool"}
+            )
             self.assertEqual(killed.code, -signal.SIGKILL)
             self.done("recover", "G")
             self.assertEqual(("Person.city" in self.remembered(), bool(self.edges())), (commits, commits), point)
 
     def test_parallel_imports_all_leave_theirs(self):
         self.run_import({"City.csv": CITIES})
-        started = [self.start("import", "G", self.write(f"{name}.csv", MONDAY), "--link", f"{name}.city=City", "--workers", "1")
-                   for name in "ABC"]
+        started = [
+            self.start(
+                "import", "G", self.write(f"{name}.csv", MONDAY), "--link", f"{name}.city=City", "--workers", "1"
+            )
+            for name in "ABC"
+        ]
         self.assertEqual([self.finish(process).code for process in started], [0, 0, 0])
         self.assertLessEqual({"A.city", "B.city", "C.city"}, set(self.remembered()))
 
@@ -334,7 +480,13 @@ class Record(Nights):
         self.monday()
         self.at = "G"
         with sluice.Graph.create("G", self.done("schema", "show", "linked").document) as graph:
-            graph.load({"City": "City.csv", "Person": "Person.csv", "Person_city": [{"from": 1, "to": 1}, {"from": 2, "to": 1}]})
+            graph.load(
+                {
+                    "City": "City.csv",
+                    "Person": "Person.csv",
+                    "Person_city": [{"from": 1, "to": 1}, {"from": 2, "to": 1}],
+                }
+            )
             graph.create_branch("own")
             graph.forget_imports("Person.city", branch="own")
         for branch, warns in (("main", True), ("main", True), ("own", False)):
@@ -356,8 +508,12 @@ class OtherWrites(Nights):
 
     def test_those_that_leave_edges_behind_warn(self):
         graph = self.monday(open=True)
-        rows = lambda *cities: [{"id": 1 + at, "name": "x", "city": city} for at, city in enumerate(cities)]  # noqa: E731
-        update = lambda **values: [{"op": "update", "node": "Person", "key": key, "set": values} for key in (1, 2)]  # noqa: E731
+
+        def rows(*cities):
+            return [{"id": 1 + at, "name": "x", "city": city} for at, city in enumerate(cities)]
+
+        def update(**values):
+            return [{"op": "update", "node": "Person", "key": key, "set": values} for key in (1, 2)]
 
         def in_parts():
             with sluice.DistributedLoad(graph, 1) as load:
@@ -368,7 +524,10 @@ class OtherWrites(Nights):
             "upsert": (True, lambda: graph.load({"Person": rows(2)}, mode="upsert")),
             "dry run": (True, lambda: graph.load({"Person": rows(2)}, mode="upsert", dry_run=True)),
             "by label": (True, lambda: graph.load({":Person": rows(2)}, mode="upsert")),
-            "evolve": (True, lambda: graph.load({"Person": [{"id": 1, "city": 2, "age": 3}]}, mode="upsert", evolve=True)),
+            "evolve": (
+                True,
+                lambda: graph.load({"Person": [{"id": 1, "city": 2, "age": 3}]}, mode="upsert", evolve=True),
+            ),
             "sync": (True, lambda: graph.load({"Person": rows(2, 1)}, mode="sync")),
             "overwrite": (True, lambda: graph.load({"Person": rows(2, 1)}, mode="overwrite")),
             "detached target": (True, lambda: graph.load({"City": [{"id": 1}]}, mode="delete", detach=True)),
@@ -379,7 +538,10 @@ class OtherWrites(Nights):
             "other column": (False, lambda: graph.mutate(update(name="y"))),
             "detached source": (False, lambda: graph.load({"Person": [{"id": 1}]}, mode="delete", detach=True)),
             "new target": (False, lambda: graph.load({"City": [{"id": 9, "name": "x"}]})),
-            "with the edges": (False, lambda: graph.load({"Person": rows(2), "Person_city": [{"from": 1, "to": 2}]}, mode="sync")),
+            "with the edges": (
+                False,
+                lambda: graph.load({"Person": rows(2), "Person_city": [{"from": 1, "to": 2}]}, mode="sync"),
+            ),
         }
         for name, (warns, write) in writes.items():
             with self.subTest(name):

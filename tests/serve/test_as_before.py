@@ -33,7 +33,9 @@ class AsBefore(ApiTest):
         for graph, city, mode in (("G", 2, "sync"), (self.url(), 3, "upsert")):
             self.sluice("import", graph, shops(city, city), "--as-before", "--mode", mode)
             self.assertEqual(edges(), [(1, city), (2, 1)])
-            self.assertIn("nothing to do", self.sluice("import", graph, shops(9, city), "--as-before", "--mode", "sync").out)
+            self.assertIn(
+                "nothing to do", self.sluice("import", graph, shops(9, city), "--as-before", "--mode", "sync").out
+            )
             self.assertIn("--link 'Shop.city=City'", self.sluice("imports", "show", graph).out)
             stale = self.sluice("load", graph, "Shop=" + shops(8, 1), "--mode", "upsert", "--null", "?")
             self.assertIn("--as-before", stale.err)
