@@ -122,6 +122,27 @@ const cli_command cli_diff = {
     .most = 3,
     .forms = {{&op_diff_def, .render = render_diff}}};
 
+static sluice_status render_undo(cli_run *run, const st_node *result, sluice_error *err)
+{
+    static const char conflicts[] =
+        "{conflicts*conflict {kind}: {type} {key_text}{property?, property {property}}: {text}\n"
+        "{values?  values: before the commit (theirs) {values.theirs:json}, after it {values.base:json}, now (ours) "
+        "{values.ours:json}\n}"
+        "{ours?  last written by commit {ours}\n}}" CLI_DISPUTES;
+    static const char undone[] =
+        "{commit?" CLI_REPEATED "undid {undone?commit {undone}|the commit}: " CLI_CHANGES "\n" CLI_COMMIT
+        "|{dry_run?undoing commit {undone} would insert {inserted}, update {updated}, delete {deleted}\n"
+        "dry run: nothing was changed|nothing to do: undoing commit {undone} changes nothing}}\n" CLI_SETTLED;
+    return cli_render(run, op_member(result, "conflicts") ? conflicts : undone, result, err);
+}
+
+const cli_command cli_undo = {.name = "undo",
+                              .operands = "GRAPH PLACE",
+                              .summary = "Reverse one commit and keep the later ones, as a new commit.",
+                              .least = 2,
+                              .most = 2,
+                              .forms = {{&op_undo_def, .render = render_undo}}};
+
 const cli_command cli_changes = {.name = "changes",
                                  .operands = "GRAPH",
                                  .summary = "List row changes after a cursor, in commit order.",

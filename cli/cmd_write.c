@@ -95,14 +95,11 @@ static sluice_status render_merge(cli_run *run, const st_node *result, sluice_er
         "{conflicts*conflict {kind}: {type} {key_text}{property?, property {property}}: {text}\n"
         "{values?  values: base {values.base:json}, ours {values.ours:json}, theirs {values.theirs:json}\n}"
         "{ours?  ours:   commit {ours} of {$into?{$into}|main}\n}"
-        "{theirs?  theirs: commit {theirs} of {$source}\n}}"
-        "{by_property*property {property}: {conflicts} conflict{conflicts=1?|s}"
-        "{flag?; to settle {conflicts=1?it|them}, pass {flag}{rules*={.}| or }}\n}";
+        "{theirs?  theirs: commit {theirs} of {$source}\n}}" CLI_DISPUTES;
     static const char merged[] =
         CLI_REPEATED "{outcome}"
                      "{commit?: " CLI_CHANGES "; " CLI_COMMIT
-                     "|{dry_run?: would insert {inserted}, update {updated}, delete {deleted}}}\n"
-                     "{settled?rules settled {settled} value{settled=1?|s}\n}"
+                     "|{dry_run?: would insert {inserted}, update {updated}, delete {deleted}}}\n" CLI_SETTLED
                      "{dry_run?" DRY_RUN "}"
                      "{branch_deleted?deleted {$source}\n}"
                      "{reason?the deletion of {$source} is not complete: {reason}\n}";

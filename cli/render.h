@@ -33,5 +33,9 @@ sluice_status cli_render_end(cli_run *run, sluice_error *err); /* after success 
     "commit {commit.id}, generation {commit.generation} of {commit.branch}{restarts?, {restarts} "                     \
     "restart{restarts=1?|s}}"
 #define CLI_CHANGES "inserted {inserted}, updated {updated}, deleted {deleted}"
+#define CLI_DISPUTES                                                                                                   \
+    "{by_property*property {property}: {conflicts} conflict{conflicts=1?|s}"                                           \
+    "{flag?; to settle {conflicts=1?it|them}, pass {flag}{rules*={.}| or }}\n}"
+#define CLI_SETTLED "{settled?rules settled {settled} value{settled=1?|s}\n}"
 
 #endif

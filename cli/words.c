@@ -19,7 +19,7 @@
 const cli_command *const cli_commands[] = {
     /* Everyday work */
     &cli_import, &cli_query, &cli_sql, &cli_shell, &cli_ui, &cli_load, &cli_export, &cli_branch, &cli_diff, &cli_merge,
-    &cli_log, &cli_revert, &cli_status, &cli_serve,
+    &cli_log, &cli_undo, &cli_revert, &cli_status, &cli_serve,
     /* Other writes and reads */
     &cli_init, &cli_schema, &cli_imports, &cli_mutate, &cli_get, &cli_scan, &cli_count, &cli_describe, &cli_search,
     &cli_neighbors, &cli_path, &cli_mcp,

@@ -15,6 +15,7 @@ typedef struct op_hosting {
     bool on_trial;        /* the statement may return to the queue, so it prints nothing before its end */
     bool crowded;         /* earlier jobs have left caches, so a lack of memory may not be its own fault */
     bool reads_all;       /* the client may read every branch */
+    bool admin;           /* the client may change the schema */
     pf_deadline deadline; /* of a statement, whose timeout includes its time in the queue */
     struct op_kept *kept; /* the open transactions on call->graph (ops/query/kept.h); NULL: none are kept */
     bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */

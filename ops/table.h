@@ -51,6 +51,7 @@
     X(snapshot_diff)                                                                                                   \
     X(sql)                                                                                                             \
     X(status)                                                                                                          \
+    X(undo)                                                                                                            \
     X(upgrade)                                                                                                         \
     X(verify)
 

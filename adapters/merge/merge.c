@@ -9,6 +9,7 @@
 #include "adapters/merge/merge_job.h"
 #include "adapters/merge/merge_pairs.h"
 #include "adapters/merge/merge_ruled.h"
+#include "adapters/merge/undo_job.h"
 #include "adapters/registry.h"
 #include "coord/branch/branch_impl.h"
 #include "coord/recovery/recovery.h"
@@ -260,6 +261,18 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     return SLUICE_OK;
 }
 
+static sluice_status plan_undo(mrg_job *job, co_write *write, sluice_error *err)
+{
+    bool merges = false;
+    PF_TRY(mrg_begin_undo(job, &merges, err));
+    if (merges) {
+        PF_TRY(job->result->outcome == CO_MERGE_FAST_FORWARD ? SLUICE_OK : align_sides(job, err));
+        PF_TRY(mrg_open_tables(job, err));
+        PF_TRY(plan_rows(job, write, err));
+    }
+    return mrg_finish_undo(job, err);
+}
+
 /* A drop removes deleted branches from every history at once. If a plan compared a history from before it with one from
  * after it, such a branch would seem to be a merge base, or to belong to one side only. */
 static sluice_status plan_on_one_horizon(mrg_job *job, co_write *write, bool *ret_stale, sluice_error *err)
@@ -306,8 +319,8 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
     job->graph = write->graph;
     job->target = (st_reach){view->incarnation, view->generation, view->index};
     job->target_schema = view->schema_identity;
-    PF_TRY(capture_source(job, err));
-    sluice_status status = plan_until_current(job, write, err);
+    PF_TRY(job->options->undo ? SLUICE_OK : capture_source(job, err));
+    sluice_status status = (job->options->undo ? plan_undo : plan_until_current)(job, write, err);
     job->is_reusable = status == SLUICE_OK && job->large && job->base_count == 1 && !job->retyped && !job->aligned;
     return status;
 }
@@ -317,11 +330,12 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
 static sluice_status digest_request(const co_merge_options *options, pf_sha256 *ret_digest, sluice_error *err)
 {
     const char *into = options->into ? options->into : ST_MAIN_BRANCH;
+    const char *format = options->undo ? "sluice-undo-request/1" : "sluice-merge-request/1";
     const uint8_t flags[] = {(uint8_t)(options->rule + (options->by_property ? CO_MERGE_THEIRS : 0)),
                              options->delete_source};
     pf_sha256_stream *stream = NULL;
     PF_TRY(pf_sha256_begin(&stream, err));
-    pf_sha256_add(stream, "sluice-merge-request/1", sizeof "sluice-merge-request/1");
+    pf_sha256_add(stream, format, strlen(format) + 1);
     pf_sha256_add(stream, options->source, strlen(options->source) + 1);
     pf_sha256_add(stream, into, strlen(into) + 1);
     pf_sha256_add(stream, flags, sizeof flags);
@@ -448,7 +462,7 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
         ret_result->inserted = ret_result->receipt.inserted;
         ret_result->updated = ret_result->receipt.updated;
         ret_result->deleted = ret_result->receipt.deleted;
-        if (ret_result->receipt.repeated)
+        if (ret_result->receipt.repeated && !options->undo)
             status = tell_repeated(graph, ret_result, err);
         else if (ret_result->receipt.generation > job.target.generation + 1) /* the target has moved on meanwhile */
             ret_result->outcome = CO_MERGE_MERGED;

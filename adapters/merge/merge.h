@@ -64,6 +64,7 @@ typedef struct co_merge_options {
     const char *message;
     st_watch watch;
     co_caller pool;
+    struct mrg_undo *undo; /* set only by co_undo (undo.h) */
 } co_merge_options;
 
 typedef struct co_merge_result {

@@ -12,6 +12,9 @@
  * One side must be certain, and the other at least possible. Logs are read only for a table to which both sides may have
  * added rows, and the target's only if the source's gives evidence.
  *
+ * The source of an undo counts as a revert. It has replaced what the undone commit has, and possibly anything else: it may
+ * bring back rows that a later sync has loaded again.
+ *
  * The same search answers the other questions of merge_history.h.
  *
  * Of the expired commits, gc may keep only the newest of each class (coord/gc/gc_merges.h). A judge that tells other
@@ -165,6 +168,18 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     for (uint32_t i = 0; i < job->base_count; i++) {
         const st_table_entry *entry = st_view_table(st_snapshot_view(job->bases[i].snapshot), s->table);
         s->was_empty |= !entry || entry->rows == 0;
+    }
+    if (job->options->undo && source && s->judge != judge_replacing) {
+        s->reverted = true;
+        s->found = CERTAIN;
+        return SLUICE_OK;
+    }
+    if (job->options->undo) { /* both sides are searched as a target is */
+        const st_view *undone = st_snapshot_view(job->bases[0].snapshot);
+        s->found = source ? POSSIBLE : s->found;
+        ours = source ? undone : ours;
+        theirs = source ? theirs : undone;
+        source = false;
     }
     sluice_status status = source ? st_histories_for_merge(job->graph, theirs, ours, &own, &other, err)
                                   : st_history_of(job->graph, ours, &own, err);

@@ -181,6 +181,17 @@ static sluice_status add_changes(const mrg_ruling *ruling, const mrg_item *const
     return SLUICE_OK;
 }
 
+/* Undoes the commit that gave the property its first value, so the source counts as 0. */
+static sluice_status subtract_first_value(const mrg_ruling *ruling, const mrg_item *const items[CO_SIDES],
+                                          mrg_verdict *verdict, sluice_error *err)
+{
+    static const number zero = {.digits = 0};
+    const mrg_item *ours = items[CO_SIDE_OURS];
+    const st_type type = !ours->tagged && st_type_is_number(ours->type) ? ours->type : ST_INT64;
+    const mrg_item none = {MRG_PROPERTY, ours->name, {&zero, st_type_width(type)}, .type = type};
+    return add_changes(ruling, (const mrg_item *[CO_SIDES]){items[CO_SIDE_BASE], ours, &none}, verdict, err);
+}
+
 /* ---- when a sum applies ---- */
 
 /* Have both sides changed it, although they agree? Not if they have the same version of the row, as after equal reverts. */
@@ -236,6 +247,9 @@ static sluice_status apply_rule(const mrg_ruling *ruling, const mrg_item *const 
     } else if (rules & (MRG_SETTLEMENT(ST_SETTLE_OURS) | MRG_SETTLEMENT(ST_SETTLE_THEIRS))) {
         verdict->item = rules & MRG_SETTLEMENT(ST_SETTLE_OURS) ? ours : theirs;
         verdict->obstacle = ruling->bases ? NULL : NO_BASE_TEXT;
+    } else if (ruling->job->options->undo && rules == MRG_SETTLEMENT(ST_SETTLE_SUM) && ours && items[CO_SIDE_BASE] &&
+               !theirs) {
+        return subtract_first_value(ruling, items, verdict, err);
     } else if (!ours || !theirs) {
         verdict->obstacle = items[CO_SIDE_BASE] && items[CO_SIDE_BASE]->ambiguous ? NO_BASE_TEXT : REMOVED_TEXT;
     } else if (ours->ambiguous || theirs->ambiguous) {

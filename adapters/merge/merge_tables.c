@@ -43,8 +43,9 @@ static sluice_status reopen_side(const mrg_job *job, const mrg_side *like, mrg_s
     const st_view *view = st_snapshot_view(like->snapshot);
     const st_reach commit = {view->incarnation, view->generation, view->index};
     PF_TRY(st_snapshot_open_commit(job->graph, &commit, &side->snapshot, err));
-    return like->cast ? st_snapshot_recast(side->snapshot, st_snapshot_view(mrg_target(job))->schema, &side->cast, err)
-                      : SLUICE_OK;
+    const bool is_cast = like->cast || like->snapshot->recast; /* as the source of an undo may be */
+    return is_cast ? st_snapshot_recast(side->snapshot, st_snapshot_view(mrg_target(job))->schema, &side->cast, err)
+                   : SLUICE_OK;
 }
 
 static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t index, co_task *task, sluice_error *err)

@@ -14,6 +14,7 @@ host_role host_role_of(const op_def *op)
                                                &op_query_write_def,
                                                &op_merge_def,
                                                &op_revert_def,
+                                               &op_undo_def,
                                                &op_branch_create_def,
                                                &op_branch_delete_def,
                                                &op_checkpoint_create_def,

@@ -111,6 +111,7 @@ static const struct {
      "{outcome:text,commit:?CommitRef,source:?id," CHANGES ",settled?:int,branch_deleted?:bool,reason?:?text,"
      "dry_run:bool," OPERATION "}", NULL},
     {"RevertResult", "revert ", "{commit:?CommitRef," CHANGES ",dry_run:bool," OPERATION "}", NULL},
+    {"UndoResult", "undo ", "{commit:?CommitRef,undone:?id," CHANGES ",settled?:int,dry_run:bool," OPERATION "}", NULL},
     {"SchemaCommit", "schema_open ", "{commit:?CommitRef," OPERATION "}", NULL},
     {"SchemaResult", "schema_apply ", "<SchemaCommit|SchemaPlan>", "With dry_run=true, the plan"},
     {"BranchResult", "branch_create branch_delete ",

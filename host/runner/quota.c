@@ -91,7 +91,7 @@ static bool frees_space(const op_call *call)
 static bool may_replace_by_less(const op_call *call)
 {
     if (call->op != &op_load_def && call->op != &op_import_def)
-        return call->op == &op_schema_apply_def || call->op == &op_revert_def;
+        return call->op == &op_schema_apply_def || call->op == &op_revert_def || call->op == &op_undo_def;
     return op_load_mode(call) == CO_LOAD_OVERWRITE || op_load_mode(call) == CO_LOAD_SYNC;
 }
 

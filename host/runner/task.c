@@ -161,6 +161,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
     /* It counts nothing; `status` reports it. */
     pf_allowance_set(&(pf_allowance){.quota = task->quota, .is_scheduled = task->is_scheduled && task->quota > 0});
     task->hosting.admit = admit_statement;
+    task->hosting.admin = task->admin;
     task->hosting.keeps_merged = task->unrequested;
     call->hosting = &task->hosting;
     if (status == SLUICE_OK && call->op->fields != op_query_def.fields)

@@ -72,7 +72,8 @@ static sluice_status report(value_list *list, const char *property, sluice_error
 }
 
 /* Either may be NULL. */
-static sluice_status report_pair(value_list *list, const row_value *const pair[SIDES], sluice_error *err)
+static sluice_status report_pair(value_list *list, const char *property, const row_value *const pair[SIDES],
+                                 sluice_error *err)
 {
     bool same = false;
     if (pair[BEFORE] && pair[AFTER] && pair[BEFORE]->spilled && pair[AFTER]->spilled)
@@ -88,7 +89,7 @@ static sluice_status report_pair(value_list *list, const row_value *const pair[S
         else if (has_row(list->change, side))
             PF_TRY(pf_buffer_append_text(text, "null", err));
     }
-    return report(list, (pair[BEFORE] ? pair[BEFORE] : pair[AFTER])->node->name, err);
+    return report(list, property, err);
 }
 
 /* ---- labels ---- */
@@ -147,7 +148,7 @@ static sluice_status report_values(value_list *list, sluice_error *err)
         do
             pair[values[end].side] = &values[end];
         while (++end < list->values.count && strcmp(values[end].node->name, values[first].node->name) == 0);
-        PF_TRY(report_pair(list, pair, err));
+        PF_TRY(report_pair(list, values[first].node->name, pair, err));
     }
     return SLUICE_OK;
 }

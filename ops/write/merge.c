@@ -5,6 +5,7 @@
 #include "adapters/merge/merge.h"
 #include "ops/indexes.h"
 #include "ops/pool.h"
+#include "ops/write/merge_run.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
 #include "store/schema/labels.h"
@@ -15,7 +16,7 @@
 static const op_field fields[] = {
     {"source", 0, OP_TEXT, "SOURCE", "the branch to merge", OP_OPERAND | OP_REQUIRED | OP_BRANCH},
     {"into", 0, OP_TEXT, "B", "the branch to merge into (default: main)", OP_BRANCH},
-    {"on-conflict", 0, OP_CHOICE, "fail|ours|theirs|ours-value|theirs-value",
+    {"on-conflict", 0, OP_CHOICE, OP_CONFLICT_CHOICES,
      "if both sides changed an object: fail, or keep the target's or source's row, or only its conflicting values", 0},
     {"rule", 0, OP_LIST, "[LABEL.]P=RULE",
      "if both sides changed this property, take ours, theirs, min, max or the sum of their changes (repeatable)", 0},
@@ -154,26 +155,22 @@ static void print_warnings(op_call *call, const co_merge_result *result)
     print_each(call, &result->remaining);
 }
 
-static sluice_status run_merge(op_call *call, sluice_error *err)
+sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_merge_result *result, sluice_error *err)
 {
     const uint64_t choice = op_number(call, "on-conflict");
     const bool by_property = choice > CO_MERGE_THEIRS;
-    co_merge_options options = {.source = op_text(call, "source"),
-                                .into = op_text(call, "into"),
-                                .rule = (co_merge_rule)(by_property ? choice - CO_MERGE_THEIRS : choice),
+    co_merge_options options = {.rule = (co_merge_rule)(by_property ? choice - CO_MERGE_THEIRS : choice),
                                 .by_property = by_property,
                                 .pairs = op_arg(call, "pair")->items,
                                 .pair_count = op_number(call, "pair"),
                                 .property_rules = op_arg(call, "rule")->items,
                                 .property_rule_count = op_number(call, "rule"),
-                                .delete_source = op_given(call, "delete-source"),
                                 .operation = op_arg(call, "op-id")->id,
                                 .if_head = op_arg(call, "if-head")->id,
                                 .message = op_text(call, "message"),
                                 .watch = op_watch_rows(call),
                                 .pool = op_caller(call),
                                 .dry_run = op_given(call, "dry-run")};
-    co_merge_result result = {0};
     PF_TRY(op_limit_memory(call, err));
     if (call->owns_process) {
         pf_spill_allow(true); /* for decompressed columns, and for runs that must be rebuilt */
@@ -183,18 +180,34 @@ static sluice_status run_merge(op_call *call, sluice_error *err)
     call->cancelled = executor.cancelled; /* so that the watch hears of interrupts too */
     PF_TRY(op_open(call, PF_WRITE, err));
     sluice_status status =
-        op_hint_at_memory(co_merge(call->graph, &options, &executor, &result, err), PF_SPILL_HINT, err);
+        op_hint_at_memory(merge(call, &options, &executor, result, context, err), PF_SPILL_HINT, err);
     if (status == SLUICE_OK) {
-        print_warnings(call, &result);
-        call->receipt = result.receipt;
-        call->receipt.inserted = result.inserted;
-        call->receipt.updated = result.updated;
-        call->receipt.deleted = result.deleted;
+        print_warnings(call, result);
+        call->receipt = result->receipt;
+        call->receipt.inserted = result->inserted;
+        call->receipt.updated = result->updated;
+        call->receipt.deleted = result->deleted;
     }
+    return status == SLUICE_MERGE_CONFLICT && !call->merge ? report_conflicts(call, result, err) : status;
+}
+
+static sluice_status merge_branch(op_call *call, const co_merge_options *shared, wk_executor *executor,
+                                  co_merge_result *ret_result, void *context, sluice_error *err)
+{
+    co_merge_options options = *shared;
+    (void)context;
+    options.source = op_text(call, "source");
+    options.into = op_text(call, "into");
+    options.delete_source = op_given(call, "delete-source");
+    return co_merge(call->graph, &options, executor, ret_result, err);
+}
+
+static sluice_status run_merge(op_call *call, sluice_error *err)
+{
+    co_merge_result result = {0};
+    sluice_status status = op_run_merge(call, merge_branch, NULL, &result, err);
     if (call->merge)
         fill_sink(call->merge, status, &result);
-    else if (status == SLUICE_MERGE_CONFLICT)
-        status = report_conflicts(call, &result, err);
     else if (status == SLUICE_OK)
         status = report_merge(call, &result, err);
     co_merge_result_free(&result);

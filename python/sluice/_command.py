@@ -123,7 +123,7 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
                 _follow(process, operation)
         except SluiceError as error:
             output.seek(0)
-            if operation.name in ("merge", "verify") and error.code in ("MERGE_CONFLICT", "CORRUPT"):
+            if operation.name in ("merge", "undo", "verify") and error.code in ("MERGE_CONFLICT", "CORRUPT"):
                 error.report = json.loads(output.read() or "{}")
             raise
         if not operation.sink:

@@ -106,7 +106,7 @@ class Host(abc.ABC):
             with contextlib.closing(self.stream(operation)) as output:
                 (operation.sink.writelines if operation.sink else pieces.extend)(output)
         except SluiceError as error:
-            if pieces and error.code in ("MERGE_CONFLICT", "CORRUPT") and operation.name in ("merge", "verify"):
+            if pieces and error.code in ("MERGE_CONFLICT", "CORRUPT") and operation.name in ("merge", "undo", "verify"):
                 error.report = json.loads(b"".join(pieces))
             raise
         operation.output = b"".join(pieces)

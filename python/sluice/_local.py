@@ -281,7 +281,7 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
             operation.output = ffi.buffer(result[0], length[0])[:] if result[0] else b""
     except SluiceError as error:
         advise(error, operation.idempotent)
-        if result[0] and operation.name in ("merge", "verify"):
+        if result[0] and operation.name in ("merge", "undo", "verify"):
             error.report = json.loads(string(result[0]))
         raise
     finally:

@@ -17,8 +17,8 @@ from ._values import Document, from_microseconds
 from .results import Receipt, Reject
 
 Progress = Callable[[int, int], Any]
-WITH_ID = ("load", "import", "mutate", "merge", "revert", "schema_apply", "optimize", "index", "branch_create",
-           "branch_delete", "checkpoint_create", "checkpoint_delete", "imports_forget", "schema_open")
+WITH_ID = ("load", "import", "mutate", "merge", "revert", "undo", "schema_apply", "optimize", "index",
+           "branch_create", "branch_delete", "checkpoint_create", "checkpoint_delete", "imports_forget", "schema_open")
 _MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b|^commit$", re.IGNORECASE)
 
 

@@ -52,7 +52,7 @@ class SluiceError(Exception):
     """A failed operation.
 
     `code` is a name such as "KEY_CONFLICT". `text` and `hint` are for people; `message` has no names or values and may
-    be logged. `committed` and `acknowledged` are None when unknown. `report` is what verify or merge found.
+    be logged. `committed` and `acknowledged` are None when unknown. `report` is what verify, merge or undo found.
     `reason` is a name such as "no_branch" that distinguishes errors with the same code, or None.
     """
 

@@ -634,6 +634,19 @@ class Graph:
         return self._run("revert", to=place(to), branch=branch, message=message, op_id=operation,
                          if_head=if_head).receipt
 
+    def undo(self, commit: Place, *, branch: str | None = None, on_conflict: str = "fail",
+             rules: Mapping[str, str] | None = None, pair: str | Iterable[str] = (), dry_run: bool = False,
+             message: str | None = None, operation: str | None = None, if_head: str | None = None,
+             workers: int | None = None, memory: int | str | None = None, progress: Progress | None = None) -> Receipt:
+        """Reverses one commit and keeps the later ones, as a new commit, or raises MergeConflict.
+
+        The options are those of merge(). "ours" is the branch as it is now, and "theirs" the state before `commit`.
+        The rule "sum" subtracts the commit's change from a number that later commits have changed too.
+        """
+        return self._run_merge("undo", on_conflict, pair, rules, commit=place(commit), branch=branch,
+                               dry_run=bool(dry_run), message=message, op_id=operation, if_head=if_head,
+                               workers=workers, memory=memory, progress=progress).receipt
+
     def branches(self) -> list[Branch]:
         """All branches."""
         return [Branch(each["branch"], None, 0, None) if each["damaged"] else
@@ -660,12 +673,19 @@ class Graph:
         `rules` settles properties that both sides changed, such as {"mentions": "sum", "Person.created": "min"}. The
         rules are "ours", "theirs", "min", "max" and "sum", and they override those of the target's schema.
         """
+        done = self._run_merge("merge", on_conflict, pair, rules, source=source, into=into, message=message,
+                               op_id=operation, if_head=if_head, dry_run=bool(dry_run),
+                               delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress)
+        merged = MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
+        merged.settled = done.document.get("settled", 0)
+        return merged
+
+    def _run_merge(self, name: str, on_conflict: str, pair: str | Iterable[str], rules: Mapping[str, str] | None,
+                   **request: Any) -> Operation:
         try:
-            done = self._run("merge", source=source, into=into, message=message, op_id=operation, if_head=if_head,
-                             on_conflict=choice(on_conflict, ("fail", "ours", "theirs", "ours-value", "theirs-value")),
-                             pair=[pair] if isinstance(pair, str) else list(pair) or None, dry_run=bool(dry_run),
-                             rule=_rule_texts(rules) if rules else None,
-                             delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress)
+            done = self._run(name, pair=[pair] if isinstance(pair, str) else list(pair) or None,
+                             rule=_rule_texts(rules) if rules else None, **request,
+                             on_conflict=choice(on_conflict, ("fail", "ours", "theirs", "ours-value", "theirs-value")))
         except MergeConflict as error:
             error.conflicts = []
             for each in error.report.get("conflicts", ()):
@@ -675,9 +695,7 @@ class Graph:
             error.by_property = {each["property"]: each["conflicts"] for each in error.report.get("by_property", ())}
             raise
         done.log_warnings("sluice.merge")
-        merged = MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
-        merged.settled = done.document.get("settled", 0)
-        return merged
+        return done
 
     def set_merge_rules(self, rules: Mapping[str, str | None], *, branch: str | None = None,
                         message: str | None = None, operation: str | None = None,

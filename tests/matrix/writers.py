@@ -133,6 +133,18 @@ def revert(state):
     state["branches"]["main"] = copy.deepcopy(BASE["main"])
 
 
+def undo_change(state):
+    main = state["branches"]["main"]
+    main["P"].pop(20, None)
+    main["P"].update({2: "n2", 4: "n4"})
+    main["K"] = main["K"] - {(20, 1)} | {(4, 5)}
+
+
+def undo_growth(state):
+    state["branches"]["main"]["P"].pop(21, None)
+    state["branches"]["main"]["properties"] = BASE["main"]["properties"]
+
+
 def make_branch(state):
     state["branches"]["made"] = copy.deepcopy(state["branches"]["main"])
 
@@ -297,6 +309,8 @@ WRITERS = [
            prepare=(NOTES, *MAIN_MOVES), prepare_env=BORROWING, other={"--workers=2": "K"}, bad={"--workers=2": "Q"}),
     Writer("index", ("index", "G", "--workers=2"), nothing, pool=True, prepare=FRAGMENTS, layout="indexed", other={"--workers=2": "K"}),
     Writer("revert", ("revert", "G", "--to", "early"), revert, prepare=CHANGE, other={"early": "1"}),
+    Writer("undo", ("undo", "G", "3"), undo_change, prepare=CHANGE + MAIN_MOVES, other={"3": "4"}, bad={"3": "made"}),
+    Writer("undo-schema", ("undo", "G", "3"), undo_growth, prepare=(("load", "G", "P=aged.csv", "--evolve"),), other={"3": "2"}),
     Writer("c-call", ("sluice_call", "G", "mutate", "file", "m.jsonl"), change, **mutating("m.jsonl")),
     Writer("c-commit", ("sluice_commit", "G", "m.jsonl"), change, **mutating("m.jsonl")),
     Writer("c-load", ("sluice_load", "G", "P", "over.csv"), overwrite, **loading("over.csv")),

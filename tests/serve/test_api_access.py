@@ -19,6 +19,7 @@ WRITERS = {
     "mutate",
     "merge",
     "revert",
+    "undo",
     "branch_create",
     "branch_delete",
     "checkpoint_create",

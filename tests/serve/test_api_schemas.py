@@ -69,6 +69,7 @@ REQUESTS = [
     ("diff", "from=then&to=head&keys=true"),
     ("snapshot_diff", "at=then&to=head"),
     ("revert", "to=head"),
+    ("undo", "commit=head&dry_run=true"),
     ("optimize", "purge=true"),
     ("gc", "dry_run=true&keep=1"),
     ("checkpoint_delete", "name=then"),

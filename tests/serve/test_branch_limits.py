@@ -37,6 +37,7 @@ VALID = {
     "imports_show": (OWN, None),
     "imports_forget": ({**OWN, "names": "P"}, None),
     "revert": ({**OWN, "to": "head"}, None),
+    "undo": ({**OWN, "commit": "head"}, None),
     "branch_create": ({"name": "job/1", "from": "shared"}, None),
     "branch_delete": ({"name": "job/absent"}, None),
     "checkpoint_create": ({"name": "job/mark", "branch": "shared"}, None),
@@ -50,6 +51,7 @@ USES = {
     "branch": "route",
     "at": "place",
     "if_schema": "place",
+    "undo.commit": "place",
     "to_branch": "read",
     **dict.fromkeys(("diff.from", "diff.to", "show.commit", "revert.to", "snapshot_diff.to", "changes.since"), "place"),
     **dict.fromkeys(
@@ -60,7 +62,7 @@ USES = {
 }
 # They name no other branch, or test_flags_and_indirect_names covers them.
 HARMLESS = {"if_head", "message", "create_branch", "merge.delete_source", "merge.on_conflict", "query.transaction"}
-HARMLESS |= {"gc.keep"}
+HARMLESS |= {"gc.keep", "undo.on_conflict"}
 SUSPECT = re.compile(r"branch|commit|checkpoint|\bplace|generation|cursor|transaction|snapshot")
 
 
@@ -126,6 +128,12 @@ class Limits(ManagedTest):
         with sluice.connect(self.url(), token="job") as graph, graph.snapshot("shared", "job/1~0") as snapshot:
             self.assertEqual(snapshot.count("P"), 1)
             self.assertEqual(len(graph.diff("head~1", "head", branch="job/1", types="P")), 1)
+        self.end()
+
+    def test_an_undo_does_not_look_into_a_merged_branch(self):
+        self.ok("POST", "merge", token="all", source="secret", into="job/1")
+        self.assertEqual(self.ask("POST", "undo", token="job", commit=self.commit, **OWN).outcome, (404, "NOT_FOUND"))
+        self.assertEqual(self.ok("POST", "undo", token="writer", commit=self.commit, **OWN).document["deleted"], 1)
         self.end()
 
     def test_every_route_and_parameter(self):

@@ -1,0 +1,45 @@
+/*
+ * The inside of an undo (undo.h).
+ *
+ *   undo.c        finds the commit, and makes it and its parent the sides of each plan
+ *   undo_schema.c the schema under which the parent is the source
+ *   undo_marks.c  which commit an undo has undone
+ */
+#ifndef ADAPTERS_MERGE_UNDO_JOB_H
+#define ADAPTERS_MERGE_UNDO_JOB_H
+
+#include "adapters/merge/merge_job.h"
+#include "adapters/merge/undo.h"
+
+#define MRG_UNDO_KIND "revert"
+
+typedef struct mrg_undo {
+    const co_undo_options *options;
+    st_snapshot *commit, *parent; /* pinned once, so every plan undoes the same commit */
+    st_reach place, parent_place;
+    char kind[sizeof((st_commit){0}).kind];
+    st_evolution changes; /* of the schema, by the commit */
+    st_schema *restored;  /* the parent's schema as a revert would restore it; NULL if the commit kept the schema */
+    bool keeps_growth;    /* in the current plan */
+} mrg_undo;
+
+/* undo.c: the first and last step of a plan. Unless *ret_merges, there is nothing to compare. */
+sluice_status mrg_begin_undo(mrg_job *job, bool *ret_merges, sluice_error *err);
+sluice_status mrg_finish_undo(mrg_job *job, sluice_error *err);
+
+/* undo_schema.c */
+/* Sets job->source, after the base. It decides whether the plan is a fast-forward. */
+sluice_status mrg_open_undo_source(mrg_job *job, sluice_error *err);
+/* Adds a warning for each change of the commit that the planned schema still has. */
+sluice_status mrg_warn_of_kept_schema(mrg_job *job, sluice_error *err);
+
+/* undo_marks.c */
+/* The log of a branch in some history, or NULL if gc has removed it. */
+sluice_status mrg_open_log_if_kept(st_graph *graph, uint64_t incarnation, st_log **ret_log, sluice_error *err);
+sluice_status mrg_mark_undo(co_write *write, const pf_id *undone, sluice_error *err);
+/* *ret_undone is nil if the commit has no mark. */
+sluice_status mrg_read_undo_mark(st_graph *graph, const st_reach *commit, pf_id *ret_undone, sluice_error *err);
+/* The commit of the target that has undone the job's commit and is still in effect; nil if there is none. */
+sluice_status mrg_find_earlier_undo(mrg_job *job, const st_history *target, pf_id *ret_commit, sluice_error *err);
+
+#endif

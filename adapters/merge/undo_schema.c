@@ -1,0 +1,190 @@
+/*
+ * The source of an undo (undo_job.h), if the commit has changed the schema.
+ *
+ * A write *grows* the schema when its rows bring new types or columns, nulls or wider numbers. Nobody declared those, and
+ * later writes rely on them without knowing. So they are undone only where that costs no later commit anything:
+ *
+ * | The commit's change | Later commits use it, or the caller may not change the schema | Otherwise |
+ * |---------------------|---------------------------------------------------------------|-----------|
+ * | growth              | all of it stays, and only the rows are undone                 | undone    |
+ * | any other           | a conflict, or PERMISSION                                     | undone    |
+ *
+ * In an open graph, any later commit counts as a use. Otherwise the conflicts would depend on which values had a column.
+ *
+ * The source is the parent's rows: under the commit's schema if the growth stays, and else under the schema that a revert
+ * would restore.
+ */
+#include "adapters/merge/undo_job.h"
+#include "platform/check.h"
+#include "store/graph/transaction.h"
+#include "store/read/reader.h"
+#include "store/schema/grow.h"
+#include <string.h>
+
+/* ---- growth ---- */
+
+/* A retired id is one that a revert or a merge has restored. The parent's files may then hold its values. */
+static bool is_fresh(const st_schema *older, uint64_t id)
+{
+    return id >= ST_DERIVED_ID_FIRST && !st_schema_is_retired(older, id);
+}
+
+static bool is_growth(const st_schema *older, const st_schema *newer, const st_step *step)
+{
+    if (step->kind == ST_STEP_ADD_TYPE)
+        return is_fresh(older, step->after->table);
+    if (step->kind == ST_STEP_ADD_PROPERTY)
+        return is_fresh(older, step->after->properties[step->property_after].id);
+    if (step->kind == ST_STEP_ADD_UNIQUE || step->kind == ST_STEP_ADD_INDEX) /* a label's rule reaches a new column */
+        return newer->open && newer->rule_count == older->rule_count;
+    return step->kind == ST_STEP_WIDEN_PROPERTY || step->kind == ST_STEP_ALLOW_NULL;
+}
+
+static bool has_only_grown(const mrg_undo *undo)
+{
+    bool has = strcmp(undo->kind, "schema") != 0;
+    for (uint32_t i = 0; has && i < undo->changes.count; i++)
+        has = is_growth(st_snapshot_view(undo->parent)->schema, st_snapshot_view(undo->commit)->schema,
+                        &undo->changes.steps[i]);
+    return has;
+}
+
+typedef struct null_search {
+    st_table_reader *target;
+    uint32_t property;
+    bool found;
+} null_search;
+
+static sluice_status note_null(void *context, const st_row_change *change, sluice_error *err)
+{
+    null_search *search = context;
+    st_row_key cell;
+    if (search->found || change->kind == ST_DELETED)
+        return SLUICE_OK;
+    PF_TRY(mrg_read_cell(search->target, ST_PLACE(change->to.fragment, change->to.position),
+                         search->property + (search->target->type->edge ? 2 : 0), &cell, err));
+    search->found = st_column_is_null(cell.columns[0], cell.row);
+    return SLUICE_OK;
+}
+
+/* Sets *has if a row that a later commit wrote lacks the property that this step made optional. */
+static sluice_status seek_later_null(const mrg_job *job, const st_step *step, bool *has, sluice_error *err)
+{
+    const st_type_def *type = st_schema_find_table(st_snapshot_view(job->write->base)->schema, step->after->table);
+    const int property = type ? st_type_find_property_id(type, step->after->properties[step->property_after].id) : -1;
+    const st_diff_options options = {.watch = job->options->watch, .by_id = true};
+    null_search search = {.property = (uint32_t)property};
+    if (property < 0)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(job->write->base, type->table, &search.target, err));
+    PF_TRY(
+        st_diff_table_with(job->bases[0].snapshot, job->write->base, type->table, &options, note_null, &search, err));
+    *has |= search.found;
+    return SLUICE_OK;
+}
+
+/* With the restored schema in the source. --on-conflict has no say, since it would discard values that no report has shown. */
+static sluice_status is_growth_used(mrg_job *job, bool *ret_used, sluice_error *err)
+{
+    const co_merge_options *given = job->options;
+    const st_evolution *changes = &given->undo->changes;
+    co_merge_options strict = *given;
+    strict.rule = CO_MERGE_FAIL;
+    job->options = &strict;
+    const sluice_status status = mrg_merge_schema(job, err);
+    job->options = given;
+    *ret_used = job->result->conflicts_found > 0;
+    mrg_drop_schema(job);
+    mrg_conflicts_drop(job->result);
+    PF_TRY(status);
+    for (uint32_t i = 0; i < changes->count && !*ret_used; i++)
+        if (changes->steps[i].kind == ST_STEP_ALLOW_NULL)
+            PF_TRY(seek_later_null(job, &changes->steps[i], ret_used, err));
+    return SLUICE_OK;
+}
+
+/* ---- the source ---- */
+
+static void close_source(mrg_job *job)
+{
+    PF_ASSERT(!job->source.cast);
+    st_snapshot_close(job->source.snapshot);
+    job->source.snapshot = NULL;
+}
+
+/* Unlike a cast, the source then counts as having been stored with that schema. */
+static sluice_status show_parent_under(mrg_job *job, st_schema *schema, sluice_error *err)
+{
+    close_source(job);
+    PF_TRY(st_snapshot_recast(job->options->undo->parent, schema, &job->source.snapshot, err));
+    return st_schema_identity(schema, &job->source.snapshot->view->schema_identity, err);
+}
+
+static sluice_status restore_schema(mrg_undo *undo, sluice_error *err)
+{
+    const st_schema *older = st_snapshot_view(undo->parent)->schema, *newer = st_snapshot_view(undo->commit)->schema;
+    PF_TRY(st_schema_compare(older, newer, &undo->changes, err));
+    PF_TRY(st_schema_copy(older, &undo->restored, err));
+    PF_TRY(st_schema_inherit_retired(undo->restored, newer, err));
+    return st_schema_mark_undone(undo->restored, older, older, err);
+}
+
+static sluice_status fail_forbidden(sluice_error *err)
+{
+    pf_fail(err, SLUICE_PERMISSION, "the commit has changed the schema, so undoing it needs the role admin");
+    pf_hint(err, "use a token with the role admin");
+    return SLUICE_PERMISSION;
+}
+
+sluice_status mrg_open_undo_source(mrg_job *job, sluice_error *err)
+{
+    mrg_undo *undo = job->options->undo;
+    const st_view *commit = st_snapshot_view(undo->commit);
+    const bool is_head = pf_id_equal(&commit->head, &st_snapshot_view(job->write->base)->head);
+    close_source(job);
+    job->result->outcome = is_head ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED;
+    if (pf_sha256_equal(&commit->schema_identity, &st_snapshot_view(undo->parent)->schema_identity))
+        return st_snapshot_open_commit(job->graph, &undo->parent_place, &job->source.snapshot, err);
+    mrg_forget_lost(job); /* that plan may have had the other source */
+    if (!undo->restored)
+        PF_TRY(restore_schema(undo, err));
+    undo->keeps_growth = undo->options->keeps_schema;
+    if (undo->keeps_growth && !has_only_grown(undo))
+        return fail_forbidden(err);
+    PF_TRY(show_parent_under(job, undo->restored, err));
+    if (!undo->keeps_growth && !is_head && has_only_grown(undo)) {
+        undo->keeps_growth = commit->schema->open;
+        PF_TRY(undo->keeps_growth ? SLUICE_OK : is_growth_used(job, &undo->keeps_growth, err));
+    }
+    if (undo->keeps_growth) {
+        job->result->outcome = CO_MERGE_MERGED;
+        return show_parent_under(job, commit->schema, err);
+    }
+    job->takes_schema = is_head;
+    return is_head ? st_graph_store_schema(job->graph, undo->restored, &(pf_sha256){0}, err) : SLUICE_OK;
+}
+
+/* ---- warnings ---- */
+
+/* A merge keeps the wide type where the target's files may hold it (merge_schema.c). */
+static bool stays_wide(const mrg_job *job, const st_step *step)
+{
+    if (step->kind != ST_STEP_WIDEN_PROPERTY || job->takes_schema)
+        return false;
+    const st_property *wide = &step->after->properties[step->property_after];
+    const st_type_def *type = st_schema_find_table(mrg_schema(job), step->after->table);
+    const int property = type ? st_type_find_property_id(type, wide->id) : -1;
+    return property >= 0 && type->properties[property].type == wide->type;
+}
+
+/* An open graph shows neither an empty type nor an empty column to its statements, so it needs no warning. */
+sluice_status mrg_warn_of_kept_schema(mrg_job *job, sluice_error *err)
+{
+    const mrg_undo *undo = job->options->undo;
+    const char *reason = undo->options->keeps_schema ? "undoing it needs the role admin" : "later commits may need it";
+    for (const st_step *step = undo->changes.steps; step < undo->changes.steps + undo->changes.count; step++)
+        if (undo->keeps_growth ? !mrg_schema(job)->open : stays_wide(job, step))
+            PF_TRY(pf_buffer_append_format(&job->result->remaining, err,
+                                           "this change of the schema stays, because %s: %s%c", reason, step->text, 0));
+    return SLUICE_OK;
+}
