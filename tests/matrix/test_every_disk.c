@@ -58,7 +58,7 @@ static void a_special_act_that_ends_at_any_call_leaves_old_or_new_on_every_disk(
 /* ---- nothing is left out ---- */
 
 typedef struct kinds {
-    char text[1024]; /* each in brackets */
+    char text[4096]; /* each in brackets */
     st_graph *graph;
 } kinds;
 
