@@ -31,7 +31,24 @@ typedef struct
     uint64_t records, bytes;
     uint64_t table;
     bool has_stored_rows;
+    /* If the records come from several files: turns the line of a record into that of its file, and returns its path. */
+    const char *(*locate)(const void *state, uint64_t *line);
 } load_route;
+
+static inline bool load_joins_files(const load_spec *spec, uint32_t input)
+{
+    const load_route *route = spec->options->inputs ? spec->options->inputs[input].route : NULL;
+    return route && route->locate;
+}
+
+/* For messages: the file of a record of this input. It may change *line. */
+static inline const char *load_locate(const load_spec *spec, uint32_t input, uint64_t *line)
+{
+    if (*line == 0 || !load_joins_files(spec, input))
+        return spec->inputs[input].path;
+    const load_route *route = spec->options->inputs[input].route;
+    return route->locate(route->state, line);
+}
 
 typedef struct load_layout {
     uint32_t number;         /* as an input of the job */

@@ -39,6 +39,11 @@ sluice_status load_files_open(load_job *job, sluice_error *err)
         input->dialect = &spec->inputs[i].dialect;
         input->state = &job->files[i].state;
         wk_input_prepare(input, spec->inputs[i].format);
+        const load_route *route = spec->options->inputs[i].route;
+        if (route) { /* without a binder, it has a source, and a format that finds the chunks in it */
+            input->format = route->format;
+            job->files[i].state = route->state;
+        }
     }
     return SLUICE_OK;
 }

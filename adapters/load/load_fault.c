@@ -152,9 +152,9 @@ static sluice_status other_place(load_job *job, const wk_event *event, uint32_t 
         PF_TRY(read_line(job, event->other_item, event->other_position, &line, err));
     else
         PF_TRY(visit(job, other, take_line, &line, err));
-    bool same = other.input == input;
-    (void)snprintf(ret_text, room, "line %" PRIu64 "%s%s", line, same ? "" : " of ",
-                   same ? "" : job->spec->inputs[other.input].path);
+    const char *path = load_locate(job->spec, other.input, &line);
+    const bool same = other.input == input && !load_joins_files(job->spec, input);
+    (void)snprintf(ret_text, room, "line %" PRIu64 "%s%s", line, same ? "" : " of ", same ? "" : path);
     return SLUICE_OK;
 }
 
@@ -556,5 +556,5 @@ sluice_status load_fail(const load_job *job, const wk_fault *fault, sluice_error
                        fault->hint[0] ? "; if it is CSV: " : "", fault->hint);
     else if (hint)
         (void)snprintf(hinted.hint, sizeof hinted.hint, "%s", hint);
-    return wk_fault_fail(&hinted, job->spec->inputs[fault->argument].path, err);
+    return wk_fault_fail(&hinted, load_locate(job->spec, fault->argument, &hinted.line), err);
 }

@@ -222,9 +222,9 @@ static sluice_status note_bare(const load_spec *spec, load_outcome *inputs, co_l
         if (input->rows > 0 || input->rejected == 0)
             continue;
         struct co_load_bare *bare = &result->bare[result->bare_count++];
-        bare->path = spec->inputs[i].path;
         bare->rejected = input->rejected;
         bare->line = input->line;
+        bare->path = load_locate(spec, i, &bare->line);
         (void)snprintf(bare->text, sizeof bare->text, "%s", input->text);
     }
     return SLUICE_OK;

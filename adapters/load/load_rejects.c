@@ -285,7 +285,8 @@ static sluice_status put_record(st_json *json, const pf_buffer *record, sluice_e
 sluice_status load_reject_put(const load_spec *spec, const wk_fault *fault, const pf_buffer *record, pf_buffer *lines,
                               sluice_error *err)
 {
-    const char *path = spec->inputs[fault->argument].path;
+    uint64_t line = fault->line;
+    const char *path = load_locate(spec, fault->argument, &line);
     st_json json;
 
     st_json_begin(&json, lines);
@@ -293,7 +294,7 @@ sluice_status load_reject_put(const load_spec *spec, const wk_fault *fault, cons
     st_json_name(&json, "file");
     st_json_lossy_text(&json, path, strlen(path));
     st_json_name(&json, "line");
-    st_json_unsigned(&json, fault->line);
+    st_json_unsigned(&json, line);
     st_json_name(&json, "code");
     st_json_text(&json, sluice_status_name(fault->code));
     st_json_name(&json, "message");

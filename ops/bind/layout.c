@@ -66,7 +66,7 @@ static sluice_status list_inputs(const bind_request *request, bind_state *binder
         const bind_layout_route *own = &state->routes[i];
         const st_type_def *type = st_schema_find_table(state->schema, own->table);
         routes[i] = (bind_route){{&bind_format, &routes[i], chunks + own->first_chunk, own->chunk_count, own->records,
-                                  own->bytes, own->table, own->has_stored_rows},
+                                  own->bytes, own->table, own->has_stored_rows, .locate = NULL},
                                  binder,
                                  binder ? &binder->inputs[own->input] : NULL,
                                  extents};

@@ -140,6 +140,8 @@ struct imp_job {
     st_schema *exported;     /* of the export whose files are the inputs; else NULL */
     imp_table *tables;
     uint32_t table_count;
+    bool has_triples;       /* some table is RDF, which ops/rdf reads instead of inference and imp_split */
+    struct rdf_import *rdf; /* of rdf_plan */
     pf_buffer plan, schema_text;
     st_tree *tree;
     struct imp_inference *inference;

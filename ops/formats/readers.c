@@ -2,9 +2,11 @@
  * The table of graph readers, and their sink (readers.h).
  */
 #include "ops/formats/readers.h"
+#include "ops/table.h"
 #include "platform/check.h"
 #include "platform/files/user_tree.h"
 #include "store/format/tokens.h"
+#include "worker/ingest/foreign.h"
 
 #define NAME_BYTES 512u
 #define JSON_GRAPH "json-graph"
@@ -300,6 +302,13 @@ sluice_status imp_convert(imp_job *job, imp_table *table, sluice_error *err)
     size_t size = table->input.source.size;
     void *text = NULL;
 
+    if (wk_is_rdf_format(table->dialect.format)) { /* it has no records to scan */
+        job->has_triples = table->converted = table->json = true;
+        table->format = WK_FORMAT_JSONL;
+        return job->call->op == &op_import_def
+                   ? SLUICE_OK
+                   : imp_fail(table, 0, SLUICE_USAGE, NULL, err, "N-Triples and N-Quads need `import`");
+    }
     if (table->json && !find_reader(table->dialect.format))
         PF_TRY(imp_json_open(table, err));
     if (table->document && !job->entries && imp_has_graph_shape(table)) { /* a plan names the format itself */

@@ -12,7 +12,7 @@
 
 bool imp_evolves(const imp_job *job)
 {
-    return job->base && imp_option(job, "evolve")->given;
+    return job->base && (imp_option(job, "evolve")->given || job->has_triples);
 }
 
 bool imp_may_round(const imp_job *job)
@@ -305,7 +305,7 @@ sluice_status imp_guard_values(imp_job *job, const st_schema *schema, sluice_err
 {
     co_load_input *inputs = (void *)job->inputs.data;
 
-    for (uint32_t i = 0; i < job->options.input_count; i++)
+    for (uint32_t i = 0; !job->has_triples && i < job->options.input_count; i++) /* literals have their types */
         PF_TRY(guard_input(job, schema, &inputs[i], err));
     return SLUICE_OK;
 }

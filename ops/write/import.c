@@ -14,6 +14,7 @@
 #include "ops/import/record.h"
 #include "ops/import/stale_links.h"
 #include "ops/infer/infer.h"
+#include "ops/rdf/rdf.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
 #include "ops/write/schema.h"
@@ -186,6 +187,14 @@ static void forget_failure(imp_job *job, co_load_result *result, sluice_error *e
     co_load_result_free(result);
 }
 
+static sluice_status plan_triples_again(imp_job *job, sluice_error *err)
+{
+    imp_forget_steps(job);
+    PF_TRY(imp_read_base(job, err));
+    PF_TRY(rdf_plan(job, err));
+    return imp_find_steps(job, err);
+}
+
 /* Another writer may insert a node that imp_split found missing. Each further load makes fewer nodes, so the loop ends. */
 static sluice_status load_missing_nodes(imp_job *job, co_load_result *result, sluice_error *err)
 {
@@ -196,7 +205,7 @@ static sluice_status load_missing_nodes(imp_job *job, co_load_result *result, sl
             return status;
         sluice_error conflict = err ? *err : (sluice_error){0};
         forget_failure(job, result, err);
-        PF_TRY(imp_split(job, err));
+        PF_TRY(job->has_triples ? plan_triples_again(job, err) : imp_split(job, err));
         PF_TRY(imp_guard_values(job, job->schema, err));
         if (job->missing_nodes < missing)
             continue;
@@ -348,6 +357,13 @@ static sluice_status attempt_import(imp_job *job, bool sample, co_load_result *r
                                            : op_load_run(job->call, &job->options, result, err); /* it fails */
 }
 
+static sluice_status attempt_triples(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    PF_TRY(rdf_plan(job, err));
+    rdf_report(job);
+    return (job->base ? load_existing_graph : load_new_graph)(job, result, err);
+}
+
 static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)
 {
     imp_forget_steps(job);
@@ -355,6 +371,8 @@ static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, 
     PF_TRY(imp_identify(job, err));
     if (job->merged)
         return imp_repeat(job, result, err);
+    if (job->has_triples)
+        return attempt_triples(job, result, err);
     return (job->as_loaded ? attempt_load : attempt_import)(job, sample, result, err);
 }
 
@@ -615,9 +633,12 @@ static sluice_status run_import(op_call *call, sluice_error *err)
     PF_TRY(op_load_options(call, &job.options, err));
     job.options.index = true;
     sluice_status status = imp_open(&job, true, err);
+    if (status == SLUICE_OK && job.has_triples)
+        status = rdf_check_request(&job, err);
     if (status == SLUICE_OK)
         status = op_given(call, "plan-out") ? write_plan(&job, err) : import(&job, &result, err);
     co_load_result_free(&result);
+    rdf_free(&job);
     imp_close(&job);
     return status;
 }

@@ -5,6 +5,7 @@
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/files/descriptor_path.h"
+#include "platform/files/shared_scratch.h"
 #include "platform/linux/kernel.h"
 
 #include <errno.h>
@@ -125,21 +126,29 @@ const pf_input_part *pf_scratch_range(const pf_scratch *scratch)
     return scratch->is_range ? &scratch->range : NULL;
 }
 
-sluice_status pf_scratch_append(pf_scratch *scratch, const void *bytes, size_t length, sluice_error *err)
+sluice_status pf_scratch_write_at(pf_scratch *scratch, uint64_t offset, const void *bytes, size_t length,
+                                  sluice_error *err)
 {
     const char *from = bytes;
 
     PF_ASSERT(!scratch->is_range);
     while (length > 0) {
-        ssize_t n = pwrite(scratch->fd, from, length, (off_t)scratch->bytes);
+        ssize_t n = pwrite(scratch->fd, from, length, (off_t)offset);
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
             return fail_scratch(errno, err);
         from += n;
         length -= (size_t)n;
-        scratch->bytes += (uint64_t)n;
+        offset += (uint64_t)n;
     }
+    return SLUICE_OK;
+}
+
+sluice_status pf_scratch_append(pf_scratch *scratch, const void *bytes, size_t length, sluice_error *err)
+{
+    PF_TRY(pf_scratch_write_at(scratch, scratch->bytes, bytes, length, err));
+    scratch->bytes += length;
     return SLUICE_OK;
 }
 

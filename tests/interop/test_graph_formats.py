@@ -227,7 +227,6 @@ class Formats(ProgramTest):
             ("delta/data/p=1/a.parquet", None, "Delta"),
             ("iceberg/data", None, "Iceberg"),
             ("hudi/*/*/*.parquet", None, "Hudi"),
-            ("a.txt", "# triples\n<a:1> <a:p> <a:2> .\n", "N-Triples"),
             ("a", "@prefix a: <a:> .\n", "RDF"),
             ("a.jsonld", "{}", "RDF"),
             ("a.xlsx", b"PK\3\4", "workbook"),

@@ -35,6 +35,15 @@ class Imports(GraphTest):
         self.assertIn("--as-before", self.beside("load", self.graph, "Shop=Shop.csv", "--mode", "upsert").err)
         self.beside("verify", self.graph)
 
+    def test_triples_make_a_graph(self) -> None:
+        new = self.url("new")
+        self.done("import", new, self.write("t.nt", '<a:1> <a:p> <a:2> .\n<a:1> <a:v> "x" .\n'))
+        self.beside("import", new, self.write("t.nt", '<a:2> <a:p> <a:1> .\n<a:1> <b:v> "y" .\n'), "--mode", "sync")
+        self.assertEqual(
+            self.done("get", new, "Resource", "a:1", "--json").document, {"uri": "a:1", "v": None, "b_v": "y"}
+        )
+        self.assertEqual([row["from"] for row in self.rows("p", new)], ["a:2"])
+
     def test_one_creates_the_graph_and_all_commit(self) -> None:
         started = [self.start("import", self.url("new"), self.people(i, 1), env=self.elsewhere()) for i in range(3)]
         for result in list(map(self.finish, started)):

@@ -28,6 +28,8 @@ static const extension extensions[] = {
     {"gml", WK_FORMAT_JSONL, 0},
     {"pajek", WK_FORMAT_JSONL, 0},
     {"json-graph", WK_FORMAT_JSONL, 0},
+    {"ntriples", WK_FORMAT_JSONL, 0},
+    {"nquads", WK_FORMAT_JSONL, 0},
 };
 
 static const extension no_extension = {"csv", WK_FORMAT_CSV, ','};
@@ -70,12 +72,16 @@ static sluice_status find_format(const char *format, const char *path, const ext
     *ret_packing = WK_PACKING_NONE;
     size_t length = take_packing(name, ret_packing);
     if (format != NULL) {
-        *ret_extension = find_extension(format, take_packing(format, ret_packing));
+        length = take_packing(format, ret_packing);
+        const char *full = st_ascii_is(format, length, "nt")   ? "ntriples"
+                           : st_ascii_is(format, length, "nq") ? "nquads"
+                                                               : NULL;
+        *ret_extension = full ? find_extension(full, strlen(full)) : find_extension(format, length);
         if (*ret_extension == NULL)
             return pf_fail_private(
                 err, SLUICE_USAGE, "unknown input format",
                 "\"%s\" is not an input format (csv, tsv, jsonl, ndjson, arrow, arrows, feather, parquet, graphml, "
-                "gexf, gml, pajek; append .gz or .zst if compressed)",
+                "gexf, gml, pajek, ntriples, nquads; append .gz or .zst if compressed)",
                 format);
         return SLUICE_OK;
     }

@@ -63,15 +63,24 @@ static bool is_infomap(const char *head)
     return false;
 }
 
-/* Turtle's directives, or a line of N-Triples. */
-static bool is_rdf(const char *head)
+static bool has_turtle_directive(const char *head)
+{
+    head = skip_comments(head, "#");
+    const char *end = head + strcspn(head, "\r\n");
+    while (end > head && strchr(BLANKS, end[-1]))
+        end--;
+    return starts(head, "@prefix ") || starts(head, "@base ") || (starts(head, "prefix ") && end[-1] == '>') ||
+           (starts(head, "base <") && end[-1] == '>');
+}
+
+/* With tabs between the terms, it is also a table, and only its name or --format says otherwise. */
+static bool starts_with_triple(const char *head)
 {
     head = skip_comments(head, "#");
     const char *end = head + strcspn(head, "\r\n"), *second = head + strcspn(head, BLANKS);
     while (end > head && strchr(BLANKS, end[-1]))
         end--;
-    return starts(head, "@prefix ") || starts(head, "@base ") || (starts(head, "prefix ") && end[-1] == '>') ||
-           ((*head == '<' || starts(head, "_:")) && starts(second, " <") && end[-1] == '.');
+    return (*head == '<' || starts(head, "_:")) && starts(second, " <") && end[-1] == '.';
 }
 
 /* "p sp 3 2", after comments. */
@@ -117,12 +126,19 @@ static bool is_workbook(const char *head)
 static const struct foreign {
     const char *title;
     const char *format;     /* of a file that import reads; else NULL */
-    const char *extensions; /* each between dots; those of readable formats are in dialect.c */
+    const char *extensions; /* each between dots; those of other readable formats than RDF are in dialect.c */
     bool (*has_content)(const char *head);
     bool needs_both; /* else the extension or the content is enough */
     const char *hint;
 } formats[] = {
-    {"RDF (such as Turtle or N-Triples)", NULL, ".nt.nq.ttl.trig.n3.rdf.jsonld.", is_rdf, false, WK_HINT_RDF},
+    {"RDF (TriG)", NULL, ".trig.", NULL, false, WK_HINT_RDF("trig")},
+    {"RDF (Notation3)", NULL, ".n3.", has_turtle_directive, true, WK_HINT_RDF("n3")},
+    {"RDF (Turtle)", NULL, "", has_turtle_directive, false, WK_HINT_RDF("turtle")},
+    {"N-Quads", "nquads", ".nq.nquads.", NULL, false, NULL},
+    {"N-Triples", "ntriples", ".nt.ntriples.", starts_with_triple, false, NULL}, /* also published as .ttl */
+    {"RDF (Turtle)", NULL, ".ttl.n3.", NULL, false, WK_HINT_RDF("turtle")},
+    {"RDF/XML", NULL, ".rdf.", NULL, false, WK_HINT_RDF("xml")},
+    {"RDF (JSON-LD)", NULL, ".jsonld.", NULL, false, WK_HINT_RDF("json-ld")},
     {"GraphML", "graphml", "", is_xml, false, NULL}, /* its reader tells the XML formats apart */
     {"GEXF", "gexf", "", NULL, false, NULL},
     {"GML", "gml", "", is_gml, false, NULL},
@@ -170,6 +186,11 @@ bool wk_is_graph_format(const char *format)
     return find_graph_format(format) != NULL;
 }
 
+bool wk_is_rdf_format(const char *format)
+{
+    return strcmp(format, "ntriples") == 0 || strcmp(format, "nquads") == 0;
+}
+
 sluice_status wk_require_table(const char *name, const wk_dialect *dialect, sluice_error *err)
 {
     const struct foreign *f = find_graph_format(dialect->format);
@@ -182,7 +203,7 @@ sluice_status wk_detect_foreign(const char *name, const char *head, wk_dialect *
 {
     head += strncmp(head, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
     for (const struct foreign *f = formats; f->title && !dialect->delimiter_given; f++) {
-        if (!(dialect->format_assumed || (f->format && dialect->infers)))
+        if (!(dialect->format_assumed || (f->format && dialect->infers && !wk_is_rdf_format(f->format))))
             continue;
         bool named = has_extension(name, f->extensions), content = f->has_content && f->has_content(head);
         content |= f->has_content == is_pajek && dialect->infers && !dialect->skip_lines && !dialect->comment &&

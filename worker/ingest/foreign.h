@@ -7,14 +7,16 @@
 
 #include "worker/ingest/dialect.h"
 
-#define WK_HINT_RDF                                                                                                    \
-    "convert it to a table of triples: python3 -c 'import csv,sys,rdflib; csv.writer(sys.stdout).writerows("           \
-    "[(\"subject\",\"predicate\",\"object\"),*rdflib.Graph().parse(sys.argv[1])])' FILE >triples.csv"
+/* `syntax` is rdflib's name for it, which the file's name may not tell. */
+#define WK_HINT_RDF(syntax)                                                                                            \
+    "convert it to N-Triples with rdflib, and import that: python3 -m rdflib.tools.rdfpipe -i " syntax                 \
+    " -o nt FILE >graph.nt"
 
 /* By a file's name and its zero-terminated first bytes, unless the user has named its format or delimiter: refuses it,
  * or sets dialect->format to that of a graph file, or does nothing. */
 sluice_status wk_detect_foreign(const char *name, const char *head, wk_dialect *dialect, sluice_error *err);
 bool wk_is_graph_format(const char *format);
+bool wk_is_rdf_format(const char *format); /* a graph format that ops/rdf reads */
 /* USAGE if the dialect is that of a graph file and no schema is being inferred. */
 sluice_status wk_require_table(const char *name, const wk_dialect *dialect, sluice_error *err);
 
