@@ -169,13 +169,18 @@ static bool is_free(const namer *n, const rdf_term *term, const char *name)
            !is_reserved(n->import, term, name);
 }
 
-static sluice_status note_term(namer *n, const rdf_term *term, sluice_error *err)
+static sluice_status note_term(namer *n, rdf_term *term, sluice_error *err)
 {
     const rdf_term *terms = n->import->terms.items;
     const word local = local_name_of(rdf_iri_of(term));
     const uint64_t hash = hash_name(term, local.text);
     const size_t first = pf_number_map_find(&n->local, hash);
 
+    term->was_displaced = term->is_known && is_reserved(n->import, term, term->name);
+    if (term->was_displaced) {
+        term->is_known = false;
+        term->name = NULL;
+    }
     if (term->name)
         PF_TRY(pf_number_map_add(&n->taken, hash_name(term, term->name), 0, err));
     if (first == PF_NO_POSITION)
@@ -252,7 +257,7 @@ static sluice_status place_term(placement *p, rdf_term *term, sluice_error *err)
     const imp_job *job = p->import->job;
     const st_schema *base = job->base;
     const bool may_share = !p->stored || (p->stored->shared && joins_resources(base, p->stored));
-    const bool has_type = base && st_schema_find(base, term->name) && !is_reserved(p->import, term, term->name);
+    const bool has_type = base && st_schema_find(base, term->name);
 
     if (term->triples == 0 && job->options.mode != CO_LOAD_SYNC && job->options.mode != CO_LOAD_OVERWRITE)
         return SLUICE_OK;

@@ -274,6 +274,8 @@ static sluice_status list_inputs(rdf_import *import, sluice_error *err)
                                     .route = &stream->route};
     }
     inputs->remap = (wk_remap){.headings = import->fields.items, .count = (uint32_t)import->fields.count};
+    job->options.annotate = rdf_record_names;
+    job->options.annotate_context = import;
     job->options.inputs = inputs;
     job->options.input_count = (uint32_t)import->streams.count;
     return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
@@ -300,6 +302,7 @@ sluice_status rdf_plan(imp_job *job, sluice_error *err)
     PF_TRY(PF_ARRAY_PUSH(&import->streams, err, (rdf_stream){.import = import, .type = RDF_NODE_TYPE}));
     PF_TRY(rdf_parse(import, err));
     PF_TRY(check_empty_files(import, err));
+    PF_TRY(rdf_recall_names(import, err));
     PF_TRY(rdf_name_terms(import, err));
     PF_TRY(read_stored_keys(import, err));
     PF_TRY(rdf_group(import, err));
@@ -346,7 +349,7 @@ static bool has_lists(const rdf_import *import, const rdf_term *term)
 static bool is_renamed(const rdf_import *import, const rdf_term *term)
 {
     (void)import;
-    return !term->is_known && (!rdf_has_plain_name(term) || rdf_qualifier_of(term)[0]);
+    return !term->is_known && term->triples > 0 && (!rdf_has_plain_name(term) || rdf_qualifier_of(term)[0]);
 }
 
 static void report_terms(const rdf_import *import, selects_fn *selects, bool with_iris, const char *text)

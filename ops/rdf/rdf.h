@@ -16,7 +16,7 @@
  * Invariants:
  *   1. Nodes, edges and names depend only on the sets of triples and on the graph. The order of the rows also depends on the
  *      bytes of the inputs, but not on the number of workers.
- *   2. A term keeps the name that an earlier import has given it in this graph.
+ *   2. A term keeps the name that an earlier import has given it in this graph (record.c).
  *   3. A process holds one range or one partition. A partition that is too large for the heap lies in a mapped file.
  *
  * Crash rule: runs and blocks are in unnamed temporary files. A task that runs again writes to new space there.

@@ -88,7 +88,7 @@ typedef struct rdf_term {
     uint64_t hash;
     uint64_t triples; /* of the inputs, duplicates included */
     const char *name;
-    bool is_known;   /* an earlier import has named it */
+    bool is_known;      /* an earlier import has named it */
     bool was_displaced; /* but a type of the graph has taken that name since */
     bool has_lists;
     uint32_t stream; /* of a relationship */
@@ -164,6 +164,7 @@ typedef struct rdf_import {
     uint32_t label_field, extra_field; /* in the stream of nodes; 0: none */
     PF_ARRAY(wk_name) fields;          /* the names of all fields there */
     uint64_t nodes;
+    bool forgets_names; /* that the inputs do not use */
     rdf_finding malformed, named_graphs;
     pf_arena arena;
 } rdf_import;
@@ -206,6 +207,8 @@ const char *rdf_qualifier_of(const rdf_term *term); /* with its mark, or "" */
 bool rdf_has_plain_name(const rdf_term *term);      /* only the end of its IRI */
 /* Those of a role, the most frequent first, up to a NULL. */
 sluice_status rdf_rank_terms(rdf_import *import, rdf_role role, rdf_term ***ret_terms, sluice_error *err);
+sluice_status rdf_recall_names(rdf_import *import, sluice_error *err); /* adds the terms that the graph has named */
+co_load_annotate_fn rdf_record_names;
 sluice_status rdf_name_terms(rdf_import *import, sluice_error *err);
 sluice_status rdf_group(rdf_import *import, sluice_error *err);
 void rdf_stream_open(rdf_stream *stream); /* rows.c: sets its source and route, once it has all blocks */

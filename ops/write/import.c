@@ -31,6 +31,7 @@
 
 #define NAMES_SHOWN   64 /* bytes of type names after which a message lists no more */
 #define DRAFT_POLL_NS 20000000
+#define NAMING_TRIES  8u
 #define MOVE_TRIES    32u
 
 static const op_field fields[] = {
@@ -187,10 +188,17 @@ static void forget_failure(imp_job *job, co_load_result *result, sluice_error *e
     co_load_result_free(result);
 }
 
-static sluice_status plan_triples_again(imp_job *job, sluice_error *err)
+static sluice_status read_base_again(imp_job *job, sluice_error *err)
 {
     imp_forget_steps(job);
-    PF_TRY(imp_read_base(job, err));
+    if (job->graph)
+        PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));
+    return imp_read_base(job, err);
+}
+
+static sluice_status plan_triples_again(imp_job *job, sluice_error *err)
+{
+    PF_TRY(read_base_again(job, err));
     PF_TRY(rdf_plan(job, err));
     return imp_find_steps(job, err);
 }
@@ -357,11 +365,18 @@ static sluice_status attempt_import(imp_job *job, bool sample, co_load_result *r
                                            : op_load_run(job->call, &job->options, result, err); /* it fails */
 }
 
+/* Another import may meanwhile choose other names or column types. This one then follows its choices. */
 static sluice_status attempt_triples(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    PF_TRY(rdf_plan(job, err));
-    rdf_report(job);
-    return (job->base ? load_existing_graph : load_new_graph)(job, result, err);
+    for (unsigned tries = 1;; tries++) {
+        PF_TRY(rdf_plan(job, err));
+        rdf_report(job);
+        const sluice_status status = (job->base ? load_existing_graph : load_new_graph)(job, result, err);
+        if (status != SLUICE_READ_SET_CHANGED || tries == NAMING_TRIES || !pf_id_is_nil(&job->options.if_head))
+            return status;
+        forget_failure(job, result, err);
+        PF_TRY(read_base_again(job, err));
+    }
 }
 
 static sluice_status attempt(imp_job *job, bool sample, co_load_result *result, sluice_error *err)

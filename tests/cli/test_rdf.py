@@ -247,6 +247,14 @@ class Rdf(ProgramTest):
         self.imported(*second, flags=["--mode", "sync"])
         self.assertEqual((self.nodes()["a"], self.edges()), (wanted, ["a schema_knows a"]))
 
+    def test_as_before_keeps_the_format_and_the_encoding(self):
+        self.write("dump.txt", b'<a:s> <a:p> "\xe9" <a:g> .\n')
+        self.done("import", "G", "dump.txt", "--format", "nquads", "--encoding", "windows-1252")
+        self.assert_unchanged("dump.txt", "--as-before")
+        self.write("dump.txt", b'<a:s> <a:p> "\xe8" <a:g> .\n')
+        self.done("import", "G", "dump.txt", "--as-before", "--mode", "sync")
+        self.assertEqual(self.nodes(), {"a:s": {"p": "è"}})
+
     def test_no_namespace_is_preferred(self):
         self.imported('e:a foaf:name "f"', 'e:a schema:name "s"', 'e:a e:1/x "1"', 'e:a e:2/x "2"', 'e:a e:X "X"')
         found = self.nodes()["a"]

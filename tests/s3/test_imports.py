@@ -44,6 +44,15 @@ class Imports(GraphTest):
         )
         self.assertEqual([row["from"] for row in self.rows("p", new)], ["a:2"])
 
+    def test_parallel_imports_of_triples_agree_on_names(self) -> None:
+        self.write("a.nt", '<a:1> <a:v> "x" .\n<a:1> <a:p> <a:0> .\n')
+        resume = self.stopped_at("prepare.after_plan", "import", self.graph, "a.nt")
+        self.beside("import", self.graph, self.write("b.nt", '<a:2> <b:v> "y" .\n<a:2> <a:p> <a:0> .\n'))
+        resume()
+        rows = self.beside("scan", self.graph, "Resource", "--json").lines
+        found = {row["uri"]: (row["v"], row["a_v"]) for row in rows}
+        self.assertEqual(found, {"a:0": (None, None), "a:1": (None, "x"), "a:2": ("y", None)})
+
     def test_one_creates_the_graph_and_all_commit(self) -> None:
         started = [self.start("import", self.url("new"), self.people(i, 1), env=self.elsewhere()) for i in range(3)]
         for result in list(map(self.finish, started)):
