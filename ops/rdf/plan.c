@@ -323,7 +323,7 @@ void rdf_free(imp_job *job)
         return;
     for (rdf_temporary file = 0; file < RDF_TEMPORARIES; file++)
         pf_scratch_close(import->temporaries[file]);
-    if (import->shared)
+    if (import->workers > 1 && import->shared)
         pf_shared_memory_free(&import->memory);
     for (size_t i = 0; i < import->streams.count; i++)
         free(import->streams.items[i].blocks.items);

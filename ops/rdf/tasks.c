@@ -38,11 +38,16 @@ void rdf_area_free(rdf_area *area)
 sluice_status rdf_temporaries_open(rdf_import *import, sluice_error *err)
 {
     const size_t tasks = import->range_count > import->partitions ? import->range_count : import->partitions;
+    const size_t bytes = sizeof(rdf_shared) + tasks * sizeof(rdf_extent);
 
     for (rdf_temporary file = 0; file < RDF_TEMPORARIES; file++)
         PF_TRY(pf_scratch_open(&import->temporaries[file], err));
-    PF_TRY(pf_shared_memory_make(sizeof(rdf_shared) + tasks * sizeof(rdf_extent), &import->memory, err));
-    import->shared = import->memory.address;
+    PF_TRY(op_pool_workers(import->job->call, import->bytes, WORKER_BYTES, &import->workers, err));
+    if (import->workers > 1) /* a system without workers has no shared memory either */
+        PF_TRY(pf_shared_memory_make(bytes, &import->memory, err));
+    import->shared = import->workers > 1 ? import->memory.address : pf_arena_alloc(&import->arena, 1, bytes);
+    if (!import->shared)
+        return pf_fail_memory(err);
     import->shared->failed_range = UINT32_MAX;
     return SLUICE_OK;
 }
@@ -219,10 +224,8 @@ sluice_status rdf_step_run(rdf_import *import, const rdf_step *step, uint32_t ta
                   .close = close_runner,
                   .task = run_task,
                   .conduct = lead};
-    unsigned workers;
+    const unsigned workers = import->workers < tasks ? import->workers : tasks;
 
-    PF_TRY(op_pool_workers(call, import->bytes, WORKER_BYTES, &workers, err));
-    workers = workers < tasks ? workers : tasks;
     PF_TRY(workers > 1 ? run_in_pool(import, &job, workers, err) : wk_run_inline(&job, &(char){0}, err));
     PF_TRY(imp_check_in(import->job, err));
     return collect_results(import, step, tasks, err);

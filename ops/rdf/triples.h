@@ -150,7 +150,8 @@ typedef struct rdf_shared { /* among the processes */
 typedef struct rdf_import {
     imp_job *job;
     pf_scratch *temporaries[RDF_TEMPORARIES];
-    pf_shared_memory memory;
+    unsigned workers;
+    pf_shared_memory memory; /* of `shared`, if there are several workers */
     rdf_shared *shared;
     rdf_file *files;
     uint64_t bytes, range_bytes;

@@ -139,7 +139,8 @@ class Rdf(ProgramTest):
         self.assert_unchanged("in.nt")
 
     def test_spellings_of_one_file(self):
-        text = '# a comment\n\n<a:\\u00e9>\t<a:p>"\\t\\"\\\\\\u0000\\uD83D\\uDE00\\U0001F600 # é".# more\n_:b.1 <a:q> _:é.\n'
+        text = '# a comment\n\n<a:\\u00e9>\t<a:p>"\\t\\"\\\\\\u0000\\uD83D\\uDE00\\U0001F600 # é".# more\n'
+        text += "_:b.1 <a:q> _:é.\n"
         self.done("import", "G", self.write("plain.nt", text))
         self.assertEqual(self.nodes()["a:é"], {"p": '\t"\\\0😀😀 # é'})
         self.assertRegex(self.edges()[0], r"^_:b\.1\.(\w{16}) q _:é\.\1$")
@@ -183,6 +184,14 @@ class Rdf(ProgramTest):
         self.assert_unchanged(self.write("all.nt", triples(*lines)))
         self.write("2.nt", triples(*lines[:400], "e:a e:b", *lines[:99], "late"))
         self.assertIn("2.nt:401: ", self.refused(4, "import", "K", *files, "--workers", "3", env=SMALL_TASKS).err)
+
+    def test_a_killed_worker_changes_nothing(self):
+        self.write("in.nt", triples(*(f"e:{at % 97} e:p e:{at}" for at in range(400))))
+        kills = {"SLUICE_FAILPOINT": "worker.before_done=kill@3", "SLUICE_FAILPOINT_TRACE": self.path("trace")}
+        self.write("trace", "")
+        self.done("import", "G", "in.nt", "--workers", "2", env={**SMALL_TASKS, **kills})
+        self.assertIn("worker.before_done 3 kill", self.read("trace"))
+        self.assertEqual(self.edges(), sorted(f"{at % 97} p {at}" for at in range(400)))
 
     def test_blank_nodes_belong_to_their_file(self):
         same = triples("e:a e:has _:x", '_:x e:v "1"')

@@ -34,7 +34,8 @@ static void check_lines(const uint8_t *data, size_t size, bool quads)
 {
     char *text = calloc(size + 1 + WK_TRIPLE_SLACK, 1);
 
-    fuzz_demand(text != NULL);
+    if (!text)
+        abort();
     if (size > 0)
         memcpy(text, data, size);
     text[size] = '\n';

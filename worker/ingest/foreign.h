@@ -9,7 +9,7 @@
 
 /* `syntax` is rdflib's name for it, which the file's name may not tell. */
 #define WK_HINT_RDF(syntax)                                                                                            \
-    "convert it to N-Triples with rdflib, and import that: python3 -m rdflib.tools.rdfpipe -i " syntax                 \
+    "convert it to N-Triples with rdflib, and import that: python3 -Wignore -m rdflib.tools.rdfpipe -i " syntax        \
     " -o nt FILE >graph.nt"
 
 /* By a file's name and its zero-terminated first bytes, unless the user has named its format or delimiter: refuses it,
