@@ -18,7 +18,7 @@ USE_NAMES = """
     adapters/schema/schema_convert.c lib/scan.c ops/infer/infer.c ops/bind/bound_rows.c ops/bind/fields.c
     ops/bind/headings.c ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/extra_scan.c
     store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c
-    store/schema/grow.c store/schema/labels.c store/schema/labels.h
+    store/schema/grow.c store/schema/labels.c store/schema/labels.h ops/rdf/plan.c
 """
 CELLS = r"\b(st_extra_(column|index|read|parse|put)|st_label_(column|property)|(extra|labels)_column)\b"
 CELLS += r"|\b(st_row_extra|st_vector_extras)\b"
