@@ -33,6 +33,7 @@
 
 /* ---- values ---- */
 
+/* The numbers of the kinds and the hashes of terms enter the stored keys of blank nodes, so they must not change. */
 typedef enum rdf_kind {
     RDF_BOOL, /* these have the bytes of a column's value */
     RDF_INTEGER,
