@@ -305,9 +305,9 @@ sluice_status imp_convert(imp_job *job, imp_table *table, sluice_error *err)
     if (wk_is_rdf_format(table->dialect.format)) { /* it has no records to scan */
         job->has_triples = table->converted = table->json = true;
         table->format = WK_FORMAT_JSONL;
-        return job->call->op == &op_import_def
-                   ? SLUICE_OK
-                   : imp_fail(table, 0, SLUICE_USAGE, NULL, err, "N-Triples and N-Quads need `import`");
+        return job->call->op == &op_import_def ? SLUICE_OK
+                                               : pf_fail_private(err, SLUICE_USAGE, "a graph file needs `import`",
+                                                                 "%s: RDF needs `import`", table->given.path);
     }
     if (table->json && !find_reader(table->dialect.format))
         PF_TRY(imp_json_open(table, err));

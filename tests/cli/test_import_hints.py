@@ -39,7 +39,7 @@ import sluice  # noqa: E402
 
 SOURCE = os.environ["SLUICE_SOURCE_DIR"]
 SOURCES = ("ops/infer/*.c ops/import/*.c ops/formats/*.c ops/bind/*.c ops/write/import.c ops/write/load.c "
-           "ops/write/inputs.c worker/ingest/*.[ch] worker/load/*.c adapters/load/*.[ch]")
+           "ops/write/inputs.c worker/ingest/*.[ch] worker/load/*.c ops/rdf/*.c adapters/load/*.[ch]")
 C_TOKEN = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])'|static const op_field .*?^};|"""
                      r"""(?P<text>(?:"(?:\\.|[^"\\])*"[\s\\]*)+)|(?P<call>\w*)\(|(?P<close>\))""", re.S | re.M)
 STATES_A_FAULT = ("pf_fail", "pf_fail_private", "wk_fault_set")
@@ -61,14 +61,15 @@ WITHOUT_CASE = {
         "remove the bad rows, which"],
     "the user has to design a change of the schema": [
         "add the type with", "a map needs a column", "name a type, or add one", 'give it "other_labels"',
-        "add one with `schema apply`", "change it with `schema apply` first", "this is the property's default"],
+        "add one with `schema apply`", "change it with `schema apply` first", "this is the property's default",
+        "import into a new graph, or rename that type"],
     "it needs a pipe, a memory limit, a cluster or a very long command": [
         "a pipe is read as", "the limit follows from --memory", "increase --memory", "unpack it first",
         "commit with --on-error skip, too", "%s the command above, which adds"],
     "it needs a damaged or unusual file, or an unusual graph": [
         "remove its zero byte", "write it again as plain Parquet", "%s with --ignore-unknown",
         "%s, and pass --delimiter", "the value comes from a directory", "use --mode sync, or a statement",
-        "--on-error skip keeps the existing rows"],
+        "--on-error skip keeps the existing rows", "an import of all files with --mode sync forgets"],
 }
 
 

@@ -249,7 +249,7 @@ static bool take_language(parser *p, wk_name *ret_language)
     while (p->at[0] == '-' && is_alphanumeric(p->at[1]))
         for (p->at++; is_alphanumeric(*p->at);)
             p->at++;
-    if (memcmp(p->at, "--ltr", 5) == 0 || memcmp(p->at, "--rtl", 5) == 0)
+    if (memcmp(p->at, "--", 2) == 0 && (memcmp(p->at + 2, "ltr", 3) == 0 || memcmp(p->at + 2, "rtl", 3) == 0))
         p->at += 5;
     *ret_language = (wk_name){start, (size_t)(p->at - start)};
     return true;
