@@ -94,6 +94,7 @@ static sluice_status visit_side(mrg_tally *tally, uint32_t side, phase next, slu
             (plan->done && plan->done[i]))
             continue;
         if (next == FILTERING) {
+            PF_ALWAYS(tally->kept != NULL);
             PF_TRY(st_row_set_new(&tally->kept[slot], err));
             tally->keeping = tally->kept[slot];
         }

@@ -1,4 +1,4 @@
-"""One fact in different spellings of MERGE gives one element. Other look-alikes stay two, and their warning can be followed.
+"""One fact in different spellings of MERGE gives one element. Other look-alikes stay two until they are paired.
 
 SLUICE_TEST_SEEDS=FIRST:END runs other random cases.
 """
@@ -42,14 +42,16 @@ SERIAL = (
 ALIKE = (
     ("MERGE (:T {k: 1})", "CREATE (:T {k: 1, x: 2})", "T.k", "CREATE (:T {k: 1, x: 2})"),
     (*["CREATE (:T {k: 1, x: 2}), (:T {k: 2})"] * 2, "T.k", "CREATE (:T {k: 1, x: 2}), (:T {k: 2})"),
-    ("CREATE (:T {name: 'a', x: 1})", "CREATE (:T:U {name: 'a', y: 1})", "T.name", "CREATE (:T:U {name: 'a', x: 1, y: 1})"),
+    ("CREATE (:T {name: 'a', x: 1})", "CREATE (:T:U {name: 'a', y: 1})", "T.name",
+     "CREATE (:T:U {name: 'a', x: 1, y: 1})"),
     ("CREATE ({k: 1})", "CREATE ({k: 1})", ".k", "CREATE ({k: 1})"),
     ("MERGE (:T)", "CREATE (:T)", "T.*", "CREATE (:T)"),
     (*["CREATE (:`a.b's` {`x,``y`: 1})"] * 2, "`a.b's`.`x,``y`", "CREATE (:`a.b's` {`x,``y`: 1})"),
     (BOTH + "MERGE (a)-[:R]->(c)", BOTH + "CREATE (a)-[:R {w: 1}]->(c)", "R", BOTH + "CREATE (a)-[:R {w: 1}]->(c)"),
     (BOTH + "CREATE (a)-[:R {x: 1}]->(c)", BOTH + "CREATE (a)-[:R {y: 1}]->(c)", "R",
      BOTH + "CREATE (a)-[:R {x: 1, y: 1}]->(c)"),
-    (*[BOTH + f"UNWIND {order} AS n CREATE (a)-[:R {{n: n, {own}: 0}}]->(c)" for order, own in (([1, 2], "x"), ([2, 1], "y"))],
+    (*[BOTH + f"UNWIND {order} AS n CREATE (a)-[:R {{n: n, {own}: 0}}]->(c)"
+       for order, own in (([1, 2], "x"), ([2, 1], "y"))],
      "R.n", BOTH + "UNWIND [1, 2] AS n CREATE (a)-[:R {n: n, x: 0, y: 0}]->(c)"),
     (ANN + "MERGE (a)-[:R]->(:B {k: 1})", BOTH + "MERGE (c)-[:R]->(:B {k: 1})", "B.k",
      BOTH + "CREATE (a)-[:R]->(:B {k: 1})<-[:R]-(c)"),
@@ -57,7 +59,7 @@ ALIKE = (
 
 
 def spell(rng: random.Random, nodes: list, edges: list, side: str) -> tuple[str, dict]:
-    """A statement that merges the chain Ann, nodes[0], nodes[1], ... and leaves the same labels and values in any spelling."""
+    """A statement that merges a chain from Ann. It leaves the same labels and values in any spelling."""
     parameters, later = {}, [f"n0.{side} = 1"]
 
     def element(variable: str, labels: list, values: dict) -> tuple[str, str]:
@@ -77,7 +79,8 @@ def spell(rng: random.Random, nodes: list, edges: list, side: str) -> tuple[str,
         for i in range(at, end):
             node, arguments = element(f"n{i}", *nodes[i])
             if end == at + 1 and rng.random() < 0.6:
-                text += rng.choice((f"MERGE ({node}) ", f"WITH * CALL apoc.merge.node({arguments}) YIELD node AS n{i} "))
+                text += rng.choice((f"MERGE ({node}) ",
+                                    f"WITH * CALL apoc.merge.node({arguments}) YIELD node AS n{i} "))
                 node = f"n{i}"
             parts += [f"[{element(f'r{i}', *edges[i])[0]}]", f"({node})"]
         backwards = rng.random() < 0.3

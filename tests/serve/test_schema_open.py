@@ -58,13 +58,28 @@ class SchemaOpen(ManagedTest):
         for graph in (self.enterContext(sluice.Graph.open(self.path("closed"))), admin):
             graph.create_branch("side")
             self.assertIn("graph.open_schema()", self.fails("INPUT_SYNTAX", graph.query, SCORE).hint)
-            self.assertIn("graph.open_schema(branch='side')", self.fails("INPUT_SYNTAX", graph.query, SCORE, branch="side").hint)
+            refusal = self.fails("INPUT_SYNTAX", graph.query, SCORE, branch="side")
+            self.assertIn("graph.open_schema(branch='side')", refusal.hint)
             first = graph.open_schema(branch="side", operation="once")
             graph.query(SCORE, branch="side")
             self.assertEqual(graph.open_schema(branch="side", operation="once").commit, first.commit)
             self.assertIsNone(graph.open_schema(branch="side").commit)
             graph.merge("side")
             self.assertEqual(graph.query("MATCH (p:P) RETURN p.region").single()[0], 1)
+        self.end()
+
+    def test_a_hosted_merge_warns_of_look_alikes(self) -> None:
+        self.manage()
+        self.operator.create("hosted", open=True)
+        token = self.operator.grant("hosted", "write", role="write")["token"]
+        graph = self.enterContext(sluice.connect(self.url("hosted"), token=token))
+        graph.create_branch("side")
+        for branch in ("main", "side"):
+            graph.query("CREATE (:Tag {name: 'red'})", branch=branch)
+        with self.assertLogs("sluice.merge") as logged:
+            graph.merge("side", dry_run=True)
+        graph.merge("side", pair=logged.output[0].rpartition("--pair ")[2])
+        self.assertEqual(graph.query("MATCH (t:Tag) RETURN count(*)").single()[0], 1)
         self.end()
 
 
