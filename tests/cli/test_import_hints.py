@@ -43,7 +43,7 @@ SOURCES = ("ops/infer/*.c ops/import/*.c ops/formats/*.c ops/bind/*.c ops/write/
 C_TOKEN = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])'|static const op_field .*?^};|"""
                      r"""(?P<text>(?:"(?:\\.|[^"\\])*"[\s\\]*)+)|(?P<call>\w*)\(|(?P<close>\))""", re.S | re.M)
 STATES_A_FAULT = ("pf_fail", "pf_fail_private", "wk_fault_set")
-FLAG = re.compile(r"(?<![\w-])--[a-z][a-z-]+")
+FLAG = re.compile(r"(?<![\w-])--(?!ltr|rtl)[a-z][a-z-]+")  # those two are directions of text in RDF
 COMMAND = re.compile(r"`(?:sluice )?(import|load|schema apply|scan|export|count|describe)\b")
 VARIABLE = re.compile(r"\{([^{}=]*)=([^{}]*)\}")
 REPEATABLE = ("--key", "--link", "--endpoints")
@@ -60,8 +60,8 @@ WITHOUT_CASE = {
         "%.80s has no key: edges name its nodes", "a scan with --columns _row_id", "no synced type has this property",
         "remove the bad rows, which"],
     "the user has to design a change of the schema": [
-        "add the type with", "a map needs a column", "name a type, or add one", 'give it "other_labels"',
-        "add one with `schema apply`", "change it with `schema apply` first", "this is the property's default",
+        "; or add the type with", "a map needs a column", '; or give it "other_labels"',
+        "; or add one with `schema apply`", "change it with `schema apply` first", "this is the property's default",
         "import into a new graph, or rename that type"],
     "it needs a pipe, a memory limit, a cluster or a very long command": [
         "a pipe is read as", "the limit follows from --memory", "increase --memory", "unpack it first",
