@@ -50,8 +50,13 @@ static sluice_status open_merged(st_graph *graph, const char *branch, const pf_i
     PF_GOTO(status, done, st_snapshot_open(graph, branch, NULL, &head, err));
     PF_GOTO(status, done, st_history_of(graph, st_snapshot_view(head), &history, err));
     PF_GOTO(status, done, search_merged(graph, &history, commit, &place, err));
-    *err = place.generation ? (sluice_error){0} : missing;
-    status = place.generation ? st_snapshot_open_commit(graph, &place, ret_snapshot, err) : SLUICE_NOT_FOUND;
+    if (place.generation == 0) {
+        *err = missing;
+        status = SLUICE_NOT_FOUND;
+    } else {
+        pf_error_clear(err);
+        status = st_snapshot_open_commit(graph, &place, ret_snapshot, err);
+    }
 done:
     st_history_free(&history);
     st_snapshot_close(head);

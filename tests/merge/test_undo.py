@@ -198,7 +198,7 @@ class Declared(UndoTest):
         bad = self.evolve()
         self.set(2, "n = 7")
         self.assertRegex(self.done("undo", "G", bad).err, "schema stays, because later commits may need it: P.n")
-        self.assertEqual(self.graph.schema()["nodes"]["P"]["properties"], changed(n="int64?")["nodes"]["P"]["properties"])
+        self.assertEqual(*(each["nodes"]["P"]["properties"] for each in (self.graph.schema(), changed(n="int64?"))))
         self.assertEqual(self.numbers(), {1: 1, 2: 7})
 
     def test_growth_that_a_later_commit_uses(self):
@@ -217,7 +217,8 @@ class Declared(UndoTest):
         without_edges = {**SCHEMA, "edges": {}}
         renamed = changed(n=None, m={"type": "int32?", "renamed_from": "n"})
         self.csv("L", "from,to 1,2")
-        for number, schema in enumerate((changed(x="date?"), changed(n=None), changed(n="string?"), renamed, without_edges)):
+        schemas = (changed(x="date?"), changed(n=None), changed(n="string?"), renamed, without_edges)
+        for number, schema in enumerate(schemas):
             for later in (0, 1):
                 with self.subTest(number=number, later=later):
                     bad = self.graph.apply_schema(schema, allow_data_loss=True).commit

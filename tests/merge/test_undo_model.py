@@ -1,7 +1,7 @@
 """Random histories in which random commits are undone, against a three-way merge of dictionaries.
 
-A state maps each node (k,) and each edge (from, to, k) to its properties. Branches fork at any commit and are merged after
-further undos, so an undo that changed the ancestry would give another merge base than the model's.
+A state maps each node (k,) and each edge (from, to, k) to its properties. Branches fork at any commit and are merged
+after further undos, so an undo that changed the ancestry would give another merge base than the model's.
 """
 
 import collections
