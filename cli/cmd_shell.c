@@ -22,6 +22,7 @@
 
 #define SPACES        " \t\r\n"
 #define TERMINAL_ROWS 1000u
+#define SOURCES_MAX   8u
 
 static const op_field options[SHELL_SETTINGS] = {
     [SHELL_BRANCH] = {"branch", 0, OP_TEXT, "B", "the branch to read and write (default: main)", 0},
@@ -30,7 +31,7 @@ static const op_field options[SHELL_SETTINGS] = {
     [SHELL_MEMORY] = {"memory", 0, OP_SIZE, "SIZE", "memory limit of a statement (default: half of RAM)", 0},
     [SHELL_TIMEOUT] = {"timeout", 0, OP_NUMBER, "SECONDS", "fail a statement that takes longer", 0},
     [SHELL_IMPORT_DIR] = {"import-dir", 0, OP_TEXT, "DIR",
-                          "LOAD CSV reads only below it (default: the current directory)", 0},
+                          "LOAD CSV and :source read only below it (default: the current directory)", 0},
 };
 
 static const char help[] =
@@ -48,6 +49,11 @@ static const char help[] =
     "                   as the flags of the command query; without an argument, return to the default\n"
     ":rows N|all        show at most N rows of a table (default: 1000 on a terminal, else all)\n"
     ":timing on|off     print the time of each statement\n"
+    ":source FILE       run the statements and commands of a file\n"
+    ":access-mode read|write\n"
+    "                   refuse or allow statements that write\n"
+    ":use neo4j|system  choose the graph, or the database for SHOW DATABASES and the like\n"
+    ":history, :sysinfo list this session's input; print the graph's status\n"
     ":help, :quit       also as help, quit or exit\n";
 
 /* ---- statements ---- */
@@ -191,8 +197,14 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
     if (strcmp(text, ";") == 0)
         return SLUICE_OK;
     if (!op_query_has_password(text))
-        pf_editor_remember(shell->editor, text);
-    PF_TRY(is_sql(text) ? check_no_transaction(shell, "SQL", err) : SLUICE_OK);
+        PF_TRY(cli_shell_remember(shell, text, err));
+    if (is_sql(text)) {
+        PF_TRY(check_no_transaction(shell, "SQL", err));
+    } else if (cli_shell_check_statement(shell, text, err) != SLUICE_OK) {
+        if (shell->held.graph) /* as after any failed statement */
+            op_transaction_abort(shell->held.transaction);
+        return err->code;
+    }
     const char *statement = begins_with(text, "SQL") ? text + strlen("SQL") : text;
     if (strcmp(statement, "-") == 0) /* the command would read standard input */
         statement = "- ";
@@ -268,11 +280,37 @@ static sluice_status end_transaction(cli_shell_state *shell, bool commits, sluic
     return status;
 }
 
+static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, bool at_end, sluice_error *err);
+
+static sluice_status run_source(cli_shell_state *shell, const char *name, sluice_error *err)
+{
+    const cli_shell_state outer = *shell;
+    pf_buffer text = {0};
+    sluice_status status;
+    if (shell->sources == SOURCES_MAX)
+        return pf_fail(err, SLUICE_USAGE, ":source nests at most %u deep; does a file run itself?", SOURCES_MAX);
+    PF_GOTO(status, done, cli_shell_read_source(shell, name, &text, err));
+    shell->sources++;
+    shell->lines = 0;
+    shell->splitter = (qy_splitter){0};
+    shell->ended = false;
+    status = run_pending(shell, &text, true, err);
+    if ((status != SLUICE_OK || shell->run->exit_status != 0) && !shell->run->arguments.json)
+        cli_note("%s stops at the statement on its line %zu", name, shell->lines + 1);
+    shell->sources--;
+    shell->lines = outer.lines;
+    shell->ended |= outer.ended;
+done:
+    pf_buffer_free(&text);
+    return status;
+}
+
 static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *err)
 {
     for (size_t end = strlen(line); strchr(SPACES ";", line[end - 1]);) /* it starts with a colon */
         line[--end] = '\0';
-    pf_editor_remember(shell->editor, line);
+    if (!begins_with(line, ":connect")) /* it may have a password */
+        PF_TRY(cli_shell_remember(shell, line, err));
     char *name = line + (*line == ':'), *argument = name + strcspn(name, SPACES);
     if (*argument)
         *argument++ = '\0';
@@ -288,8 +326,10 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
         return end_transaction(shell, strcasecmp(name, "commit") == 0, err);
     if (strcasecmp(name, "schema") == 0 && strcasecmp(argument, "await") == 0) /* an index is usable at once */
         return SLUICE_OK;
-    if (strcmp(name, "use") == 0 && strcmp(argument, "neo4j") == 0) /* the default database is this graph */
-        return SLUICE_OK;
+    if (strcmp(name, "source") == 0)
+        return run_source(shell, argument, err);
+    if (strcmp(name, "sysinfo") == 0 && !*argument)
+        return run_command(shell, "status", NULL, 0, NULL, err);
     if (strcmp(name, "schema") == 0 && !*argument)
         return run_command(shell, "schema", "show", SHELL_AT + 1, NULL, err);
     if (strcmp(name, "rows") == 0)
@@ -300,6 +340,10 @@ static sluice_status run_own(cli_shell_state *shell, char *line, sluice_error *e
         shell->timing = strcmp(argument, "on") == 0;
         return SLUICE_OK;
     }
+    bool is_known = false;
+    PF_TRY(cli_shell_session_command(shell, name, argument, &is_known, err));
+    if (is_known)
+        return SLUICE_OK;
     shell->ended = strcasecmp(name, "quit") == 0 || strcasecmp(name, "exit") == 0;
     if (shell->ended)
         return SLUICE_OK;
@@ -326,7 +370,7 @@ static sluice_status run_pending(cli_shell_state *shell, pf_buffer *pending, boo
     char *text = (char *)pending->data, *const limit = text + pending->length - 1;
     shell->run->exit_status = 0;
     pending->length = 0;
-    while (at_end || !shell->ended) {
+    while ((at_end && shell->sources == 0) || !shell->ended) {
         const size_t blanks = (size_t)(skip_blanks(text) - text);
         shell->lines += count_lines(text, text + blanks);
         text += blanks;
@@ -456,6 +500,7 @@ done:
     for (size_t i = 0; i < shell.parameters.count; i++)
         free(shell.parameters.items[i]);
     PF_ARRAY_FREE(&shell.parameters);
+    pf_buffer_free(&shell.history);
     free(history);
     return status;
 }

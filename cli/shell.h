@@ -12,7 +12,8 @@
 /* Settings are flags of `query` and options of the shell. All but the last are also flags of `sql`, and commands. */
 enum { SHELL_BRANCH, SHELL_AT, SHELL_FORMAT, SHELL_MEMORY, SHELL_TIMEOUT, SHELL_IMPORT_DIR, SHELL_SETTINGS };
 #define SHELL_COMMANDS                                                                                                 \
-    ":at :begin :branch :commit :exit :format :help :memory :param :quit :rollback :rows :schema :timeout :timing"
+    ":access-mode :at :begin :branch :commit :exit :format :help :history :memory :param :quit :rollback :rows " \
+    ":schema :source :sysinfo :timeout :timing :use"
 
 typedef struct cli_shell_state {
     cli_run *run;
@@ -23,7 +24,10 @@ typedef struct cli_shell_state {
     qy_splitter splitter;           /* within the first pending statement */
     size_t lines;                   /* before that statement */
     uint64_t rows;                  /* the most that a table shows; 0: all */
+    pf_buffer history;              /* the latest entries of this session, each with a newline */
+    unsigned sources;               /* files of :source that are running */
     bool terminal, timing, ended;
+    bool reads_only, on_system; /* after :access-mode read; after :use system */
 } cli_shell_state;
 
 /* Runs the call on the shell's graph, branch and place, and appends its output. */
@@ -31,6 +35,14 @@ sluice_status cli_shell_capture(const cli_shell_state *shell, const op_call *cal
 /* :param (shell_parameters.c). An argument that is an expression may continue over several lines. */
 sluice_status cli_shell_param(cli_shell_state *shell, const char *argument, sluice_error *err);
 bool cli_shell_param_is_expression(const char *argument);
+/* What cypher-shell has beyond that (shell_session.c). The first sets *ret_known if `name` is one of its commands. */
+sluice_status cli_shell_session_command(cli_shell_state *shell, const char *name, const char *argument, bool *ret_known,
+                                        sluice_error *err);
+/* Fails if the access mode or the database forbids the openCypher statement. */
+sluice_status cli_shell_check_statement(const cli_shell_state *shell, const char *text, sluice_error *err);
+sluice_status cli_shell_remember(cli_shell_state *shell, const char *entry, sluice_error *err);
+/* Appends the file of :source, and a zero byte. */
+sluice_status cli_shell_read_source(const cli_shell_state *shell, const char *name, pf_buffer *text, sluice_error *err);
 /* Passes the schema of the shell's branch, in the user's form, to `each`. */
 sluice_status cli_shell_schema(const cli_shell_state *shell, op_document_fn *each, void *context, sluice_error *err);
 /* As a pf_complete_fn, for a cursor outside strings. Its context is the shell. */

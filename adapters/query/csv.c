@@ -9,21 +9,22 @@
 #include "adapters/query/statement.h"
 #include "platform/files/confined.h"
 #include "store/format/utf8.h"
-#include "worker/ingest/unpack.h"
+#include "worker/ingest/tidy.h"
 #include <ctype.h>
 #include <inttypes.h>
 #include <strings.h>
 
 #define PIECE_BYTES ((size_t)256 << 10)
+#define HEAD_BYTES  8192u /* in which the first line is expected to end */
 
 struct qy_csv {
     ad_run *run;
     char *name;
     pf_input *input;
     pf_input_identity identity;
-    pf_scratch *unpacked; /* NULL unless it is compressed */
+    pf_scratch *converted; /* what `source` reads in place of the input; or NULL */
     wk_source source;
-    wk_lexer lexer;
+    wk_lexer lexer, unescaper; /* the second makes a field's text */
     wk_csv *records;
 };
 
@@ -50,29 +51,82 @@ static sluice_status decode_name(char *name, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status take_packed(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
-{
-    return pf_input_read(((qy_csv *)context)->input, bytes, length, ret_got, err);
-}
-
-static sluice_status give_unpacked(void *context, const void *bytes, size_t length, sluice_error *err)
-{
-    const qy_csv *file = context;
-    PF_TRY(qy_spend(file->run->graph, length / QY_STEP_BYTES, err));
-    return pf_scratch_append(file->unpacked, bytes, length, err);
-}
-
 static sluice_status read_piece(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
                                 sluice_error *err)
 {
     const qy_csv *file = context;
-    PF_TRY(file->unpacked ? pf_scratch_read_at(file->unpacked, offset, bytes, length, ret_got, err)
+    PF_TRY(file->converted ? pf_scratch_read_at(file->converted, offset, bytes, length, ret_got, err)
                           : pf_input_read_at(file->input, offset, bytes, length, ret_got, err));
     PF_TRY(qy_spend(file->run->graph, *ret_got / QY_STEP_BYTES, err));
     return pf_input_check(file->input, &file->identity, err);
 }
 
-static sluice_status open_file(void *context, qy_value name, char delimiter, qy_csv **ret_file, sluice_error *err)
+typedef struct conversion {
+    qy_csv *file;
+    uint64_t taken;
+    pf_scratch *result;
+} conversion;
+
+static sluice_status take_bytes(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
+{
+    conversion *c = context;
+    PF_TRY(read_piece(c->file, c->taken, bytes, length, ret_got, err));
+    c->taken += *ret_got;
+    return SLUICE_OK;
+}
+
+static sluice_status give_bytes(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    const conversion *c = context;
+    PF_TRY(qy_spend(c->file->run->graph, length / QY_STEP_BYTES, err));
+    return pf_scratch_append(c->result, bytes, length, err);
+}
+
+/* Replaces the source by a temporary copy that is unpacked, or tidied as the dialect asks. */
+static sluice_status convert(qy_csv *file, wk_packing packing, const wk_dialect *dialect, sluice_error *err)
+{
+    conversion c = {.file = file};
+    if (packing == WK_PACKING_NONE && !wk_needs_tidying(WK_FORMAT_CSV, dialect))
+        return SLUICE_OK;
+    PF_TRY(pf_scratch_open(&c.result, err));
+    const sluice_status status =
+        wk_tidy(packing, WK_FORMAT_CSV, dialect, &(wk_flow){&c, file->name, take_bytes, give_bytes}, err);
+    pf_scratch_close(file->converted);
+    file->converted = c.result;
+    file->source.size = pf_scratch_bytes(c.result);
+    return status;
+}
+
+/* Each step looks at the result of the one before it. The loader's other guesses would change what a statement reads. */
+static sluice_status make_plain(qy_csv *file, wk_packing packing, wk_dialect dialect, sluice_error *err)
+{
+    char head[HEAD_BYTES];
+    size_t length = 0;
+    PF_TRY(convert(file, packing, &dialect, err));
+    PF_TRY(read_piece(file, 0, head, sizeof head, &length, err));
+    if (length >= 4 && (memcmp(head, "\xFF\xFE", 2) == 0 || memcmp(head, "\xFE\xFF", 2) == 0) && (head[2] || head[3])) {
+        dialect.encoding = "UTF-16";
+        PF_TRY(convert(file, WK_PACKING_NONE, &dialect, err));
+        PF_TRY(read_piece(file, 0, head, sizeof head, &length, err));
+    }
+    dialect.encoding = NULL;
+    dialect.cr_lines = !dialect.escape && length > 0 && memchr(head, '\r', length - 1) && !memchr(head, '\n', length);
+    return convert(file, WK_PACKING_NONE, &dialect, err);
+}
+
+/* As in Neo4j, the escape acts only inside quotes, and only on a quote or on itself. So paths such as C:\dir stay intact. */
+static void make_lexers(qy_csv *file, const wk_dialect *dialect)
+{
+    wk_lexer *lexer = &file->lexer, *unescaper = &file->unescaper;
+    wk_lexer_make(lexer, dialect);
+    for (wk_lex_state state = 0; state < WK_LEX_STATES; state++)
+        if (!wk_lex_is_open(state))
+            lexer->step[state][WK_CLASS_ESCAPE] = lexer->step[state][WK_CLASS_OTHER];
+    *unescaper = *lexer;
+    unescaper->class_of[lexer->delimiter] = unescaper->class_of['\r'] = unescaper->class_of['\n'] = WK_CLASS_OTHER;
+}
+
+static sluice_status open_file(void *context, qy_value name, char delimiter, char escape, qy_csv **ret_file, sluice_error *err)
 {
     ad_run *run = context;
     const uint64_t memory = run->statement->options.memory_bytes;
@@ -90,15 +144,11 @@ static sluice_status open_file(void *context, qy_value name, char delimiter, qy_
     PF_TRY(decode_name(file->name, err));
     PF_TRY(pf_input_open_below(run->statement->import_directory, file->name, &file->input, err));
     PF_TRY(pf_input_identify(file->input, &file->identity, err));
-    PF_TRY(wk_dialect_resolve(&(wk_dialect){.delimiter = delimiter, .format = "csv"}, file->name, &dialect,
+    PF_TRY(wk_dialect_resolve(&(wk_dialect){.delimiter = delimiter, .escape = escape, .format = "csv"}, file->name, &dialect,
                               &(wk_format){0}, &packing, err));
     file->source = (wk_source){.context = file, .size = file->identity.size, .read = read_piece};
-    if (packing != WK_PACKING_NONE) {
-        PF_TRY(pf_scratch_open(&file->unpacked, err));
-        PF_TRY(wk_unpack(packing, &(wk_flow){file, file->name, take_packed, give_unpacked}, err));
-        file->source.size = pf_scratch_bytes(file->unpacked);
-    }
-    wk_lexer_make(&file->lexer, &dialect);
+    PF_TRY(make_plain(file, packing, dialect, err));
+    make_lexers(file, &dialect);
     PF_TRY(wk_source_skip_mark(&file->source, &start.offset, err));
     return wk_csv_open(&file->lexer, &file->source, &start, &file->records, err);
 }
@@ -112,7 +162,7 @@ static const char *find_fault(const wk_record *record)
                ? "the text is not UTF-8; convert or unpack the file"
            : record->unclosed             ? "a quote is never closed"
            : record->count > record->kept ? "the record has too many fields"
-           : flags & WK_FIELD_JUNK        ? "text follows a closing quote; inside quotes, write a quote twice"
+           : flags & WK_FIELD_JUNK        ? "text follows a closing quote; inside quotes, write a quote twice, or add ESCAPE '\\\\' for \\\""
            : flags & WK_FIELD_BARE_CR     ? "a carriage return is outside quotes; end lines with LF or CR LF"
                                           : NULL;
 }
@@ -133,7 +183,7 @@ static sluice_status next_record(qy_csv *file, qy_context *cx, qy_value *ret_fie
     PF_TRY(PF_ARENA_NEW(cx->arena, fields, record->kept, cx->err));
     for (uint32_t i = 0; i < record->kept; i++) {
         size_t length = 0;
-        const char *text = wk_csv_text(&file->lexer, record, i, &length);
+        const char *text = wk_csv_text(&file->unescaper, record, i, &length);
         fields[i] = length || record->fields[i].flags & WK_FIELD_QUOTED ? qy_string(text, length) : qy_null();
     }
     return qy_list(cx, fields, record->kept, ret_fields);
@@ -144,7 +194,7 @@ static void close_file(qy_csv *file)
     if (!file)
         return;
     wk_csv_close(file->records);
-    pf_scratch_close(file->unpacked);
+    pf_scratch_close(file->converted);
     pf_input_close(file->input);
     free(file->name);
     free(file);

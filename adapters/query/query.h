@@ -61,6 +61,7 @@ typedef struct co_query_summary {
     qy_value analysis;            /* likewise: qy_analysis */
     const struct pf_peaks *peaks; /* likewise: of its memory, if it is profiled; else NULL */
     bool writes;
+    pf_id head; /* the commit that it has read; nil if another process ran it */
     qy_changes changes;
     qy_index_changes indexes;
     /* Of a write outside a transaction; for a dry run, with the counts that it would have. A repeated operation has the

@@ -185,6 +185,7 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
         if (!(copies[i] = pf_arena_copy(&run->outcome->arena, warnings[i], strlen(warnings[i]))))
             return pf_fail_memory(err);
     run->outcome->is_row_local = summary->writes && qy_is_row_local(run->run);
+    summary->head = qy_graph_view(run->graph)->head;
     summary->warnings = copies;
     summary->warning_count = count;
     PF_TRY(qy_analysis(run->run, &summary->analysis));

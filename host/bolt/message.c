@@ -69,10 +69,16 @@ sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_d
                        "the name of a database is GRAPH or GRAPH/BRANCH");
 }
 
+void bolt_format_database(const bolt_database *database, char ret_name[sizeof *database])
+{
+    (void)snprintf(ret_name, sizeof *database, "%s%s%s", database->graph, database->branch[0] ? "/" : "",
+                   database->branch);
+}
+
 void bolt_put_database(bolt_session *session, const bolt_database *database)
 {
     char name[sizeof *database];
-    (void)snprintf(name, sizeof name, "%s%s%s", database->graph, database->branch[0] ? "/" : "", database->branch);
+    bolt_format_database(database, name);
     op_put_text(&session->reply, "db", name);
 }
 

@@ -112,6 +112,8 @@ static sluice_status authorize(connection *c, bolt_database *database, sluice_er
                                err));
     PF_GOTO(status, done, host_check_role((host_role)op_member_number(result, "role"), HOST_READER, err));
     c->graph_number = is_home ? (uint32_t)op_member_number(result, "number") : c->graph_number;
+    if (is_home)
+        c->session.token_role = (host_role)op_member_number(result, "role");
     (void)snprintf(database->graph, sizeof database->graph, "%s", op_member_text(result, "graph"));
 done:
     if (status != SLUICE_OK)

@@ -69,6 +69,7 @@ static sluice_status log_on(bolt_session *session)
         return host_fail_unauthenticated("the client sent no token", &session->error);
     if (!bolt_parse_database(bolt_member(session->fields[0], "principal", QY_STRING), &session->home))
         return host_fail_unauthenticated("the user is not GRAPH or GRAPH/BRANCH", &session->error);
+    bolt_format_database(&session->home, session->user); /* before the port names the graph */
     const pf_sha256 digest = pf_sha256_of(secret.text, secret.length);
     pf_sha256_text(&digest, session->token);
     PF_TRY(session->port->log_on(session));

@@ -3,6 +3,7 @@
  *
  *   session.c      framing, the states, and the messages that concern the connection
  *   transaction.c  the messages that run statements and fetch their rows
+ *   client.c       the database `system`, and what a statement is told of its client
  *   routing.c      the routing table
  *   job.c          a statement as a job of the host
  *   message.c      what they all use
@@ -30,6 +31,7 @@
 #define BOLT_STATEMENTS_MAX 10000             /* of a transaction */
 #define BOLT_RESULTS_MAX    32u               /* with unfetched rows */
 #define BOLT_ANY_GRAPH      "neo4j"           /* what clients name by default */
+#define BOLT_SYSTEM "system" /* where clients ask about the server */
 
 #define BOLT_UNAUTHORIZED "Neo.ClientError.Security.Unauthorized"
 #define BOLT_INVALID      "Neo.ClientError.Request.Invalid"
@@ -61,10 +63,12 @@ typedef struct bolt_transaction { /* also of a single statement; zeroed when the
     bool reads_only, writes;
     bool keyed; /* the client gave the operation id */
     bool defers_unique;
+    bool on_system; /* it runs on the default database, but may not use the graph */
     bolt_mute mute;
     bolt_database database;
     pf_deadline deadline;
     host_bookmark_list *bookmarks; /* for its first statement; or NULL */
+    pf_id newest_bookmark; /* of the client's; nil: none */
     pf_id operation;
     char at[PF_ID_TEXT];      /* the commit that its first statement read; "": none yet */
     char *kept;               /* the id under which a runner keeps it; or NULL */
@@ -120,6 +124,8 @@ struct bolt_session { /* zero it, then set the first three fields */
     int64_t active_ns;  /* when the last message was answered, or the first after a rest began */
     int64_t began_ns;   /* of the current one */
     char token[PF_SHA256_TEXT];
+    char user[sizeof(bolt_database)]; /* as the client gave it */
+    host_role token_role; /* the port sets it when it checks `home` */
     bolt_database home;
     bolt_mute mute; /* from HELLO */
     bolt_transaction transaction;
@@ -155,6 +161,12 @@ qy_value bolt_member(qy_value map, const char *name, qy_kind kind);
 bool bolt_parse_database(qy_value name, bolt_database *database); /* parts that the name lacks stay as they are */
 /* By the members "db" and "imp_user"; the default is `home`. */
 sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_database *ret_database);
+void bolt_format_database(const bolt_database *database, char ret_name[sizeof *database]);
+/* If the transaction's database is BOLT_SYSTEM, and no graph of that name has the token, sets `on_system`. */
+void bolt_resolve_system(bolt_session *session);
+sluice_status bolt_check_system(bolt_session *session, const char *text); /* may the statement run there? */
+/* Adds QY_CLIENT_PARAMETER, if the statement reads it. */
+sluice_status bolt_describe_client(bolt_session *session, const char *text, qy_value *parameters);
 void bolt_put_database(bolt_session *session, const bolt_database *database);
 bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults);
 /* Frees the current message and its fields. It must precede any wait, once the client has logged on. */

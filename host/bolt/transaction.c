@@ -7,7 +7,7 @@
 #include "host/bolt/session.h"
 #include "ops/query/statement.h"
 #include "platform/array.h"
-#include "query/explained.h"
+#include "query/inspect.h"
 #include <stdio.h>
 
 #define MESSAGE_MAX    ((size_t)1 << 20) /* more fits no request */
@@ -64,16 +64,28 @@ static sluice_status take_defer_unique(bolt_session *session, qy_value metadata)
     return SLUICE_OK;
 }
 
+static pf_id newer_of(pf_id first, pf_id second)
+{
+    return pf_id_is_nil(&first) || pf_id_time_ms(&second) > pf_id_time_ms(&first) ? second : first;
+}
+
 /* Drivers send bookmarks unasked, also those of other databases. A primary that checks them needs its object store to
  * answer a read, so it does that only if the configuration has "peers". */
 static sluice_status take_bookmarks(bolt_session *session, qy_value list)
 {
-    if (list.length == 0 || (session->role == HOST_PRIMARY && !session->may_fail_over))
+    bolt_transaction *transaction = &session->transaction;
+    if (list.length == 0)
         return SLUICE_OK;
-    PF_TRY(PF_NEW(session->transaction.bookmarks, 1, &session->error));
+    PF_TRY(PF_NEW(transaction->bookmarks, 1, &session->error));
     for (uint32_t i = 0; i < list.length; i++)
         if (list.items[i].kind == QY_STRING)
-            host_bookmarks_parse(session->transaction.bookmarks, list.items[i].text, list.items[i].length);
+            host_bookmarks_parse(transaction->bookmarks, list.items[i].text, list.items[i].length);
+    for (uint32_t i = 0; i < transaction->bookmarks->count; i++)
+        transaction->newest_bookmark = newer_of(transaction->newest_bookmark, transaction->bookmarks->ids[i]);
+    if (session->role == HOST_PRIMARY && !session->may_fail_over) {
+        free(transaction->bookmarks);
+        transaction->bookmarks = NULL;
+    }
     return SLUICE_OK;
 }
 
@@ -97,7 +109,9 @@ static sluice_status open_transaction(bolt_session *session, qy_value extra)
         if (!(transaction->message = strdup(text)))
             return pf_fail_memory(&session->error);
     }
-    return bolt_choose_database(session, extra, &transaction->database);
+    PF_TRY(bolt_choose_database(session, extra, &transaction->database));
+    bolt_resolve_system(session);
+    return SLUICE_OK;
 }
 
 sluice_status bolt_begin(bolt_session *session)
@@ -146,14 +160,17 @@ static sluice_status prepare(bolt_session *session, const char **ret_explained)
     PF_TRY(copy_text(session, session->fields[0], &text));
     qy_profile_to_analyze(text); /* drivers expect the rows, and the plan in the summary */
     const op_def *op = op_query_def_for(text);
+    qy_value given = session->fields[1];
+    PF_TRY(bolt_check_system(session, text));
     PF_TRY(check_statement(session, op));
+    PF_TRY(bolt_describe_client(session, text, &given));
     PF_TRY(op == &op_query_def ? qy_explained_kind(text, ret_explained, &session->error) : SLUICE_OK);
     transaction->bytes += session->received;
     if (!transaction->begun && op == &op_query_def)
         transaction->operation = (pf_id){0};
     else if (!transaction->begun && !transaction->keyed)
         transaction->operation = pf_id_new();
-    PF_GOTO(status, done, qy_to_json(&session->cx, session->fields[1], QY_JSON_TAGGED, &parameters));
+    PF_GOTO(status, done, qy_to_json(&session->cx, given, QY_JSON_TAGGED, &parameters));
     PF_GOTO(status, done, pf_buffer_append(&parameters, "", 1, &session->error));
     status = bolt_prepare_job(session, kind_of(transaction), changes_schema(transaction) ? &op_query_schema_def : op,
                               text, (const char *)parameters.data);
@@ -188,11 +205,18 @@ sluice_status bolt_run(bolt_session *session)
     return SLUICE_OK;
 }
 
-static void put_bookmark(st_json *json, const st_node *summary)
+/* A write that has changed nothing has no commit, so its bookmark is the commit that it read, `at`. That replaces the
+ * client's bookmarks, and so must not be older than they are. */
+static void put_bookmark(bolt_session *session, const st_node *summary, const char *at)
 {
     const char *commit = op_member_text(op_member(summary, "commit"), "id");
+    pf_id bookmark = session->transaction.newest_bookmark, head;
+    if (at && pf_id_parse(at, &head))
+        bookmark = newer_of(bookmark, head);
     if (commit)
-        op_put_text(json, "bookmark", commit);
+        op_put_text(&session->reply, "bookmark", commit);
+    else if (!pf_id_is_nil(&bookmark))
+        op_put_id(&session->reply, "bookmark", &bookmark);
 }
 
 static sluice_status commit(bolt_session *session, bolt_result *result)
@@ -211,7 +235,7 @@ sluice_status bolt_commit(bolt_session *session)
     bolt_result result = {0};
     const sluice_status status = commit(session, &result);
     if (result.summary)
-        put_bookmark(&session->reply, st_tree_root(result.summary));
+        put_bookmark(session, st_tree_root(result.summary), session->transaction.at);
     bolt_result_free(&result);
     if (status == SLUICE_OK) /* a failure ends it once its code is chosen */
         bolt_transaction_end(session);
@@ -259,8 +283,12 @@ static void put_summary(bolt_session *session, const bolt_cursor *cursor)
     st_json *json = &session->reply;
     op_put_text(json, "type", cursor->type);
     op_put_number(json, "t_last", (uint64_t)(pf_monotonic_ns() - session->began_ns) / 1000000);
-    bolt_put_database(session, &session->transaction.database);
-    put_bookmark(json, summary);
+    if (session->transaction.on_system)
+        op_put_text(json, "db", BOLT_SYSTEM);
+    else
+        bolt_put_database(session, &session->transaction.database);
+    if (!session->transaction.begun && op_member(summary, "changes"))
+        put_bookmark(session, summary, op_member_text(summary, "at"));
     if (op_member(summary, "changes")) {
         op_put_object(json, "stats");
         put_counters(json, op_member_first(summary, "changes"));

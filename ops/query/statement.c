@@ -134,6 +134,9 @@ static sluice_status summarize_write(op_call *call, op_statement *statement, slu
     }
     if (!statement->transaction)
         op_put_statement_receipt(call);
+    if (call->hosting && !statement->encode && !statement->transaction && !summary->receipt.committed &&
+        !pf_id_is_nil(&summary->head))
+        op_put_id(json, "at", &summary->head); /* for Bolt's bookmark */
     put_mark(json, statement);
     put_remarks(json, statement);
     st_json_object_end(json);

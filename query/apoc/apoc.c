@@ -3,6 +3,7 @@
  */
 #include "query/apoc/apoc.h"
 #include "platform/check.h"
+#include "query/value/temporal.h"
 
 static sluice_status first_value(qy_context *cx, const char *statement, qy_entry *entries, size_t count, qy_value *ret)
 {
@@ -76,6 +77,70 @@ sluice_status qy_apoc_elements(qy_context *cx, qy_kind kind, qy_value value, qy_
     PF_TRY(resolve_ids(cx, kind, QY_INTEGER, &elements));
     PF_TRY(resolve_ids(cx, kind, QY_STRING, &elements));
     return qy_list(cx, elements.items, elements.count, ret);
+}
+
+sluice_status qy_apoc_call_on_elements(const qy_procedure *self, qy_graph *graph, qy_kind kind,
+                                       const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    qy_value given[3];
+    PF_ASSERT(self->input_count <= sizeof given / sizeof *given);
+    memcpy(given, arguments, self->input_count * sizeof *given);
+    PF_TRY(qy_apoc_elements(qy_caller_context(graph), kind, *arguments, given));
+    return qy_call_body(self, graph, given, arena, rows, err);
+}
+
+sluice_status qy_apoc_add_name(qy_context *cx, const char *before, qy_value name, qy_values *parts)
+{
+    qy_value quoted;
+    char *text;
+    if (name.kind != QY_STRING || name.length == 0 || memchr(name.text, 0, name.length))
+        return APOC_FAIL(cx, "a label, type or key must be a string that is not empty and has no U+0000");
+    PF_TRY(qy_string_new(cx, 2 * (uint64_t)name.length + 2, &text, &quoted));
+    size_t length = 0;
+    text[length++] = '`';
+    for (size_t i = 0; i < name.length; i++)
+        if ((text[length++] = name.text[i]) == '`')
+            text[length++] = '`';
+    text[length++] = '`';
+    PF_TRY(QY_PUSH(cx, parts, qy_cstring(before)));
+    return QY_PUSH(cx, parts, qy_string(text, length));
+}
+
+sluice_status qy_apoc_java_text(qy_context *cx, qy_value value, qy_value null, qy_value *ret)
+{
+    const bool is_map = value.kind == QY_MAP;
+    char text[QY_SCALAR_TEXT];
+    qy_values parts = {0};
+    *ret = null;
+    PF_TRY(qy_visit(cx->graph, value, cx->err));
+    if (qy_has_kind(value, QY_ENTITIES | T(PATH) | T(BYTES)))
+        return APOC_FAIL(cx, "a %s has no text; use its properties", qy_kind_name(value.kind));
+    if (qy_has_kind(value, QY_INSTANTS))
+        return qy_string_copy(cx, text, qy_temporal_format(value, false, text), ret);
+    if (!is_map && value.kind != QY_LIST)
+        return value.kind == QY_NULL ? SLUICE_OK : qy_to_string(cx, value, ret);
+    PF_TRY(QY_PUSH(cx, &parts, qy_cstring(is_map ? "{" : "[")));
+    for (size_t i = 0; i < qy_part_count(value); i++) {
+        qy_value part;
+        PF_TRY(qy_apoc_java_text(cx, value.items[i], null, &part));
+        PF_TRY(QY_PUSH(cx, &parts, qy_cstring(i == 0 ? "" : is_map && i % 2 ? "=" : ", ")));
+        PF_TRY(QY_PUSH(cx, &parts, part));
+    }
+    PF_TRY(QY_PUSH(cx, &parts, qy_cstring(is_map ? "}" : "]")));
+    return qy_apoc_join(cx, &parts, ret);
+}
+
+sluice_status qy_apoc_repeat(qy_context *cx, qy_value text, int64_t count, qy_value *ret)
+{
+    const uint64_t times = count <= 0 ? 0 : (uint64_t)count > QY_LENGTH_MAX ? QY_LENGTH_MAX + 1 : (uint64_t)count;
+    char *made;
+    PF_TRY(qy_string_new(cx, times * text.length, &made, ret));
+    PF_TRY(qy_visit(cx->graph, *ret, cx->err));
+    for (size_t at = 0, size; at < ret->length; at += size) { /* it doubles what it has */
+        size = at == 0 ? text.length : ret->length - at < at ? ret->length - at : at;
+        memcpy(made + at, at == 0 ? text.text : made, size);
+    }
+    return SLUICE_OK;
 }
 
 sluice_status qy_apoc_join(qy_context *cx, const qy_values *parts, qy_value *ret)

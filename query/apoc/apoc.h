@@ -3,7 +3,7 @@
  * statement, which qy_run_nested runs with the arguments as parameters. An omitted argument is null there.
  *
  * Invariants:
- *   1. Nothing here reaches a file or the network, or runs a text that the caller supplies.
+ *   1. Nothing here reaches a file or the network. Only apoc_statements.c runs a text that the caller supplies.
  *   2. No body calls itself, also not through others, so nesting is bounded.
  *   3. A function reads no element but its arguments and their endpoints; query/run/row_local.h relies on that.
  *   4. A procedure's first input of type ANY takes elements or their ids; the binder relies on that.
@@ -21,8 +21,13 @@ typedef struct qy_apoc_function {
 } qy_apoc_function;
 
 /* Each table ends with a row without a name. */
-extern const qy_apoc_function qy_apoc_lists[], qy_apoc_maps[], qy_apoc_texts[], qy_apoc_values[];
-extern const qy_procedure qy_apoc_writers[], qy_apoc_paths[], qy_apoc_schemas[];
+extern const qy_apoc_function qy_apoc_lists[], qy_apoc_maps[], qy_apoc_texts[], qy_apoc_values[], qy_apoc_json[],
+    qy_apoc_dates[], qy_apoc_utilities[];
+extern const qy_procedure qy_apoc_writers[], qy_apoc_paths[], qy_apoc_schemas[], qy_apoc_statements[], qy_apoc_refactorings[],
+    qy_apoc_controls[];
+
+/* A function with this prefix aggregates: the parser wraps its first argument in collect(). */
+#define APOC_AGGREGATES "apoc.agg."
 
 /* The `call` of a function that has a body. */
 sluice_status qy_body(const qy_call *call, qy_value *ret);
@@ -30,6 +35,15 @@ sluice_status qy_body(const qy_call *call, qy_value *ret);
 sluice_status qy_apoc_evaluate(qy_context *cx, const char *statement, qy_value x, qy_value *ret);
 /* The list of nodes or relationships that `value` names: an element, its id or element id, null, or a list of those. */
 sluice_status qy_apoc_elements(qy_context *cx, qy_kind kind, qy_value value, qy_value *ret);
+/* Runs a procedure's body with its first argument as such a list. */
+sluice_status qy_apoc_call_on_elements(const qy_procedure *self, qy_graph *graph, qy_kind kind,
+                                       const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err);
+/* Appends `before` and the quoted name, which cannot end its quotes. */
+sluice_status qy_apoc_add_name(qy_context *cx, const char *before, qy_value name, qy_values *parts);
+/* As Java prints the value, with `null` for each null in it. Elements and byte arrays are refused. */
+sluice_status qy_apoc_java_text(qy_context *cx, qy_value value, qy_value null, qy_value *ret);
+sluice_status qy_apoc_repeat(qy_context *cx, qy_value text, int64_t count, qy_value *ret); /* empty unless count > 0 */
+sluice_status qy_apoc_format(const qy_call *call, qy_value *ret); /* apoc.text.format */
 /* Concatenates strings. */
 sluice_status qy_apoc_join(qy_context *cx, const qy_values *parts, qy_value *ret);
 
@@ -37,6 +51,7 @@ sluice_status qy_apoc_join(qy_context *cx, const qy_values *parts, qy_value *ret
 
 /* Parts of bodies. */
 #define POSITIONS(list)                    "range(0, size(" list ") - 1)"
+#define QUOTED(name) "'`' + replace(" name ", '`', '``') + '`'"
 #define REFUSE(condition, message, values) "CALL apoc.util.validate(" condition ", '" message "', [" values "]) "
 
 #endif

@@ -47,6 +47,54 @@ static sluice_status flatten(const qy_call *call, qy_value *ret)
     return qy_list(call->cx, items.items, items.count, ret);
 }
 
+/* A sum without a fraction is an integer. */
+static sluice_status running_total(const qy_call *call, qy_value *ret)
+{
+    const qy_value list = call->arguments[0];
+    qy_value *sums, sum = qy_integer(0);
+    PF_TRY(PF_ARENA_NEW(call->cx->arena, sums, list.length, call->cx->err));
+    for (size_t i = 0; i < list.length; i++) {
+        int64_t whole;
+        if (!qy_has_kind(list.items[i], QY_NUMBERS))
+            return APOC_FAIL(call->cx, "only numbers can be added, not %s", qy_kind_name(list.items[i].kind));
+        PF_TRY(qy_apply(call->cx, QY_ADD, sum, list.items[i], &sum));
+        sums[i] = sum.kind == QY_FLOAT && qy_truncate(sum.real, &whole) && (double)whole == sum.real ? qy_integer(whole) : sum;
+    }
+    return list.length ? qy_list(call->cx, sums, list.length, ret) : SLUICE_OK;
+}
+
+/* In APOC's order, where the first position changes fastest. The arena's limit bounds their number. */
+static sluice_status add_combinations(qy_context *cx, qy_value list, size_t size, qy_values *all)
+{
+    size_t *chosen; /* ascending positions, and then the list's length */
+    PF_TRY(PF_ARENA_NEW(cx->arena, chosen, size + 1, cx->err));
+    for (size_t i = 0; i <= size; i++)
+        chosen[i] = i < size ? i : list.length;
+    for (size_t moved = 0; moved < size; chosen[moved]++) {
+        qy_value *items, combination;
+        PF_TRY(qy_spend(cx->graph, size, cx->err));
+        PF_TRY(PF_ARENA_NEW(cx->arena, items, size, cx->err));
+        for (size_t i = 0; i < size; i++)
+            items[i] = list.items[chosen[i]];
+        PF_TRY(qy_list(cx, items, size, &combination));
+        PF_TRY(QY_PUSH(cx, all, combination));
+        for (moved = 0; moved < size && chosen[moved] + 1 == chosen[moved + 1]; moved++)
+            chosen[moved] = moved;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status combinations(const qy_call *call, qy_value *ret)
+{
+    const qy_value list = call->arguments[0];
+    const int64_t least = call->arguments[1].integer, given = call->count > 2 ? call->arguments[2].integer : -1;
+    const int64_t most = given == -1 ? least : given;
+    qy_values all = {0};
+    for (int64_t size = least; least >= 1 && size <= most && most <= list.length; size++)
+        PF_TRY(add_combinations(call->cx, list, (size_t)size, &all));
+    return qy_list(call->cx, all.items, all.count, ret);
+}
+
 #define COUNTED "UNWIND $list AS x WITH x, count(*) AS n "
 #define SORTED_BY_KEY                                                                                                  \
     "WITH $key STARTS WITH '^' AS up UNWIND " POSITIONS(                                                               \
@@ -145,6 +193,36 @@ const qy_apoc_function qy_apoc_lists[] = {
     {{"apoc.coll.remove", 2, 3, {T(LIST), T(INTEGER), T(INTEGER)}, T(LIST), qy_body, 0, 0, {"list", "index", "count"},
       "Removes one item, or `count`.", "apoc.coll.remove([1, 2, 3], 0, 2)"},
       "RETURN [i IN " POSITIONS("$list") " WHERE NOT 0 <= $index <= i < $index + coalesce($count, 1) | $list[i]]"},
+    {{"apoc.coll.different", 1, 1, {T(LIST)}, T(BOOLEAN), qy_body, QY_TAKES_NULL, 0, {"list"},
+      "Tests that no item repeats.", "apoc.coll.different([1, 2, 1])"},
+      "RETURN $list IS NOT NULL AND NOT apoc.coll.containsDuplicates($list)"},
+    {{"apoc.coll.duplicatesWithCount", 1, 1, {T(LIST)}, T(LIST), qy_body, QY_TAKES_NULL, 0, {"list"},
+      "Counts each repeated item.", "apoc.coll.duplicatesWithCount([1, 2, 1])"},
+      "RETURN [f IN apoc.coll.frequencies($list) WHERE f.count > 1]"},
+    {{"apoc.coll.dropDuplicateNeighbors", 1, 1, {T(LIST)}, T(LIST), qy_body, 0, 0, {"list"},
+      "Removes each item that equals the one before it.", "apoc.coll.dropDuplicateNeighbors([1, 1, 2, 1])"},
+      "RETURN [i IN " POSITIONS("$list") " WHERE apoc.coll.different([CASE WHEN i > 0 THEN $list[i - 1] END, $list[i]]) "
+      "| $list[i]]"},
+    {{"apoc.coll.isEqualCollection", 2, 2, {T(LIST), T(LIST)}, T(BOOLEAN), qy_body, QY_TAKES_NULL, 0, {"list", "other"},
+      "Compares two lists in any order.", "apoc.coll.isEqualCollection([1, 2], [2, 1])"},
+      "RETURN coalesce(size($list), -1) = coalesce(size($other), -1) "
+      "AND isEmpty(apoc.coll.subtract(apoc.coll.frequencies($list), apoc.coll.frequencies($other)))"},
+    {{"apoc.coll.fill", 2, 2, {QY_ANY, T(INTEGER)}, T(LIST), qy_body, QY_TAKES_NULL, 0, {"item", "count"},
+      "Repeats an item.", "apoc.coll.fill('a', 2)"}, "UNWIND range(1, $count) AS i RETURN [i IN collect(i) | $item]"},
+    {{"apoc.coll.randomItems", 2, 3, {T(LIST), T(INTEGER), T(BOOLEAN)}, T(LIST), qy_body, QY_TAKES_NULL | QY_RANDOM, 0,
+      {"list", "count", "allowRepick"}, "Picks items at random.", "apoc.coll.randomItems([1, 1, 1], 2)"},
+      "RETURN CASE WHEN NOT coalesce($count > 0 AND size($list) > 0, false) THEN [] WHEN $allowRepick "
+      "THEN [i IN range(1, $count) | $list[toInteger(rand() * size($list))]] ELSE apoc.coll.shuffle($list)[..$count] END"},
+    {{"apoc.coll.pairWithOffset", 2, 2, {T(LIST), T(INTEGER)}, T(LIST), qy_body, 0, 0, {"list", "offset"},
+      "Pairs each item with the one at an offset.", "apoc.coll.pairWithOffset([1, 2, 3], 2)"},
+      "RETURN [i IN " POSITIONS("$list") " | [$list[i], CASE WHEN i + $offset >= 0 THEN $list[i + $offset] END]]"},
+    {{"apoc.coll.runningTotal", 1, 1, {T(LIST)}, T(LIST), running_total, 0, 0, {"list"}, "Lists the cumulative sums.",
+      "apoc.coll.runningTotal([1, 2, 0.5])"}, NULL},
+    {{"apoc.coll.stdev", 1, 2, {T(LIST), T(BOOLEAN)}, T(FLOAT), qy_body, 0, 0, {"list", "isSample"},
+      "Computes the standard deviation, by default of a sample.", "apoc.coll.stdev([1, 2, 3])"},
+      "UNWIND $list AS x RETURN CASE WHEN count(*) = 0 THEN null WHEN NOT $isSample THEN stDevP(x) ELSE stDev(x) END"},
+    {{"apoc.coll.combinations", 2, 3, {T(LIST), T(INTEGER), T(INTEGER)}, T(LIST), combinations, QY_TAKES_NULL, 0,
+      {"list", "least", "most"}, "Lists the selections of so many items.", "apoc.coll.combinations([1, 2, 3], 2)"}, NULL},
     {.body = NULL},
 };
 /* clang-format on */

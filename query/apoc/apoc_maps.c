@@ -47,6 +47,43 @@ static sluice_status flatten(const qy_call *call, qy_value *ret)
     return qy_map(call->cx, leaves.items, leaves.count, ret);
 }
 
+/* From the maps within the values of a map, also those in lists. A map that becomes empty is removed too. */
+static sluice_status remove_nested(qy_context *cx, const qy_set *keys, qy_value value, qy_value *ret)
+{
+    const bool is_map = value.kind == QY_MAP;
+    qy_values parts = {0};
+    *ret = value;
+    if (!is_map && value.kind != QY_LIST)
+        return SLUICE_OK;
+    PF_TRY(qy_visit(cx->graph, value, cx->err));
+    for (size_t i = 0; i < value.length; i++) {
+        qy_value item = is_map ? value.entries[i].value : value.items[i];
+        if (is_map && qy_set_find(keys, &value.entries[i].key) != QY_ABSENT)
+            continue;
+        if (is_map || item.kind == QY_MAP)
+            PF_TRY(remove_nested(cx, keys, item, &item));
+        if (item.length == 0 && (item.kind == QY_MAP || (is_map && item.kind == QY_LIST)))
+            continue;
+        PF_TRY(is_map ? QY_PUSH(cx, &parts, value.entries[i].key) : SLUICE_OK);
+        PF_TRY(QY_PUSH(cx, &parts, item));
+    }
+    return is_map ? qy_map(cx, (qy_entry *)parts.items, parts.count / 2, ret) : qy_list(cx, parts.items, parts.count, ret);
+}
+
+static sluice_status remove_keys(const qy_call *call, qy_value *ret)
+{
+    qy_context *cx = call->cx;
+    const qy_value *recursive = call->count > 2 ? qy_map_find(call->arguments[2], qy_cstring("recursive")) : NULL;
+    const qy_value list = call->arguments[1];
+    qy_set keys = {.arena = cx->arena, .width = 1, .graph = cx->graph};
+    PF_TRY(qy_body(call, ret));
+    if (!recursive || !qy_is_true(*recursive))
+        return SLUICE_OK;
+    for (size_t i = 0; i < list.length; i++)
+        PF_TRY(qy_set_add(&keys, &list.items[i], &(uint32_t){0}, cx->err));
+    return remove_nested(cx, &keys, *ret, ret);
+}
+
 #define PAIRS(map)          "coalesce([k IN keys(" map ") | [k, " map "[k]]], [])"
 #define SELECTED(condition) "RETURN apoc.map.fromPairs([k IN keys($map) WHERE " condition " | [k, $map[k]]])"
 #define GROUPED             "UNWIND $maps AS m WITH toString(m[$key]) AS k, collect(m) AS group WHERE k IS NOT NULL "
@@ -85,9 +122,8 @@ const qy_apoc_function qy_apoc_maps[] = {
     {{"apoc.map.removeKey", 2, 3, {MAPS, T(STRING), T(MAP)}, T(MAP), qy_body, QY_TAKES_NULL, 0,
       {"map", "key", "config"}, "Removes an entry.", "apoc.map.removeKey({a: 1, b: 2}, 'a')"},
       "RETURN apoc.map.removeKeys($map, [$key], coalesce($config, {}))"},
-    {{"apoc.map.removeKeys", 2, 3, {MAPS, T(LIST), T(MAP)}, T(MAP), qy_body, 0, 0, {"map", "keys", "config"},
-      "Removes entries.", "apoc.map.removeKeys({a: 1, b: 2}, ['a'])"},
-      REFUSE("$config.recursive", "the option recursive is not supported", "")
+    {{"apoc.map.removeKeys", 2, 3, {MAPS, T(LIST), T(MAP)}, T(MAP), remove_keys, 0, 0, {"map", "keys", "config"},
+      "Removes entries, with `recursive` also from nested maps.", "apoc.map.removeKeys({a: 1, b: 2}, ['a'])"},
       SELECTED("coalesce(NOT k IN $keys, true)")},
     {{"apoc.map.clean", 3, 3, {MAPS, T(LIST), T(LIST)}, T(MAP), qy_body, 0, 0, {"map", "keys", "values"},
       "Removes nulls, and these keys and values.", "apoc.map.clean({a: 1, b: 0, c: 2}, ['a'], [0])"},

@@ -35,7 +35,6 @@ static sluice_status run_commands(const qy_procedure *self, qy_graph *graph, con
     "RETURN [toLower(entityType), l, p] }"
 #define RULES_OF_LABEL(procedure, value) \
     "COLLECT { " RULES(procedure) "WHERE entityType = 'NODE' AND label IN labelsOrTypes RETURN " value " }"
-#define QUOTED(name) "'`' + replace(" name ", '`', '``') + '`'"
 #define KIND(value) "split(apoc.meta.cypher.type(" value "), ' ')[0]"
 #define CHOSEN(name, included, excluded) \
     "coalesce(" name " IN nullIf($config." included ", []), true) " \
@@ -121,15 +120,20 @@ const qy_procedure qy_apoc_schemas[] = {
      .call = qy_call_body, .description = "Restricts `apoc.meta.graph` to some labels or types.",
      .example = "CALL apoc.meta.subGraph({excludeLabels: ['Person']})", .body = META_GRAPH},
     {"apoc.meta.stats", QY_OUTPUTS({"labelCount", "INTEGER"}, {"relTypeCount", "INTEGER"}, {"nodeCount", "INTEGER"},
-     {"relCount", "INTEGER"}, {"labels", "MAP"}, {"relTypes", "MAP"}, {"relTypesCount", "MAP"}),
+     {"relCount", "INTEGER"}, {"labels", "MAP"}, {"relTypes", "MAP"}, {"relTypesCount", "MAP"},
+     {"propertyKeyCount", "INTEGER"}, {"stats", "MAP"}),
      .call = qy_call_body,
-     .description = "Counts nodes and relationships.", .example = "CALL apoc.meta.stats() YIELD labels, relCount",
+     .description = "Counts nodes and relationships. The last two columns need `YIELD`.", .example = "CALL apoc.meta.stats() YIELD labels, relCount",
      .body = "WITH " LABEL_COUNTS " AS labels, " TYPE_COUNTS " AS types "
-             "RETURN size(labels), size(types), COUNT { MATCH () }, COUNT { ()-->() }, "
-             "apoc.map.fromPairs(labels), apoc.map.fromPairs(COLLECT { MATCH (a)-[r]->(b) "
+             "WITH apoc.map.fromPairs(types) AS types, {labelCount: size(labels), relTypeCount: size(types), "
+             "nodeCount: COUNT { MATCH () }, relCount: COUNT { ()-->() }, labels: apoc.map.fromPairs(labels), "
+             "propertyKeyCount: COUNT { CALL db.propertyKeys() YIELD propertyKey RETURN propertyKey }, "
+             "relTypes: apoc.map.fromPairs(COLLECT { MATCH (a)-[r]->(b) "
              "WITH labels(a) AS starts, ')-[:' + type(r) + ']->(' AS link, labels(b) AS ends, count(*) AS n "
              "UNWIND [link] + [l IN starts | ':' + l + link] + [l IN ends | link + ':' + l] AS key "
-             "WITH key, sum(n) AS n RETURN ['(' + key + ')', n] }), apoc.map.fromPairs(types)"},
+             "WITH key, sum(n) AS n RETURN ['(' + key + ')', n] })} AS s "
+             "RETURN s.labelCount, s.relTypeCount, s.nodeCount, s.relCount, s.labels, s.relTypes, types, "
+             "s.propertyKeyCount, s"},
     {"apoc.schema.nodes", QY_INPUTS({"config", "MAP"}), QY_OUTPUTS({"name", "STRING"}, {"label", "ANY"},
      {"properties", "LIST"}, {"status", "STRING"}, {"type", "STRING"}, {"failure", "STRING"},
      {"populationProgress", "FLOAT"}, {"size", "INTEGER"}, {"valuesSelectivity", "FLOAT"},

@@ -6,6 +6,9 @@
 #include "query/value/regex.h"
 #include "store/format/utf8.h"
 #include "store/value/scalar.h"
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 static qy_value between(const char *from, const char *to)
 {
@@ -131,31 +134,48 @@ static sluice_status split(const qy_call *call, qy_value *ret)
 
 /* ---- others ---- */
 
-static sluice_status format(const qy_call *call, qy_value *ret)
+static sluice_status repeat(const qy_call *call, qy_value *ret)
 {
-    qy_context *cx = call->cx;
-    const qy_value values = call->arguments[1];
-    *ret = call->arguments[0];
-    if (ret->kind == QY_NULL || values.kind == QY_NULL)
-        return SLUICE_OK;
-    const char *at = call->arguments[0].text, *end = at + call->arguments[0].length;
-    qy_values parts = {0};
-    size_t used = 0;
-    for (const char *mark; (mark = memchr(at, '%', (size_t)(end - at))); at = mark + 2) {
-        const int letter = mark + 1 < end ? mark[1] : 0;
-        qy_value value = qy_cstring(letter == 'n' ? "\n" : "%");
-        if (letter == 's' || letter == 'd') {
-            if (used == values.length || qy_has_kind(values.items[used], QY_CONTAINERS | QY_ENTITIES | T(BYTES)))
-                return APOC_FAIL(cx, "the format needs a scalar as its value %zu", used + 1);
-            PF_TRY(qy_to_string(cx, values.items[used++], &value));
-        } else if (letter != 'n' && letter != '%') {
-            return APOC_FAIL(cx, "a format supports only %%s, %%d, %%n and %%%%");
-        }
-        PF_TRY(QY_PUSH(cx, &parts, between(at, mark)));
-        PF_TRY(QY_PUSH(cx, &parts, value.kind == QY_NULL ? qy_cstring("null") : value));
+    return qy_apoc_repeat(call->cx, call->arguments[0], call->arguments[1].integer, ret);
+}
+
+static sluice_status count_bytes(const qy_call *call, qy_value *ret)
+{
+    *ret = qy_integer(call->arguments[0].length);
+    return SLUICE_OK;
+}
+
+/* As for an HTML form: a space becomes +. */
+static sluice_status url_encode(const qy_call *call, qy_value *ret)
+{
+    const qy_value text = call->arguments[0];
+    size_t length = 0;
+    char *made;
+    PF_TRY(qy_string_new(call->cx, 3 * (uint64_t)text.length + 1, &made, ret));
+    for (size_t i = 0; i < text.length; i++) {
+        const unsigned char byte = (unsigned char)text.text[i];
+        if (byte && byte < 0x80 && (isalnum(byte) || strchr(" .-*_", byte)))
+            made[length++] = (char)(byte == ' ' ? '+' : byte);
+        else
+            length += (size_t)snprintf(made + length, 4, "%%%02X", byte);
     }
-    PF_TRY(QY_PUSH(cx, &parts, between(at, end)));
-    return qy_apoc_join(cx, &parts, ret);
+    *ret = qy_string(made, length);
+    return SLUICE_OK;
+}
+
+static sluice_status url_decode(const qy_call *call, qy_value *ret)
+{
+    const qy_value text = call->arguments[0];
+    size_t length = 0;
+    char *made;
+    PF_TRY(qy_string_new(call->cx, text.length, &made, ret));
+    for (const char *at = text.text, *end = at + text.length; at < end; at += *at == '%' ? 3 : 1) {
+        if (*at == '%' && (end - at < 3 || !isxdigit((unsigned char)at[1]) || !isxdigit((unsigned char)at[2])))
+            return APOC_FAIL(call->cx, "%% in a URL needs two hexadecimal digits");
+        made[length++] = (char)(*at == '%' ? strtol((char[]){at[1], at[2], '\0'}, NULL, 16) : *at == '+' ? ' ' : *at);
+    }
+    *ret = qy_string(made, length);
+    return st_utf8_is_valid(made, length) ? SLUICE_OK : APOC_FAIL(call->cx, "the decoded text is not UTF-8");
 }
 
 static sluice_status edit_distance(const qy_call *call, qy_value *ret)
@@ -212,8 +232,8 @@ const qy_apoc_function qy_apoc_texts[] = {
       {"text", "regex", "replacement"}, "Replaces each match.", "apoc.text.regreplace('a1', '[0-9]', '')"}, NULL},
     {{"apoc.text.split", 2, 3, {T(STRING), T(STRING), T(INTEGER)}, T(LIST), split, 0, 0, {"text", "regex", "limit"},
       "Splits at each match.", "apoc.text.split('a, b,c', ', *', 2)"}, NULL},
-    {{"apoc.text.format", 2, 2, {T(STRING), T(LIST)}, T(STRING), format, QY_TAKES_NULL, 0, {"format", "values"},
-      "Fills in `%s` and `%d`.", "apoc.text.format('%s is %d', ['x', 1])"}, NULL},
+    {{"apoc.text.format", 2, 2, {T(STRING), T(LIST)}, T(STRING), qy_apoc_format, QY_TAKES_NULL, 0, {"format", "values"},
+      "Fills in values, as Java's `String.format` does.", "apoc.text.format('%s: %03d, %.2f', ['x', 1, 0.5])"}, NULL},
     {{"apoc.text.indexOf", 2, 4, {T(STRING), T(STRING), T(INTEGER)}, T(INTEGER), qy_body, QY_TAKES_NULL, 0,
       {"text", "part", "from", "to"}, "Finds a part's first position, or -1.", "apoc.text.indexOf('banana', 'an', 2)"},
       "WITH CASE WHEN $from > 0 THEN $from ELSE 0 END AS start "
@@ -221,8 +241,8 @@ const qy_apoc_function qy_apoc_texts[] = {
       "IS NOT NULL "
       "RETURN CASE WHEN $part = '' THEN start WHEN rest CONTAINS $part THEN start + size(split(rest, $part)[0]) "
       "ELSE -1 END"},
-    {{"apoc.text.repeat", 2, 2, {T(STRING), T(INTEGER)}, T(STRING), qy_body, 0, 0, {"text", "count"},
-      "Repeats a string.", "apoc.text.repeat('ab', 2)"}, "RETURN apoc.text.join([i IN range(1, $count) | $text], '')"},
+    {{"apoc.text.repeat", 2, 2, {T(STRING), T(INTEGER)}, T(STRING), repeat, 0, 0, {"text", "count"},
+      "Repeats a string.", "apoc.text.repeat('ab', 2)"}, NULL},
     {{"apoc.text.lpad", 2, 3, {T(STRING), T(INTEGER), T(STRING)}, T(STRING), qy_body, 0, 0, {"text", "width", "pad"},
       "Pads on the left.", "apoc.text.lpad('7', 3, '0')"}, "RETURN " PADDING " + $text"},
     {{"apoc.text.rpad", 2, 3, {T(STRING), T(INTEGER), T(STRING)}, T(STRING), qy_body, 0, 0, {"text", "width", "pad"},
@@ -267,6 +287,39 @@ const qy_apoc_function qy_apoc_texts[] = {
       "apoc.text.base64Encode('ab')"}, NULL},
     {{"apoc.text.base64Decode", 1, 1, {T(STRING)}, T(STRING), base64, 0, 0, {"text"}, "Decodes base64.",
       "apoc.text.base64Decode('YWI=')"}, NULL},
+    {{"apoc.text.base64UrlEncode", 1, 1, {T(STRING)}, T(STRING), qy_body, 0, 0, {"text"},
+      "Encodes in base64 with `-` and `_`.", "apoc.text.base64UrlEncode('ab?')"},
+      "RETURN replace(replace(apoc.text.base64Encode($text), '+', '-'), '/', '_')"},
+    {{"apoc.text.base64UrlDecode", 1, 1, {T(STRING)}, T(STRING), qy_body, 0, 0, {"text"}, "Decodes that form.",
+      "apoc.text.base64UrlDecode('YWI_')"},
+      "RETURN apoc.text.base64Decode(replace(replace($text, '-', '+'), '_', '/') + left('==', (4 - size($text) % 4) % 4))"},
+    {{"apoc.text.urlencode", 1, 1, {T(STRING)}, T(STRING), url_encode, 0, 0, {"text"}, "Encodes for a URL's query.",
+      "apoc.text.urlencode('a b&c')"}, NULL},
+    {{"apoc.text.urldecode", 1, 1, {T(STRING)}, T(STRING), url_decode, 0, 0, {"text"}, "Decodes that form.",
+      "apoc.text.urldecode('a+b%26c')"}, NULL},
+    {{"apoc.text.byteCount", 1, 1, {T(STRING)}, T(INTEGER), count_bytes, 0, 0, {"text"}, "Counts the bytes in UTF-8.",
+      "apoc.text.byteCount('ab')"}, NULL},
+    {{"apoc.text.hexValue", 1, 1, {T(INTEGER)}, T(STRING), qy_body, 0, 0, {"value"},
+      "Writes 4, 8 or 16 hexadecimal digits.", "apoc.text.hexValue(255)"},
+      "RETURN apoc.text.format(CASE WHEN $value > 0xFFFFFFFF THEN '%016X' WHEN $value > 0xFFFF THEN '%08X' "
+      "ELSE '%04X' END, [CASE WHEN $value < 0 THEN apoc.bitwise.op($value, '&', 0xFFFFFFFF) ELSE $value END])"},
+    {{"apoc.text.toUpperCase", 1, 1, {T(STRING)}, T(STRING), qy_body, 0, 0, {"text"},
+      "Joins words in upper case with underscores.", "apoc.text.toUpperCase('worksAt')"},
+      "RETURN apoc.text.join([w IN [p IN apoc.text.split($text, '(?=[^a-z0-9])') | "
+      "apoc.text.replace(toUpper(p), '[^A-Z0-9]+', '')] WHERE w <> ''], '_')"},
+    {{"apoc.text.swapCase", 1, 1, {T(STRING)}, T(STRING), qy_body, 0, 0, {"text"}, "Swaps upper and lower case.",
+      "apoc.text.swapCase('aB')"},
+      "RETURN apoc.text.join([c IN split($text, '') | CASE c WHEN toLower(c) THEN toUpper(c) ELSE toLower(c) END], '')"},
+    {{"apoc.text.hammingDistance", 2, 2, {T(STRING), T(STRING)}, T(INTEGER), qy_body, 0, 0, {"text", "other"},
+      "Counts the positions that differ.", "apoc.text.hammingDistance('book', 'look')"},
+      REFUSE("size($text) <> size($other)", "the strings must have the same length", "")
+      "RETURN size([p IN apoc.coll.zip(split($text, ''), split($other, '')) WHERE p[0] <> p[1]])"},
+    {{"apoc.text.random", 1, 2, {T(INTEGER), T(STRING)}, T(STRING), qy_body, QY_RANDOM, 0, {"length", "valid"},
+      "Picks characters at random, by default from `A-Za-z0-9`. It is unfit for secrets.", "apoc.text.random(3, 'a')"},
+      "WITH split(replace(replace(replace(coalesce($valid, 'A-Za-z0-9'), 'A-Z', 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'), "
+      "'a-z', 'abcdefghijklmnopqrstuvwxyz'), '0-9', '0123456789'), '') AS valid "
+      REFUSE("$valid = ''", "there is no valid character", "")
+      "UNWIND range(1, $length) AS i WITH valid[toInteger(rand() * size(valid))] AS c RETURN apoc.text.join(collect(c), '')"},
     {.body = NULL},
 };
 /* clang-format on */

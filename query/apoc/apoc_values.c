@@ -41,22 +41,6 @@ static sluice_status to_json(const qy_call *call, qy_value *ret)
     return status;
 }
 
-static sluice_status from_json(const qy_call *call, qy_value *ret)
-{
-    qy_context *cx = call->cx;
-    if (call->arguments[0].length == 0)
-        return SLUICE_OK;
-    const sluice_status status =
-        qy_from_json(cx, call->arguments[0].text, call->arguments[0].length, QY_JSON_PLAIN, ret);
-    if (status == SLUICE_INPUT_SYNTAX && cx->err)
-        return APOC_FAIL(cx, "%s", cx->err->text);
-    PF_TRY(status);
-    return qy_has_kind(*ret, call->function->result | T(NULL))
-               ? SLUICE_OK
-               : APOC_FAIL(cx, "%s() cannot return the %s in this JSON text", call->function->name,
-                           qy_kind_name(ret->kind));
-}
-
 static sluice_status type_name(const qy_call *call, qy_value *ret)
 {
     static const char *const names[QY_KINDS] = {"NULL",
@@ -117,16 +101,6 @@ static sluice_status create_path(const qy_call *call, qy_value *ret)
 const qy_apoc_function qy_apoc_values[] = {
     {{"apoc.convert.toJson", 1, 1, {QY_ANY}, T(STRING), to_json, QY_TAKES_NULL, 0, {"value"}, "Writes JSON.",
       "apoc.convert.toJson({a: [1, null]})"}, NULL},
-    {{"apoc.convert.fromJsonMap", 1, 1, {T(STRING)}, T(MAP), from_json, 0, 0, {"json"}, "Reads a JSON object.",
-      "apoc.convert.fromJsonMap('{\"a\": 1}')"}, NULL},
-    {{"apoc.convert.fromJsonList", 1, 1, {T(STRING)}, T(LIST), from_json, 0, 0, {"json"}, "Reads a JSON array.",
-      "apoc.convert.fromJsonList('[1, 2.5]')"}, NULL},
-    {{"apoc.convert.getJsonProperty", 2, 2, {T(NODE), T(STRING)}, QY_ANY, qy_body, 0, 0, {"node", "key"},
-      "Reads a property as JSON.", "apoc.convert.getJsonProperty(ann, 'settings')"},
-      "RETURN apoc.convert.fromJsonList('[' || $node[$key] || ']')[0]"},
-    {{"apoc.convert.getJsonPropertyMap", 2, 2, {T(NODE), T(STRING)}, T(MAP), qy_body, 0, 0, {"node", "key"},
-      "Reads a property as a JSON object.", "apoc.convert.getJsonPropertyMap(ann, 'settings')"},
-      "RETURN apoc.convert.fromJsonMap($node[$key])"},
     {{"apoc.convert.toMap", 1, 1, {QY_ANY}, T(MAP), qy_body, 0, 0, {"value"}, "Returns the properties, or null.",
       "apoc.convert.toMap(ann)"},
       "RETURN CASE WHEN apoc.meta.cypher.type($value) IN ['MAP', 'NODE', 'RELATIONSHIP'] THEN properties($value) "
@@ -145,6 +119,22 @@ const qy_apoc_function qy_apoc_values[] = {
     {{"apoc.meta.cypher.types", 1, 1, {QY_ANY}, T(MAP), qy_body, QY_TAKES_NULL, 0, {"map"},
       "Names each property's type.", "apoc.meta.cypher.types(ann)"},
       "RETURN apoc.map.fromPairs([k IN keys($map) | [k, apoc.meta.cypher.type($map[k])]])"},
+    {{"apoc.node.id", 1, 1, {T(NODE)}, T(INTEGER), qy_body, 0, 0, {"node"}, "Calls `id`.", "apoc.node.id(ann) = id(ann)"},
+      "RETURN id($node)"},
+    {{"apoc.node.labels", 1, 1, {T(NODE)}, T(LIST), qy_body, 0, 0, {"node"}, "Calls `labels`.", "apoc.node.labels(ann)"},
+      "RETURN labels($node)"},
+    {{"apoc.label.exists", 2, 2, {QY_ENTITIES, T(STRING)}, T(BOOLEAN), qy_body, QY_TAKES_NULL, 0, {"element", "label"},
+      "Tests for a label or type.", "apoc.label.exists(ann, 'Person')"},
+      "RETURN coalesce(CASE WHEN $element IS :: NODE THEN $label IN labels($element) ELSE $label = type($element) END, "
+      "false)"},
+    {{"apoc.rel.id", 1, 1, {T(RELATIONSHIP)}, T(INTEGER), qy_body, 0, 0, {"rel"}, "Calls `id`.",
+      "apoc.rel.id(rated) = id(rated)"}, "RETURN id($rel)"},
+    {{"apoc.rel.type", 1, 1, {T(RELATIONSHIP)}, T(STRING), qy_body, 0, 0, {"rel"}, "Calls `type`.",
+      "apoc.rel.type(rated)"}, "RETURN type($rel)"},
+    {{"apoc.rel.startNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), qy_body, 0, 0, {"rel"}, "Calls `startNode`.",
+      "apoc.rel.startNode(rated) = ann"}, "RETURN startNode($rel)"},
+    {{"apoc.rel.endNode", 1, 1, {T(RELATIONSHIP)}, T(NODE), qy_body, 0, 0, {"rel"}, "Calls `endNode`.",
+      "apoc.rel.endNode(rated) = up"}, "RETURN endNode($rel)"},
     {{"apoc.path.elements", 1, 1, {T(PATH)}, T(LIST), path_elements, 0, 0, {"path"},
       "Lists nodes and relationships in turn.", "size(apoc.path.elements(path))"}, NULL},
     {{"apoc.path.create", 1, 2, {T(NODE), T(LIST)}, T(PATH), create_path, 0, 0, {"start", "relationships"},

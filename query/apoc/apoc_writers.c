@@ -2,47 +2,14 @@
  * apoc.create, apoc.merge and apoc.refactor. They write only through clauses, and so have their checks, counts and
  * recorded reads.
  */
-#include "platform/check.h"
 #include "query/apoc/apoc.h"
-
-static sluice_status validate(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
-                              qy_value *rows, sluice_error *err)
-{
-    if (!qy_is_true(arguments[0]))
-        return SLUICE_OK;
-    PF_TRY(qy_call_body(self, graph, arguments, arena, rows, err));
-    const qy_value message = rows->items[0].items[0];
-    return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%.*s", (int)message.length, message.text);
-}
 
 /* Runs the body with its first argument as a list of elements, of the output's kind. */
 static sluice_status on_elements(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                                  qy_value *rows, sluice_error *err)
 {
-    qy_value given[3];
-    PF_ASSERT(self->input_count <= sizeof given / sizeof *given);
-    memcpy(given, arguments, self->input_count * sizeof *given);
-    PF_TRY(qy_apoc_elements(qy_caller_context(graph),
-                            qy_field_kinds(self->outputs) == T(NODE) ? QY_NODE : QY_RELATIONSHIP, *arguments, given));
-    return qy_call_body(self, graph, given, arena, rows, err);
-}
-
-/* Appends `before` and the quoted name, which cannot end its quotes. */
-static sluice_status add_name(qy_context *cx, const char *before, qy_value name, qy_values *parts)
-{
-    qy_value quoted;
-    char *text;
-    if (name.kind != QY_STRING || name.length == 0 || memchr(name.text, 0, name.length))
-        return APOC_FAIL(cx, "a label, type or key must be a string that is not empty and has no U+0000");
-    PF_TRY(qy_string_new(cx, 2 * (uint64_t)name.length + 2, &text, &quoted));
-    size_t length = 0;
-    text[length++] = '`';
-    for (size_t i = 0; i < name.length; i++)
-        if ((text[length++] = name.text[i]) == '`')
-            text[length++] = '`';
-    text[length++] = '`';
-    PF_TRY(QY_PUSH(cx, parts, qy_cstring(before)));
-    return QY_PUSH(cx, parts, qy_string(text, length));
+    const qy_kind kind = qy_field_kinds(self->outputs) == T(NODE) ? QY_NODE : QY_RELATIONSHIP;
+    return qy_apoc_call_on_elements(self, graph, kind, arguments, arena, rows, err);
 }
 
 /* MERGE plans its search from the keys in its text. So the names and keys are written in place of the body's `?`. */
@@ -60,10 +27,10 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
         return APOC_FAIL(cx, "%s needs at least one identifying property", self->name);
     PF_TRY(QY_PUSH(cx, &parts, qy_string(self->body, (size_t)(gap - self->body))));
     for (size_t i = 0; i < (is_node ? arguments[0].length : 1); i++)
-        PF_TRY(add_name(cx, ":", is_node ? arguments[0].items[i] : arguments[1], &parts));
+        PF_TRY(qy_apoc_add_name(cx, ":", is_node ? arguments[0].items[i] : arguments[1], &parts));
     for (size_t i = 0; i < identity.length; i++) {
-        PF_TRY(add_name(cx, i ? ", " : " {", identity.entries[i].key, &parts));
-        PF_TRY(add_name(cx, ": $identProps.", identity.entries[i].key, &parts));
+        PF_TRY(qy_apoc_add_name(cx, i ? ", " : " {", identity.entries[i].key, &parts));
+        PF_TRY(qy_apoc_add_name(cx, ": $identProps.", identity.entries[i].key, &parts));
     }
     PF_TRY(QY_PUSH(cx, &parts, qy_cstring(identity.length ? "}" : "")));
     PF_TRY(QY_PUSH(cx, &parts, qy_string(gap + 1, strlen(gap)))); /* with the zero byte */
@@ -75,6 +42,19 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
 /* clang-format off */
 #define MERGE_ACTIONS \
     "ON CREATE SET e += coalesce($onCreateProps, {}) ON MATCH SET e += coalesce($onMatchProps, {}) RETURN e"
+#define MERGE_NODE(name) \
+    {name, QY_INPUTS({"labels", "LIST"}, {"identProps", "MAP"}, {"onCreateProps", "MAP"}, {"onMatchProps", "MAP"}), \
+     QY_OUTPUTS({"node", "NODE"}), .optional_count = 2, .access = QY_WRITES, .call = merge, \
+     .description = "Matches or creates a node.", \
+     .example = "CALL " name "(['Person'], {name: 'Ann'}) YIELD node RETURN node.born", \
+     .body = "MERGE (e?) " MERGE_ACTIONS}
+#define MERGE_RELATIONSHIP(name) \
+    {name, QY_INPUTS({"startNode", "NODE"}, {"relType", "STRING"}, {"identProps", "MAP"}, {"onCreateProps", "MAP"}, \
+     {"endNode", "NODE"}, {"onMatchProps", "MAP"}), QY_OUTPUTS({"rel", "RELATIONSHIP"}), .optional_count = 1, \
+     .access = QY_WRITES, .call = merge, .description = "Matches or creates a relationship.", \
+     .example = "MATCH (a)-->(b) CALL " name "(a, 'RATED', {}, {}, b) YIELD rel RETURN rel.review", \
+     .body = "WITH $startNode AS a, $endNode AS b MERGE (a)-[e?]->(b) " MERGE_ACTIONS}
+#define GIVEN_LABELS "[l IN coalesce($labels, []) WHERE l IS NOT NULL]"
 #define SET_EACH(list) \
     REFUSE("size($keys) > coalesce(size($values), 0)", "each key needs a value", "") \
     "UNWIND " list " AS e FOREACH (i IN " POSITIONS("$keys") " | SET e[$keys[i]] = $values[i]) RETURN e"
@@ -103,20 +83,10 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
 
 /* clang-format off */
 const qy_procedure qy_apoc_writers[] = {
-    {"apoc.util.validate", QY_INPUTS({"predicate", "BOOLEAN"}, {"message", "STRING"}, {"params", "LIST"}),
-     .call = validate, .description = "Fails with the formatted message if the predicate is true.",
-     .example = "CALL apoc.util.validate(1 > 2, '%d is too large', [1])",
-     .body = "RETURN coalesce(apoc.text.format($message, nullIf($params, [])), 'validation failed')"},
-    {"apoc.merge.node", QY_INPUTS({"labels", "LIST"}, {"identProps", "MAP"}, {"onCreateProps", "MAP"},
-     {"onMatchProps", "MAP"}), QY_OUTPUTS({"node", "NODE"}), .optional_count = 2, .access = QY_WRITES, .call = merge,
-     .description = "Matches or creates a node.",
-     .example = "CALL apoc.merge.node(['Person'], {name: 'Ann'}) YIELD node RETURN node.born",
-     .body = "MERGE (e?) " MERGE_ACTIONS},
-    {"apoc.merge.relationship", QY_INPUTS({"startNode", "NODE"}, {"relType", "STRING"}, {"identProps", "MAP"},
-     {"onCreateProps", "MAP"}, {"endNode", "NODE"}, {"onMatchProps", "MAP"}), QY_OUTPUTS({"rel", "RELATIONSHIP"}),
-     .optional_count = 1, .access = QY_WRITES, .call = merge, .description = "Matches or creates a relationship.",
-     .example = "MATCH (a)-->(b) CALL apoc.merge.relationship(a, 'RATED', {}, {}, b) YIELD rel RETURN rel.review",
-     .body = "WITH $startNode AS a, $endNode AS b MERGE (a)-[e?]->(b) " MERGE_ACTIONS},
+    MERGE_NODE("apoc.merge.node"),
+    MERGE_NODE("apoc.merge.node.eager"),
+    MERGE_RELATIONSHIP("apoc.merge.relationship"),
+    MERGE_RELATIONSHIP("apoc.merge.relationship.eager"),
     {"apoc.create.node", QY_INPUTS({"labels", "LIST"}, {"props", "MAP"}), QY_OUTPUTS({"node", "NODE"}),
      .access = QY_WRITES, .call = qy_call_body, .description = "Creates a node.",
      .example = "CALL apoc.create.node(['Film'], {title: 'Big'}) YIELD node RETURN node.title",
@@ -133,11 +103,11 @@ const qy_procedure qy_apoc_writers[] = {
     {"apoc.create.addLabels", QY_INPUTS({"nodes", "ANY"}, {"labels", "LIST"}), QY_OUTPUTS({"node", "NODE"}),
      .access = QY_WRITES, .call = on_elements, .description = "Adds labels.",
      .example = "MATCH (p:Person) CALL apoc.create.addLabels(p, ['Fan']) YIELD node RETURN labels(node)",
-     .body = "UNWIND $nodes AS e SET e:$(coalesce($labels, [])) RETURN e"},
+     .body = "UNWIND $nodes AS e SET e:$(" GIVEN_LABELS ") RETURN e"},
     {"apoc.create.removeLabels", QY_INPUTS({"nodes", "ANY"}, {"labels", "LIST"}), QY_OUTPUTS({"node", "NODE"}),
      .access = QY_WRITES, .call = on_elements, .description = "Removes labels.",
      .example = "MATCH (p:Person) CALL apoc.create.removeLabels(p, ['Person']) YIELD node RETURN labels(node)",
-     .body = "UNWIND $nodes AS e REMOVE e:$(coalesce($labels, [])) RETURN e"},
+     .body = "UNWIND $nodes AS e REMOVE e:$(" GIVEN_LABELS ") RETURN e"},
     {"apoc.create.setLabels", QY_INPUTS({"nodes", "ANY"}, {"labels", "LIST"}), QY_OUTPUTS({"node", "NODE"}),
      .access = QY_WRITES, .call = on_elements, .description = "Replaces all labels.",
      .example = "MATCH (p:Person) CALL apoc.create.setLabels(p, ['Fan']) YIELD node RETURN labels(node)",

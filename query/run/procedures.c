@@ -5,6 +5,7 @@
 #include "query/run/procedure_algo.h"
 #include "query/run/procedure_listing.h"
 #include "query/run/procedure_search.h"
+#include "query/run/procedure_server.h"
 #include <math.h>
 
 /* One row for each name. */
@@ -52,25 +53,6 @@ static sluice_status call_indexes(const qy_procedure *self, qy_graph *graph, con
 {
     (void)self, (void)arguments;
     return qy_graph_rules(graph, false, arena, rows, err);
-}
-
-/* What Bolt clients ask a server. They choose their syntax by the version, which is that of Neo4j's dialect. */
-static const qy_procedure_field ping_field = {"success", "BOOLEAN"};
-static const qy_procedure_field component_fields[] = {{"name", "STRING"}, {"versions", "LIST"}, {"edition", "STRING"}};
-
-static sluice_status call_about(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
-                                qy_value *rows, sluice_error *err)
-{
-    qy_context cx = {.arena = arena, .err = err};
-    qy_value *values; /* the row's, the row, and the version */
-    (void)graph, (void)arguments;
-    PF_TRY(PF_ARENA_NEW(arena, values, 5, err));
-    values[0] = self->outputs == &ping_field ? qy_boolean(true) : qy_cstring("Sluice");
-    values[2] = qy_cstring("community");
-    values[4] = qy_cstring("5.26.0");
-    PF_TRY(qy_list(&cx, &values[4], 1, &values[1]));
-    PF_TRY(qy_list(&cx, values, self->output_count, &values[3]));
-    return qy_list(&cx, &values[3], 1, rows);
 }
 
 sluice_status qy_call_body(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
@@ -141,11 +123,6 @@ static const qy_procedure procedures[] = {
     {"db.index.fulltext.awaitEventuallyConsistentIndexRefresh", .call = await_index,
      .description = "Returns at once, since searches see every commit.",
      .example = "CALL db.index.fulltext.awaitEventuallyConsistentIndexRefresh()"},
-    {"db.ping", .outputs = &ping_field, .output_count = 1, .call = call_about,
-     .description = "Returns true, so that a client can test its connection.", .example = "CALL db.ping()"},
-    {"dbms.components", .outputs = component_fields, .output_count = 3, .call = call_about,
-     .description = "Returns the product's name, and the version of Neo4j's dialect that Bolt clients should use.",
-     .example = "CALL dbms.components()"},
     {"db.labels", .outputs = &name_fields[QY_NAME_LABEL], .output_count = 1, .call = call_names,
      .description = "Lists the labels that are in use, in sorted order.", .example = "CALL db.labels()"},
     {"db.relationshipTypes", .outputs = &name_fields[QY_NAME_TYPE], .output_count = 1, .call = call_names,
@@ -171,7 +148,7 @@ static const qy_procedure procedures[] = {
 const qy_procedure *qy_procedure_at(size_t index)
 {
     const size_t count = sizeof procedures / sizeof *procedures;
-    static const qy_procedure *const tables[] = {qy_algorithms, qy_apoc_writers, qy_apoc_paths, qy_apoc_schemas};
+    static const qy_procedure *const tables[] = {qy_server_procedures, qy_algorithms, qy_apoc_controls, qy_apoc_statements, qy_apoc_writers, qy_apoc_refactorings, qy_apoc_paths, qy_apoc_schemas};
     if (index < count)
         return &procedures[index];
     index -= count;
@@ -180,6 +157,11 @@ const qy_procedure *qy_procedure_at(size_t index)
             if (index-- == 0)
                 return row;
     return qy_search_procedure_at(index);
+}
+
+size_t qy_default_output_count(const qy_procedure *procedure)
+{
+    return procedure->output_count - (strcmp(procedure->name, "apoc.meta.stats") == 0 ? 2 : 0);
 }
 
 qy_kinds qy_field_kinds(const qy_procedure_field *field)

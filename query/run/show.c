@@ -2,9 +2,10 @@
 #include "query/run/show.h"
 #include "platform/buffer.h"
 #include "platform/check.h"
-#include "query/graph/graph_impl.h"
+#include "query/apoc/apoc.h"
 #include "query/graph/graph_rules.h"
 #include "query/run/procedure_listing.h"
+#include "query/run/procedure_server.h"
 #include "query/run/procedures.h"
 #include "query/value/functions.h"
 #include <stdio.h>
@@ -88,7 +89,8 @@ static sluice_status extend_procedure(qy_context *cx, size_t index, qy_value *ro
     (void)cx;
     const qy_access access = qy_procedure_at(index)->access;
     row[MODE] = qy_cstring(access == QY_READS ? "READ" : access == QY_DEFINES ? "SCHEMA" : "WRITE");
-    row[DEPRECATED] = row[ON_SYSTEM] = row[ADMIN] = qy_boolean(false);
+    row[ON_SYSTEM] = qy_boolean(qy_works_on_system(qy_procedure_at(index)));
+    row[DEPRECATED] = row[ADMIN] = qy_boolean(false);
     return SLUICE_OK;
 }
 
@@ -97,7 +99,7 @@ static sluice_status extend_function(qy_context *cx, size_t index, qy_value *row
     (void)cx;
     row[DEPRECATED] = qy_boolean(false);
     row[BUILT_IN] = qy_boolean(!has_word(row[NAME], "apoc."));
-    row[AGGREGATING] = qy_boolean(qy_is_aggregate(qy_function_at(index)));
+    row[AGGREGATING] = qy_boolean(qy_is_aggregate(qy_function_at(index)) || has_word(row[NAME], APOC_AGGREGATES));
     return SLUICE_OK;
 }
 
@@ -170,14 +172,3 @@ sluice_status qy_show_procedure(qy_shown shown, const char *classes, pf_arena *a
     *ret = &command->procedure;
     return SLUICE_OK;
 }
-
-static sluice_status warn_of_user(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
-                                  qy_value *rows, sluice_error *err)
-{
-    (void)self, (void)arguments;
-    *graph->caller.warning =
-        "CREATE USER has no effect: no account or password was created. Sluice authenticates by token";
-    return qy_list(&(qy_context){.arena = arena, .err = err}, NULL, 0, rows);
-}
-
-const qy_procedure qy_create_user = {"CREATE USER", .call = warn_of_user};

@@ -13,6 +13,4 @@ typedef enum qy_shown { QY_SHOW_INDEXES, QY_SHOW_CONSTRAINTS, QY_SHOW_PROCEDURES
 sluice_status qy_show_procedure(qy_shown shown, const char *classes, pf_arena *arena, const qy_procedure **ret,
                                 sluice_error *err);
 
-extern const qy_procedure qy_create_user; /* only warns that it has created nothing */
-
 #endif

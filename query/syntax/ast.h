@@ -166,6 +166,7 @@ typedef struct qy_clause {
     qy_expr *batch; /* the rows of a batch of IN TRANSACTIONS; an item is for REPORT STATUS */
     uint8_t on_error;
     char delimiter; /* not 0: this UNWIND is LOAD CSV, and its expression names the file */
+    char escape;    /* of LOAD CSV; 0: none */
     bool has_header;
 
     /* Bound. */
@@ -212,6 +213,7 @@ typedef struct qy_ast {
     bool loads;            /* it has LOAD CSV */
     uint32_t load_at;      /* of the last one */
     bool sorts;            /* some clause has ORDER BY */
+    bool describes_client; /* it calls a procedure that reads QY_CLIENT_PARAMETER */
     PF_ARRAY(const char *) symbols, parameters;
     qy_slots parameter_places;       /* where the text first uses each */
     PF_ARRAY(qy_variable) variables; /* bound: by slot */

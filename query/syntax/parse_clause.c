@@ -9,6 +9,7 @@
  */
 #include "query/syntax/parser.h"
 
+#include "query/run/procedure_server.h"
 #include "query/run/procedures.h"
 #include "store/schema/nearest.h"
 
@@ -276,9 +277,7 @@ static sluice_status find_procedure(qy_parser *p, uint32_t at, const char *name,
         st_nearest_offer(&nearest, (*ret)->name);
     }
     (void)QY_FAIL_AT(p, at, QY_PROCEDURE_ERROR, "ProcedureNotFound", "unknown or unsupported procedure %s", name);
-    if (strcmp(name, "apoc.periodic.iterate") == 0)
-        pf_hint(p->err, "join its two statements, as in MATCH (n) CALL (n) { ... } IN TRANSACTIONS");
-    else if (nearest.best)
+    if (nearest.best)
         pf_hint(p->err, "did you mean %s?", nearest.best);
     else if (strncmp(name, "gds.", 4) == 0 || strstr(name, "algo."))
         pf_hint(p->err, "use algo.pageRank, algo.betweenness, algo.components, algo.strongComponents, algo.communities "
@@ -328,7 +327,7 @@ static sluice_status parse_yield(qy_parser *p, qy_clause *clause)
         return clause->star
                    ? QY_INVALID(p, clause->at, "UnexpectedSyntax", "inside a query, YIELD must name its fields")
                    : SLUICE_OK;
-    for (uint32_t i = 0; i < procedure->output_count; i++) {
+    for (uint32_t i = 0; i < qy_default_output_count(procedure); i++) {
         qy_item item = {.at = clause->at, .field = i};
         PF_TRY(qy_intern(p, procedure->outputs[i].name, strlen(procedure->outputs[i].name), &item.symbol));
         PF_TRY(QY_PUSH(p, &clause->items, item));
@@ -362,6 +361,7 @@ static sluice_status parse_procedure(qy_parser *p, qy_clause *clause)
     PF_TRY(qy_parse_dotted_name(p, "a procedure, or a subquery in braces", &name));
     PF_TRY(find_procedure(p, at, name.text, &clause->procedure));
     require_access(p, clause, clause->procedure->access);
+    p->ast->describes_client |= qy_reads_client(clause->procedure);
     const size_t most = clause->procedure->input_count, inputs = most - clause->procedure->optional_count;
     bool implicit = !qy_accept(p, '(');
     if (!implicit)

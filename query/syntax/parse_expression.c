@@ -3,6 +3,7 @@
  */
 #include "query/syntax/parser.h"
 
+#include "query/apoc/apoc.h"
 #include "query/value/value_type.h"
 #include "store/schema/nearest.h"
 
@@ -424,6 +425,19 @@ static sluice_status add_arguments(qy_parser *p, qy_expr *e)
     return qy_expect(p, ')');
 }
 
+/* f(x, ...) becomes f(collect(x), ...). */
+static sluice_status collect_first(qy_parser *p, qy_expr *call, bool distinct)
+{
+    qy_expr *list;
+    PF_TRY(qy_expr_new(p->arena, QY_X_AGGREGATE, call->args.items[0], NULL, &list, p->err));
+    list->function = qy_function_find("collect", strlen("collect"));
+    list->variant = distinct;
+    list->flags |= QY_HAS_AGGREGATE;
+    call->flags |= QY_HAS_AGGREGATE;
+    call->args.items[0] = list;
+    return SLUICE_OK;
+}
+
 static sluice_status parse_call(qy_parser *p, qy_expr **ret)
 {
     qy_name name;
@@ -444,7 +458,10 @@ static sluice_status parse_call(qy_parser *p, qy_expr **ret)
     }
     if (f->flags & QY_RANDOM)
         e->flags |= QY_HAS_RANDOM;
+    const bool collects = strncmp(f->name, APOC_AGGREGATES, strlen(APOC_AGGREGATES)) == 0;
+    const bool distinct = collects && qy_accept_words(p, "DISTINCT");
     PF_TRY(add_arguments(p, e));
+    PF_TRY(collects && e->args.count ? collect_first(p, e, distinct) : SLUICE_OK);
     f = e->function;
     if (e->args.count >= f->least && e->args.count <= f->most)
         return SLUICE_OK;

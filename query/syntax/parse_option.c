@@ -140,5 +140,13 @@ sluice_status qy_parse_load_csv(qy_parser *p, qy_clause *clause)
         return QY_INVALID(p, p->token[-1].at, "InvalidArgumentValue",
                           "FIELDTERMINATOR needs one ASCII character, other than a double quote or a line end");
     clause->delimiter = delimiter.text[0];
+    if (!qy_accept_words(p, "ESCAPE"))
+        return SLUICE_OK;
+    qy_value escape;
+    PF_TRY(p->token->kind == QY_T_STRING ? qy_parse_string(p, &escape) : qy_unexpected(p, "a string"));
+    if (escape.length != 1 || escape.text[0] != '\\' || clause->delimiter == '\\')
+        return QY_INVALID(p, p->token[-1].at, "InvalidArgumentValue",
+                          "ESCAPE needs a backslash, written '\\\\', which is not the FIELDTERMINATOR");
+    clause->escape = escape.text[0];
     return SLUICE_OK;
 }

@@ -1,9 +1,11 @@
 /*
  * SHOW [filter] INDEXES | CONSTRAINTS | PROCEDURES | FUNCTIONS [EXECUTABLE [BY user]] [YIELD projection | WHERE condition]
+ * SHOW DATABASE[S] [name] | DEFAULT DATABASE | HOME DATABASE | CURRENT USER [YIELD projection | WHERE condition]
  *
  * It becomes CALL listing() YIELD every column, WITH projection, and a RETURN of those columns unless a clause follows.
- * Administration commands are recognized here too, and refused. Only CREATE USER, which set-up scripts run, becomes a warning.
+ * Administration commands are recognized here too, and refused. Only CREATE USER, which set-up scripts run, becomes a call.
  */
+#include "query/run/procedure_server.h"
 #include "query/run/show.h"
 #include "query/syntax/parser.h"
 
@@ -50,7 +52,36 @@ static sluice_status refuse(qy_parser *p, uint32_t at)
                       (int)(p->token[-1].end - at), p->ast->text + at);
 }
 
-/* Its errors name no token, since any may be a misplaced password. Parameters are not read. */
+static sluice_status add_constant(qy_parser *p, qy_clause *call, qy_value value)
+{
+    qy_expr *argument;
+    PF_TRY(qy_literal(p, value, &argument));
+    return QY_PUSH(p, &call->arguments, argument);
+}
+
+/* The arguments of qy_create_user, from the name at `user`. A parameter is passed by its name, since it may be missing.
+ * IF NOT EXISTS promises no change to an existing user, so then the name does not matter. */
+static sluice_status add_user(qy_parser *p, const qy_token *user, qy_clause *call)
+{
+    const qy_token *end = p->token;
+    qy_value names[2] = {qy_null(), qy_null()};
+    qy_name name;
+    p->token = user;
+    const bool is_parameter = qy_accept(p, '$');
+    if (!qy_is_words(p, p->token + 1, "IF NOT EXISTS")) {
+        if (p->token->kind == QY_T_STRING) {
+            PF_TRY(qy_parse_string(p, names));
+        } else {
+            PF_TRY(qy_parse_name(p, "the name of a user", &name));
+            names[is_parameter] = qy_string(name.text, name.length);
+        }
+    }
+    p->token = end;
+    PF_TRY(add_constant(p, call, names[0]));
+    return add_constant(p, call, names[1]);
+}
+
+/* Its errors name no token, since any may be a misplaced password. */
 static sluice_status parse_create_user(qy_parser *p)
 {
     static const char *const flags[] = {"IF NOT EXISTS",
@@ -60,7 +91,7 @@ static sluice_status parse_create_user(qy_parser *p)
                                         "SET PASSWORD CHANGE NOT REQUIRED",
                                         "SET STATUS ACTIVE",
                                         "SET STATUS SUSPENDED"};
-    const uint32_t end = p->token[-1].end;
+    const qy_token *user = p->token;
     qy_clause *call;
     bool valid, password = false, has_password = false;
     do {
@@ -79,8 +110,9 @@ static sluice_status parse_create_user(qy_parser *p)
     PF_TRY(qy_add_clause(p, &p->ast->query, QY_C_PROCEDURE, &call));
     call->procedure = &qy_create_user;
     call->at = p->first->at;
-    call->end = end; /* a plan quotes only the keywords */
-    return SLUICE_OK;
+    call->end = user[-1].end; /* a plan quotes only the keywords */
+    p->ast->describes_client = true;
+    return add_user(p, user, call);
 }
 
 sluice_status qy_parse_command(qy_parser *p)
@@ -104,10 +136,35 @@ sluice_status qy_parse_command(qy_parser *p)
     return qy_parse_query(p, &p->ast->query);
 }
 
+static sluice_status parse_databases(qy_parser *p, qy_clause *call, bool only_default)
+{
+    qy_name name;
+    qy_expr *parameter;
+    call->procedure = &qy_show_databases;
+    if (!only_default && p->token->kind == '$') {
+        PF_TRY(qy_parse_atom(p, &parameter));
+        PF_TRY(QY_PUSH(p, &call->arguments, parameter));
+    } else if (!only_default && qy_is_name(p->token) && !qy_is_words(p, p->token, "YIELD") &&
+               !qy_is_words(p, p->token, "WHERE")) {
+        PF_TRY(qy_parse_dotted_name(p, "the name of a database", &name));
+        PF_TRY(add_constant(p, call, qy_string(name.text, name.length)));
+    } else {
+        PF_TRY(add_constant(p, call, qy_null()));
+    }
+    return add_constant(p, call, qy_boolean(only_default));
+}
+
 /* *ret_columns: those of the result without YIELD, or NULL for all. */
 static sluice_status parse_listing(qy_parser *p, qy_clause *call, const char **ret_columns)
 {
     const qy_token *first = p->token;
+    const bool only_default = qy_accept_words(p, "DEFAULT DATABASE") || qy_accept_words(p, "HOME DATABASE");
+    if (only_default || qy_accept_words(p, "DATABASES") || qy_accept_words(p, "DATABASE"))
+        return parse_databases(p, call, only_default);
+    if (qy_accept_words(p, "CURRENT USER")) {
+        call->procedure = &qy_show_current_user;
+        return SLUICE_OK;
+    }
     const int entity = qy_accept_words(p, "NODE")                                        ? NODES
                        : qy_accept_words(p, "REL") || qy_accept_words(p, "RELATIONSHIP") ? RELATIONSHIPS
                                                                                          : EITHER;
@@ -129,9 +186,9 @@ static sluice_status parse_listing(qy_parser *p, qy_clause *call, const char **r
             PF_TRY(qy_parse_name(p, "the name of a user", &(qy_name){0}));
         return qy_show_procedure(shown, classes, p->arena, &call->procedure, p->err);
     }
-    p->token += qy_is_words(p, p->token, "CURRENT USER") ? 2 : qy_is_name(p->token);
+    p->token += qy_is_name(p->token);
     return QY_HINT(p, refuse(p, call->at),
-                   "SHOW lists INDEXES, CONSTRAINTS, PROCEDURES and FUNCTIONS; see also CALL db.labels()");
+                   "SHOW lists INDEXES, CONSTRAINTS, PROCEDURES, FUNCTIONS, DATABASES and CURRENT USER; see also CALL db.labels()");
 }
 
 static sluice_status add_column(qy_parser *p, qy_clause *clause, uint32_t symbol)
@@ -172,6 +229,7 @@ sluice_status qy_parse_show(qy_parser *p, qy_clause *last)
     call->at = last->at;
     PF_TRY(parse_listing(p, call, &columns));
     call->end = p->token[-1].end;
+    p->ast->describes_client = qy_reads_client(call->procedure);
     for (uint32_t i = 0; i < call->procedure->output_count; i++) {
         const char *name = call->procedure->outputs[i].name;
         qy_item field = {.at = call->at, .field = i};

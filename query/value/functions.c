@@ -26,6 +26,9 @@ static const struct table {
               TABLE("APOC", qy_apoc_maps),
               TABLE("APOC", qy_apoc_texts),
               TABLE("APOC", qy_apoc_values),
+              TABLE("APOC", qy_apoc_json),
+              TABLE("APOC", qy_apoc_dates),
+              TABLE("APOC", qy_apoc_utilities),
               {0}};
 
 static const qy_function *next_row(const struct table *table, const qy_function *row)

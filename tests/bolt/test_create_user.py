@@ -1,11 +1,11 @@
-"""CREATE USER succeeds with a warning, grants nothing, and leaves its password nowhere."""
+"""CREATE USER succeeds with a warning, grants nothing, and leaves its password nowhere. It fails for the caller's user."""
 
 from pathlib import Path
 
 from bolting import BEGIN, COMMIT, FAILURE, HELLO, LOGON, PULL, RESET, RUN, SUCCESS, BoltTest
 from support.program import main
 
-CREATE = "CREATE OR REPLACE USER G SET PASSWORD 'hunter2' CHANGE NOT REQUIRED"
+CREATE = "CREATE OR REPLACE USER ann SET PASSWORD 'hunter2' CHANGE NOT REQUIRED"
 
 
 class CreateUser(BoltTest):
@@ -17,8 +17,12 @@ class CreateUser(BoltTest):
             self.assertEqual(client.ask(RUN, text, {}, {})[0], SUCCESS)
             self.assertEqual(b"no account or password" in client.ask(PULL, {"n": -1})[1], text == CREATE)
         self.assertEqual(client.ask(COMMIT)[0], SUCCESS)
-        for text in CREATE.replace("'", ""), CREATE + " x", "alter user G set plaintext password 'hunter2'":
-            tag, error = client.ask(RUN, text, {}, {})
+        self.assertEqual(client.ask(RUN, "CREATE USER G IF NOT EXISTS SET PASSWORD 'hunter2'", {}, {})[0], SUCCESS)
+        self.assertIn(b"no account or password", client.ask(PULL, {"n": -1})[1])
+        own = [CREATE.replace("ann", name) for name in ("G", "neo4j", "`G/draft`", "'neo4j'", "$name")]
+        for text in *own, CREATE.replace("'", ""), CREATE + " x", "alter user G set plaintext password 'hunter2'":
+            tag, error = client.ask(RUN, text, {"name": "G", "sluice.client": {}}, {})
+            self.assertEqual(b"your own user" in error, text in own, error)
             self.assertEqual((tag, b"hunter2" in error, client.ask(RESET)[0]), (FAILURE, False, SUCCESS), error)
         user = self.bare(None)
         user.ask(HELLO, {})

@@ -79,6 +79,23 @@ class LoadCsv(Case):
         self.assertEqual(self.ask(load + "MATCH (:A {k: r.k})-->(b) WHERE b.line = linenumber() "
                                   "RETURN count(DISTINCT r.k)"), [[3000]])
 
+    def test_backslashes(self) -> None:
+        self.write("in/a.csv", r'''"say \"hi\"","C:\\dir\new","a\,""b",\\server\,x''' + "\\\n" + '"\\\\"\n')
+        self.assertEqual(self.ask(r"LOAD CSV FROM 'a.csv' AS r FIELDTERMINATOR ',' ESCAPE '\\' RETURN r"),
+                         [[['say "hi"', r"C:\dir\new", r'a\,"b', "\\\\server\\", "x\\"]], [["\\"]]])
+        with self.assertRaisesRegex(sluice.SluiceError, "a.csv:1: .*ESCAPE"):
+            self.ask(LOAD)
+        with self.assertRaisesRegex(sluice.SluiceError, "ESCAPE needs a backslash"):
+            self.ask("LOAD CSV FROM 'a.csv' AS r ESCAPE '/' RETURN r")
+
+    def test_other_encodings_and_line_ends(self) -> None:
+        for encoding, end in ("utf-8", "\r"), ("utf-16-le", "\r\n"), ("utf-16-be", "\r"):
+            content = f'\ufeffa,é{end}"x\ry",{end}'.encode(encoding)
+            self.write("in/a.csv", content)
+            self.write("in/a.csv.gz", gzip.compress(content))
+            self.assertEqual(self.ask("UNWIND ['a.csv', 'a.csv.gz'] AS name LOAD CSV FROM name AS r RETURN r"),
+                             [[["a", "é"]], [["x\ry", None]]] * 2, encoding)
+
     def test_malformed_records_commit_nothing(self) -> None:
         for record, said in (b'"a', "never closed"), (b'"a"b', "closing quote"), (b"\xe9", "UTF-8"), (b"a\rb", "CR"):
             self.write("in/a.csv", b"good\n" + record)
@@ -143,6 +160,30 @@ class Shell(Case):
         self.assertEqual(result.code, 0, result.err)
         self.assertEqual(self.ask("MATCH (a)-[r]->(b) RETURN labels(a), a.name, a.born.year, r.since, properties(b)"),
                          [[["Person"], 'A;n"n', 1990, 2.0, {"name": "Bo"}]])
+
+    def test_source(self) -> None:
+        self.write("in/inner", ":param n => 2\nRETURN $n AS n")
+        self.write("in/outer", "RETURN 1 AS n;\n:source in/inner\n:exit\nRETURN 3 AS n;")
+        result = self.script(":source in/outer\nRETURN 4 AS n;")
+        self.assertEqual((result.code, result.out.split()), (0, ["n", "1", "n", "2"]), result.err)
+        self.write("in/loop", ":source in/loop")
+        self.write("in/bad", "RETURN 1;\nRETURN x;\nCREATE ();")
+        for name, said in ("in/loop", "nests at most"), ("in/bad", "in/bad stops .* line 2"), (__file__, "directory"):
+            result = self.script(f":source {name}\nCREATE ();")
+            self.assertRegex(result.err, said)
+            self.assertNotEqual(result.code, 0)
+        self.assertEqual(self.ask("MATCH (n) RETURN n"), [])
+
+    def test_session_commands(self) -> None:
+        result = self.script(":use system\nSHOW HOME DATABASE YIELD name;\n:use neo4j\n:access-mode read\n"
+                             "MATCH (n) RETURN count(n) AS n;\n:access-mode\n:history\n:sysinfo\n")
+        self.assertEqual((result.code, result.out.splitlines()[:6]),
+                         (0, ["name", "neo4j", "n", "0", "read", ":use system"]), result.err)
+        for line, said in ((":use system", "no graph"), (":access-mode read", "access mode"), (":use other", ":branch"),
+                           (":connect -p hunter2", "another shell")):
+            result = self.script(line + "\nCREATE ();")
+            self.assertEqual((result.code != 0, said in result.err, "hunter2" in result.err), (True, True, False), line)
+        self.assertEqual(self.ask("MATCH (n) RETURN n"), [])
 
     def test_a_dump_for_neo4j_shell(self) -> None:
         unique = "CONSTRAINT ON (node:`A B`) ASSERT node.`c d` IS UNIQUE;"

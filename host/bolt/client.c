@@ -1,0 +1,77 @@
+/*
+ * The database `system`, and what a statement is told of its client (session.h).
+ *
+ * There is no graph behind `system`. Its statements are jobs of the client's default graph, with the same token and limits.
+ * The description holds only names that the client has given or that its token has selected.
+ */
+#include "host/bolt/session.h"
+#include "query/inspect.h"
+
+#define NEO4J_AGENT "Neo4j/"
+
+void bolt_resolve_system(bolt_session *session)
+{
+    bolt_transaction *transaction = &session->transaction;
+    if (strcmp(transaction->database.graph, BOLT_SYSTEM) != 0 || transaction->database.branch[0] ||
+        strcmp(session->home.graph, BOLT_SYSTEM) == 0 || session->port->check_token(session) == SLUICE_OK)
+        return;
+    pf_error_clear(&session->error); /* the job checks the token for the default graph */
+    transaction->on_system = true;
+    transaction->database = session->home;
+}
+
+sluice_status bolt_check_system(bolt_session *session, const char *text)
+{
+    bool uses_graph = false;
+    PF_TRY(session->transaction.on_system ? qy_uses_graph(text, &uses_graph, &session->error) : SLUICE_OK);
+    if (!uses_graph)
+        return SLUICE_OK;
+    const sluice_status status = bolt_refuse(session, SLUICE_USAGE, "Neo.ClientError.Statement.SemanticError",
+                                             "the database system has no graph to read or write");
+    pf_hint(&session->error, "use the default database; system only answers statements such as SHOW DATABASES");
+    return status;
+}
+
+static sluice_status database_name(qy_context *cx, const bolt_database *database, qy_value *ret)
+{
+    char name[sizeof *database];
+    bolt_format_database(database, name);
+    return qy_string_copy(cx, name, strlen(name), ret);
+}
+
+static sluice_status make_description(bolt_session *session, qy_value *ret)
+{
+    const host_api_config *config = session->config;
+    const bool as_neo4j = strncmp(config->server_agent, NEO4J_AGENT, strlen(NEO4J_AGENT)) == 0;
+    qy_value home, database = qy_cstring(BOLT_SYSTEM), map;
+    PF_TRY(database_name(&session->cx, &session->home, &home));
+    if (!session->transaction.on_system)
+        PF_TRY(database_name(&session->cx, &session->transaction.database, &database));
+    qy_entry entries[] = {
+        {qy_cstring("product"), qy_cstring(as_neo4j ? "Neo4j Kernel" : "Sluice")},
+        {qy_cstring("user"), qy_cstring(session->user)},
+        {qy_cstring("role"), qy_cstring(host_role_names[session->token_role])},
+        {qy_cstring("database"), database},
+        {qy_cstring("home"), home},
+        {qy_cstring("address"), qy_cstring(config->advertise[0] ? config->advertise : config->listen)},
+        {qy_cstring("writer"), qy_boolean(session->role == HOST_PRIMARY)},
+    };
+    PF_TRY(qy_map(&session->cx, entries, sizeof entries / sizeof *entries, &map));
+    return qy_copy(NULL, &session->arena, map, ret, &session->error);
+}
+
+sluice_status bolt_describe_client(bolt_session *session, const char *text, qy_value *parameters)
+{
+    const size_t count = parameters->length;
+    bool is_read = false;
+    qy_entry *entries;
+    PF_TRY(qy_describes_client(text, &is_read, &session->error));
+    if (!is_read)
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_NEW(&session->arena, entries, count + 1, &session->error));
+    for (size_t i = 0; i < count; i++)
+        entries[i] = parameters->entries[i];
+    entries[count].key = qy_cstring(QY_CLIENT_PARAMETER);
+    PF_TRY(make_description(session, &entries[count].value));
+    return qy_map(&session->cx, entries, count + 1, parameters);
+}

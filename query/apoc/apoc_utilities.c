@@ -1,0 +1,158 @@
+/*
+ * apoc.util, apoc.agg, apoc.math, apoc.bitwise and apoc.version.
+ */
+#include "platform/clock.h"
+#include "platform/message_digest.h"
+#include "query/apoc/apoc.h"
+#include "query/run/procedure_server.h"
+#include "store/format/utf8.h"
+
+#define NAP_NS    INT64_C(5000000)
+#define NAP_STEPS 10000 /* enough for the statement to check its limits after each nap */
+
+static sluice_status digest(const qy_call *call, qy_value *ret)
+{
+    qy_context *cx = call->cx;
+    const qy_value values = call->arguments[0];
+    uint8_t bytes[PF_DIGEST_MAX];
+    qy_values parts = {0};
+    qy_value text;
+    char *hex;
+    for (size_t i = 0; i < values.length; i++) {
+        PF_TRY(qy_apoc_java_text(cx, values.items[i], qy_cstring(""), &text));
+        PF_TRY(QY_PUSH(cx, &parts, text));
+    }
+    PF_TRY(qy_apoc_join(cx, &parts, &text));
+    const size_t length = pf_message_digest(call->function->variant, text.text, text.length, bytes);
+    if (length == 0)
+        return qy_fail(cx->err, QY_UNSUPPORTED, "NotImplemented", "this system has no algorithm for %s()",
+                       call->function->name);
+    PF_TRY(qy_string_new(cx, 2 * length, &hex, ret));
+    for (size_t i = 0; i < 2 * length; i++)
+        hex[i] = "0123456789abcdef"[i % 2 ? bytes[i / 2] & 15 : bytes[i / 2] >> 4];
+    return SLUICE_OK;
+}
+
+static bool is_operator(qy_value given, const char *sign, const char *name)
+{
+    return st_ascii_is(given.text, given.length, sign) || st_ascii_is(given.text, given.length, name);
+}
+
+/* As in Java, a shift uses the low six bits of its distance. */
+static sluice_status bitwise(const qy_call *call, qy_value *ret)
+{
+    const qy_value name = call->arguments[1];
+    const uint64_t a = (uint64_t)call->arguments[0].integer, b = (uint64_t)call->arguments[2].integer;
+    const struct {
+        const char *sign, *name;
+        uint64_t result;
+    } operators[] = {{"~", "not", ~a},
+                     {"&", "and", a & b},
+                     {"|", "or", a | b},
+                     {"^", "xor", a ^ b},
+                     {"<<", "left shift", a << b % 64},
+                     {">>>", "right shift unsigned", a >> b % 64},
+                     {">>", "right shift", a >> 63 ? ~(~a >> b % 64) : a >> b % 64}};
+    if (call->arguments[0].kind == QY_NULL || name.length == 0)
+        return SLUICE_OK;
+    for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
+        if (is_operator(name, operators[i].sign, operators[i].name)) {
+            *ret = i > 0 && call->arguments[2].kind == QY_NULL ? qy_null() : qy_integer((int64_t)operators[i].result);
+            return SLUICE_OK;
+        }
+    return APOC_FAIL(call->cx, "the operator must be one of & | ^ ~ << >> >>>");
+}
+
+static sluice_status validate(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                              qy_value *rows, sluice_error *err)
+{
+    if (!qy_is_true(arguments[0]))
+        return SLUICE_OK;
+    PF_TRY(qy_call_body(self, graph, arguments, arena, rows, err));
+    const qy_value message = rows->items[0].items[0];
+    return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%.*s", (int)message.length, message.text);
+}
+
+static sluice_status wait_for(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                              qy_value *rows, sluice_error *err)
+{
+    const int64_t began = pf_monotonic_ns();
+    (void)self, (void)arena, (void)rows;
+    while (arguments->kind == QY_INTEGER && (pf_monotonic_ns() - began) / 1000000 < arguments->integer) {
+        PF_TRY(qy_spend(graph, NAP_STEPS, err));
+        pf_sleep_until(pf_monotonic_ns() + NAP_NS);
+    }
+    return SLUICE_OK;
+}
+
+/* clang-format off */
+#define DIGEST(name, kind) \
+    {{"apoc.util." name, 1, 1, {T(LIST)}, T(STRING), digest, 0, PF_DIGEST_##kind, {"values"}, \
+      "Hashes the concatenated values.", "left(apoc.util." name "(['a', 1]), 8)"}, NULL}
+#define MATH(name, description, formula) \
+    {{"apoc.math." name, 1, 1, {QY_NUMBERS}, T(FLOAT), qy_body, 0, 0, {"x"}, description, \
+      "round(apoc.math." name "(1), 3)"}, "RETURN " formula}
+#define LIMIT(name, kind, description, value) \
+    {{"apoc.math." name, 0, 0, {0}, T(kind), qy_body, 0, 0, {0}, description, "apoc.math." name "()"}, "RETURN " value}
+
+const qy_apoc_function qy_apoc_utilities[] = {
+    {{"apoc.version", 0, 0, {0}, T(STRING), qy_body, 0, 0, {0}, "Returns the version of APOC that Sluice follows.",
+      "apoc.version()"}, "RETURN '" QY_NEO4J_VERSION "'"},
+    {{"apoc.util.validatePredicate", 3, 3, {T(BOOLEAN), T(STRING), T(LIST)}, T(BOOLEAN), qy_body, QY_TAKES_NULL, 0,
+      {"predicate", "message", "params"}, "Fails with the formatted message if the predicate is true.",
+      "apoc.util.validatePredicate(1 > 2, '%d is too large', [1])"},
+      "CALL apoc.util.validate($predicate, $message, $params) RETURN true"},
+    DIGEST("md5", MD5),
+    DIGEST("sha1", SHA1),
+    DIGEST("sha256", SHA256),
+    DIGEST("sha384", SHA384),
+    DIGEST("sha512", SHA512),
+    {{"apoc.bitwise.op", 3, 3, {T(INTEGER), T(STRING), T(INTEGER)}, T(INTEGER), bitwise, QY_TAKES_NULL, 0,
+      {"a", "operator", "b"}, "Applies an operator to the bits of integers.", "apoc.bitwise.op(6, '&', 3)"}, NULL},
+    MATH("sigmoid", "Computes the logistic function.", "1 / (1 + exp(-$x))"),
+    MATH("sigmoidPrime", "Computes its derivative.", "apoc.math.sigmoid($x) * (1 - apoc.math.sigmoid($x))"),
+    MATH("sinh", "Computes the hyperbolic sine.", "(exp($x) - exp(-$x)) / 2"),
+    MATH("cosh", "Computes the hyperbolic cosine.", "(exp($x) + exp(-$x)) / 2"),
+    MATH("tanh", "Computes the hyperbolic tangent.", "apoc.math.sinh($x) / apoc.math.cosh($x)"),
+    MATH("coth", "Computes the hyperbolic cotangent.", "apoc.math.cosh($x) / apoc.math.sinh(nullIf($x, 0))"),
+    MATH("sech", "Computes the hyperbolic secant.", "1 / apoc.math.cosh($x)"),
+    MATH("csch", "Computes the hyperbolic cosecant.", "1 / apoc.math.sinh(nullIf($x, 0))"),
+    LIMIT("maxLong", INTEGER, "Returns the greatest integer.", "9223372036854775807"),
+    LIMIT("minLong", INTEGER, "Returns the least integer.", "-9223372036854775808"),
+    LIMIT("maxInt", INTEGER, "Returns the greatest integer of 32 bits.", "2147483647"),
+    LIMIT("minInt", INTEGER, "Returns the least integer of 32 bits.", "-2147483648"),
+    LIMIT("maxByte", INTEGER, "Returns the greatest integer of 8 bits.", "127"),
+    LIMIT("minByte", INTEGER, "Returns the least integer of 8 bits.", "-128"),
+    LIMIT("maxDouble", FLOAT, "Returns the greatest finite float.", "1.7976931348623157e308"),
+    LIMIT("minDouble", FLOAT, "Returns the least positive float.", "4.9e-324"),
+    /* The parser passes these the collect() of their first argument. */
+    {{APOC_AGGREGATES "first", 1, 1, {QY_ANY}, QY_ANY, qy_body, 0, 0, {"value"}, "Aggregates to the first value.",
+      "apoc.agg.first(1)"}, "RETURN head($value)"},
+    {{APOC_AGGREGATES "last", 1, 1, {QY_ANY}, QY_ANY, qy_body, 0, 0, {"value"}, "Aggregates to the last value.",
+      "apoc.agg.last(1)"}, "RETURN last($value)"},
+    {{APOC_AGGREGATES "nth", 2, 2, {QY_ANY, T(INTEGER)}, QY_ANY, qy_body, 0, 0, {"value", "offset"},
+      "Aggregates to the value at a position; -1 is the last.", "apoc.agg.nth(1, 0)"},
+      "RETURN CASE WHEN $offset >= -1 THEN $value[$offset] END"},
+    {{APOC_AGGREGATES "slice", 1, 3, {QY_ANY, T(INTEGER), T(INTEGER)}, T(LIST), qy_body, 0, 0, {"value", "from", "length"},
+      "Aggregates to a part of the values.", "apoc.agg.slice(1, 0, 2)"},
+      "WITH coalesce($from, 0) AS from RETURN [i IN " POSITIONS("$value")
+      " WHERE i >= from AND (coalesce($length, -1) = -1 OR i - from < $length) | $value[i]]"},
+    {{APOC_AGGREGATES "median", 1, 1, {QY_ANY}, T(FLOAT), qy_body, 0, 0, {"value"}, "Aggregates to the median.",
+      "apoc.agg.median(1)"},
+      "UNWIND $value AS x WITH x WHERE x IS :: INTEGER | FLOAT RETURN toFloat(percentileCont(x, 0.5))"},
+    {{APOC_AGGREGATES "product", 1, 1, {QY_ANY}, QY_NUMBERS, qy_body, 0, 0, {"value"}, "Aggregates to the product.",
+      "apoc.agg.product(2)"}, "RETURN CASE $value WHEN [] THEN 0.0 ELSE reduce(p = 1, x IN $value | p * x) END"},
+    {.body = NULL},
+};
+
+const qy_procedure qy_apoc_controls[] = {
+    {"apoc.util.validate", QY_INPUTS({"predicate", "BOOLEAN"}, {"message", "STRING"}, {"params", "LIST"}),
+     .call = validate, .description = "Fails with the formatted message if the predicate is true.",
+     .example = "CALL apoc.util.validate(1 > 2, '%d is too large', [1])",
+     .body = "RETURN coalesce(apoc.text.format($message, nullIf($params, [])), 'validation failed')"},
+    {"apoc.util.sleep", QY_INPUTS({"duration", "INTEGER"}), .call = wait_for,
+     .description = "Waits for so many milliseconds, within the statement's timeout.",
+     .example = "CALL apoc.util.sleep(1)"},
+    {0},
+};
+/* clang-format on */

@@ -1,0 +1,25 @@
+/*
+ * The procedures and commands that describe the server, the client and its databases.
+ *
+ * They know only the graph's id and QY_CLIENT_PARAMETER (query/inspect.h), so they cannot reveal another tenant. Without that
+ * parameter there is no user, and the graph has the name of the default database.
+ */
+#ifndef QUERY_RUN_PROCEDURE_SERVER_H
+#define QUERY_RUN_PROCEDURE_SERVER_H
+
+#include "query/query.h"
+
+#define QY_NEO4J_VERSION "5.26.0" /* of the dialect; clients choose their syntax by it */
+
+extern const qy_procedure qy_server_procedures[]; /* ends with a row without a name */
+/* Its inputs are a name, or null for all, and whether to list only the default database. */
+extern const qy_procedure qy_show_databases;
+extern const qy_procedure qy_show_current_user;
+/* Creates nothing, and warns of that. Its inputs are the user's name, or else that of the parameter which holds it. Both
+ * are null with IF NOT EXISTS. */
+extern const qy_procedure qy_create_user;
+
+bool qy_reads_client(const qy_procedure *procedure);
+bool qy_works_on_system(const qy_procedure *procedure); /* it reads nothing in the graph */
+
+#endif
