@@ -75,6 +75,17 @@ const qy_procedure qy_apoc_refactorings[] = {
      .optional_count = 1, REPLACED("startNode(e)", "type(e)", "$newNode"),
      .description = "Moves the end of a relationship.",
      .example = "MATCH (p)-[r]->() CALL apoc.refactor.to(r, p) YIELD output RETURN endNode(output).name"},
+    {"apoc.refactor.cloneNodes", QY_INPUTS({"nodes", "LIST"}, {"withRelationships", "BOOLEAN"},
+     {"skipProperties", "LIST"}), QY_OUTPUTS({"input", "INTEGER"}, {"output", "NODE"}, {"error", "STRING"}),
+     .optional_count = 2, .access = QY_WRITES, .call = qy_call_body, .description = "Copies nodes, one after the other.",
+     .example = "MATCH (p:Person) CALL apoc.refactor.cloneNodes([p], true, ['name']) YIELD output "
+                "RETURN output.born, COUNT { (output)-->() } AS ratings",
+     .body = "UNWIND $nodes AS e CALL (e) { "
+             "CALL apoc.create.node(labels(e), apoc.map.removeKeys(e, coalesce($skipProperties, []))) YIELD node "
+             "CALL (e, node) { WITH * WHERE $withRelationships MATCH (e)-[r]-() WITH DISTINCT r "
+             "WITH r, [n IN [startNode(r), endNode(r)] | CASE n WHEN e THEN node ELSE n END] AS ends "
+             "CALL apoc.create.relationship(ends[0], type(r), properties(r), ends[1]) YIELD rel "
+             "RETURN count(*) AS copied } RETURN node } RETURN id(e), node, null"},
     {"apoc.nodes.get", QY_INPUTS({"nodes", "ANY"}), QY_OUTPUTS({"node", "NODE"}), .call = on_nodes,
      .description = "Finds nodes by their ids.",
      .example = "MATCH (p:Person) CALL apoc.nodes.get([elementId(p)]) YIELD node RETURN node.name",

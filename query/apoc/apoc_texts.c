@@ -201,6 +201,49 @@ static sluice_status edit_distance(const qy_call *call, qy_value *ret)
     return SLUICE_OK;
 }
 
+typedef struct letter {
+    uint32_t code;
+    bool matched;
+} letter;
+
+static sluice_status read_letters(qy_context *cx, qy_value text, letter **ret_letters, size_t *ret_count)
+{
+    *ret_count = st_utf8_code_points(text.text, text.length);
+    PF_TRY(PF_ARENA_NEW(cx->arena, *ret_letters, *ret_count, cx->err));
+    for (size_t i = 0, at = 0; i < *ret_count; i++)
+        at += st_utf8_get(text.text + at, text.length - at, &(*ret_letters)[i].code);
+    return SLUICE_OK;
+}
+
+/* Two letters match if they are equal and less than half the longer text apart. A common prefix counts from 0.7 on. */
+static sluice_status jaro_winkler_distance(const qy_call *call, qy_value *ret)
+{
+    letter *texts[2];
+    size_t counts[2], matches = 0, misplaced = 0, prefix = 0;
+    for (size_t i = 0; i < 2; i++)
+        PF_TRY(read_letters(call->cx, call->arguments[i], &texts[i], &counts[i]));
+    const bool longer = counts[0] <= counts[1];
+    letter *a = texts[!longer], *b = texts[longer];
+    const size_t least = counts[!longer], most = counts[longer], reach = most > 1 ? most / 2 - 1 : 0;
+    for (size_t i = 0; i < least; i++) {
+        PF_TRY(qy_spend(call->cx->graph, 1 + reach / 8, call->cx->err));
+        for (size_t k = i > reach ? i - reach : 0; k < most && k <= i + reach && !a[i].matched; k++)
+            if (!b[k].matched && a[i].code == b[k].code)
+                a[i].matched = b[k].matched = true;
+        matches += a[i].matched;
+        prefix += prefix == i && i < 4 && a[i].code == b[i].code;
+    }
+    for (size_t i = 0, k = 0; i < least; i++) {
+        while (a[i].matched && !b[k].matched)
+            k++;
+        misplaced += a[i].matched && a[i].code != b[k++].code;
+    }
+    const double m = (double)matches;
+    const double jaro = matches ? (m / (double)least + m / (double)most + (m - (double)misplaced / 2) / m) / 3 : most == 0;
+    *ret = qy_float(1 - (jaro < 0.7 ? jaro : jaro + 0.1 * (double)prefix * (1 - jaro)));
+    return SLUICE_OK;
+}
+
 static sluice_status base64(const qy_call *call, qy_value *ret)
 {
     const qy_value text = call->arguments[0];
@@ -307,6 +350,21 @@ const qy_apoc_function qy_apoc_texts[] = {
       "Joins words in upper case with underscores.", "apoc.text.toUpperCase('worksAt')"},
       "RETURN apoc.text.join([w IN [p IN apoc.text.split($text, '(?=[^a-z0-9])') | "
       "apoc.text.replace(toUpper(p), '[^A-Z0-9]+', '')] WHERE w <> ''], '_')"},
+    {{"apoc.text.snakeCase", 1, 1, {T(STRING)}, T(STRING), qy_body, 0, 0, {"text"},
+      "Joins words in lower case with hyphens, as APOC does.", "apoc.text.snakeCase('worksAt')"},
+      "WITH CASE WHEN $text =~ '[\\\\p{Lu}0-9_]+' THEN replace(toLower($text), '_', ' ') ELSE $text END AS text "
+      "RETURN replace(apoc.text.join([w IN apoc.text.split(text, '(?=[^\\\\p{Ll}0-9])') WHERE trim(w) <> '' | "
+      "toLower(trim(w))], '-'), '--', '-')"},
+    {{"apoc.text.jaroWinklerDistance", 2, 2, {T(STRING), T(STRING)}, T(FLOAT), jaro_winkler_distance, 0, 0,
+      {"text", "other"}, "Computes the Jaro-Winkler distance, which is 0 for equal strings.",
+      "round(apoc.text.jaroWinklerDistance('martha', 'marhta'), 3)"}, NULL},
+    {{"apoc.text.sorensenDiceSimilarity", 2, 2, {T(STRING), T(STRING)}, T(FLOAT), qy_body, 0, 0, {"text", "other"},
+      "Computes the share of common pairs of letters, in any case.", "apoc.text.sorensenDiceSimilarity('night', 'nacht')"},
+      "WITH [t IN [$text, $other] | apoc.text.split(toUpper(trim(t)), '\\\\s+')] AS words "
+      "CALL (words) { UNWIND [0, 1] AS side UNWIND words[side] AS word WITH side, split(word, '') AS letters "
+      "UNWIND apoc.coll.pairsMin(letters) AS pair WITH pair, count(*) AS n, sum(side) AS second "
+      "RETURN sum(n - abs(n - 2 * second)) AS shared, sum(n) AS total } "
+      "RETURN CASE WHEN words[0] = words[1] THEN 1.0 ELSE 1.0 * shared / total END"},
     {{"apoc.text.swapCase", 1, 1, {T(STRING)}, T(STRING), qy_body, 0, 0, {"text"}, "Swaps upper and lower case.",
       "apoc.text.swapCase('aB')"},
       "RETURN apoc.text.join([c IN split($text, '') | CASE c WHEN toLower(c) THEN toUpper(c) ELSE toLower(c) END], '')"},
