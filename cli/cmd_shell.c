@@ -198,13 +198,11 @@ static sluice_status run_statement(cli_shell_state *shell, const char *text, slu
         return SLUICE_OK;
     if (!op_query_has_password(text))
         PF_TRY(cli_shell_remember(shell, text, err));
-    if (is_sql(text)) {
-        PF_TRY(check_no_transaction(shell, "SQL", err));
-    } else if (cli_shell_check_statement(shell, text, err) != SLUICE_OK) {
-        if (shell->held.graph) /* as after any failed statement */
-            op_transaction_abort(shell->held.transaction);
-        return err->code;
-    }
+    PF_TRY(is_sql(text) ? check_no_transaction(shell, "SQL", err) : SLUICE_OK);
+    const sluice_status refusal = is_sql(text) ? SLUICE_OK : cli_shell_check_statement(shell, text, err);
+    if (refusal != SLUICE_OK && shell->held.graph) /* as after any failed statement */
+        op_transaction_abort(shell->held.transaction);
+    PF_TRY(refusal);
     const char *statement = begins_with(text, "SQL") ? text + strlen("SQL") : text;
     if (strcmp(statement, "-") == 0) /* the command would read standard input */
         statement = "- ";

@@ -12,7 +12,7 @@
 /* Settings are flags of `query` and options of the shell. All but the last are also flags of `sql`, and commands. */
 enum { SHELL_BRANCH, SHELL_AT, SHELL_FORMAT, SHELL_MEMORY, SHELL_TIMEOUT, SHELL_IMPORT_DIR, SHELL_SETTINGS };
 #define SHELL_COMMANDS                                                                                                 \
-    ":access-mode :at :begin :branch :commit :exit :format :help :history :memory :param :quit :rollback :rows " \
+    ":access-mode :at :begin :branch :commit :exit :format :help :history :memory :param :quit :rollback :rows "       \
     ":schema :source :sysinfo :timeout :timing :use"
 
 typedef struct cli_shell_state {

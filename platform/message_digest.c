@@ -32,7 +32,8 @@ static bool compute(pf_digest_kind kind, const void *bytes, uint32_t length, uin
 #include <openssl/md5.h>
 #include <openssl/sha.h>
 
-#define DIGEST(name, context) (name##_Init(context) && name##_Update(context, bytes, length) && name##_Final(digest, context))
+#define DIGEST(name, context)                                                                                          \
+    (name##_Init(context) && name##_Update(context, bytes, length) && name##_Final(digest, context))
 
 static bool compute(pf_digest_kind kind, const void *bytes, uint32_t length, uint8_t *digest)
 {

@@ -9,7 +9,13 @@
 
 #define PF_DIGEST_MAX 64 /* bytes */
 
-typedef enum pf_digest_kind { PF_DIGEST_MD5, PF_DIGEST_SHA1, PF_DIGEST_SHA256, PF_DIGEST_SHA384, PF_DIGEST_SHA512 } pf_digest_kind;
+typedef enum pf_digest_kind {
+    PF_DIGEST_MD5,
+    PF_DIGEST_SHA1,
+    PF_DIGEST_SHA256,
+    PF_DIGEST_SHA384,
+    PF_DIGEST_SHA512
+} pf_digest_kind;
 
 /* Returns the digest's length, or 0 if the system refuses the algorithm. Thread-safe. */
 size_t pf_message_digest(pf_digest_kind kind, const void *bytes, uint32_t length, uint8_t ret_digest[PF_DIGEST_MAX]);

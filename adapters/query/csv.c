@@ -56,7 +56,7 @@ static sluice_status read_piece(void *context, uint64_t offset, void *bytes, siz
 {
     const qy_csv *file = context;
     PF_TRY(file->converted ? pf_scratch_read_at(file->converted, offset, bytes, length, ret_got, err)
-                          : pf_input_read_at(file->input, offset, bytes, length, ret_got, err));
+                           : pf_input_read_at(file->input, offset, bytes, length, ret_got, err));
     PF_TRY(qy_spend(file->run->graph, *ret_got / QY_STEP_BYTES, err));
     return pf_input_check(file->input, &file->identity, err);
 }
@@ -126,7 +126,8 @@ static void make_lexers(qy_csv *file, const wk_dialect *dialect)
     unescaper->class_of[lexer->delimiter] = unescaper->class_of['\r'] = unescaper->class_of['\n'] = WK_CLASS_OTHER;
 }
 
-static sluice_status open_file(void *context, qy_value name, char delimiter, char escape, qy_csv **ret_file, sluice_error *err)
+static sluice_status open_file(void *context, qy_value name, char delimiter, char escape, qy_csv **ret_file,
+                               sluice_error *err)
 {
     ad_run *run = context;
     const uint64_t memory = run->statement->options.memory_bytes;
@@ -144,8 +145,8 @@ static sluice_status open_file(void *context, qy_value name, char delimiter, cha
     PF_TRY(decode_name(file->name, err));
     PF_TRY(pf_input_open_below(run->statement->import_directory, file->name, &file->input, err));
     PF_TRY(pf_input_identify(file->input, &file->identity, err));
-    PF_TRY(wk_dialect_resolve(&(wk_dialect){.delimiter = delimiter, .escape = escape, .format = "csv"}, file->name, &dialect,
-                              &(wk_format){0}, &packing, err));
+    PF_TRY(wk_dialect_resolve(&(wk_dialect){.delimiter = delimiter, .escape = escape, .format = "csv"}, file->name,
+                              &dialect, &(wk_format){0}, &packing, err));
     file->source = (wk_source){.context = file, .size = file->identity.size, .read = read_piece};
     PF_TRY(make_plain(file, packing, dialect, err));
     make_lexers(file, &dialect);
@@ -162,9 +163,10 @@ static const char *find_fault(const wk_record *record)
                ? "the text is not UTF-8; convert or unpack the file"
            : record->unclosed             ? "a quote is never closed"
            : record->count > record->kept ? "the record has too many fields"
-           : flags & WK_FIELD_JUNK        ? "text follows a closing quote; inside quotes, write a quote twice, or add ESCAPE '\\\\' for \\\""
-           : flags & WK_FIELD_BARE_CR     ? "a carriage return is outside quotes; end lines with LF or CR LF"
-                                          : NULL;
+           : flags & WK_FIELD_JUNK
+               ? "text follows a closing quote; inside quotes, write a quote twice, or add ESCAPE '\\\\' for \\\""
+           : flags & WK_FIELD_BARE_CR ? "a carriage return is outside quotes; end lines with LF or CR LF"
+                                      : NULL;
 }
 
 static sluice_status next_record(qy_csv *file, qy_context *cx, qy_value *ret_fields)

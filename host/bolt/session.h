@@ -31,7 +31,7 @@
 #define BOLT_STATEMENTS_MAX 10000             /* of a transaction */
 #define BOLT_RESULTS_MAX    32u               /* with unfetched rows */
 #define BOLT_ANY_GRAPH      "neo4j"           /* what clients name by default */
-#define BOLT_SYSTEM "system" /* where clients ask about the server */
+#define BOLT_SYSTEM         "system"          /* where clients ask about the server */
 
 #define BOLT_UNAUTHORIZED "Neo.ClientError.Security.Unauthorized"
 #define BOLT_INVALID      "Neo.ClientError.Request.Invalid"
@@ -68,7 +68,7 @@ typedef struct bolt_transaction { /* also of a single statement; zeroed when the
     bolt_database database;
     pf_deadline deadline;
     host_bookmark_list *bookmarks; /* for its first statement; or NULL */
-    pf_id newest_bookmark; /* of the client's; nil: none */
+    pf_id newest_bookmark;         /* of the client's; nil: none */
     pf_id operation;
     char at[PF_ID_TEXT];      /* the commit that its first statement read; "": none yet */
     char *kept;               /* the id under which a runner keeps it; or NULL */
@@ -125,7 +125,7 @@ struct bolt_session { /* zero it, then set the first three fields */
     int64_t began_ns;   /* of the current one */
     char token[PF_SHA256_TEXT];
     char user[sizeof(bolt_database)]; /* as the client gave it */
-    host_role token_role; /* the port sets it when it checks `home` */
+    host_role token_role;             /* the port sets it when it checks `home` */
     bolt_database home;
     bolt_mute mute; /* from HELLO */
     bolt_transaction transaction;

@@ -23,8 +23,8 @@ typedef struct qy_apoc_function {
 /* Each table ends with a row without a name. */
 extern const qy_apoc_function qy_apoc_lists[], qy_apoc_maps[], qy_apoc_texts[], qy_apoc_values[], qy_apoc_json[],
     qy_apoc_dates[], qy_apoc_utilities[];
-extern const qy_procedure qy_apoc_writers[], qy_apoc_paths[], qy_apoc_schemas[], qy_apoc_statements[], qy_apoc_refactorings[],
-    qy_apoc_controls[];
+extern const qy_procedure qy_apoc_writers[], qy_apoc_paths[], qy_apoc_schemas[], qy_apoc_statements[],
+    qy_apoc_refactorings[], qy_apoc_controls[];
 
 /* A function with this prefix aggregates: the parser wraps its first argument in collect(). */
 #define APOC_AGGREGATES "apoc.agg."
@@ -43,7 +43,7 @@ sluice_status qy_apoc_add_name(qy_context *cx, const char *before, qy_value name
 /* As Java prints the value, with `null` for each null in it. Elements and byte arrays are refused. */
 sluice_status qy_apoc_java_text(qy_context *cx, qy_value value, qy_value null, qy_value *ret);
 sluice_status qy_apoc_repeat(qy_context *cx, qy_value text, int64_t count, qy_value *ret); /* empty unless count > 0 */
-sluice_status qy_apoc_format(const qy_call *call, qy_value *ret); /* apoc.text.format */
+sluice_status qy_apoc_format(const qy_call *call, qy_value *ret);                          /* apoc.text.format */
 /* Concatenates strings. */
 sluice_status qy_apoc_join(qy_context *cx, const qy_values *parts, qy_value *ret);
 
@@ -51,7 +51,7 @@ sluice_status qy_apoc_join(qy_context *cx, const qy_values *parts, qy_value *ret
 
 /* Parts of bodies. */
 #define POSITIONS(list)                    "range(0, size(" list ") - 1)"
-#define QUOTED(name) "'`' + replace(" name ", '`', '``') + '`'"
+#define QUOTED(name)                       "'`' + replace(" name ", '`', '``') + '`'"
 #define REFUSE(condition, message, values) "CALL apoc.util.validate(" condition ", '" message "', [" values "]) "
 
 #endif

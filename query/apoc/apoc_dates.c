@@ -126,13 +126,12 @@ static sluice_status list_fields(const qy_call *call, qy_value *ret)
     if (call->arguments[0].kind == QY_NULL)
         return qy_map(cx, entries.items, 0, ret);
     PF_TRY(qy_date_parse(cx, QY_DATE_TIME_FORMATTER, text_or(call, 1, DEFAULT_PATTERN), call->arguments[0], &fields));
+    if (fields.has['X'])
+        return APOC_FAIL(cx, "%s() reads no zone; use datetime() and its components", call->function->name);
     for (size_t i = 0; letters[i]; i++)
         if (fields.has[(int)letters[i]])
             PF_TRY(QY_PUSH(cx, &entries, (qy_entry){qy_cstring(names[i]), qy_integer(fields.of[(int)letters[i]])}));
-    if (!fields.has['X'])
-        PF_TRY(QY_PUSH(cx, &entries, (qy_entry){qy_cstring("zoneid"), qy_cstring("UTC")}));
-    else
-        return APOC_FAIL(cx, "%s() reads no zone; use datetime() and its components", call->function->name);
+    PF_TRY(QY_PUSH(cx, &entries, (qy_entry){qy_cstring("zoneid"), qy_cstring("UTC")}));
     return qy_map(cx, entries.items, entries.count, ret);
 }
 
@@ -167,7 +166,8 @@ const qy_apoc_function qy_apoc_dates[] = {
       {"temporal", "currentFormat", "convertTo"}, "Converts between two patterns of Java's `DateTimeFormatter`.",
       "apoc.date.convertFormat('31.01.2020', 'dd.MM.yyyy', 'date')"}, NULL},
     {{"apoc.date.field", 1, 3, {T(INTEGER), T(STRING), T(STRING)}, T(INTEGER), qy_body, 0, 0,
-      {"time", "unit", "timezone"}, "Returns a component of a timestamp in milliseconds.", "apoc.date.field(0, 'year')"},
+      {"time", "unit", "timezone"}, "Returns a component of a timestamp in milliseconds.",
+       "apoc.date.field(0, 'year')"},
       "WITH datetime({epochMillis: $time, timezone: coalesce($timezone, 'UTC')}) AS t, "
       "toLower(coalesce($unit, 'd')) AS unit "
       "WITH unit, CASE unit WHEN 'ms', 'milli', 'millis', 'milliseconds' THEN t.millisecond "

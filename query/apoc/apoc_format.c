@@ -92,8 +92,11 @@ static sluice_status add_number(qy_context *cx, const specifier *spec, qy_value 
     } else {
         char text[24];
         const unsigned long long magnitude = negative ? 0 - (uint64_t)number.integer : (uint64_t)number.integer;
-        const int length =
-            snprintf(text, sizeof text, !is_hex ? "%llu" : spec->conversion == 'x' ? "%llx" : "%llX", magnitude);
+        const int length = snprintf(text, sizeof text,
+                                    !is_hex                   ? "%llu"
+                                    : spec->conversion == 'x' ? "%llx"
+                                                              : "%llX",
+                                    magnitude);
         PF_TRY(qy_string_copy(cx, text, (size_t)length, &digits));
     }
     const qy_value sign = qy_cstring(negative ? "-" : spec->plus ? "+" : "");
@@ -112,9 +115,8 @@ static sluice_status add_number(qy_context *cx, const specifier *spec, qy_value 
 /* Without the spaces that fill its width. A value that is no number of the expected kind is shown as by %s. */
 static sluice_status convert(qy_context *cx, const specifier *spec, qy_value value, qy_value *ret)
 {
-    const bool is_number = spec->conversion == 'f'
-                               ? qy_has_kind(value, QY_NUMBERS) && isfinite(qy_real(value))
-                               : strchr("dxX", spec->conversion) && value.kind == QY_INTEGER;
+    const bool is_number = spec->conversion == 'f' ? qy_has_kind(value, QY_NUMBERS) && isfinite(qy_real(value))
+                                                   : strchr("dxX", spec->conversion) && value.kind == QY_INTEGER;
     qy_values parts = {0};
     if (is_number) {
         PF_TRY(add_number(cx, spec, value, &parts));
@@ -122,7 +124,8 @@ static sluice_status convert(qy_context *cx, const specifier *spec, qy_value val
     }
     if (spec->conversion == 'b' && value.kind != QY_BOOLEAN)
         value = qy_boolean(value.kind != QY_NULL);
-    PF_TRY(qy_apoc_java_text(cx, value, qy_cstring("null"), ret));
+    PF_TRY(qy_has_kind(value, QY_TEMPORALS) ? qy_to_string(cx, value, ret)
+                                            : qy_apoc_java_text(cx, value, qy_cstring("null"), ret));
     if (spec->precision >= 0 && strchr("sSb", spec->conversion))
         PF_TRY(qy_function_call(cx, qy_function_find("left", strlen("left")),
                                 (qy_value[]){*ret, qy_integer(spec->precision)}, 2, ret));

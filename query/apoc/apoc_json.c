@@ -89,7 +89,8 @@ static sluice_status read_string(reader *r, qy_value *ret)
 static qy_value read_word(reader *r, const char *punctuation)
 {
     const char *start = r->at;
-    while (r->at < r->end && (isalnum((unsigned char)*r->at) || *r->at & 0x80 || (*r->at && strchr(punctuation, *r->at))))
+    while (r->at < r->end &&
+           (isalnum((unsigned char)*r->at) || *r->at & 0x80 || (*r->at && strchr(punctuation, *r->at))))
         r->at++;
     return qy_string(start, (size_t)(r->at - start));
 }
@@ -222,6 +223,7 @@ static sluice_status from_json(const qy_call *call, qy_value *ret)
         return SLUICE_OK;
     reader r = {cx, text.text, text.text, text.text + text.length};
     PF_TRY(qy_visit(cx->graph, text, cx->err));
+    accept_text(&r, "\xEF\xBB\xBF"); /* a byte order mark */
     PF_TRY(read_value(&r, 0, ret));
     skip_blanks(&r);
     if (r.at < r.end)
@@ -241,12 +243,14 @@ const qy_apoc_function qy_apoc_json[] = {
     {{"apoc.convert.fromJsonList", 1, 2, {T(STRING), T(STRING)}, T(LIST), from_json, QY_TAKES_NULL, 0, {"json", "path"},
       "Reads a JSON array, or the one at a path.", "apoc.convert.fromJsonList(\"[1, 'a']\")"}, NULL},
     {{"apoc.json.path", 1, 2, {T(STRING), T(STRING)}, QY_ANY, from_json, QY_TAKES_NULL, 0, {"json", "path"},
-      "Reads the value at a path of names, positions and `[*]`.", "apoc.json.path('[{a: 1}, {a: 2}]', '$[*].a')"}, NULL},
+      "Reads the value at a path of names, positions and `[*]`.",
+      "apoc.json.path('[{a: 1}, {a: 2}]', '$[*].a')"}, NULL},
     {{"apoc.convert.getJsonProperty", 2, 3, {T(NODE), T(STRING), T(STRING)}, QY_ANY, qy_body, 0, 0,
       {"node", "key", "path"}, "Reads a property as JSON.", "apoc.convert.getJsonProperty(ann, 'settings')"},
       "RETURN apoc.json.path($node[$key], $path)"},
     {{"apoc.convert.getJsonPropertyMap", 2, 3, {T(NODE), T(STRING), T(STRING)}, T(MAP), qy_body, 0, 0,
-      {"node", "key", "path"}, "Reads a property as a JSON object.", "apoc.convert.getJsonPropertyMap(ann, 'settings')"},
+      {"node", "key", "path"}, "Reads a property as a JSON object.",
+       "apoc.convert.getJsonPropertyMap(ann, 'settings')"},
       "RETURN apoc.convert.fromJsonMap($node[$key], $path)"},
     {.body = NULL},
 };

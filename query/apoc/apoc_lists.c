@@ -58,7 +58,8 @@ static sluice_status running_total(const qy_call *call, qy_value *ret)
         if (!qy_has_kind(list.items[i], QY_NUMBERS))
             return APOC_FAIL(call->cx, "only numbers can be added, not %s", qy_kind_name(list.items[i].kind));
         PF_TRY(qy_apply(call->cx, QY_ADD, sum, list.items[i], &sum));
-        sums[i] = sum.kind == QY_FLOAT && qy_truncate(sum.real, &whole) && (double)whole == sum.real ? qy_integer(whole) : sum;
+        sums[i] = sum.kind == QY_FLOAT && qy_truncate(sum.real, &whole) && (double)whole == sum.real ? qy_integer(whole)
+                                                                                                     : sum;
     }
     return list.length ? qy_list(call->cx, sums, list.length, ret) : SLUICE_OK;
 }
@@ -201,7 +202,8 @@ const qy_apoc_function qy_apoc_lists[] = {
       "RETURN [f IN apoc.coll.frequencies($list) WHERE f.count > 1]"},
     {{"apoc.coll.dropDuplicateNeighbors", 1, 1, {T(LIST)}, T(LIST), qy_body, 0, 0, {"list"},
       "Removes each item that equals the one before it.", "apoc.coll.dropDuplicateNeighbors([1, 1, 2, 1])"},
-      "RETURN [i IN " POSITIONS("$list") " WHERE apoc.coll.different([CASE WHEN i > 0 THEN $list[i - 1] END, $list[i]]) "
+      "RETURN [i IN " POSITIONS("$list") " WHERE apoc.coll.different([CASE WHEN i > 0 THEN $list[i "
+      "- 1] END, $list[i]]) "
       "| $list[i]]"},
     {{"apoc.coll.isEqualCollection", 2, 2, {T(LIST), T(LIST)}, T(BOOLEAN), qy_body, QY_TAKES_NULL, 0, {"list", "other"},
       "Compares two lists in any order.", "apoc.coll.isEqualCollection([1, 2], [2, 1])"},
@@ -212,7 +214,8 @@ const qy_apoc_function qy_apoc_lists[] = {
     {{"apoc.coll.randomItems", 2, 3, {T(LIST), T(INTEGER), T(BOOLEAN)}, T(LIST), qy_body, QY_TAKES_NULL | QY_RANDOM, 0,
       {"list", "count", "allowRepick"}, "Picks items at random.", "apoc.coll.randomItems([1, 1, 1], 2)"},
       "RETURN CASE WHEN NOT coalesce($count > 0 AND size($list) > 0, false) THEN [] WHEN $allowRepick "
-      "THEN [i IN range(1, $count) | $list[toInteger(rand() * size($list))]] ELSE apoc.coll.shuffle($list)[..$count] END"},
+      "THEN [i IN range(1, $count) | $list[toInteger(rand() * size($list))]] ELSE "
+      "apoc.coll.shuffle($list)[..$count] END"},
     {{"apoc.coll.pairWithOffset", 2, 2, {T(LIST), T(INTEGER)}, T(LIST), qy_body, 0, 0, {"list", "offset"},
       "Pairs each item with the one at an offset.", "apoc.coll.pairWithOffset([1, 2, 3], 2)"},
       "RETURN [i IN " POSITIONS("$list") " | [$list[i], CASE WHEN i + $offset >= 0 THEN $list[i + $offset] END]]"},
@@ -222,7 +225,8 @@ const qy_apoc_function qy_apoc_lists[] = {
       "Computes the standard deviation, by default of a sample.", "apoc.coll.stdev([1, 2, 3])"},
       "UNWIND $list AS x RETURN CASE WHEN count(*) = 0 THEN null WHEN NOT $isSample THEN stDevP(x) ELSE stDev(x) END"},
     {{"apoc.coll.combinations", 2, 3, {T(LIST), T(INTEGER), T(INTEGER)}, T(LIST), combinations, QY_TAKES_NULL, 0,
-      {"list", "least", "most"}, "Lists the selections of so many items.", "apoc.coll.combinations([1, 2, 3], 2)"}, NULL},
+      {"list", "least", "most"}, "Lists the selections of so many items.",
+       "apoc.coll.combinations([1, 2, 3], 2)"}, NULL},
     {.body = NULL},
 };
 /* clang-format on */

@@ -67,7 +67,8 @@ static sluice_status remove_nested(qy_context *cx, const qy_set *keys, qy_value 
         PF_TRY(is_map ? QY_PUSH(cx, &parts, value.entries[i].key) : SLUICE_OK);
         PF_TRY(QY_PUSH(cx, &parts, item));
     }
-    return is_map ? qy_map(cx, (qy_entry *)parts.items, parts.count / 2, ret) : qy_list(cx, parts.items, parts.count, ret);
+    return is_map ? qy_map(cx, (qy_entry *)parts.items, parts.count / 2, ret)
+                  : qy_list(cx, parts.items, parts.count, ret);
 }
 
 static sluice_status remove_keys(const qy_call *call, qy_value *ret)

@@ -40,7 +40,8 @@ static sluice_status on_nodes(const qy_procedure *self, qy_graph *graph, const q
     .body = "WITH $container AS e, $container[$propertyName] AS old " \
             REFUSE("old IS NULL", "the element has no property %s", "$propertyName") \
             "SET e[$propertyName] = " value " RETURN old, e[$propertyName]"
-#define ATOMIC(type) QY_INPUTS({"container", "ANY"}, {"propertyName", "STRING"}, {"value", type}, {"retries", "INTEGER"})
+#define ATOMIC(type) \
+    QY_INPUTS({"container", "ANY"}, {"propertyName", "STRING"}, {"value", type}, {"retries", "INTEGER"})
 
 const qy_procedure qy_apoc_refactorings[] = {
     {"apoc.refactor.rename.label", QY_INPUTS({"oldLabel", "STRING"}, {"newLabel", "STRING"}, {"nodes", "LIST"}),
@@ -62,7 +63,8 @@ const qy_procedure qy_apoc_refactorings[] = {
      .example = "CALL apoc.refactor.rename.typeProperty('review', 'comment') YIELD total",
      .body = RENAME_PROPERTY("$rels", "()-[e]->()")},
     {"apoc.refactor.setType", QY_INPUTS({"rel", "RELATIONSHIP"}, {"newType", "STRING"}),
-     REPLACED("startNode(e)", "$newType", "endNode(e)"), .description = "Replaces a relationship by one of another type.",
+     REPLACED("startNode(e)", "$newType", "endNode(e)"),
+     .description = "Replaces a relationship by one of another type.",
      .example = "MATCH ()-[r]->() CALL apoc.refactor.setType(r, 'SAW') YIELD output RETURN type(output)"},
     {"apoc.refactor.invert", QY_INPUTS({"rel", "RELATIONSHIP"}, {"config", "MAP"}), .optional_count = 1,
      REPLACED("endNode(e)", "type(e)", "startNode(e)"), .description = "Reverses a relationship.",
@@ -77,7 +79,8 @@ const qy_procedure qy_apoc_refactorings[] = {
      .example = "MATCH (p)-[r]->() CALL apoc.refactor.to(r, p) YIELD output RETURN endNode(output).name"},
     {"apoc.refactor.cloneNodes", QY_INPUTS({"nodes", "LIST"}, {"withRelationships", "BOOLEAN"},
      {"skipProperties", "LIST"}), QY_OUTPUTS({"input", "INTEGER"}, {"output", "NODE"}, {"error", "STRING"}),
-     .optional_count = 2, .access = QY_WRITES, .call = qy_call_body, .description = "Copies nodes, one after the other.",
+     .optional_count = 2, .access = QY_WRITES, .call = qy_call_body,
+     .description = "Copies nodes, one after the other.",
      .example = "MATCH (p:Person) CALL apoc.refactor.cloneNodes([p], true, ['name']) YIELD output "
                 "RETURN output.born, COUNT { (output)-->() } AS ratings",
      .body = "UNWIND $nodes AS e CALL (e) { "

@@ -123,7 +123,8 @@ const qy_procedure qy_apoc_schemas[] = {
      {"relCount", "INTEGER"}, {"labels", "MAP"}, {"relTypes", "MAP"}, {"relTypesCount", "MAP"},
      {"propertyKeyCount", "INTEGER"}, {"stats", "MAP"}),
      .call = qy_call_body,
-     .description = "Counts nodes and relationships. The last two columns need `YIELD`.", .example = "CALL apoc.meta.stats() YIELD labels, relCount",
+     .description = "Counts nodes and relationships. The last two columns need `YIELD`.",
+     .example = "CALL apoc.meta.stats() YIELD labels, relCount",
      .body = "WITH " LABEL_COUNTS " AS labels, " TYPE_COUNTS " AS types "
              "WITH apoc.map.fromPairs(types) AS types, {labelCount: size(labels), relTypeCount: size(types), "
              "nodeCount: COUNT { MATCH () }, relCount: COUNT { ()-->() }, labels: apoc.map.fromPairs(labels), "

@@ -253,7 +253,7 @@ static sluice_status make_batches(qy_context *cx, qy_value parameters, qy_value 
 
 static sluice_status count_changes(qy_context *cx, const qy_changes *before, const qy_changes *after, qy_value *ret)
 {
-#define COUNT(name, member) {qy_cstring(name), qy_integer((int64_t)(after->member - before->member))}
+#define COUNT(name, member) ((qy_entry){qy_cstring(name), qy_integer((int64_t)(after->member - before->member))})
     const qy_entry counts[] = {COUNT("nodesCreated", nodes_created),
                                COUNT("nodesDeleted", nodes_deleted),
                                COUNT("relationshipsCreated", relationships_created),
@@ -344,7 +344,8 @@ static sluice_status repeat_until_zero(const qy_procedure *self, qy_graph *graph
         if (updates == 0)
             break;
     }
-    qy_entry counts[] = {{qy_cstring("updates"), qy_integer(total)}, {qy_cstring("executions"), qy_integer(executions)}};
+    qy_entry counts[] = {{qy_cstring("updates"), qy_integer(total)},
+                         {qy_cstring("executions"), qy_integer(executions)}};
     PF_TRY(qy_map(cx, counts, 2, &parameters));
     return qy_run_nested(cx, qy_cstring(self->body), parameters, rows);
 }

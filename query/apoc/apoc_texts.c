@@ -239,7 +239,8 @@ static sluice_status jaro_winkler_distance(const qy_call *call, qy_value *ret)
         misplaced += a[i].matched && a[i].code != b[k++].code;
     }
     const double m = (double)matches;
-    const double jaro = matches ? (m / (double)least + m / (double)most + (m - (double)misplaced / 2) / m) / 3 : most == 0;
+    const double jaro =
+        matches ? (m / (double)least + m / (double)most + (m - (double)misplaced / 2) / m) / 3 : most == 0;
     *ret = qy_float(1 - (jaro < 0.7 ? jaro : jaro + 0.1 * (double)prefix * (1 - jaro)));
     return SLUICE_OK;
 }
@@ -335,7 +336,8 @@ const qy_apoc_function qy_apoc_texts[] = {
       "RETURN replace(replace(apoc.text.base64Encode($text), '+', '-'), '/', '_')"},
     {{"apoc.text.base64UrlDecode", 1, 1, {T(STRING)}, T(STRING), qy_body, 0, 0, {"text"}, "Decodes that form.",
       "apoc.text.base64UrlDecode('YWI_')"},
-      "RETURN apoc.text.base64Decode(replace(replace($text, '-', '+'), '_', '/') + left('==', (4 - size($text) % 4) % 4))"},
+      "RETURN apoc.text.base64Decode(replace(replace($text, '-', '+'), '_', '/') + left('==', (4 - "
+      "size($text) % 4) % 4))"},
     {{"apoc.text.urlencode", 1, 1, {T(STRING)}, T(STRING), url_encode, 0, 0, {"text"}, "Encodes for a URL's query.",
       "apoc.text.urlencode('a b&c')"}, NULL},
     {{"apoc.text.urldecode", 1, 1, {T(STRING)}, T(STRING), url_decode, 0, 0, {"text"}, "Decodes that form.",
@@ -359,7 +361,8 @@ const qy_apoc_function qy_apoc_texts[] = {
       {"text", "other"}, "Computes the Jaro-Winkler distance, which is 0 for equal strings.",
       "round(apoc.text.jaroWinklerDistance('martha', 'marhta'), 3)"}, NULL},
     {{"apoc.text.sorensenDiceSimilarity", 2, 2, {T(STRING), T(STRING)}, T(FLOAT), qy_body, 0, 0, {"text", "other"},
-      "Computes the share of common pairs of letters, in any case.", "apoc.text.sorensenDiceSimilarity('night', 'nacht')"},
+      "Computes the share of common pairs of letters, in any case.",
+      "apoc.text.sorensenDiceSimilarity('night', 'nacht')"},
       "WITH [t IN [$text, $other] | apoc.text.split(toUpper(trim(t)), '\\\\s+')] AS words "
       "CALL (words) { UNWIND [0, 1] AS side UNWIND words[side] AS word WITH side, split(word, '') AS letters "
       "UNWIND apoc.coll.pairsMin(letters) AS pair WITH pair, count(*) AS n, sum(side) AS second "
@@ -367,7 +370,8 @@ const qy_apoc_function qy_apoc_texts[] = {
       "RETURN CASE WHEN words[0] = words[1] THEN 1.0 ELSE 1.0 * shared / total END"},
     {{"apoc.text.swapCase", 1, 1, {T(STRING)}, T(STRING), qy_body, 0, 0, {"text"}, "Swaps upper and lower case.",
       "apoc.text.swapCase('aB')"},
-      "RETURN apoc.text.join([c IN split($text, '') | CASE c WHEN toLower(c) THEN toUpper(c) ELSE toLower(c) END], '')"},
+      "RETURN apoc.text.join([c IN split($text, '') | CASE c WHEN toLower(c) THEN toUpper(c) ELSE "
+      "toLower(c) END], '')"},
     {{"apoc.text.hammingDistance", 2, 2, {T(STRING), T(STRING)}, T(INTEGER), qy_body, 0, 0, {"text", "other"},
       "Counts the positions that differ.", "apoc.text.hammingDistance('book', 'look')"},
       REFUSE("size($text) <> size($other)", "the strings must have the same length", "")
@@ -377,7 +381,8 @@ const qy_apoc_function qy_apoc_texts[] = {
       "WITH split(replace(replace(replace(coalesce($valid, 'A-Za-z0-9'), 'A-Z', 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'), "
       "'a-z', 'abcdefghijklmnopqrstuvwxyz'), '0-9', '0123456789'), '') AS valid "
       REFUSE("$valid = ''", "there is no valid character", "")
-      "UNWIND range(1, $length) AS i WITH valid[toInteger(rand() * size(valid))] AS c RETURN apoc.text.join(collect(c), '')"},
+      "UNWIND range(1, $length) AS i WITH valid[toInteger(rand() * size(valid))] AS c RETURN "
+      "apoc.text.join(collect(c), '')"},
     {.body = NULL},
 };
 /* clang-format on */

@@ -124,7 +124,8 @@ const qy_apoc_function qy_apoc_utilities[] = {
     LIMIT("maxByte", INTEGER, "Returns the greatest integer of 8 bits.", "127"),
     LIMIT("minByte", INTEGER, "Returns the least integer of 8 bits.", "-128"),
     LIMIT("maxDouble", FLOAT, "Returns the greatest finite float.", "1.7976931348623157e308"),
-    LIMIT("minDouble", FLOAT, "Returns the least positive float.", "4.9e-324"),
+    {{"apoc.math.minDouble", 0, 0, {0}, T(FLOAT), qy_body, 0, 0, {0}, "Returns the least positive float.",
+      "toString(apoc.math.minDouble())"}, "RETURN 4.9e-324"},
     /* The parser passes these the collect() of their first argument. */
     {{APOC_AGGREGATES "first", 1, 1, {QY_ANY}, QY_ANY, qy_body, 0, 0, {"value"}, "Aggregates to the first value.",
       "apoc.agg.first(1)"}, "RETURN head($value)"},
@@ -133,7 +134,8 @@ const qy_apoc_function qy_apoc_utilities[] = {
     {{APOC_AGGREGATES "nth", 2, 2, {QY_ANY, T(INTEGER)}, QY_ANY, qy_body, 0, 0, {"value", "offset"},
       "Aggregates to the value at a position; -1 is the last.", "apoc.agg.nth(1, 0)"},
       "RETURN CASE WHEN $offset >= -1 THEN $value[$offset] END"},
-    {{APOC_AGGREGATES "slice", 1, 3, {QY_ANY, T(INTEGER), T(INTEGER)}, T(LIST), qy_body, 0, 0, {"value", "from", "length"},
+    {{APOC_AGGREGATES "slice", 1, 3, {QY_ANY, T(INTEGER), T(INTEGER)}, T(LIST), qy_body, 0, 0, {"value", "from",
+      "length"},
       "Aggregates to a part of the values.", "apoc.agg.slice(1, 0, 2)"},
       "WITH coalesce($from, 0) AS from RETURN [i IN " POSITIONS("$value")
       " WHERE i >= from AND (coalesce($length, -1) = -1 OR i - from < $length) | $value[i]]"},

@@ -349,7 +349,9 @@ static bool read_token(const scanner *s, input *in, qy_date_fields *fields)
     while (s->dialect == QY_SIMPLE_DATE_FORMAT && accept_word(in, " ", 1))
         continue;
     if (*s->byte != 'f')
-        return field == 'X' ? read_offset(in, value) : words_of(s) ? read_name(in, words_of(s), value) : read_number(s, in, value);
+        return field == 'X'  ? read_offset(in, value)
+               : words_of(s) ? read_name(in, words_of(s), value)
+                             : read_number(s, in, value);
     if (!accept_word(in, ".", 1))
         return true;
     const int digits = read_digits(in, DIGITS_MAX, value);

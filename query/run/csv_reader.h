@@ -10,7 +10,8 @@ typedef struct qy_csv qy_csv;
 
 typedef struct qy_csv_reader {
     /* The caller closes *ret_file after a failure too. */
-    sluice_status (*open)(void *context, qy_value name, char delimiter, char escape, qy_csv **ret_file, sluice_error *err);
+    sluice_status (*open)(void *context, qy_value name, char delimiter, char escape, qy_csv **ret_file,
+                          sluice_error *err);
     /* A list of strings and nulls that is valid until the next call; null at the end. */
     sluice_status (*next)(qy_csv *file, qy_context *cx, qy_value *ret_fields);
     void (*close)(qy_csv *file); /* NULL allowed */

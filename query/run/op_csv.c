@@ -47,7 +47,8 @@ static sluice_status open_file(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     PF_TRY(qy_eval(run, op->clause->items.items[0].expr, &load->name));
     if (load->name.kind != QY_STRING)
         return qy_fail_kind(run, "the name of a file", load->name);
-    PF_TRY(load->reader->open(load->reader->context, load->name, op->clause->delimiter, op->clause->escape, &load->file, run->cx.err));
+    PF_TRY(load->reader->open(load->reader->context, load->name, op->clause->delimiter, op->clause->escape, &load->file,
+                              run->cx.err));
     if (!op->clause->has_header)
         return SLUICE_OK;
     PF_TRY(load->reader->next(load->file, &run->cx, &names));

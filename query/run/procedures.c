@@ -148,7 +148,9 @@ static const qy_procedure procedures[] = {
 const qy_procedure *qy_procedure_at(size_t index)
 {
     const size_t count = sizeof procedures / sizeof *procedures;
-    static const qy_procedure *const tables[] = {qy_server_procedures, qy_algorithms, qy_apoc_controls, qy_apoc_statements, qy_apoc_writers, qy_apoc_refactorings, qy_apoc_paths, qy_apoc_schemas};
+    static const qy_procedure *const tables[] = {qy_server_procedures, qy_algorithms,   qy_apoc_controls,
+                                                 qy_apoc_statements,   qy_apoc_writers, qy_apoc_refactorings,
+                                                 qy_apoc_paths,        qy_apoc_schemas};
     if (index < count)
         return &procedures[index];
     index -= count;

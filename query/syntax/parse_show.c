@@ -188,7 +188,8 @@ static sluice_status parse_listing(qy_parser *p, qy_clause *call, const char **r
     }
     p->token += qy_is_name(p->token);
     return QY_HINT(p, refuse(p, call->at),
-                   "SHOW lists INDEXES, CONSTRAINTS, PROCEDURES, FUNCTIONS, DATABASES and CURRENT USER; see also CALL db.labels()");
+                   "SHOW lists INDEXES, CONSTRAINTS, PROCEDURES, FUNCTIONS, DATABASES and CURRENT USER; see also CALL "
+                   "db.labels()");
 }
 
 static sluice_status add_column(qy_parser *p, qy_clause *clause, uint32_t symbol)
