@@ -31,12 +31,12 @@ static const struct {
              {"hour_minute", "HH:mm"},
              {"hour_minute_second", "HH:mm:ss"},
              {"basic_iso_date", "yyyyMMdd[XX]"},
-             {"iso_date", "yyyy-MM-dd[XXX]"},
+             {"iso_date", "yyyy-MM-dd[XXXXX]"},
              {"iso_local_date", "yyyy-MM-dd"},
-             {"iso_time", "HH:mm:ssf[XXX]"},
+             {"iso_time", "HH:mm:ssf[XXXXX]"},
              {"iso_local_time", "HH:mm:ssf"},
              {"iso_local_date_time", "yyyy-MM-dd'T'HH:mm:ssf"},
-             {"iso_offset_date_time", "yyyy-MM-dd'T'HH:mm:ssfXXX"}};
+             {"iso_offset_date_time", "yyyy-MM-dd'T'HH:mm:ssfXXXXX"}};
 
 /* ---- fields ---- */
 
@@ -157,7 +157,12 @@ static sluice_status next_token(scanner *s)
     for (s->kind = LETTER; s->at < s->end && *s->at == *s->byte; s->at++)
         s->width++;
     const bool is_narrow = s->dialect == QY_DATE_TIME_FORMATTER && s->width > 4 && strchr("MLE", *s->byte);
-    const int most = strchr("zZXx", *s->byte) ? 3 : *s->byte == 'Q' ? 2 : *s->byte == 'S' ? DIGITS_MAX : WIDTH_MAX;
+    const bool is_iso_offset = s->dialect == QY_DATE_TIME_FORMATTER && strchr("Xx", *s->byte);
+    const int most = is_iso_offset             ? 5
+                     : strchr("zZX", *s->byte) ? 3
+                     : *s->byte == 'Q'         ? 2
+                     : *s->byte == 'S'         ? DIGITS_MAX
+                                               : WIDTH_MAX;
     return strchr(letters[s->dialect], *s->byte) && s->width <= most && !is_narrow ? SLUICE_OK : refuse_token(s);
 }
 
@@ -209,8 +214,10 @@ static int format_zone(const scanner *s, const qy_date_fields *fields, char text
         return snprintf(text, FIELD_TEXT, "Z");
     if (strchr("Xx", *s->byte) && s->width == 1 && (is_simple || minutes % 60 == 0))
         return snprintf(text, FIELD_TEXT, "%c%02d", sign, minutes / 60);
-    const bool has_colon = *s->byte == 'z' || (*s->byte != 'Z' && s->width == 3);
-    return snprintf(text, FIELD_TEXT, "%c%02d%s%02d", sign, minutes / 60, has_colon ? ":" : "", minutes % 60);
+    const char *colon = *s->byte == 'z' || (*s->byte != 'Z' && s->width % 2 && s->width > 1) ? ":" : "";
+    const int length = snprintf(text, FIELD_TEXT, "%c%02d%s%02d", sign, minutes / 60, colon, minutes % 60);
+    const int seconds = s->width > 3 ? (int)(llabs(fields->of['X']) % 60) : 0;
+    return length + (seconds ? snprintf(text + length, FIELD_TEXT - (size_t)length, "%s%02d", colon, seconds) : 0);
 }
 
 static int format_field(const scanner *s, const qy_date_fields *fields, char text[FIELD_TEXT])
@@ -258,7 +265,7 @@ sluice_status qy_date_format(qy_context *cx, qy_date_dialect dialect, qy_value p
         } else {
             const int length = format_field(&s, fields, text);
             if (length < 0)
-                return APOC_FAIL(cx, field_of(&s) == 'X' ? "z can name only UTC; use XXX for the offset"
+                return APOC_FAIL(cx, field_of(&s) == 'X' ? "z can name only UTC; use Z for the offset"
                                                          : "a pattern can show only the years 1 to 9999");
             PF_TRY(qy_string_copy(cx, text, (size_t)length, &part));
             PF_TRY(QY_PUSH(cx, &parts, part));

@@ -87,7 +87,7 @@ class Terminal(Case):
         self.type("MATCH (p:Pl\t", "anet$")
         self.type(") RETURN p.m\t", "ass$")
         self.assertRegex(self.type(";\n"), r"p.mass\n +5\n")
-        self.type(":h\t", "elp$")
+        self.type(":he\t", "lp$")
         self.assertIn(":param NAME=VALUE", self.type("\n"))
         self.leave()
 
