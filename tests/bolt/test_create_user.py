@@ -1,4 +1,4 @@
-"""CREATE USER succeeds with a warning, grants nothing, and leaves its password nowhere. It fails for the caller's user."""
+"""CREATE USER grants nothing, and leaves its password nowhere. It warns, or fails for the caller's own user."""
 
 from pathlib import Path
 
