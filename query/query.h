@@ -118,7 +118,7 @@ sluice_status qy_analysis(qy_run *run, qy_value *ret_lines);
 void qy_finish(qy_run *run);
 
 /* Runs a statement to its end inside the one that `cx` belongs to, with that one's graph, clock and limits, and sets `rows`
- * to a list of lists in cx->arena. The text must be the product's own: its access and its nesting are not checked. */
+ * to a list of lists in cx->arena. Its access and its nesting are not checked; query/apoc/apoc_statements.c does that for a user's text. */
 sluice_status qy_run_nested(qy_context *cx, qy_value text, qy_value parameters, qy_value *rows);
 
 /* For a shell or a script: the length of the first statement with its semicolon, or 0 if the text has no semicolon
