@@ -373,12 +373,19 @@ sluice_status qy_analysis(qy_run *run, qy_value *ret_lines)
     return run->ast->profile && !run->ast->explain ? qy_explain(run, ret_lines) : SLUICE_OK;
 }
 
-const char *const *qy_warnings(qy_run *run, size_t *count)
+/* NULL without memory. */
+static const char *describe_unknown(const qy_mention *mention, pf_arena *arena)
 {
     static const char *const kinds[] = {[QY_NAME_LABEL] = "label",
                                         [QY_NAME_TYPE] = "relationship type",
                                         [QY_NAME_PROPERTY] = "property",
                                         [QY_NAME_CONSTRAINT] = "constraint"};
+    return pf_arena_format(arena, "the graph has no %s `%.*s`", kinds[mention->kind], (int)mention->name->length,
+                           mention->name->text);
+}
+
+const char *const *qy_warnings(qy_run *run, size_t *count)
+{
     const qy_mention *reported[MAX_WARNINGS];
     const char **warnings = NULL;
     *count = 0;
@@ -389,8 +396,7 @@ const char *const *qy_warnings(qy_run *run, size_t *count)
         if (skip)
             continue;
         warnings = warnings ? warnings : pf_arena_alloc(&run->arena, MAX_WARNINGS, sizeof *warnings);
-        const char *text = pf_arena_format(&run->arena, "the graph has no %s `%.*s`", kinds[mention->kind],
-                                           (int)mention->name->length, mention->name->text);
+        const char *text = describe_unknown(mention, &run->arena);
         if (!warnings || !text)
             break;
         reported[*count] = mention;
@@ -484,12 +490,37 @@ static sluice_status run_nested(qy_context *cx, qy_statement *statement, qy_valu
     return status;
 }
 
+static sluice_status prepare_nested(qy_context *cx, qy_value text, qy_statement **ret_statement)
+{
+    if (!cx->statements)
+        PF_TRY(qy_cache_create(NULL, 0, &cx->statements, cx->err));
+    return qy_prepare(cx->statements, text.text, text.length, ret_statement, cx->err);
+}
+
+static sluice_status check_nested(qy_context *cx, const qy_ast *ast, pf_arena *arena, const char **ret_warning)
+{
+    if (ast->access != QY_READS)
+        return qy_fail(cx->err, QY_SYNTAX_ERROR, "InvalidClauseComposition", "it must not write");
+    QY_EACH (mention, ast->mentions)
+        if (!qy_graph_knows(cx->graph, mention->kind, mention->name))
+            return (*ret_warning = describe_unknown(mention, arena)) ? SLUICE_OK : pf_fail_memory(cx->err);
+    return SLUICE_OK;
+}
+
+sluice_status qy_check_nested(qy_context *cx, qy_value text, pf_arena *arena, const char **ret_warning)
+{
+    qy_statement *statement;
+    *ret_warning = NULL;
+    PF_TRY(prepare_nested(cx, text, &statement));
+    const sluice_status status = check_nested(cx, &statement->ast, arena, ret_warning);
+    qy_release(statement);
+    return status;
+}
+
 sluice_status qy_run_nested(qy_context *cx, qy_value text, qy_value parameters, qy_value *rows)
 {
     qy_statement *statement;
-    if (!cx->statements)
-        PF_TRY(qy_cache_create(NULL, 0, &cx->statements, cx->err));
-    PF_TRY(qy_prepare(cx->statements, text.text, text.length, &statement, cx->err));
+    PF_TRY(prepare_nested(cx, text, &statement));
     const sluice_status status = run_nested(cx, statement, parameters, rows);
     qy_release(statement);
     return status;

@@ -120,6 +120,9 @@ void qy_finish(qy_run *run);
 /* Runs a statement to its end inside the one that `cx` belongs to, with that one's graph, clock and limits, and sets `rows`
  * to a list of lists in cx->arena. Its access and its nesting are not checked; query/apoc/apoc_statements.c does that for a user's text. */
 sluice_status qy_run_nested(qy_context *cx, qy_value text, qy_value parameters, qy_value *rows);
+/* Before qy_run_nested of a text that includes the user's: compiles it, and fails with a SyntaxError if it writes. The caller
+ * must still bound the nesting. Sets *ret_warning to the first of qy_warnings, in `arena`, or to NULL. */
+sluice_status qy_check_nested(qy_context *cx, qy_value text, pf_arena *arena, const char **ret_warning);
 
 /* For a shell or a script: the length of the first statement with its semicolon, or 0 if the text has no semicolon
  * outside of strings, quoted names and comments. */

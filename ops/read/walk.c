@@ -187,11 +187,15 @@ static const st_type_def *types_of(const op_walk *walk)
     return st_snapshot_view(walk->snapshot)->schema->types;
 }
 
-static sluice_status accepts_ref(void *context, qy_ref edge, bool *ret_accepts, sluice_error *err)
+static sluice_status test_edges(void *context, const qy_ref *edges, size_t count, bool *passes, sluice_error *err)
 {
     const op_walk *walk = context;
-    *ret_accepts = walk->follows[edge.table];
-    return *ret_accepts ? accepts(context, &types_of(walk)[edge.table], edge.id, ret_accepts, err) : SLUICE_OK;
+    for (size_t i = 0; i < count; i++) {
+        passes[i] = passes[i] && walk->follows[edges[i].table];
+        if (passes[i])
+            PF_TRY(accepts(context, &types_of(walk)[edges[i].table], edges[i].id, &passes[i], err));
+    }
+    return SLUICE_OK;
 }
 
 typedef struct poller {
@@ -239,18 +243,20 @@ static sluice_status read_key(const op_walk *walk, qy_value node, st_endpoint_ke
 
 static sluice_status report_cheapest(op_walk *walk, const st_traversal *how, qy_subgraph *sub, sluice_error *err)
 {
-    qy_path_request request = {.accepts = walk->follows ? accepts_ref : NULL, .context = walk};
+    qy_ref ends[2];
     qy_value path;
     double *costs = NULL;
     for (uint32_t i = 0; i < 2; i++) {
         const st_node_key *key = i == 0 ? &walk->start.key : &walk->goal.key;
         uint64_t place = 0;
         PF_TRY(op_walk_locate(walk, key, &place, err));
-        PF_TRY(qy_stored_ref(sub->graph, (uint32_t)(key->type - types_of(walk)), place, &request.ends[i], err));
+        PF_TRY(qy_stored_ref(sub->graph, (uint32_t)(key->type - types_of(walk)), place, &ends[i], err));
     }
-    if (walk->follows)
+    if (walk->follows) {
         PF_TRY(name_types(walk, sub));
-    PF_TRY(qy_cheapest_path(sub, &request, sub->work, &path, &costs));
+        sub->relationship_filter = (qy_row_filter){test_edges, walk};
+    }
+    PF_TRY(qy_cheapest_path(sub, ends, sub->work, &path, &costs));
     for (uint32_t i = 0; i < path.length; i += 2) {
         st_hop hop = {.depth = i / 2};
         st_endpoint_key keys[2];

@@ -5,12 +5,15 @@
  * Invariants:
  *   1. A link increases the distance, even if its weight is lost in rounding. So shortest paths form no cycle.
  *   2. A count of paths has an exponent of its own, and cannot overflow. A double does on a grid of 520 by 520 nodes.
+ *   3. The count of a node is the sum over the links that is_shortest accepts, which the backward pass follows too. The search
+ *      itself counts only exact ties. If it has met lengths that differ by rounding, as 0.1 + 0.2 and 0.3 do, it counts again.
  */
 #include "query/algo/kernels_impl.h"
 
 #include <math.h>
 
-#define AHEAD 4 /* nodes */
+#define AHEAD    4     /* nodes */
+#define ROUNDING 1e-12 /* lengths that differ by this share are equal; it covers the error of 9,000 additions */
 
 typedef struct visit {
     double paths; /* times 2^exponent. After the backward pass has left the node: (1 + its dependency) / paths */
@@ -25,6 +28,7 @@ typedef struct search {
     uint32_t *order, reached; /* by distance */
     double *distances;        /* only with weights, like the heap */
     uint32_t *heap, waiting;  /* from index 1 */
+    double slack;             /* 1 + the share by which equal lengths may differ */
 } search;
 
 /* Keeps the lightest of parallel links. */
@@ -70,6 +74,28 @@ static double distance_over(const search *s, uint32_t v, uint32_t link)
     return sum > s->distances[v] ? sum : nextafter(sum, INFINITY);
 }
 
+/* Is the link from a reached node the last of a shortest path? */
+static inline bool is_shortest(const search *s, uint32_t v, uint32_t link)
+{
+    const double least = s->distances[s->links.far[link]];
+    return least > s->distances[v] && distance_over(s, v, link) <= least * s->slack;
+}
+
+/* Sums of integers are exact up to 2^53, so every difference between them is real. */
+static sluice_status choose_slack(search *s)
+{
+    const qy_csr *links = &s->k.net->out;
+    double total = 0;
+    bool are_integers = true;
+    for (uint32_t i = 0; are_integers && i < links->starts[s->k.net->nodes]; i++) {
+        PF_TRY(qy_kernel_step(&s->k, 0));
+        are_integers = links->weights[i] == floor(links->weights[i]);
+        total += links->weights[i];
+    }
+    s->slack = are_integers && total <= 0x1p53 ? 1 : 1 + ROUNDING;
+    return SLUICE_OK;
+}
+
 static void put(search *s, uint32_t at, uint32_t v)
 {
     s->heap[at] = v;
@@ -95,9 +121,28 @@ static uint32_t take_nearest(search *s)
     return nearest;
 }
 
+static sluice_status count_paths_again(search *s)
+{
+    const qy_links g = s->links;
+    for (uint32_t at = 1; at < s->reached; at++) {
+        s->visits[s->order[at]].paths = 0;
+        s->visits[s->order[at]].exponent = 0;
+    }
+    for (uint32_t at = 0; at < s->reached; at++) {
+        const uint32_t v = s->order[at];
+        PF_ASSERT(s->visits[v].paths > 0);
+        PF_TRY(qy_kernel_step(&s->k, g.starts[v + 1] - g.starts[v]));
+        for (uint32_t i = g.starts[v]; i < g.starts[v + 1]; i++)
+            if (is_shortest(s, v, i))
+                add_paths(&s->visits[g.far[i]], s->visits[v]);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status search_by_weight(search *s, uint32_t source)
 {
     const qy_links g = s->links;
+    bool has_near_tie = false;
     s->distances[source] = 0;
     put(s, ++s->waiting, source);
     while (s->waiting) {
@@ -106,6 +151,8 @@ static sluice_status search_by_weight(search *s, uint32_t source)
         for (uint32_t i = g.starts[v]; i < g.starts[v + 1]; i++) {
             const uint32_t w = g.far[i], at = s->visits[w].position;
             const double distance = distance_over(s, v, i);
+            has_near_tie |= at && distance != s->distances[w] && distance <= s->distances[w] * s->slack &&
+                            s->distances[w] <= distance * s->slack;
             if (!at || distance < s->distances[w]) {
                 s->distances[w] = distance;
                 s->visits[w] = s->visits[v];
@@ -115,7 +162,7 @@ static sluice_status search_by_weight(search *s, uint32_t source)
             }
         }
     }
-    return SLUICE_OK;
+    return has_near_tie ? count_paths_again(s) : SLUICE_OK;
 }
 
 /* Returns a node of the order, and prefetches for those that follow it at multiples of `ahead`. */
@@ -164,7 +211,7 @@ static sluice_status add_dependencies(search *s, double factor, double *scores)
         double sum = 0;
         for (uint32_t i = g.starts[v]; i < g.starts[v + 1]; i++) {
             const visit *far = &s->visits[g.far[i]];
-            if (g.weights ? s->distances[g.far[i]] == distance_over(s, v, i) : far->position > own->position)
+            if (g.weights ? is_shortest(s, v, i) : far->position > own->position)
                 sum += scaled(far->paths, own->exponent - far->exponent);
         }
         scores[v] += factor * own->paths * sum;
@@ -185,6 +232,8 @@ sluice_status qy_betweenness(const qy_network *net, uint64_t samples, uint64_t s
     PF_TRY(QY_KERNEL_NEW(&s.k, s.distances, s.links.weights ? nodes : 0));
     PF_TRY(QY_KERNEL_NEW(&s.k, s.heap, s.links.weights ? nodes + 1 : 0));
     PF_TRY(merge_links(&s));
+    if (s.links.weights)
+        PF_TRY(choose_slack(&s));
     for (uint32_t v = 0; v < nodes; v++)
         scores[v] = 0;
     for (uint32_t v = 0, wanted = sources; wanted; v++) {

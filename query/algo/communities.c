@@ -252,7 +252,7 @@ static sluice_status prepare(leiden *l)
     return SLUICE_OK;
 }
 
-sluice_status qy_communities(const qy_network *net, double resolution, uint64_t seed, uint32_t *groups)
+sluice_status qy_communities(const qy_network *net, double resolution, uint64_t rounds, uint64_t seed, uint32_t *groups)
 {
     leiden l = {.k = {.net = net, .random = seed}};
     PF_TRY(prepare(&l));
@@ -263,7 +263,7 @@ sluice_status qy_communities(const qy_network *net, double resolution, uint64_t 
     l.penalty = resolution / l.total;
     const uint32_t affordable = EFFORT / (net->nodes + l.levels->links.starts[net->nodes]);
     double best = -INFINITY, previous = -INFINITY;
-    for (uint32_t round = 0; round < ROUNDS_MIN + affordable && round < ROUNDS_MAX; round++) {
+    for (uint32_t round = 0; round < ROUNDS_MIN + affordable && round < ROUNDS_MAX && round < rounds; round++) {
         double modularity;
         PF_TRY(run_round(&l, previous == -INFINITY, &modularity));
         previous = modularity > previous + STABLE ? modularity : -INFINITY;

@@ -41,7 +41,8 @@ typedef struct qy_page_rank_options {
 sluice_status qy_page_rank(const qy_network *net, const qy_page_rank_options *options, double *scores,
                            bool *ret_converged);
 
-/* Needs `out`, and `in` if undirected. Weights are lengths, and must be positive. A path is a sequence of nodes, so
+/* Needs `out`, and `in` if undirected. Weights are lengths, and must be positive except on loops. Lengths that differ
+ * only by rounding are equal. A path is a sequence of nodes, so
  * parallel edges count once and loops never. Scores are not normalized, and an undirected pair counts once. With
  * 0 < samples < nodes, only so many random nodes are sources, and the scores are scaled by nodes / samples. */
 sluice_status qy_betweenness(const qy_network *net, uint64_t samples, uint64_t seed, double *scores);
@@ -52,7 +53,9 @@ sluice_status qy_components(const qy_network *net, uint32_t *groups);
 sluice_status qy_strong_components(const qy_network *net, uint32_t *groups);
 
 /* Needs `out` and `in`. Ignores directions. Finds connected groups of high modularity at a resolution that is finite and
- * not negative. Parallel edges add their weights, and a loop adds twice to a degree. */
-sluice_status qy_communities(const qy_network *net, double resolution, uint64_t seed, uint32_t *groups);
+ * not negative. Parallel edges add their weights, and a loop adds twice to a degree. It makes at most `rounds` rounds, and
+ * fewer on a large graph. */
+sluice_status qy_communities(const qy_network *net, double resolution, uint64_t rounds, uint64_t seed,
+                             uint32_t *groups);
 
 #endif

@@ -17,7 +17,7 @@ sluice_status qy_stored_ref(qy_graph *graph, uint32_t type, uint64_t place, qy_r
     return qy_table_open(graph, table, err);
 }
 
-sluice_status qy_subgraph_has(const qy_subgraph *sub, qy_ref node, bool *ret_has)
+static sluice_status has_label(const qy_subgraph *sub, qy_ref node, bool *ret_has)
 {
     const qy_table *table = qy_table_of(sub->graph, node);
     const bool live = !qy_row_is_deleted(table, node.id);
@@ -27,6 +27,22 @@ sluice_status qy_subgraph_has(const qy_subgraph *sub, qy_ref node, bool *ret_has
         if (qy_table_may_match(table, &label))
             PF_TRY(qy_row_matches(sub->graph, node, &label, ret_has, sub->err));
     }
+    return SLUICE_OK;
+}
+
+sluice_status qy_subgraph_has(const qy_subgraph *sub, const qy_ref *nodes, size_t count, bool *has)
+{
+    const qy_row_filter *filter = &sub->node_filter;
+    for (size_t i = 0; i < count; i++)
+        PF_TRY(has_label(sub, nodes[i], &has[i]));
+    return filter->test ? filter->test(filter->context, nodes, count, has, sub->err) : SLUICE_OK;
+}
+
+static sluice_status is_loop(const qy_subgraph *sub, qy_ref relationship, bool *ret_is_loop)
+{
+    qy_ref from, to;
+    PF_TRY(qy_graph_endpoints(sub->graph, relationship, &from, &to, sub->err));
+    *ret_is_loop = from.id == to.id && from.table == to.table;
     return SLUICE_OK;
 }
 
@@ -47,7 +63,10 @@ sluice_status qy_subgraph_weights(qy_subgraph *sub, const qy_ref *relationships,
     PF_TRY(qy_graph_gather(&cx, (qy_vector){subjects, SIZE_MAX}, (qy_rows){numbers, count}, &sub->weight, values));
     for (size_t i = 0; i < count; i++) {
         const double weight = qy_has_kind(values[i], QY_NUMBERS) ? qy_real(values[i]) : -1;
-        weights[i] = isfinite(weight) && (sub->positive ? weight > 0 : weight >= 0) ? weight : (double)NAN;
+        bool is_valid = isfinite(weight) && weight >= 0;
+        if (weight == 0 && sub->positive)
+            PF_TRY(is_loop(sub, relationships[i], &is_valid));
+        weights[i] = is_valid ? weight : (double)NAN;
     }
     return SLUICE_OK;
 }
@@ -106,7 +125,8 @@ sluice_status qy_fail_weight(qy_subgraph *sub, qy_ref relationship)
             pf_hint(sub->err, "did you mean %s?", meant);
         else
             pf_hint(sub->err, "set it to a finite number %s, or choose other relationships with %s",
-                    sub->positive ? "above 0" : "of 0 or more", sub->graph->caller.cx ? "`types`" : "--edge");
+                    sub->positive ? "above 0" : "of 0 or more",
+                    sub->graph->caller.cx ? "`types` or `relationshipFilter`" : "--edge");
     }
     pf_buffer_free(&text);
     return status;

@@ -1,5 +1,6 @@
 /*
  * A subgraph: the nodes with one of some labels, and the relationships of some types between them, for algorithms.
+ * Filters may narrow both.
  * The invariants of graph.h hold, and no result depends on a cache.
  *
  *   subgraph.c         members and weights
@@ -14,12 +15,20 @@
 
 #define QY_WEIGHT_ROWS 256
 
+/* `test` clears passes[i] for each of at most ST_WATCH_ROWS live rows that is no member. It ignores the rows whose flag is
+ * clear already. It may read the graph, and so discard a topology. Without `test`, every row passes. */
+typedef struct qy_row_filter {
+    sluice_status (*test)(void *context, const qy_ref *rows, size_t count, bool *passes, sluice_error *err);
+    void *context;
+} qy_row_filter;
+
 typedef struct qy_subgraph {
     qy_graph *graph;
     qy_names labels, types; /* none: all */
+    qy_row_filter node_filter, relationship_filter;
     st_direction direction;
     qy_name weight; /* without a text, every weight is 1 */
-    bool positive;  /* a weight of 0 is invalid too */
+    bool positive;  /* a weight of 0 is invalid too, except on a loop */
     pf_arena *work; /* the caller releases it */
     sluice_error *err;
 } qy_subgraph;
@@ -28,7 +37,8 @@ typedef struct qy_subgraph {
 
 /* For callers outside a statement, which know a type's index in the snapshot's schema and a live row's place. */
 sluice_status qy_stored_ref(qy_graph *graph, uint32_t type, uint64_t place, qy_ref *ret_row, sluice_error *err);
-sluice_status qy_subgraph_has(const qy_subgraph *sub, qy_ref node, bool *ret_has);
+/* Which of at most ST_WATCH_ROWS nodes are members? */
+sluice_status qy_subgraph_has(const qy_subgraph *sub, const qy_ref *nodes, size_t count, bool *has);
 /* Of at most QY_WEIGHT_ROWS relationships. An invalid weight becomes NaN. */
 sluice_status qy_subgraph_weights(qy_subgraph *sub, const qy_ref *relationships, size_t count, double *weights);
 /* The error for such a weight. */
@@ -56,14 +66,8 @@ sluice_status qy_subgraph_network(qy_subgraph *sub, const qy_numbering *nodes, b
 
 /* ---- subgraph_path.c ---- */
 
-typedef struct qy_path_request {
-    qy_ref ends[2];
-    /* Optional: chooses among the subgraph's relationships. */
-    sluice_status (*accepts)(void *context, qy_ref relationship, bool *ret_accepts, sluice_error *err);
-    void *context;
-} qy_path_request;
 /* The path is null if there is none. It and the cost up to each of its nodes are in `arena`. */
-sluice_status qy_cheapest_path(qy_subgraph *sub, const qy_path_request *request, pf_arena *arena, qy_value *ret_path,
+sluice_status qy_cheapest_path(qy_subgraph *sub, const qy_ref ends[2], pf_arena *arena, qy_value *ret_path,
                                double **ret_costs);
 
 #endif

@@ -41,6 +41,7 @@ typedef struct part {
     bool filtered;            /* the base may have other non-members than its dead edges */
     const uint64_t *dropped;  /* a bit for each row of the base; NULL: none */
     double *weights;          /* by row of the base */
+    uint64_t *selected; /* a bit for each row that has one of the types and passes the filter; NULL without a filter */
     PF_ARRAY(loose_edge) loose;
 } part;
 
@@ -103,19 +104,20 @@ static sluice_status number_nodes(qy_subgraph *sub, qy_table *table, pf_arena *a
                                   qy_numbering *nodes)
 {
     numbered_table *own = &nodes->tables_[table->index];
-    const bool tests = qy_tests_rows(table, &sub->labels);
+    const bool tests = qy_tests_rows(table, &sub->labels) || sub->node_filter.test;
+    bool has[ST_WATCH_ROWS];
     qy_node_range *range = NULL;
     qy_scan scan = {0};
     own->partial = table->has_deleted;
     PF_TRY(TAKE(sub, own->numbers, own->firsts[own->fragments + 1]));
     memset(own->numbers, 0xff, own->firsts[own->fragments + 1] * sizeof *own->numbers);
-    for (bool done = false, has = true; !done; rows->count = 0) {
+    for (bool done = false; !done; rows->count = 0) {
         PF_TRY(qy_table_next_rows(sub->graph, table, &scan, ST_WATCH_ROWS, rows, &done, sub->err));
+        if (tests)
+            PF_TRY(qy_subgraph_has(sub, rows->items, rows->count, has));
         for (size_t i = 0; i < rows->count; i++) {
             const uint64_t id = rows->items[i].id;
-            if (tests)
-                PF_TRY(qy_subgraph_has(sub, rows->items[i], &has));
-            if (!has) {
+            if (tests && !has[i]) {
                 own->partial = true;
                 continue;
             }
@@ -234,14 +236,55 @@ static sluice_status add_loose(const builder *b, part *p, qy_ref row, double wei
     return SLUICE_OK;
 }
 
-/* The rows of the base are read only for their weights, their types or pending deletions. */
+/* This is a pass of its own, because the filter may discard a topology whose arrays read_rows holds. It sees only the
+ * relationships between members, so whether it fails does not depend on the tables. */
+static sluice_status select_rows(builder *b, part *p)
+{
+    qy_subgraph *sub = b->sub;
+    const qy_row_filter *filter = &sub->relationship_filter;
+    const bool tests_ends = end_nodes(b, p->table, 0)->partial || end_nodes(b, p->table, 1)->partial;
+    bool passes[ST_WATCH_ROWS];
+    qy_scan scan = {0};
+    PF_TRY(PF_ARENA_NEW(sub->work, p->selected, p->rows.firsts[p->rows.fragments + 1] / 64 + 1, sub->err));
+    for (bool done = false; !done; b->rows.count = 0) {
+        PF_TRY(qy_table_next_rows(sub->graph, p->table, &scan, ST_WATCH_ROWS, &b->rows, &done, sub->err));
+        PF_TRY(qy_spend(sub->graph, 1 + b->rows.count, sub->err));
+        PF_TRY(qy_keep_matching(sub->graph, p->table, &sub->types, &b->rows, 0, sub->err));
+        for (size_t i = 0; i < b->rows.count; i++) {
+            qy_ref from = {0}, to = {0};
+            if (tests_ends)
+                PF_TRY(qy_graph_endpoints(sub->graph, b->rows.items[i], &from, &to, sub->err));
+            passes[i] = !tests_ends ||
+                        (qy_node_number(b->nodes, from) != QY_ABSENT && qy_node_number(b->nodes, to) != QY_ABSENT);
+        }
+        PF_TRY(filter->test(filter->context, b->rows.items, b->rows.count, passes, sub->err));
+        for (size_t i = 0; i < b->rows.count; i++) {
+            const uint32_t row = row_number(&p->rows, b->rows.items[i].id);
+            p->selected[row / 64] |= (uint64_t)passes[i] << row % 64;
+        }
+    }
+    return SLUICE_OK;
+}
+
+static void keep_selected(const part *p, qy_refs *rows)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < rows->count; i++) {
+        const uint32_t row = row_number(&p->rows, rows->items[i].id);
+        rows->items[kept] = rows->items[i];
+        kept += p->selected[row / 64] >> row % 64 & 1;
+    }
+    rows->count = kept;
+}
+
+/* The rows of the base are read only for their weights, their types, a filter or pending deletions. */
 static sluice_status read_rows(builder *b, part *p)
 {
     qy_subgraph *sub = b->sub;
     double weights[QY_WEIGHT_ROWS];
     uint64_t *dropped = NULL;
     qy_scan scan = {0};
-    if (p->table->has_deleted || qy_tests_rows(p->table, &sub->types)) {
+    if (p->table->has_deleted || p->selected || qy_tests_rows(p->table, &sub->types)) {
         PF_TRY(TAKE(sub, dropped, p->base.rows / 64 + 1));
         p->dropped = memset(dropped, 0xff, (p->base.rows / 64 + 1) * sizeof *dropped);
     }
@@ -254,7 +297,10 @@ static sluice_status read_rows(builder *b, part *p)
     for (bool done = false; !done; b->rows.count = 0) {
         PF_TRY(qy_table_next_rows(sub->graph, p->table, &scan, QY_WEIGHT_ROWS, &b->rows, &done, sub->err));
         PF_TRY(qy_spend(sub->graph, 1 + b->rows.count, sub->err));
-        PF_TRY(qy_keep_matching(sub->graph, p->table, &sub->types, &b->rows, 0, sub->err));
+        if (p->selected)
+            keep_selected(p, &b->rows);
+        else
+            PF_TRY(qy_keep_matching(sub->graph, p->table, &sub->types, &b->rows, 0, sub->err));
         PF_TRY(qy_subgraph_weights(sub, b->rows.items, b->rows.count, weights));
         for (size_t i = 0; i < b->rows.count; i++) {
             const uint32_t row = row_number(&p->rows, b->rows.items[i].id);
@@ -282,6 +328,8 @@ static sluice_status read_parts(builder *b)
         PF_TRY(number_rows(sub, table, &p.rows, &total));
         if (table->rows > 0)
             PF_TRY(qy_links_expect(sub->graph, table, 2 * table->rows, sub->err));
+        if (sub->relationship_filter.test)
+            PF_TRY(select_rows(b, &p));
         PF_TRY(PF_ARENA_RESERVE(sub->work, &b->parts, 1, sub->err));
         b->parts.items[b->parts.count] = p;
         b->parts.count += table->rows + table->pending.count > 0;

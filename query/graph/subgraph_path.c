@@ -35,7 +35,7 @@ typedef struct frontier {
 
 typedef struct search {
     qy_subgraph *sub;
-    const qy_path_request *request;
+    const qy_ref *ends;
     frontier sides[2];
     visits visits;
     qy_set settled; /* numbered like `visits` */
@@ -118,9 +118,10 @@ static sluice_status advance(search *s, frontier *side)
     qy_subgraph *sub = s->sub;
     qy_ref relationships[QY_WEIGHT_ROWS], nodes[QY_WEIGHT_ROWS];
     double weights[QY_WEIGHT_ROWS];
+    bool follows[QY_WEIGHT_ROWS];
+    const qy_row_filter *filter = &sub->relationship_filter;
     size_t count = 0, read = 0;
     while (read < QY_WEIGHT_ROWS && (side->next < side->hops.count || !side->cursor.done)) {
-        bool follows = false;
         if (side->next == side->hops.count) {
             side->next = side->hops.count = 0;
             PF_TRY(qy_graph_expand_next(sub->graph, qy_ref_of(node_of(&s->visits.items[side->current])), &side->step,
@@ -128,13 +129,16 @@ static sluice_status advance(search *s, frontier *side)
             PF_TRY(qy_spend(sub->graph, 1, sub->err));
             continue;
         }
-        relationships[count] = side->hops.items[side->next].relationship;
-        nodes[count] = side->hops.items[side->next++].node;
-        PF_TRY(qy_subgraph_has(sub, nodes[count], &follows));
-        if (follows && s->request->accepts)
-            PF_TRY(s->request->accepts(s->request->context, relationships[count], &follows, sub->err));
-        count += follows;
-        read++;
+        relationships[read] = side->hops.items[side->next].relationship;
+        nodes[read++] = side->hops.items[side->next++].node;
+    }
+    PF_TRY(qy_subgraph_has(sub, nodes, read, follows));
+    if (filter->test)
+        PF_TRY(filter->test(filter->context, relationships, read, follows, sub->err));
+    for (size_t i = 0; i < read; i++) {
+        relationships[count] = relationships[i];
+        nodes[count] = nodes[i];
+        count += follows[i];
     }
     PF_TRY(qy_subgraph_weights(sub, relationships, count, weights));
     for (size_t i = 0; i < count; i++)
@@ -174,7 +178,7 @@ static bool may_improve(const search *s)
 
 static sluice_status explore(search *s)
 {
-    const qy_ref *ends = s->request->ends;
+    const qy_ref *ends = s->ends;
     for (uint32_t side = 0; side < 2; side++)
         PF_TRY(settle(s, (visit){.node = ends[side].id, .node_table = ends[side].table, .side = side & 1}));
     while (may_improve(s)) {
@@ -220,24 +224,23 @@ static sluice_status add_costs(qy_subgraph *sub, qy_value path, double *costs)
     return SLUICE_OK;
 }
 
-sluice_status qy_cheapest_path(qy_subgraph *sub, const qy_path_request *request, pf_arena *arena, qy_value *ret_path,
+sluice_status qy_cheapest_path(qy_subgraph *sub, const qy_ref ends[2], pf_arena *arena, qy_value *ret_path,
                                double **ret_costs)
 {
     const st_direction back = sub->direction == ST_BOTH ? ST_BOTH : sub->direction == ST_IN ? ST_OUT : ST_IN;
     search s = {
-        sub, request,
+        sub, ends,
         .sides = {{.step = {sub->types, .direction = sub->direction}}, {.step = {sub->types, .direction = back}}},
         .settled = {sub->work, .width = 1, .graph = sub->graph}};
     bool has[2] = {false, false};
     *ret_path = qy_null();
-    for (uint32_t side = 0; side < 2; side++)
-        PF_TRY(qy_subgraph_has(sub, request->ends[side], &has[side]));
+    PF_TRY(qy_subgraph_has(sub, ends, 2, has));
     if (!has[0] || !has[1])
         return SLUICE_OK;
-    if (request->ends[0].id == request->ends[1].id && request->ends[0].table == request->ends[1].table) {
+    if (ends[0].id == ends[1].id && ends[0].table == ends[1].table) {
         qy_value *node;
         PF_TRY(PF_ARENA_NEW(arena, node, 1, sub->err));
-        *node = qy_node(request->ends[0]);
+        *node = qy_node(ends[0]);
         *ret_path = qy_path(node, 1);
     } else {
         const sluice_status status = explore(&s);

@@ -7,6 +7,7 @@
 
 #include "query/graph/graph_impl.h"
 #include "query/graph/subgraph.h"
+#include "query/run/algorithm_filter.h"
 #include "query/run/procedure_cursor.h"
 #include "store/schema/nearest.h"
 #include <float.h>
@@ -20,6 +21,8 @@ typedef enum algorithm { PAGE_RANK, BETWEENNESS, COMPONENTS, STRONG_COMPONENTS, 
 typedef enum option {
     LABELS,
     TYPES,
+    NODE_FILTER,
+    RELATIONSHIP_FILTER,
     DIRECTION,
     WEIGHT,
     DAMPING,
@@ -49,6 +52,14 @@ static const struct {
                {"relationshipTypes", "relationshipProjection"},
                NAMES,
                .expected = "a name or a list of 1 to 128 names"},
+    [NODE_FILTER] = {"nodeFilter",
+                     {"nodeQuery", "where"},
+                     QY_IS(QY_STRING),
+                     .expected = "a condition on n, as a string"},
+    [RELATIONSHIP_FILTER] = {"relationshipFilter",
+                             {"relationshipQuery", "edgeFilter"},
+                             QY_IS(QY_STRING),
+                             .expected = "a condition on r, as a string"},
     [DIRECTION] = {"direction", {"orientation", "directed"}, QY_IS(QY_STRING), .expected = "'out', 'in' or 'both'"},
     [WEIGHT] = {"weight",
                 {"relationshipWeightProperty", "weightProperty"},
@@ -66,7 +77,7 @@ static const struct {
                     {"max_iter", "iterations"},
                     QY_IS(QY_INTEGER),
                     "a positive integer",
-                    1 << PAGE_RANK,
+                    1 << PAGE_RANK | 1 << COMMUNITIES,
                     1000,
                     1,
                     DBL_MAX},
@@ -189,6 +200,9 @@ static sluice_status read_options(const qy_procedure *self, qy_graph *graph, qy_
                                   sluice_error *err)
 {
     *call = (invocation){(algorithm)(self - qy_algorithms), .sub = {graph, .work = graph->caller.work, .err = err}};
+    if (qy_is_in_algorithm_filter(graph))
+        return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "the filter of an algorithm cannot call %s",
+                       self->name);
     for (size_t k = 0; map.kind == QY_MAP && k < map.length; k++) {
         option i = 0;
         while (i < OPTIONS &&
@@ -207,6 +221,10 @@ static sluice_status read_options(const qy_procedure *self, qy_graph *graph, qy_
     call->sub.positive = call->algorithm == BETWEENNESS;
     PF_TRY(read_names(call, LABELS, &call->sub.labels));
     PF_TRY(read_names(call, TYPES, &call->sub.types));
+    PF_TRY(qy_compile_algorithm_filter(&call->sub, options[NODE_FILTER].name, QY_NODE, call->given[NODE_FILTER],
+                                       &call->sub.node_filter));
+    PF_TRY(qy_compile_algorithm_filter(&call->sub, options[RELATIONSHIP_FILTER].name, QY_RELATIONSHIP,
+                                       call->given[RELATIONSHIP_FILTER], &call->sub.relationship_filter));
     return read_direction(call);
 }
 
@@ -226,7 +244,7 @@ static sluice_status read_sources(const invocation *call, const qy_numbering *no
         const uint32_t at = qy_node_number(nodes, qy_ref_of(node));
         if (at == QY_ABSENT)
             return qy_fail(call->sub.err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
-                           "item %zu of `sourceNodes` is deleted, or has none of the `labels`", i);
+                           "item %zu of `sourceNodes` is deleted, or `labels` or `nodeFilter` excludes it", i);
         shares[at] += qy_real(share);
         sum += qy_real(share);
     }
@@ -266,7 +284,7 @@ static sluice_status partition(invocation *call, const qy_numbering *nodes, uint
     call->sub.direction = ST_OUT;
     PF_TRY(qy_subgraph_network(&call->sub, nodes, true, call->algorithm == COMMUNITIES, &net));
     if (call->algorithm == COMMUNITIES)
-        return qy_communities(&net, number(call, RESOLUTION), integer(call, SEED), groups);
+        return qy_communities(&net, number(call, RESOLUTION), integer(call, ITERATIONS), integer(call, SEED), groups);
     return strong ? qy_strong_components(&net, groups) : qy_components(&net, groups);
 }
 
@@ -337,14 +355,14 @@ bool qy_yields_each_node(const qy_procedure *procedure)
 static sluice_status call_path(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                                qy_value *rows, sluice_error *err)
 {
-    const qy_path_request request = {.ends = {qy_ref_of(arguments[0]), qy_ref_of(arguments[1])}};
+    const qy_ref ends[2] = {qy_ref_of(arguments[0]), qy_ref_of(arguments[1])};
     invocation call;
     qy_value *values; /* the row's, and the row */
     double *costs = NULL;
     PF_TRY(read_options(self, graph, arguments[2], &call, err));
     PF_TRY(PF_ARENA_NEW(arena, values, 3, err));
     if (arguments[0].kind != QY_NULL && arguments[1].kind != QY_NULL)
-        PF_TRY(qy_cheapest_path(&call.sub, &request, arena, &values[0], &costs));
+        PF_TRY(qy_cheapest_path(&call.sub, ends, arena, &values[0], &costs));
     if (costs)
         values[1] = qy_float(costs[values[0].length / 2]);
     PF_TRY(qy_list(graph->caller.cx, values, 2, &values[2]));

@@ -178,6 +178,29 @@ class Algorithms(unittest.TestCase):
             results.append([self.call(name, weight="w", direction="both") for name in COLUMNS])
         self.assertEqual(results[1:], results[:-1])
 
+    def test_betweenness_does_not_depend_on_the_unit(self) -> None:
+        dice = random.Random(SEED)
+        grid = nx.convert_node_labels_to_integers(nx.grid_2d_graph(12, 12))
+        nx.set_edge_attributes(grid, {edge: dice.randint(1, 5) for edge in grid.edges}, "w")
+        exact = nx.betweenness_centrality(grid, normalized=False, weight="w")
+        for unit in (0.1, 1 / 1609.344, 1e-30, 1.1e30):
+            self.load(len(grid), [(a, b, w * unit) for a, b, w in grid.edges(data="w")])
+            self.assert_scores(self.call("betweenness", weight="w", direction="both"), exact)
+
+    def test_integer_lengths_are_compared_exactly(self) -> None:
+        self.load(4, [(0, 1, 10**14), (1, 3, 10**14), (0, 2, 10**14), (2, 3, 10**14 + 1)])
+        self.assertEqual(self.call("betweenness", weight="w"), {0: 0, 1: 1, 2: 0, 3: 0})
+
+    def test_betweenness_ignores_a_loop_of_length_zero(self) -> None:
+        self.load(3, [(0, 1, 2), (1, 1, 0), (1, 2, 2)])
+        self.assertEqual(self.call("betweenness", weight="w"), {0: 0, 1: 1, 2: 0})
+
+    def test_further_iterations_improve_communities(self) -> None:
+        ring = nx.connected_watts_strogatz_graph(300, 6, 0.3, seed=1)
+        self.load(len(ring), ring.edges(data="weight", default=1))
+        first, last = (nx.community.modularity(ring, self.communities(ring, maxIterations=most)) for most in (1, None))
+        self.assertLess(first, last)
+
     def test_a_weight_that_is_lost_in_rounding(self) -> None:
         self.load(4, [(0, 1, 1e30), (1, 2, 1), (2, 3, 1)])
         self.assertEqual(self.call("betweenness", weight="w", direction="both"), {0: 0, 1: 2, 2: 2, 3: 0})

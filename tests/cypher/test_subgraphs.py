@@ -189,7 +189,7 @@ class Rules(Case):
         for call, text in {
             "algo.pageRank({wieght: 'w'})": "no option `wieght`.*did you mean weight",
             "algo.pageRank({alpha: 0.5})": "did you mean dampingFactor",
-            "algo.components({seed: 1})": "its options are labels, types, direction, weight",
+            "algo.components({seed: 1})": "its options are labels, types, .*direction, weight",
             "algo.pageRank({dampingFactor: 1})": "less than 1",
             "algo.pageRank({tolerance: 0.0 / 0})": "finite",
             "algo.pageRank({sourceNodes: []})": "positive sum",
