@@ -5,6 +5,7 @@
 #include "query/run/run.h"
 
 #include "platform/reason.h"
+#include "query/graph/graph_impl.h"
 #include "query/graph/graph_statistics.h"
 #include "query/run/memory_report.h"
 #include "query/vector/pipeline.h"
@@ -280,6 +281,8 @@ static sluice_status record_peaks(qy_run *run)
     return SLUICE_OK;
 }
 
+static void free_run(qy_run *run);
+
 static sluice_status start_run(qy_statement *statement, qy_graph *graph, const qy_options *options, qy_run **ret_run,
                                sluice_error *err)
 {
@@ -306,7 +309,7 @@ static sluice_status start_run(qy_statement *statement, qy_graph *graph, const q
     if (status == SLUICE_OK)
         *ret_run = run;
     else
-        qy_finish(run);
+        free_run(run); /* qy_finish would remove the watch of an outer run */
     return status;
 }
 
@@ -467,13 +470,28 @@ static sluice_status collect_rows(qy_context *cx, qy_run *run, qy_value *ret)
     }
 }
 
-static sluice_status run_nested(qy_context *cx, qy_statement *statement, qy_value parameters, qy_value *rows)
+static sluice_status check_stack(qy_context *cx, const qy_plan *plan)
 {
+    if (cx->graph->supplied_depth > QY_MAX_SUPPLIED)
+        return pf_fail(cx->err, SLUICE_RESOURCE_LIMIT, "statements and filters in strings nest at most %d deep",
+                       QY_MAX_SUPPLIED);
+    if (cx->graph->calling_operators + plan->op_count > QY_MAX_OPERATORS)
+        return pf_fail(cx->err, SLUICE_RESOURCE_LIMIT,
+                       "a statement in a string and those around it need more than %d operators", QY_MAX_OPERATORS);
+    return SLUICE_OK;
+}
+
+static sluice_status run_nested(qy_context *cx, qy_statement *statement, bool is_supplied, qy_value parameters,
+                                qy_value *rows)
+{
+    const qy_caller caller = cx->graph->caller; /* a procedure in the statement replaces it */
     nested inner = {.graph = cx->graph};
     const qy_options options = {parameters,         cx->arena->limit,      .now_ns = cx->now_us * 1000,
                                 .seed = cx->random, .check = report_steps, .context = &inner};
     if (!statement->plan) /* it lives no longer than the outer run, so a replay makes the same one */
         PF_TRY(refresh_plan(statement, cx->graph, &options, cx->err));
+    if (is_supplied)
+        PF_TRY(check_stack(cx, statement->plan));
     PF_TRY(start_run(statement, cx->graph, &options, &inner.run, cx->err));
     qy_ast unlocated = statement->ast; /* an error shows the place of the call */
     unlocated.text = NULL;
@@ -484,6 +502,10 @@ static sluice_status run_nested(qy_context *cx, qy_statement *statement, qy_valu
         (void)qy_explain_memory(inner.run);
     if (status == SLUICE_OK)
         status = report_steps(&inner, cx->err);
+    if (status == SLUICE_OK && is_supplied && inner.run->warning && !*caller.warning &&
+        !(*caller.warning = pf_arena_format(caller.arena, "%s", inner.run->warning)))
+        status = pf_fail_memory(cx->err);
+    cx->graph->caller = caller;
     cx->random = inner.run->cx.random;
     inner.run->cx.statements = NULL;
     free_run(inner.run);
@@ -497,31 +519,97 @@ static sluice_status prepare_nested(qy_context *cx, qy_value text, qy_statement 
     return qy_prepare(cx->statements, text.text, text.length, ret_statement, cx->err);
 }
 
-static sluice_status check_nested(qy_context *cx, const qy_ast *ast, pf_arena *arena, const char **ret_warning)
-{
-    if (ast->access != QY_READS)
-        return qy_fail(cx->err, QY_SYNTAX_ERROR, "InvalidClauseComposition", "it must not write");
-    QY_EACH (mention, ast->mentions)
-        if (!qy_graph_knows(cx->graph, mention->kind, mention->name))
-            return (*ret_warning = describe_unknown(mention, arena)) ? SLUICE_OK : pf_fail_memory(cx->err);
-    return SLUICE_OK;
-}
-
-sluice_status qy_check_nested(qy_context *cx, qy_value text, pf_arena *arena, const char **ret_warning)
-{
-    qy_statement *statement;
-    *ret_warning = NULL;
-    PF_TRY(prepare_nested(cx, text, &statement));
-    const sluice_status status = check_nested(cx, &statement->ast, arena, ret_warning);
-    qy_release(statement);
-    return status;
-}
-
 sluice_status qy_run_nested(qy_context *cx, qy_value text, qy_value parameters, qy_value *rows)
 {
     qy_statement *statement;
     PF_TRY(prepare_nested(cx, text, &statement));
-    const sluice_status status = run_nested(cx, statement, parameters, rows);
+    const sluice_status status = run_nested(cx, statement, false, parameters, rows);
+    qy_release(statement);
+    return status;
+}
+
+/* ---- supplied statements ---- */
+
+static bool continues_on_error(const qy_ast *ast)
+{
+    QY_EACH (branch, ast->query->branches)
+        QY_EACH (clause, branch->clauses)
+            if ((*clause)->on_error != QY_ON_ERROR_FAIL)
+                return true;
+    return false;
+}
+
+static sluice_status check_rights(const qy_ast *ast, qy_supplied supplied, sluice_error *err)
+{
+    const struct {
+        bool applies;
+        const char *fault, *hint;
+    } rules[] = {
+        {ast->explain || ast->profile, "has EXPLAIN or PROFILE", "run it as a statement of its own"},
+        {continues_on_error(ast), "has ON ERROR", "run it as a statement of its own"},
+        {ast->loads, "has LOAD CSV", "write LOAD CSV ... CALL (row) { ... } IN TRANSACTIONS instead"},
+        {ast->describes_client, "concerns the server or its users", "run it as a statement of its own"},
+        {ast->access == QY_DEFINES, "changes an index or a constraint", "run it as a statement of its own"},
+        {ast->access > supplied.allowed, "writes", "use apoc.cypher.doIt, apoc.do.when or apoc.do.case"},
+    };
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
+        if (rules[i].applies) {
+            const sluice_status status = qy_fail(err, QY_PROCEDURE_ERROR, "ProcedureCallFailed",
+                                                 "%s cannot run a statement that %s", supplied.runner, rules[i].fault);
+            pf_hint(err, "%s", rules[i].hint);
+            return status;
+        }
+    return SLUICE_OK;
+}
+
+/* The caller releases the statement, also after a failure. */
+static sluice_status prepare_supplied(qy_context *cx, qy_supplied supplied, qy_statement **ret_statement)
+{
+    *ret_statement = NULL;
+    PF_TRY(qy_spend(cx->graph, 1 + supplied.text.length / 8, cx->err));
+    PF_TRY(prepare_nested(cx, supplied.text, ret_statement));
+    return check_rights(&(*ret_statement)->ast, supplied, cx->err);
+}
+
+static sluice_status warn_of_unknown(qy_context *cx, const qy_ast *ast, const char **ret_warning)
+{
+    QY_EACH (mention, ast->mentions)
+        if (!qy_graph_knows(cx->graph, mention->kind, mention->name))
+            return (*ret_warning = describe_unknown(mention, cx->arena)) ? SLUICE_OK : pf_fail_memory(cx->err);
+    return SLUICE_OK;
+}
+
+sluice_status qy_check_supplied(qy_context *cx, qy_supplied supplied, const char **ret_warning)
+{
+    qy_statement *statement;
+    *ret_warning = NULL;
+    sluice_status status = prepare_supplied(cx, supplied, &statement);
+    if (status == SLUICE_OK)
+        status = warn_of_unknown(cx, &statement->ast, ret_warning);
+    qy_release(statement);
+    return status;
+}
+
+static sluice_status list_columns(qy_context *cx, const qy_description *description, qy_value *ret)
+{
+    qy_value *names;
+    PF_TRY(PF_ARENA_NEW(cx->arena, names, description->column_count, cx->err));
+    for (size_t i = 0; i < description->column_count; i++)
+        PF_TRY(qy_string_copy(cx, description->columns[i], strlen(description->columns[i]), &names[i]));
+    return qy_list(cx, names, description->column_count, ret);
+}
+
+sluice_status qy_run_supplied(qy_context *cx, qy_supplied supplied, qy_value parameters, qy_value *columns,
+                              qy_value *rows)
+{
+    qy_statement *statement;
+    sluice_status status;
+    PF_GOTO(status, done, prepare_supplied(cx, supplied, &statement));
+    PF_GOTO(status, done, list_columns(cx, &statement->description, columns));
+    cx->graph->supplied_depth++;
+    status = run_nested(cx, statement, true, parameters, rows);
+    cx->graph->supplied_depth--;
+done:
     qy_release(statement);
     return status;
 }

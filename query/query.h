@@ -21,6 +21,7 @@
 #define QY_MAX_PATTERN    256  /* nodes, relationships and paths that one MATCH binds */
 #define QY_MAX_NAMES      128  /* labels of a node pattern, or types of a relationship pattern */
 #define QY_MAX_CONDITIONS 2000 /* of one MATCH */
+#define QY_MAX_SUPPLIED   4    /* supplied statements within each other */
 
 typedef struct qy_cache qy_cache;
 typedef struct qy_statement qy_statement;
@@ -118,11 +119,24 @@ sluice_status qy_analysis(qy_run *run, qy_value *ret_lines);
 void qy_finish(qy_run *run);
 
 /* Runs a statement to its end inside the one that `cx` belongs to, with that one's graph, clock and limits, and sets `rows`
- * to a list of lists in cx->arena. Its access and its nesting are not checked; query/apoc/apoc_statements.c does that for a user's text. */
+ * to a list of lists in cx->arena. Neither its access nor its nesting is checked, so the text must be our own. */
 sluice_status qy_run_nested(qy_context *cx, qy_value text, qy_value parameters, qy_value *rows);
-/* Before qy_run_nested of a text that includes the user's: compiles it, and fails with a SyntaxError if it writes. The caller
- * must still bound the nesting. Sets *ret_warning to the first of qy_warnings, in `arena`, or to NULL. */
-sluice_status qy_check_nested(qy_context *cx, qy_value text, pf_arena *arena, const char **ret_warning);
+
+/* A statement with text that the user has supplied to the current procedure. Roles and routing go by the outer statement,
+ * so it may do no more than that procedure declares. */
+typedef struct qy_supplied {
+    qy_value text;
+    const char *runner; /* names the procedure or option in errors */
+    qy_access allowed;
+} qy_supplied;
+/* Compiles it, and fails if it does more than is allowed. Sets *ret_warning to the first about an unknown name, in
+ * cx->arena, or to NULL. */
+sluice_status qy_check_supplied(qy_context *cx, qy_supplied supplied, const char **ret_warning);
+/* Checks it likewise, and runs it like qy_run_nested. `columns` gets the list of their names. A warning of one of its
+ * procedures becomes the current procedure's. To bound the stack, it fails beyond QY_MAX_SUPPLIED, or if it and the
+ * statements around it together exceed QY_MAX_OPERATORS. */
+sluice_status qy_run_supplied(qy_context *cx, qy_supplied supplied, qy_value parameters, qy_value *columns,
+                              qy_value *rows);
 
 /* For a shell or a script: the length of the first statement with its semicolon, or 0 if the text has no semicolon
  * outside of strings, quoted names and comments. */

@@ -4,7 +4,7 @@
  *
  * Invariants:
  *   1. Nothing here reaches a file or the network. Only apoc_statements.c runs a text that the caller supplies.
- *   2. No body calls itself, also not through others, so nesting is bounded.
+ *   2. No body calls itself, also not through others, so only supplied statements need a bound on their nesting.
  *   3. A function reads no element but its arguments and their endpoints; query/run/row_local.h relies on that.
  *   4. A procedure's first input of type ANY takes elements or their ids; the binder relies on that.
  */

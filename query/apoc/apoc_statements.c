@@ -1,37 +1,20 @@
 /*
  * apoc.cypher, apoc.when, apoc.case and apoc.periodic: the procedures that run a statement which the caller supplies.
  *
- * Such a statement is a part of the one that calls it, with the same commit and limits. Only run_supplied starts one.
- *
- * Invariants:
- *   1. It does no more than its procedure's `access` allows, since roles and routing go by the outer statement.
- *   2. They nest at most DEPTH_MAX deep. The depth travels in a parameter, so a body that calls one of these must be given it.
+ * Such a statement is a part of the one that calls it, with the same commit and limits. It runs only through qy_run_supplied,
+ * and so does no more than its procedure's `access` allows.
  */
 #include "query/apoc/apoc.h"
 #include "query/graph/graph_impl.h"
 
-#define DEPTH_PARAMETER "sluice.depth"
-#define DEPTH_MAX       4
-#define PARSE_BYTES     ((size_t)512 << 20) /* no less than qy_prepare allows */
-
 typedef struct invocation {
     const qy_procedure *procedure;
     qy_context *cx;
-    int64_t depth; /* of the statement that calls the procedure */
 } invocation;
 
 typedef struct table {
     qy_value columns, rows; /* a list of names, and one of maps */
 } table;
-
-/* It must precede the first nested statement, which replaces the graph's caller. */
-static invocation begin_invocation(const qy_procedure *procedure, const qy_graph *graph)
-{
-    const qy_value parameters = graph->caller.parameters;
-    const qy_value *depth = parameters.kind == QY_MAP ? qy_map_find(parameters, qy_cstring(DEPTH_PARAMETER)) : NULL;
-    return (invocation){procedure, graph->caller.cx,
-                        depth && depth->kind == QY_INTEGER && depth->integer > 0 ? depth->integer : 0};
-}
 
 /* The entries of `map`, which may be null, and `count` further ones that take precedence. */
 static sluice_status extend_map(qy_context *cx, qy_value map, const qy_entry *more, size_t count, qy_value *ret)
@@ -46,41 +29,9 @@ static sluice_status extend_map(qy_context *cx, qy_value map, const qy_entry *mo
 
 /* ---- one statement ---- */
 
-/* What the statement does that it may not do inside a procedure, or NULL. */
-static const char *find_forbidden(const qy_ast *ast, qy_access allowed)
+static qy_supplied as_supplied(const invocation *call, qy_value text)
 {
-    QY_EACH (branch, ast->query->branches)
-        QY_EACH (clause, branch->clauses)
-            if ((*clause)->on_error != QY_ON_ERROR_FAIL)
-                return "has ON ERROR";
-    return ast->explain || ast->profile ? "has EXPLAIN or PROFILE"
-           : ast->loads                 ? "has LOAD CSV; write LOAD CSV ... CALL (row) { ... } IN TRANSACTIONS instead"
-           : ast->describes_client      ? "concerns the server or its users"
-           : ast->access == QY_DEFINES  ? "changes an index or a constraint"
-           : ast->access > allowed      ? "writes; use apoc.cypher.doIt, apoc.do.when or apoc.do.case"
-                                        : NULL;
-}
-
-static sluice_status check_supplied(const invocation *call, qy_value text)
-{
-    qy_context *cx = call->cx;
-    pf_arena arena = {.limit = PARSE_BYTES};
-    qy_ast ast = {.text = text.text, .length = text.length};
-    const sluice_status status = qy_parse(&ast, NULL, 0, &arena, cx->err);
-    const char *forbidden = status == SLUICE_OK ? find_forbidden(&ast, call->procedure->access) : NULL;
-    pf_arena_free(&arena);
-    return forbidden ? qy_fail(cx->err, QY_PROCEDURE_ERROR, "ProcedureCallFailed", "%s cannot run a statement that %s",
-                               call->procedure->name, forbidden)
-                     : status;
-}
-
-static sluice_status read_columns(qy_context *cx, const qy_description *description, qy_value *ret)
-{
-    qy_value *names;
-    PF_TRY(PF_ARENA_NEW(cx->arena, names, description->column_count, cx->err));
-    for (size_t i = 0; i < description->column_count; i++)
-        PF_TRY(qy_string_copy(cx, description->columns[i], strlen(description->columns[i]), &names[i]));
-    return qy_list(cx, names, description->column_count, ret);
+    return (qy_supplied){text, call->procedure->name, call->procedure->access};
 }
 
 static sluice_status name_values(qy_context *cx, qy_value columns, qy_value rows, qy_value *ret)
@@ -99,23 +50,9 @@ static sluice_status name_values(qy_context *cx, qy_value columns, qy_value rows
 
 static sluice_status run_supplied(const invocation *call, qy_value text, qy_value parameters, table *ret)
 {
-    qy_context *cx = call->cx;
-    qy_statement *statement;
     qy_value rows;
-    if (call->depth >= DEPTH_MAX)
-        return qy_fail(cx->err, QY_PROCEDURE_ERROR, "ProcedureCallFailed",
-                       "procedures that run statements nest at most %d deep", DEPTH_MAX);
-    PF_TRY(qy_spend(cx->graph, 1 + text.length / 8, cx->err));
-    PF_TRY(cx->statements ? SLUICE_OK : qy_cache_create(NULL, 0, &cx->statements, cx->err));
-    PF_TRY(qy_prepare(cx->statements, text.text, text.length, &statement, cx->err));
-    const sluice_status status = read_columns(cx, qy_describe(statement), &ret->columns);
-    qy_release(statement);
-    PF_TRY(status);
-    PF_TRY(check_supplied(call, text));
-    PF_TRY(extend_map(cx, parameters, &(qy_entry){qy_cstring(DEPTH_PARAMETER), qy_integer(call->depth + 1)}, 1,
-                      &parameters));
-    PF_TRY(qy_run_nested(cx, text, parameters, &rows));
-    return name_values(cx, ret->columns, rows, &ret->rows);
+    PF_TRY(qy_run_supplied(call->cx, as_supplied(call, text), parameters, &ret->columns, &rows));
+    return name_values(call->cx, ret->columns, rows, &ret->rows);
 }
 
 static sluice_status require_text(const invocation *call, qy_value text)
@@ -150,7 +87,7 @@ static sluice_status yield_values(const invocation *call, qy_value text, qy_valu
 static sluice_status run_one(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                              qy_value *rows, sluice_error *err)
 {
-    const invocation call = begin_invocation(self, graph);
+    const invocation call = {self, qy_caller_context(graph)};
     (void)arena, (void)err;
     return yield_values(&call, arguments[0], arguments[1], rows);
 }
@@ -159,7 +96,7 @@ static sluice_status run_one(const qy_procedure *self, qy_graph *graph, const qy
 static sluice_status run_chosen(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                                 qy_value *rows, sluice_error *err)
 {
-    const invocation call = begin_invocation(self, graph);
+    const invocation call = {self, qy_caller_context(graph)};
     const bool is_list = qy_field_kinds(self->inputs) == T(LIST);
     const qy_value *pairs = is_list ? arguments->items : arguments;
     const size_t count = is_list ? arguments->length : 2;
@@ -201,7 +138,7 @@ static const char plan_batches[] =
     "RETURN [params, size, mode = 'SINGLE' OR reads_parameters, CASE "
     "WHEN reads_parameters OR mode = 'BATCH_SINGLE' OR names = [] "
     "  OR mode = 'BATCH' AND " FINDS("UNWIND\\\\s+\\\\$_batch") " <> [] THEN 'WITH 1 AS ` `' "
-    "WHEN mode = 'SINGLE' THEN 'WITH ' + apoc.text.join(names, ', ') "
+    "WHEN mode = 'SINGLE' THEN 'WITH ' + apoc.text.join([n IN names | '$' + n + ' AS ' + n], ', ') "
     "ELSE 'UNWIND $_batch AS ` ` WITH ' + apoc.text.join([n IN names | '` `.' + n + ' AS ' + n], ', ') "
     "END + '\\n' + $x.action]";
 
@@ -292,8 +229,7 @@ static sluice_status iterate(const qy_procedure *self, qy_graph *graph, const qy
                              qy_value *rows, sluice_error *err)
 {
     enum { PARAMETERS, SIZE, BY_ROW, ACTION };
-    const invocation call = begin_invocation(self, graph);
-    const qy_caller caller = graph->caller;
+    const invocation call = {self, qy_caller_context(graph)};
     qy_context *cx = call.cx;
     qy_value plan, batches, parameters, changes;
     table source;
@@ -303,24 +239,23 @@ static sluice_status iterate(const qy_procedure *self, qy_graph *graph, const qy
     PF_TRY(plan_iteration(cx, arguments[2], arguments[1], (qy_value){.kind = QY_LIST, .depth = 1}, &plan));
     PF_TRY(run_supplied(&call, arguments[0], plan.items[PARAMETERS], &source));
     PF_TRY(plan_iteration(cx, arguments[2], arguments[1], source.columns, &plan));
-    PF_TRY(check_supplied(&call, plan.items[ACTION])); /* also if there is no batch */
+    PF_TRY(qy_check_supplied(cx, as_supplied(&call, plan.items[ACTION]), &(const char *){0})); /* even without a batch */
     PF_TRY(make_batches(cx, plan.items[PARAMETERS], source.rows, (uint64_t)plan.items[SIZE].integer,
                         qy_is_true(plan.items[BY_ROW]), &batches));
     qy_entry inputs[] = {{qy_cstring("batches"), batches},
-                         {qy_cstring("action"), plan.items[ACTION]},
-                         {qy_cstring(DEPTH_PARAMETER), qy_integer(call.depth)}};
+                         {qy_cstring("action"), plan.items[ACTION]}};
     PF_TRY(qy_map(cx, inputs, sizeof inputs / sizeof *inputs, &parameters));
     const qy_changes before = graph->changes;
     PF_TRY(qy_run_nested(cx, qy_cstring(run_batches), parameters, rows));
     PF_TRY(count_changes(cx, &before, &graph->changes, &changes));
-    return report_iteration(&call, &caller, changes, rows);
+    return report_iteration(&call, &graph->caller, changes, rows);
 }
 
 /* The statement's limits on time and memory end a loop that never reaches 0. */
 static sluice_status repeat_until_zero(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
                                        pf_arena *arena, qy_value *rows, sluice_error *err)
 {
-    const invocation call = begin_invocation(self, graph);
+    const invocation call = {self, qy_caller_context(graph)};
     qy_context *cx = call.cx;
     int64_t total = 0, executions = 0;
     qy_value parameters;

@@ -102,6 +102,8 @@ struct qy_graph {
     bool writable;
     st_watch watch;
     qy_caller caller; /* valid while a procedure runs */
+    uint32_t supplied_depth;    /* calls of qy_run_supplied in progress */
+    uint32_t calling_operators; /* in the plans whose procedures are running */
     uint32_t steps;
     uint64_t reads;   /* qy_graph_reads */
     pf_arena arena;   /* added tables and recorded values */

@@ -2,9 +2,7 @@
  * Filters of algorithms (algorithm_filter.h). A filter is rewritten into a nested statement, which takes a batch of rows as a
  * parameter and returns those that pass. So its reads are recorded, and its steps limited, like those of any statement.
  *
- * Invariants:
- *   1. The condition is the user's text. The statement runs only if it writes nothing, and its result may have any shape.
- *   2. The statement has the parameter BATCH. An algorithm that finds this parameter refuses to run, so filters do not nest.
+ * The condition is the user's text, so the statement runs through qy_run_supplied, and its result may have any shape.
  */
 #include "query/run/algorithm_filter.h"
 
@@ -15,8 +13,7 @@
 #define BATCH "rows of an algorithm's filter"
 
 typedef struct filter {
-    qy_graph *graph;
-    qy_caller caller; /* a procedure in the condition replaces the graph's */
+    qy_context *cx;
     qy_kind kind;
     qy_value statement, parameters;
     qy_entry *entries; /* of `parameters` */
@@ -24,21 +21,19 @@ typedef struct filter {
     qy_value rows[ST_WATCH_ROWS];
 } filter;
 
-bool qy_is_in_algorithm_filter(const qy_graph *graph)
+static qy_supplied as_supplied(qy_value text)
 {
-    return graph->caller.parameters.kind == QY_MAP && qy_map_find(graph->caller.parameters, qy_cstring(BATCH));
+    return (qy_supplied){text, "a filter", QY_READS};
 }
 
 /* Sets *ret_passing to those of the first `count` rows that pass, in the caller's arena. */
 static sluice_status run_filter(filter *f, size_t count, qy_value *ret_passing)
 {
-    qy_context *cx = f->caller.cx;
-    qy_value result;
+    qy_context *cx = f->cx;
+    qy_value columns, result;
     PF_TRY(qy_list(cx, f->rows, count, &f->batch->value));
     PF_TRY(qy_map(cx, f->entries, f->parameters.length, &f->parameters)); /* its depth follows that of the list */
-    const sluice_status status = qy_run_nested(cx, f->statement, f->parameters, &result);
-    qy_graph_set_caller(f->graph, f->caller);
-    PF_TRY(status);
+    PF_TRY(qy_run_supplied(cx, as_supplied(f->statement), f->parameters, &columns, &result));
     if (result.length != 1 || result.items[0].length != 1 || result.items[0].items[0].kind != QY_LIST)
         return qy_fail(cx->err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "a filter must be a single condition");
     *ret_passing = result.items[0].items[0];
@@ -48,7 +43,7 @@ static sluice_status run_filter(filter *f, size_t count, qy_value *ret_passing)
 static sluice_status test_rows(void *context, const qy_ref *rows, size_t count, bool *passes, sluice_error *err)
 {
     filter *f = context;
-    qy_context *cx = f->caller.cx;
+    qy_context *cx = f->cx;
     pf_arena *outer = cx->arena, batch_arena = {.limit = outer->limit};
     qy_value passing = qy_null();
     size_t candidates = 0;
@@ -72,15 +67,14 @@ static sluice_status test_rows(void *context, const qy_ref *rows, size_t count, 
 }
 
 /* The caller's parameters, and BATCH. */
-static sluice_status add_batch_parameter(filter *f, pf_arena *work)
+static sluice_status add_batch_parameter(filter *f, qy_value given, pf_arena *work)
 {
-    const qy_value given = f->caller.parameters;
     const size_t count = given.kind == QY_MAP ? given.length : 0;
-    PF_TRY(PF_ARENA_NEW(work, f->entries, count + 1, f->caller.cx->err));
+    PF_TRY(PF_ARENA_NEW(work, f->entries, count + 1, f->cx->err));
     for (size_t i = 0; i < count; i++)
         f->entries[i] = given.entries[i];
     f->entries[count] = (qy_entry){qy_cstring(BATCH), qy_null()};
-    PF_TRY(qy_map(f->caller.cx, f->entries, count + 1, &f->parameters));
+    PF_TRY(qy_map(f->cx, f->entries, count + 1, &f->parameters));
     for (f->batch = f->entries; qy_compare_text(f->batch->key, qy_cstring(BATCH)) != 0;)
         f->batch++;
     return SLUICE_OK;
@@ -111,7 +105,7 @@ static sluice_status compile_within(const qy_subgraph *sub, const char *before, 
     if (!text)
         return pf_fail_memory(sub->err);
     *ret_statement = qy_cstring(text);
-    PF_TRY(qy_check_nested(caller->cx, *ret_statement, sub->work, &warning));
+    PF_TRY(qy_check_supplied(caller->cx, as_supplied(*ret_statement), &warning));
     if (!warning || *caller->warning)
         return SLUICE_OK;
     *caller->warning = pf_arena_format(caller->arena, "%s", warning);
@@ -131,8 +125,7 @@ sluice_status qy_compile_algorithm_filter(qy_subgraph *sub, const char *option, 
     if (condition.kind == QY_NULL)
         return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(sub->work, f, 1, sub->err));
-    f->graph = sub->graph;
-    f->caller = sub->graph->caller;
+    f->cx = qy_caller_context(sub->graph);
     f->kind = kind;
     /* The MATCH never runs. It gives the variable its type, so that a misspelled property gets its warning. */
     sluice_status status = compile_within(sub, forms[form].match, condition, " RETURN 1", &f->statement);
@@ -141,7 +134,7 @@ sluice_status qy_compile_algorithm_filter(qy_subgraph *sub, const char *option, 
     if (status == SLUICE_INPUT_SYNTAX)
         return fail_condition(sub->err, option, forms[form].variable);
     PF_TRY(status);
-    PF_TRY(add_batch_parameter(f, sub->work));
+    PF_TRY(add_batch_parameter(f, sub->graph->caller.parameters, sub->work));
     *ret_filter = (qy_row_filter){test_rows, f};
     return SLUICE_OK;
 }

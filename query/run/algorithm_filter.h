@@ -11,7 +11,5 @@
  * valid until the procedure returns. It may set the caller's warning. A null condition leaves the filter as it is. */
 sluice_status qy_compile_algorithm_filter(qy_subgraph *sub, const char *option, qy_kind kind, qy_value condition,
                                           qy_row_filter *ret_filter);
-/* True if the current procedure was called from such a condition. */
-bool qy_is_in_algorithm_filter(const qy_graph *graph);
 
 #endif

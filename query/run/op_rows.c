@@ -5,6 +5,7 @@
 #include "query/run/run.h"
 
 #include "query/run/op_algorithm.h"
+#include "query/graph/graph_impl.h"
 #include "query/run/procedure_cursor.h"
 #include "query/run/procedures.h"
 
@@ -143,7 +144,9 @@ sluice_status qy_call_procedure(qy_run *run, const qy_op *op, qy_state *s, qy_va
         run->graph, (qy_caller){run->options.parameters, &run->arena, &run->warning, &run->cx, &s->scratch, &s->kept});
     const uint32_t pinned = run->ledger->pinned;
     run->ledger->pinned |= PF_BIT_OF(PF_FOR_TOPOLOGIES); /* an algorithm reads their arrays in place */
+    run->graph->calling_operators += run->plan->op_count;
     const sluice_status status = procedure->call(procedure, run->graph, arguments, &s->row, &s->value, run->cx.err);
+    run->graph->calling_operators -= run->plan->op_count;
     run->ledger->pinned = pinned;
     PF_TRY(status);
     pf_arena_reset(&s->scratch);

@@ -200,9 +200,6 @@ static sluice_status read_options(const qy_procedure *self, qy_graph *graph, qy_
                                   sluice_error *err)
 {
     *call = (invocation){(algorithm)(self - qy_algorithms), .sub = {graph, .work = graph->caller.work, .err = err}};
-    if (qy_is_in_algorithm_filter(graph))
-        return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "the filter of an algorithm cannot call %s",
-                       self->name);
     for (size_t k = 0; map.kind == QY_MAP && k < map.length; k++) {
         option i = 0;
         while (i < OPTIONS &&

@@ -16,7 +16,7 @@ typedef struct qy_caller {
     pf_arena *work, *kept;
 } qy_caller;
 void qy_graph_set_caller(qy_graph *graph, qy_caller caller); /* before each call */
-qy_context *qy_caller_context(const qy_graph *graph);        /* until the procedure runs a nested statement */
+qy_context *qy_caller_context(const qy_graph *graph);
 
 typedef sluice_status qy_procedure_call(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
                                         pf_arena *arena, qy_value *rows, sluice_error *err);

@@ -97,6 +97,12 @@ class Filters(Case):
         options = {"weight": "w", "nodeFilter": "n.k > 0", "relationshipFilter": "6 / toInteger(r.w) > 0"}
         self.assertEqual(rows(graph, "CALL algo.betweenness($o) YIELD score RETURN sum(score)", o=options), [(1,)])
 
+    def test_a_filter_may_call_an_algorithm_with_a_filter(self):
+        inner = "CALL algo.components({nodeFilter: 'n.k <> 2'}) YIELD node, component RETURN node, component"
+        condition = "n IN COLLECT { CALL apoc.cypher.run($inner) YIELD value RETURN value.node }"
+        text = "CALL algo.components({nodeFilter: $condition}) YIELD component RETURN count(*), max(component)"
+        self.assertEqual(rows(self.chain(5), text, condition=condition, inner=inner), [(4, 1)])
+
     def test_invalid_conditions(self):
         graph = self.chain(3)
         for condition, text in {
@@ -108,7 +114,11 @@ class Filters(Case):
             "true)] AS x UNION MATCH (m) DETACH DELETE m RETURN [n IN [] WHERE (true": "not a valid condition",
             "EXISTS { CALL apoc.create.node(['A'], {k: 9}) YIELD node RETURN node }": "not a valid condition",
             "true)] AS x, [n IN [] WHERE (true": "not a valid condition",
-            "EXISTS { CALL algo.components($o) YIELD node RETURN node }": "cannot call algo.components",
+            "EXISTS { CALL apoc.cypher.run('CREATE (:A {k: 9})') YIELD value RETURN value }": "that writes",
+            "EXISTS { CALL db.info() YIELD name RETURN name }": "concerns the server",
+            "EXISTS { CALL algo.components($o) YIELD node RETURN node }": "nest at most 4 deep",
+            "EXISTS { CALL apoc.cypher.run('CALL algo.components(o) YIELD node RETURN node', {o: $o}) YIELD value "
+            "RETURN value }": "nest at most 4 deep",
         }.items():
             with self.subTest(condition), self.assertRaises(sluice.SluiceError) as caught:
                 rows(graph, "CALL algo.pageRank($o)", o={"nodeFilter": condition})
