@@ -143,7 +143,7 @@ sluice_status bolt_serve_guest(const bolt_guest_options *options, bool *ret_crea
     PF_TRY(open_or_create(options->graph, ret_created, err));
     pf_sha256_text(&hash, digest);
     (void)snprintf(text, sizeof text, CONFIG("bolt", BOLT_SETTINGS), options->port,
-                   options->as_neo4j ? BOLT_MEMBERS ", \"server_agent\": \"Neo4j/5.26.0\"" : BOLT_MEMBERS, "bolt",
+                   options->as_neo4j ? BOLT_MEMBERS ", \"as_neo4j\": true" : BOLT_MEMBERS, "bolt",
                    host_role_names[HOST_ADMIN], digest);
     sluice_status status = configure(text, options->graph, &config, err);
     if (status == SLUICE_OK)

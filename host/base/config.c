@@ -145,12 +145,14 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
     return config_read_tokens(parser, object, true, &api->operators);
 }
 
+#define NEO4J_AGENT "Neo4j/5.26.0"
+
 static sluice_status read_bolt(const config_parser *parser, const st_node *object, const host_api_config *api,
                                host_api_config *bolt)
 {
     static const char *const names[] = {"listen",      "tls",          "proxy",      "server_agent", "max_results",
                                         "connections", "idle_seconds", "access_log", "advertise",    "peers",
-                                        NULL};
+                                        "as_neo4j", NULL};
     const st_node *agent;
     if (!object)
         return SLUICE_OK;
@@ -163,6 +165,9 @@ static sluice_status read_bolt(const config_parser *parser, const st_node *objec
     PF_TRY(config_expect_members(parser, object, names));
     PF_TRY(read_gateway(parser, object, api, bolt));
     PF_TRY(read_peers(parser, object, bolt));
+    PF_TRY(config_read_flag(parser, object, "as_neo4j", &bolt->as_neo4j));
+    if (bolt->as_neo4j)
+        memcpy(bolt->server_agent, NEO4J_AGENT, sizeof NEO4J_AGENT);
     if (st_node_member(object, "server_agent")) {
         PF_TRY(config_require_text(parser, object, "server_agent", &agent));
         if (agent->length >= sizeof bolt->server_agent)

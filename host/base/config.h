@@ -106,6 +106,7 @@ typedef struct host_api_config {
     char *certificate, *key; /* PEM files; NULL: no TLS */
     char *origins;           /* of pages that may call it, each ending with a newline; "*": any; NULL: none */
     bool proxy, access_log;
+    bool as_neo4j;          /* of Bolt: dbms.components() gives Neo4j's name */
     char server_agent[64];  /* of Bolt */
     char advertise[256];    /* of Bolt: this host's address in routing tables; or empty */
     char peers[2048];       /* and those of the other hosts, each ending with a newline */

@@ -7,8 +7,6 @@
 #include "host/bolt/session.h"
 #include "query/inspect.h"
 
-#define NEO4J_AGENT "Neo4j/"
-
 void bolt_resolve_system(bolt_session *session)
 {
     bolt_transaction *transaction = &session->transaction;
@@ -42,13 +40,12 @@ static sluice_status database_name(qy_context *cx, const bolt_database *database
 static sluice_status make_description(bolt_session *session, qy_value *ret)
 {
     const host_api_config *config = session->config;
-    const bool as_neo4j = strncmp(config->server_agent, NEO4J_AGENT, strlen(NEO4J_AGENT)) == 0;
     qy_value home, database = qy_cstring(BOLT_SYSTEM), map;
     PF_TRY(database_name(&session->cx, &session->home, &home));
     if (!session->transaction.on_system)
         PF_TRY(database_name(&session->cx, &session->transaction.database, &database));
     qy_entry entries[] = {
-        {qy_cstring("product"), qy_cstring(as_neo4j ? "Neo4j Kernel" : "Sluice")},
+        {qy_cstring("product"), qy_cstring(config->as_neo4j ? "Neo4j Kernel" : "Sluice")},
         {qy_cstring("user"), qy_cstring(session->user)},
         {qy_cstring("role"), qy_cstring(host_role_names[session->token_role])},
         {qy_cstring("database"), database},

@@ -17,7 +17,7 @@ class Descriptions(BoltTest):
         return [list(record) for record in driver.execute_query(text, database_=database).records]
 
     def test_a_tenant_sees_only_its_own(self) -> None:
-        self.host("G", "other", server_agent="Neo4j/5.26.0")
+        self.host("G", "other", as_neo4j=True)
         for scheme in "bolt", "neo4j":
             driver = self.driver("neo4j", "G-read", scheme)
             for database in None, "system":
@@ -42,7 +42,7 @@ class Descriptions(BoltTest):
         self.assertEqual(self.rows(driver, "MATCH (a) RETURN a.by ORDER BY a.by"), [["G"], ["another"]])
 
     def test_a_graph_may_be_named_system(self) -> None:
-        self.host("G", "system", more=[entry("shared", "write")])
+        self.host("G", "system", more=[entry("shared", "write")], server_agent="Neo4j/5.26.0")
         self.rows(self.driver("G", "shared"), "CREATE (:A)", "system")
         owner = self.driver("system", "system-read")
         self.assertEqual(self.rows(owner, "MATCH (a:A) RETURN count(a)", "system"), [[1]])
