@@ -101,7 +101,7 @@ struct qy_graph {
     qy_catalog *catalog, grown_catalog;
     bool writable;
     st_watch watch;
-    qy_caller caller; /* valid while a procedure runs */
+    qy_caller caller;           /* valid while a procedure runs */
     uint32_t supplied_depth;    /* calls of qy_run_supplied in progress */
     uint32_t calling_operators; /* in the plans whose procedures are running */
     uint32_t steps;

@@ -77,19 +77,20 @@ void qy_usage_set_tentative(qy_graph *graph, bool is_tentative)
         graph->usage->is_tentative = is_tentative;
 }
 
-void qy_usage_begin_algorithm(qy_graph *graph, bool is_snapshot)
+bool qy_usage_begin_algorithm(qy_graph *graph, bool is_snapshot)
 {
-    if (!graph->usage)
-        return;
+    if (!graph->usage || graph->usage->is_suspended)
+        return graph->usage != NULL;
     graph->usage->has_algorithm |= !is_snapshot;
     graph->usage->has_snapshot |= is_snapshot;
     graph->usage->is_suspended = is_snapshot;
+    return false;
 }
 
-void qy_usage_end_algorithm(qy_graph *graph)
+void qy_usage_end_algorithm(qy_graph *graph, bool was_suspended)
 {
     if (graph->usage)
-        graph->usage->is_suspended = false;
+        graph->usage->is_suspended = was_suspended;
 }
 
 void qy_use_schema(qy_graph *graph)

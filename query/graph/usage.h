@@ -91,9 +91,10 @@ bool qy_usage_wants_searches(qy_graph *graph, const struct qy_table *table);
 void qy_use_search(qy_graph *graph, const struct qy_table *table, const qy_names *properties, uint64_t hash);
 /* By qy_graph_identity of two stored nodes. */
 void qy_use_endpoints(qy_graph *graph, const struct qy_table *edges, uint64_t from, uint64_t to);
-/* Around an algorithm. With `is_snapshot`, nothing in between is recorded. */
-void qy_usage_begin_algorithm(qy_graph *graph, bool is_snapshot);
-void qy_usage_end_algorithm(qy_graph *graph);
+/* Around an algorithm. With `is_snapshot`, nothing in between is recorded, even if a filter calls another algorithm. The
+ * first returns whether recording was suspended already, which the second needs. */
+bool qy_usage_begin_algorithm(qy_graph *graph, bool is_snapshot);
+void qy_usage_end_algorithm(qy_graph *graph, bool was_suspended);
 void qy_use_schema(qy_graph *graph);
 void qy_use_everything(qy_graph *graph);
 /* An item of qy_usage.sought. `first` is the number of a search, or the identity of an edge's first endpoint. */

@@ -101,6 +101,8 @@ static sluice_status compile_within(const qy_subgraph *sub, const char *before, 
 {
     const qy_caller *caller = &sub->graph->caller;
     const char *warning = NULL;
+    if (condition.length && memchr(condition.text, '\0', condition.length)) /* it would end the text early */
+        return qy_fail(sub->err, QY_SYNTAX_ERROR, "UnexpectedSyntax", "it contains U+0000");
     const char *text = pf_arena_format(sub->work, "%s(%.*s\n)%s", before, (int)condition.length, condition.text, after);
     if (!text)
         return pf_fail_memory(sub->err);

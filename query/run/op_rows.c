@@ -4,8 +4,8 @@
 #include "query/graph/usage.h"
 #include "query/run/run.h"
 
-#include "query/run/op_algorithm.h"
 #include "query/graph/graph_impl.h"
+#include "query/run/op_algorithm.h"
 #include "query/run/procedure_cursor.h"
 #include "query/run/procedures.h"
 

@@ -332,9 +332,9 @@ static sluice_status call_each_node(const qy_procedure *self, qy_graph *graph, c
     (void)arena;
     PF_TRY(read_options(self, graph, arguments[0], &call, err));
     PF_TRY(PF_ARENA_NEW(graph->caller.kept, rows, 1, err));
-    qy_usage_begin_algorithm(graph, qy_is_true(call.given[SNAPSHOT]));
+    const bool was_suspended = qy_usage_begin_algorithm(graph, qy_is_true(call.given[SNAPSHOT]));
     const sluice_status status = compute_rows(&call, graph->caller.kept, rows);
-    qy_usage_end_algorithm(graph);
+    qy_usage_end_algorithm(graph, was_suspended);
     PF_TRY(status);
     for (size_t i = 0; i < rows->nodes.ranges.count; i++)
         qy_use_table(graph, graph->by_index[rows->nodes.ranges.items[i].table], QY_YIELDS);

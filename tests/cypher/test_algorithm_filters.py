@@ -123,6 +123,8 @@ class Filters(Case):
             with self.subTest(condition), self.assertRaises(sluice.SluiceError) as caught:
                 rows(graph, "CALL algo.pageRank($o)", o={"nodeFilter": condition})
             self.assertRegex(f"{caught.exception} {caught.exception.hint}", "(?s)" + text)
+        with self.assertRaisesRegex(sluice.SluiceError, r"contains U\+0000"):
+            rows(graph, r"CALL algo.pageRank({nodeFilter: 'true\u0000 AND false'})")
         self.assertEqual(rows(graph, "MATCH (n) RETURN count(*)"), [(3,)])
         result = graph.query("CALL algo.pageRank({nodeFilter: 'n.kk = 1'})")
         self.assertEqual(list(result), [])

@@ -37,6 +37,14 @@ class SnapshotTransactions(unittest.TestCase):
             self.graph.gc(keep=1)
             self.assertEqual(self.count(), (ROWS + 1, ROWS, 7))
 
+    def test_what_a_filter_reads_is_exempt(self) -> None:
+        self.create()
+        condition = "CASE n.id WHEN 1 THEN EXISTS { CALL algo.components() YIELD node RETURN node } ELSE n.m = 0 END"
+        with self.graph.transaction() as transaction:
+            transaction.query(RANK.replace("{", "{nodeFilter: '" + condition + "', "))
+            self.graph.query(RIVAL)
+        self.assertEqual(self.count(), (ROWS + 1, ROWS, 7))
+
     def test_its_other_reads_still_conflict(self) -> None:
         for route in ROUTES[:2]:
             for read in ("(p:P {id: 1}) RETURN p.m", "(p:P {id: 0}) RETURN 1", "(p:P) RETURN count(*)"):
