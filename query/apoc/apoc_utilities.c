@@ -92,6 +92,8 @@ static sluice_status wait_for(const qy_procedure *self, qy_graph *graph, const q
 #define MATH(name, description, formula) \
     {{"apoc.math." name, 1, 1, {QY_NUMBERS}, T(FLOAT), qy_body, 0, 0, {"x"}, description, \
       "round(apoc.math." name "(1), 3)"}, "RETURN " formula}
+/* There both parts of the quotient overflow. */
+#define UNLESS_HUGE(quotient) "CASE WHEN $x > 700 THEN 1.0 WHEN $x < -700 THEN -1.0 ELSE " quotient " END"
 #define LIMIT(name, kind, description, value) \
     {{"apoc.math." name, 0, 0, {0}, T(kind), qy_body, 0, 0, {0}, description, "apoc.math." name "()"}, "RETURN " value}
 
@@ -113,8 +115,9 @@ const qy_apoc_function qy_apoc_utilities[] = {
     MATH("sigmoidPrime", "Computes its derivative.", "apoc.math.sigmoid($x) * (1 - apoc.math.sigmoid($x))"),
     MATH("sinh", "Computes the hyperbolic sine.", "(exp($x) - exp(-$x)) / 2"),
     MATH("cosh", "Computes the hyperbolic cosine.", "(exp($x) + exp(-$x)) / 2"),
-    MATH("tanh", "Computes the hyperbolic tangent.", "apoc.math.sinh($x) / apoc.math.cosh($x)"),
-    MATH("coth", "Computes the hyperbolic cotangent.", "apoc.math.cosh($x) / apoc.math.sinh(nullIf($x, 0))"),
+    MATH("tanh", "Computes the hyperbolic tangent.", UNLESS_HUGE("apoc.math.sinh($x) / apoc.math.cosh($x)")),
+    MATH("coth", "Computes the hyperbolic cotangent.",
+         UNLESS_HUGE("apoc.math.cosh($x) / apoc.math.sinh(nullIf($x, 0))")),
     MATH("sech", "Computes the hyperbolic secant.", "1 / apoc.math.cosh($x)"),
     MATH("csch", "Computes the hyperbolic cosecant.", "1 / apoc.math.sinh(nullIf($x, 0))"),
     LIMIT("maxLong", INTEGER, "Returns the greatest integer.", "9223372036854775807"),
