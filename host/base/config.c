@@ -150,9 +150,9 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
 static sluice_status read_bolt(const config_parser *parser, const st_node *object, const host_api_config *api,
                                host_api_config *bolt)
 {
-    static const char *const names[] = {"listen",      "tls",          "proxy",      "server_agent", "max_results",
-                                        "connections", "idle_seconds", "access_log", "advertise",    "peers",
-                                        "as_neo4j", NULL};
+    static const char *const names[] = {"listen",      "tls",         "proxy",        "server_agent",
+                                        "max_results", "connections", "idle_seconds", "access_log",
+                                        "advertise",   "peers",       "as_neo4j",     NULL};
     const st_node *agent;
     if (!object)
         return SLUICE_OK;

@@ -239,11 +239,11 @@ static sluice_status iterate(const qy_procedure *self, qy_graph *graph, const qy
     PF_TRY(plan_iteration(cx, arguments[2], arguments[1], (qy_value){.kind = QY_LIST, .depth = 1}, &plan));
     PF_TRY(run_supplied(&call, arguments[0], plan.items[PARAMETERS], &source));
     PF_TRY(plan_iteration(cx, arguments[2], arguments[1], source.columns, &plan));
-    PF_TRY(qy_check_supplied(cx, as_supplied(&call, plan.items[ACTION]), &(const char *){0})); /* even without a batch */
+    /* An invalid action fails even if there is no batch. */
+    PF_TRY(qy_check_supplied(cx, as_supplied(&call, plan.items[ACTION]), &(const char *){0}));
     PF_TRY(make_batches(cx, plan.items[PARAMETERS], source.rows, (uint64_t)plan.items[SIZE].integer,
                         qy_is_true(plan.items[BY_ROW]), &batches));
-    qy_entry inputs[] = {{qy_cstring("batches"), batches},
-                         {qy_cstring("action"), plan.items[ACTION]}};
+    qy_entry inputs[] = {{qy_cstring("batches"), batches}, {qy_cstring("action"), plan.items[ACTION]}};
     PF_TRY(qy_map(cx, inputs, sizeof inputs / sizeof *inputs, &parameters));
     const qy_changes before = graph->changes;
     PF_TRY(qy_run_nested(cx, qy_cstring(run_batches), parameters, rows));

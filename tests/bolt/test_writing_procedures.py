@@ -22,6 +22,10 @@ class WritingProcedures(BoltTest):
         with self.session("G-read") as reader, self.session("G-write", default_access_mode="READ") as reading:
             self.assertRaisesRegex(ClientError, "Security.Forbidden", reader.run, MERGE)
             self.assertRaisesRegex(ClientError, "AccessMode", reading.run, MERGE)
+            for session in reader, reading:
+                for call in "cypher.run($q)", "cypher.doIt($q)", "when(true, $q)", "periodic.iterate($q, 'RETURN 1')":
+                    with self.assertRaisesRegex(ClientError, "Forbidden|AccessMode|a statement that writes"):
+                        session.run("CALL apoc." + call, q="CREATE (a:A) RETURN a").consume()
             self.assertEqual(reader.run("CALL apoc.meta.stats()").value("nodeCount"), [0])
         with self.session("G-write") as first, self.session("G-write") as second:
             admin = self.enterContext(self.session("G-admin"))
@@ -29,6 +33,8 @@ class WritingProcedures(BoltTest):
             for change in "{}, {}", "{B: ['other']}, {}", "{}, {B: ['u']}, false":
                 with self.assertRaisesRegex(ClientError, "Security.Forbidden"):
                     first.run(f"CALL apoc.schema.assert({change})").consume()
+            with self.assertRaisesRegex(ClientError, "changes an index"):
+                first.run("CALL apoc.cypher.doIt('DROP INDEX kept')").consume()
             admin.run("DROP INDEX kept").consume()
             self.assertEqual(first.run("EXPLAIN CALL apoc.schema.assert({}, {})").consume().query_type, "s")
             self.assertEqual(first.run("EXPLAIN " + MERGE).consume().query_type, "rw")
