@@ -6,7 +6,7 @@
  * one commit with two parents, also when no row changes: so that the next merge begins there. Contents decide nothing
  * of this.
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_audit.h"
 #include "adapters/merge/merge_pairs.h"
 #include "adapters/merge/merge_ruled.h"
 #include "adapters/merge/undo_job.h"
@@ -254,6 +254,7 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     job->result->outcome = CO_MERGE_MERGED;
     PF_TRY(mrg_open_base(job, target, err));
     PF_TRY(ahead ? prepare_fast_forward(job, err) : align_sides(job, err));
+    PF_TRY(ahead ? SLUICE_OK : mrg_audit_merges(job, target, err));
     PF_TRY(mrg_open_tables(job, err));
     PF_TRY(plan_rows(job, write, err));
     PF_TRY(add_lineage(job, write, target, err));

@@ -19,6 +19,7 @@
  * Property rules (merge_ruled.h) work on elements too, and come first. They hold even in a row that `ours` or `theirs`
  * takes from one side.
  */
+#include "adapters/merge/merge_audit.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
@@ -51,7 +52,6 @@ typedef struct comparing {
     mrg_room room;
     mrg_element elements[CO_SIDES];
     bool clashed; /* these */
-    mrg_element bases[MRG_BASES_MAX];
 } comparing;
 
 static sluice_status read_row(comparing *with, uint32_t side, uint64_t place, row *ret_row, sluice_error *err)
@@ -168,12 +168,8 @@ static sluice_status read_element(comparing *with, st_table_reader *reader, uint
 
 static mrg_ruling ruling_of(comparing *with, const mrg_element sides[CO_SIDES])
 {
-    return (mrg_ruling){.job = with->job,
-                        .room = &with->room,
-                        .type = with->table->type,
-                        .heads = with->elements,
-                        .sides = sides,
-                        .bases = sides == with->elements ? with->bases : NULL};
+    return (mrg_ruling){
+        .job = with->job, .room = &with->room, .type = with->table->type, .heads = with->elements, .sides = sides};
 }
 
 static sluice_status settle_ancestors(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
@@ -203,10 +199,7 @@ static sluice_status read_base_element(comparing *with, mrg_operand operand, mrg
     if (operand < MRG_VIRTUAL) {
         uint64_t place;
         PF_TRY(find_ancestor(with, operand, &place, err));
-        PF_TRY(read_element(with, with->cursors[ANCESTORS + operand].reader, place, ret_base, err));
-        if (operand < with->job->base_count)
-            with->bases[operand] = *ret_base;
-        return SLUICE_OK;
+        return read_element(with, with->cursors[ANCESTORS + operand].reader, place, ret_base, err);
     }
     const mrg_virtual *merge = &with->job->virtuals[operand - MRG_VIRTUAL];
     const mrg_operand operands[CO_SIDES] = {merge->base, merge->left, merge->right};
@@ -416,6 +409,7 @@ static sluice_status decide_elements(comparing *with, sluice_error *err)
     with->clashed = false;
     memset(mrg_marks(with->block, with->change), 0, with->block->stride);
     PF_TRY(read_elements(with, err));
+    PF_TRY(mrg_doubt_base(with->job, &with->room, with->table, with->change, with->elements, err));
     PF_TRY(mrg_element_merge(&with->room, sides, settle_item, with, &merged, err));
     const bool both_made =
         (mrg_schema(with->job)->open && !sides[CO_SIDE_BASE].exists && !sides[CO_SIDE_BASE].ambiguous) ||
@@ -428,11 +422,12 @@ static sluice_status decide_elements(comparing *with, sluice_error *err)
 
 /* ---- deciding ---- */
 
-/* Columns cannot show a virtual base that rules have settled, nor equal changes that must be added. */
+/* Columns cannot show a virtual base that rules have settled, nor a doubtful one, nor equal changes that must be added. */
 static bool may_need_rules(const comparing *with)
 {
-    return with->job->base_count > 1 ? with->has_rules
-                                     : with->has_sums && !same_row(with->table, &with->base, &with->target);
+    return with->job->base_count > 1
+               ? with->has_rules
+               : with->has_sums && (with->job->doubts || !same_row(with->table, &with->base, &with->target));
 }
 
 static sluice_status decide_properties(comparing *with, sluice_error *err)

@@ -24,6 +24,7 @@
  *   merge_element.c   such a row as labels and properties, which merge one by one
  *   merge_ruled.c     which rule applies to such a property
  *   merge_settle.c    the value that the rule gives
+ *   merge_audit.c     counters that earlier merges on both sides have not summed
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
  *   merge_check.c     the constraints, on the result
  *   merge_edits.c     the edits, change sets, reads and gates of the commit
@@ -131,6 +132,7 @@ typedef struct mrg_job {
     st_evolution changes; /* of the target's schema */
     bool *rewritten;      /* per type: the source's table is taken as it is; the plan's arena owns it */
     st_property_rules rules[MRG_ORIGINS]; /* merge_ruled.h */
+    const struct mrg_doubts *doubts;      /* merge_audit.h; NULL: none. The plan's arena owns it */
     mrg_lost lost;
 } mrg_job;
 

@@ -157,7 +157,7 @@ typedef struct comparison {
     mrg_block block;
     st_key_set targets; /* the keys of table->ours.to, once a block of this kind (deletions or not) has needed them */
     mrg_change *next;   /* of the block: where the join is */
-    st_row_set *seen_source, *seen_target; /* with several bases: places that an earlier one has decided */
+    st_row_set *seen_source, *seen_target; /* for a second pass: places that an earlier one has decided */
 } comparison;
 
 static sluice_status set_target(void *context, uint64_t key, uint64_t target, sluice_error *err)
@@ -249,7 +249,7 @@ static sluice_status finish_block(comparison *with, sluice_error *err)
     if (with->block.count == 0)
         return SLUICE_OK;
     PF_TRY(find_targets(with, err));
-    if (with->seen_source && job->base_count > 1)
+    if (with->seen_source && (job->base_count > 1 || (job->doubts && !with->block.deletes)))
         PF_TRY(skip_seen(with, err));
     PF_TRY(mrg_decide(job, &with->block, err));
     if (job->result->conflicts_found == 0)
@@ -282,16 +282,19 @@ static sluice_status add_change(void *context, const st_row_change *row, sluice_
 }
 
 /* A virtual base that is a sum differs from all of its ancestors. So a row that the source has written counts as changed
- * even if it equals each of them. */
+ * even if it equals each of them. The same holds if the base is in doubt (merge_audit.h). */
 static sluice_status add_rewritten(comparison *with, const st_row_set *rows, sluice_error *err)
 {
     const st_join_side source = {.reader = with->block.table->source, .use = ST_RUN_KEY};
     const st_join_side base = {.reader = with->block.base, .use = ST_RUN_KEY};
+    const st_row_set *ours = with->block.table->ours.from;
     st_row_iterator written = {.set = rows};
     for (uint64_t place, before; st_row_next(&written, &place);) {
         if (st_row_set_contains(with->seen_source, place))
             continue;
         PF_TRY(st_join_first(&source, place, &base, &before, err));
+        if (with->job->base_count == 1 && ours && !st_row_set_contains(ours, before))
+            continue; /* the target has not written it */
         const st_row_change change = {.kind = before == ST_NOWHERE ? ST_INSERTED : ST_UPDATED,
                                       .from = {(uint32_t)(before >> 32), (uint32_t)before},
                                       .to = {(uint32_t)(place >> 32), (uint32_t)place}};
@@ -318,7 +321,7 @@ static sluice_status compare(comparison *with, st_snapshot *base, const st_diff_
         st_diff_table_with(base, mrg_rows(&job->source), block->table->type->table, &options, add_change, with, err);
     if (status == SLUICE_OK)
         status = finish_block(with, err);
-    if (status == SLUICE_OK && job->base_count > 1 && !block->from_target &&
+    if (status == SLUICE_OK && (job->base_count > 1 || job->doubts) && !block->from_target &&
         mrg_has_rule(job, block->table->type, ST_SETTLE_SUM))
         status = add_rewritten(with, theirs->to, err);
     st_key_set_free(&with->targets);

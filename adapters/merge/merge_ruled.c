@@ -74,6 +74,7 @@ void mrg_drop_rules(mrg_job *job)
 {
     for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
         st_property_rules_free(&job->rules[origin]);
+    job->doubts = NULL;
 }
 
 sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err)

@@ -33,7 +33,6 @@ typedef struct mrg_ruling { /* one three-way merge of an element */
     const st_type_def *type;
     const mrg_element *heads; /* by side: the target's and the source's, whose labels choose the rules */
     const mrg_element *sides; /* by side: those, or the ancestors that make a virtual base */
-    const mrg_element *bases; /* job->base_count of them; NULL for ancestors */
 } mrg_ruling;
 
 typedef struct mrg_verdict {

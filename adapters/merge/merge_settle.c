@@ -12,7 +12,8 @@
  *
  * Invariant of `sum`: a side's value is the sum of the changes in its history. The base has those that both histories
  * share, so the result has each once. That needs a virtual base to be summed too. One that `ours` or `theirs` would
- * decide stays ambiguous, because the ancestors have no direction.
+ * decide stays ambiguous, because the ancestors have no direction. merge_audit.c finds the counters for which earlier
+ * merges have broken the invariant.
  */
 #include "adapters/merge/merge_ruled.h"
 #include <float.h>
@@ -174,7 +175,7 @@ static sluice_status add_changes(const mrg_ruling *ruling, const mrg_item *const
     *made = (mrg_item){MRG_PROPERTY, ours->name, {.length = st_type_width(type)}, .type = type};
     if (!(made->value.bytes = pf_arena_copy(&ruling->room->arena, &sum, made->value.length)))
         return pf_fail_memory(err);
-    if (ruling->bases)
+    if (ruling->sides == ruling->heads)
         PF_TRY(mrg_item_fits(ruling->room, made, mrg_schema(ruling->job), ruling->type, &fits, err));
     verdict->item = made;
     verdict->obstacle = fits ? NULL : OUT_OF_RANGE;
@@ -207,32 +208,12 @@ static sluice_status both_changed_alike(const mrg_ruling *ruling, const mrg_item
     return SLUICE_OK;
 }
 
-static sluice_status is_in_a_base(const mrg_ruling *ruling, const char *name, const mrg_item *item, bool *ret_is,
-                                  sluice_error *err)
+/* If the base lacks a row that has one row id on both sides, both have restored it, with its older value. */
+static bool knows_base(const mrg_element sides[CO_SIDES], const mrg_item *base)
 {
-    *ret_is = false;
-    for (uint32_t i = 0; i < ruling->job->base_count && !*ret_is; i++)
-        PF_TRY(mrg_item_same(ruling->room, mrg_element_find(&ruling->bases[i], MRG_PROPERTY, name), item, ret_is, err));
-    return SLUICE_OK;
-}
-
-/* Besides an ambiguous base, two kinds mislead. If the base lacks a row that has one row id on both sides, both have
- * restored it, with its older value. And if the virtual base is a sum, while each side still has the value of one of its
- * ancestors, then their merges may have had another rule, and both would seem to have subtracted. */
-static sluice_status knows_base(const mrg_ruling *ruling, const mrg_item *const items[CO_SIDES], bool *ret_knows,
-                                sluice_error *err)
-{
-    const mrg_element *ours = &ruling->sides[CO_SIDE_OURS], *theirs = &ruling->sides[CO_SIDE_THEIRS];
-    const mrg_item *base = items[CO_SIDE_BASE];
-    bool in_a_base[CO_SIDES] = {0};
-    *ret_knows = !(base && base->ambiguous) &&
-                 (ruling->sides[CO_SIDE_BASE].exists || ours->row_id == 0 || ours->row_id != theirs->row_id);
-    if (!*ret_knows || !base || !ruling->bases || ruling->job->base_count == 1)
-        return SLUICE_OK;
-    for (co_merge_side side = 0; side < CO_SIDES; side++)
-        PF_TRY(is_in_a_base(ruling, base->name.bytes, items[side], &in_a_base[side], err));
-    *ret_knows = in_a_base[CO_SIDE_BASE] || !in_a_base[CO_SIDE_OURS] || !in_a_base[CO_SIDE_THEIRS];
-    return SLUICE_OK;
+    const mrg_element *ours = &sides[CO_SIDE_OURS], *theirs = &sides[CO_SIDE_THEIRS];
+    return !(base && base->ambiguous) &&
+           (sides[CO_SIDE_BASE].exists || ours->row_id == 0 || ours->row_id != theirs->row_id);
 }
 
 /* ---- all rules ---- */
@@ -241,12 +222,11 @@ static sluice_status apply_rule(const mrg_ruling *ruling, const mrg_item *const 
                                 mrg_verdict *verdict, sluice_error *err)
 {
     const mrg_item *ours = items[CO_SIDE_OURS], *theirs = items[CO_SIDE_THEIRS];
-    bool knows = false;
     if (rules & (rules - 1)) {
         verdict->obstacle = DISPUTED_TEXT;
     } else if (rules & (MRG_SETTLEMENT(ST_SETTLE_OURS) | MRG_SETTLEMENT(ST_SETTLE_THEIRS))) {
         verdict->item = rules & MRG_SETTLEMENT(ST_SETTLE_OURS) ? ours : theirs;
-        verdict->obstacle = ruling->bases ? NULL : NO_BASE_TEXT;
+        verdict->obstacle = ruling->sides == ruling->heads ? NULL : NO_BASE_TEXT;
     } else if (ruling->job->options->undo && rules == MRG_SETTLEMENT(ST_SETTLE_SUM) && ours && items[CO_SIDE_BASE] &&
                !theirs) {
         return subtract_first_value(ruling, items, verdict, err);
@@ -256,11 +236,12 @@ static sluice_status apply_rule(const mrg_ruling *ruling, const mrg_item *const 
         verdict->obstacle = NO_BASE_TEXT;
     } else if (rules != MRG_SETTLEMENT(ST_SETTLE_SUM)) {
         return choose_extreme(ruling->room, items, rules == MRG_SETTLEMENT(ST_SETTLE_MAX), verdict, err);
+    } else if (knows_base(ruling->sides, items[CO_SIDE_BASE])) {
+        return add_changes(ruling, items, verdict, err);
     } else {
-        PF_TRY(knows_base(ruling, items, &knows, err));
         verdict->obstacle = NO_BASE_TEXT;
     }
-    return knows ? add_changes(ruling, items, verdict, err) : SLUICE_OK;
+    return SLUICE_OK;
 }
 
 sluice_status mrg_settle(const mrg_ruling *ruling, const mrg_item *const items[CO_SIDES], bool clashes,

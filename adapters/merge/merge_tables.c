@@ -82,6 +82,7 @@ static sluice_status run_task(void *context, co_task *task, sluice_error *err)
                    .fragments = (uint64_t)(task->index + 1) << 32}; /* apart from the names of all others */
     options.watch = task->watch;
     memcpy(job.rules, changed->job->rules, sizeof job.rules); /* borrowed */
+    job.doubts = changed->job->doubts;
     sluice_status status = merge_alone(changed->job, &job, changed->indexes[task->index], task, err);
     mrg_drop_tables(&job);
     mrg_drop_schema(&job);

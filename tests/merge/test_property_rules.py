@@ -283,6 +283,51 @@ class EqualChanges(RuleTest):
         self.graph.gc(keep=1)
         self.assertIn(UNKNOWN, self.conflicts(rules={"n": "sum"})[0].text)
 
+    def test_merges_that_lacked_the_rule_make_the_base_unknown(self):
+        for theirs, options in (11, {}), (15, {"on_conflict": "ours"}), (15, {"rules": {"n": "min"}}):
+            self.cross(11, theirs, **options)
+            for step in 1, 3:  # the first may give a side the value of the virtual base
+                for branch in None, "side":
+                    self.graph.query(f"MATCH (p) SET p.n = p.n + {step}", branch=branch)
+                self.assertIn(UNKNOWN, self.conflicts(rules={"n": "sum"})[0].text)
+
+    def discard_twice(self, **options):
+        """Two branches merge a third, which is then their only merge base. They also disagree with it about node 1."""
+        self.create(declared(), "CREATE (:P {k: 1, n: 0}), (:P {k: 2, n: 0})")
+        for branch in "side", "third":
+            self.graph.create_branch(branch)
+        self.graph.query("MATCH (p {k: 1}) SET p.n = 5", branch="third")
+        for branch, n in (None, 1), ("side", 2):
+            self.graph.query(f"MATCH (p) SET p.n = {n}", branch=branch)
+            self.graph.merge("third", into=branch, **options)
+
+    def test_a_change_that_both_sides_discarded_is_not_subtracted_twice(self):
+        for switches in {}, {"SLUICE_TEST_BULK": "1"}:
+            with self.subTest(switches), mock.patch.dict(os.environ, switches):
+                self.discard_twice(on_conflict="ours")
+                self.assertEqual([each.key for each in self.conflicts(rules={"n": "sum"})], [1])
+                self.graph.query("MATCH (p {k: 1}) SET p.n = 5", branch="side")  # as in the base
+                self.assertEqual([each.key for each in self.conflicts(rules={"n": "sum"})], [1])
+                merged = self.graph.merge("side", rules={"n": "sum"}, on_conflict="theirs")
+                self.assertEqual((self.values(), merged.receipt.updated), ([(5,), (3,)], 2))
+
+    def test_expired_merges_are_trusted_only_under_a_stored_rule(self):
+        for stored in False, True:
+            self.create({**declared(), "merge_rules": {"n": "sum"} if stored else {}}, "CREATE (:P {k: 1, n: 0})")
+            for branch in "side", "third":
+                self.graph.create_branch(branch)
+            self.graph.query("MATCH (p) SET p.n = 5", branch="third")
+            for branch in None, "side":
+                self.graph.query("MATCH (p) SET p.n = 1", branch=branch)
+                self.graph.merge("third", into=branch, rules={"n": "sum"})
+            self.assertEqual(self.graph.merge("side", rules={"n": "sum"}, dry_run=True).settled, 1)
+            self.graph.gc(keep=1)
+            if stored:
+                self.graph.merge("side")
+                self.assertEqual(self.values(), [(7,)])
+            else:
+                self.assertIn(UNKNOWN, self.conflicts(rules={"n": "sum"})[0].text)
+
 
 class Choice(RuleTest):
     def test_precedence(self):

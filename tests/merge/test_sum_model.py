@@ -1,7 +1,8 @@
 """The merge rule `sum` counts each increment once, in seeded histories with repeated and criss-cross merges.
 
 The model of a branch is the set of increments in its history, so it knows nothing of merge bases. A merge may conflict
-only where its base is unknown: after gc, or if a counter can fall back to an ancestor's value.
+only where its base is unknown: after gc, or if both sides have miscounted a counter in merges with another rule.
+It must conflict if those merges could both have discarded an increment that the sides share.
 SLUICE_TEST_SEEDS=FIRST:END runs other histories.
 """
 
@@ -26,11 +27,20 @@ UNKNOWN_BASE = re.compile("which is unknown|so do their common ancestors")
 STEPS = 70
 
 
+def add_up(increments):
+    totals = collections.defaultdict(int)
+    for _, element, delta in increments:
+        totals[element] += delta
+    return totals
+
+
 class History:
     def __init__(self, graph, seed, seen):
         self.graph, self.rng, self.seen = graph, random.Random(seed), seen
         self.is_open = seed % 4 != 0
         self.collects, self.falls = seed % 3 == 1, seed % 5 < 2
+        self.strays = seed % 3 == 2  # some merges have another rule
+        self.corrections = {}  # the increments that stand for those, with the history that both parents had
         self.rules = {"n": "sum", "note": "max"}
         self.heads = {"main": frozenset()}  # of (step, element, delta)
         self.script = []
@@ -54,26 +64,61 @@ class History:
         self.graph.query(f"{match} {COUNT}{more}", {"k": list(element), "delta": delta}, branch=branch)
         self.heads[branch] |= {(step, element, delta)}
 
+    def miscounted(self, source, target, shared=None):
+        """The elements that both sides have miscounted; with `shared`, only in merges whose base lacked a part of it."""
+        ours, theirs = (
+            {
+                each[1]
+                for each in self.heads[one] - self.heads[other]
+                if each in self.corrections and not (shared is not None and shared <= self.corrections[each])
+            }
+            for one, other in ((target, source), (source, target))
+        )
+        return ours & theirs
+
+    def merge_without_sum(self, source, target):
+        rule = self.rng.choice(("ours", "theirs", "max"))
+        self.script.append(f"merge {source} into {target} with {rule}")
+        self.graph.merge(source, into=target, rules={**(self.rules or {}), "n": rule}, on_conflict="ours-value")
+        shared = self.heads[target] & self.heads[source]
+        self.heads[target] |= self.heads[source]
+        expected = add_up(self.heads[target])
+        for element, n in self.read(target):
+            if n != expected[element]:
+                correction = (f"merge {len(self.script)}", element, n - expected[element])
+                self.corrections[correction] = shared
+                self.heads[target] |= {correction}
+
     def merge(self, source, target):
+        if self.strays and len(self.script) > 20 and self.rng.random() < 0.3:
+            self.merge_without_sum(source, target)
+        else:
+            self.merge_with_sum(source, target)
+
+    def merge_with_sum(self, source, target):
         self.script.append(f"merge {source} into {target}")
         try:
             self.seen["settled"] += self.graph.merge(source, into=target, rules=self.rules).settled
         except sluice.MergeConflict as error:
             texts = {conflict.text for conflict in error.conflicts}
-            assert (self.collects or self.falls) and all(map(UNKNOWN_BASE.search, texts)), texts
+            assert all(map(UNKNOWN_BASE.search, texts)), texts
+            assert self.collects or len(error.conflicts) <= len(self.miscounted(source, target)), error.conflicts
             self.script.append("conflict")
             self.seen["conflicts"] += 1
             self.seen["conflicts without gc"] += "gc" not in self.script
             return
+        shared = self.heads[target] & self.heads[source]
+        for element in self.miscounted(source, target, shared):
+            assert not add_up(shared)[element], f"{element} does not conflict"
         self.heads[target] |= self.heads[source]
         self.seen["merges"] += 1
         self.check(target)
 
+    def read(self, branch):
+        return sorted((tuple(key), n) for key, n in self.graph.query(READ, branch=branch) if n is not None)
+
     def check(self, branch):
-        expected = collections.defaultdict(int)
-        for _, element, delta in self.heads[branch]:
-            expected[element] += delta
-        found = sorted((tuple(key), n) for key, n in self.graph.query(READ, branch=branch) if n is not None)
+        expected, found = add_up(self.heads[branch]), self.read(branch)
         assert found == sorted(expected.items()), f"{branch} has {found}, not {sorted(expected.items())}"
 
     def fork(self, name, parent):
