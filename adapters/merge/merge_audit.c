@@ -117,19 +117,10 @@ static void join_slot(slot *slots, slot *root, uint32_t index)
 
 /* ---- residues ---- */
 
-static bool names_sum(const st_property_rules *rules, const char *property)
-{
-    const st_property_rule *found = NULL;
-    const uint32_t count = st_property_rules_find(rules, property, &found);
-    for (uint32_t i = 0; i < count; i++)
-        if (found[i].settlement == ST_SETTLE_SUM)
-            return true;
-    return false;
-}
-
 static sluice_status add_row(audit *of, st_table_reader *reader, uint64_t place, double sign, sluice_error *err)
 {
     const mrg_job *job = of->job;
+    const st_type_def *merged = st_schema_find_table(mrg_schema(job), reader->type->table);
     mrg_element element;
     uint64_t row = 0;
     pf_arena_reset(&of->room.arena);
@@ -141,7 +132,7 @@ static sluice_status add_row(audit *of, st_table_reader *reader, uint64_t place,
         if (item->kind != MRG_PROPERTY)
             continue;
         const char *name = mrg_name_in(reader->schema, reader->type, item->name.bytes, mrg_schema(job));
-        if (!names_sum(&job->rules[MRG_REQUESTED], name) && !names_sum(&job->rules[MRG_STORED], name))
+        if (!mrg_may_sum(job, merged, name))
             continue;
         PF_TRY(mrg_item_value(&of->room, item, &value, err));
         if (value.kind != QY_INTEGER && !(qy_has_kind(value, QY_NUMBERS) && isfinite(value.real)))
@@ -412,6 +403,16 @@ static bool is_miscounted(const findings *found, const uint64_t rows[MRG_ANCESTO
                 return true;
     return st_bit(found->miscounted, slot_of(rows[MRG_TARGET], property)) ||
            st_bit(found->miscounted, slot_of(rows[MRG_SOURCE], property));
+}
+
+static bool names_sum(const st_property_rules *rules, const char *property)
+{
+    const st_property_rule *found = NULL;
+    const uint32_t count = st_property_rules_find(rules, property, &found);
+    for (uint32_t i = 0; i < count; i++)
+        if (found[i].settlement == ST_SETTLE_SUM)
+            return true;
+    return false;
 }
 
 static bool bases_store_sum(const mrg_job *job, const char *property)

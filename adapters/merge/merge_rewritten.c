@@ -5,7 +5,7 @@
  * is, which loses nothing if the other side has not changed a row or has the same rows. All sides are then made to show
  * that table, so the rest of the merge finds no change in it and checks other tables against it.
  *
- * Equal rows do not suffice if both sides have changed a table with the rule `sum`, which would have to add their changes.
+ * Equal rows do not suffice if both sides have changed a property with the rule `sum`, which would have to add their changes.
  *
  * Rows without a key are the same if their values are, since two branches that ran one load gave them different row ids.
  *
@@ -17,6 +17,8 @@
 #include "store/schema/convert.h"
 
 #define ANY_CHANGE (1u << ST_INSERTED | 1u << ST_UPDATED | 1u << ST_DELETED)
+#define REMEDY                                                                                                         \
+    "apply the same schema on both branches; if both have changed these rows, repeat one's changes on the other"
 
 typedef struct group { /* tables that are taken from one side */
     mrg_job *job;
@@ -212,12 +214,40 @@ static sluice_status seek_unequal(const group *g, bool source, const st_type_def
     return SLUICE_OK;
 }
 
+typedef struct counting { /* one side of a type that has counters */
+    const mrg_job *job;
+    const st_type_def *merged;
+    const st_schema *schema;
+    bool found;
+} counting;
+
+static sluice_status note_counted(void *context, const st_row_change *change, sluice_error *err)
+{
+    counting *side = context;
+    (void)err;
+    side->found |= change->kind == ST_INSERTED;
+    for (uint32_t i = 0; i < change->property_count && !side->found; i++) {
+        const char *name = st_changed_property(change, i)->name;
+        side->found =
+            strcmp(name, ST_PROPERTY_EXTRA) == 0 ||
+            mrg_may_sum(side->job, side->merged, mrg_name_in(side->schema, change->newer, name, mrg_schema(side->job)));
+    }
+    return SLUICE_OK;
+}
+
+/* Sets *unequal if both sides may have changed a counter. */
 static sluice_status seek_sums(const group *g, const st_type_def *type, bool *unequal, sluice_error *err)
 {
+    const st_diff_options options = {.watch = g->job->options->watch, .by_id = true};
     bool changed = !*unequal && mrg_has_rule(g->job, type, ST_SETTLE_SUM);
-    for (uint32_t side = 0; side < MRG_ANCESTORS && changed; side++)
-        PF_TRY(mrg_has_changed(g->job, mrg_stored_side(g->job, side), type->table, ANY_CHANGE & ~(1u << ST_DELETED),
-                               &changed, err));
+    for (uint32_t side = 0; side < MRG_ANCESTORS && changed; side++) {
+        st_snapshot *head = mrg_stored_side(g->job, side);
+        counting sought = {g->job, type, st_snapshot_view(head)->schema, false};
+        for (uint32_t i = 0; i < g->job->base_count && !sought.found; i++)
+            PF_TRY(
+                st_diff_table_with(g->job->bases[i].snapshot, head, type->table, &options, note_counted, &sought, err));
+        changed = sought.found;
+    }
     *unequal |= changed;
     return SLUICE_OK;
 }
@@ -265,8 +295,10 @@ static sluice_status report(const group *g, const st_type_def *type, sluice_erro
                                "endpoints or their constraints",
                                err));
     if (result->conflict_count > listed)
-        result->conflicts[listed].remedy = "apply the same schema on both branches; if both have changed these rows, "
-                                           "repeat one's changes on the other";
+        result->conflicts[listed].remedy =
+            mrg_has_rule(g->job, type, ST_SETTLE_SUM) ? REMEDY
+                ", and pass --rule PROPERTY=ours for each counter, so that they do not count twice"
+                                                      : REMEDY;
     return SLUICE_OK;
 }
 

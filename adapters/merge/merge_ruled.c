@@ -90,6 +90,24 @@ sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err)
 
 /* ---- the rule of a property ---- */
 
+bool mrg_may_sum(const mrg_job *job, const st_type_def *type, const char *property)
+{
+    bool is_decided = false; /* for all rows, by a higher rank */
+    for (unsigned origin = 0; origin < MRG_ORIGINS && !is_decided; origin++) {
+        const st_property_rule *rules = NULL;
+        const uint32_t count = st_property_rules_find(&job->rules[origin], property, &rules);
+        for (uint32_t i = count; i-- > 0;) { /* the rule without a label comes last */
+            const st_property_rule *rule = &rules[i];
+            if (rule->settlement == ST_SETTLE_SUM && (rule->label[0] || !is_decided) &&
+                st_property_rule_may_apply(rule, mrg_schema(job), type))
+                return true;
+            is_decided |= st_property_rule_names_type(rule, type) ||
+                          (!st_type_stores_labels(type) && st_type_has_label(type, rule->label));
+        }
+    }
+    return false;
+}
+
 bool mrg_has_rule(const mrg_job *job, const st_type_def *type, st_settlement only)
 {
     for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
@@ -97,7 +115,8 @@ bool mrg_has_rule(const mrg_job *job, const st_type_def *type, st_settlement onl
             const st_property_rule *rule = &job->rules[origin].items[i];
             if ((only == ST_SETTLE_NONE || rule->settlement == only) &&
                 st_property_rule_may_apply(rule, mrg_schema(job), type) &&
-                st_type_may_have_property(type, rule->property, strlen(rule->property)))
+                st_type_may_have_property(type, rule->property, strlen(rule->property)) &&
+                (only != ST_SETTLE_SUM || mrg_may_sum(job, type, rule->property)))
                 return true;
         }
     return false;

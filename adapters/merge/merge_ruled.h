@@ -18,6 +18,8 @@ void mrg_drop_rules(mrg_job *job);
 /* Adds a warning if the merged schema has other stored rules than the target, unless they come from main. */
 sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err);
 
+/* May `sum` be the rule of this property in a row of the type, although rules of a higher rank come first? */
+bool mrg_may_sum(const mrg_job *job, const st_type_def *type, const char *property);
 /* May a row of the type have a rule with this settlement, or with any if it is ST_SETTLE_NONE? */
 bool mrg_has_rule(const mrg_job *job, const st_type_def *type, st_settlement only);
 /* The rules for a property of an element, which has the labels of both sides. More than one: its labels disagree. */

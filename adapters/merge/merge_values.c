@@ -5,7 +5,8 @@
  * properties do: the side that differs from the base wins, and a group that both sides changed differently is a conflict.
  * So a merged group is always one side's, and has no more rows than that side.
  *
- * Rows without a key have no base, so a property cannot be summed. In a type with such a rule, equal changes conflict too.
+ * Rows without a key have no base, so a property cannot be summed. In a type with such a rule, equal changes conflict too,
+ * unless they only remove rows.
  *
  * Syncs of different parts of a node type change different rows. So if both sides synced it and no row was added or
  * removed by both, a group is only the nodes with equal values, and none of them conflicts.
@@ -29,6 +30,7 @@ typedef struct group {
     uint64_t changes[CO_SIDES]; /* since the first base; for CO_SIDE_BASE, how the other bases differ from it */
     uint64_t place;             /* of one of its rows, in: */
     st_table_reader *reader;    /* NULL: the slot is empty */
+    bool has_written;           /* the source has written a row of it */
 } group;
 
 typedef struct grouping {
@@ -115,6 +117,7 @@ static sluice_status add_row(grouping *all, const st_row_cursor *at, uint64_t pl
         all->used++;
     }
     found->changes[side] += weight * values;
+    found->has_written |= side == CO_SIDE_THEIRS && weight == 1;
     return SLUICE_OK;
 }
 
@@ -154,7 +157,8 @@ done:
 static bool is_conflict(const grouping *all, const group *of)
 {
     const uint64_t ours = of->changes[CO_SIDE_OURS], theirs = of->changes[CO_SIDE_THEIRS];
-    return (ours != theirs || all->sums) && (of->changes[CO_SIDE_BASE] != 0 || (ours != 0 && theirs != 0));
+    return (ours != theirs || (all->sums && of->has_written)) &&
+           (of->changes[CO_SIDE_BASE] != 0 || (ours != 0 && theirs != 0));
 }
 
 static bool is_taken(const grouping *all, const group *of)

@@ -228,6 +228,26 @@ class EqualChanges(RuleTest):
         for branch in None, "side":
             self.graph.apply_schema(declared(properties={"k": "string", "n": "int64?"}), branch=branch)
         self.assertEqual([each.kind for each in self.conflicts(rules={"n": "sum"})], ["schema"])
+        self.graph.set_merge_rules({"n": "sum"})
+        self.assertIn("--rule PROPERTY=ours for each counter", self.refused(3, "merge", self.name, "side").err)
+        for rule in "n", "P.n":
+            self.assertEqual(self.graph.merge("side", rules={rule: "ours"}, dry_run=True).outcome, "merged")
+
+    def test_equal_changes_that_count_nothing_merge(self):
+        self.create(declared(), "CREATE (:P {k: 1, n: 1})")
+        self.diverge(*["MATCH (p) SET p.s = 'a'"] * 2)
+        for branch in None, "side":
+            self.graph.apply_schema(declared(properties={"k": "string", "n": "int64?", "s": "string?"}), branch=branch)
+        self.graph.merge("side", rules={"n": "sum"})
+        self.assertEqual(self.values("p.n, p.s"), [(1, "a")])
+        edge = {"from": "P", "to": "P", "properties": {"n": "int64"}}
+        self.create({**declared(), "edges": {"R": edge}}, "CREATE (:P {k: 1}), (:P {k: 2})")
+        self.load("from,to,n\n1,1,5\n1,2,6\n", mode="insert", type="R")
+        self.graph.create_branch("side")
+        for branch in None, "side":
+            self.load("from,to,n\n1,1,5\n", branch, "overwrite", "R")
+        self.graph.merge("side", rules={"n": "sum"})
+        self.assertEqual(self.graph.query("MATCH ()-[r]->() RETURN collect(r.n)").single()[0], [5])
 
     def test_a_fast_forward_and_a_reverted_merge(self):
         self.create(None, "CREATE (:P {n: 1})")
