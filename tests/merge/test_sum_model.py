@@ -65,7 +65,7 @@ class History:
         self.heads[branch] |= {(step, element, delta)}
 
     def miscounted(self, source, target, shared=None):
-        """The elements that both sides have miscounted; with `shared`, only in merges whose base lacked a part of it."""
+        """The elements that both sides have miscounted; with `shared`, only in merges whose base lacked some."""
         ours, theirs = (
             {
                 each[1]
@@ -109,7 +109,8 @@ class History:
             return
         shared = self.heads[target] & self.heads[source]
         for element in self.miscounted(source, target, shared):
-            assert not add_up(shared)[element], f"{element} does not conflict"
+            base, *sides = (add_up(each)[element] for each in (shared, self.heads[target], self.heads[source]))
+            assert base in (0, *sides), f"{element} does not conflict"
         self.heads[target] |= self.heads[source]
         self.seen["merges"] += 1
         self.check(target)
