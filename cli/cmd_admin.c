@@ -124,7 +124,7 @@ const cli_command cli_upgrade = {
 static const char gc_text[] =
     "{path?{path} ({bytes:size})|"
     "{dry_run?would free|freed} {files} file{files=1?|s}, {bytes:size}"
-    "{attempts?; {dry_run?would clean|cleaned} up after {attempts} interrupted write{attempts=1?|s}}}\n"
+    "; {dry_run?would clean|cleaned} up after {attempts} interrupted write{attempts=1?|s}}\n"
     "{generations?" EXPIRED "|{segments?" EXPIRED
     "}}{damaged?{damaged} damaged log segments were kept; sluice verify lists them\n}"
     "{versions?{dry_run?would delete|deleted} {versions} old versions of objects\n}"

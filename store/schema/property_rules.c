@@ -170,7 +170,7 @@ sluice_status st_property_rule_fail_unknown(const st_property_rule *rule, const 
     if (nearest.best && !is_key)
         pf_hint(err, "did you mean \"%s\"?", nearest.best);
     else
-        pf_hint(err, "correct or omit the rule; `sluice describe` lists the labels and their properties");
+        pf_hint(err, "correct or omit the rule; `sluice describe GRAPH` lists the labels and their properties");
     return code;
 }
 
