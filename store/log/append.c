@@ -215,6 +215,10 @@ static sluice_status switch_with(st_log *log, unsigned version, const st_opening
         plan.room = ST_SEGMENT_STREAM;
     if (log->incarnation == 0 && size < ST_SEGMENT_MAX) /* the opening record of control/ is as large as any other */
         plan.room = 4 * size;
+    /* The record after this one repeats all state pages. If that filled the segment, every commit would switch. */
+    const uint64_t pages = attachments.length - attachments.length % ST_RECORD_ALIGN, wanted = size + 3 * pages;
+    if (log->incarnation != 0 && pages > ST_SEGMENT_MAX / 2 && plan.room < wanted && wanted <= ST_RECORD_MAX)
+        plan.room = wanted;
     /* A switch that no record has caused says nothing about the rate of writes. A new feature even switches every branch
      * at once, and most of them may never be written again. */
     plan.is_exact = size == 0;
