@@ -356,6 +356,15 @@ static void put_text(st_json *json, const char *tag, const char *text, size_t le
         st_json_object_end(json);
 }
 
+/* A date or timestamp, from text[1]. In a tagged one, a year of over four digits has a sign. */
+static void put_dated(st_json *json, const char *tag, char *text, size_t length)
+{
+    const bool needs_sign = tag && count_digits((wk_name){text + 1, length}, 0) > 4;
+
+    text[0] = '+';
+    put_text(json, tag, text + !needs_sign, length + needs_sign);
+}
+
 /* A json value cannot hold U+0000. */
 static void put_as_bytes(st_json *json, st_datum text)
 {
@@ -379,7 +388,7 @@ static void put_value(st_json *json, const rdf_value *value, bool tagged)
                                                 [RDF_LOCAL_TIME] = "$localtime",
                                                 [RDF_DURATION] = "$duration"};
     const char *tag = tagged ? tags[value->kind] : NULL;
-    char text[ST_SCALAR_TEXT_MAX];
+    char text[1 + ST_SCALAR_TEXT_MAX];
     double number;
 
     if (value->kind == RDF_BOOL) {
@@ -394,9 +403,9 @@ static void put_value(st_json *json, const rdf_value *value, bool tagged)
         else
             put_text(json, tag, text, length);
     } else if (value->kind == RDF_DATE) {
-        put_text(json, tag, text, st_format_date((int32_t)number_of(value), text));
+        put_dated(json, tag, text, st_format_date((int32_t)number_of(value), text + 1));
     } else if (value->kind == RDF_TIMESTAMP) {
-        put_text(json, tag, text, st_format_timestamp(number_of(value), text));
+        put_dated(json, tag, text, st_format_timestamp(number_of(value), text + 1));
     } else if (tagged && memchr(value->datum.bytes, 0, value->datum.length)) {
         put_as_bytes(json, value->datum);
     } else {
