@@ -9,6 +9,8 @@
 #include "ops/pool.h"
 #include "ops/rdf/triples.h"
 #include "platform/files/shared_scratch.h"
+#include "platform/volume/allowance.h"
+#include <inttypes.h>
 
 #define WORKER_BYTES (UINT64_C(4) << 20) /* of input that is worth a worker */
 
@@ -52,10 +54,28 @@ sluice_status rdf_temporaries_open(rdf_import *import, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* A process counts only its own unnamed files, but these belong to all. So their total is only tried. */
+static sluice_status check_quota(const rdf_import *import, sluice_error *err)
+{
+    uint64_t total = 0;
+
+    for (rdf_temporary file = 0; file < RDF_TEMPORARIES; file++)
+        total += __atomic_load_n(&import->shared->ends[file], __ATOMIC_RELAXED);
+    if (pf_allowance_reserve(total)) {
+        pf_allowance_release(total);
+        return SLUICE_OK;
+    }
+    pf_fail(err, SLUICE_QUOTA, "the graph and the temporary files of this import exceed its quota of %" PRIu64 " bytes",
+            pf_allowance_quota());
+    pf_hint(err, PF_QUOTA_HINT);
+    return SLUICE_QUOTA;
+}
+
 sluice_status rdf_append(const rdf_import *import, rdf_temporary file, const void *bytes, size_t length,
                          rdf_extent *ret_extent, sluice_error *err)
 {
     *ret_extent = (rdf_extent){__atomic_fetch_add(&import->shared->ends[file], length, __ATOMIC_RELAXED), length};
+    PF_TRY(check_quota(import, err));
     return pf_scratch_write_at(import->temporaries[file], ret_extent->offset, bytes, length, err);
 }
 
