@@ -184,6 +184,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
     commit->deleted = job->result->deleted;
     PF_TRY(mrg_warn_of_rules(job, err));
     PF_TRY(mrg_put_schema(job, err));
+    PF_TRY(mrg_warn_of_names(job, err));
     PF_TRY(merge_notes(job, write, err));
     PF_TRY(declare_follow_up(job, write, err));
     PF_TRY(mrg_put_rows(job, err));

@@ -249,6 +249,9 @@ sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *
 /* merge_restored.c: likewise for a step that adds one. */
 sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);
 
+/* merge_names.c: adds to result->remaining. */
+sluice_status mrg_warn_of_names(mrg_job *job, sluice_error *err);
+
 /* merge_remaining.c: fills result->remaining, once the rows are merged. */
 sluice_status mrg_warn_of_remaining(mrg_job *job, sluice_error *err);
 
