@@ -67,6 +67,10 @@ void imp_summarize(imp_job *job, const char *path, const char *branch, const co_
 void imp_put_summary(const imp_job *job, st_json *json);        /* its counts, as members */
 sluice_status imp_plan_inputs(imp_job *job, sluice_error *err); /* of --plan: sets job->inputs and entries */
 void imp_plan_begin(imp_job *job, st_json *json);               /* starts job->plan, up to its open list of inputs */
+/* Among the properties of a type in a plan's schema, these declare the column for a row's own labels, or for its spilled
+ * values. They return its name. */
+const char *imp_plan_allow_labels(st_json *json);
+const char *imp_plan_allow_spill(st_json *json);
 void imp_plan_put_options(st_json *json, const imp_table *table);
 /* The "options" of a plan's input, which the record of an import also has. Reading copies texts into the arena. */
 void imp_dialect_put(st_json *json, const wk_dialect *dialect);

@@ -49,6 +49,18 @@ void imp_plan_begin(imp_job *job, st_json *json)
     op_put_array(json, "inputs");
 }
 
+const char *imp_plan_allow_labels(st_json *json)
+{
+    op_put_text(json, ST_PROPERTY_LABELS, "list<string>?");
+    return ST_PROPERTY_LABELS;
+}
+
+const char *imp_plan_allow_spill(st_json *json)
+{
+    op_put_text(json, ST_PROPERTY_EXTRA, "json?");
+    return ST_PROPERTY_EXTRA;
+}
+
 void imp_dialect_put(st_json *json, const wk_dialect *dialect)
 {
     op_put_object(json, "options");

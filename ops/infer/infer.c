@@ -68,7 +68,7 @@ static void put_properties(imp_inference *in, st_json *json, const imp_type *typ
     if (type && type->shared)
         op_put_text(json, ST_PROPERTY_LABEL, "string");
     if (type && type->has_row_labels)
-        op_put_text(json, ST_PROPERTY_LABELS, "list<string>?");
+        (void)imp_plan_allow_labels(json);
     st_json_object_end(json);
     st_json_object_end(json);
 }

@@ -396,27 +396,11 @@ static sluice_status collect_partition(rdf_import *import, uint32_t task, co_res
         sum part;
         memcpy(&part, sums.data + at, sizeof part);
         if (part.subject >= SCOPE_SUM)
-            import->files[part.subject - SCOPE_SUM].scope += part.value;
+            import->files[part.subject - SCOPE_SUM].digest += part.value;
         else
             import->shapes[part.subject / RDF_SHAPES][part.subject % RDF_SHAPES] += part.value;
     }
     return rdf_collect_blocks(import, blocks, 0, err);
-}
-
-/* Two files with the same triples still have their own blank nodes. */
-static sluice_status separate_scopes(rdf_import *import, sluice_error *err)
-{
-    pf_number_map taken = {0};
-    sluice_status status = SLUICE_OK;
-
-    for (rdf_file *file = import->files; file < import->files + import->job->table_count && status == SLUICE_OK;
-         file++) {
-        while (file->scope && pf_number_map_find(&taken, file->scope) != PF_NO_POSITION)
-            file->scope++;
-        status = pf_number_map_add(&taken, file->scope, 0, err);
-    }
-    pf_number_map_free(&taken);
-    return status;
 }
 
 sluice_status rdf_group(rdf_import *import, sluice_error *err)
@@ -427,5 +411,5 @@ sluice_status rdf_group(rdf_import *import, sluice_error *err)
     PF_TRY(rdf_step_run(import, &step, import->partitions, err));
     pf_scratch_close(import->temporaries[RDF_RUNS]);
     import->temporaries[RDF_RUNS] = NULL;
-    return separate_scopes(import, err);
+    return SLUICE_OK;
 }

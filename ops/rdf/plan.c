@@ -5,9 +5,11 @@
  * does. RDF has no schema that a new file could contradict. So the type of the nodes gains properties and labels without --evolve,
  * but no column changes: what does not fit one goes to `_extra`.
  */
+#include "coord/pool/memory.h"
 #include "ops/import/import.h"
 #include "ops/rdf/triples.h"
-#include "store/schema/extra.h"
+#include "platform/process/memory.h"
+#include "store/schema/labels.h"
 #include "worker/ingest/foreign.h"
 #include <inttypes.h>
 
@@ -17,6 +19,8 @@
 #define RARE_SHARE   50u /* a frequent property is on one of so many nodes */
 #define FEW_CELLS    (UINT64_C(1) << 22)
 #define NAMES_SHOWN  8u
+#define TERM_BYTES   512u /* of a worker's memory, besides the copies of its text */
+#define TERM_COPIES  8u
 
 /* ---- the request ---- */
 
@@ -148,8 +152,7 @@ static sluice_status put_properties(rdf_import *import, const st_type_def *store
     }
     if (!spills)
         return SLUICE_OK;
-    op_put_text(json, ST_PROPERTY_EXTRA, "json?");
-    return add_field(import, ST_PROPERTY_EXTRA, &import->extra_field, err);
+    return add_field(import, imp_plan_allow_spill(json), &import->extra_field, err);
 }
 
 static uint64_t count_terms(const rdf_import *import, rdf_role role)
@@ -205,10 +208,8 @@ static sluice_status put_node_type(rdf_import *import, st_json *json, sluice_err
     op_put_text(json, "key", RDF_KEY);
     op_put_object(json, "properties");
     PF_TRY(put_properties(import, base ? st_schema_find(base, RDF_NODE_TYPE) : NULL, json, err));
-    if (count_terms(import, RDF_LABEL) > 0) {
-        op_put_text(json, ST_PROPERTY_LABELS, "list<string>?");
-        PF_TRY(add_field(import, ST_PROPERTY_LABELS, &import->label_field, err));
-    }
+    if (count_terms(import, RDF_LABEL) > 0)
+        PF_TRY(add_field(import, imp_plan_allow_labels(json), &import->label_field, err));
     st_json_object_end(json);
     put_names(import, json, "inferred", has_column);
     put_names(import, json, "other_labels", is_class);
@@ -281,6 +282,22 @@ static sluice_status list_inputs(rdf_import *import, sluice_error *err)
     return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
 }
 
+/* Each worker of the load holds the terms and the schema, and its leader also several copies of the notes that name them. */
+static sluice_status fit_workers(rdf_import *import, sluice_error *err)
+{
+    co_load_options *options = &import->job->options;
+    const uint64_t memory = options->memory ? options->memory : pf_memory_available() / 2;
+    uint64_t bytes = 0;
+    unsigned workers;
+
+    for (size_t i = 0; i < import->terms.count; i++)
+        bytes += TERM_BYTES + TERM_COPIES * strlen(import->terms.items[i].text);
+    PF_TRY(co_pool_workers(options->workers, &workers, &(bool){false}, err));
+    while (workers > 1 && (memory / workers < bytes || co_memory_workers(memory - workers * bytes) < workers))
+        options->workers = --workers;
+    return SLUICE_OK;
+}
+
 static sluice_status read_stored_keys(rdf_import *import, sluice_error *err)
 {
     imp_job *job = import->job;
@@ -302,16 +319,18 @@ sluice_status rdf_plan(imp_job *job, sluice_error *err)
     PF_TRY(PF_ARRAY_PUSH(&import->streams, err, (rdf_stream){.import = import, .type = RDF_NODE_TYPE}));
     PF_TRY(rdf_parse(import, err));
     PF_TRY(check_empty_files(import, err));
-    PF_TRY(rdf_recall_names(import, err));
+    PF_TRY(rdf_recall(import, rdf_recall_names, err));
     PF_TRY(rdf_name_terms(import, err));
     PF_TRY(read_stored_keys(import, err));
     PF_TRY(rdf_group(import, err));
+    PF_TRY(rdf_recall(import, rdf_choose_scopes, err));
     imp_keys_clear(job);
     PF_TRY(plan_schema(import, err));
     free(import->shapes); /* each worker of the load would inherit these */
     st_tree_free(job->tree);
     import->shapes = NULL;
     job->tree = NULL;
+    PF_TRY(fit_workers(import, err));
     return list_inputs(import, err);
 }
 

@@ -14,8 +14,8 @@
  * The loader reads the blocks as a format (rows.c), so modes, checks and rejects are those of any load.
  *
  * Invariants:
- *   1. Nodes, edges and names depend only on the sets of triples and on the graph. The order of the rows also depends on the
- *      bytes of the inputs, but not on the number of workers.
+ *   1. Nodes, edges and names depend only on the sets of triples and on the graph, and the keys of blank nodes also on the names
+ *      of the files (scopes.c). The order of the rows depends on the bytes of the inputs, but not on the number of workers.
  *   2. A term keeps the name that an earlier import has given it in this graph (record.c).
  *   3. A process holds one range or one partition. A partition that is too large for the heap lies in a mapped file.
  *

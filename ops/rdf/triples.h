@@ -22,6 +22,7 @@
 #include "ops/rdf/rdf.h"
 #include "platform/number_map.h"
 #include "platform/process/process.h"
+#include "store/state/notes.h"
 
 #define RDF_NODE_TYPE   "Resource"
 #define RDF_SHARED_TYPE "Resource_shared_Resource"
@@ -123,7 +124,8 @@ typedef struct rdf_file {
     uint64_t start; /* of its bytes in all inputs together */
     uint64_t base;  /* the position before its first line */
     uint64_t triples;
-    uint64_t scope; /* of its blank nodes: a digest of the triples that have any */
+    uint64_t digest;      /* of its triples that have blank nodes; 0: none has */
+    uint64_t scope, name; /* if it has a digest: see scopes.c */
 } rdf_file;
 
 typedef struct rdf_run {
@@ -167,6 +169,7 @@ typedef struct rdf_import {
     PF_ARRAY(wk_name) fields;          /* the names of all fields there */
     uint64_t nodes;
     bool forgets_names; /* that the inputs do not use */
+    bool notes_scopes;  /* the commit replaces the notes of scopes.c */
     rdf_finding malformed, named_graphs;
     pf_arena arena;
 } rdf_import;
@@ -209,8 +212,17 @@ const char *rdf_qualifier_of(const rdf_term *term); /* with its mark, or "" */
 bool rdf_has_plain_name(const rdf_term *term);      /* only the end of its IRI */
 /* Those of a role, the most frequent first, up to a NULL. */
 sluice_status rdf_rank_terms(rdf_import *import, rdf_role role, rdf_term ***ret_terms, sluice_error *err);
-sluice_status rdf_recall_names(rdf_import *import, sluice_error *err); /* adds the terms that the graph has named */
+bool rdf_replaces_all(const rdf_import *import); /* so that nothing of an earlier import remains */
+/* These three get the notes of the graph, and the table of its nodes. The first adds the terms that the graph has named. */
+sluice_status rdf_recall_names(rdf_import *import, const st_notes *notes, uint64_t table, sluice_error *err);
+sluice_status rdf_choose_scopes(rdf_import *import, const st_notes *notes, uint64_t table, sluice_error *err);
+sluice_status rdf_record_scopes(const rdf_import *import, const st_notes *notes, uint64_t table, st_delta *delta,
+                                sluice_error *err);
+/* Calls one of the first two. The notes are read for each, so that no worker inherits them. */
+typedef sluice_status rdf_recall_fn(rdf_import *import, const st_notes *notes, uint64_t table, sluice_error *err);
+sluice_status rdf_recall(rdf_import *import, rdf_recall_fn *recall, sluice_error *err);
 co_load_annotate_fn rdf_record_names;
+sluice_status rdf_fail_renamed(sluice_error *err);
 sluice_status rdf_name_terms(rdf_import *import, sluice_error *err);
 sluice_status rdf_group(rdf_import *import, sluice_error *err);
 void rdf_stream_open(rdf_stream *stream); /* rows.c: sets its source and route, once it has all blocks */

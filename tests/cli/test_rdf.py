@@ -103,6 +103,9 @@ class Rdf(ProgramTest):
             ("2026-01-31T10:00:01-03:30", "dateTime", {"$datetime": "2026-01-31T10:00:01-03:30"}),
             ("2026-01-31T10:00:01.123456789Z", "dateTime", {"$datetime": "2026-01-31T10:00:01.123456789Z"}),
             ("2026-01-31T10:00:01", "dateTime", {"$localdatetime": "2026-01-31T10:00:01"}),
+            ("12000-01-31T10:00:01Z", "dateTime", {"$datetime": "+12000-01-31T10:00:01Z"}),
+            ("12000-01-31", "date", {"$date": "+12000-01-31"}),
+            ("-12000-01-31", "date", {"$date": "-12000-01-31"}),
             ("10:00:01+02:00", "time", {"$time": "10:00:01+02:00"}),
             ("10:00:01", "time", {"$localtime": "10:00:01"}),
             ("P1Y2DT3.5S", "duration", {"$duration": "P1Y2DT3.5S"}),
@@ -200,6 +203,54 @@ class Rdf(ProgramTest):
         self.imported("e:a e:has _:x", '_:x e:v "2"', "e:a rdf:type _:x", flags=["--mode", "upsert"])
         self.assertEqual(self.query("MATCH ()-[:has]->(x) RETURN x.v ORDER BY x.v"), [["1"], ["1"], ["2"]])
         self.assertEqual(self.query("MATCH ()-[:type]->(x) RETURN x.v"), [["2"]])
+
+    def test_a_sync_keeps_the_blank_nodes_of_a_changed_file(self):
+        def night(day, **values):
+            return [
+                self.write(f"{name}-2026-01-0{day}.nt", triples(f"e:{name} e:has _:x", f'_:x e:v "{value}"'))
+                for name, value in values.items()
+            ]
+
+        def found():
+            return self.query("MATCH (a)-[:has]->(x) RETURN x.v, x.uri ORDER BY x.v")
+
+        self.done("import", "G", *night(1, a="a1", b="b1"))
+        [(_, a), (_, b)] = found()
+        for day in (2, 3):
+            files = night(day, b=f"b{day}", a=f"a{day}")
+            self.done("import", "G", *files, "--mode", "sync", "--max-deleted", "0")
+            self.assertEqual(found(), [[f"a{day}", a], [f"b{day}", b]])
+        self.assert_unchanged(*files)
+        for _ in range(2):  # the first version must not join the nodes that now have its scope
+            self.done("import", "G", *night(1, a="a1"), *night(4, b="b3"), "--mode", "upsert")
+            first, *others = found()
+            self.assertEqual((first[0], others), ("a1", [["a3", a], ["b3", b]]))
+        self.done("import", "G", *night(5, a="a5", c="c5"), "--mode", "sync")
+        [kept, new] = found()
+        self.assertEqual(kept, ["a5", a])
+        self.assertNotIn(new[1], (a, b))
+
+    def test_a_merge_warns_of_one_name_for_two_predicates(self):
+        self.imported('e:a e:v "1"')
+        for branch, prefix in [("same", "foaf"), ("other", "schema")]:
+            self.done("branch", "create", "G", branch)
+            self.imported(f'e:{branch} {prefix}:name "{prefix}"', flags=["--branch", branch])
+        self.imported('e:main foaf:name "foaf"')
+        self.assertNotIn("RDF", self.done("merge", "G", "same").err)
+        said = self.done("merge", "G", "other").err
+        self.assertRegex(said, r"warning: .*name is \S*foaf\S* in the target, but \S*schema")
+        self.imported('e:main foaf:name "foaf"', 'e:other schema:name "schema"', flags=["--mode", "sync"])
+        self.assertEqual(self.nodes(), {"main": {"name": "foaf"}, "other": {"schema_name": "schema"}})
+
+    def test_megabytes_of_names(self):
+        """They fit --memory, and later commits do not each repeat them in a new segment."""
+        space = "x" * 3000
+        lines = [f'e:a e:{space}/v{at} "{at}"' for at in range(1500)]
+        self.imported(*lines, 'e:b e:v "1"', flags=["--workers", "4", "--memory", "128M"])
+        for at in range(6):
+            self.done("query", "G", f"CREATE (:Resource {{uri: 'a:{at}'}})")
+        self.assertLessEqual(len(os.listdir(self.path("G/branches/1/log"))), 3)
+        self.assertEqual(len(self.nodes()["a"]), 1500)
 
     def test_long_iris_labels_and_literals(self):
         long = "é" * 600

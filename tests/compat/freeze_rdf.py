@@ -17,13 +17,14 @@ KEPT = (
 )
 ADDED = f'<a:1> <b:v> "b" .\n<a:1> {TYPE} <b:C> .\n<a:1> <b:p> <a:1> .\n<a:1> <a:title> "T"@de .\n'
 READS = ("scan G Resource", "scan G p", "count G")
-VARYING = ("verify G", "import G second.nt --mode sync")
+VARYING = ("verify G", "import G second.nt --mode sync", "import G first.nt --mode sync")
 
 
 class Freezer(Session):  # type: ignore[misc]
     def freeze(self, release: pathlib.Path) -> None:
         self.done("import", "G", self.write("first.nt", KEPT + "<a:1> <a:gone> <a:1> .\n"))
         self.write("second.nt", KEPT + ADDED)
+        self.write("first.nt", KEPT + ADDED + '_:x <a:v> "changed" .\n')
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")
         lines = []

@@ -15,10 +15,10 @@ NAMES = r"\b(_extra|_labels|ST_PROPERTY_EXTRA|ST_PROPERTY_LABELS)\b"
 USE_NAMES = """
     adapters/common/schema_cost.c adapters/merge/merge_decide.c adapters/merge/merge_element.c
     adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/load/load_sync_keep.c
-    adapters/schema/schema_convert.c lib/scan.c ops/infer/infer.c ops/bind/bound_rows.c ops/bind/fields.c
+    adapters/schema/schema_convert.c lib/scan.c ops/bind/bound_rows.c ops/bind/fields.c
     ops/bind/headings.c ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/extra_scan.c
     store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c
-    store/schema/grow.c store/schema/labels.c store/schema/labels.h ops/rdf/plan.c
+    store/schema/grow.c store/schema/labels.c store/schema/labels.h ops/import/plan.c
 """
 CELLS = r"\b(st_extra_(column|index|read|parse|put)|st_label_(column|property)|(extra|labels)_column)\b"
 CELLS += r"|\b(st_row_extra|st_vector_extras)\b"
@@ -26,7 +26,7 @@ CELLS += r"|\b(st_row_extra|st_vector_extras)\b"
 USE_CELLS = """
     adapters/load/load_scope.c ops/bind/changes.c ops/bind/node_claims.c ops/bind/search.c ops/bind/stored_index.c
     ops/bind/members.c ops/bind/stored_values.c
-    ops/import/plan.c query/graph/effect.c query/graph/graph_element.c query/graph/graph_impl.h query/graph/graph_rows.c
+    query/graph/effect.c query/graph/graph_element.c query/graph/graph_impl.h query/graph/graph_rows.c
     query/graph/graph_schema.c query/graph/graph_tables.c query/graph/graph_unique.c query/graph/graph_write.c
     store/index/build.c store/index/vector.c store/index/vector.h store/labels/element_text.c store/read/memos.c
     store/rules/rule_check.c store/labels/rule_values.c store/labels/source_shapes.c store/schema/extra.h
