@@ -28,13 +28,20 @@ typedef struct qy_name {
     uint32_t length;
     int32_t meaning_;
     uint64_t stamp_;
+    bool is_alternative; /* see qy_names */
 } qy_name;
 
-/* Labels that a node must all have, or types of which a relationship must have one. Empty or NULL: any. */
+/* Labels that a node must all have, or types of which a relationship must have one. Empty or NULL: any.
+ * Labels that are all marked as alternatives are a *choice*, of which a node must have one. */
 typedef struct qy_names {
     qy_name *items;
     size_t count;
 } qy_names;
+
+static inline bool qy_is_choice(const qy_names *labels)
+{
+    return labels && labels->count > 0 && labels->items[0].is_alternative;
+}
 
 typedef PF_ARRAY(qy_ref) qy_refs;
 
@@ -97,8 +104,9 @@ typedef struct qy_scan { /* zero it to start; it owns nothing */
 sluice_status qy_graph_find(qy_graph *graph, const qy_names *labels, const qy_names *properties, const qy_value *values,
                             qy_refs *nodes, sluice_error *err);
 
-/* The node with this elementId, if any. */
+/* The node or the relationship with this elementId, if any. */
 sluice_status qy_graph_find_element(qy_graph *graph, const char *id, size_t length, qy_refs *nodes, sluice_error *err);
+sluice_status qy_graph_find_relationship(qy_graph *graph, qy_value id, qy_refs *relationships, sluice_error *err);
 
 /* One relationship pattern, seen from its bound node. As in a name, calls cache its meaning in it. */
 typedef struct qy_step {

@@ -479,7 +479,7 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
     for (uint32_t i = 0; i < table->type->key_count; i++) {
         const st_column *column = parsed->columns[i];
         const char *name = table->type->properties[table->type->key[i]].name;
-        names[i] = (qy_name){name, (uint32_t)strlen(name), (int32_t)table->type->key[i], QY_NAME_FIXED};
+        names[i] = (qy_name){name, (uint32_t)strlen(name), (int32_t)table->type->key[i], .stamp_ = QY_NAME_FIXED};
         PF_TRY(qy_show_datum(&cx, column->type, st_column_datum(column, 0), &values[i]));
         by_values &= values[i].kind != QY_STRING || column->type == ST_STRING;
     }

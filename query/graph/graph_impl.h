@@ -7,6 +7,7 @@
  *   graph_element.c  properties, labels and ids
  *   graph_find.c     nodes by their properties
  *   graph_select.c   nodes and relationships by a tree of comparisons
+ *   graph_intervals.c   those in the order of a property
  *   graph_expand.c   relationships by their nodes
  *   graph_links.c    the stored edges of one table at a node
  *   graph_write.c    pending writes

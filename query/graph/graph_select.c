@@ -5,6 +5,7 @@
 #include "query/graph/graph_select.h"
 #include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
+#include "query/graph/graph_intervals.h"
 #include "store/read/extra_order.h"
 #include "store/read/filter_build.h"
 #include <math.h>
@@ -319,15 +320,19 @@ static void use_predicate(qy_graph *graph, const qy_table *table, const qy_predi
             use_predicate(graph, table, term);
 }
 
-static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_predicate *predicate,
+static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_selection *selection,
                                  qy_cursor_state *state, sluice_error *err)
 {
+    const qy_predicate *predicate = selection->predicate;
+    qy_interval_predicate room;
     state->began = true;
-    if (table->rows == 0 || !predicate)
+    if (table->rows == 0)
         return SLUICE_OK;
     if (table->pending.count >
         pf_budget_ceiling(graph->cache.budget) / (4 * sizeof *state->others.items)) /* too many to list */
         return SLUICE_OK;
+    if (selection->interval)
+        PF_TRY(qy_narrow_to_interval(graph, table, selection, &room, &predicate, &state->others, err));
     PF_TRY(make_filter(graph, table, predicate, false, &state->filter, err));
     if (!state->filter)
         return SLUICE_OK;
@@ -398,12 +403,13 @@ sluice_status qy_graph_select(qy_graph *graph, const qy_selection *selection, qy
         return SLUICE_OK;
     state->table = table->ordinal;
     if (!state->began)
-        PF_TRY(begin_table(graph, table, selection->predicate, state, err));
+        PF_TRY(begin_table(graph, table, selection, state, err));
     PF_TRY(state->selector ? next_selected(graph, table, state, limit, elements, &finished, err)
                            : qy_table_next_rows(graph, table, &state->scan, limit, elements, &finished, err));
     if (finished)
         end_table(state);
-    return qy_keep_matching(graph, table, selection->names, elements, first, err);
+    PF_TRY(qy_keep_matching(graph, table, selection->names, elements, first, err));
+    return selection->interval ? qy_keep_in_interval(graph, selection->interval, elements, first, err) : SLUICE_OK;
 }
 
 sluice_status qy_keep_matching(qy_graph *graph, const qy_table *table, const qy_names *labels, qy_refs *rows,

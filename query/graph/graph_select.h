@@ -24,9 +24,10 @@ typedef struct qy_predicate {
 } qy_predicate;
 
 typedef struct qy_selection {
-    bool relationships;            /* or else nodes */
-    const qy_names *names;         /* their types or labels, which every result has */
-    const qy_predicate *predicate; /* NULL: all of them */
+    bool relationships;                 /* or else nodes */
+    const qy_names *names;              /* their types or labels, which every result has */
+    const qy_predicate *predicate;      /* NULL: all of them */
+    const struct qy_interval *interval; /* which every result is in (graph_intervals.h); may be NULL */
 } qy_selection;
 
 typedef struct qy_access_path {

@@ -78,6 +78,8 @@ static sluice_status print_match(printer *x, const qy_op *op)
         PRINT(x, " using index %s", op->index);
     else if (op->type == &qy_op_hash_join)
         PRINT(x, " without an index");
+    if (op->ordering)
+        PRINT(x, " in the order of index %s", op->ordering->index);
     return SLUICE_OK;
 }
 

@@ -4,6 +4,7 @@
  *   match_clauses.c  the clauses that are planned as one pattern, and what later clauses need of it
  *   match_study.c    the access paths that its conditions offer, and their selectivities
  *   match_sample.c   selectivities from sampled rows
+ *   match_ordering.c scans that can stop early, in the order of an index
  *   match_order.c    the cheapest order of moves
  *   match_route.c    the steps of groups and path selectors
  *   plan_match.c     moves to operators
@@ -99,6 +100,8 @@ struct matcher {
     PF_ARRAY(element) vertices;
     PF_ARRAY(edge) edges;
     PF_ARRAY(condition) conditions;
+    const element *ordered; /* a scan for it can stop early; may be NULL */
+    qy_ordering *ordering;
 };
 
 typedef struct move {
@@ -178,6 +181,11 @@ static inline st_direction direction_from(const qy_element *syntax, int side)
 
 /* From m->clauses and m->end, sets the other clauses, the slots, the patterns and the conditions. */
 sluice_status qy_match_gather(matcher *m);
+bool qy_match_is_random(const qy_clause *clause);
+/* Does it treat each row by itself? */
+bool qy_match_is_plain_projection(const qy_clause *clause);
+/* An operand in that later clause, in terms of the variables that are bound at the end of the pattern; or NULL. */
+qy_expr *qy_match_early_operand(const matcher *m, qy_clause *const *clause, qy_expr *e);
 /* Might one row make it exceed a limit? Such an error is not deferred, so it must not run before its guards. */
 bool qy_match_is_unbounded(const qy_ast *ast, const qy_expr *e);
 /* The only MATCH of an EXISTS that may become a semi-join, or NULL. */
@@ -189,6 +197,8 @@ path_use qy_match_later_use(const matcher *m, uint32_t slot);
 /* ---- match_study.c ---- */
 
 sluice_status qy_match_study(matcher *m);
+/* The new element x of `x`, `x.key` or `elementId(x)`, or NULL. */
+element *qy_match_subject(const matcher *m, const qy_expr *subject);
 void qy_match_needs(const matcher *m, slot_set *set, const qy_expr *e);
 typedef enum path_test { NOT_ON_PATH, ON_EACH_RELATIONSHIP, ON_EACH_NODE, ON_WHOLE_PATH } path_test;
 /* How the condition restricts an edge of variable length. all() and none() can be tested at each step. */
@@ -198,6 +208,15 @@ path_test qy_match_path_test(const matcher *m, const slot_set *bound, const edge
 
 /* Measures the shares of the conditions on this element alone, or notes in the plan that they are guesses. */
 sluice_status qy_match_sample(matcher *m, element *x);
+
+/* ---- match_ordering.c ---- */
+
+/* Sets m->ordered and m->ordering, once the elements have their names. */
+sluice_status qy_match_find_ordering(matcher *m);
+/* Of the moves from `first` on, which would have this cost and return so many rows if they did not stop early. */
+double qy_match_ordered_cost(const matcher *m, const move *first, double cost, double rows);
+/* Gives the ordering to the operator of an anchor, if that can use it. */
+void qy_match_order_scan(matcher *m, const move *step, qy_op *op);
 
 /* ---- match_route.c ---- */
 

@@ -13,7 +13,7 @@
 
 #define LOOKAHEAD 16 /* clauses from which comparisons are copied */
 
-static bool is_random(const qy_clause *clause)
+bool qy_match_is_random(const qy_clause *clause)
 {
     unsigned flags = clause->where ? clause->where->flags : 0;
     QY_EACH (e, clause->conditions)
@@ -25,7 +25,7 @@ static bool is_random(const qy_clause *clause)
 
 static bool is_required_match(const qy_clause *clause)
 {
-    return clause->kind == QY_C_MATCH && !clause->optional && !is_random(clause);
+    return clause->kind == QY_C_MATCH && !clause->optional && !qy_match_is_random(clause);
 }
 
 static bool has_shortest_path(const qy_clause *clause)
@@ -36,11 +36,11 @@ static bool has_shortest_path(const qy_clause *clause)
     return false;
 }
 
-/* Does it treat each row by itself? */
-static bool is_plain_projection(const qy_clause *clause)
+bool qy_match_is_plain_projection(const qy_clause *clause)
 {
     return (clause->kind == QY_C_WITH || clause->kind == QY_C_RETURN) && !clause->distinct &&
-           !clause->aggregates.count && !clause->order.count && !clause->skip && !clause->limit && !is_random(clause);
+           !clause->aggregates.count && !clause->order.count && !clause->skip && !clause->limit &&
+           !qy_match_is_random(clause);
 }
 
 static size_t size_of(const qy_clause *clause)
@@ -79,7 +79,7 @@ bool qy_match_is_unbounded(const qy_ast *ast, const qy_expr *e)
 /* A variable that may hold no node fails an expansion, so the clauses before it must filter first. */
 static bool may_merge(const qy_ast *ast, const qy_clause *clause)
 {
-    bool may = is_required_match(clause) || (clause->kind == QY_C_WITH && is_plain_projection(clause));
+    bool may = is_required_match(clause) || (clause->kind == QY_C_WITH && qy_match_is_plain_projection(clause));
     may = may && !has_long_trails(clause) &&
           !(clause->kind == QY_C_WITH && clause->where && qy_match_is_unbounded(ast, clause->where));
     QY_EACH (e, clause->conditions)
@@ -119,8 +119,7 @@ static sluice_status add_clause(matcher *m, const qy_clause *clause)
 
 /* ---- comparisons of later clauses ---- */
 
-/* The operand in terms of the variables that are bound at the end of the pattern, or NULL. */
-static qy_expr *early_operand(const matcher *m, qy_clause *const *clause, qy_expr *e)
+qy_expr *qy_match_early_operand(const matcher *m, qy_clause *const *clause, qy_expr *e)
 {
     for (; clause >= m->rest; clause--)
         QY_EACH (key, (*clause)->keys)
@@ -137,7 +136,8 @@ static sluice_status copy_comparisons(matcher *m, qy_clause *const *clause, cons
     if (e->kind != QY_X_BINARY || !qy_narrows(e->variant) || m->conditions.count >= MAX_TERMS)
         return SLUICE_OK;
     PF_TRY(qy_plan_tick(m->p));
-    qy_expr *left = early_operand(m, clause, e->args.items[0]), *right = early_operand(m, clause, e->args.items[1]);
+    qy_expr *left = qy_match_early_operand(m, clause, e->args.items[0]),
+            *right = qy_match_early_operand(m, clause, e->args.items[1]);
     qy_expr *copy;
     if (!left || !right)
         return SLUICE_OK;
@@ -169,7 +169,8 @@ static sluice_status look_ahead(matcher *m)
 static qy_clause *const *find_consumer(const matcher *m)
 {
     qy_clause *const *each = m->clauses;
-    while (each < m->end && ((*each)->kind == QY_C_MATCH ? !is_random(*each) : is_plain_projection(*each)))
+    while (each < m->end &&
+           ((*each)->kind == QY_C_MATCH ? !qy_match_is_random(*each) : qy_match_is_plain_projection(*each)))
         each++;
     if (each == m->end)
         return m->p->existence || m->joined ? each : NULL;
@@ -177,7 +178,7 @@ static qy_clause *const *find_consumer(const matcher *m)
         if (!aggregate->expr->variant && !qy_expr_calls(aggregate->expr, "min") &&
             !qy_expr_calls(aggregate->expr, "max"))
             return NULL;
-    return ((*each)->distinct || (*each)->aggregates.count) && !is_random(*each) ? each : NULL;
+    return ((*each)->distinct || (*each)->aggregates.count) && !qy_match_is_random(*each) ? each : NULL;
 }
 
 static bool is_length_of(const qy_expr *e, uint32_t slot)
@@ -225,8 +226,8 @@ qy_clause *const *qy_match_joinable(const qy_ast *ast, const qy_expr *e)
         return NULL;
     const qy_branch *branch = e->query->branches.items;
     qy_clause *const *first = branch->clauses.items;
-    const bool alone =
-        branch->clauses.count == 1 || (branch->clauses.count == 2 && is_plain_projection(first[1]) && !first[1]->where);
+    const bool alone = branch->clauses.count == 1 ||
+                       (branch->clauses.count == 2 && qy_match_is_plain_projection(first[1]) && !first[1]->where);
     return alone && (*first)->kind == QY_C_MATCH && may_merge(ast, *first) && !has_shortest_path(*first) &&
                    size_of(*first) < MAX_SEARCHED
                ? first

@@ -75,8 +75,8 @@ static move scan(const matcher *m, const slot_set *bound, element *x)
     if (!usable || m->p->stopped != SLUICE_OK)
         return (move){SCAN, x, .work = x->count, .found = x->count};
     if (usable != x->priced)
-        m->p->stopped =
-            qy_graph_access(m->p->graph, &(qy_selection){x->relationship, &x->names, &all}, &x->path, m->err);
+        m->p->stopped = qy_graph_access(m->p->graph, &(qy_selection){x->relationship, &x->names, .predicate = &all},
+                                        &x->path, m->err);
     x->priced = usable;
     rows = fmax(fmin(rows * x->correlation, measured ? x->count : x->path.rows), 1);
     /* The number of input rows is a rough guess, so a scan for each of them gets no discount. */
@@ -160,9 +160,15 @@ static move anchor_node(const matcher *m, const slot_set *bound, element *v)
     return join.work < best.work ? join : best;
 }
 
+/* Without such a reason, expansions find relationships faster. */
+static bool may_anchor(const matcher *m, const edge *e)
+{
+    return e->self.terms.count || m->ordered == &e->self;
+}
+
 static move anchor_edge(const matcher *m, const slot_set *bound, edge *e)
 {
-    if (!e->self.terms.count || has_slot(m, bound, e->ends[0]->slot) || has_slot(m, bound, e->ends[1]->slot) ||
+    if (!may_anchor(m, e) || has_slot(m, bound, e->ends[0]->slot) || has_slot(m, bound, e->ends[1]->slot) ||
         e->ends[0] == e->ends[1])
         return (move){0};
     move step = anchor(m, bound, &e->self);
@@ -284,7 +290,8 @@ double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched
 
 static void try_first(const matcher *m, const slot_set *bound, move first, move *best, double *least)
 {
-    const double cost = qy_match_cost(m, *bound, first, true, NULL);
+    double rows = 0, cost = qy_match_cost(m, *bound, first, true, &rows);
+    cost = qy_match_ordered_cost(m, &first, cost, rows);
     if (first.kind && (!best->kind || cost < *least)) {
         *best = first;
         *least = cost;

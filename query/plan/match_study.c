@@ -32,8 +32,7 @@ static element *find_element(const matcher *m, uint32_t slot)
 
 /* ---- lookups ---- */
 
-/* The new element that a lookup with this subject finds, or NULL. */
-static element *subject_element(const matcher *m, const qy_expr *subject)
+element *qy_match_subject(const matcher *m, const qy_expr *subject)
 {
     if (subject->kind == QY_X_PROPERTY || qy_expr_calls(subject, "elementId"))
         subject = subject->args.items[0];
@@ -42,7 +41,7 @@ static element *subject_element(const matcher *m, const qy_expr *subject)
 
 static sluice_status add_lookup(matcher *m, lookup found)
 {
-    element *x = subject_element(m, found.subject);
+    element *x = qy_match_subject(m, found.subject);
     if (!x || (found.value->flags & QY_HAS_RANDOM))
         return SLUICE_OK;
     qy_match_needs(m, &found.needs, found.value);
@@ -73,7 +72,7 @@ static sluice_status add_implied_lookups(matcher *m, condition *c, qy_expr *part
         for (size_t i = 0; i < part->args.count && i < QY_MAX_KEYS; i++)
             if (part->kind != QY_X_AND || part->args.items[i]->kind != QY_X_AND)
                 PF_TRY(add_implied_lookups(m, c, part->args.items[i]));
-    if (part->kind != QY_X_PROPERTY || !subject_element(m, part))
+    if (part->kind != QY_X_PROPERTY || !qy_match_subject(m, part))
         return SLUICE_OK;
     PF_TRY(qy_plan_tick(m->p));
     qy_expr *list;
@@ -99,7 +98,7 @@ static sluice_status study_condition(matcher *m, condition *c)
     for (uint32_t slot = m->first_slot; (e->flags & QY_HAS_RANDOM) && bit_of(m, slot); slot++)
         if (m->p->ast->variables.items[slot].kinds != QY_IS(QY_PATH))
             add_slot(m, &c->needs, slot); /* it is drawn for each complete match */
-    element *x = e->kind == QY_X_HAS_LABELS && args[0]->kind == QY_X_VARIABLE ? subject_element(m, args[0]) : NULL;
+    element *x = e->kind == QY_X_HAS_LABELS && args[0]->kind == QY_X_VARIABLE ? qy_match_subject(m, args[0]) : NULL;
     if (x && !x->relationship && x->names.count + e->labels.count <= QY_MAX_NAMES) {
         c->planned = true;
         QY_EACH (label, e->labels)
@@ -120,7 +119,8 @@ static sluice_status price_lookup(matcher *m, const element *x, lookup *l)
     l->path.by = QY_BY_KEY;
     if (l->subject->kind == QY_X_PROPERTY &&
         (x->relationship || !qy_graph_is_indexed(m->p->graph, &x->names, &(qy_names){test.property, 1})))
-        PF_TRY(qy_graph_access(m->p->graph, &(qy_selection){x->relationship, &x->names, &test}, &l->path, m->err));
+        PF_TRY(qy_graph_access(m->p->graph, &(qy_selection){x->relationship, &x->names, .predicate = &test}, &l->path,
+                               m->err));
     l->values = l->in_list ? qy_estimate_items(m->p, l->value) : 1;
     l->rows = l->values * (l->path.by == QY_BY_KEY ? 1 : fmax(sqrt(x->count) / 4, 1.5));
     l->source->share = fmin(l->source->share, l->rows / x->count);
@@ -291,7 +291,7 @@ static sluice_status study_element(matcher *m, element *x)
 /* A relationship type can be in every shared edge type. Its statistics matter most if the match may start with it. */
 static bool is_worth_studying(const matcher *m, const edge *e)
 {
-    bool is_tested = false;
+    bool is_tested = m->ordered == &e->self;
     if (!qy_graph_has_many_types(m->p->graph) || e->syntax->variable_length || e->pattern->selector != QY_EVERY_PATH)
         return true;
     QY_EACH (c, m->conditions)
@@ -336,6 +336,7 @@ sluice_status qy_match_study(matcher *m)
     PF_TRY(add_elements(m));
     QY_EACH (c, m->conditions)
         PF_TRY(study_condition(m, c));
+    PF_TRY(qy_match_find_ordering(m));
     QY_EACH (v, m->vertices)
         PF_TRY(study_element(m, v));
     QY_EACH (e, m->edges) {

@@ -45,11 +45,14 @@ sluice_status qy_add_filter(qy_planner *p, qy_expr *condition)
     return QY_PUSH(p, &p->last->filters, condition);
 }
 
+qy_value qy_plan_constant(const qy_planner *p, const qy_expr *e)
+{
+    return e->kind == QY_X_LITERAL ? e->value : e->kind == QY_X_PARAMETER && p->frame ? p->frame[e->slot] : qy_null();
+}
+
 double qy_estimate_items(qy_planner *p, const qy_expr *list)
 {
-    qy_value value = list->kind == QY_X_LITERAL ? list->value : qy_null();
-    if (list->kind == QY_X_PARAMETER && p->frame)
-        value = p->frame[list->slot];
+    const qy_value value = qy_plan_constant(p, list);
     /* The plan may be used again with a longer parameter. */
     const double least = list->kind == QY_X_PARAMETER ? LIST_ITEMS : 1;
     return fmax(value.kind == QY_LIST     ? value.length
@@ -94,12 +97,23 @@ static bool sorts_by(const qy_clause *clause, uint32_t slot)
     return false;
 }
 
+/* For a new Aggregate, Sort or Slice. */
+static void serve_ordering(const qy_planner *p)
+{
+    qy_ordering *ordering = p->ordering;
+    if (ordering && ordering->clause == p->last->clause && !ordering->counter)
+        ordering->counter = p->last;
+    if (ordering && ordering->limited_by == p->last->clause)
+        ordering->limiter = p->last;
+}
+
 static sluice_status plan_projection(qy_planner *p, const qy_clause *clause, uint32_t base)
 {
     if (clause->aggregates.count) {
         p->rows = clause->keys.count ? 1 + p->rows / LIST_ITEMS : 1;
         PF_TRY(qy_add_op(p, &qy_op_aggregate));
         p->last->base = base;
+        serve_ordering(p);
     }
     /* A column that is not needed to choose the rows is computed only for those that remain. */
     qy_items early = {0}, late = {0};
@@ -119,11 +133,13 @@ static sluice_status plan_projection(qy_planner *p, const qy_clause *clause, uin
         p->rows = (double)clause->limit->value.integer;
     if (clause->order.count) {
         PF_TRY(qy_add_op(p, &qy_op_sort));
+        serve_ordering(p);
         PF_TRY(keep_items(p, clause->aggregates.count ? &clause->items : &early, base));
         if (!clause->aggregates.count)
             PF_TRY(keep_live(p, base, clause->first_slot, clause->time));
     } else if (clause->skip || clause->limit) {
         PF_TRY(qy_add_op(p, &qy_op_slice));
+        serve_ordering(p);
     }
     PF_TRY(project(p, &late));
     return clause->where ? qy_add_filter(p, clause->where) : SLUICE_OK;

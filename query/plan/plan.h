@@ -32,6 +32,19 @@ extern const qy_op_type qy_op_load_csv;
 /* op_write.c */
 extern const qy_op_type qy_op_update, qy_op_merge;
 
+/* Only the first rows in the order of an element's property matter. So the scan for that element reads intervals
+ * (query/graph/graph_intervals.h), and ends once they have given enough rows. The later operators work as without it. */
+typedef struct qy_ordering {
+    qy_name *property;
+    const char *index;
+    bool ascends, descends;      /* both for min() beside max(), which ignore repeated rows */
+    bool skips_nulls;            /* elements without the property have no effect */
+    const qy_clause *clause;     /* that sorts or aggregates */
+    const qy_clause *limited_by; /* NULL: one row is enough */
+    const qy_op *counter; /* the Aggregate or Sort of `clause`, whose state's `count` grows with its rows or groups */
+    const qy_op *limiter; /* the Sort or Slice of `limited_by` */
+} qy_ordering;
+
 struct qy_op {
     const qy_op_type *type;
     qy_op *input;            /* NULL: one row */
@@ -63,14 +76,16 @@ struct qy_op {
     double bias;            /* of a choice: relationships of the second chain that cost as much as one of the first */
 
     /* Anchors. */
-    qy_expr *narrowing;   /* AND and OR over `x.key op value`, which the conditions imply; may be NULL */
-    qy_exprs comparisons; /* conditions of that form, tested for many elements at once */
-    qy_exprs computed;    /* further labels, which a filter tests too */
-    qy_expr *hashed;      /* of a join without keys: what its value must equal; a filter tests that too */
-    const char *index;    /* the name of a sorted index that it uses, or NULL */
-    bool in_list;         /* the last of its values is a list of values to seek */
-    bool strict;          /* nothing can guard its values, so their errors are not deferred */
-    bool may_hash;        /* the graph does not change between its first row and its last */
+    qy_expr *narrowing;          /* AND and OR over `x.key op value`, which the conditions imply; may be NULL */
+    qy_exprs comparisons;        /* conditions of that form, tested for many elements at once */
+    qy_exprs computed;           /* further labels, which a filter tests too */
+    qy_expr *hashed;             /* of a join without keys: what its value must equal; a filter tests that too */
+    const char *index;           /* the name of a sorted index that it uses, or NULL */
+    const qy_ordering *ordering; /* of a scan, or NULL */
+    uint32_t most_intervals;     /* before it reads the rest at once */
+    bool in_list;                /* the last of its values is a list of values to seek */
+    bool strict;                 /* nothing can guard its values, so their errors are not deferred */
+    bool may_hash;               /* the graph does not change between its first row and its last */
 
     /* Expansions. */
     const qy_pattern *pattern;
@@ -114,6 +129,7 @@ typedef struct qy_planner {
     const qy_clause *clause;
     qy_op *last;           /* of the chain being built */
     double rows;           /* that it is estimated to return */
+    qy_ordering *ordering; /* the last one that a scan of the chain has */
     bool existence;        /* only whether the query has a row matters */
     bool writing;          /* writes may happen between the rows of the clause */
     sluice_status stopped; /* the first failure of qy_plan_tick */
@@ -132,6 +148,8 @@ sluice_status qy_add_op(qy_planner *p, const qy_op_type *type);
 sluice_status qy_add_filter(qy_planner *p, qy_expr *condition);
 /* Puts pipelines into a finished chain that starts about `runs` times. `drained`: all its rows are read (query/vector). */
 sluice_status qy_vectorize(qy_planner *p, qy_op **chain, bool drained, double runs);
+/* The value of a literal, or of a parameter if the planner has it. Otherwise null. */
+qy_value qy_plan_constant(const qy_planner *p, const qy_expr *e);
 /* The likely length of a list; at least 1. */
 double qy_estimate_items(qy_planner *p, const qy_expr *list);
 /* The patterns and conditions of a clause, and of those that merge with it. Moves *clause to the last (plan_match.c). */

@@ -222,6 +222,7 @@ static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *s
         if ((l->source->planned = !l->implied && !step->edge))
             PF_TRY(QY_PUSH(m, &op->enforced, l->source->expr));
     }
+    qy_match_order_scan(m, step, op);
     if (step->edge)
         PF_TRY(set_edge(m, bound, step->edge, 0, &alone));
     return step->kind == SCAN || step->edge || op->hashed ? narrow_scan(m, bound, step->to, op) : SLUICE_OK;

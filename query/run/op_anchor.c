@@ -6,12 +6,14 @@
  * in the order of a scan, so the moment of that change affects no result.
  */
 #include "platform/check.h"
+#include "query/graph/graph_intervals.h"
 #include "query/graph/graph_statistics.h"
 #include "query/run/labels.h"
 #include "query/value/convert.h"
 
-#define BATCH       1024
-#define JOIN_PASSES 8 /* over a column, that cost about as much as a hash table */
+#define BATCH           1024
+#define INTERVAL_GROWTH 8
+#define JOIN_PASSES     8 /* over a column, that cost about as much as a hash table */
 
 typedef struct entry {
     uint64_t id;
@@ -26,6 +28,12 @@ typedef struct anchor_state {
     qy_selection selection;
     qy_cursor cursor;
     bool scanning;
+
+    qy_interval interval;
+    uint32_t intervals;     /* so far, in this direction */
+    uint64_t interval_rows; /* of the next one */
+    size_t counted;         /* by the ordering's counter, before the first */
+    bool paused;
 
     qy_value values[QY_MAX_KEYS];
     qy_set items, returned; /* of an IN list: its distinct items, and the nodes that its datetimes have found */
@@ -74,7 +82,49 @@ sluice_status qy_make_predicate(qy_run *run, qy_expr *e, pf_arena *arena, qy_pre
 
 static qy_selection whole_table(const qy_op *op, const anchor_state *a)
 {
-    return (qy_selection){op->relationship != NULL, op->relationship ? &op->step.types : &a->labels, NULL};
+    return (qy_selection){op->relationship != NULL, op->relationship ? &op->step.types : &a->labels, .interval = NULL};
+}
+
+static uint64_t rows_wanted(const qy_run *run, const qy_ordering *ordering)
+{
+    return ordering->limited_by ? run->states[ordering->limiter->id].limit : 1;
+}
+
+static sluice_status next_interval(qy_run *run, const qy_op *op, qy_state *s, anchor_state *a)
+{
+    const uint64_t rows = a->intervals++ < op->most_intervals ? a->interval_rows : 0;
+    a->interval_rows *= INTERVAL_GROWTH; /* an interval beyond the size of the graph is the last */
+    qy_cursor_reset(&a->cursor);
+    return qy_graph_next_interval(run->graph, &a->selection, rows, &s->row, &a->interval, run->cx.err);
+}
+
+static sluice_status first_interval(qy_run *run, const qy_op *op, qy_state *s, bool descending)
+{
+    anchor_state *a = s->own;
+    const qy_ordering *ordering = op->ordering;
+    const uint64_t wanted = rows_wanted(run, ordering);
+    a->interval = (qy_interval){ordering->property, descending, ordering->skips_nulls, qy_null(), qy_null()};
+    a->selection.interval = &a->interval;
+    a->intervals = 0;
+    a->interval_rows = wanted < UINT32_MAX ? wanted + wanted / 2 + 1 : 0; /* some are deleted or rejected */
+    a->counted = run->states[ordering->counter->id].count;
+    return next_interval(run, op, s, a);
+}
+
+/* At the end of an interval. All that is left follows the rows that the counter has had since the first one. */
+static sluice_status continue_intervals(qy_run *run, const qy_op *op, qy_state *s, bool *ret_continues)
+{
+    anchor_state *a = s->own;
+    const qy_ordering *ordering = op->ordering;
+    *ret_continues = false;
+    if (a->interval.until.kind == QY_NULL)
+        return SLUICE_OK;
+    a->paused = op->method && !a->paused;
+    if (a->paused)
+        return SLUICE_OK;
+    const bool has_enough = run->states[ordering->counter->id].count - a->counted >= rows_wanted(run, ordering);
+    *ret_continues = !has_enough || (ordering->descends && !a->interval.descending);
+    return !*ret_continues ? SLUICE_OK : has_enough ? first_interval(run, op, s, true) : next_interval(run, op, s, a);
 }
 
 /* If a value fails, nothing narrows the scan, and its conditions report the error. */
@@ -321,7 +371,7 @@ static sluice_status anchor_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     PF_ASSERT(op->values.count <= QY_MAX_KEYS && op->keys.count <= op->values.count &&
               !(op->relationship && op->in_list));
     a->next = a->batch.count = a->seeks = 0;
-    s->unchecked = false;
+    s->unchecked = a->paused = false;
     PF_TRY(qy_defer(run, qy_eval_names(run, op->labels, &op->computed, &a->labels), &s->unchecked));
     if (s->unchecked)
         a->labels = op->labels;
@@ -332,7 +382,8 @@ static sluice_status anchor_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
         PF_TRY(qy_defer(run, status, &s->unchecked));
         run->cx.arena = &s->row;
     }
-    return start_scan(run, op, a);
+    PF_TRY(start_scan(run, op, a));
+    return op->ordering ? first_interval(run, op, s, !op->ordering->ascends) : SLUICE_OK;
 }
 
 static sluice_status next_relationship(qy_run *run, const qy_op *op, anchor_state *a, bool *found)
@@ -358,7 +409,10 @@ static sluice_status anchor_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     anchor_state *a = s->own;
     for (*found = false; !*found;) {
         if (a->next == a->batch.count * (op->relationship ? 2 : 1)) {
-            if (!has_batches(a))
+            bool continues = has_batches(a);
+            if (!continues && op->ordering)
+                PF_TRY(continue_intervals(run, op, s, &continues));
+            if (!continues)
                 break;
             PF_TRY(read_batch(run, op, s, a));
         } else if (op->relationship) {
@@ -379,6 +433,12 @@ size_t qy_take_nodes(qy_state *s, size_t limit, const qy_ref **ret_nodes)
     *ret_nodes = a->batch.items + a->next;
     a->next += count;
     return count;
+}
+
+bool qy_anchor_has_paused(const qy_state *s)
+{
+    PF_ASSERT(s->type->step == anchor_step);
+    return ((const anchor_state *)s->own)->paused;
 }
 
 #define ANCHOR                                                                                                         \

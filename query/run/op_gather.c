@@ -335,8 +335,9 @@ static sluice_status cut_to_limit(qy_run *run, const qy_op *op, qy_state *s)
 
 bool qy_sort_wants(qy_run *run, const qy_op *op, const qy_vector *keys, size_t row)
 {
-    const qy_state *s = &run->states[op->id];
+    qy_state *s = &run->states[op->id];
     const sort_state *sort = s->own;
+    s->count++;
     if (!sort->bounded)
         return s->limit > 0;
     const qy_value *bound = sort->rows.values.items + (s->limit - 1) * row_width(op, sort);
@@ -459,6 +460,7 @@ static sluice_status add_group(qy_run *run, const qy_op *op, qy_state *s)
     PF_TRY(PF_ARENA_RESERVE(&s->kept, &own->accumulators, op->clause->aggregates.count, run->cx.err));
     for (size_t i = 0; i < op->clause->aggregates.count; i++)
         own->accumulators.items[own->accumulators.count++] = (qy_accumulator){0};
+    s->count++;
     return SLUICE_OK;
 }
 
@@ -547,6 +549,8 @@ qy_aggregate_rows(qy_run *run, const qy_op *op, const qy_vector *operands, qy_ro
     PF_ASSERT(op->type == &qy_op_aggregate && rows.count <= QY_VECTOR_ROWS);
     if (keys)
         PF_TRY(find_groups(run, op, s, operands, rows, groups));
+    else
+        s->count += rows.count;
     for (size_t i = 0; i < count; operand += aggregates[i++].expr->args.count) {
         const qy_expr *e = aggregates[i].expr;
         const qy_accumulators to = {own->accumulators.items + i, keys ? groups : NULL, count};

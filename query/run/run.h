@@ -174,6 +174,9 @@ sluice_status qy_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *keep);
 
 /* After a step that has found a node: takes at most `limit` further ones that are at hand, and returns their number. */
 size_t qy_take_nodes(qy_state *s, size_t limit, const qy_ref **ret_nodes);
+/* After a step that has found nothing. In a pipeline, a scan with an ordering pauses after each interval, so that its rows
+ * can pass the later stages; the next step goes on. */
+bool qy_anchor_has_paused(const qy_state *s);
 
 /* ---- op_match.c ---- */
 

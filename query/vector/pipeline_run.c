@@ -95,7 +95,7 @@ static sluice_status collect_rows(qy_flow *flow, qy_stage_state *stage)
                 columns[column][count + 1 + i] = qy_node(nodes[i]);
         count += more;
     }
-    stage->ended = !found;
+    stage->ended = !found && !qy_anchor_has_paused(s);
     return qy_stage_fill(flow, stage, count);
 }
 

@@ -178,6 +178,38 @@ sluice_status st_dictionary_seek(const st_dictionary *dictionary, const void *te
     return SLUICE_OK;
 }
 
+static sluice_status count_before(const st_dictionary *dictionary, uint32_t group, uint64_t *ret_postings,
+                                  sluice_error *err)
+{
+    const uint8_t *entry = NULL;
+    PF_TRY(
+        st_index_read(dictionary->part, dictionary->groups + (uint64_t)group * GROUP_ENTRY, GROUP_ENTRY, &entry, err));
+    *ret_postings = pf_get_u32(entry + 8);
+    return SLUICE_OK;
+}
+
+sluice_status st_dictionary_postings(const st_dictionary *dictionary, uint64_t *ret_count, sluice_error *err)
+{
+    return count_before(dictionary, count_groups(dictionary), ret_count, err);
+}
+
+sluice_status st_dictionary_seek_posting(const st_dictionary *dictionary, uint64_t posting, st_term *ret_term,
+                                         sluice_error *err)
+{
+    uint32_t low = 0;
+    for (uint32_t high = count_groups(dictionary); high - low > 1;) {
+        const uint32_t middle = low + (high - low) / 2;
+        uint64_t before = 0;
+        PF_TRY(count_before(dictionary, middle, &before, err));
+        *(before <= posting ? &low : &high) = middle;
+    }
+    ret_term->dictionary = dictionary;
+    PF_TRY(enter_group(ret_term, low, err));
+    while (ret_term->number < dictionary->terms && ret_term->rows_before + ret_term->rows <= posting)
+        PF_TRY(st_term_next(ret_term, err));
+    return ret_term->number < dictionary->terms ? SLUICE_OK : st_index_fail(dictionary->part, err);
+}
+
 sluice_status st_term_postings(const st_term *term, st_postings *ret_postings, sluice_error *err)
 {
     const st_index_part *part = term->dictionary->part;

@@ -91,6 +91,11 @@ typedef struct st_term { /* a cursor; borrows the dictionary */
 /* Moves to the first term that is not less than `text`, or to the end. *ret_equal may be NULL. */
 sluice_status st_dictionary_seek(const st_dictionary *dictionary, const void *text, size_t length, st_term *ret_term,
                                  bool *ret_equal, sluice_error *err);
+/* The number of postings. They are counted through the terms in order, */
+sluice_status st_dictionary_postings(const st_dictionary *dictionary, uint64_t *ret_count, sluice_error *err);
+/* and this moves to the term that has one of them. */
+sluice_status st_dictionary_seek_posting(const st_dictionary *dictionary, uint64_t posting, st_term *ret_term,
+                                         sluice_error *err);
 sluice_status st_term_next(st_term *term, sluice_error *err); /* not at the end */
 
 typedef struct st_postings {
