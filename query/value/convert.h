@@ -4,7 +4,7 @@
  *   column type            value
  *   integers, row id       integer; a uint64 above INT64_MAX is refused
  *   float32, float64       float; a float32 reads as the float of its shortest text, so 0.1 stays 0.1
- *   decimal                integer at scale 0, else float; refused unless that converts back to the same decimal
+ *   decimal                integer at scale 0, else float, else integer; refused unless one converts back to the same decimal
  *   date, timestamp        date, zoneless datetime (temporal.h)
  *   list, vector, json     list; any JSON value
  *   bool, string, bytes    boolean, string, byte array

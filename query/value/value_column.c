@@ -55,6 +55,12 @@ static sluice_status from_decimal(qy_context *cx, st_type type, __int128 digits,
     *ret = qy_float(0);
     if (st_parse_f64(text, length, &ret->real) == ST_PARSE_OK && to_decimal(type, *ret, &again) && again == digits)
         return SLUICE_OK;
+    __int128 whole = digits;
+    for (uint32_t i = 0; i < st_decimal_scale(type); i++)
+        whole /= 10;
+    *ret = qy_integer((int64_t)whole);
+    if (to_decimal(type, *ret, &again) && again == digits)
+        return SLUICE_OK;
     return inexact(cx, text, length, shown, ret);
 }
 

@@ -75,6 +75,17 @@ class Values(unittest.TestCase):
             with self.assertRaisesRegex(sluice.SluiceError, "fits neither Integer nor Float"):
                 graph.query(f"MATCH (n:N) RETURN n.{name}").all()
 
+    def test_a_whole_decimal_that_no_float_holds_is_an_integer(self) -> None:
+        graph = self.create({"nodes": {"N": {"key": "id", "properties": {"id": "int64", "d": "decimal(30,2)"}}}})
+        numbers = [2**53 + 1, -(2**63) + 1]
+        graph.mutate([{"op": "insert", "node": "N", "set": {"id": n, "d": f"{n}.00"}} for n in numbers])
+        graph.query("MATCH (n:N) SET n.d = n.d")
+        self.assertEqual([row[0] for row in graph.query("MATCH (n:N) RETURN n.d ORDER BY n.d DESC")], numbers)
+        self.assertEqual(graph.query("MATCH (n:N {d: $d}) RETURN n.id", {"d": numbers[0]}).single()[0], numbers[0])
+        graph.mutate([{"op": "insert", "node": "N", "set": {"id": 0, "d": f"{2**64 + 1}.00"}}])
+        with self.assertRaisesRegex(sluice.SluiceError, "fits neither Integer nor Float"):
+            graph.query("MATCH (n:N) RETURN n.d").all()
+
     def test_a_returned_element_has_the_digits_of_such_numbers(self) -> None:
         wide, decimal = 2**64 - 1, "12345678901234567890.12"
         properties = {"id": "uint64", "d": "decimal(30,2)", "l": "list<uint64>", "j": "json", "s": "string"}
