@@ -177,7 +177,7 @@ static bool may_have(const qy_table *table, qy_name *label)
 
 bool qy_table_may_match(const qy_table *table, const qy_names *labels)
 {
-    bool any = table->type->edge;
+    const bool any = table->type->edge || qy_is_choice(labels);
     for (size_t i = 0; labels && i < labels->count; i++)
         if (may_have(table, &labels->items[i]) == any)
             return any;
@@ -207,8 +207,9 @@ sluice_status qy_row_matches(qy_graph *graph, qy_ref row, const qy_names *labels
     if (!qy_tests_rows(table, labels))
         return SLUICE_OK;
     PF_TRY(qy_label_cell(graph, row, &pending, &stored, err));
+    const bool any = table->type->edge || qy_is_choice(labels);
     for (size_t i = 0; i < labels->count; i++)
-        if ((*ret_matches = cell_has(table, pending, stored, &labels->items[i])) == table->type->edge)
+        if ((*ret_matches = cell_has(table, pending, stored, &labels->items[i])) == any)
             break;
     return stored.length < QY_STEP_BYTES ? SLUICE_OK : qy_spend(graph, stored.length / QY_STEP_BYTES, err);
 }

@@ -1,5 +1,5 @@
 /*
- * Finding nodes by their properties or their element id (query/graph/graph.h).
+ * Finding nodes by their properties, and nodes and relationships by their element id (query/graph/graph.h).
  *
  * Stored rows come from a key or a tuple that has all values, or from a constraint (store/labels/rule_values.h). Those record only
  * the values as read. Otherwise they come from store/read/memos.h, which reads the table. A hash index of values, which follows the
@@ -164,10 +164,10 @@ static size_t find_name(const qy_names *names, const char *text)
 }
 
 /* Does the search fix the rule's value? Without values, any are assumed to do. */
-static bool covers(const search *sought, const st_rule *rule)
+static bool covers(const search *sought, const qy_names *labels, const st_rule *rule)
 {
     for (uint32_t i = 0; i < rule->scope.count; i++)
-        if (find_name(sought->labels, rule->scope.labels[i]) == sought->labels->count)
+        if (find_name(labels, rule->scope.labels[i]) == labels->count)
             return false;
     for (uint32_t i = 0; i < rule->count; i++) {
         const size_t at = find_name(sought->properties, rule->properties[i]);
@@ -177,13 +177,31 @@ static bool covers(const search *sought, const st_rule *rule)
     return st_rule_extent(rule, sought->table->stored) != ST_NO_ROWS && !st_rule_is_nested(rule, sought->table->stored);
 }
 
+/* The labels that every match has. Of a choice, that is the only one that the table can have. */
+static qy_names required_labels(const search *sought)
+{
+    qy_names only = {0};
+    if (!qy_is_choice(sought->labels))
+        return sought->labels ? *sought->labels : only;
+    for (size_t i = 0; i < sought->labels->count; i++) {
+        const qy_names label = {&sought->labels->items[i], 1};
+        if (!qy_table_may_match(sought->table, &label))
+            continue;
+        if (only.count)
+            return (qy_names){0};
+        only = label;
+    }
+    return only;
+}
+
 /* An index into the snapshot's rules, or QY_ABSENT. */
 static uint32_t choose_constraint(const search *sought)
 {
     const st_schema *schema = qy_graph_view(sought->graph)->schema;
-    for (size_t i = 0; sought->table->stored && sought->labels && i < sought->labels->count; i++)
-        QY_EACH_CONSTRAINT (rule, sought->graph, schema, qy_name_text(&sought->labels->items[i]))
-            if (covers(sought, &schema->rules[rule]))
+    const qy_names labels = required_labels(sought);
+    for (size_t i = 0; sought->table->stored && i < labels.count; i++)
+        QY_EACH_CONSTRAINT (rule, sought->graph, schema, qy_name_text(&labels.items[i]))
+            if (covers(sought, &labels, &schema->rules[rule]))
                 return rule;
     return QY_ABSENT;
 }
@@ -501,22 +519,118 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
     return place == QY_NO_ROW ? SLUICE_OK : consider(graph, qy_row(table, place), &sought, NULL, err);
 }
 
-sluice_status qy_graph_find_element(qy_graph *graph, const char *id, size_t length, qy_refs *nodes, sluice_error *err)
+/* NULL unless the id starts with the name of such a type. *ret_key is the JSON that follows. */
+static qy_table *table_of_id(qy_graph *graph, qy_value id, bool edges, st_datum *ret_key)
 {
-    PF_TRY(qy_visit(graph, qy_string(id, length), err));
-    const char *colon = memchr(id, ':', length);
-    const size_t prefix = colon ? (size_t)(colon - id) : 0;
+    const char *colon = memchr(id.text, ':', id.length);
+    const size_t prefix = colon ? (size_t)(colon - id.text) : 0;
     char name[256] = "";
     const st_type_def *type =
-        prefix > 0 && prefix < sizeof name ? st_schema_find(graph->schema, memcpy(name, id, prefix)) : NULL;
+        prefix > 0 && prefix < sizeof name ? st_schema_find(graph->schema, memcpy(name, id.text, prefix)) : NULL;
+    if (!type || type->edge != edges || strlen(name) != prefix)
+        return NULL;
+    *ret_key = (st_datum){colon + 1, id.length - prefix - 1};
+    return qy_table_at(graph, (uint32_t)(type - graph->schema->types));
+}
+
+/* The table has nodes, or else relationships without a key, whose row ids read like those of nodes. */
+static sluice_status find_json_key(qy_graph *graph, qy_table *table, st_datum json, qy_refs *rows, sluice_error *err)
+{
+    const st_type_def keyless = {.name = table->type->name};
     st_key_values key = {0};
-    if (!type || type->edge || strlen(name) != prefix)
-        return SLUICE_OK;
-    sluice_status status = st_key_parse_json(type, colon + 1, length - prefix - 1, &key, NULL);
+    sluice_status status =
+        st_key_parse_json(table->type->edge ? &keyless : table->type, json.bytes, json.length, &key, NULL);
     if (status == SLUICE_OK)
-        status = find_key(graph, qy_table_at(graph, (uint32_t)(type - graph->schema->types)), &key, nodes, err);
-    else /* a text that is no key names no node */
+        status = find_key(graph, table, &key, rows, err);
+    else /* a text that is no key names no row */
         status = status == SLUICE_RESOURCE_LIMIT ? pf_fail_memory(err) : SLUICE_OK;
     st_key_values_free(&key);
     return status;
+}
+
+sluice_status qy_graph_find_element(qy_graph *graph, const char *id, size_t length, qy_refs *nodes, sluice_error *err)
+{
+    st_datum key;
+    PF_TRY(qy_visit(graph, qy_string(id, length), err));
+    qy_table *table = table_of_id(graph, qy_string(id, length), false, &key);
+    return table ? find_json_key(graph, table, key, nodes, err) : SLUICE_OK;
+}
+
+/* The comma or bracket after so many scalars of a JSON array, from the one at `at` on; or the end of the text. */
+static size_t skip_members(st_datum json, size_t at, uint32_t count)
+{
+    const char *text = json.bytes;
+    for (bool is_quoted = false; at < json.length; at++) {
+        if (is_quoted && text[at] == '\\')
+            at++;
+        else if (text[at] == '"')
+            is_quoted = !is_quoted;
+        else if (!is_quoted && (text[at] == ',' || text[at] == ']') && --count == 0)
+            return at;
+    }
+    return json.length;
+}
+
+/* Appends the node whose key starts at *at in the JSON array, and moves *at to the next member. */
+static sluice_status find_endpoint(qy_graph *graph, qy_table *nodes, st_datum json, size_t *at, qy_refs *found,
+                                   sluice_error *err)
+{
+    const uint32_t members = nodes->type->key_count > 0 ? nodes->type->key_count : 1;
+    const size_t first = *at, end = skip_members(json, first, members), brackets = members > 1;
+    if (end == json.length)
+        return SLUICE_OK;
+    *at = end + 1;
+    pf_buffer key = {0};
+    sluice_status status;
+    PF_GOTO(status, done, pf_buffer_append(&key, "[", 1, err));
+    PF_GOTO(status, done, pf_buffer_append(&key, (const char *)json.bytes + first, end - first, err));
+    PF_GOTO(status, done, pf_buffer_append(&key, "]", 1, err));
+    status = find_json_key(graph, nodes, (st_datum){key.data + !brackets, end - first + 2 * brackets}, found, err);
+done:
+    pf_buffer_free(&key);
+    return status;
+}
+
+/* The key of a relationship starts with those of its endpoints. Appends all of the table's between those two. */
+static sluice_status find_between(qy_graph *graph, const qy_table *edges, st_datum json, qy_refs *found,
+                                  sluice_error *err)
+{
+    const size_t first = found->count;
+    size_t at = 1;
+    for (uint32_t end = 0; end < 2 && found->count == first + end; end++)
+        PF_TRY(find_endpoint(graph, edges->ends[end].nodes, json, &at, found, err));
+    graph->hops.count = 0;
+    if (found->count == first + 2)
+        PF_TRY(qy_graph_expand(graph, found->items[first], &(qy_step){.direction = ST_OUT}, &found->items[first + 1],
+                               &graph->hops, err));
+    found->count = first;
+    for (size_t i = 0; i < graph->hops.count; i++)
+        if (graph->hops.items[i].relationship.table == edges->index)
+            PF_TRY(PF_ARRAY_PUSH(found, err, graph->hops.items[i].relationship));
+    return SLUICE_OK;
+}
+
+sluice_status qy_graph_find_relationship(qy_graph *graph, qy_value id, qy_refs *relationships, sluice_error *err)
+{
+    const size_t first = relationships->count;
+    size_t kept = first;
+    st_datum key;
+    PF_TRY(qy_visit(graph, id, err));
+    qy_table *table = table_of_id(graph, id, true, &key);
+    if (!table)
+        return SLUICE_OK;
+    const bool is_keyless = qy_is_keyless(table->type);
+    PF_TRY(is_keyless ? find_json_key(graph, table, key, relationships, err)
+                      : find_between(graph, table, key, relationships, err));
+    for (size_t i = first; i < relationships->count; i++) {
+        qy_value own;
+        pf_arena_reset(&graph->scratch);
+        PF_TRY(qy_graph_element_id(graph, relationships->items[i], &graph->scratch, &own, err));
+        PF_TRY(qy_graph_step(graph, err));
+        if (qy_compare_text(own, id) == 0)
+            relationships->items[kept++] = relationships->items[i];
+    }
+    relationships->count = kept;
+    /* A relationship with this row id may return, by a revert or a merge. */
+    return is_keyless && kept == first ? qy_note_scan(graph, table, err) : SLUICE_OK;
 }

@@ -245,7 +245,7 @@ static inline bool qy_table_stores_labels(const qy_table *table)
 {
     return table->labels_column >= 0;
 }
-/* False if no row of the table can have all the labels, or one of the relationship types. */
+/* False if no row of the table can have all the labels, or one of a choice or of the relationship types. */
 bool qy_table_may_match(const qy_table *table, const qy_names *labels);
 static inline bool qy_tests_rows(const qy_table *table, const qy_names *labels) /* or do all of them match then? */
 {

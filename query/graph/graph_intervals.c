@@ -9,9 +9,8 @@
 #include "store/index/sorted_walk.h"
 #include <math.h>
 
-#define SCAN_SHARE   16u                /* of the elements, above which one scan is faster than further intervals */
-#define OUTLIERS_MAX ((size_t)1 << 16)  /* that are listed */
-#define LAST_LETTER  "\xF4\x8F\xBF\xBF" /* U+10FFFF */
+#define SCAN_SHARE   16u               /* of the elements, above which one scan is faster than further intervals */
+#define OUTLIERS_MAX ((size_t)1 << 16) /* that are listed */
 #define TESTED_ROWS  256
 
 /* ---- kinds and order ---- */
@@ -74,7 +73,18 @@ static bool excludes_outliers(const qy_predicate *predicate, const qy_interval *
     return any;
 }
 
-/* The greatest or least value that it allows; null if there is none, or no memory. */
+/* A string that follows all with this prefix; null if its last letter has no simple successor, or without memory. */
+static qy_value follow_prefix(qy_value prefix, pf_arena *arena)
+{
+    const uint8_t last = prefix.length > 0 ? (uint8_t)prefix.text[prefix.length - 1] : 0x7F;
+    char *text = last != 0x7F && last != 0xBF ? pf_arena_copy(arena, prefix.text, prefix.length) : NULL;
+    if (!text)
+        return qy_null();
+    text[prefix.length - 1] = (char)(last + 1);
+    return qy_string(text, prefix.length);
+}
+
+/* A value that no value which satisfies the predicate exceeds, or else falls below; null if it knows none. */
 static qy_value extreme_of(const qy_predicate *predicate, const qy_interval *interval, bool greatest, pf_arena *arena)
 {
     qy_value extreme = qy_null();
@@ -82,14 +92,10 @@ static qy_value extreme_of(const qy_predicate *predicate, const qy_interval *int
         const qy_operator op = predicate->op;
         const qy_value value = predicate->value;
         if (!is_range_test(predicate, interval) || qy_has_kind(value, QY_CONTAINERS) ||
+            (value.kind == QY_FLOAT && isnan(value.real)) ||
             (greatest ? op == QY_GREATER || op == QY_GREATER_EQUAL : op == QY_LESS || op == QY_LESS_EQUAL))
             return extreme;
-        if (op != QY_STARTS_WITH || !greatest || value.kind != QY_STRING)
-            return value;
-        const char *last = value.length < ST_TERM_MAX
-                               ? pf_arena_format(arena, "%.*s" LAST_LETTER, (int)value.length, value.text)
-                               : NULL;
-        return last ? qy_cstring(last) : extreme;
+        return op == QY_STARTS_WITH && greatest && value.kind == QY_STRING ? follow_prefix(value, arena) : value;
     }
     const bool any = predicate->kind == QY_PREDICATE_ANY;
     for (const qy_predicate *term = predicate->first; term; term = term->next) {
@@ -153,6 +159,7 @@ sluice_status qy_graph_next_interval(qy_graph *graph, const qy_selection *select
         return SLUICE_OK;
     if (predicate && start.kind == QY_NULL)
         start = extreme_of(predicate, interval, interval->descending, arena);
+    interval->start = start;
     QY_EACH_TABLE (table, graph, selection->relationships, selection->names) {
         qy_value bound;
         PF_TRY(suggest_bound(&cx, table, interval, start, rows, &bound));
@@ -163,8 +170,8 @@ sluice_status qy_graph_next_interval(qy_graph *graph, const qy_selection *select
     const qy_value end = predicate ? extreme_of(predicate, interval, !interval->descending, arena) : qy_null();
     if (end.kind == QY_NULL || precedes(interval, until, end))
         interval->until = until;
-    PF_ASSERT(interval->after.kind == QY_NULL || interval->until.kind == QY_NULL ||
-              kind_of_value(interval->after) == kind_of_value(interval->until));
+    PF_ASSERT(start.kind == QY_NULL || interval->until.kind == QY_NULL ||
+              kind_of_value(start) == kind_of_value(interval->until));
     return SLUICE_OK;
 }
 
@@ -272,7 +279,7 @@ sluice_status qy_narrow_to_interval(qy_graph *graph, qy_table *table, const qy_s
     const qy_predicate *own = *ret_predicate = selection->predicate;
     bool narrows = interval->until.kind != QY_NULL;
     PF_ASSERT(table->rows > 0 && outliers->count == 0);
-    if (narrows && interval->after.kind == QY_NULL && !(own && excludes_outliers(own, interval)))
+    if (narrows && interval->start.kind == QY_NULL && !(own && excludes_outliers(own, interval)))
         PF_TRY(list_outliers(graph, table, interval, outliers, &narrows, err));
     if (!narrows)
         return SLUICE_OK;
@@ -281,8 +288,8 @@ sluice_status qy_narrow_to_interval(qy_graph *graph, qy_table *table, const qy_s
     const qy_operator far = interval->descending ? QY_GREATER_EQUAL : QY_LESS_EQUAL;
     qy_predicate *last = room->terms;
     *last = (qy_predicate){QY_PREDICATE_TEST, interval->property, .op = far, .value = interval->until};
-    if (interval->after.kind != QY_NULL)
-        *++last = (qy_predicate){QY_PREDICATE_TEST, interval->property, .op = near, .value = interval->after};
+    if (interval->start.kind != QY_NULL)
+        *++last = (qy_predicate){QY_PREDICATE_TEST, interval->property, .op = near, .value = interval->start};
     if (own)
         *++last = *own;
     for (qy_predicate *term = room->terms; term <= last; term++)

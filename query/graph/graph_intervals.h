@@ -21,6 +21,7 @@ typedef struct qy_interval {
     bool descending;
     bool skips_nulls;      /* it may omit elements without the property */
     qy_value after, until; /* excluded and included; null: no bound */
+    qy_value start;        /* `after`; in the first interval, a value before which the predicate allows none, or null */
 } qy_interval;
 
 /* The name of a sorted index on the property, in the schema, if most of the elements have one. Otherwise NULL. */

@@ -94,19 +94,20 @@ sluice_status qy_graph_sample(qy_graph *graph, bool relationships, const qy_name
     return SLUICE_OK;
 }
 
-sluice_status qy_graph_degree_exceeds(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t limit,
-                                      bool *ret_exceeds, sluice_error *err)
+sluice_status qy_graph_add_degree(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t limit, uint64_t *total,
+                                  sluice_error *err)
 {
-    uint64_t total = 0;
-    for (uint32_t end = 0; end < 2 && !(node.id & QY_NEW_ROW); end++)
+    for (uint32_t end = 0; end < 2; end++)
         for (qy_table *edges = qy_edges_at(graph, qy_table_of(graph, node), end); edges;
              edges = edges->ends[end].next) {
             uint64_t count = 0;
-            if (edges->rows > 0 && qy_follows(step->direction, end) && qy_table_may_match(edges, &step->types) &&
-                qy_table_may_match(edges->ends[!end].nodes, &step->far_labels))
+            if (!qy_follows(step->direction, end) || !qy_table_may_match(edges, &step->types) ||
+                !qy_table_may_match(edges->ends[!end].nodes, &step->far_labels))
+                continue;
+            if (edges->rows > 0 && !(node.id & QY_NEW_ROW))
                 PF_TRY(qy_links_count(graph, edges, end, node.id, limit, &count, err));
-            total += count;
+            const qy_pending *last = qy_pending_last_at(&edges->pending, end, node.id);
+            *total += (count > limit ? limit + 1 : count) + (last ? qy_new_ends(last)[end].degree : 0);
         }
-    *ret_exceeds = total > limit;
     return SLUICE_OK;
 }

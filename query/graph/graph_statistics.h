@@ -19,8 +19,9 @@ sluice_status qy_graph_open_stored(qy_graph *graph, qy_graph **ret_graph, sluice
  * The sample stays in the first range that is compressed in large batches or on an object store. */
 sluice_status qy_graph_sample(qy_graph *graph, bool relationships, const qy_names *names,
                               qy_ref ret_rows[QY_SAMPLE_ROWS], size_t *ret_count, sluice_error *err);
-/* Can the step follow more than `limit` stored relationships? A list that is longer does not enter the read set. */
-sluice_status qy_graph_degree_exceeds(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t limit,
-                                      bool *ret_exceeds, sluice_error *err);
+/* Adds the relationships that the step may follow to *total, or else more than `limit`. A list that is longer than that
+ * does not enter the read set. */
+sluice_status qy_graph_add_degree(qy_graph *graph, qy_ref node, const qy_step *step, uint64_t limit, uint64_t *total,
+                                  sluice_error *err);
 
 #endif

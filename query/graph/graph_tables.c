@@ -150,7 +150,7 @@ uint32_t qy_ask(qy_graph *graph, const st_schema *schema, qy_question question, 
     return qy_catalog_next(catalog, schema, &question, first);
 }
 
-/* A node needs its first label, and a relationship any of its types. */
+/* A node needs its first label or any of a choice, and a relationship any of its types. */
 static uint32_t next_candidate(qy_graph *graph, bool edges, const qy_names *labels, uint32_t first)
 {
     uint32_t least = QY_ABSENT;
@@ -158,7 +158,7 @@ static uint32_t next_candidate(qy_graph *graph, bool edges, const qy_names *labe
         return first;
     if (first < graph->schema->type_count && graph->schema->types[first].shared)
         return first;
-    for (size_t i = 0; i < (edges ? labels->count : 1); i++) {
+    for (size_t i = 0; i < (edges || qy_is_choice(labels) ? labels->count : 1); i++) {
         const qy_question question = {edges ? QY_EDGES_WITH : QY_NODES_WITH,
                                       .subject = qy_name_text(&labels->items[i])};
         const uint32_t next = qy_ask(graph, graph->schema, question, first);

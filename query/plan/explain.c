@@ -41,6 +41,7 @@ static const char *slot_name(const printer *x, uint32_t slot)
 
 static sluice_status print_names(printer *x, const qy_names *names, const char *separator)
 {
+    separator = qy_is_choice(names) ? "|" : separator;
     QY_EACH (name, *names)
         PRINT(x, "%s%.*s", name == names->items ? ":" : separator, (int)name->length, name->text);
     return SLUICE_OK;

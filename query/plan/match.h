@@ -3,9 +3,11 @@
  *
  *   match_clauses.c  the clauses that are planned as one pattern, and what later clauses need of it
  *   match_study.c    the access paths that its conditions offer, and their selectivities
+ *   match_choice.c   the labels and types that its conditions allow
  *   match_sample.c   selectivities from sampled rows
  *   match_ordering.c scans that can stop early, in the order of an index
  *   match_order.c    the cheapest order of moves
+ *   match_reach.c    trails of which only the ends matter
  *   match_route.c    the steps of groups and path selectors
  *   plan_match.c     moves to operators
  *
@@ -66,6 +68,8 @@ typedef struct element { /* a node, or a relationship of fixed length */
     uint32_t slot;
     bool relationship;
     qy_names names;         /* labels or types */
+    qy_exprs choice;        /* without names: those that a condition allows, */
+    qy_names chosen;        /* and their values, if the planner knows them */
     const qy_names *likely; /* the names to assume in estimates */
     double count;           /* of elements with those */
     double correlation;     /* the joint share of its sampled conditions, over the product of their shares */
@@ -97,6 +101,7 @@ struct matcher {
     uint16_t *bits, bit_count; /* by slot from the first: 1 + its bit; 0 if the pattern does not bind it */
     uint32_t first_op;         /* operators with a lower id are not its own */
     PF_ARRAY(const qy_pattern *) patterns;
+    PF_ARRAY(const qy_pattern *) spans; /* parts of those, each of which is one edge (match_reach.c) */
     PF_ARRAY(element) vertices;
     PF_ARRAY(edge) edges;
     PF_ARRAY(condition) conditions;
@@ -135,6 +140,12 @@ static inline bool has_slot(const matcher *m, const slot_set *set, uint32_t slot
     return !bit || (set->words[(bit - 1) / 64] >> (bit - 1) % 64 & 1);
 }
 
+static inline void add_element(const matcher *m, slot_set *set, const qy_element *x)
+{
+    for (uint32_t i = 0; i <= (x->body ? x->body->elements.count : 0); i++)
+        add_slot(m, set, x->slot + i);
+}
+
 static inline bool includes(const slot_set *set, const slot_set *part)
 {
     for (size_t i = 0; i < QY_MAX_PATTERN / 64; i++)
@@ -154,6 +165,15 @@ static inline bool is_constant(const move *seek)
         if (qy_expr_reads(seek->lookups[i]->value, 0, UINT32_MAX))
             return false;
     return true;
+}
+
+static inline bool may_share_type(const qy_names *a, const qy_names *b)
+{
+    QY_EACH (x, *a)
+        QY_EACH (y, *b)
+            if (qy_name_equal(x, y))
+                return true;
+    return !a->count || !b->count;
 }
 
 static inline bool is_shortest(const edge *e)
@@ -204,6 +224,11 @@ typedef enum path_test { NOT_ON_PATH, ON_EACH_RELATIONSHIP, ON_EACH_NODE, ON_WHO
 /* How the condition restricts an edge of variable length. all() and none() can be tested at each step. */
 path_test qy_match_path_test(const matcher *m, const slot_set *bound, const edge *e, const condition *c);
 
+/* ---- match_choice.c ---- */
+
+/* After the conditions have been studied. */
+sluice_status qy_match_narrow_names(matcher *m, element *x);
+
 /* ---- match_sample.c ---- */
 
 /* Measures the shares of the conditions on this element alone, or notes in the plan that they are guesses. */
@@ -218,8 +243,18 @@ double qy_match_ordered_cost(const matcher *m, const move *first, double cost, d
 /* Gives the ordering to the operator of an anchor, if that can use it. */
 void qy_match_order_scan(matcher *m, const move *step, qy_op *op);
 
+/* ---- match_reach.c ---- */
+
+/* Sets m->spans, before the elements are made. */
+sluice_status qy_match_find_spans(matcher *m);
+/* Gives this copy of an edge a quota of one path, if that is enough. No later move can use the same relationships. */
+sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, bool into, edge *e);
+
 /* ---- match_route.c ---- */
 
+/* Could a step of the route of this pattern, which has a quota, test the condition? */
+sluice_status qy_match_fits_route(matcher *m, const slot_set *bound, const qy_pattern *pattern, const qy_expr *e,
+                                  bool *ret_fits);
 /* Gives the last operator its route. */
 sluice_status qy_match_route(matcher *m, const slot_set *bound, const edge *e);
 
@@ -232,5 +267,13 @@ move qy_match_next(const matcher *m, const slot_set *bound, bool *searched);
 double qy_match_cost(const matcher *m, slot_set bound, move first, bool searched, double *ret_rows);
 /* An expansion from another bound node into the same part of the pattern, if actual degrees should decide. */
 move qy_match_alternative(const matcher *m, const slot_set *bound, const move *step);
+
+typedef struct start_choice { /* between a bound node and a list of values, at the two ends of a part of the pattern */
+    move forward;             /* from that node */
+    move backward[2];         /* the seek for the list, and the expansion from its nodes */
+    double bias;              /* as in qy_op; each node of the seek counts like a relationship */
+} start_choice;
+/* If `step` is one of the two starts, and the actual sizes should decide. */
+bool qy_match_start_choice(const matcher *m, const slot_set *bound, const move *step, start_choice *ret_choice);
 
 #endif

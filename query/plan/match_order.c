@@ -14,13 +14,8 @@
 #define ENDPOINT_COST 4    /* of finding both nodes of a relationship */
 #define HASH_COST     4    /* of entering a row into a hash table */
 #define SUBQUERY_COST 8
+#define RARE_TYPE     16   /* nodes for each relationship */
 #define FEW_ROWS      1000 /* for which it pays to compare degrees */
-
-static void add_element(const matcher *m, slot_set *bound, const qy_element *x)
-{
-    for (uint32_t i = 0; i <= (x->body ? x->body->elements.count : 0); i++)
-        add_slot(m, bound, x->slot + i);
-}
 
 slot_set qy_match_after(const matcher *m, slot_set bound, const move *step)
 {
@@ -107,6 +102,11 @@ static void offer_seek(const matcher *m, move step, move *best)
         *best = step;
 }
 
+static bool is_by_id(const lookup *l)
+{
+    return l->subject->kind == QY_X_FUNCTION && !pf_test_without("edge_seek");
+}
+
 /* A seek uses all equalities on properties and at most one list, which comes last; or else one other lookup. */
 static move seek(const matcher *m, const slot_set *bound, element *x)
 {
@@ -124,7 +124,7 @@ static move seek(const matcher *m, const slot_set *bound, element *x)
         bool property = l->subject->kind == QY_X_PROPERTY;
         move step = property ? equalities : (move){SEEK, .to = x};
         step.lookups[step.lookup_count++] = l;
-        if ((l->in_list || !property) && !x->relationship && includes(bound, &l->needs))
+        if ((x->relationship ? is_by_id(l) : l->in_list || !property) && includes(bound, &l->needs))
             offer_seek(m, step, &best);
     }
     return best;
@@ -133,7 +133,7 @@ static move seek(const matcher *m, const slot_set *bound, element *x)
 static move anchor(const matcher *m, const slot_set *bound, element *x)
 {
     move sought = seek(m, bound, x);
-    if (sought.path.by == QY_BY_KEY && !x->relationship)
+    if (sought.path.by == QY_BY_KEY && (!x->relationship || is_by_id(sought.lookups[0])))
         return sought;
     const move scanned = scan(m, bound, x);
     bool constant = is_constant(&sought), measured = true;
@@ -163,7 +163,13 @@ static move anchor_node(const matcher *m, const slot_set *bound, element *v)
 /* Without such a reason, expansions find relationships faster. */
 static bool may_anchor(const matcher *m, const edge *e)
 {
-    return e->self.terms.count || m->ordered == &e->self;
+    QY_EACH (l, e->self.lookups)
+        if (is_by_id(l))
+            return true;
+    bool is_rare = m->p->rows <= 1 && !e->syntax->variable_length && !pf_test_without("label_choice");
+    for (int side = 0; side < 2; side++)
+        is_rare = is_rare && !e->ends[side]->lookups.count && e->self.count * RARE_TYPE < e->ends[side]->count;
+    return is_rare || e->self.terms.count || m->ordered == &e->self;
 }
 
 static move anchor_edge(const matcher *m, const slot_set *bound, edge *e)
@@ -326,28 +332,94 @@ static bool leaves_anchor(const matcher *m, const slot_set *bound, const move *s
            !has_slot(m, bound, step->to->slot);
 }
 
-move qy_match_alternative(const matcher *m, const slot_set *bound, const move *step)
+/* Can the rest of the pattern be planned twice, and is a choice cheap beside its rows? */
+static bool may_choose(const matcher *m, const slot_set *bound)
 {
-    slot_set reached = {0}; /* from the step's end, through unbound nodes */
-    move best = {0};
-    if (m->p->rows > FEW_ROWS || m->p->plan->op_count > QY_MAX_OPERATORS / 8 || !is_searchable(m) ||
-        !leaves_anchor(m, bound, step) || pf_test_without("actual_degrees"))
-        return best;
+    if (m->p->rows > FEW_ROWS || m->p->plan->op_count > QY_MAX_OPERATORS / 8 || !is_searchable(m))
+        return false;
     QY_EACH (v, m->vertices)
         if (v->join.inner && !has_slot(m, bound, v->slot)) /* its pattern can be planned only once */
-            return best;
-    add_slot(m, &reached, step->to->slot);
+            return false;
+    return true;
+}
+
+/* The nodes that this one leads to, through unbound ones. */
+static slot_set reach_from(const matcher *m, const slot_set *bound, const element *v)
+{
+    slot_set reached = {0};
+    add_slot(m, &reached, v->slot);
     for (size_t round = 0; round < m->edges.count; round++)
         QY_EACH (e, m->edges)
             for (int side = 0; side < 2; side++)
                 if (!has_slot(m, bound, e->ends[side]->slot) && has_slot(m, &reached, e->ends[side]->slot))
                     add_slot(m, &reached, e->ends[!side]->slot);
+    return reached;
+}
+
+/* The best expansion from an anchor, other than `excluded`, into the part of the pattern that has this unbound node. */
+static move expansion_towards(const matcher *m, const slot_set *bound, const element *v, const element *excluded)
+{
+    const slot_set reached = reach_from(m, bound, v);
+    move best = {0};
     QY_EACH (e, m->edges)
         for (int side = 0; side < 2; side++) {
             const move other = expansion(m, bound, e, side);
-            if (leaves_anchor(m, bound, &other) && has_slot(m, &reached, other.to->slot) &&
-                e->ends[side] != step->edge->ends[step->side])
+            if (leaves_anchor(m, bound, &other) && has_slot(m, &reached, other.to->slot) && e->ends[side] != excluded)
                 prefer(&best, other);
         }
     return best;
+}
+
+move qy_match_alternative(const matcher *m, const slot_set *bound, const move *step)
+{
+    if (!leaves_anchor(m, bound, step) || !may_choose(m, bound) || pf_test_without("actual_degrees"))
+        return (move){0};
+    return expansion_towards(m, bound, step->to, step->edge->ends[step->side]);
+}
+
+static bool seeks_list(const move *step)
+{
+    return step->kind == SEEK && !step->edge && step->lookups[step->lookup_count - 1]->in_list &&
+           step->path.by >= QY_BY_VALUE && step->found > 1;
+}
+
+/* The seek for a list of keys in the part of the pattern that the expansion enters. */
+static move list_ahead(const matcher *m, const slot_set *bound, const move *forward)
+{
+    const slot_set reached = reach_from(m, bound, forward->to);
+    move best = {0};
+    QY_EACH (v, m->vertices) {
+        const move step =
+            has_slot(m, bound, v->slot) || !has_slot(m, &reached, v->slot) ? (move){0} : seek(m, bound, v);
+        if (seeks_list(&step) && step.path.by == QY_BY_KEY)
+            prefer(&best, estimate(m, bound, step, v->count));
+    }
+    return best;
+}
+
+bool qy_match_start_choice(const matcher *m, const slot_set *bound, const move *step, start_choice *ret_choice)
+{
+    const bool is_forward = leaves_anchor(m, bound, step);
+    if ((!is_forward && !seeks_list(step)) || !may_choose(m, bound) || pf_test_without("list_length"))
+        return false;
+    const move forward = is_forward ? *step : expansion_towards(m, bound, step->to, NULL);
+    const move sought = is_forward ? list_ahead(m, bound, step) : *step;
+    if (!forward.kind || !sought.kind)
+        return false;
+    const slot_set after = qy_match_after(m, *bound, &sought);
+    const double input = m->p->rows, runs = fmax(input, 1);
+    move back = {0};
+    QY_EACH (e, m->edges)
+        for (int side = 0; side < 2; side++)
+            if (e->ends[side] == sought.to)
+                prefer(&back, expansion(m, &after, e, side));
+    if (!back.kind || back.edge->syntax->variable_length)
+        return false;
+    const double forward_cost = qy_match_cost(m, *bound, forward, true, NULL) / fmax(forward.found, 1);
+    m->p->rows = runs * sought.kept;
+    const double backward_cost = (runs * START_COST * sought.work + qy_match_cost(m, after, back, true, NULL)) /
+                                 (sought.found * (has_slot(m, &after, back.to->slot) ? 1 : 1 + back.found));
+    m->p->rows = input;
+    *ret_choice = (start_choice){forward, {sought, back}, forward_cost / backward_cost};
+    return true;
 }

@@ -44,9 +44,9 @@ static qy_exprs *place_in_body(const qy_op *op, const qy_section *section, const
     return op->pattern->quota && first < 2 * leg_at(last) ? NULL : &section->legs[leg_at(last)].tests;
 }
 
-static qy_exprs *place_condition(const matcher *m, const slot_set *bound, qy_section *section, const qy_expr *e)
+static qy_exprs *place_condition(const matcher *m, const slot_set *bound, const qy_op *op, qy_section *section,
+                                 const qy_expr *e)
 {
-    const qy_op *op = m->p->last;
     qy_expr **args = e->args.items;
     if (e->kind == QY_X_REPETITIONS)
         return e->group == section->syntax && reads_only(m, *bound, NULL, 0, args[0])
@@ -60,7 +60,8 @@ static qy_exprs *place_condition(const matcher *m, const slot_set *bound, qy_sec
     return on_each && reads_only(m, *bound, NULL, 0, args[2]) ? place_quantifier(op, section, args[1]) : NULL;
 }
 
-static sluice_status add_section(matcher *m, const slot_set *bound, qy_op *op, const qy_element *syntax)
+/* Without conditions. */
+static sluice_status make_section(matcher *m, const qy_op *op, const qy_element *syntax, qy_section *ret_section)
 {
     const qy_element *elements = syntax->body ? syntax->body->elements.items : syntax - 1, *span = op->relationship;
     const size_t count = syntax->body ? syntax->body->elements.count : 3;
@@ -74,9 +75,30 @@ static sluice_status add_section(matcher *m, const slot_set *bound, qy_op *op, c
         if (i % 2)
             section.legs[i / 2].step = (qy_step){.types = x->names, .direction = direction_from(x, op->reversed)};
     }
+    *ret_section = section;
+    return SLUICE_OK;
+}
+
+sluice_status qy_match_fits_route(matcher *m, const slot_set *bound, const qy_pattern *pattern, const qy_expr *e,
+                                  bool *ret_fits)
+{
+    const qy_op op = {.pattern = pattern, .relationship = pattern->span};
+    *ret_fits = false;
+    for (size_t i = 1; i < pattern->elements.count && !*ret_fits && !(e->flags & QY_HAS_RANDOM); i += 2) {
+        qy_section section;
+        PF_TRY(make_section(m, &op, &pattern->elements.items[i], &section));
+        *ret_fits = place_condition(m, bound, &op, &section, e) != NULL;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_section(matcher *m, const slot_set *bound, qy_op *op, const qy_element *syntax)
+{
+    qy_section section;
+    PF_TRY(make_section(m, op, syntax, &section));
     QY_EACH (c, m->conditions) {
         qy_expr *e = c->expr;
-        qy_exprs *place = c->planned || (e->flags & QY_HAS_RANDOM) ? NULL : place_condition(m, bound, &section, e);
+        qy_exprs *place = c->planned || (e->flags & QY_HAS_RANDOM) ? NULL : place_condition(m, bound, op, &section, e);
         if (!place)
             continue;
         c->planned = true;

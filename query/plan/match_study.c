@@ -48,17 +48,24 @@ static sluice_status add_lookup(matcher *m, lookup found)
     return has_slot(m, &found.needs, x->slot) ? SLUICE_OK : QY_PUSH(m, &x->lookups, found);
 }
 
-/* The value that a conjunction requires of the property of a variable, or NULL. */
-static qy_expr *required_value(const qy_expr *e, const qy_expr *property)
+/* `subject` is `x.key` or `elementId(x)`. */
+static bool is_same_subject(const qy_expr *e, const qy_expr *subject)
+{
+    const bool is_same_access = subject->kind == QY_X_PROPERTY
+                                    ? e->kind == QY_X_PROPERTY && qy_name_equal(&e->name, &subject->name)
+                                    : qy_expr_calls(e, "elementId");
+    return is_same_access && is_variable(e->args.items[0], subject->args.items[0]->slot);
+}
+
+/* The value that a conjunction requires of that subject, or NULL. */
+static qy_expr *required_value(const qy_expr *e, const qy_expr *subject)
 {
     for (size_t i = 0; i < e->args.count; i++) {
         const qy_expr *arg = e->args.items[i];
-        qy_expr *value = e->kind == QY_X_AND ? required_value(arg, property) : NULL;
+        qy_expr *value = e->kind == QY_X_AND ? required_value(arg, subject) : NULL;
         if (value)
             return value;
-        if (e->kind == QY_X_BINARY && e->variant == QY_EQUAL && arg->kind == QY_X_PROPERTY &&
-            arg->args.items[0]->kind == QY_X_VARIABLE && arg->args.items[0]->slot == property->args.items[0]->slot &&
-            qy_name_equal(&arg->name, &property->name))
+        if (e->kind == QY_X_BINARY && e->variant == QY_EQUAL && is_same_subject(arg, subject))
             return e->args.items[1 - i];
     }
     return NULL;
@@ -72,7 +79,7 @@ static sluice_status add_implied_lookups(matcher *m, condition *c, qy_expr *part
         for (size_t i = 0; i < part->args.count && i < QY_MAX_KEYS; i++)
             if (part->kind != QY_X_AND || part->args.items[i]->kind != QY_X_AND)
                 PF_TRY(add_implied_lookups(m, c, part->args.items[i]));
-    if (part->kind != QY_X_PROPERTY || !qy_match_subject(m, part))
+    if (part->kind == QY_X_VARIABLE || !qy_match_subject(m, part))
         return SLUICE_OK;
     PF_TRY(qy_plan_tick(m->p));
     qy_expr *list;
@@ -113,6 +120,14 @@ static sluice_status study_condition(matcher *m, condition *c)
     return SLUICE_OK;
 }
 
+static bool has_parameter(const qy_expr *e)
+{
+    QY_EACH (arg, e->args)
+        if (has_parameter(*arg))
+            return true;
+    return e->kind == QY_X_PARAMETER;
+}
+
 static sluice_status price_lookup(matcher *m, const element *x, lookup *l)
 {
     const qy_predicate test = {QY_PREDICATE_TEST, &l->subject->name, .op = QY_EQUAL};
@@ -121,7 +136,9 @@ static sluice_status price_lookup(matcher *m, const element *x, lookup *l)
         (x->relationship || !qy_graph_is_indexed(m->p->graph, &x->names, &(qy_names){test.property, 1})))
         PF_TRY(qy_graph_access(m->p->graph, &(qy_selection){x->relationship, &x->names, .predicate = &test}, &l->path,
                                m->err));
-    l->values = l->in_list ? qy_estimate_items(m->p, l->value) : 1;
+    l->values = l->in_list ? qy_estimate_length(m->p, l->value) : 1;
+    m->p->plan->has_guesses |=
+        l->in_list && m->vertices.count > 1 && has_parameter(l->value) && !pf_test_without("list_length");
     l->rows = l->values * (l->path.by == QY_BY_KEY ? 1 : fmax(sqrt(x->count) / 4, 1.5));
     l->source->share = fmin(l->source->share, l->rows / x->count);
     l->source->measured |= l->path.by == QY_BY_KEY;
@@ -236,7 +253,7 @@ static double estimate_degree(const matcher *m, const edge *e, int side)
         return 1; /* between two bound nodes there is no order to choose */
     const qy_names *near = e->ends[side]->likely;
     const qy_names *far = qy_graph_has_many_types(m->p->graph) ? e->ends[!side]->likely : &e->ends[!side]->names;
-    double degree = qy_graph_estimate_degree(m->p->graph, near, &syntax->names, direction_from(syntax, side),
+    double degree = qy_graph_estimate_degree(m->p->graph, near, &e->self.names, direction_from(syntax, side),
                                              syntax->variable_length ? NULL : far);
     double total = 0;
     for (uint64_t length = syntax->least; length <= syntax->most && length <= (uint64_t)syntax->least + PRICED_HOPS;
@@ -261,7 +278,7 @@ static sluice_status study_element(matcher *m, element *x)
 {
     const bool narrows = !pf_test_without("scan_conditions");
     bool has_key = false;
-    x->likely = x->relationship ? &x->names : likely_labels(m, x);
+    x->likely = x->chosen.count ? &x->chosen : x->relationship ? &x->names : likely_labels(m, x);
     x->count = fmax((double)qy_graph_most_elements(m->p->graph, x->relationship, x->likely), 2);
     x->correlation = 1;
     if (!bit_of(m, x->slot) || find_element(m, x->slot) != x)
@@ -291,7 +308,7 @@ static sluice_status study_element(matcher *m, element *x)
 /* A relationship type can be in every shared edge type. Its statistics matter most if the match may start with it. */
 static bool is_worth_studying(const matcher *m, const edge *e)
 {
-    bool is_tested = m->ordered == &e->self;
+    bool is_tested = m->ordered == &e->self || (!e->ends[0]->names.count && !e->ends[1]->names.count);
     if (!qy_graph_has_many_types(m->p->graph) || e->syntax->variable_length || e->pattern->selector != QY_EVERY_PATH)
         return true;
     QY_EACH (c, m->conditions)
@@ -299,10 +316,19 @@ static bool is_worth_studying(const matcher *m, const edge *e)
     return is_tested && bit_of(m, e->ends[0]->slot) && bit_of(m, e->ends[1]->slot);
 }
 
-/* From one node of the pattern to the next that the planner orders. */
-static size_t stride(const qy_pattern *pattern)
+/* The pattern, or the span of it that starts at the node with this index. */
+static const qy_pattern *part_at(const matcher *m, const qy_pattern *pattern, size_t node)
 {
-    return pattern->quota ? pattern->elements.count - 1 : 2;
+    QY_EACH (span, m->spans)
+        if ((*span)->elements.items == &pattern->elements.items[node])
+            return *span;
+    return pattern;
+}
+
+/* From one node of such a part to the next that the planner orders. */
+static size_t stride(const qy_pattern *part)
+{
+    return part->quota ? part->elements.count - 1 : 2;
 }
 
 static sluice_status add_elements(matcher *m)
@@ -313,18 +339,18 @@ static sluice_status add_elements(matcher *m)
             PF_TRY(qy_names_add(m->arena, &m->vertices.items->names, *label, m->err));
     }
     QY_EACH (pattern, m->patterns)
-        for (size_t i = 0; i < (*pattern)->elements.count; i += stride(*pattern))
+        for (size_t i = 0; i < (*pattern)->elements.count; i += stride(part_at(m, *pattern, i)))
             if (!find_element(m, (*pattern)->elements.items[i].slot))
                 PF_TRY(QY_PUSH(m, &m->vertices, (element){.slot = (*pattern)->elements.items[i].slot}));
     for (qy_clause *const *clause = m->clauses; clause < m->rest; clause++)
         QY_EACH (pattern, (*clause)->patterns)
-            for (size_t i = 1; i < pattern->elements.count; i += stride(pattern)) {
-                const qy_element *left = &pattern->elements.items[i - 1],
-                                 *syntax = pattern->quota ? pattern->span : left + 1;
+            for (size_t i = 1; i < pattern->elements.count; i += stride(part_at(m, pattern, i - 1))) {
+                const qy_pattern *part = part_at(m, pattern, i - 1);
+                const qy_element *left = &pattern->elements.items[i - 1], *syntax = part->quota ? part->span : left + 1;
                 const edge e = {
-                    *clause, pattern, syntax,
+                    *clause, part, syntax,
                     .self = {syntax->slot, true, .names = syntax->names, .count = QY_MAX_ESTIMATE, .correlation = 1},
-                    .ends = {find_element(m, left->slot), find_element(m, left[stride(pattern)].slot)}};
+                    .ends = {find_element(m, left->slot), find_element(m, left[stride(part)].slot)}};
                 PF_TRY(QY_PUSH(m, &m->edges, e));
             }
     return SLUICE_OK;
@@ -333,9 +359,14 @@ static sluice_status add_elements(matcher *m)
 sluice_status qy_match_study(matcher *m)
 {
     PF_TRY(qy_match_gather(m));
+    PF_TRY(qy_match_find_spans(m));
     PF_TRY(add_elements(m));
     QY_EACH (c, m->conditions)
         PF_TRY(study_condition(m, c));
+    QY_EACH (v, m->vertices)
+        PF_TRY(qy_match_narrow_names(m, v));
+    QY_EACH (e, m->edges)
+        PF_TRY(e->syntax->variable_length ? SLUICE_OK : qy_match_narrow_names(m, &e->self));
     PF_TRY(qy_match_find_ordering(m));
     QY_EACH (v, m->vertices)
         PF_TRY(study_element(m, v));

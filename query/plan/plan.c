@@ -47,6 +47,11 @@ sluice_status qy_add_filter(qy_planner *p, qy_expr *condition)
 
 qy_value qy_plan_constant(const qy_planner *p, const qy_expr *e)
 {
+    if (e->kind == QY_X_PROPERTY) {
+        const qy_value map = qy_plan_constant(p, e->args.items[0]);
+        const qy_value *member = map.kind == QY_MAP ? qy_map_find(map, qy_string(e->name.text, e->name.length)) : NULL;
+        return member ? *member : qy_null();
+    }
     return e->kind == QY_X_LITERAL ? e->value : e->kind == QY_X_PARAMETER && p->frame ? p->frame[e->slot] : qy_null();
 }
 
@@ -59,6 +64,32 @@ double qy_estimate_items(qy_planner *p, const qy_expr *list)
                 : list->kind == QY_X_LIST ? (double)list->args.count
                                           : LIST_ITEMS,
                 least);
+}
+
+static double estimate_range(const qy_planner *p, const qy_exprs *args)
+{
+    double bounds[3] = {0, 0, 1};
+    for (size_t i = 0; i < args->count; i++) {
+        const qy_value value = qy_plan_constant(p, args->items[i]);
+        if (value.kind != QY_INTEGER || (i == 2 && value.integer == 0))
+            return LIST_ITEMS;
+        bounds[i] = (double)value.integer;
+    }
+    return fmax((bounds[1] - bounds[0]) / bounds[2] + 1, 1);
+}
+
+double qy_estimate_length(qy_planner *p, const qy_expr *list)
+{
+    qy_expr *const *args = list->args.items;
+    if (pf_test_without("list_length"))
+        return qy_estimate_items(p, list);
+    if (list->kind == QY_X_VARIABLE && p->lengths[list->slot] > 0)
+        return p->lengths[list->slot];
+    if (list->kind == QY_X_COMPREHENSION)
+        return qy_estimate_length(p, args[1]);
+    if (list->kind == QY_X_BINARY && list->variant == QY_ADD)
+        return fmin(qy_estimate_length(p, args[0]) + qy_estimate_length(p, args[1]), QY_MAX_ESTIMATE);
+    return qy_expr_calls(list, "range") ? estimate_range(p, &list->args) : qy_estimate_items(p, list);
 }
 
 /* Adds the slots in [first, end) that a clause at `time` or later reads. */
@@ -110,6 +141,8 @@ static void serve_ordering(const qy_planner *p)
 static sluice_status plan_projection(qy_planner *p, const qy_clause *clause, uint32_t base)
 {
     if (clause->aggregates.count) {
+        QY_EACH (aggregate, clause->aggregates) /* for collect() */
+            p->lengths[aggregate->slot] = clause->keys.count ? LIST_ITEMS : fmax(p->rows, LIST_ITEMS);
         p->rows = clause->keys.count ? 1 + p->rows / LIST_ITEMS : 1;
         PF_TRY(qy_add_op(p, &qy_op_aggregate));
         p->last->base = base;
@@ -119,6 +152,8 @@ static sluice_status plan_projection(qy_planner *p, const qy_clause *clause, uin
     qy_items early = {0}, late = {0};
     QY_EACH (item, clause->items) {
         PF_TRY(qy_plan_tick(p));
+        if (item->expr->kinds & QY_IS(QY_LIST))
+            p->lengths[item->slot] = qy_estimate_length(p, item->expr);
         bool deferred =
             clause->limit && !clause->distinct && !clause->aggregates.count && !sorts_by(clause, item->slot);
         if (item->expr->kind != QY_X_VARIABLE)
@@ -378,6 +413,7 @@ static sluice_status plan_statement(qy_planner start)
     const qy_ast *ast = start.ast;
     qy_plan *plan = start.plan;
     sluice_error *err = start.err;
+    PF_TRY(PF_ARENA_NEW(start.arena, start.lengths, ast->variables.count, err));
     qy_planner p = start;
     plan->slot_count = (uint32_t)ast->variables.count;
     PF_TRY(PF_ARENA_NEW(p.arena, plan->joined, ast->subqueries.count, err));

@@ -19,7 +19,7 @@ typedef struct qy_op qy_op;
 extern const qy_op_type qy_op_scan, qy_op_index_scan, qy_op_scan_relationships, qy_op_index_expand, qy_op_seek,
     qy_op_hash_join, qy_op_seek_element, qy_op_seek_value;
 /* op_match.c */
-extern const qy_op_type qy_op_expand, qy_op_expand_into, qy_op_choose, qy_op_semi_join;
+extern const qy_op_type qy_op_expand, qy_op_expand_into, qy_op_choose, qy_op_choose_start, qy_op_semi_join;
 /* op_path.c */
 extern const qy_op_type qy_op_trails, qy_op_reach, qy_op_shortest, qy_op_shortest_trails;
 /* op_rows.c */
@@ -74,11 +74,14 @@ struct qy_op {
     qy_exprs enforced;      /* further conditions, which a seek or the steps of a path satisfy */
     bool completes;         /* it is the last operator of the pattern */
     double bias;            /* of a choice: relationships of the second chain that cost as much as one of the first */
+    qy_op *first_hops[2];   /* of a choice of the start: the first expansion of each chain, */
+    qy_op *list_seek;       /* and the seek that precedes the second */
 
     /* Anchors. */
     qy_expr *narrowing;          /* AND and OR over `x.key op value`, which the conditions imply; may be NULL */
     qy_exprs comparisons;        /* conditions of that form, tested for many elements at once */
     qy_exprs computed;           /* further labels, which a filter tests too */
+    qy_exprs choice;             /* of labels or types, if it has no others; a filter tests that too */
     qy_expr *hashed;             /* of a join without keys: what its value must equal; a filter tests that too */
     const char *index;           /* the name of a sorted index that it uses, or NULL */
     const qy_ordering *ordering; /* of a scan, or NULL */
@@ -124,6 +127,7 @@ typedef struct qy_planner {
     qy_graph *graph;
     const qy_options *options;
     qy_value *frame; /* with the parameters, for samples; NULL unless plan->sampled */
+    double *lengths; /* by slot: an estimate for a list that a projection has made, or 0 */
     pf_arena *arena;
     sluice_error *err;
     const qy_clause *clause;
@@ -148,10 +152,12 @@ sluice_status qy_add_op(qy_planner *p, const qy_op_type *type);
 sluice_status qy_add_filter(qy_planner *p, qy_expr *condition);
 /* Puts pipelines into a finished chain that starts about `runs` times. `drained`: all its rows are read (query/vector). */
 sluice_status qy_vectorize(qy_planner *p, qy_op **chain, bool drained, double runs);
-/* The value of a literal, or of a parameter if the planner has it. Otherwise null. */
+/* The value of a literal, or of a parameter or its member if the planner has it. Otherwise null. */
 qy_value qy_plan_constant(const qy_planner *p, const qy_expr *e);
 /* The likely length of a list; at least 1. */
 double qy_estimate_items(qy_planner *p, const qy_expr *list);
+/* The same from the way in which the list is computed, for a list of values to seek. */
+double qy_estimate_length(qy_planner *p, const qy_expr *list);
 /* The patterns and conditions of a clause, and of those that merge with it. Moves *clause to the last (plan_match.c). */
 sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause *const *end);
 /* Converts a qy_op.narrowing, or a part of one. Without a run, the values are unset (op_anchor.c). */

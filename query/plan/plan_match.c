@@ -8,20 +8,11 @@
 
 #include <math.h>
 
-static sluice_status add_moves(matcher *m, slot_set bound, const move *first);
+static sluice_status add_moves(matcher *m, slot_set bound, const move *first, size_t count);
 
 /* ---- relationships ---- */
 
-static bool may_share_type(const qy_names *a, const qy_names *b)
-{
-    QY_EACH (x, *a)
-        QY_EACH (y, *b)
-            if (qy_name_equal(x, y))
-                return true;
-    return !a->count || !b->count;
-}
-
-/* Sets *ret_alone if no other part of the clause can use the same relationships. */
+/* Sets *ret_alone if no later part of the clause can use the same relationships. */
 static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, int side, bool *ret_alone)
 {
     qy_op *op = m->p->last;
@@ -42,9 +33,10 @@ static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, 
         if (is_shortest(e) || other == e || other->clause != e->clause ||
             !may_share_type(&e->self.names, &other->self.names))
             continue;
-        *ret_alone = false;
         if (has_slot(m, bound, other->self.slot))
             PF_TRY(QY_PUSH(m, &op->used, other->syntax));
+        else
+            *ret_alone = false;
     }
     return SLUICE_OK;
 }
@@ -114,10 +106,16 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
         side = e->ends[1]->bound_by < e->ends[0]->bound_by;
     PF_TRY(qy_add_op(m->p, into ? &qy_op_expand_into : &qy_op_expand));
     PF_TRY(set_edge(m, bound, e, side, &alone));
-    if (e->syntax->variable_length)
-        return choose_search(m, bound, e, alone);
-    m->p->last->step.far_labels = m->p->last->labels;
-    return SLUICE_OK;
+    qy_op *op = m->p->last;
+    if (!e->syntax->variable_length) {
+        op->step.far_labels = op->labels;
+        return SLUICE_OK;
+    }
+    edge searched = *e;
+    PF_TRY(alone ? qy_match_select_ends(m, bound, into, &searched) : SLUICE_OK);
+    op->pattern = searched.pattern;
+    op->relationship = searched.syntax;
+    return choose_search(m, bound, &searched, alone);
 }
 
 /* ---- anchors ---- */
@@ -196,6 +194,16 @@ static sluice_status narrow_labels(matcher *m, const slot_set *bound, qy_op *op)
     return SLUICE_OK;
 }
 
+/* A hash table lasts for the run, so a join takes only a choice that never changes. */
+static void choose_names(const move *step, qy_op *op)
+{
+    QY_EACH (e, step->to->choice)
+        if (op->may_hash && op->values.count && qy_expr_reads(*e, 0, UINT32_MAX))
+            return;
+    if (!op->computed.count)
+        op->choice = step->to->choice;
+}
+
 static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *step)
 {
     bool alone = false;
@@ -222,6 +230,7 @@ static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *s
         if ((l->source->planned = !l->implied && !step->edge))
             PF_TRY(QY_PUSH(m, &op->enforced, l->source->expr));
     }
+    choose_names(step, op);
     qy_match_order_scan(m, step, op);
     if (step->edge)
         PF_TRY(set_edge(m, bound, step->edge, 0, &alone));
@@ -237,7 +246,7 @@ static sluice_status add_semi_join(matcher *m, const element *v, double input_ro
     qy_op *op = p->last;
     p->last = NULL;
     p->rows = input_rows;
-    PF_TRY(add_moves(v->join.inner, (slot_set){0}, NULL));
+    PF_TRY(add_moves(v->join.inner, (slot_set){0}, NULL, 0));
     PF_TRY(qy_add_op(p, &qy_op_distinct));
     PF_TRY(QY_PUSH(m, &p->last->slots, v->slot));
     PF_TRY(QY_PUSH(m, &op->inner, p->last));
@@ -247,28 +256,49 @@ static sluice_status add_semi_join(matcher *m, const element *v, double input_ro
     return SLUICE_OK;
 }
 
-/* Plans the rest of the pattern twice: once from each expansion. */
-static sluice_status add_choice(matcher *m, const slot_set *bound, const move steps[2])
+/* Plans the rest of the pattern twice. The first chain begins with `first`, and the second with the `count` moves of `second`. */
+static sluice_status add_choice(matcher *m, const slot_set *bound, const qy_op_type *type, const move *first,
+                                const move *second, size_t count, double bias)
 {
     qy_planner *p = m->p;
     const size_t bytes = m->conditions.count * sizeof(condition);
     const void *conditions = bytes ? pf_arena_copy(m->arena, m->conditions.items, bytes) : "";
-    PF_TRY(conditions ? qy_add_op(p, &qy_op_choose) : pf_fail_memory(m->err));
+    PF_TRY(conditions ? qy_add_op(p, type) : pf_fail_memory(m->err));
     qy_op *op = p->last;
-    double costs[2]; /* for each relationship of the expansion */
     for (int i = 0; i < 2; i++) {
         if (bytes)
             memcpy(m->conditions.items, conditions, bytes);
         p->last = NULL;
         p->rows = op->rows;
-        costs[i] = qy_match_cost(m, *bound, steps[i], true, NULL) / fmax(steps[i].found, 1);
-        PF_TRY(add_moves(m, *bound, &steps[i]));
+        PF_TRY(add_moves(m, *bound, i ? second : first, i ? count : 1));
         PF_TRY(QY_PUSH(m, &op->inner, p->last));
+        for (qy_op *each = p->last; each; each = each->input) {
+            op->first_hops[i] = each->relationship ? each : op->first_hops[i];
+            op->list_seek = each->in_list && !each->input ? each : NULL;
+        }
     }
-    op->bias = fmin(fmax(costs[0] / costs[1], 0.001), 1000);
+    op->bias = fmin(fmax(bias, 0.001), 1000);
     op->rows = p->rows;
     p->last = op;
     return SLUICE_OK;
+}
+
+static double cost_per_hop(const matcher *m, const slot_set *bound, const move *step)
+{
+    return qy_match_cost(m, *bound, *step, true, NULL) / fmax(step->found, 1);
+}
+
+/* Completes the pattern, and sets *ret_added, if only a run can tell whether `step` is the best move. */
+static sluice_status try_choice(matcher *m, const slot_set *bound, const move *step, bool *ret_added)
+{
+    const move other = qy_match_alternative(m, bound, step);
+    start_choice start;
+    *ret_added = other.kind || qy_match_start_choice(m, bound, step, &start);
+    if (other.kind)
+        return add_choice(m, bound, &qy_op_choose, step, &other, 1,
+                          cost_per_hop(m, bound, step) / cost_per_hop(m, bound, &other));
+    return *ret_added ? add_choice(m, bound, &qy_op_choose_start, &start.forward, start.backward, 2, start.bias)
+                      : SLUICE_OK;
 }
 
 /* ---- the chain ---- */
@@ -336,24 +366,23 @@ static sluice_status add_move(matcher *m, slot_set *bound, const move *step)
     return SLUICE_OK;
 }
 
-/* Completes the pattern. `first` is the expansion with which a chain of a choice begins, or NULL. */
-static sluice_status add_moves(matcher *m, slot_set bound, const move *first)
+/* Completes the pattern. A chain of a choice begins with the `count` moves of `first`. */
+static sluice_status add_moves(matcher *m, slot_set bound, const move *first, size_t count)
 {
-    if (first)
-        PF_TRY(add_move(m, &bound, first));
-    for (bool searched = first != NULL;;) {
-        PF_TRY(add_conditions(m, &bound));
-        PF_TRY(add_paths(m, &bound));
-        PF_TRY(add_conditions(m, &bound));
-        move steps[2] = {qy_match_next(m, &bound, &searched)};
-        if (!first && !m->joined)
-            steps[1] = qy_match_alternative(m, &bound, &steps[0]);
+    bool searched = count > 0, is_complete = false;
+    for (size_t i = 0;; i++) {
+        if (i > 0 || count == 0) {
+            PF_TRY(add_conditions(m, &bound));
+            PF_TRY(add_paths(m, &bound));
+            PF_TRY(add_conditions(m, &bound));
+        }
+        const move step = i < count ? first[i] : qy_match_next(m, &bound, &searched);
         PF_TRY(qy_plan_tick(m->p));
-        if (!steps[0].kind)
+        if (step.kind && count == 0 && !m->joined)
+            PF_TRY(try_choice(m, &bound, &step, &is_complete));
+        if (!step.kind || is_complete)
             return SLUICE_OK;
-        if (steps[1].kind)
-            return add_choice(m, &bound, steps);
-        PF_TRY(add_move(m, &bound, &steps[0]));
+        PF_TRY(add_move(m, &bound, &step));
     }
 }
 
@@ -361,7 +390,7 @@ sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause 
 {
     matcher m = {p, p->arena, p->err, *clause, .end = end, .first_op = p->plan->op_count};
     PF_TRY(qy_match_study(&m));
-    PF_TRY(add_moves(&m, (slot_set){0}, NULL));
+    PF_TRY(add_moves(&m, (slot_set){0}, NULL, 0));
     QY_EACH (c, m.conditions)
         PF_ALWAYS(c->planned);
     *clause = m.rest - 1;

@@ -26,6 +26,33 @@ sluice_status qy_eval_names(qy_run *run, qy_names listed, const qy_exprs *comput
     return SLUICE_OK;
 }
 
+sluice_status qy_add_alternatives(pf_arena *arena, qy_value value, qy_names *choice, bool *is_valid, sluice_error *err)
+{
+    const qy_value *names = value.kind == QY_LIST ? value.items : &value;
+    const size_t count = value.kind == QY_LIST ? value.length : 1;
+    *is_valid = *is_valid && count > 0 && choice->count + count <= QY_MAX_NAMES;
+    for (const qy_value *name = names; *is_valid && name < names + count; name++) {
+        *is_valid = name->kind == QY_STRING && name->length > 0 && !memchr(name->text, 0, name->length);
+        if (*is_valid)
+            PF_TRY(qy_names_add(arena, choice, (qy_name){name->text, name->length, .is_alternative = true}, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status qy_eval_choice(qy_run *run, const qy_exprs *choice, qy_names *names)
+{
+    qy_names computed = {0};
+    bool is_valid = choice->count > 0;
+    for (size_t i = 0; is_valid && i < choice->count; i++) {
+        qy_value value = qy_null();
+        bool failed = false;
+        PF_TRY(qy_defer(run, qy_eval(run, choice->items[i], &value), &failed));
+        PF_TRY(qy_add_alternatives(run->cx.arena, failed ? qy_null() : value, &computed, &is_valid, run->cx.err));
+    }
+    *names = is_valid ? computed : *names;
+    return SLUICE_OK;
+}
+
 static sluice_status has_all(qy_run *run, qy_value element, const qy_names *names, bool *has)
 {
     qy_value type;

@@ -24,7 +24,7 @@ typedef struct entry {
 typedef struct anchor_state {
     qy_refs batch, spare;
     size_t next;     /* in the batch; a relationship counts twice: from its start node, and from its end node */
-    qy_names labels; /* with the computed ones */
+    qy_names labels; /* or the types of a relationship; with the computed ones */
     qy_selection selection;
     qy_cursor cursor;
     bool scanning;
@@ -82,7 +82,7 @@ sluice_status qy_make_predicate(qy_run *run, qy_expr *e, pf_arena *arena, qy_pre
 
 static qy_selection whole_table(const qy_op *op, const anchor_state *a)
 {
-    return (qy_selection){op->relationship != NULL, op->relationship ? &op->step.types : &a->labels, .interval = NULL};
+    return (qy_selection){op->relationship != NULL, &a->labels, .interval = NULL};
 }
 
 static uint64_t rows_wanted(const qy_run *run, const qy_ordering *ordering)
@@ -103,7 +103,7 @@ static sluice_status first_interval(qy_run *run, const qy_op *op, qy_state *s, b
     anchor_state *a = s->own;
     const qy_ordering *ordering = op->ordering;
     const uint64_t wanted = rows_wanted(run, ordering);
-    a->interval = (qy_interval){ordering->property, descending, ordering->skips_nulls, qy_null(), qy_null()};
+    a->interval = (qy_interval){ordering->property, descending, .skips_nulls = ordering->skips_nulls};
     a->selection.interval = &a->interval;
     a->intervals = 0;
     a->interval_rows = wanted < UINT32_MAX ? wanted + wanted / 2 + 1 : 0; /* some are deleted or rejected */
@@ -253,22 +253,23 @@ static sluice_status probe_table(qy_run *run, const qy_op *op, qy_state *s, anch
 
 /* ---- seeks ---- */
 
-static sluice_status accept_node(qy_run *run, const qy_names *labels, qy_ref node, bool *keep)
+static sluice_status accept_element(qy_run *run, const qy_names *labels, qy_ref element, bool *keep)
 {
-    *keep = !qy_graph_is_deleted(run->graph, node);
-    return *keep ? qy_graph_has_labels(run->graph, node, labels, keep, run->cx.err) : SLUICE_OK;
+    *keep = !qy_graph_is_deleted(run->graph, element);
+    return *keep ? qy_graph_has_labels(run->graph, element, labels, keep, run->cx.err) : SLUICE_OK;
 }
 
-static sluice_status seek_identity(qy_run *run, const qy_op *op, qy_value value, qy_refs *nodes)
+static sluice_status seek_identity(qy_run *run, const qy_op *op, const qy_names *names, qy_value value, qy_refs *found)
 {
     bool keep = false;
     if (op->type == &qy_op_seek_element && value.kind == QY_STRING)
-        PF_TRY(qy_graph_find_element(run->graph, value.text, value.length, nodes, run->cx.err));
+        PF_TRY(op->relationship ? qy_graph_find_relationship(run->graph, value, found, run->cx.err)
+                                : qy_graph_find_element(run->graph, value.text, value.length, found, run->cx.err));
     if (op->type == &qy_op_seek_value && value.kind == QY_NODE)
-        PF_TRY(PF_ARRAY_PUSH(nodes, run->cx.err, qy_ref_of(value)));
-    if (nodes->count)
-        PF_TRY(accept_node(run, &op->labels, nodes->items[0], &keep));
-    nodes->count = keep;
+        PF_TRY(PF_ARRAY_PUSH(found, run->cx.err, qy_ref_of(value)));
+    if (found->count)
+        PF_TRY(accept_element(run, names, found->items[0], &keep));
+    found->count = keep;
     return SLUICE_OK;
 }
 
@@ -283,7 +284,7 @@ static sluice_status seek_next(qy_run *run, const qy_op *op, qy_state *s, anchor
             return SLUICE_OK;
     }
     if (!op->keys.count && !op->hashed)
-        return seek_identity(run, op, a->values[0], &a->batch);
+        return seek_identity(run, op, &a->labels, a->values[0], &a->batch);
     PF_TRY(consider_table(run, op, s, a));
     if (a->buckets) {
         uint64_t hash = 0;
@@ -368,13 +369,15 @@ static sluice_status anchor_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     anchor_state *a = s->own;
     (void)keep;
-    PF_ASSERT(op->values.count <= QY_MAX_KEYS && op->keys.count <= op->values.count &&
-              !(op->relationship && op->in_list));
+    PF_ASSERT(op->values.count <= QY_MAX_KEYS && op->keys.count <= op->values.count);
     a->next = a->batch.count = a->seeks = 0;
     s->unchecked = a->paused = false;
     PF_TRY(qy_defer(run, qy_eval_names(run, op->labels, &op->computed, &a->labels), &s->unchecked));
     if (s->unchecked)
         a->labels = op->labels;
+    if (op->relationship)
+        a->labels = op->step.types;
+    PF_TRY(qy_eval_choice(run, &op->choice, &a->labels));
     if (op->values.count) {
         const sluice_status status = start_seek(run, op, s, a);
         if (status == SLUICE_OK || op->strict)
@@ -400,8 +403,8 @@ static sluice_status next_relationship(qy_run *run, const qy_op *op, anchor_stat
     run->frame[op->relationship->slot] = qy_relationship(relationship);
     run->frame[op->from] = qy_node(ends[near]);
     run->frame[op->slot] = qy_node(ends[!near]);
-    PF_TRY(accept_node(run, &op->from_labels, ends[near], found));
-    return *found ? accept_node(run, &op->labels, ends[!near], found) : SLUICE_OK;
+    PF_TRY(accept_element(run, &op->from_labels, ends[near], found));
+    return *found ? accept_element(run, &op->labels, ends[!near], found) : SLUICE_OK;
 }
 
 static sluice_status anchor_step(qy_run *run, qy_op *op, qy_state *s, bool *found)

@@ -108,20 +108,48 @@ const qy_op_type qy_op_expand_into = {"ExpandInto", EXPAND};
 
 /* ---- inner chains ---- */
 
-/* Two chains match the same rows, and each begins with an expansion. The limit on their degrees rises until one fits. */
+/* The nodes of the list, and their relationships unless the expansion has a bound end. A list that fails exceeds any limit. */
+static sluice_status measure_list(qy_run *run, const qy_op *op, qy_state *s, uint64_t limit, uint64_t *ret_size)
+{
+    qy_op *seek = op->list_seek;
+    const qy_op *hop = op->first_hops[1];
+    bool failed = false;
+    if (s->value.kind == QY_NULL)
+        PF_TRY(qy_defer(run, qy_eval(run, seek->values.items[seek->values.count - 1], &s->value), &failed));
+    s->value = failed ? qy_null() : s->value;
+    *ret_size = s->value.kind == QY_LIST ? s->value.length : UINT64_MAX;
+    qy_rewind(run, seek);
+    for (bool found = !hop->into; found && *ret_size <= limit;) {
+        PF_TRY(qy_pull(run, seek, &found));
+        if (found)
+            PF_TRY(qy_graph_add_degree(run->graph, qy_ref_of(run->frame[seek->slot]), &hop->step, limit, ret_size,
+                                       run->cx.err));
+    }
+    run->cx.arena = &s->row;
+    return SLUICE_OK;
+}
+
+/* Two chains match the same rows. The limit on the sizes of their first steps rises until one fits. */
 static sluice_status choose_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     bool exceeds = op->inner.count == 2;
     s->chosen = op->inner.items[0];
+    s->value = qy_null();
     for (uint64_t i = 0, limit = SMALL_DEGREE; exceeds && *keep; limit *= i ? 4 : 1, i = !i) {
-        const qy_op *first = s->chosen = op->inner.items[i];
-        while (first->input)
-            first = first->input;
-        PF_ASSERT(first->type == &qy_op_expand);
-        PF_TRY(qy_bound_node(run, first->from, keep));
-        if (*keep)
-            PF_TRY(qy_graph_degree_exceeds(run->graph, qy_ref_of(run->frame[first->from]), &first->step,
-                                           i ? (uint64_t)((double)limit * op->bias) : limit, &exceeds, run->cx.err));
+        const qy_op *hop = op->first_hops[i];
+        const uint64_t most = i ? (uint64_t)((double)limit * op->bias) : limit;
+        uint64_t size = 0;
+        s->chosen = op->inner.items[i];
+        if (i && op->list_seek) {
+            PF_TRY(measure_list(run, op, s, most, &size));
+        } else {
+            PF_ASSERT(hop->type == &qy_op_expand);
+            PF_TRY(qy_bound_node(run, hop->from, keep));
+            if (*keep)
+                PF_TRY(qy_graph_add_degree(run->graph, qy_ref_of(run->frame[hop->from]), &hop->step, most, &size,
+                                           run->cx.err));
+        }
+        exceeds = size > most;
     }
     qy_rewind(run, s->chosen);
     return SLUICE_OK;
@@ -134,4 +162,5 @@ static sluice_status chosen_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
 }
 
 const qy_op_type qy_op_choose = {"ChooseByDegree", .row = choose_row, .step = chosen_step};
+const qy_op_type qy_op_choose_start = {"ChooseStart", .row = choose_row, .step = chosen_step};
 const qy_op_type qy_op_semi_join = {"SemiJoin", .row = choose_row, .step = chosen_step};

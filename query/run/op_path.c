@@ -319,7 +319,7 @@ static sluice_status meet(qy_run *run, const qy_op *op, qy_state *s)
 static sluice_status search_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     path_state *x = s->own;
-    PF_ASSERT(op->relationship->least <= 1 && !op->used.count);
+    PF_ASSERT(op->relationship->least <= 1);
     PF_TRY(start_paths(run, op, s, keep));
     if (!*keep)
         return SLUICE_OK;

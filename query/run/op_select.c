@@ -266,7 +266,7 @@ static sluice_status next_target(qy_run *run, const qy_op *op, qy_state *s)
 static bool has_quota(const qy_op *op, const qy_state *s)
 {
     const selection *x = s->own;
-    return (op->pattern->selector == QY_SHORTEST_PATH ? s->returned : x->groups) == op->pattern->quota;
+    return (op->pattern->selector == QY_ALL_SHORTEST_PATHS ? x->groups : s->returned) == op->pattern->quota;
 }
 
 /* Leaves the stack empty if there is none. */
@@ -294,7 +294,7 @@ static sluice_status next_round(qy_run *run, const qy_op *op, qy_state *s)
 static sluice_status select_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     const qy_value start = run->frame[op->from];
-    PF_ASSERT(op->pattern->quota > 0 && op->route.count > 0 && !op->used.count);
+    PF_ASSERT(op->pattern->quota > 0 && op->route.count > 0);
     s->unchecked = false;
     s->chosen = op->inner.count && !qy_is_element(run->frame[op->slot], qy_ref_of(start)) ? op->inner.items[0] : NULL;
     if (s->chosen)

@@ -36,8 +36,8 @@ class Statement:
         self.numbers: list[str] = []  # integer expressions in scope
         self.names = 0
         self.hops = 4  # that it may still add
-        forms = (self.clauses, self.chain, self.scan, self.join, self.paths, self.hub)
-        self.text = chance.choices(forms, (8, 4, 4, 2, 4, 1))[0]()
+        forms = (self.clauses, self.chain, self.scan, self.join, self.paths, self.hub, self.first_rows, self.by_id, self.ends)
+        self.text = chance.choices(forms, (8, 4, 4, 2, 4, 1, 2, 1, 1))[0]()
 
     def pick(self, *choices: str) -> str:
         return self.chance.choice(choices)
@@ -65,7 +65,8 @@ class Statement:
             return form.format(self.condition(element, depth - 1), self.condition(element, depth - 1))
         subject, key = element or self.element(), self.pick(*CONSTANTS, "k", "r")
         if subject in self.nodes and self.maybe(0.15):
-            return self.pick(f"{subject}:X", f"{subject} <> {self.pick(*self.nodes)}", f"{subject} IS NOT NULL")
+            labels = (f"{subject}:X", f"{subject}:B|X", f"'B' IN labels({subject})")
+            return self.pick(*labels, f"{subject} <> {self.pick(*self.nodes)}", f"{subject} IS NOT NULL")
         value, sign = f"{subject}.{key}", self.pick("=", "=", "<>", "<", "<=", ">", ">=")
         a, b, c = (self.constant(key) for _ in range(3))
         return self.pick(
@@ -228,6 +229,28 @@ class Statement:
         )
         pattern = f"(a:A){self.pick(*ARROWS).format(step)}(b{end})"
         return f"MATCH {'p = ' if '(p)' in rest else ''}{f'{search}({pattern})' if search else pattern}{rest}"
+
+    def first_rows(self) -> str:
+        self.nodes = {"a": "A"}
+        text = f"MATCH (a:A), {self.pattern(self.chance.randint(0, 1))}{self.where()}"
+        order = f"r{self.pick('', ' DESC')}, k {self.pick('', 'SKIP 5 ')}LIMIT {self.pick('1', '12')}"
+        return text + self.pick(f" RETURN a.r AS r, a.k AS k ORDER BY {order}", " RETURN min(a.r), max(a.r)")
+
+    def by_id(self) -> str:
+        """Relationships by their ids, or nodes by a list of keys at the far end of a pattern."""
+        self.nodes, self.edges, self.hops = {"a": "A", "b": "A"}, ["e"], 0
+        first = f"MATCH (:A {{k: {self.constant('k')}}})-[x]-(c)"
+        step = f"(a){self.pick(*ARROWS).format('[e:T|U]')}"
+        return self.pick(
+            f"{first} WITH collect(elementId(x)) AS ids MATCH {step}(b) WHERE elementId(e) IN ids{self.result()}",
+            f"{first}-[:T]-{step}(b:A) WHERE b.k IN $ks{self.result()}",
+        )
+
+    def ends(self) -> str:
+        self.nodes = {"x": "A", "y": "A"}
+        step = self.pick(*ARROWS).format("[:T]")
+        trails = self.pick(f" ((x){step}(y) WHERE {self.condition()}){{1,4}} ", f"-[:T*1..3]-(){step}", "-[:T*2..4]-")
+        return f"MATCH (a:A) WHERE a.k IN $ks MATCH (a){trails}(b) RETURN DISTINCT a.k, b.k"
 
     def hub(self) -> str:
         """Only these statements follow H, of which one node has more edges than a vector."""
