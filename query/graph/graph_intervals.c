@@ -6,6 +6,7 @@
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_statistics.h"
 #include "query/graph/graph_vectors.h"
+#include "store/bucket/bucket.h"
 #include "store/index/sorted_walk.h"
 #include <math.h>
 
@@ -41,16 +42,27 @@ static const st_index_def *index_of(const qy_table *table, qy_name *property)
     return kind_of_column(table, column) == QY_NULL ? NULL : st_type_sorted_index(table->stored, (uint32_t)column);
 }
 
-const char *qy_graph_order_index(qy_graph *graph, const qy_selection *selection, qy_name *property)
+static bool is_countable(const qy_table *table, qy_name *property)
 {
-    const char *name = NULL;
-    uint64_t indexed = 0, others = 0;
+    const int column = qy_stored_column(table, property);
+    return column >= 0 && st_is_countable(table->stored->properties[column].type);
+}
+
+bool qy_graph_has_order(qy_graph *graph, const qy_selection *selection, qy_name *property, const char **ret_index)
+{
+    const bool is_unique =
+        !selection->relationships && qy_graph_is_indexed(graph, selection->names, &(qy_names){property, 1});
+    bool has_order = false;
+    uint64_t ordered = 0, others = 0;
+    *ret_index = NULL;
     QY_EACH_TABLE (table, graph, selection->relationships, selection->names) {
         const st_index_def *def = index_of(table, property);
-        *(def ? &indexed : &others) += table->rows;
-        name = def && !name ? def->name : name;
+        const bool is_ordered = def || (is_unique && is_countable(table, property));
+        *(is_ordered ? &ordered : &others) += table->rows;
+        *ret_index = def && !*ret_index ? def->name : *ret_index;
+        has_order |= is_ordered;
     }
-    return indexed >= others ? name : NULL;
+    return has_order && ordered >= others;
 }
 
 /* ---- what the selection's own predicate says about the property ---- */
@@ -116,32 +128,60 @@ static st_index fragment_index(const qy_table *table, const st_index_def *def, c
     return st_index_for(&declared, &fragment->borrows);
 }
 
-/* The value that lies about so many rows behind `start` in the table's index, or null. */
+/* On an object store, that would download the fragment. */
+static sluice_status walk_batches(st_sorted_walk *walk, const qy_table *table, uint32_t number, int column,
+                                  sluice_error *err)
+{
+    st_fragment *fragment = NULL;
+    if (st_table_reader_list(table->reader)->fragments[number].fragment.rows < ST_BOUNDS_ROWS ||
+        st_is_bucket(st_graph_volume(table->reader->graph)))
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_fragment(table->reader, number, &fragment, err));
+    const int at = st_layout_find(table->stored, fragment, qy_first_property(table) + (uint32_t)column);
+    for (uint32_t batch = 0; at >= 0 && batch < st_fragment_batches(fragment); batch++)
+        st_walk_batch(walk, st_fragment_bounds(fragment, batch, (uint32_t)at), st_fragment_batch_rows(fragment, batch));
+    return SLUICE_OK;
+}
+
+static sluice_status walk_table(qy_context *cx, st_sorted_walk *walk, qy_table *table, qy_name *property)
+{
+    const st_index_def *def = index_of(table, property);
+    PF_TRY(qy_table_open(cx->graph, table, cx->err));
+    const st_table_list *list = st_table_reader_list(table->reader);
+    for (uint32_t i = 0; i < list->count; i++) {
+        PF_TRY(qy_spend(cx->graph, 1, cx->err));
+        if (list->dead_count[i] == list->fragments[i].fragment.rows)
+            continue;
+        if (def) {
+            const st_index index = fragment_index(table, def, &list->fragments[i]);
+            PF_TRY(st_walk_fragment(walk, &index, &list->fragments[i].fragment, cx->err));
+        } else {
+            PF_TRY(walk_batches(walk, table, i, qy_stored_column(table, property), cx->err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+/* The value that lies about so many rows behind `start` in the table, or null. */
 static sluice_status suggest_bound(qy_context *cx, qy_table *table, const qy_interval *interval, qy_value start,
                                    uint64_t rows, qy_value *ret_bound)
 {
     const int column = qy_stored_column(table, interval->property);
-    const st_index_def *def = table->rows > 0 ? index_of(table, interval->property) : NULL;
+    const bool has_order = index_of(table, interval->property) || is_countable(table, interval->property);
     st_datum_room room = {0}; /* only nested types use its buffer */
     st_datum after = {0};
     qy_fit fit = QY_FIT_NONE;
     st_sorted_walk walk;
     *ret_bound = qy_null();
-    if (!def || (start.kind != QY_NULL && kind_of_value(start) != kind_of_column(table, column)))
+    if (!has_order || table->rows == 0 ||
+        (start.kind != QY_NULL && kind_of_value(start) != kind_of_column(table, column)))
         return SLUICE_OK;
     const st_type type = table->stored->properties[column].type;
     PF_TRY(qy_to_datum(cx, type, start, &room, &after, &fit));
     if (fit == QY_FIT_NONE && start.kind == QY_FLOAT)
         PF_TRY(qy_to_datum(cx, type, qy_float(floor(start.real)), &room, &after, &fit));
     st_walk_begin(&walk, type, interval->descending, fit == QY_FIT_NONE ? (st_datum){0} : after, rows);
-    PF_TRY(qy_table_open(cx->graph, table, cx->err));
-    const st_table_list *list = st_table_reader_list(table->reader);
-    for (uint32_t i = 0; i < list->count; i++) {
-        const st_index index = fragment_index(table, def, &list->fragments[i]);
-        if (list->dead_count[i] < list->fragments[i].fragment.rows)
-            PF_TRY(st_walk_fragment(&walk, &index, &list->fragments[i].fragment, cx->err));
-        PF_TRY(qy_spend(cx->graph, 1, cx->err));
-    }
+    PF_TRY(walk_table(cx, &walk, table, interval->property));
     qy_value bound;
     PF_TRY(qy_show_datum(cx, type, st_walk_end(&walk, room.fixed), &bound));
     if (kind_of_value(bound) != kind_of_column(table, column)) /* null, or a number that no value holds */

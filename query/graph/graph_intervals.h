@@ -3,7 +3,7 @@
  * two bounds, in the order of ORDER BY. So a reader that wants only the first elements can stop after any interval.
  *
  * Invariants:
- *   1. Sorted indexes only suggest the bounds. Any bounds are right, since each element's value is compared with them.
+ *   1. Sorted indexes and the bounds of batches only suggest the bounds. Any bounds are right, since each element's value is compared with them.
  *   2. Equivalent values are in the same interval, and an interval has the order of a scan. So a stable sort gives the same
  *      rows as after one scan, whichever index files exist.
  *   3. The bounds of one selection's intervals are comparable with each other. Values of other kinds, null and NaN
@@ -24,8 +24,9 @@ typedef struct qy_interval {
     qy_value start;        /* `after`; in the first interval, a value before which the predicate allows none, or null */
 } qy_interval;
 
-/* The name of a sorted index on the property, in the schema, if most of the elements have one. Otherwise NULL. */
-const char *qy_graph_order_index(qy_graph *graph, const qy_selection *selection, qy_name *property);
+/* Do intervals pay for most of the elements? They do with a sorted index, whose name in the schema is *ret_index. They also
+ * do for unique integers and times, which are often stored in order; *ret_index is then NULL. */
+bool qy_graph_has_order(qy_graph *graph, const qy_selection *selection, qy_name *property, const char **ret_index);
 /* Moves to the next interval, or from one without bounds to the first. It has about `rows` elements, or else all that are
  * left, as it does for 0. Its bound is built in the arena. */
 sluice_status qy_graph_next_interval(qy_graph *graph, const qy_selection *selection, uint64_t rows, pf_arena *arena,

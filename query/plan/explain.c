@@ -80,7 +80,7 @@ static sluice_status print_match(printer *x, const qy_op *op)
     else if (op->type == &qy_op_hash_join)
         PRINT(x, " without an index");
     if (op->ordering)
-        PRINT(x, " in the order of index %s", op->ordering->index);
+        PRINT(x, " in the order of %.*s", (int)op->ordering->property->length, op->ordering->property->text);
     return SLUICE_OK;
 }
 

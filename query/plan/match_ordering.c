@@ -14,7 +14,7 @@
 #define UNKNOWN_LIMIT 50  /* assumed for one that is computed */
 #define CAUTION       4   /* the matches may be rarer among the first elements than among all */
 #define INTERVAL_COST 200 /* of finding an interval */
-#define FEW_INTERVALS 3   /* beside another index, which may leave few rows in any of them */
+#define FEW_INTERVALS 3   /* if each may cost a search of another index, or a pass over a column */
 
 static bool keeps_rows_apart(const qy_clause *clause)
 {
@@ -95,13 +95,13 @@ sluice_status qy_match_find_ordering(matcher *m)
     const bool is_total = (*each)->aggregates.count && !(*each)->keys.count;
     qy_expr *key = is_total ? study_extremes(m, each, &ordering) : study_sort(m, each, &ordering);
     const element *x = key ? qy_match_subject(m, key) : NULL;
-    const char *index =
-        x ? qy_graph_order_index(m->p->graph, &(qy_selection){x->relationship, .names = &x->names}, &key->name) : NULL;
-    if (!index)
+    const char *index = NULL;
+    if (!x ||
+        !qy_graph_has_order(m->p->graph, &(qy_selection){x->relationship, .names = &x->names}, &key->name, &index))
         return SLUICE_OK;
     ordering.property = &key->name;
     ordering.skips_nulls |= requires_value(m, key);
-    if (!(ordering.index = pf_arena_format(m->arena, "%s", index))) /* the plan outlives the schema */
+    if (index && !(ordering.index = pf_arena_format(m->arena, "%s", index))) /* the plan outlives the schema */
         return pf_fail_memory(m->err);
     PF_TRY(QY_NEW(m, m->ordering));
     *m->ordering = ordering;
@@ -129,7 +129,9 @@ void qy_match_order_scan(matcher *m, const move *step, qy_op *op)
 {
     if (step->kind != SCAN || step->to != m->ordered || op->hashed)
         return;
-    const bool is_own_range = step->path.by == QY_BY_RANGE && strcmp(op->index, m->ordering->index) == 0;
+    const char *index = m->ordering->index;
+    const bool is_only_index =
+        index && (step->path.by == QY_BY_SCAN || (step->path.by == QY_BY_RANGE && strcmp(op->index, index) == 0));
     op->ordering = m->p->ordering = m->ordering;
-    op->most_intervals = step->path.by == QY_BY_SCAN || is_own_range ? UINT32_MAX : FEW_INTERVALS;
+    op->most_intervals = is_only_index ? UINT32_MAX : FEW_INTERVALS;
 }

@@ -36,7 +36,7 @@ extern const qy_op_type qy_op_update, qy_op_merge;
  * (query/graph/graph_intervals.h), and ends once they have given enough rows. The later operators work as without it. */
 typedef struct qy_ordering {
     qy_name *property;
-    const char *index;
+    const char *index;           /* NULL: it relies on the bounds of batches */
     bool ascends, descends;      /* both for min() beside max(), which ignore repeated rows */
     bool skips_nulls;            /* elements without the property have no effect */
     const qy_clause *clause;     /* that sorts or aggregates */

@@ -24,15 +24,13 @@ void st_walk_begin(st_sorted_walk *walk, st_type type, bool descending, st_datum
         set_sample(&walk->start, start.bytes, start.length);
 }
 
-static bool precedes(const st_sorted_walk *walk, const st_term *term, const st_walk_sample *sample)
+static bool precedes(const st_sorted_walk *walk, st_datum term, const st_walk_sample *sample)
 {
-    const int order =
-        st_datum_compare(ST_BYTES, (st_datum){term->text, term->length}, (st_datum){sample->term, sample->length});
-    return order == (walk->descending ? 1 : -1);
+    return st_datum_compare(ST_BYTES, term, (st_datum){sample->term, sample->length}) == (walk->descending ? 1 : -1);
 }
 
 /* False if the walk has enough earlier samples. */
-static bool add_sample(st_sorted_walk *walk, const st_term *term)
+static bool add_sample(st_sorted_walk *walk, st_datum term)
 {
     uint32_t at = walk->count;
     while (at > 0 && precedes(walk, term, &walk->samples[at - 1]))
@@ -41,8 +39,26 @@ static bool add_sample(st_sorted_walk *walk, const st_term *term)
         return false;
     walk->count += walk->count < walk->wanted;
     memmove(&walk->samples[at + 1], &walk->samples[at], (walk->count - 1 - at) * sizeof *walk->samples);
-    set_sample(&walk->samples[at], term->text, term->length);
+    set_sample(&walk->samples[at], term.bytes, term.length);
     return true;
+}
+
+void st_walk_batch(st_sorted_walk *walk, st_bounds bounds, uint64_t rows)
+{
+    PF_ASSERT(st_is_countable(walk->type));
+    if (bounds.least > bounds.greatest || (bounds.least == 0 && bounds.greatest == ST_RANK_MAX) || rows == 0)
+        return;
+    const uint64_t flip = walk->descending ? UINT64_MAX : 0; /* so that the words ascend */
+    const uint64_t first = (uint64_t)((walk->descending ? bounds.greatest : bounds.least) >> 64) ^ flip;
+    const uint64_t last = (uint64_t)((walk->descending ? bounds.least : bounds.greatest) >> 64) ^ flip;
+    const uint64_t start = walk->has_start ? __builtin_bswap64(pf_get_u64(walk->start.term)) ^ flip : 0;
+    const st_rank origin = walk->has_start && start >= first ? (st_rank)start + 1 : first;
+    for (uint64_t i = 1; i <= walk->wanted && i * walk->stride <= rows; i++) {
+        const st_rank word = origin + (st_rank)(last - first) * (i * walk->stride) / rows;
+        const uint64_t term = __builtin_bswap64((uint64_t)word ^ flip);
+        if (word > last || !add_sample(walk, (st_datum){&term, sizeof term}))
+            break;
+    }
 }
 
 /* The postings that lie ahead are those from *ret_first up to *ret_end. */
@@ -76,7 +92,7 @@ static sluice_status walk_part(st_sorted_walk *walk, const st_index_part *part, 
         PF_TRY(st_dictionary_seek_posting(&dictionary, posting, &term, err));
         if (length && term.length != length)
             return st_index_fail(part, err);
-        if (!add_sample(walk, &term))
+        if (!add_sample(walk, (st_datum){term.text, term.length}))
             break;
     }
     return SLUICE_OK;

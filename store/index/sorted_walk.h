@@ -8,6 +8,7 @@
 #ifndef STORE_INDEX_SORTED_WALK_H
 #define STORE_INDEX_SORTED_WALK_H
 
+#include "store/fragment/bounds.h"
 #include "store/fragment/sorted_term.h"
 #include "store/index/index.h"
 
@@ -26,11 +27,18 @@ typedef struct st_sorted_walk { /* it owns nothing */
     st_walk_sample start, samples[ST_WALK_SAMPLES];
 } st_sorted_walk;
 
+static inline bool st_is_countable(st_type type)
+{
+    return type == ST_INT32 || type == ST_INT64 || type == ST_UINT64 || type == ST_DATE || type == ST_TIMESTAMP;
+}
+
 /* `type` is not nested. The walk starts behind the value `after`, or at the first value if its bytes are NULL. rows > 0. */
 void st_walk_begin(st_sorted_walk *walk, st_type type, bool descending, st_datum after, uint64_t rows);
 /* Fails only without memory or if the volume does. */
 sluice_status st_walk_fragment(st_sorted_walk *walk, const st_index *index, const st_fragment_info *fragment,
                                sluice_error *err);
+/* Without an index: takes the values of a batch to be spread evenly between its bounds. Only for a countable type. */
+void st_walk_batch(st_sorted_walk *walk, st_bounds bounds, uint64_t rows);
 /* The value, in `room` or in the walk. Its bytes are NULL if fewer rows are left. */
 st_datum st_walk_end(const st_sorted_walk *walk, uint8_t room[16]);
 

@@ -145,6 +145,17 @@ class IndexOrder(Case):
         self.writes = ("MATCH (p:Post {id: 5}) SET p.at = 9000", "MATCH (p:Post {at: 7999}) DETACH DELETE p")
         self.check_reads(200, texts[:5], {"n": 10, "after": 4000})
 
+    def test_paging_by_a_key_needs_no_index(self) -> None:
+        graph = self.create({"nodes": {"N": {"key": "id", "properties": {"id": "int64"}}}})
+        for first in (0, -6000, 6000, 12000):
+            graph.load({"N": {"id": list(range(first, first + 6000, 3))}}, workers=0)
+        graph.query("MATCH (n:N) WHERE 300 < n.id < 330 OR n.id > 17990 DELETE n")
+        texts = [f"MATCH (n:N) WHERE n.id > {last} RETURN n.id ORDER BY n.id LIMIT 10" for last in (-9000, -10, 290.5)]
+        texts += ["MATCH (n:N) WHERE n.id < 12010 RETURN n.id ORDER BY n.id DESC LIMIT 10", "MATCH (n:N) RETURN max(n.id)"]
+        self.check_reads(4100, texts)
+        graph.load({"N": {"id": [-(2**63), 2**63 - 1, *range(1, 6000, 3)]}}, workers=0)
+        self.compare([*texts, "MATCH (n:N) RETURN n.id ORDER BY n.id LIMIT 3"], in_order=True)
+
     def test_a_write_depends_on_the_rows_that_were_not_read(self) -> None:
         self.create_posts()
         newest = "MATCH (p:Post) RETURN p.id ORDER BY p.at DESC LIMIT 3"

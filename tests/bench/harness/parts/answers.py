@@ -20,6 +20,7 @@ READS = {
     "a list at the far end": "MATCH (:Post {id: 7})-[:CITES]->()-[:CITES]->(p:Post) WHERE p.id IN range(0, 99) RETURN p.id",
     "the newest twenty": "MATCH (p:Post) RETURN p.seen ORDER BY p.seen DESC LIMIT 20",
     "the next page": "MATCH (p:Post) WHERE p.seen < -50 RETURN p.seen ORDER BY p.seen DESC LIMIT 20",
+    "the next page by key": "MATCH (p:Post) WHERE p.id > 50 RETURN p.id ORDER BY p.id LIMIT 20",
     "the greatest value": "MATCH (p:Post) RETURN max(p.seen)",
     "a choice of labels": "MATCH (n:City|Country) RETURN sum(n.id)",
     "a choice of types": "MATCH ()-[r]->() WHERE type(r) = 'LIES_IN' RETURN sum(r.weight)",
