@@ -17,6 +17,7 @@
 #define SHORT_TRAILS  2
 #define SHORT_SPAN    3
 #define SHORT_BETWEEN 4
+#define LONG_PART     64
 #define MAX_LEAST     16 /* a search visits a node once for each length up to the least one */
 
 static bool is_enabled(const matcher *m)
@@ -118,6 +119,15 @@ sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, bool into,
     return SLUICE_OK;
 }
 
+bool qy_match_needs_shortest(const matcher *m, const qy_pattern *part)
+{
+    const qy_element *x = &part->elements.items[1]; /* nothing reads the variables of a longer part */
+    for (uint32_t i = 0; i <= (x->body ? x->body->elements.count : 0); i++)
+        if (qy_match_later_use(m, x->slot + i) != PATH_UNUSED)
+            return true;
+    return part->symbol && qy_match_later_use(m, part->slot) != PATH_UNUSED;
+}
+
 /* ---- spans ---- */
 
 /* Widens [*first, *last] until no other relationship pattern can use the same relationships. False if one of another
@@ -162,11 +172,21 @@ static bool is_only_passed(const matcher *m, const qy_clause *clause, const qy_e
     return !is_node || (x->declares && !may_be_sought(m, x->slot));
 }
 
+/* Two long parts can walk a chain there and back, and each end of such a walk then costs a search that fails. */
+static bool has_two_long_parts(const qy_pattern *pattern, size_t first, size_t last)
+{
+    size_t count = 0;
+    for (size_t i = first + 1; i < last; i += 2)
+        count += pattern->elements.items[i].most > LONG_PART;
+    return count > 1;
+}
+
 /* Of the relationship pattern at index `at`. */
 static sluice_status find_span(matcher *m, const qy_clause *clause, const qy_pattern *pattern, size_t at, size_t *done)
 {
     size_t first = at - 1, last = at + 1;
-    bool can = enclose_sharers(clause, pattern, &first, &last) && last - first > 2 && first >= *done;
+    bool can = enclose_sharers(clause, pattern, &first, &last) && last - first > 2 && first >= *done &&
+               !has_two_long_parts(pattern, first, last);
     for (size_t i = first + 1; can && i < last; i++)
         can = is_only_passed(m, clause, &pattern->elements.items[i], i % 2 == 0);
     if (!can)

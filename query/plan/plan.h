@@ -102,6 +102,7 @@ struct qy_op {
     qy_exprs each_relationship, each_node; /* quantifiers whose conditions prune a path */
     bool binds_path;                       /* something reads the path or its relationships */
     PF_ARRAY(struct qy_section) route;     /* of a group or a path selector (query/run/route.h) */
+    bool takes_any_trail;                  /* to each end node along its route, not only a shortest one */
     bool prunes;                           /* trails, by their distance from the bound end */
 };
 

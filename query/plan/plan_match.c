@@ -83,6 +83,7 @@ static sluice_status choose_search(matcher *m, const slot_set *bound, const edge
     const path_use path = e->pattern->symbol ? qy_match_later_use(m, e->pattern->slot) : PATH_UNUSED;
     op->prunes = op->into && searches;
     op->binds_path = true;
+    op->takes_any_trail = e->pattern->quota && !is_shortest(e) && !qy_match_needs_shortest(m, e->pattern);
     if (e->pattern->quota)
         return choose_selection(m, bound, e, stepwise && searches);
     if (is_shortest(e)) {

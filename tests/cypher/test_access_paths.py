@@ -431,6 +431,13 @@ class DistinctEnds(Case):
         ]
         self.check_reads(1500, [f"MATCH (a:N {{k: 0}}) MATCH {each} RETURN count(DISTINCT b)" for each in patterns])
 
+    def test_a_long_chain_is_read_once(self) -> None:
+        self.create_graph(1000, [(a, a + 1) for a in range(999)])
+        for pattern, ends in (("(()-->(:N))+", 999), ("(()--(:N))+", 999), ("-[*2..]-", 998), ("-[*]-()--", 998)):
+            text = f"MATCH (a:N {{k: 0}}) {pattern} (b) RETURN count(DISTINCT b)"
+            self.assertEqual(self.graph.query(text).single()[0], ends)
+            self.assertLess(self.reads(self.graph, text), 5000)
+
     def random_pattern(self) -> str:
         pick = self.chance.choice
 
