@@ -180,7 +180,9 @@ static sluice_status suggest_bound(qy_context *cx, qy_table *table, const qy_int
     PF_TRY(qy_to_datum(cx, type, start, &room, &after, &fit));
     if (fit == QY_FIT_NONE && start.kind == QY_FLOAT)
         PF_TRY(qy_to_datum(cx, type, qy_float(floor(start.real)), &room, &after, &fit));
-    st_walk_begin(&walk, type, interval->descending, fit == QY_FIT_NONE ? (st_datum){0} : after, rows);
+    if (fit == QY_FIT_NONE)
+        after.bytes = NULL;
+    st_walk_begin(&walk, type, interval->descending, after, rows);
     PF_TRY(walk_table(cx, &walk, table, interval->property));
     qy_value bound;
     PF_TRY(qy_show_datum(cx, type, st_walk_end(&walk, room.fixed), &bound));

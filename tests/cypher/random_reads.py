@@ -36,7 +36,8 @@ class Statement:
         self.numbers: list[str] = []  # integer expressions in scope
         self.names = 0
         self.hops = 4  # that it may still add
-        forms = (self.clauses, self.chain, self.scan, self.join, self.paths, self.hub, self.first_rows, self.by_id, self.ends)
+        forms = (self.clauses, self.chain, self.scan, self.join, self.paths, self.hub,
+                 self.first_rows, self.by_id, self.ends)
         self.text = chance.choices(forms, (8, 4, 4, 2, 4, 1, 2, 1, 1))[0]()
 
     def pick(self, *choices: str) -> str:

@@ -151,7 +151,10 @@ class IndexOrder(Case):
             graph.load({"N": {"id": list(range(first, first + 6000, 3))}}, workers=0)
         graph.query("MATCH (n:N) WHERE 300 < n.id < 330 OR n.id > 17990 DELETE n")
         texts = [f"MATCH (n:N) WHERE n.id > {last} RETURN n.id ORDER BY n.id LIMIT 10" for last in (-9000, -10, 290.5)]
-        texts += ["MATCH (n:N) WHERE n.id < 12010 RETURN n.id ORDER BY n.id DESC LIMIT 10", "MATCH (n:N) RETURN max(n.id)"]
+        texts += [
+            "MATCH (n:N) WHERE n.id < 12010 RETURN n.id ORDER BY n.id DESC LIMIT 10",
+            "MATCH (n:N) RETURN max(n.id)",
+        ]
         self.check_reads(4100, texts)
         graph.load({"N": {"id": [-(2**63), 2**63 - 1, *range(1, 6000, 3)]}}, workers=0)
         self.compare([*texts, "MATCH (n:N) RETURN n.id ORDER BY n.id LIMIT 3"], in_order=True)
@@ -161,7 +164,9 @@ class IndexOrder(Case):
         newest = "MATCH (p:Post) RETURN p.id ORDER BY p.at DESC LIMIT 3"
         self.check_conflict(newest, {}, "MATCH (p:Post {id: 4000}) SET p.at = 9000")
         self.check_conflict(newest, {}, "MATCH (p:Post {id: 4001}) SET p.at = null")
-        self.check_conflict("MATCH (p:Post) RETURN min(p.at)", {}, "CREATE (:Post {id: -1, at: -1, title: '', open: true})")
+        self.check_conflict(
+            "MATCH (p:Post) RETURN min(p.at)", {}, "CREATE (:Post {id: -1, at: -1, title: '', open: true})"
+        )
 
     def test_every_type_of_column(self) -> None:
         day, noon = datetime.date(1969, 12, 1), datetime.datetime(1969, 12, 31, 23, 59, tzinfo=datetime.UTC)
@@ -290,7 +295,19 @@ class RelationshipIds(Case):
 
     def test_seeks(self) -> None:
         keyed, many, once = self.ids
-        wrong = ["", "MANY", "MANY:", "MANY:-1", "MANY: " + many[5:], "P:7", "KEYED:[", keyed[:-1], keyed + "]", 7, None]
+        wrong = [
+            "",
+            "MANY",
+            "MANY:",
+            "MANY:-1",
+            "MANY: " + many[5:],
+            "P:7",
+            "KEYED:[",
+            keyed[:-1],
+            keyed + "]",
+            7,
+            None,
+        ]
         values = {"ids": [*self.ids, keyed, *wrong, keyed.replace(",7]", ",-1]")], "one": once, "other": many}
         texts = [
             "MATCH (a)-[r]->(b) WHERE elementId(r) = $one RETURN a, r, b",
@@ -360,7 +377,9 @@ class LabelChoices(Case):
         conditions += ["all(l IN labels(n) WHERE l = 'City')", "any(l IN labels(n) WHERE l = l)", "labels(n) = $none"]
         conditions += ["n:$any($odd)", "any(l IN labels(n) WHERE l IN $odd)", "labels(n)[0] = labels(n)[-1]"]
         self.graph.query("CREATE ()")
-        self.compare([f"MATCH (n) WHERE {each} RETURN count(*)" for each in conditions], {"none": [], "odd": ["Sea", 1]})
+        self.compare(
+            [f"MATCH (n) WHERE {each} RETURN count(*)" for each in conditions], {"none": [], "odd": ["Sea", 1]}
+        )
 
     def test_a_write_depends_on_the_other_tables(self) -> None:
         self.graph.query("CREATE (:Note {id: 0, text: ''})")

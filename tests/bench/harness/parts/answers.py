@@ -16,8 +16,10 @@ SCHEMA = {"nodes": {"Post": POST, "City": KEYED, "Country": KEYED},
                     "LIES_IN": {"from": "City", "to": "Country", "properties": {"weight": "int64"}}}}
 READS = {
     "a relationship by its id":
-        "MATCH (:Post {id: 77})-[known]->() WITH elementId(known) AS id MATCH ()-[r]->() WHERE elementId(r) = id RETURN r.weight",
-    "a list at the far end": "MATCH (:Post {id: 7})-[:CITES]->()-[:CITES]->(p:Post) WHERE p.id IN range(0, 99) RETURN p.id",
+        "MATCH (:Post {id: 77})-[known]->() WITH elementId(known) AS id"
+        " MATCH ()-[r]->() WHERE elementId(r) = id RETURN r.weight",
+    "a list at the far end":
+        "MATCH (:Post {id: 7})-[:CITES]->()-[:CITES]->(p:Post) WHERE p.id IN range(0, 99) RETURN p.id",
     "the newest twenty": "MATCH (p:Post) RETURN p.seen ORDER BY p.seen DESC LIMIT 20",
     "the next page": "MATCH (p:Post) WHERE p.seen < -50 RETURN p.seen ORDER BY p.seen DESC LIMIT 20",
     "the next page by key": "MATCH (p:Post) WHERE p.id > 50 RETURN p.id ORDER BY p.id LIMIT 20",
@@ -25,8 +27,8 @@ READS = {
     "a choice of labels": "MATCH (n:City|Country) RETURN sum(n.id)",
     "a choice of types": "MATCH ()-[r]->() WHERE type(r) = 'LIES_IN' RETURN sum(r.weight)",
 }
-BARS = [Bar(f"openCypher, {name}, on {LARGE}", SMALL, ("answers", LARGE, "sluice", name), ("answers", SMALL, "sluice", name), 1.5)
-        for name in READS]
+BARS = [Bar(f"openCypher, {name}, on {LARGE}", SMALL,
+            ("answers", LARGE, "sluice", name), ("answers", SMALL, "sluice", name), 1.5) for name in READS]
 UPDATE = "MATCH (p:Post {id: 0}) SET p.likes = p.likes + 1"
 
 
