@@ -191,6 +191,28 @@ static sluice_status suggest_bound(qy_context *cx, qy_table *table, const qy_int
     return qy_copy(cx->graph, cx->arena, bound, ret_bound, cx->err);
 }
 
+/* By its index files. Such nulls cannot be listed, so the first interval in descending order would cost a scan. */
+static sluice_status has_many_nulls(qy_graph *graph, qy_table *table, qy_name *property, bool *ret_has,
+                                    sluice_error *err)
+{
+    const st_index_def *def = index_of(table, property);
+    uint64_t nulls = 0;
+    *ret_has = false;
+    if (!def || table->rows <= OUTLIERS_MAX || !table->stored->properties[qy_stored_column(table, property)].nullable)
+        return SLUICE_OK;
+    PF_TRY(qy_table_open(graph, table, err));
+    const st_table_list *list = st_table_reader_list(table->reader);
+    for (uint32_t i = 0; i < list->count; i++) {
+        const st_index index = fragment_index(table, def, &list->fragments[i]);
+        const uint64_t live = list->fragments[i].fragment.rows - list->dead_count[i];
+        uint64_t indexed = 0;
+        PF_TRY(live > 0 ? st_sorted_rows(&index, &list->fragments[i].fragment, &indexed, err) : SLUICE_OK);
+        nulls += indexed > 0 && indexed < live ? live - indexed : 0;
+    }
+    *ret_has = nulls > OUTLIERS_MAX;
+    return qy_spend(graph, list->count, err);
+}
+
 sluice_status qy_graph_next_interval(qy_graph *graph, const qy_selection *selection, uint64_t rows, pf_arena *arena,
                                      qy_interval *interval, sluice_error *err)
 {
@@ -204,6 +226,11 @@ sluice_status qy_graph_next_interval(qy_graph *graph, const qy_selection *select
     interval->start = start;
     QY_EACH_TABLE (table, graph, selection->relationships, selection->names) {
         qy_value bound;
+        bool is_scanned = false;
+        if (interval->descending && !interval->skips_nulls && start.kind == QY_NULL)
+            PF_TRY(has_many_nulls(graph, table, interval->property, &is_scanned, err));
+        if (is_scanned)
+            return SLUICE_OK;
         PF_TRY(suggest_bound(&cx, table, interval, start, rows, &bound));
         const bool advances = bound.kind != QY_NULL && (start.kind == QY_NULL || precedes(interval, start, bound));
         if (advances && (until.kind == QY_NULL || precedes(interval, bound, until)))
@@ -241,6 +268,16 @@ static sluice_status read_batch(qy_graph *graph, const qy_table *table, st_fragm
     return qy_spend(graph, 1, err);
 }
 
+/* The first row from `row` on that may be null or NaN, or else `count`. */
+static uint64_t next_suspect(const st_column *values, uint64_t row, uint64_t count)
+{
+    if (is_float(values->type))
+        return row;
+    while (values->validity && row < count && !st_column_is_null(values, row))
+        row += row % 64 == 0 && count - row >= 64 && pf_get_u64(values->validity + row / 8) == UINT64_MAX ? 64 : 1;
+    return values->validity ? row : count;
+}
+
 /* `unindexed`: at most so many of the fragment's rows are null or NaN. It stops beyond OUTLIERS_MAX. */
 static sluice_status list_unindexed(qy_graph *graph, const qy_table *table, const qy_interval *interval,
                                     uint32_t number, uint64_t unindexed, st_row_places *rows, sluice_error *err)
@@ -258,14 +295,15 @@ static sluice_status list_unindexed(qy_graph *graph, const qy_table *table, cons
     for (uint32_t batch = 0; batch < batches && nulls != unindexed && rows->count <= OUTLIERS_MAX; batch++) {
         const uint64_t count = st_fragment_batch_rows(fragment, batch);
         PF_TRY(read_batch(graph, table, fragment, batch, column, &values, err));
-        const uint64_t examined = values.validity || is_float(values.type) ? count : 0;
-        for (uint64_t i = 0; i < examined && rows->count <= OUTLIERS_MAX; i++)
+        uint64_t examined = 0;
+        for (uint64_t i = 0; (i = next_suspect(&values, i, count)) < count && rows->count <= OUTLIERS_MAX;
+             i++, examined++)
             if ((st_column_is_null(&values, i) ? !interval->skips_nulls : is_nan_at(&values, i)) &&
                 !st_table_reader_row_is_dead(table->reader, number, first + i))
                 PF_TRY(PF_ARRAY_PUSH(rows, err, ST_PLACE(number, first + i)));
         graph->reads += examined;
         first += count;
-        PF_TRY(qy_spend(graph, examined, err));
+        PF_TRY(qy_spend(graph, examined + count / 64, err));
     }
     return SLUICE_OK;
 }

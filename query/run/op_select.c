@@ -8,8 +8,6 @@
  *
  * That bound ignores the relationships already used, so a dead end could hold exponentially many trails. Whenever the
  * listing has cost as much as a search, it therefore *verifies* one more frame by a search without those relationships.
- *
- * If any trail will do, a target without one of the least length gets a single further round, for all lengths.
  */
 #include "platform/check.h"
 #include "query/run/route.h"
@@ -21,7 +19,6 @@ typedef struct visit {
         hops; /* its position; beyond a section's least length, only a counted one tells repetitions apart */
     uint32_t depth;
     uint32_t first, last; /* links that lead to it, in order of the depth at which they arrive */
-    bool is_trail;        /* the walk along first links from it to the first visit is known to repeat no relationship */
     uint64_t mark;        /* of the last verification that reached it */
 } visit;
 
@@ -34,7 +31,6 @@ typedef struct frame {
     qy_value relationship; /* to the previous frame */
     uint32_t visit, link;  /* the next one to try */
     uint32_t length;       /* from the target */
-    uint32_t compared;     /* the frames with which its first link must be compared, if its visit `is_trail` */
     uint32_t exceeded;     /* a lower bound on the walks through it that were too long, or NONE */
 } frame;
 
@@ -193,7 +189,7 @@ static sluice_status verify_frame(qy_run *run, qy_state *s)
     return SLUICE_OK;
 }
 
-static sluice_status try_link(qy_run *run, const qy_op *op, qy_state *s, bool *found)
+static sluice_status try_link(qy_run *run, qy_state *s, bool *found)
 {
     selection *x = s->own;
     frame *top = &x->stack.items[x->stack.count - 1];
@@ -204,40 +200,26 @@ static sluice_status try_link(qy_run *run, const qy_op *op, qy_state *s, bool *f
     const link *l = &x->links.items[top->link];
     const visit *parent = &x->visits.items[l->parent];
     const uint32_t length = top->length + (l->relationship.kind != QY_NULL);
-    const bool is_known = x->visits.items[top->visit].is_trail && top->link == x->visits.items[top->visit].first;
-    const uint32_t compared = is_known ? top->compared : (uint32_t)x->stack.count;
     top->link = l->next;
-    run->steps += compared / 8;
-    x->wasted += op->takes_any_trail ? compared / 8 : 0; /* a round for all lengths can stray far */
-    if (is_used(x, compared, l->relationship))
+    if (is_used(x, x->stack.count, l->relationship))
         return SLUICE_OK;
     if (length + parent->depth > x->length) {
         retreat(x, x->stack.count - 1, least_of(top->exceeded, length + parent->depth));
         return SLUICE_OK;
     }
-    PUSH(&x->stack, (frame){l->relationship, l->parent, parent->first, length, compared + !is_known, NONE});
-    *found = l->parent == 0 && (length == x->length || op->takes_any_trail);
+    PUSH(&x->stack, (frame){l->relationship, l->parent, parent->first, length, NONE});
+    *found = l->parent == 0 && length == x->length;
     return SLUICE_OK;
-}
-
-/* So the trails to the nodes along a long path do not each compare all pairs of its relationships. */
-static void remember_trail(selection *x)
-{
-    for (size_t i = x->stack.count - 1; i-- > 0;) {
-        visit *v = &x->visits.items[x->stack.items[i].visit];
-        if (v == x->visits.items || x->stack.items[i].link != x->links.items[v->first].next)
-            break;
-        v->is_trail = true;
-    }
 }
 
 static sluice_status bind_trail(qy_run *run, const qy_op *op, qy_state *s)
 {
     selection *x = s->own;
-    const size_t length = x->stack.items[x->stack.count - 1].length, count = 2 * length + 1;
-    RESERVE(&x->bindings, count + QY_LISTED_PER_HOP * length);
+    const size_t count = 2 * (size_t)x->length + 1;
+    RESERVE(&x->bindings, count + QY_LISTED_PER_HOP * (size_t)x->length);
     qy_value *path = x->bindings.items;
-    size_t start = op->reversed ? length : 0, at = start; /* of the current section and node, in the pattern's order */
+    size_t start = op->reversed ? x->length : 0,
+           at = start; /* of the current section and node, in the pattern's order */
     path[2 * at] = node_of(x, 0);
     for (const frame *f = x->stack.items + x->stack.count - 1; f > x->stack.items; f--) {
         if (f->relationship.kind != QY_NULL) {
@@ -255,7 +237,6 @@ static sluice_status bind_trail(qy_run *run, const qy_op *op, qy_state *s)
     if (op->pattern->symbol)
         run->frame[op->pattern->slot] = qy_path(path, count);
     x->wasted = 0;
-    remember_trail(x);
     return SLUICE_OK;
 }
 
@@ -285,7 +266,7 @@ static sluice_status next_target(qy_run *run, const qy_op *op, qy_state *s)
 static bool has_quota(const qy_op *op, const qy_state *s)
 {
     const selection *x = s->own;
-    return (op->pattern->selector == QY_ALL_SHORTEST_PATHS ? x->groups : s->returned) == op->pattern->quota;
+    return (op->pattern->selector == QY_SHORTEST_PATH ? s->returned : x->groups) == op->pattern->quota;
 }
 
 /* Leaves the stack empty if there is none. */
@@ -299,8 +280,6 @@ static sluice_status next_round(qy_run *run, const qy_op *op, qy_state *s)
         if (x->on_target && op->into)
             return SLUICE_OK;
         PF_TRY(next_target(run, op, s));
-    } else if (op->takes_any_trail) {
-        x->length = least_of(op->relationship->most, NONE - 1);
     }
     if (!x->on_target)
         return SLUICE_OK;
@@ -308,14 +287,14 @@ static sluice_status next_round(qy_run *run, const qy_op *op, qy_state *s)
         PF_TRY(expand_visit(run, op, s));
     x->earlier = s->returned;
     x->next_length = NONE;
-    PUSH(&x->stack, (frame){qy_null(), x->examined - 1, x->visits.items[x->examined - 1].first, 0, 1, NONE});
+    PUSH(&x->stack, (frame){qy_null(), x->examined - 1, x->visits.items[x->examined - 1].first, 0, NONE});
     return SLUICE_OK;
 }
 
 static sluice_status select_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     const qy_value start = run->frame[op->from];
-    PF_ASSERT(op->pattern->quota > 0 && op->route.count > 0);
+    PF_ASSERT(op->pattern->quota > 0 && op->route.count > 0 && !op->used.count);
     s->unchecked = false;
     s->chosen = op->inner.count && !qy_is_element(run->frame[op->slot], qy_ref_of(start)) ? op->inner.items[0] : NULL;
     if (s->chosen)
@@ -337,9 +316,9 @@ static sluice_status select_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
             PF_TRY(next_round(run, op, s));
         if (!x->stack.count)
             return SLUICE_OK;
-        PF_TRY(qy_tick(run, 1));
+        PF_TRY(qy_tick(run, 1 + x->stack.count / 8));
         const bool verifies = ++x->wasted > x->links.count && x->verified < x->stack.count;
-        PF_TRY(verifies ? verify_frame(run, s) : try_link(run, op, s, found));
+        PF_TRY(verifies ? verify_frame(run, s) : try_link(run, s, found));
     }
     return bind_trail(run, op, s);
 }
