@@ -248,7 +248,7 @@ void qy_match_order_scan(matcher *m, const move *step, qy_op *op);
 /* Sets m->spans, before the elements are made. */
 sluice_status qy_match_find_spans(matcher *m);
 /* Gives this copy of an edge a quota of one path, if that is enough. No later move can use the same relationships. */
-sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, bool into, edge *e);
+sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, edge *e);
 /* Of a pattern that has got its quota in one of those two ways: does the length of the selected path matter? */
 bool qy_match_needs_shortest(const matcher *m, const qy_pattern *part);
 

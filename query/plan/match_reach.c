@@ -8,17 +8,15 @@
  *   - no part of the clause that is matched later can use the same relationships.
  * For the last rule, consecutive relationship patterns that can use the same ones are joined into a *span*.
  *
- * Such a pattern has a quota but no selector, so it is ordered like any expansion.
+ * Such a pattern has a quota but no selector, so it is ordered like any expansion. The search starts from one end. Between
+ * two bound nodes the listing is kept, because it is pruned from the other end, and it stops at the first trail.
  */
 #include "platform/test_switch.h"
 #include "query/plan/match.h"
 
-/* Up to these lengths, listing the trails costs no more. A bound end prunes them. */
-#define SHORT_TRAILS  2
-#define SHORT_SPAN    3
-#define SHORT_BETWEEN 4
-#define LONG_PART     64
-#define MAX_LEAST     16 /* a search visits a node once for each length up to the least one */
+#define SHORT_TRAILS 2 /* up to these lengths, listing the trails costs no more */
+#define SHORT_SPAN   3
+#define MAX_LEAST    16 /* a search visits a node once for each length up to the least one */
 
 static bool is_enabled(const matcher *m)
 {
@@ -99,11 +97,11 @@ static sluice_status can_search(matcher *m, const slot_set *bound, const qy_patt
     return qy_plan_tick(m->p);
 }
 
-sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, bool into, edge *e)
+sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, edge *e)
 {
     const qy_element *x = e->syntax;
-    bool can = is_enabled(m) && !is_shortest(e) && !e->pattern->quota && (x->body || x->least > 1) &&
-               x->most > (into ? SHORT_BETWEEN : SHORT_TRAILS);
+    bool can =
+        is_enabled(m) && !is_shortest(e) && !e->pattern->quota && (x->body || x->least > 1) && x->most > SHORT_TRAILS;
     for (uint32_t i = 0; can && i <= (x->body ? x->body->elements.count : 0); i++)
         can = qy_match_later_use(m, x->slot + i) != PATH_USED;
     if (!can)
@@ -121,7 +119,9 @@ sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, bool into,
 
 bool qy_match_needs_shortest(const matcher *m, const qy_pattern *part)
 {
-    const qy_element *x = &part->elements.items[1]; /* nothing reads the variables of a longer part */
+    const qy_element *x = &part->elements.items[1]; /* nothing reads the variables of a longer part, */
+    if (part->elements.count > 3)                   /* unless a Project builds its path from them */
+        return part->symbol && m->p->ast->variables.items[part->slot].last_read;
     for (uint32_t i = 0; i <= (x->body ? x->body->elements.count : 0); i++)
         if (qy_match_later_use(m, x->slot + i) != PATH_UNUSED)
             return true;
@@ -160,6 +160,22 @@ static bool may_be_sought(const matcher *m, uint32_t slot)
     return false;
 }
 
+/* Is the node bound before the pattern, or does a condition give its key or its id? */
+static bool is_fixed(const matcher *m, const qy_element *node)
+{
+    QY_EACH (c, m->conditions) {
+        const qy_expr *e = c->expr;
+        for (size_t i = 0; i < 2 && e->kind == QY_X_BINARY && e->variant == QY_EQUAL; i++) {
+            qy_expr *side = e->args.items[i];
+            const bool is_id = qy_expr_calls(side, "elementId");
+            if ((is_id || side->kind == QY_X_PROPERTY) && is_variable(side->args.items[0], node->slot) &&
+                (is_id || qy_graph_is_indexed(m->p->graph, &node->names, &(qy_names){&side->name, 1})))
+                return true;
+        }
+    }
+    return !node->declares;
+}
+
 static bool is_only_passed(const matcher *m, const qy_clause *clause, const qy_element *x, bool is_node)
 {
     for (uint32_t i = 0; i <= (x->body ? x->body->elements.count : 0); i++)
@@ -172,21 +188,13 @@ static bool is_only_passed(const matcher *m, const qy_clause *clause, const qy_e
     return !is_node || (x->declares && !may_be_sought(m, x->slot));
 }
 
-/* Two long parts can walk a chain there and back, and each end of such a walk then costs a search that fails. */
-static bool has_two_long_parts(const qy_pattern *pattern, size_t first, size_t last)
-{
-    size_t count = 0;
-    for (size_t i = first + 1; i < last; i += 2)
-        count += pattern->elements.items[i].most > LONG_PART;
-    return count > 1;
-}
-
 /* Of the relationship pattern at index `at`. */
 static sluice_status find_span(matcher *m, const qy_clause *clause, const qy_pattern *pattern, size_t at, size_t *done)
 {
     size_t first = at - 1, last = at + 1;
-    bool can = enclose_sharers(clause, pattern, &first, &last) && last - first > 2 && first >= *done &&
-               !has_two_long_parts(pattern, first, last);
+    bool can = enclose_sharers(clause, pattern, &first, &last) && last - first > 2 && first >= *done;
+    const qy_element *left = &pattern->elements.items[first], *right = &pattern->elements.items[last];
+    can = can && left->slot != right->slot && !(is_fixed(m, left) && is_fixed(m, right));
     for (size_t i = first + 1; can && i < last; i++)
         can = is_only_passed(m, clause, &pattern->elements.items[i], i % 2 == 0);
     if (!can)

@@ -103,7 +103,8 @@ struct qy_op {
     bool binds_path;                       /* something reads the path or its relationships */
     PF_ARRAY(struct qy_section) route;     /* of a group or a path selector (query/run/route.h) */
     bool takes_any_trail;                  /* to each end node along its route, not only a shortest one */
-    bool prunes;                           /* trails, by their distance from the bound end */
+    bool lists_first; /* trails along that route, before it searches; cleared only by a test switch */
+    bool prunes;      /* trails, by their distance from the bound end */
 };
 
 typedef struct qy_plan {

@@ -59,6 +59,7 @@ static sluice_status choose_selection(matcher *m, const slot_set *bound, const e
         PF_TRY(QY_PUSH(m, &op->inner, inner));
     }
     op->type = &qy_op_select_paths;
+    op->lists_first = !pf_test_without("listing_first");
     return qy_match_route(m, bound, e);
 }
 
@@ -83,7 +84,6 @@ static sluice_status choose_search(matcher *m, const slot_set *bound, const edge
     const path_use path = e->pattern->symbol ? qy_match_later_use(m, e->pattern->slot) : PATH_UNUSED;
     op->prunes = op->into && searches;
     op->binds_path = true;
-    op->takes_any_trail = e->pattern->quota && !is_shortest(e) && !qy_match_needs_shortest(m, e->pattern);
     if (e->pattern->quota)
         return choose_selection(m, bound, e, stepwise && searches);
     if (is_shortest(e)) {
@@ -113,7 +113,10 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
         return SLUICE_OK;
     }
     edge searched = *e;
-    PF_TRY(alone ? qy_match_select_ends(m, bound, into, &searched) : SLUICE_OK);
+    PF_TRY(alone ? qy_match_select_ends(m, bound, &searched) : SLUICE_OK);
+    op->takes_any_trail = searched.pattern->quota && !is_shortest(e) && !qy_match_needs_shortest(m, searched.pattern);
+    if (into && !e->pattern->quota)
+        searched = *e;
     op->pattern = searched.pattern;
     op->relationship = searched.syntax;
     return choose_search(m, bound, &searched, alone);

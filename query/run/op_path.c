@@ -465,7 +465,8 @@ static sluice_status is_near_end(qy_run *run, const qy_op *op, qy_state *s, qy_r
 static sluice_status trails_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     path_state *x = s->own;
-    for (*found = false; !*found && (x->arrived || x->heights.count);) {
+    const bool has_enough = op->takes_any_trail && op->into && s->returned;
+    for (*found = false; !*found && !has_enough && (x->arrived || x->heights.count);) {
         PF_TRY(qy_tick(run, 1 + x->heights.count / 8));
         if (x->arrived) {
             PF_TRY(arrive(run, op, s, found));

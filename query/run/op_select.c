@@ -8,17 +8,24 @@
  *
  * That bound ignores the relationships already used, so a dead end could hold exponentially many trails. Whenever the
  * listing has cost as much as a search, it therefore *verifies* one more frame by a search without those relationships.
+ *
+ * Without a selector, one trail to each end node is enough, and more do no harm (match_reach.c). Where trails are few,
+ * listing them all (route_listing.h) costs less than this search. So the listing goes first, until it has passed its nodes
+ * many times. From then on both get equal work, and the first to finish ends the operator's rows.
  */
 #include "platform/check.h"
-#include "query/run/route.h"
+#include "query/run/route_listing.h"
 
-#define NONE UINT32_MAX
+#define NONE       UINT32_MAX
+#define HEAD_START 8 /* the listing's work for each node that it has reached */
 
 typedef struct visit {
     uint32_t section,
         hops; /* its position; beyond a section's least length, only a counted one tells repetitions apart */
     uint32_t depth;
     uint32_t first, last; /* links that lead to it, in order of the depth at which they arrive */
+    uint32_t entry;       /* the nearest visit along first links that has another position; else the first visit */
+    bool is_trail;        /* the walk along first links repeats no relationship; only set without a selector */
     uint64_t mark;        /* of the last verification that reached it */
 } visit;
 
@@ -49,6 +56,11 @@ typedef struct selection { /* its arrays are in the state's `kept` */
     uint64_t wasted, mark;
     qy_slots levels[2];
     qy_values bindings;
+
+    /* Without a selector. */
+    bool is_settled; /* the target has had its row */
+    uint64_t work;   /* of listing backwards */
+    qy_listing listing;
 } selection;
 
 #define RESERVE(array, more) PF_TRY(PF_ARENA_RESERVE(&s->kept, array, more, run->cx.err))
@@ -68,7 +80,29 @@ static qy_value node_of(const selection *x, uint32_t index)
     return x->keys.tuples[2 * (size_t)index];
 }
 
+static bool has_selector(const qy_op *op)
+{
+    return op->pattern->selector != QY_EVERY_PATH;
+}
+
 /* ---- the search ---- */
+
+/* Of a new visit, which `from` leads to. Visits at one position have different nodes, so among those at its own
+ * position only its parent can have arrived by the same relationship. */
+static sluice_status study_first_walk(qy_run *run, const selection *x, const link *from, visit *at)
+{
+    const visit *parent = &x->visits.items[from->parent];
+    const bool stays = parent->section == at->section && parent->hops == at->hops;
+    uint32_t compared = 0;
+    at->entry = stays ? parent->entry : from->parent;
+    at->is_trail = parent->is_trail;
+    for (uint32_t i = from->relationship.kind == QY_NULL ? 0 : from->parent; i != 0 && at->is_trail; compared++) {
+        const link *l = &x->links.items[x->visits.items[i].first];
+        at->is_trail = !qy_is_same_relationship(l->relationship, from->relationship);
+        i = stays && i == from->parent ? parent->entry : l->parent;
+    }
+    return qy_tick(run, compared / 8);
+}
 
 static sluice_status add_link(qy_run *run, qy_state *s, link from, visit *to)
 {
@@ -90,18 +124,15 @@ static sluice_status reach(qy_run *run, const qy_op *op, qy_state *s, qy_value n
         PF_TRY(qy_set_add(&x->keys, (qy_value[]){node, qy_integer((int64_t)at.section << 32 | at.hops)}, &index,
                           run->cx.err));
         const bool is_new = index == x->visits.count;
+        if (is_new && from.parent != NONE && !has_selector(op))
+            PF_TRY(study_first_walk(run, x, &from, &at));
         if (is_new)
             PUSH(&x->visits, at);
         if (from.parent != NONE)
             PF_TRY(add_link(run, s, from, &x->visits.items[index]));
         if (!is_new || at.section == op->route.count)
             break;
-        const qy_section *section = &op->route.items[at.section];
-        passes =
-            at.hops >= section->syntax->least && at.hops <= section->syntax->most && at.hops % section->leg_count == 0;
-        if (passes && at.section + 1 == op->route.count)
-            PF_TRY(qy_accept_end(run, op, qy_ref_of(node), &passes));
-        PF_TRY(qy_test_with(run, op, s, &section->end_tests, &section->end, &node, 1, &passes));
+        PF_TRY(qy_may_leave(run, op, s, at.section, at.hops, node, &passes));
         from = (link){qy_null(), index, NONE};
     }
     return SLUICE_OK;
@@ -189,7 +220,7 @@ static sluice_status verify_frame(qy_run *run, qy_state *s)
     return SLUICE_OK;
 }
 
-static sluice_status try_link(qy_run *run, qy_state *s, bool *found)
+static sluice_status try_link(qy_run *run, const qy_op *op, qy_state *s, bool *found)
 {
     selection *x = s->own;
     frame *top = &x->stack.items[x->stack.count - 1];
@@ -208,36 +239,46 @@ static sluice_status try_link(qy_run *run, qy_state *s, bool *found)
         return SLUICE_OK;
     }
     PUSH(&x->stack, (frame){l->relationship, l->parent, parent->first, length, NONE});
-    *found = l->parent == 0 && length == x->length;
+    *found = l->parent == 0 && (length == x->length || op->takes_any_trail);
     return SLUICE_OK;
 }
 
 static sluice_status bind_trail(qy_run *run, const qy_op *op, qy_state *s)
 {
     selection *x = s->own;
-    const size_t count = 2 * (size_t)x->length + 1;
-    RESERVE(&x->bindings, count + QY_LISTED_PER_HOP * (size_t)x->length);
-    qy_value *path = x->bindings.items;
-    size_t start = op->reversed ? x->length : 0,
-           at = start; /* of the current section and node, in the pattern's order */
-    path[2 * at] = node_of(x, 0);
-    for (const frame *f = x->stack.items + x->stack.count - 1; f > x->stack.items; f--) {
-        if (f->relationship.kind != QY_NULL) {
-            path[2 * (op->reversed ? --at : at++) + 1] = f->relationship;
-            path[2 * at] = node_of(x, f[-1].visit);
-            continue;
-        }
-        const qy_section *section = &op->route.items[x->visits.items[f->visit].section];
-        const size_t left = op->reversed ? at : start, right = op->reversed ? start : at;
-        PF_TRY(qy_bind_section(run, section->syntax, path + 2 * left, right - left,
-                               path + count + QY_LISTED_PER_HOP * left));
-        run->frame[section->end] = path[2 * at];
-        start = at;
+    const frame *f = x->stack.items + x->stack.count - 1;
+    qy_binder binder;
+    PF_TRY(qy_binder_begin(run, op, s, &x->bindings, f->length, node_of(x, 0), &binder));
+    for (; f > x->stack.items; f--) {
+        if (f->relationship.kind != QY_NULL)
+            qy_binder_add_hop(op, &binder, f->relationship, node_of(x, f[-1].visit));
+        else
+            PF_TRY(qy_binder_end_section(run, op, &binder));
     }
-    if (op->pattern->symbol)
-        run->frame[op->pattern->slot] = qy_path(path, count);
     x->wasted = 0;
+    x->is_settled = true;
     return SLUICE_OK;
+}
+
+/* Of a target that `is_trail`. */
+static sluice_status bind_first_walk(qy_run *run, const qy_op *op, qy_state *s)
+{
+    selection *x = s->own;
+    uint32_t index = x->examined - 1;
+    if (op->takes_any_trail) {
+        run->frame[op->slot] = node_of(x, index);
+        x->is_settled = true;
+        return SLUICE_OK;
+    }
+    RESERVE(&x->stack, (size_t)x->length + op->route.count + 1);
+    frame *f = x->stack.items;
+    for (*f = (frame){qy_null(), .visit = index}; index != 0; f++) {
+        const link *l = &x->links.items[x->visits.items[index].first];
+        index = l->parent;
+        f[1] = (frame){l->relationship, index, .length = f->length + (l->relationship.kind != QY_NULL)};
+    }
+    x->stack.count = (size_t)(f + 1 - x->stack.items);
+    return bind_trail(run, op, s);
 }
 
 /* ---- rounds and targets ---- */
@@ -259,6 +300,7 @@ static sluice_status next_target(qy_run *run, const qy_op *op, qy_state *s)
             break;
     }
     x->groups = s->returned = 0;
+    x->is_settled = false;
     x->length = x->visits.items[x->examined - 1].depth;
     return SLUICE_OK;
 }
@@ -266,13 +308,18 @@ static sluice_status next_target(qy_run *run, const qy_op *op, qy_state *s)
 static bool has_quota(const qy_op *op, const qy_state *s)
 {
     const selection *x = s->own;
+    if (!has_selector(op))
+        return x->is_settled;
     return (op->pattern->selector == QY_SHORTEST_PATH ? s->returned : x->groups) == op->pattern->quota;
 }
 
-/* Leaves the stack empty if there is none. */
-static sluice_status next_round(qy_run *run, const qy_op *op, qy_state *s)
+/* Leaves the stack empty if there is none. Sets *found if the next target needs none. */
+static sluice_status next_round(qy_run *run, const qy_op *op, qy_state *s, bool *found)
 {
     selection *x = s->own;
+    const visit first = {.first = NONE, .is_trail = !has_selector(op)};
+    if (!x->visits.count)
+        PF_TRY(reach(run, op, s, run->frame[op->from], first, (link){.parent = NONE}));
     x->stack.count = x->verified = 0;
     x->groups += s->returned > x->earlier;
     x->length = least_of(x->next_length, horizon(x));
@@ -280,9 +327,12 @@ static sluice_status next_round(qy_run *run, const qy_op *op, qy_state *s)
         if (x->on_target && op->into)
             return SLUICE_OK;
         PF_TRY(next_target(run, op, s));
+        *found = x->on_target && x->visits.items[x->examined - 1].is_trail && !s->unchecked;
+    } else if (op->takes_any_trail) { /* one further round, for all lengths */
+        x->length = least_of(op->relationship->most, NONE - 1);
     }
-    if (!x->on_target)
-        return SLUICE_OK;
+    if (!x->on_target || *found)
+        return *found ? bind_first_walk(run, op, s) : SLUICE_OK;
     while (horizon(x) <= x->length)
         PF_TRY(expand_visit(run, op, s));
     x->earlier = s->returned;
@@ -294,7 +344,7 @@ static sluice_status next_round(qy_run *run, const qy_op *op, qy_state *s)
 static sluice_status select_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
 {
     const qy_value start = run->frame[op->from];
-    PF_ASSERT(op->pattern->quota > 0 && op->route.count > 0 && !op->used.count);
+    PF_ASSERT(op->pattern->quota > 0 && op->route.count > 0);
     s->unchecked = false;
     s->chosen = op->inner.count && !qy_is_element(run->frame[op->slot], qy_ref_of(start)) ? op->inner.items[0] : NULL;
     if (s->chosen)
@@ -302,8 +352,17 @@ static sluice_status select_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     pf_arena_reset(&s->kept);
     *(selection *)s->own = (selection){.keys = {.arena = &s->kept, .width = 2, .graph = run->graph}};
     PF_TRY(qy_bound_ends(run, op, keep));
-    PF_TRY(qy_satisfies(run, s, &op->each_node, start, keep));
-    return *keep ? reach(run, op, s, start, (visit){.first = NONE}, (link){.parent = NONE}) : SLUICE_OK;
+    return qy_satisfies(run, s, &op->each_node, start, keep);
+}
+
+/* After a step's test has failed with an error, one trail no longer stands for all. */
+static bool is_turn_of_listing(const qy_op *op, const qy_state *s)
+{
+    const selection *x = s->own;
+    if (has_selector(op))
+        return false;
+    return s->unchecked ||
+           (op->lists_first && x->listing.work < HEAD_START * qy_listing_nodes(&x->listing) + x->links.count + x->work);
 }
 
 static sluice_status select_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
@@ -312,13 +371,23 @@ static sluice_status select_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     if (s->chosen)
         return qy_pull(run, s->chosen, found);
     for (*found = false; !*found;) {
+        if (is_turn_of_listing(op, s)) {
+            PF_TRY(qy_listing_step(run, op, s, &x->listing, &x->bindings, found));
+            if (*found || !x->listing.stack.count)
+                return SLUICE_OK;
+            continue;
+        }
         if (!x->stack.count || has_quota(op, s))
-            PF_TRY(next_round(run, op, s));
-        if (!x->stack.count)
+            PF_TRY(next_round(run, op, s, found));
+        if (s->unchecked && !has_selector(op))
+            continue;
+        if (*found || !x->stack.count)
             return SLUICE_OK;
         PF_TRY(qy_tick(run, 1 + x->stack.count / 8));
+        x->work += 1 + x->stack.count / 8;
+        x->wasted += op->takes_any_trail ? x->stack.count / 8 : 0; /* a round for all lengths can stray far */
         const bool verifies = ++x->wasted > x->links.count && x->verified < x->stack.count;
-        PF_TRY(verifies ? verify_frame(run, s) : try_link(run, s, found));
+        PF_TRY(verifies ? verify_frame(run, s) : try_link(run, op, s, found));
     }
     return bind_trail(run, op, s);
 }

@@ -94,3 +94,37 @@ sluice_status qy_accept_end(qy_run *run, const qy_op *op, qy_ref node, bool *fou
     *found = qy_is_element(run->frame[op->slot], node);
     return op->labels.count ? qy_graph_has_labels(run->graph, node, &op->labels, found, run->cx.err) : SLUICE_OK;
 }
+
+sluice_status qy_may_leave(qy_run *run, const qy_op *op, qy_state *s, uint32_t number, uint32_t hops, qy_value node,
+                           bool *ret_passes)
+{
+    const qy_section *section = &op->route.items[number];
+    *ret_passes = hops >= section->syntax->least && hops <= section->syntax->most && hops % section->leg_count == 0;
+    if (*ret_passes && number + 1 == op->route.count)
+        PF_TRY(qy_accept_end(run, op, qy_ref_of(node), ret_passes));
+    return qy_test_with(run, op, s, &section->end_tests, &section->end, &node, 1, ret_passes);
+}
+
+sluice_status qy_binder_begin(qy_run *run, const qy_op *op, qy_state *s, qy_values *room, size_t length, qy_value start,
+                              qy_binder *ret_binder)
+{
+    const size_t at = op->reversed ? length : 0;
+    PF_TRY(PF_ARENA_RESERVE(&s->kept, room, 2 * length + 1 + QY_LISTED_PER_HOP * length, run->cx.err));
+    *ret_binder = (qy_binder){room->items, length, .start = at, .at = at};
+    room->items[2 * at] = start;
+    return qy_tick(run, length / 8);
+}
+
+sluice_status qy_binder_end_section(qy_run *run, const qy_op *op, qy_binder *binder)
+{
+    const qy_section *section = &op->route.items[binder->section++];
+    const size_t count = 2 * binder->length + 1;
+    const size_t left = op->reversed ? binder->at : binder->start, right = op->reversed ? binder->start : binder->at;
+    PF_TRY(qy_bind_section(run, section->syntax, binder->path + 2 * left, right - left,
+                           binder->path + count + QY_LISTED_PER_HOP * left));
+    run->frame[section->end] = binder->path[2 * binder->at];
+    binder->start = binder->at;
+    if (binder->section == op->route.count && op->pattern->symbol)
+        run->frame[op->pattern->slot] = qy_path(binder->path, count);
+    return SLUICE_OK;
+}

@@ -27,6 +27,13 @@ typedef struct qy_section {
     bool counted;       /* its greatest length does not follow from that of the route */
 } qy_section;
 
+typedef struct qy_binder { /* binds the variables of a route to a trail, which it is given in the order of travel */
+    qy_value *path;        /* in the order of the pattern */
+    size_t length;
+    size_t section, start,
+        at; /* the current one, and the numbers of its first node and of the current node in `path` */
+} qy_binder;
+
 /* op_select.c. Its inner chain, if any, finds the same paths faster between two different bound nodes. */
 extern const qy_op_type qy_op_select_paths;
 
@@ -46,6 +53,25 @@ sluice_status qy_bind_section(qy_run *run, const qy_element *syntax, const qy_va
 sluice_status qy_eval_repetitions(qy_run *run, const qy_expr *e, qy_value *ret);
 /* Can a path end at the node? Binds it if the end is free. */
 sluice_status qy_accept_end(qy_run *run, const qy_op *op, qy_ref node, bool *found);
+/* Can the section with this number end at the node, after so many relationships? Sets *ret_passes. */
+sluice_status qy_may_leave(qy_run *run, const qy_op *op, qy_state *s, uint32_t number, uint32_t hops, qy_value node,
+                           bool *ret_passes);
+/* The values are built in `room`, which grows in the state's `kept`. */
+sluice_status qy_binder_begin(qy_run *run, const qy_op *op, qy_state *s, qy_values *room, size_t length, qy_value start,
+                              qy_binder *ret_binder);
+sluice_status qy_binder_end_section(qy_run *run, const qy_op *op, qy_binder *binder);
+
+static inline void qy_binder_add_hop(const qy_op *op, qy_binder *binder, qy_value relationship, qy_value node)
+{
+    binder->path[2 * (op->reversed ? --binder->at : binder->at++) + 1] = relationship;
+    binder->path[2 * binder->at] = node;
+}
+
+/* Either may be null. */
+static inline bool qy_is_same_relationship(qy_value a, qy_value b)
+{
+    return a.kind != QY_NULL && b.kind != QY_NULL && qy_is_element(a, qy_ref_of(b));
+}
 
 static inline sluice_status qy_may_take(qy_run *run, const qy_op *op, qy_state *s, const qy_hop *hop, bool *passes)
 {

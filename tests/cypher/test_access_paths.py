@@ -159,6 +159,18 @@ class IndexOrder(Case):
         graph.load({"N": {"id": [-(2**63), 2**63 - 1, *range(1, 6000, 3)]}}, workers=0)
         self.compare([*texts, "MATCH (n:N) RETURN n.id ORDER BY n.id LIMIT 3"], in_order=True)
 
+    def test_nulls_come_first_in_descending_order(self) -> None:
+        count, properties = 140_000, {"id": "int64", "few": "int64?", "many": "int64?"}
+        indexes = {name: {"kind": "sorted", "on": name} for name in ("few", "many")}
+        graph = self.create({"nodes": {"N": {"key": "id", "properties": properties, "indexes": indexes}}})
+        ids, absent = range(count), (0, 63, 64, 8191, count - 1)
+        columns = {"few": [None if i in absent else i for i in ids], "many": [i if i % 2 else None for i in ids]}
+        graph.load({"N": {"id": list(ids), **columns}}, index=True, workers=0)
+        self.check_reads(100, ["MATCH (n:N) RETURN n.id ORDER BY n.few DESC LIMIT 9"])
+        rare = "MATCH (n:N) WHERE n.id % 50000 = 1 RETURN n.id ORDER BY n.many DESC LIMIT 9"
+        self.compare([rare], in_order=True)
+        self.assertLessEqual(self.reads(graph, rare), count)
+
     def test_a_write_depends_on_the_rows_that_were_not_read(self) -> None:
         self.create_posts()
         newest = "MATCH (p:Post) RETURN p.id ORDER BY p.at DESC LIMIT 3"
@@ -448,14 +460,35 @@ class DistinctEnds(Case):
             "(a)-[:T*1..3]-(:N)-[:T]-(b {ok: true})",
             "(a)-[:T]->()-[:T*1..3]->()-[:T*1..2]->(b)",
         ]
-        self.check_reads(1500, [f"MATCH (a:N {{k: 0}}) MATCH {each} RETURN count(DISTINCT b)" for each in patterns])
+        self.check_reads(2000, [f"MATCH (a:N {{k: 0}}) MATCH {each} RETURN count(DISTINCT b)" for each in patterns])
 
-    def test_a_long_chain_is_read_once(self) -> None:
+    def test_a_long_chain_costs_its_length(self) -> None:
         self.create_graph(1000, [(a, a + 1) for a in range(999)])
         for pattern, ends in (("(()-->(:N))+", 999), ("(()--(:N))+", 999), ("-[*2..]-", 998), ("-[*]-()--", 998)):
             text = f"MATCH (a:N {{k: 0}}) {pattern} (b) RETURN count(DISTINCT b)"
             self.assertEqual(self.graph.query(text).single()[0], ends)
-            self.assertLess(self.reads(self.graph, text), 5000)
+            self.assertLess(self.reads(self.graph, text), 8000)
+
+    def test_few_trails_cost_no_search(self) -> None:
+        """The search would read a tree twice, and all that is within five hops before it finds a first end."""
+        self.create_graph(1000, [((b - 1) // 3, b) for b in range(1, 1000)])
+        start = "MATCH (a:N {k: 0})"
+        self.assertLess(self.reads(self.graph, f"{start} -[*2..]- (b) RETURN count(DISTINCT b)"), 2100)
+        self.assertLess(self.reads(self.graph, f"{start} WHERE EXISTS {{ (a)-[*5..9]->() }} RETURN 1"), 30)
+        for pattern in ("(()-->(:N))+", "-[*1..5]->()-->"):
+            self.assertLess(self.reads(self.graph, f"{start} {pattern} (b:N {{k: 999}}) RETURN count(DISTINCT b)"), 200)
+
+    def test_one_trail_between_bound_nodes_is_enough(self) -> None:
+        self.create_graph(8, [(a, b) for a in range(8) for b in range(a)])
+        text = "MATCH (a:N {k: 0}), (b:N {k: 1}) WITH * SKIP 0 MATCH (a) (()--(:N)){1,6} (b) RETURN count(DISTINCT b)"
+        self.check_reads(100, [text])
+
+    def test_errors_in_steps_are_reported(self) -> None:
+        self.create_graph(8, [(a, b) for a in range(8) for b in range(a)])
+        text = "MATCH (a:N {k: 0}) (()--(n WHERE 6 / (n.k - 5) < 9)){1,4} (b) RETURN count(DISTINCT b)"
+        for switch in ("", "listing_first"):
+            with mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT=switch), sluice.Graph.open(self.path) as graph:
+                self.assertRaisesRegex(sluice.SluiceError, "zero", lambda: graph.query(text).all())
 
     def random_pattern(self) -> str:
         pick = self.chance.choice
@@ -494,6 +527,9 @@ class DistinctEnds(Case):
             self.chance.seed(SEED + round_)
             self.switch = "breadth_first"
             self.compare([self.random_pattern() for _ in range(150)])
+            with mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT="listing_first"):  # so the search finds every end
+                self.graph = self.enterContext(sluice.Graph.open(self.path))
+                self.compare([self.random_pattern() for _ in range(150)])
 
 
 if __name__ == "__main__":
