@@ -16,6 +16,8 @@ typedef struct link_check {
     const st_type_def *type;
     uint32_t sources; /* set of keys; an entry has the place of its row */
     uint32_t edges;   /* set of pairs of keys */
+    const st_column_spec *target; /* the edges' second column */
+    st_column_builder *composite; /* for one value of it, if that is a composite key; else NULL */
 
     /* If edges move */
     st_row_set *stale;        /* the ids of those to delete; NULL: none may be */
@@ -93,6 +95,21 @@ static sluice_status write_edge(const link_check *check, const wk_cell *to, slui
     return imp_stream_put(check->mapping->stream, row->data, row->length, err);
 }
 
+/* Makes job->key that of a reference, as imp_key_of_stored does for the endpoint. */
+static sluice_status set_target_key(const link_check *check, const wk_cell *key, sluice_error *err)
+{
+    sluice_error error = {0};
+    st_column parsed;
+
+    if (!check->composite)
+        return imp_key_set(check->job, key, check->target->type == ST_ROW_ID ? ST_UINT64 : check->target->type, err);
+    st_builder_truncate(check->composite, 0);
+    if (st_value_parse(check->target, key->text, key->length, check->composite, &error) != SLUICE_OK)
+        return imp_key_set(check->job, key, ST_STRING, err); /* the loader reports it */
+    st_builder_view(check->composite, &parsed);
+    return imp_key_of_stored(check->job, &parsed, 1, 0, err);
+}
+
 static sluice_status add_edge(void *context, const wk_cell *key, const wk_fault *fault, sluice_error *err)
 {
     link_check *check = context;
@@ -100,7 +117,7 @@ static sluice_status add_edge(void *context, const wk_cell *key, const wk_fault 
 
     if (fault) /* imp_split has rejected it */
         return SLUICE_OK;
-    PF_TRY(imp_key_set(check->job, key, key_type(check->job, check->type->to), err));
+    PF_TRY(set_target_key(check, key, err));
     check->targets += imp_key_digest(check->job, 0).hash | 1;
     PF_TRY(append_source(check->job, &check->source, err));
     PF_TRY(imp_key_add(check->job, check->pass == WRITE_NEW_EDGES ? check->present : check->edges, &added, err));
@@ -172,6 +189,14 @@ static sluice_status replace_stream(link_check *check, imp_mapping *mapping, slu
     return SLUICE_OK;
 }
 
+/* Is it a link whose references are the endpoints? A plan may also give a composite key's members, or positions of rows
+ * without a key. */
+static bool is_comparable_link(imp_job *job, const imp_table *table, const imp_mapping *m)
+{
+    return imp_linked_property(job, table, m) &&
+           (job->schema->types[m->type->to].key_count == 1 || (m->count == 2 && !m->by_position[1]));
+}
+
 static sluice_status read_rows(link_check *check, link_pass pass, sluice_error *err)
 {
     imp_job *job = check->job;
@@ -180,7 +205,7 @@ static sluice_status read_rows(link_check *check, link_pass pass, sluice_error *
     check->mapping = NULL;
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
-            if (m->type != check->type || !imp_linked_property(job, table, m))
+            if (m->type != check->type || !is_comparable_link(job, table, m))
                 continue;
             /* The files of one link share a set, so that a row in two of them is compared with itself. */
             if (!check->mapping || check->mapping->keys[1] != m->keys[1])
@@ -206,7 +231,7 @@ static bool can_move(imp_job *job, const st_type_def *type)
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         uint32_t links = 0;
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
-            if (m->type == type && !imp_linked_property(job, table, m))
+            if (m->type == type && !is_comparable_link(job, table, m))
                 return false;
             links += m->type == type;
         }
@@ -229,27 +254,45 @@ static sluice_status begin_move(imp_job *job, const st_type_def *type, co_load_m
 }
 
 /* `moved` is room for the job's list. */
+static sluice_status compare_edges(link_check *check, co_load_moved *moved, sluice_error *err)
+{
+    imp_job *job = check->job;
+
+    if (can_move(job, check->type)) {
+        PF_TRY(begin_move(job, check->type, &moved[job->options.moved_count], err));
+        check->stale = moved[job->options.moved_count++].ids;
+    }
+    PF_TRY(read_rows(check, ADD_ALL_ROWS, err));
+    if (check->has_superseded_rows) {
+        check->edges = ++job->sets;
+        PF_TRY(read_rows(check, ADD_LAST_ROWS, err));
+    }
+    if (check->mapping)
+        PF_TRY(imp_scan_stored(job, check->type->name, NULL, check_stored_edge, check, err));
+    if (!check->stale)
+        return SLUICE_OK;
+    PF_TRY(read_rows(check, WRITE_NEW_EDGES, err));
+    return imp_streams_flush(job, err);
+}
+
 static sluice_status check_type(imp_job *job, const st_type_def *type, co_load_moved *moved, sluice_error *err)
 {
     link_check check = {
         .job = job, .type = type, .sources = job->sets + 1, .edges = job->sets + 2, .present = job->sets + 3};
+    st_column_spec *columns = NULL;
+    uint32_t count = 0;
+    sluice_status status = SLUICE_OK;
 
     job->sets += 3;
-    if (can_move(job, type)) {
-        PF_TRY(begin_move(job, type, &moved[job->options.moved_count], err));
-        check.stale = moved[job->options.moved_count++].ids;
-    }
-    PF_TRY(read_rows(&check, ADD_ALL_ROWS, err));
-    if (check.has_superseded_rows) {
-        check.edges = ++job->sets;
-        PF_TRY(read_rows(&check, ADD_LAST_ROWS, err));
-    }
-    if (check.mapping)
-        PF_TRY(imp_scan_stored(job, type->name, NULL, check_stored_edge, &check, err));
-    if (!check.stale)
-        return SLUICE_OK;
-    PF_TRY(read_rows(&check, WRITE_NEW_EDGES, err));
-    return imp_streams_flush(job, err);
+    PF_TRY(st_type_columns(job->schema, type, &columns, &count, err));
+    check.target = &columns[1];
+    if (check.target->type == ST_STRUCT)
+        status = st_column_builder_new(check.target, &check.composite, err);
+    if (status == SLUICE_OK)
+        status = compare_edges(&check, moved, err);
+    st_column_builder_free(check.composite);
+    st_type_columns_free(columns, count);
+    return status;
 }
 
 sluice_status imp_check_links(imp_job *job, sluice_error *err)
@@ -263,7 +306,7 @@ sluice_status imp_check_links(imp_job *job, sluice_error *err)
     job->options.moved = moved;
     sluice_status status = imp_lookups_open(job, err);
     for (uint32_t i = 0; i < job->schema->type_count && status == SLUICE_OK; i++)
-        if (job->schema->types[i].edge && job->schema->types[job->schema->types[i].to].key_count == 1)
+        if (job->schema->types[i].edge)
             status = check_type(job, &job->schema->types[i], moved, err);
     imp_lookups_close(job);
     imp_keys_clear(job);
