@@ -393,7 +393,7 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
 {
     imp_recall *recall = job->recall;
 
-    if (!recall)
+    if (!recall || job->has_triples) /* RDF has no choices, and refuses those of tables */
         return SLUICE_OK;
     memcpy(recall->values, job->call->values, sizeof recall->values);
     job->recalled = recall->values;

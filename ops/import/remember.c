@@ -13,6 +13,7 @@
 #include "ops/import/links.h"
 #include "ops/import/recall.h"
 #include "ops/import/record.h"
+#include "ops/rdf/triples.h"
 #include "platform/files/path.h"
 
 #define READINGS_MAX         8u
@@ -310,6 +311,9 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
     if (table->format == WK_FORMAT_CSV && !job->entries)
         observe_syntax(r, table, &stated, reading);
     reading->was_planned = job->entries;
+    if (job->has_triples) /* the name under which it is shown and forgotten */
+        return imp_stored_types_add(r->record.arena, &reading->filled,
+                                    (imp_stored_type){stored_type(r, RDF_NODE_TYPE), 0}, err);
     if (!r->is_mapped)
         return SLUICE_OK;
     for (const imp_table *part = table; part < end_of_tables(r); part = next_part(r, part)) {
