@@ -5,6 +5,7 @@
  * with that operation's fields, which gives it the same validation, guard and errors.
  */
 #include "lib/call.h"
+#include "ops/import/stale_links.h"
 #include "ops/query/statement_columns.h"
 #include <stdlib.h>
 
@@ -20,6 +21,7 @@ struct sluice_result {
 struct sluice_transaction {
     sluice_graph *graph;
     co_transaction *transaction;
+    pf_buffer warnings; /* of its commit */
     lib_closer closer;
 };
 
@@ -227,7 +229,10 @@ sluice_status sluice_transaction_defer_unique(sluice_transaction *transaction, s
 
 static sluice_status commit(op_call *call, sluice_error *err)
 {
-    return op_transaction_commit(call, ((step *)call)->transaction->transaction, err);
+    sluice_transaction *transaction = ((step *)call)->transaction;
+    PF_TRY(op_transaction_commit(call, transaction->transaction, err));
+    imp_find_stale_links(call, call->graph, NULL, &transaction->warnings);
+    return SLUICE_OK;
 }
 
 sluice_status sluice_transaction_commit(sluice_transaction *transaction, const sluice_write_options *options,
@@ -242,9 +247,18 @@ sluice_status sluice_transaction_commit(sluice_transaction *transaction, const s
     return SLUICE_OK;
 }
 
+const char *sluice_transaction_warning(const sluice_transaction *transaction, size_t index)
+{
+    const char *text = transaction ? imp_next_warning(&transaction->warnings, NULL) : NULL;
+    for (; text && index > 0; index--)
+        text = imp_next_warning(&transaction->warnings, text);
+    return text;
+}
+
 static void release_transaction(void *handle)
 {
     sluice_transaction *transaction = handle;
+    pf_buffer_free(&transaction->warnings);
     op_transaction_close(transaction->transaction);
     lib_graph_release(transaction->graph);
     free(transaction);

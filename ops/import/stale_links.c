@@ -1,12 +1,12 @@
 /*
  * Warns of writes that change a linked column without its edges, or delete its edges without the column.
  *
- * The commit's change sets decide, so every kind of write is judged alike and no row is read. They do not show values, and a
- * large update may not name its properties. So a warning says that edges may be wrong, and its absence that none has become so,
- * unless the write has changed those edges too.
+ * Every kind of write is judged alike, after its commit. The commit's change sets show which links it may have broken, without
+ * reading a row, and an audit of the changed rows (link_audit.h) then confirms that. A write that changes both a column and its
+ * edges is trusted, so that programs which maintain them pay for no audit.
  */
 #include "ops/import/stale_links.h"
-#include "ops/import/record.h"
+#include "ops/import/link_audit.h"
 #include "store/labels/source.h"
 #include "store/state/head.h"
 #include <stdio.h>
@@ -49,7 +49,7 @@ static const struct co_load_rows *find_rows(const co_load_result *load, const st
     return NULL;
 }
 
-/* What the write has done to the link, for a message; NULL: nothing. */
+/* What the write may have done to the link, for a message; NULL: nothing. */
 static const char *judge(const judged_commit *judged, const co_load_result *load, const imp_record *record,
                          const imp_stored_link *link)
 {
@@ -61,7 +61,7 @@ static const char *judge(const judged_commit *judged, const co_load_result *load
     if (!changes)
         return find_rows(load, link->node) && find_rows(load, link->node)->rows > 0 ? "would not update" : NULL;
     const bool edits_edges = has_edit(judged, link->edges->table);
-    if (edits_edges && has_change(changes, target, ST_SPACE_KEY_DELETED, NULL) && (load || node != target))
+    if (edits_edges && has_change(changes, target, ST_SPACE_KEY_DELETED, NULL))
         return "deleted some of";
     const bool changes_references = has_change(changes, node, ST_SPACE_KEY_INSERTED, NULL) ||
                                     has_change(changes, node, ST_SPACE_ROW_UPDATED, link->column) ||
@@ -84,7 +84,10 @@ static sluice_status warn_of_links(const co_receipt *receipt, st_graph *graph, c
     for (size_t i = 0, count = 0; i < record->links.count && count < WARNINGS_MAX; i++) {
         const imp_stored_link *link = &record->links.items[i];
         const char *verdict = judge(&judged, load, record, link);
-        if (!verdict)
+        bool is_stale = verdict;
+        if (verdict && receipt->committed)
+            PF_GOTO(status, done, imp_audit_link(graph, receipt, link, &is_stale, err));
+        if (!is_stale)
             continue;
         count++;
         PF_GOTO(status, done,
@@ -161,7 +164,8 @@ void imp_warn_of_stale_links(op_call *call, st_graph *graph, const co_load_resul
 {
     pf_buffer warnings = {0};
 
-    imp_find_stale_links(call, graph, load, &warnings);
+    if (call->event) /* else nobody receives notes */
+        imp_find_stale_links(call, graph, load, &warnings);
     for (const char *text = NULL; (text = imp_next_warning(&warnings, text));) {
         char line[WARNING_BYTES];
         (void)snprintf(line, sizeof line, "warning: %s", text);

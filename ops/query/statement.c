@@ -326,6 +326,7 @@ sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, 
     const st_fragment_totals before = st_fragments_written();
     PF_TRY(co_transaction_commit(transaction, &options, &call->receipt, err));
     op_follow_statements(call, before, 0);
+    imp_warn_of_stale_links(call, call->graph, NULL);
     return SLUICE_OK;
 }
 

@@ -3,6 +3,7 @@
  */
 #include "ops/write/merge.h"
 #include "adapters/merge/merge.h"
+#include "ops/import/stale_links.h"
 #include "ops/indexes.h"
 #include "ops/pool.h"
 #include "ops/write/merge_run.h"
@@ -187,6 +188,7 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
         call->receipt.inserted = result->inserted;
         call->receipt.updated = result->updated;
         call->receipt.deleted = result->deleted;
+        imp_warn_of_stale_links(call, call->graph, NULL);
     }
     return status == SLUICE_MERGE_CONFLICT && !call->merge ? report_conflicts(call, result, err) : status;
 }

@@ -31,6 +31,10 @@ def new_operation_id() -> str:
     return _GeneratedId(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
 
 
+def log_stale_edges(text: str) -> None:
+    logging.getLogger("sluice.load").warning("%s", text)
+
+
 def log_wait(text: str) -> None:
     """Reports a wait for an open transaction. As a warning, it could become an error and end a write that is sound."""
     logging.getLogger("sluice.waits").warning("%s", text)
@@ -72,7 +76,7 @@ class Operation:
             elif "option" in event:  # as a Python warning, it could become an error and hide the commit
                 logging.getLogger("sluice.schema").warning("%s", event["text"].removeprefix("warning: "))
             elif "stale" in event:  # likewise
-                logging.getLogger("sluice.load").warning("%s", event["text"].removeprefix("warning: "))
+                log_stale_edges(event["text"].removeprefix("warning: "))
         elif event["event"] == "reject" and self.rejects is not None:
             self.rejects.append(Reject(*(event[name] for name in Reject._fields)))
         elif event["event"] == "progress" and self.progress is not None:

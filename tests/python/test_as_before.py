@@ -275,6 +275,17 @@ class NextNight(Nights):
         self.night({"p.csv": "id,v\n1,x\n2,?\n"})
         self.assertEqual(self.query("MATCH (p:P) RETURN p.id, p.v"), [(1, "x"), (2, None)])
 
+    def test_triples_beside_linked_tables(self):
+        graph = self.monday()
+        self.run_import({"facts.txt": "<urn:a> <urn:knows> <urn:b> .\n"}, format="ntriples")
+        self.night({"facts.txt": "<urn:a> <urn:knows> <urn:c> .\n"}, max_deleted="100%")
+        self.assertEqual((self.query("MATCH ()-[:knows]->(b) RETURN b.uri"), self.warnings), ([("urn:c",)], ""))
+        self.night({"more.nt": "<urn:a> <urn:knows> <urn:d> .\n"}, "upsert")
+        self.assertEqual(self.warnings, "")
+        self.assertIn("--format ntriples", [item["flags"] for item in graph.imports() if item["name"] == "Resource"])
+        graph.forget_imports("Resource")
+        self.assertEqual(set(self.remembered()), {"City", "Person", "Person.city"})
+
     def test_frames(self):
         sluice.import_graph(
             "G",
@@ -332,6 +343,25 @@ class Upserts(Nights):
         )
         self.night({"W.jsonl": '{"id": "a", "c": ["c", "a"]}\n{"id": "c", "c": ["b"]}\n'}, "upsert")
         self.assertEqual(self.edges("W_c"), [("a", "a"), ("a", "c"), ("b", "c"), ("c", "b")])
+
+    def test_an_edge_to_a_composite_key_or_a_row_id_moves(self):
+        def refer(reference, **flags):
+            files = {"M.jsonl": '{"id": 7, "ref": %s}\n' % reference}
+            return self.run_import(files, mode="upsert", **flags)
+
+        for key in ("a,b", ""):
+            with self.subTest(key=key):
+                self.at = f"G{len(key)}"
+                self.run_import({"N.csv": "a,b\n1,x\n2,y\n"}, key=f"N={key}")
+                ids = self.done("scan", self.at, "N", "--columns", "_row_id", "--json").lines
+                first, second = ('[1, "x"]', '[2,"y"]') if key else (row["_row_id"] for row in ids)
+                refer(first, link="M.ref=N")
+                refer(first, link="M.ref=N")
+                with self.assertRaisesRegex(sluice.SluiceError, "the reference changes"):
+                    refer(second, link="M.ref=N")
+                refer(second, as_before=True)
+                self.assertEqual(self.query("MATCH (:M)-->(n) RETURN n.b"), [("y",)])
+                self.assertIsNone(refer(second, as_before=True)["commit"])
 
     def test_edges_that_the_rows_do_not_settle_stay(self):
         self.run_import(
@@ -410,6 +440,15 @@ class Record(Nights):
         self.night({"Person.csv": TUESDAY})
         self.assertEqual(self.edges(), MOVED)
         self.clean("copy")
+
+    def test_undo_reverses_the_rows_the_edges_and_the_record(self):
+        graph = self.monday()
+        before = self.remembered()
+        self.night({"Person.csv": TUESDAY}, "upsert", null="NA")
+        graph.forget_imports("Person.city")
+        for place in (4, 3):
+            self.assertEqual(self.done("undo", "G", str(place)).err, "")
+        self.assertEqual((self.edges(), self.remembered()), ([(1, 1), (2, 1)], before))
 
     def test_a_link_follows_renames_and_types(self):
         self.monday()
@@ -519,7 +558,30 @@ class OtherWrites(Nights):
             with sluice.DistributedLoad(graph, 1) as load:
                 load.commit([sluice.stage("G", load.ticket, 0, {"Person": rows(3)}, mode="upsert")], mode="upsert")
 
+        def in_transaction(*statements):
+            with graph.transaction() as transaction:
+                for statement in statements:
+                    transaction.query(statement)
+
+        def from_branch(name, write):
+            graph.create_branch(name)
+            self.warned(lambda: write(name))  # so that only the merge can warn below
+            graph.merge(name)
+
+        move = "MATCH (p:Person) SET p.city = 2"
+        relink = "MATCH (p:Person)-[e]->(), (c:City {id: 2}) DELETE e CREATE (p)-[:Person_city]->(c)"
         writes = {
+            "transaction": (True, lambda: in_transaction(move)),
+            "transaction with the edges": (False, lambda: in_transaction(move, relink)),
+            "merge": (True, lambda: from_branch("a", lambda name: graph.query(move, branch=name))),
+            "merge of a night": (
+                False,
+                lambda: from_branch("b", lambda name: self.night({"Person.csv": TUESDAY}, branch=name)),
+            ),
+            "merge of another column": (
+                False,
+                lambda: from_branch("c", lambda name: graph.mutate(update(name="y"), branch=name)),
+            ),
             "insert": (True, lambda: graph.load({"Person": rows(1, 1, 2)[2:]})),
             "upsert": (True, lambda: graph.load({"Person": rows(2)}, mode="upsert")),
             "dry run": (True, lambda: graph.load({"Person": rows(2)}, mode="upsert", dry_run=True)),
@@ -547,6 +609,52 @@ class OtherWrites(Nights):
             with self.subTest(name):
                 self.assertEqual(self.warned(write), warns)
                 graph.revert(2)
+
+    def test_only_a_write_that_leaves_a_stale_edge_warns(self):
+        cities = "id,code\n1,NO\n2,IT\n3,CH\n"
+        links = [  # the link, and the references to cities 1 and 2, to the same ones again, and to others
+            ("City", 1, 1, 2),
+            ("City", "1", "01", "2"),
+            ("City.code", "NO", "NO", "IT"),
+            ("City", [1, 2], [2, 1, 1], [1]),
+            ("City.code[;]", "NO;IT", "IT; NO", "NO;CH"),
+            ("City.code", ["NO", "IT"], ["IT", "NO"], []),
+        ]
+
+        def people(*rows):
+            return "".join(json.dumps({"id": 1 + at, "city": city}) + "\n" for at, city in enumerate(rows))
+
+        def warns(*rows):
+            path = self.write("next.jsonl", people(*rows))
+            return self.warned(lambda: graph.load({"Person": self.path(path)}, mode="upsert"))
+
+        for number, (target, first, same, other) in enumerate(links):
+            with self.subTest(target=target, first=first):
+                self.at = f"G{number}"
+                self.run_import({"City.csv": cities, "Person.jsonl": people(first, None)}, link=f"Person.city={target}")
+                graph = self.graph()
+                self.assertFalse(warns(same, None, None))  # also a new row without a reference
+                self.assertTrue(warns(other))
+                self.assertFalse(warns(first))  # which repairs it
+                self.assertTrue(warns(None))
+                self.assertTrue(warns(first, first))
+        for key, is_referenced in ((3, False), (1, True)):
+            renamed = {"City": [{"id": key, "code": f"X{key}"}]}
+            self.assertEqual(self.warned(lambda: graph.load(renamed, mode="upsert")), is_referenced)  # noqa: B023
+
+    def test_a_sync_of_many_other_columns_does_not_warn(self):
+        def dump(value):
+            rows = "".join(f"{key},1,{value},{value},{value},{value},{value},{value}\n" for key in range(5000))
+            return {"City.csv": CITIES, "Person.csv": "id,city,a,b,c,d,e,f\n" + rows}
+
+        self.run_import(dump("x"), link="Person.city=City")
+        self.assertEqual((self.run_import(dump("y"), mode="sync")["updated"], self.warnings), (5000, ""))
+
+    def test_a_deleted_target_warns_if_a_node_still_refers_to_it(self):
+        self.run_import({"Person.csv": "id,boss\n1,\n2,1\n3,2\n4,2\n"}, link="Person.boss=Person")
+        for key, warns in ((4, False), (2, True)):
+            said = self.done("query", "G", f"MATCH (p:Person {{id: {key}}}) DETACH DELETE p").err
+            self.assertEqual("deleted some of the edges Person_boss" in said, warns, said)
 
     def test_a_statement_warns_unless_it_writes_the_edges(self):
         self.monday()

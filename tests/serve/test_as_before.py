@@ -42,6 +42,9 @@ class AsBefore(ApiTest):
         with sluice.connect(self.url(), token="G-admin") as graph:
             sluice.import_graph(graph, shops(4, 2), as_before=True, mode="sync")
             self.assertEqual(edges(), [(1, 2), (2, 1)])
+            with self.assertLogs("sluice.load") as logs, graph.transaction() as transaction:
+                transaction.query("MATCH (s:Shop) SET s.city = 3")
+            self.assertIn("Shop_city", logs.output[0])
             graph.forget_imports("Shop.city")
             self.assertEqual([item["name"] for item in graph.imports()], ["City", "Shop"])
         self.sluice("imports", "forget", "G", "City", "Shop")
