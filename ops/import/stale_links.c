@@ -69,8 +69,9 @@ static const char *judge(const judged_commit *judged, const co_load_result *load
     return changes_references && (load || !edits_edges) ? "did not update" : NULL;
 }
 
-static sluice_status warn_of_links(const co_receipt *receipt, st_graph *graph, const co_load_result *load,
-                                   const imp_record *record, pf_buffer *warnings, sluice_error *err)
+/* One verdict for each link. They all precede the audits, because any other read of the log invalidates the commit's record. */
+static sluice_status judge_links(const co_receipt *receipt, st_graph *graph, const co_load_result *load,
+                                 const imp_record *record, const char **verdicts, sluice_error *err)
 {
     judged_commit judged = {.index = receipt->index};
     st_log *log = NULL;
@@ -81,11 +82,25 @@ static sluice_status warn_of_links(const co_receipt *receipt, st_graph *graph, c
         PF_GOTO(status, done, st_judged_open(graph, log, receipt->generation, &judged.record, err));
         PF_GOTO(status, done, st_judged_changes(graph, &judged.record, receipt->index, &judged.changes, err));
     }
+    for (size_t i = 0; i < record->links.count; i++)
+        verdicts[i] = judge(&judged, load, record, &record->links.items[i]);
+done:
+    st_judged_close(&judged.record);
+    return status;
+}
+
+static sluice_status warn_of_links(const co_receipt *receipt, st_graph *graph, const co_load_result *load,
+                                   const imp_record *record, pf_buffer *warnings, sluice_error *err)
+{
+    const char **verdicts = NULL;
+    sluice_status status;
+
+    PF_TRY(PF_NEW(verdicts, record->links.count, err));
+    PF_GOTO(status, done, judge_links(receipt, graph, load, record, verdicts, err));
     for (size_t i = 0, count = 0; i < record->links.count && count < WARNINGS_MAX; i++) {
         const imp_stored_link *link = &record->links.items[i];
-        const char *verdict = judge(&judged, load, record, link);
-        bool is_stale = verdict;
-        if (verdict && receipt->committed)
+        bool is_stale = verdicts[i];
+        if (is_stale && receipt->committed)
             PF_GOTO(status, done, imp_audit_link(graph, receipt, link, &is_stale, err));
         if (!is_stale)
             continue;
@@ -95,10 +110,10 @@ static sluice_status warn_of_links(const co_receipt *receipt, st_graph *graph, c
                     warnings, err,
                     "this write %s the edges %s, which an import made from %s.%s, so they may be "
                     "stale or missing; `sluice import --as-before` with the rows of %s updates both%c",
-                    verdict, link->edges->name, link->node->name, link->column->name, link->node->name, '\0'));
+                    verdicts[i], link->edges->name, link->node->name, link->column->name, link->node->name, '\0'));
     }
 done:
-    st_judged_close(&judged.record);
+    free(verdicts);
     return status;
 }
 

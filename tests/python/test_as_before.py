@@ -650,6 +650,12 @@ class OtherWrites(Nights):
         self.run_import(dump("x"), link="Person.city=City")
         self.assertEqual((self.run_import(dump("y"), mode="sync")["updated"], self.warnings), (5000, ""))
 
+    def test_each_link_is_judged_by_itself(self):
+        files = {"City.csv": CITIES, "P.csv": "id,a,b,c\n1,1,1,1\n2,1,1,1\n"}
+        self.run_import(files, link=[f"P.{column}=City" for column in "abc"])
+        said = self.done("query", "G", "MATCH (p:P) SET p.a = 2, p.c = 2").err
+        self.assertEqual([f"P_{column}" in said for column in "abc"], [True, False, True])
+
     def test_a_deleted_target_warns_if_a_node_still_refers_to_it(self):
         self.run_import({"Person.csv": "id,boss\n1,\n2,1\n3,2\n4,2\n"}, link="Person.boss=Person")
         for key, warns in ((4, False), (2, True)):
