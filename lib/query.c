@@ -230,9 +230,7 @@ sluice_status sluice_transaction_defer_unique(sluice_transaction *transaction, s
 static sluice_status commit(op_call *call, sluice_error *err)
 {
     sluice_transaction *transaction = ((step *)call)->transaction;
-    PF_TRY(op_transaction_commit(call, transaction->transaction, err));
-    imp_find_stale_links(call, call->graph, NULL, &transaction->warnings);
-    return SLUICE_OK;
+    return op_transaction_commit(call, transaction->transaction, &transaction->warnings, err);
 }
 
 sluice_status sluice_transaction_commit(sluice_transaction *transaction, const sluice_write_options *options,

@@ -176,7 +176,7 @@ static sluice_status run_held(op_call *call, sluice_error *err)
     char line[64] = "commit ";
     if (strcmp(op_text(call, "query"), OP_COMMIT_TEXT) != 0)
         return run_in(call, transaction, err);
-    PF_TRY(op_transaction_commit(call, transaction, err));
+    PF_TRY(op_transaction_commit(call, transaction, NULL, err));
     if (co_transaction_access(transaction) == QY_DEFINES && call->receipt.committed)
         op_follow_commit(call);
     if (!call->detail) {

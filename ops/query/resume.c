@@ -104,7 +104,7 @@ static sluice_status commit(op_call *call, op_statement *statement, sluice_error
     const bool frees = co_transaction_access(statement->transaction) <= QY_DELETES;
     PF_TRY(call->hosting ? call->hosting->admit(call, frees, err) : SLUICE_OK);
     statement->done = true;
-    PF_TRY(op_transaction_commit(call, statement->transaction, err));
+    PF_TRY(op_transaction_commit(call, statement->transaction, NULL, err));
     if (call->op == &op_query_schema_def && call->receipt.committed)
         op_follow_commit(call);
     op_begin(call);

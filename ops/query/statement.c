@@ -319,14 +319,17 @@ sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transacti
     return co_transaction_begin(call->graph, op_text(call, "branch"), &op_arg(call, "op-id")->id, ret_transaction, err);
 }
 
-sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err)
+sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, pf_buffer *warnings, sluice_error *err)
 {
     wk_executor executor;
     const co_commit_options options = commit_options(call, &executor);
     const st_fragment_totals before = st_fragments_written();
     PF_TRY(co_transaction_commit(transaction, &options, &call->receipt, err));
     op_follow_statements(call, before, 0);
-    imp_warn_of_stale_links(call, call->graph, NULL);
+    if (warnings)
+        imp_find_stale_links(call, call->graph, NULL, warnings);
+    else
+        imp_warn_of_stale_links(call, call->graph, NULL);
     return SLUICE_OK;
 }
 

@@ -74,7 +74,8 @@ sluice_status op_query_print(op_call *call, op_statement *statement, uint64_t fo
 
 /* Transactions on call->graph, by the fields "branch" and "op-id", and "message", "if-head" and "dry-run". */
 sluice_status op_transaction_begin(op_call *call, co_transaction **ret_transaction, sluice_error *err);
-sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, sluice_error *err);
+/* `warnings` receives those of stale links (ops/import/stale_links.h); with NULL they become notes. */
+sluice_status op_transaction_commit(op_call *call, co_transaction *transaction, pf_buffer *warnings, sluice_error *err);
 sluice_status op_transaction_defer_unique(co_transaction *transaction, sluice_error *err);
 void op_transaction_abort(co_transaction *transaction);
 void op_transaction_close(co_transaction *transaction);
