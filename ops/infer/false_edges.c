@@ -2,8 +2,8 @@
  * Finds tables of nodes that have two columns named like endpoints, such as airports with `dst` and `source`.
  *
  * Such a table has a unique id, and the two columns neither share values nor hold keys of other nodes. A list of edges
- * between two kinds of nodes can look the same, so the table becomes nodes only on further evidence; otherwise it stays
- * edges, with a warning.
+ * between two kinds of nodes can look the same, and may show any one further sign of nodes by chance. So the table
+ * becomes nodes only on two such signs, or if most rows lack an endpoint; otherwise it stays edges, with a warning.
  */
 #include "ops/infer/questions.h"
 
@@ -101,12 +101,15 @@ static sluice_status weigh(imp_inference *in, const imp_group *group, uint32_t i
         (first > 3 || (first > 1 && ends[1] != ends[0] + 1)) && sources <= p.rows / 10 / (targets + !targets);
     const bool has_gaps =
         group->fields[ends[0]].values.count * 2 < group->rows || group->fields[ends[1]].values.count * 2 < group->rows;
+    const int signs = has_titles + holds_categories + (first > 1 && mixes_conventions(in->job, group));
+    /* The usual layout of edges is not worth a pass over a long file for a warning. */
+    const bool is_long_edge_list = first <= 1 && group->rows > IMP_FIRST_ROWS;
 
-    if (may_be_nodes &&
-        (has_titles || holds_categories || has_gaps || (first > 1 && mixes_conventions(in->job, group))))
+    if (may_be_nodes && (has_gaps || signs >= 2))
         *ret_evidence = FOR_NODES;
     else
-        *ret_evidence = may_be_nodes && !has_other_nodes(in) ? INCONCLUSIVE : FOR_EDGES;
+        *ret_evidence =
+            may_be_nodes && (signs || !(is_long_edge_list || has_other_nodes(in))) ? INCONCLUSIVE : FOR_EDGES;
     return SLUICE_OK;
 }
 
@@ -116,7 +119,7 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
     imp_table *table = group->source->table;
     const uint32_t id = find_id(job, group, type);
     evidence found = FOR_EDGES;
-    bool refers;
+    bool refers = false;
 
     if (id != IMP_NONE && group->rows >= ROWS_AT_LEAST)
         PF_TRY(weigh(in, group, id, IMP_FIRST_ROWS, &found, err));
@@ -125,7 +128,8 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
     if (found == FOR_EDGES)
         return SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
-    PF_TRY(refers_to_nodes(in, group, &refers, err));
+    if (has_other_nodes(in))
+        PF_TRY(refers_to_nodes(in, group, &refers, err));
     if (refers)
         return SLUICE_OK;
     const char *from = name_of(job, group, group->ends[0]), *to = name_of(job, group, group->ends[1]);

@@ -72,8 +72,8 @@ static bool has_triples(const imp_profile *p, imp_property *const columns[3], bo
         return predicates * 10 <= objects && shared * 2 >= (subjects < objects ? subjects : objects);
     if (p->common[1][2] > shared) /* the predicate may come first */
         return false;
-    if (shared > 0)
-        return as_subjects == 0 || (shared > as_subjects && predicates < objects);
+    if (shared > 0) /* values that are all subjects and objects too are nodes */
+        return as_subjects == 0 || (shared > as_subjects && predicates < objects && p->common[1][2] < predicates);
     return names_allow && as_subjects == 0 && columns[0]->type == columns[2]->type && predicates * 2 <= p->rows &&
            predicates <= objects && predicates <= subjects;
 }
