@@ -78,7 +78,7 @@ typedef struct imp_link { /* edges from each node to those that one of its prope
     const char *label;            /* that the user gave the edges; NULL */
     const char *name;             /* of their type */
     bool names_key, names_form;   /* the flag does so, although it need not */
-    bool is_unmatched;            /* it creates all its targets, although the type has nodes */
+    const char *warning;          /* for the report; NULL */
     uint64_t references, missing; /* of a suggestion, as far as they were compared */
 } imp_link;
 

@@ -2,9 +2,11 @@
  * The links that --link TYPE.COLUMN=TARGET[.COLUMN][[FORM]][:EDGE] asks for.
  *
  * What the flag leaves open is settled by the values (link_search.c), and written back into the request, so that the
- * same link can be stated in full. A link never changes the key of its target, unless that has none.
+ * same link can be stated in full. Once the graph has a link, the values no longer change the column that it refers to.
+ * A link never changes the key of its target, unless that has none.
  */
 #include "ops/import/recall.h"
+#include "ops/import/record.h"
 #include "ops/infer/link_search.h"
 
 /* ---- the flag ---- */
@@ -280,7 +282,10 @@ static sluice_status create_targets(imp_inference *in, imp_link *link, const imp
 
     if (found->unsure.form)
         return ask_for_form(in->job, link, &found->unsure, err);
-    link->is_unmatched = found->stated.hits == 0 && node->rows > 0 && !link->names_key;
+    if (found->stated.hits == 0 && node->rows > 0 && !link->names_key && !link->warning)
+        link->warning =
+            imp_format(in->job, "warning: no value of %s is a key of %s, and --create-nodes adds them all to it",
+                       source_of(in->job, link), node->name);
     node->implied = true;
     return node->first || node->known ? SLUICE_OK : choose_key_type(in, link, err);
 }
@@ -292,15 +297,66 @@ static bool is_plain(const imp_job *job, const imp_link *link)
            link->property->type == link->target->key[0]->type && !creates_targets(job, link);
 }
 
+/* If the graph has this link and the flag names no column, the link refers to the same column as before. */
+static sluice_status follow_stored_link(imp_job *job, imp_link *link, bool *ret_is_stored, sluice_error *err)
+{
+    const st_type_def *node = link->source->known;
+    const int column = node ? st_type_find_property(node, link->property->name) : -1;
+    imp_record record = {.schema = job->base, .arena = &job->arena};
+    st_snapshot *snapshot;
+
+    *ret_is_stored = false;
+    if (column < 0 || !link->target->known || link->column || link->names_key)
+        return SLUICE_OK;
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    const sluice_status status = imp_record_read_links(st_snapshot_view(snapshot), &record, err);
+    st_snapshot_close(snapshot);
+    PF_TRY(status);
+    const imp_stored_link *stored = imp_find_link(&record, &node->properties[column]);
+    const st_type_def *edges =
+        stored ? stored->edges : imp_find_unrecorded_link(&record, node, &node->properties[column]);
+    *ret_is_stored = edges && &job->base->types[edges->to] == link->target->known;
+    if (*ret_is_stored && stored && stored->target)
+        link->column = imp_format(job, "%s", stored->target->name);
+    return SLUICE_OK;
+}
+
+/* Integers that are no keys may equal those of an unrelated column. */
+static bool may_match_by_chance(const imp_link *link, const imp_lookup *other)
+{
+    return other->type != ST_STRING && other->key_type != ST_STRING && !strstr(link->property->name, other->column);
+}
+
+/* Another column fits better than the key. If the request provides for missing keys, the references may be just that. */
+static bool may_be_missing_keys(const imp_job *job, const imp_link *link, const imp_finding *found, bool is_stored)
+{
+    if (!found->stated.lookup)
+        return false;
+    if (is_stored)
+        return job->options.skip_bad_rows || creates_targets(job, link);
+    return job->options.skip_bad_rows && (found->stated.hits || may_match_by_chance(link, found->other.lookup));
+}
+
+static void warn_of_column(imp_job *job, imp_link *link, const imp_trial *other)
+{
+    const imp_link better = read_as(link, other);
+
+    link->warning =
+        imp_format(job, "warning: %s refers to the key of %s, but the column %s fits better; for that, use %s",
+                   source_of(job, link), link->target->name, other->lookup->column, imp_link_flag(job, &better));
+}
+
 static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err)
 {
     imp_job *job = in->job;
     imp_type *node = link->target;
     imp_finding found;
+    bool is_stored;
 
     /* These endpoints are arrays of a key's members, or row ids. */
     if (!link->column && !link->form && (node->key_count > 1 || (node->known && !node->key_count)))
         return SLUICE_OK;
+    PF_TRY(follow_stored_link(job, link, &is_stored, err));
     if (job->sampled && is_plain(job, link)) {
         link->form = link->label ? IMP_FORM_ONE : IMP_FORM_NONE;
         return SLUICE_OK;
@@ -309,13 +365,18 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
     PF_TRY(imp_search_link(in, link, IMP_ALL_ROWS, &found, err));
     const imp_trial *trial = &found.stated;
     const bool creates = node->implied || creates_targets(job, link);
-    if (found.other.lookup && trial->hits * 9 <= trial->misses) {
-        if (found.rival.lookup)
+    const bool key_fails = trial->hits * 9 <= trial->misses;
+    if (found.other.lookup && (key_fails || found.other.misses == 0)) {
+        if (may_be_missing_keys(job, link, &found, is_stored)) {
+            warn_of_column(job, link, &found.other);
+        } else if (trial->lookup && (is_stored || !key_fails)) {
+            return ask_for_column(job, link, &found.other, trial, err);
+        } else if (found.rival.lookup) {
             return ask_for_column(job, link, &found.other, &found.rival, err);
-        trial = &found.other;
-        link->column = trial->lookup->column;
-    } else if (found.other.lookup && found.other.misses == 0) {
-        return ask_for_column(job, link, &found.other, trial, err);
+        } else {
+            trial = &found.other;
+            link->column = trial->lookup->column;
+        }
     }
     if (node->key_count != 1)
         return link->column
@@ -419,7 +480,6 @@ void imp_report_link(imp_job *job, const imp_link *link)
     op_on_info(job->call,
                imp_format(job, "%s: edges from %s to %s%s%s%s", link->name, link->source->name, link->target->name,
                           link->column ? " by its " : "", link->column ? link->column : "", each));
-    if (link->is_unmatched)
-        op_note(job->call, "warning: no value of %s is a key of %s, and --create-nodes adds them all to it",
-                source_of(job, link), link->target->name);
+    if (link->warning)
+        op_note(job->call, "%s", link->warning);
 }

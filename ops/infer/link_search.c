@@ -233,14 +233,19 @@ static uint32_t list_trials(const imp_link *link, const imp_lookup *lookup, imp_
     return count;
 }
 
-/* Ordinary text has commas and spaces, so most of the items between them must be found. */
+/* Ordinary text has commas and spaces, so most of the items between them must be found. `whole` does not split cells. */
+static bool finds_most_items(const imp_trial *split, const imp_trial *whole)
+{
+    return split->hits + whole->misses > split->misses + whole->hits + split->lists;
+}
+
 static const imp_trial *best_form(const imp_trial *trials, uint32_t count)
 {
     const imp_trial *best = trials;
 
     for (const imp_trial *t = trials + 1; t < trials + count; t++) {
         const bool all_bracketed = t->form == IMP_FORM_LIST && t->lists == t->cells;
-        const bool is_plausible = (t->form != ',' && t->form != ' ') || t->hits >= t->misses;
+        const bool is_plausible = (t->form != ',' && t->form != ' ') || finds_most_items(t, trials);
         if (t->lists && !t->splits_a_key && is_plausible && (t->hits > best->hits || all_bracketed))
             best = t;
     }

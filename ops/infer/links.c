@@ -218,7 +218,8 @@ void imp_suggest_link(imp_job *job, const imp_link *link)
     if (link->missing) {
         kind = imp_format(job, "%s, although %llu of %llu references match no node", kind,
                           (unsigned long long)link->missing, (unsigned long long)link->references);
-        remedy = link->column ? "--on-error skip " : "--create-nodes ";
+        const char *without_nodes = job->options.mode == CO_LOAD_SYNC ? "the missing nodes and " : "--on-error skip ";
+        remedy = link->column ? without_nodes : "--create-nodes ";
     }
     op_note(job->call, "%s.%s looks like %s; for edges, add %s%s", link->source->name, link->property->name, kind,
             remedy, imp_link_flag(job, link));

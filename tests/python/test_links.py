@@ -115,6 +115,26 @@ class Links(ProgramTest):
         self.assertRegex(self.refusal(self.imported, files, "m.ref=n"), "n.old or to n.new")
         self.assertEqual(self.imported(files, "m.ref=n.new"), "7 2")
 
+    def test_skipped_references_are_not_read_in_another_way(self):
+        places = {"t.csv": "id\nYork\nParis\nRome\n"}
+        for name in "New York", '"Paris, Texas"':
+            self.assertEqual(self.imported({**places, "p.csv": f"id,c\n1,{name}\n2,Rome\n3,Paris\n"}, "p.c=t",
+                                           on_error="skip"), "2 Rome, 3 Paris")
+        rooms = {"t.csv": "id,floor\n2,1\n20,2\n30,3\n"}
+        for column, values, edges in ("c", (1, 3), ""), ("c", (1, 2), "8 2"), ("floor", (1, 3), "7 2, 8 30"):
+            self.assertEqual(self.imported({**rooms, "p.csv": "id,%s\n7,%d\n8,%d\n" % (column, *values)},
+                                           f"p.{column}=t", on_error="skip"), edges)
+
+    def test_a_later_night_refers_to_the_same_column(self):
+        self.imported({"t.csv": "id,floor\n10,1\n20,2\n", "p.csv": "id,c\n7,10\n"}, "p.c=t")
+        late = {"p.csv": "id,c\n8,2\n"}
+        self.assertRegex(self.refusal(self.again, late, "p.c=t"), "t.floor or to t.id")
+        self.assertEqual(self.again(late, "p.c=t", on_error="skip"), "7 10")
+        self.assertIn("the column floor fits better", self.said)
+        self.assertEqual(self.again({"p.csv": "id,c\n9,1\n"}, "p.c=t", create_nodes=True, evolve=True), "7 10, 9 1")
+        self.imported({"t.csv": "id,floor\n2,1\n20,2\n", "p.csv": "id,c\n7,1\n"}, "p.c=t")
+        self.assertEqual(self.again(late, "p.c=t"), "7 2, 8 20")
+
     def test_lists_in_every_form(self):
         table = pyarrow.table({"id": list(CITES), "cites": list(CITES.values())})
         forms = [{"works.jsonl": works(CITES)}, {"works.parquet": table}, {"works.arrow": table},
