@@ -7,7 +7,8 @@ The cases are in import_hints.txt. Each starts in an empty directory, and has li
     file NAME: TEXT   writes a file; TEXT has Python's escapes for bytes
     table NAME: JSON  writes these columns as Parquet or Arrow
     base              makes the graph G of the two common files
-    $ COMMAND         runs a command, whose output has the hint that the next lines follow
+    $ COMMAND         runs a command, whose output has the hint that the next lines follow.
+                      `< FILE` among its words pipes that file to it
     never TEXT        that output does not contain TEXT
     add FLAGS         repeats the command with flags that the output contains.
                       {A=B} is A in the output, and B in the command
@@ -61,14 +62,12 @@ WITHOUT_CASE = {
         "remove the bad rows, which"],
     "the user has to design a change of the schema": [
         "; or add the type with", "a map needs a column", '; or give it "other_labels"',
-        "; or add one with `schema apply`", "change it with `schema apply` first", "this is the property's default",
-        "import into a new graph, or rename that type"],
-    "it needs a pipe, a memory limit, a cluster or a very long command": [
-        "a pipe is read as", "the limit follows from --memory", "increase --memory", "unpack it first",
+        "; or add one with `schema apply`", "change it with `schema apply` first", "this is the property's default"],
+    "it needs a memory limit, a cluster or a very long command": [
+        "the limit follows from --memory", "increase --memory", "unpack it first",
         "commit with --on-error skip, too", "%s the command above, which adds"],
     "it needs a damaged or unusual file, or an unusual graph": [
-        "remove its zero byte", "write it again as plain Parquet", "%s with --ignore-unknown",
-        "%s, and pass --delimiter", "the value comes from a directory", "use --mode sync, or a statement",
+        "%s with --ignore-unknown", "%s, and pass --delimiter", "use --mode sync, or a statement",
         "--on-error skip keeps the existing rows", "an import of all files with --mode sync forgets"],
 }
 
@@ -135,10 +134,19 @@ class ImportHints(ProgramTest):
                 found.append(f"{values_of(a)[0]}>{name}{more}>{values_of(b)[0]}")
         return sorted(found)
 
+    def run_words(self, words):
+        at = words.index("<") if "<" in words else len(words)
+        reading, writing = os.pipe()
+        with open(reading, "rb") as pipe:
+            with open(writing, "w") as source:
+                source.write("".join(map(self.read, words[at + 1:at + 2])))
+            return self.run_program(*words[:at], *words[at + 2:], stdin=pipe)
+
     def follow(self, *commands):
         self.copy_graph("before", "G")
         for words in commands:
-            self.done(*words)
+            result = self.run_words(words)
+            self.assertEqual(result.code, 0, f"{words}: {result.err}")
             self.followed[self.said] += " " + shlex.join(words)
 
     def step(self, kind, text):
@@ -157,7 +165,7 @@ class ImportHints(ProgramTest):
                 self.copy_graph("before", "G")
             self.copy_graph("G", "before")
             self.command = shlex.split(text)
-            self.said, self.is_after_hint = self.run_program(*self.command).err, False
+            self.said, self.is_after_hint = self.run_words(self.command).err, False
         elif kind == "never":
             self.assertNotIn(text, self.said)
         elif kind == "add":
