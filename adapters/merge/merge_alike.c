@@ -177,7 +177,8 @@ static sluice_status put_warning(const mrg_matcher *m, const suggestion *each, p
         [MRG_NO_KEY] = "the type has no key, so it does not record whether MERGE made them",
         [MRG_TOO_WIDE] = "they have too many properties to tell whether one MERGE pattern made them",
         [MRG_AMBIGUOUS] = "a MERGE matches them in more than one way",
-        [MRG_OPPOSITE] = "an undirected MERGE matches one that has the opposite direction"};
+        [MRG_OPPOSITE] = "an undirected MERGE matches one that has the opposite direction",
+        [MRG_PARTIAL] = "they match a part of a MERGE's path, and the rest is not known to match"};
     const char *label = each->pair.names[0];
     PF_ASSERT(each->obstacle != MRG_NO_OBSTACLE);
     PF_TRY(pf_buffer_append_format(out, err, "both branches added similar %s%s, and all are kept: %s; ",

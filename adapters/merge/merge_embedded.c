@@ -5,7 +5,8 @@
  *
  * The other side's edges are read once. Those that match some link are indexed by that pattern together with neither, one
  * or both of their endpoints. The search then always continues with the link that has the fewest candidates. A path that
- * begins at a node of another is tried again when that node gets its twin.
+ * begins at a node of another is tried again when that node gets its twin. A path with partial ids
+ * (store/schema/pattern_ids.h) has relationships that the search cannot see, so its embedding only causes a warning.
  */
 #include "adapters/merge/merge_match.h"
 
@@ -272,6 +273,7 @@ static sluice_status embed_path(embedder *e, size_t first, sluice_error *err)
             continue;
         PF_TRY(mrg_was_merged(m, image, &was_merged, err));
         const mrg_obstacle obstacle = s.embeddings > 1 || s.tries == TRIES_MAX ? MRG_AMBIGUOUS
+                                      : st_id_is_partial(m->links.items[first].id) ? MRG_PARTIAL
                                       : was_merged                             ? MRG_NO_OBSTACLE
                                                                                : MRG_NO_PATTERN;
         PF_TRY(mrg_propose(m, m->links.items[first + i / 2].nodes[end], image, obstacle, err));
@@ -328,10 +330,40 @@ static sluice_status embed_all(embedder *e, sluice_error *err)
     return SLUICE_OK;
 }
 
+static bool has_unpaired_node(const embedder *e, size_t first, size_t count)
+{
+    for (size_t i = 0; i < 2 * count; i++)
+        if (is_unpaired(e, first + i / 2, i % 2))
+            return true;
+    return false;
+}
+
+/* A MERGE matches its path as a whole, so the other links of such a path have not matched either. */
+static sluice_status note_unmatched(embedder *e, sluice_error *err)
+{
+    const mrg_link *links = e->m->links.items;
+    mrg_twins *all = e->m->all;
+    PF_TRY(PF_NEW(all->unmatched, mrg_side_slot(0, all->schema->type_count), err));
+    for (size_t first = 0, count = 0; first < e->m->links.count; first += count) {
+        count = count_links(e->m, first);
+        if (!has_unpaired_node(e, first, count))
+            continue;
+        for (const mrg_link *link = links + first; link < links + first + count; link++) {
+            st_row_set **places = &all->unmatched[mrg_side_slot(link->row.side, link->row.type)];
+            if (!*places)
+                PF_TRY(st_row_set_new(places, err));
+            PF_TRY(st_row_set_add(*places, link->row.place, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
 sluice_status mrg_match_embedded_paths(mrg_matcher *m, sluice_error *err)
 {
     embedder e = {.m = m};
-    const sluice_status status = m->links.count > 0 ? embed_all(&e, err) : SLUICE_OK;
+    sluice_status status = m->links.count > 0 ? embed_all(&e, err) : SLUICE_OK;
+    if (status == SLUICE_OK && m->links.count > 0)
+        status = note_unmatched(&e, err);
     free(e.ends);
     pf_number_map_free(&e.wanted);
     pf_number_map_free(&e.twins);

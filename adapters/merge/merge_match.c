@@ -155,7 +155,7 @@ static sluice_status offer_pattern(void *context, mrg_ref row, const mrg_identit
     PF_TRY(mrg_translate_id(&m->terms, row, identity, &id, err));
     if (!st_id_may_have_pattern(id))
         return m->edges && !scan->opposite && st_id_may_be_link(id, &(st_pattern_link){0})
-                   ? mrg_offer(scan->pairing, row, mrg_between(identity, st_link_directed(id)), 0, err)
+                   ? mrg_offer(scan->pairing, row, mrg_between(identity, st_link_without_traits(id)), 0, err)
                    : SLUICE_OK;
     const bool undirected = m->edges && st_id_is_undirected(id), reverses = scan->opposite && row.side == MRG_SOURCE;
     const uint64_t hash = (reverses ? mrg_between_reversed : mrg_between)(identity, st_id_fingerprint(id));

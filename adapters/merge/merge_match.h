@@ -29,7 +29,8 @@ typedef enum mrg_obstacle { /* to fusing two rows that look alike */
                             MRG_NO_KEY,
                             MRG_TOO_WIDE,
                             MRG_AMBIGUOUS,
-                            MRG_OPPOSITE
+                            MRG_OPPOSITE,
+                            MRG_PARTIAL
 } mrg_obstacle;
 
 typedef struct mrg_proposal {

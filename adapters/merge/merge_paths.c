@@ -141,7 +141,7 @@ static sluice_status hash_link(path_finder *finder, mrg_link *link, sluice_error
 {
     mrg_twins *all = finder->m->all;
     path *own = &finder->paths[link->path];
-    const uint64_t id = st_link_directed(link->id);
+    const uint64_t id = st_link_without_traits(link->id);
     mrg_identity edge;
     PF_TRY(mrg_step(all->job, all->steps++, err));
     PF_TRY(mrg_identify(all, link->row, &edge, err));

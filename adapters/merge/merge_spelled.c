@@ -8,6 +8,7 @@
  * |------------------------------------------------------------|--------------------------------------------------|
  * | one row, which MERGE made                                  | are proposed as twins                            |
  * | one row that a load or CREATE made                         | stay two, with a warning                         |
+ * | one row, but the rest of its path is not known to match    | stay two, with a warning                         |
  * | several rows                                               | stay apart, with a warning                       |
  * | a directed MERGE of the source, against the target's arrow | stay two, with a warning: a twin would lose its  |
  * |                                                            | direction, because the target is never rewritten |
@@ -106,25 +107,29 @@ typedef struct pattern_search {
     bool has_undirected;
 } pattern_search;
 
+static uint64_t sum_own_terms(const mrg_terms *terms)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < terms->list.count; i++)
+        sum += terms->list.items[i].in_pattern && terms->list.items[i].end == MRG_OWN ? terms->list.items[i].value : 0;
+    return sum;
+}
+
 static sluice_status claim_pattern(mrg_tally *tally, pattern_search *search, mrg_ref row, const mrg_identity *identity,
                                    sluice_error *err)
 {
     mrg_terms *terms = &search->m->terms;
     mrg_pattern pattern;
-    uint64_t sum = 0;
     if (mrg_is_paired(search->m->all, row.side, identity->name))
         return SLUICE_OK;
     PF_TRY(mrg_read_pattern(terms, row, identity, &pattern, err));
     if (!pattern.found)
         return SLUICE_OK;
-    for (size_t i = 0; i < terms->list.count; i++) {
-        mrg_term *term = &terms->list.items[i];
-        term->in_pattern &= term->end == MRG_OWN;
-        sum += term->in_pattern ? term->value : 0;
-    }
+    for (size_t i = 0; i < terms->list.count; i++)
+        terms->list.items[i].in_pattern &= terms->list.items[i].end == MRG_OWN;
     PF_TRY(mrg_shapes_add(&search->shapes, terms, err));
     search->has_undirected |= pattern.undirected;
-    return mrg_claim(tally, (pattern.undirected ? mrg_between_either : mrg_between)(identity, sum), err);
+    return mrg_claim(tally, (pattern.undirected ? mrg_between_either : mrg_between)(identity, sum_own_terms(terms)), err);
 }
 
 static sluice_status claim_matches(mrg_tally *tally, void *context, mrg_ref row, const mrg_identity *identity,
@@ -162,15 +167,54 @@ static sluice_status check_direction(mrg_matcher *m, const mrg_ref rows[MRG_ANCE
     return SLUICE_OK;
 }
 
+/* Do the endpoints of `other` have the terms that the pattern of a link gives its new nodes? The list has the link's. */
+static sluice_status match_endpoints(mrg_matcher *m, mrg_ref link, mrg_ref other, bool *ret_match, sluice_error *err)
+{
+    const size_t count = m->terms.list.count;
+    mrg_identity own, matched;
+    PF_TRY(mrg_identify(m->all, link, &own, err));
+    PF_TRY(mrg_identify(m->all, other, &matched, err));
+    for (unsigned end = 0; end < 2; end++) {
+        mrg_ref node;
+        PF_TRY(mrg_find_endpoint(m->all, other, own.ends[0] == matched.ends[0] ? end : !end, &node, err));
+        PF_TRY(mrg_add_terms(&m->terms, node, (int)end, err));
+    }
+    const mrg_term *terms = m->terms.list.items;
+    *ret_match = true;
+    for (size_t i = 0; i < count && *ret_match; i++) {
+        *ret_match = !terms[i].in_pattern || terms[i].end == MRG_OWN;
+        for (size_t k = count; k < m->terms.list.count && !*ret_match; k++)
+            *ret_match = terms[k].value == terms[i].value;
+    }
+    return SLUICE_OK;
+}
+
+/* The pattern of `edge` has matched `other`. Has the rest of its path? Two MERGEs that give a relationship the same pattern
+ * need not agree in the patterns of its endpoints, if those are twins anyway. */
+static sluice_status match_rest(mrg_matcher *m, mrg_ref edge, mrg_ref other, bool *ret_match, sluice_error *err)
+{
+    const st_row_set *unmatched = m->all->unmatched ? m->all->unmatched[mrg_side_slot(edge.side, edge.type)] : NULL;
+    mrg_pattern pattern;
+    PF_TRY(read_pattern(m, other, &pattern, err));
+    const uint64_t other_sum = sum_own_terms(&m->terms);
+    PF_TRY(read_pattern(m, edge, &pattern, err));
+    *ret_match = !st_id_is_partial(pattern.id) && !(unmatched && st_row_set_contains(unmatched, edge.place));
+    if (!*ret_match || !pattern.is_link || sum_own_terms(&m->terms) == other_sum)
+        return SLUICE_OK;
+    return match_endpoints(m, edge, other, ret_match, err);
+}
+
 static sluice_status judge_match(void *context, const mrg_meeting *meeting, sluice_error *err)
 {
     const pattern_search *search = context;
     const uint32_t matched = mrg_other_side(search->side);
-    bool was_merged = false;
+    bool was_merged = false, is_complete = true;
     if (meeting->paired[matched])
         return SLUICE_OK;
     PF_TRY(mrg_was_merged(search->m, meeting->rows[matched], &was_merged, err));
-    mrg_obstacle obstacle = was_merged ? MRG_NO_OBSTACLE : MRG_NO_PATTERN;
+    if (was_merged && search->m->edges)
+        PF_TRY(match_rest(search->m, meeting->rows[search->side], meeting->rows[matched], &is_complete, err));
+    mrg_obstacle obstacle = !was_merged ? MRG_NO_PATTERN : is_complete ? MRG_NO_OBSTACLE : MRG_PARTIAL;
     if (meeting->counts[MRG_TARGET] > 1 || meeting->counts[MRG_SOURCE] > 1)
         obstacle = MRG_AMBIGUOUS;
     if (search->has_undirected)

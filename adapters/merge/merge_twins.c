@@ -666,6 +666,7 @@ static void free_twins(mrg_twins *all)
         st_diff_rows_free(&all->changed[i]);
     }
     mrg_free_side_sets(all, all->added);
+    mrg_free_side_sets(all, all->unmatched);
     free(all->changed);
     free(all->rows);
     free(all->readers);

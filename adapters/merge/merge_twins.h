@@ -75,6 +75,7 @@ typedef struct mrg_twins {
     mrg_sets classes;
     PF_ARRAY(mrg_member) members;
     pf_number_map focus; /* the names of those nodes, on all sides */
+    st_row_set **unmatched; /* like `added`: the links of paths of which a node has found no twin; or NULL */
     uint64_t steps;
     mrg_room room;
 } mrg_twins;

@@ -26,7 +26,7 @@ sluice_status qy_graph_sum_terms(qy_graph *graph, qy_ref element, qy_value prope
 
 /* The random part counts up, so only a stored row can have the id already. */
 sluice_status qy_graph_record_pattern(qy_graph *graph, qy_ref element, uint64_t sum, const st_pattern_link *link,
-                                      bool undirected, sluice_error *err)
+                                      st_pattern_traits traits, sluice_error *err)
 {
     const qy_table *table = qy_table_of(graph, element);
     uint64_t place = QY_NO_ROW;
@@ -34,8 +34,8 @@ sluice_status qy_graph_record_pattern(qy_graph *graph, qy_ref element, uint64_t 
     if (!st_has_generated_key(table->type) || (link && link->count > ST_LINKS_MAX))
         return SLUICE_OK;
     do {
-        const uint64_t id = link ? st_link_id(sum, *link, undirected)
-                                 : st_pattern_id(sum, graph->next_id++) | (undirected ? ST_ID_UNDIRECTED : 0);
+        const uint64_t id = link ? st_link_id(sum, *link, traits) : st_bound_id(sum, graph->next_id++, traits);
+        traits.partial = false; /* partial ids are few enough to run out */
         PF_TRY(qy_put_cell(graph, element, (int)table->type->key[0], qy_integer((int64_t)id), err));
         PF_TRY(qy_locate_same_key(graph, element, &place, err));
         PF_TRY(qy_graph_step(graph, err));

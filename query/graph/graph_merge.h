@@ -12,6 +12,6 @@ sluice_status qy_graph_sum_terms(qy_graph *graph, qy_ref element, qy_value prope
                                  sluice_error *err);
 /* Replaces the `_id` of a new element, before anything has read it. `link` is NULL unless an endpoint is new too. */
 sluice_status qy_graph_record_pattern(qy_graph *graph, qy_ref element, uint64_t sum, const st_pattern_link *link,
-                                      bool undirected, sluice_error *err);
+                                      st_pattern_traits traits, sluice_error *err);
 
 #endif

@@ -11,7 +11,11 @@
  * | a **link**: a relationship with a new node   | its terms, and those of its new endpoints   | mark, links, position, ends  |
  * | a new node of a path                         | random                                      | random                       |
  *
- * The lowest bit of a link's mark is clear if its pattern has no direction. This is a stored format.
+ * The lowest bit of a link's mark is clear if its pattern has no direction.
+ *
+ * An id is **partial** if its MERGE has more parts than the ids can connect: a relationship of bound nodes within a longer
+ * path, and the links of such a path. The random bits of the former begin with a mark. In the mark of the latter, the second
+ * bit is clear. This is a stored format.
  */
 #ifndef STORE_SCHEMA_PATTERN_IDS_H
 #define STORE_SCHEMA_PATTERN_IDS_H
@@ -25,8 +29,15 @@
 #define ST_LINKS_MAX     63u /* of a pattern; with more, they get random ids */
 #define ST_LINK_MARK     UINT64_C(0x1B5A7)
 #define ST_LINK_DIRECTED (UINT64_C(1) << 14) /* the lowest bit of the mark */
+#define ST_LINK_COMPLETE (UINT64_C(1) << 15) /* the next: the id is not partial */
 
 #define ST_ID_UNDIRECTED (UINT64_C(1) << 29) /* the pattern matches a relationship in either direction */
+#define ST_ID_PARTIAL_MASK (UINT64_C(0x1FF) << 20)
+#define ST_ID_PARTIAL_MARK (UINT64_C(0x169) << 20)
+
+typedef struct st_pattern_traits { /* of a relationship; zeroed for a node */
+    bool undirected, partial;
+} st_pattern_traits;
 
 typedef struct st_pattern_link {
     uint32_t count, position; /* the pattern's links, and this one's number among them, from 0 */
@@ -50,15 +61,26 @@ static inline uint64_t st_pattern_id(uint64_t sum, uint64_t random)
     return (uint64_t)(uint32_t)~sum << 31 | (random & (ST_ID_UNDIRECTED - 1));
 }
 
-static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link, bool undirected)
+/* Of a lone node, or a relationship of bound nodes. */
+static inline uint64_t st_bound_id(uint64_t sum, uint64_t random, st_pattern_traits traits)
 {
-    return st_pattern_id(sum, 0) | (ST_LINK_MARK << 14 ^ (undirected ? ST_LINK_DIRECTED : 0)) | link.count << 8 |
+    if (traits.partial)
+        random = (random & ~ST_ID_PARTIAL_MASK) | ST_ID_PARTIAL_MARK;
+    else if ((random & ST_ID_PARTIAL_MASK) == ST_ID_PARTIAL_MARK)
+        random ^= ST_ID_PARTIAL_MASK;
+    return st_pattern_id(sum, random) | (traits.undirected ? ST_ID_UNDIRECTED : 0);
+}
+
+static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link, st_pattern_traits traits)
+{
+    const uint64_t cleared = (traits.undirected ? ST_LINK_DIRECTED : 0) | (traits.partial ? ST_LINK_COMPLETE : 0);
+    return st_pattern_id(sum, 0) | (ST_LINK_MARK << 14 ^ cleared) | link.count << 8 |
            link.position << 2 | (unsigned)link.creates[1] << 1 | (unsigned)link.creates[0];
 }
 
-static inline uint64_t st_link_directed(uint64_t id) /* the id of that link in a pattern with a direction */
+static inline uint64_t st_link_without_traits(uint64_t id)
 {
-    return id | ST_LINK_DIRECTED;
+    return id | ST_LINK_DIRECTED | ST_LINK_COMPLETE;
 }
 
 static inline uint32_t st_id_fingerprint(uint64_t id) /* the low half of the sum */
@@ -75,13 +97,19 @@ static inline bool st_id_may_have_pattern(uint64_t id)
 static inline bool st_id_may_be_link(uint64_t id, st_pattern_link *ret_link)
 {
     *ret_link = (st_pattern_link){id >> 8 & ST_LINKS_MAX, id >> 2 & ST_LINKS_MAX, {id & 1, id >> 1 & 1}};
-    return (st_link_directed(id) >> 14 & 0x1FFFF) == ST_LINK_MARK && (id & 3) != 0;
+    return (st_link_without_traits(id) >> 14 & 0x1FFFF) == ST_LINK_MARK && (id & 3) != 0;
 }
 
 static inline bool st_id_is_undirected(uint64_t id) /* of a relationship, if it has a pattern */
 {
     return st_id_may_be_link(id, &(st_pattern_link){0}) ? !(id & ST_LINK_DIRECTED)
                                                         : st_id_may_have_pattern(id) && (id & ST_ID_UNDIRECTED) != 0;
+}
+
+static inline bool st_id_is_partial(uint64_t id) /* likewise */
+{
+    return st_id_may_be_link(id, &(st_pattern_link){0}) ? !(id & ST_LINK_COMPLETE)
+                                                        : (id & ST_ID_PARTIAL_MASK) == ST_ID_PARTIAL_MARK;
 }
 
 #endif

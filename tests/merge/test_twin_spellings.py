@@ -31,6 +31,8 @@ SERIAL = (
     (ANN + "CALL apoc.merge.node(['P'], {k: 'Bo'}, {x: 1}) YIELD node "
      "CALL apoc.merge.relationship(a, 'R', {}, {w: 1}, node) YIELD rel RETURN 1",
      ANN + "MERGE (a)-[:R {w: 1}]->(:P {k: 'Bo', x: 1})"),
+    (BOTH + "MERGE (a)-[:R]->(c)-[:S]->(:D)", BOTH + "MERGE (a)-[:R]->(c) MERGE (d:D) MERGE (c)-[:S]->(d)"),
+    (*[BOTH + "MERGE (a)-[:R]->(c)-[:S]->(:D)"] * 2,),
     # These stay two.
     ("MERGE (:T {k: 1, x: 1})", "MERGE (:T {k: 1, x: 2})"),
     (BOTH + "MERGE (a)-[:R {day: 1}]->(c)", BOTH + "MERGE (a)-[:R {day: 2}]->(c)"),
@@ -55,6 +57,12 @@ ALIKE = (
      "R.n", BOTH + "UNWIND [1, 2] AS n CREATE (a)-[:R {n: n, x: 0, y: 0}]->(c)"),
     (ANN + "MERGE (a)-[:R]->(:B {k: 1})", BOTH + "MERGE (c)-[:R]->(:B {k: 1})", "B.k",
      BOTH + "CREATE (a)-[:R]->(:B {k: 1})<-[:R]-(c)"),
+)
+# Neither MERGE matches in the other's branch, although a part of its path does. The merge must unite nothing.
+PARTIAL = (
+    (BOTH + "MERGE (a)-[:R]->(c)-[:S]->(:D {k: 1})", BOTH + "MERGE (c)-[:S]->(:D:E {k: 1})"),
+    (BOTH + "MERGE (a)-[:R]->(c)-[:S]->(:D)", BOTH + "MERGE (a)-[:R {w: 1}]->(c)"),
+    (BOTH + "MERGE (a)-[:R]->(c)-[:S]->(a)", BOTH + "MERGE (a)-[:R {w: 1}]->(c)"),
 )
 
 
@@ -168,6 +176,18 @@ class Spellings(TwinsTest):
                 self.expect(merged, f"{START};{united}")
                 self.assertIn("--pair", self.warning(b, a))
                 self.assertGreater(len(content(self.graph, a)), len(content(self.graph, merged)))
+
+    def test_a_part_of_a_path_unites_nothing(self) -> None:
+        base = self.fork("main", START)
+        steps = ANN + "MERGE (b:B {k: 1}) MERGE (a)-[:R {w: 1}]->(b)"  # it matches the node, but not the relationship
+        paths = ANN + "MERGE (a)-[:R]->(:B {k: 1})-[:S]->(:D)", ANN + "MERGE (a)-[:R]->(:B {k: 1, x: 1})"
+        for first, second in (*PARTIAL, *((path, steps) for path in paths)):
+            with self.subTest(first=first, second=second):
+                a, b = self.fork(base, first), self.fork(base, second)
+                expected = content(self.graph, self.fork(a, second))
+                for source, target in ((a, self.fork(b)), (b, self.fork(a))):
+                    self.assertRegex(self.warning(source, target), "part of a MERGE's path.*--pair ")
+                    self.assertEqual(content(self.graph, target), expected)
 
     def test_an_ambiguous_match_is_not_guessed(self) -> None:
         base = self.fork("main", START)
