@@ -15,6 +15,7 @@
  * unites them all. Nodes that agree in none of those begin another suggestion.
  */
 #include "adapters/merge/merge_match.h"
+#include "adapters/merge/merge_sieve.h"
 #include "adapters/merge/merge_tally.h"
 #include <stdio.h>
 #include <strings.h>
@@ -208,17 +209,33 @@ static sluice_status put_warnings(const mrg_matcher *m, sluice_error *err)
 
 /* ---- finding look-alikes ---- */
 
+static const char *const usual_names[] = {"id", "uid", "uuid", "key", "name", "title", "email", "url", "uri", "code", "sku", "slug"};
+
 /* `Person.name`, `Person.person_id` or `Person.personId`. */
 static bool is_naming_property(const char *label, const char *name)
 {
-    static const char *const usual[] = {"id",    "uid", "uuid", "key",  "name", "title",
-                                        "email", "url", "uri",  "code", "sku",  "slug"};
     if (strncasecmp(name, label, strlen(label)) == 0 && name[strlen(label)])
         name += strlen(label) + (name[strlen(label)] == '_');
-    for (size_t i = 0; i < sizeof usual / sizeof *usual; i++)
-        if (strcasecmp(name, usual[i]) == 0)
+    for (size_t i = 0; i < sizeof usual_names / sizeof *usual_names; i++)
+        if (strcasecmp(name, usual_names[i]) == 0)
             return true;
     return false;
+}
+
+/* Under some label. */
+static bool may_be_naming_property(const void *context, const char *name)
+{
+    const size_t length = strlen(name);
+    (void)context;
+    for (size_t i = 0; i < sizeof usual_names / sizeof *usual_names; i++)
+        if (length >= strlen(usual_names[i]) && strcasecmp(name + length - strlen(usual_names[i]), usual_names[i]) == 0)
+            return true;
+    return false;
+}
+
+static bool have_both_deleted(const mrg_twins *all)
+{
+    return all->deletes[MRG_TARGET] && all->deletes[MRG_SOURCE];
 }
 
 /* A usual name; an id if there is one. If both sides have replaced rows, the first column will do. */
@@ -232,8 +249,7 @@ static const mrg_item *find_naming_item(const mrg_twins *all, const st_type_def 
             (!found || strcasecmp(name + item->name.length - 2, "id") == 0))
             found = item;
     }
-    for (uint32_t i = 0; i < type->property_count && !found && all->deletes[MRG_TARGET] && all->deletes[MRG_SOURCE];
-         i++)
+    for (uint32_t i = 0; i < type->property_count && !found && have_both_deleted(all); i++)
         found = mrg_element_find(node, MRG_PROPERTY, type->properties[i].name);
     return found;
 }
@@ -328,9 +344,14 @@ static sluice_status add_identified(void *context, mrg_ref row, uint64_t hash, s
     return st_row_set_add(*places, row.place, err);
 }
 
-static sluice_status find_alike(mrg_matcher *m, st_row_set **identified, sluice_error *err)
+/* Both arrays of sets are empty at first. */
+static sluice_status find_alike(mrg_matcher *m, st_row_set **identified, st_row_set **sifted, sluice_error *err)
 {
-    const mrg_tally_plan plan = {m->edges, m->smaller, identified, m->advice->warned, claim_row, judge_likeness, m};
+    const mrg_value_sieve sieve = {may_be_naming_property, .compares_first = have_both_deleted(m->all), .compares_rest = true};
+    st_row_set *const *rows = m->edges ? m->all->added : sifted;
+    const mrg_tally_plan plan = {m->edges, m->smaller, {rows, rows}, identified, m->advice->warned, claim_row, judge_likeness, m};
+    if (!m->edges)
+        PF_TRY(mrg_sift_agreeing(m->all, &sieve, m->smaller, sifted, err));
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
         PF_TRY(mrg_visit_unique(m, side, add_identified, identified, err));
     /* A type that has a warning from one part of the join is not read for the others. */
@@ -340,7 +361,7 @@ static sluice_status find_alike(mrg_matcher *m, st_row_set **identified, sluice_
 
 sluice_status mrg_warn_of_alike(mrg_matcher *m, sluice_error *err)
 {
-    st_row_set **identified = NULL;
+    st_row_set **identified = NULL, **sifted = NULL;
     PF_TRY(begin_advice(m, err));
     for (size_t i = 0; i < m->doubts.count; i++) {
         const mrg_proposal *doubt = &m->doubts.items[i];
@@ -350,7 +371,10 @@ sluice_status mrg_warn_of_alike(mrg_matcher *m, sluice_error *err)
             PF_TRY(mrg_advise(m, doubt->rows, doubt->obstacle, err));
     }
     PF_TRY(PF_NEW(identified, mrg_side_slot(0, m->all->schema->type_count), err));
-    const sluice_status status = find_alike(m, identified, err);
+    sluice_status status = PF_NEW(sifted, mrg_side_slot(0, m->all->schema->type_count), err);
+    if (status == SLUICE_OK)
+        status = find_alike(m, identified, sifted, err);
+    mrg_free_side_sets(m->all, sifted);
     mrg_free_side_sets(m->all, identified);
     PF_TRY(status);
     return put_warnings(m, err);

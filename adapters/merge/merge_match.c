@@ -6,7 +6,7 @@
  * edges between nodes that it has added no edge between.
  */
 #include "adapters/merge/merge_match.h"
-#include "adapters/merge/merge_tally.h"
+#include "adapters/merge/merge_sieve.h"
 #include "store/labels/rule_values.h"
 
 #define FEW_IN_MANY 16u /* times as many edges as the other side has added, beyond which those are looked up */
@@ -167,7 +167,7 @@ static sluice_status offer_patterns(mrg_pairing *pairing, void *context, uint32_
 {
     pattern_scan *scan = context;
     scan->pairing = pairing;
-    return mrg_visit_generated(pairing->m->all, side, pairing->m->edges, offer_pattern, scan, err);
+    return mrg_visit_sets(pairing->m->all, side, pairing->m->patterned, offer_pattern, scan, err);
 }
 
 /* ---- named patterns ---- */
@@ -307,13 +307,6 @@ static sluice_status drop_other_starts(mrg_twins *all, uint32_t side, uint32_t t
     return status;
 }
 
-static sluice_status claim_endpoints(mrg_tally *tally, void *context, mrg_ref row, const mrg_identity *edge,
-                                     sluice_error *err)
-{
-    (void)context, (void)row;
-    return mrg_claim(tally, mrg_between_either(edge, 0), err);
-}
-
 static uint32_t find_smaller(const mrg_twins *all, bool edges)
 {
     return mrg_count_added(all, MRG_TARGET, edges) < mrg_count_added(all, MRG_SOURCE, edges) ? MRG_TARGET : MRG_SOURCE;
@@ -330,8 +323,8 @@ static sluice_status drop_unrelated(mrg_twins *all, bool edges, sluice_error *er
     for (uint32_t i = 0; edges && i < all->schema->type_count; i++)
         for (uint32_t side = 0; side < MRG_ANCESTORS && all->schema->types[i].edge; side++)
             PF_TRY(drop_other_starts(all, side, i, err));
-    const mrg_tally_plan plan = {.edges = true, .build = find_smaller(all, true), .claim = claim_endpoints};
-    return edges && mrg_count_added(all, plan.build, true) > 0 ? mrg_tally_narrow(all, &plan, err) : SLUICE_OK;
+    const uint32_t smaller = find_smaller(all, true);
+    return edges && mrg_count_added(all, smaller, true) > 0 ? mrg_sift_endpoints(all, smaller, err) : SLUICE_OK;
 }
 
 /* ---- all steps ---- */
@@ -345,6 +338,7 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     PF_TRY(PF_ARRAY_RESERVE(&m->named, options->pair_count, err));
     for (; m->named.count < options->pair_count; m->named.count++)
         PF_TRY(mrg_named_parse(m->all->schema, options->pairs[m->named.count], &m->named.items[m->named.count], err));
+    PF_TRY(mrg_sift_patterned(m->all, m->edges, &m->patterned, err));
     if (m->all->schema->open)
         PF_TRY(mrg_pair_up(m, parts, offer_values, NULL, err));
     PF_TRY(mrg_pair_up(m, parts, offer_patterns, &patterns, err));
@@ -370,6 +364,7 @@ sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)
     mrg_terms_free(&m.terms);
     mrg_shapes_free(&m.link_shapes);
     mrg_free_side_sets(all, m.path_nodes);
+    mrg_free_side_sets(all, m.patterned);
     mrg_advice_free(m.advice);
     PF_ARRAY_FREE(&m.named);
     PF_ARRAY_FREE(&m.links);

@@ -71,7 +71,7 @@ sluice_status mrg_add_terms(mrg_terms *terms, mrg_ref row, int end, sluice_error
         PF_TRY(mrg_item_term(&terms->all->room, item, &term, err));
         if (terms->naming)
             PF_TRY(rename_term(terms, &terms->all->schema->types[row.type], *item, end, &term, err));
-        const uint64_t name = st_mix(pf_xxh64_of(item->name.bytes, item->name.length) + item->kind);
+        const uint64_t name = mrg_term_name(item->kind, item->name);
         PF_TRY(PF_ARRAY_PUSH(
             &terms->list, err,
             (mrg_term){term_at_end(term, end), term_at_end(name, end), end, .is_label = item->kind == MRG_LABEL}));

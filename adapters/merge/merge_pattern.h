@@ -19,6 +19,11 @@ typedef struct mrg_term {
     bool is_label, in_pattern;
 } mrg_term;
 
+static inline uint64_t mrg_term_name(mrg_item_kind kind, st_datum name) /* of a row's own term */
+{
+    return st_mix(pf_xxh64_of(name.bytes, name.length) + kind);
+}
+
 typedef struct mrg_renamed_term {
     size_t at;     /* in mrg_terms.list */
     uint64_t gain; /* under its name in the merged schema */

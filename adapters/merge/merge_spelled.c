@@ -14,8 +14,10 @@
  * |                                                            | direction, because the target is never rewritten |
  */
 #include "adapters/merge/merge_match.h"
+#include "adapters/merge/merge_sieve.h"
 #include "adapters/merge/merge_tally.h"
 
+#define SIFTED_RATIO 4u /* nodes for each pattern of the other side, from which sifting them saves time */
 #define DOUBTS_MAX 16384u /* that wait for a later step to resolve them; further ones are warned of at once */
 
 /* ---- proposals ---- */
@@ -222,15 +224,83 @@ static sluice_status judge_match(void *context, const mrg_meeting *meeting, slui
     return mrg_propose(search->m, meeting->rows[MRG_TARGET], meeting->rows[MRG_SOURCE], obstacle, err);
 }
 
+/* ---- few patterns against many nodes ---- */
+
+typedef struct sought_terms {
+    mrg_matcher *m;
+    mrg_filter values;   /* the terms of the patterns' properties */
+    pf_number_map names; /* of those */
+    bool has_bare;       /* some pattern has no property */
+} sought_terms;
+
+static sluice_status add_sought(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    sought_terms *sought = context;
+    const mrg_terms *terms = &sought->m->terms;
+    mrg_pattern pattern;
+    PF_TRY(mrg_read_pattern(&sought->m->terms, row, identity, &pattern, err));
+    bool is_bare = pattern.found;
+    for (size_t i = 0; pattern.found && i < terms->list.count; i++) {
+        const mrg_term *term = &terms->list.items[i];
+        if (!term->in_pattern || term->is_label)
+            continue;
+        is_bare = false;
+        mrg_filter_add(&sought->values, term->value);
+        PF_TRY(pf_number_map_add(&sought->names, term->name, 0, err));
+    }
+    sought->has_bare |= is_bare;
+    return SLUICE_OK;
+}
+
+static bool is_sought(const void *names, const char *property)
+{
+    return pf_number_map_find(names, mrg_term_name(MRG_PROPERTY, (st_datum){property, strlen(property)})) != PF_NO_POSITION;
+}
+
+/* The other side's nodes that this side's patterns may match. *ret_sets stays NULL if all are to be read. */
+static sluice_status sift_matches(mrg_matcher *m, uint32_t side, st_row_set ***ret_sets, sluice_error *err)
+{
+    sought_terms sought = {.m = m};
+    const mrg_value_sieve sieve = {.is_compared = is_sought, .context = &sought.names};
+    uint64_t patterns = 0;
+    sluice_status status;
+    for (uint32_t i = 0; i < m->all->schema->type_count; i++)
+        patterns += st_row_set_count(m->patterned[mrg_side_slot(side, i)]);
+    if (m->edges || patterns == 0 || patterns * SIFTED_RATIO > mrg_count_added(m->all, mrg_other_side(side), false))
+        return SLUICE_OK;
+    PF_GOTO(status, done, mrg_filter_begin(&sought.values, patterns * SIFTED_RATIO, err));
+    PF_GOTO(status, done, mrg_visit_sets(m->all, side, m->patterned, add_sought, &sought, err));
+    if (sought.has_bare)
+        goto done;
+    PF_GOTO(status, done, PF_NEW(*ret_sets, mrg_side_slot(0, m->all->schema->type_count), err));
+    status = mrg_sift_by_terms(m->all, &sieve, mrg_other_side(side), &sought.values, *ret_sets, err);
+done:
+    free(sought.values.words);
+    pf_number_map_free(&sought.names);
+    return status;
+}
+
+/* ---- step 6 ---- */
+
+static sluice_status match_side(mrg_matcher *m, uint32_t side, sluice_error *err)
+{
+    pattern_search search = {.m = m, .side = side};
+    mrg_tally_plan plan = {m->edges, side, .claim = claim_matches, .judge = judge_match, .context = &search};
+    st_row_set **sifted = NULL;
+    sluice_status status = sift_matches(m, side, &sifted, err);
+    plan.rows[side] = m->patterned;
+    plan.rows[mrg_other_side(side)] = sifted ? sifted : m->all->added;
+    if (status == SLUICE_OK)
+        status = mrg_tally_run(m->all, &plan, err);
+    mrg_free_side_sets(m->all, sifted);
+    mrg_shapes_free(&search.shapes);
+    return status;
+}
+
 sluice_status mrg_match_patterns(mrg_matcher *m, sluice_error *err)
 {
-    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
-        pattern_search search = {.m = m, .side = side};
-        const mrg_tally_plan plan = {m->edges, side, .claim = claim_matches, .judge = judge_match, .context = &search};
-        const sluice_status status = mrg_tally_run(m->all, &plan, err);
-        mrg_shapes_free(&search.shapes);
-        PF_TRY(status);
-    }
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
+        PF_TRY(match_side(m, side, err));
     PF_TRY(mrg_settle_proposals(m, err));
     PF_ARRAY_FREE(&m->proposals);
     return SLUICE_OK;

@@ -1,9 +1,9 @@
 /* See merge_tally.h. */
 #include "adapters/merge/merge_tally.h"
+#include "adapters/merge/merge_sieve.h"
 
 #define MEETING_BYTES  (2 * sizeof(mrg_meeting) + 64) /* with its slot in the map, while both grow */
 #define CHECK_EVERY    1024u                          /* claims, between two comparisons with the share of memory */
-#define BITS_PER_CLAIM 32u                            /* of a filter, if memory allows */
 
 typedef enum phase {
     FILLING,   /* claims set bits */
@@ -15,9 +15,9 @@ struct mrg_tally {
     mrg_twins *all;
     const mrg_tally_plan *plan;
     phase phase;
-    st_row_set **kept; /* arranged like all->added, which it replaces once the rows are filtered; or NULL */
+    st_row_set **kept; /* arranged like plan->rows, which it replaces once the rows are filtered; or NULL */
     st_row_set *keeping;
-    uint64_t *filters[MRG_ANCESTORS], words; /* the size of each */
+    mrg_filter filters[MRG_ANCESTORS];
     uint64_t claims;                         /* of the build side, in its last pass */
     uint64_t part, parts;
     bool may_overflow, overflowed; /* the meetings are then dropped, and claims are only counted */
@@ -56,12 +56,9 @@ sluice_status mrg_claim(mrg_tally *tally, uint64_t hash, sluice_error *err)
 {
     const uint32_t side = tally->row.side;
     if (tally->phase != COUNTING) {
-        const uint64_t mixed = st_mix(hash + 1), word = (mixed >> 18) % tally->words;
-        const uint64_t bits =
-            UINT64_C(1) << (mixed & 63) | UINT64_C(1) << (mixed >> 6 & 63) | UINT64_C(1) << (mixed >> 12 & 63);
-        if (tally->phase == FILTERING && (tally->filters[mrg_other_side(side)][word] & bits) != bits)
+        if (tally->phase == FILTERING && !mrg_filter_may_have(&tally->filters[mrg_other_side(side)], hash))
             return SLUICE_OK;
-        tally->filters[side][word] |= bits;
+        mrg_filter_add(&tally->filters[side], hash);
         tally->keeps_row = tally->phase == FILTERING;
     }
     tally->claims += side == tally->plan->build;
@@ -89,7 +86,7 @@ static sluice_status visit_side(mrg_tally *tally, uint32_t side, phase next, slu
         tally->claims = 0;
     for (uint32_t i = 0; i < tally->all->schema->type_count; i++) {
         const size_t slot = mrg_side_slot(side, i);
-        const st_row_set *rows = (tally->kept && next == COUNTING ? tally->kept : tally->all->added)[slot];
+        const st_row_set *rows = (tally->kept && next == COUNTING ? tally->kept : plan->rows[side])[slot];
         if (tally->all->schema->types[i].edge != plan->edges || st_row_set_count(rows) == 0 ||
             (plan->done && plan->done[i]))
             continue;
@@ -106,8 +103,8 @@ static sluice_status visit_side(mrg_tally *tally, uint32_t side, phase next, slu
 static void free_filters(mrg_tally *tally)
 {
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
-        free(tally->filters[side]);
-        tally->filters[side] = NULL;
+        free(tally->filters[side].words);
+        tally->filters[side].words = NULL;
     }
 }
 
@@ -115,11 +112,9 @@ static void free_filters(mrg_tally *tally)
 static sluice_status filter_rows(mrg_tally *tally, uint64_t claims, sluice_error *err)
 {
     const uint32_t build = tally->plan->build;
-    const uint64_t wanted = claims * BITS_PER_CLAIM / 64 + 1;
-    tally->words = wanted / mrg_count_passes(wanted * sizeof(uint64_t));
     PF_TRY(PF_NEW(tally->kept, mrg_side_slot(0, tally->all->schema->type_count), err));
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
-        PF_TRY(PF_NEW(tally->filters[side], tally->words, err));
+        PF_TRY(mrg_filter_begin(&tally->filters[side], claims, err));
     PF_TRY(visit_side(tally, build, FILLING, err));
     PF_TRY(visit_side(tally, mrg_other_side(build), FILTERING, err));
     PF_TRY(visit_side(tally, build, FILTERING, err));
@@ -171,20 +166,6 @@ sluice_status mrg_tally_run(mrg_twins *all, const mrg_tally_plan *plan, sluice_e
 {
     mrg_tally tally = {.all = all, .plan = plan, .parts = 1, .may_overflow = true};
     const sluice_status status = join(&tally, err);
-    free_tally(&tally);
-    return status;
-}
-
-sluice_status mrg_tally_narrow(mrg_twins *all, const mrg_tally_plan *plan, sluice_error *err)
-{
-    mrg_tally tally = {.all = all, .plan = plan};
-    const sluice_status status = filter_rows(&tally, mrg_count_added(all, plan->build, plan->edges), err);
-    for (size_t slot = 0; status == SLUICE_OK && slot < mrg_side_slot(0, all->schema->type_count); slot++)
-        if (tally.kept[slot]) {
-            st_row_set_free(all->added[slot]);
-            all->added[slot] = tally.kept[slot];
-            tally.kept[slot] = NULL;
-        }
     free_tally(&tally);
     return status;
 }

@@ -24,7 +24,8 @@ typedef sluice_status mrg_claim_fn(mrg_tally *tally, void *context, mrg_ref row,
 typedef struct mrg_tally_plan {
     bool edges;
     uint32_t build;
-    st_row_set *const *skipped; /* places that claim nothing, arranged like mrg_twins.added; may be NULL */
+    st_row_set *const *rows[MRG_ANCESTORS]; /* per side, those that claim, arranged like mrg_twins.added */
+    st_row_set *const *skipped; /* likewise, exceptions among them; may be NULL */
     const bool *done;           /* per type: its rows need not be read any more; may be NULL */
     mrg_claim_fn *claim;        /* calls mrg_claim for each of a row's hashes. The build side's rows come first */
     sluice_status (*judge)(void *context, const mrg_meeting *meeting, sluice_error *err);
@@ -34,7 +35,5 @@ typedef struct mrg_tally_plan {
 sluice_status mrg_claim(mrg_tally *tally, uint64_t hash, sluice_error *err);
 /* Judges each meeting once. */
 sluice_status mrg_tally_run(mrg_twins *all, const mrg_tally_plan *plan, sluice_error *err);
-/* Removes from all->added most rows that have no meeting, and judges nothing. A row must claim at most one hash. */
-sluice_status mrg_tally_narrow(mrg_twins *all, const mrg_tally_plan *plan, sluice_error *err);
 
 #endif

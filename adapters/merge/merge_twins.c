@@ -71,24 +71,27 @@ static uint64_t token_of(const st_type_def *type, uint64_t id)
 }
 
 /* Adds one column to the hash of a key, which starts at 0. That of a single integer or row id is its value. */
-static sluice_status hash_cell(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t column, uint64_t *hash,
-                               sluice_error *err)
+static sluice_status hash_value(mrg_twins *all, const st_column *cells, uint64_t row, uint64_t *hash, sluice_error *err)
 {
     pf_buffer *bytes = &all->room.text;
-    st_row_key cell;
-    PF_TRY(mrg_read_cell(reader, place, column, &cell, err));
-    const void *values = cell.columns[0]->values;
+    const void *values = cells->values;
     *hash = st_mix(*hash);
-    const st_type type = cell.columns[0]->type;
-    if (type == ST_INT64 || type == ST_ROW_ID || type == ST_INT32) {
-        *hash +=
-            (uint64_t)(type == ST_INT32 ? ((const int32_t *)values)[cell.row] : ((const int64_t *)values)[cell.row]);
+    if (cells->type == ST_INT64 || cells->type == ST_ROW_ID || cells->type == ST_INT32) {
+        *hash += (uint64_t)(cells->type == ST_INT32 ? ((const int32_t *)values)[row] : ((const int64_t *)values)[row]);
         return SLUICE_OK;
     }
     bytes->length = 0;
-    PF_TRY(st_key_encode(cell.columns, 1, cell.row, bytes, err));
+    PF_TRY(st_key_encode(&cells, 1, row, bytes, err));
     *hash += pf_xxh64_of(bytes->data, bytes->length);
     return SLUICE_OK;
+}
+
+static sluice_status hash_cell(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t column, uint64_t *hash,
+                               sluice_error *err)
+{
+    st_row_key cell;
+    PF_TRY(mrg_read_cell(reader, place, column, &cell, err));
+    return hash_value(all, cell.columns[0], cell.row, hash, err);
 }
 
 sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret_reader, sluice_error *err)
@@ -108,12 +111,32 @@ sluice_status mrg_twin_element(mrg_twins *all, mrg_ref row, mrg_element *ret_ele
     return mrg_element_read(&all->room, reader, NULL, row.place, ret_element, err);
 }
 
+static uint64_t token_of_endpoint(const st_table_reader *edges, uint32_t end, uint64_t key)
+{
+    return token_of(&edges->schema->types[end ? edges->type->to : edges->type->from], key);
+}
+
+/* Its own name, and not that of its leader. */
 static sluice_status name_endpoint(mrg_twins *all, st_table_reader *reader, uint64_t place, uint32_t end,
                                    uint64_t *ret_name, sluice_error *err)
 {
     uint64_t key = 0;
     PF_TRY(hash_cell(all, reader, place, end, &key, err));
-    *ret_name = token_of(&reader->schema->types[end ? reader->type->to : reader->type->from], key);
+    *ret_name = token_of_endpoint(reader, end, key);
+    return SLUICE_OK;
+}
+
+sluice_status mrg_name_endpoint(mrg_twins *all, const st_table_reader *reader, uint32_t end, const st_column *cells,
+                                uint64_t row, mrg_identity *edge, sluice_error *err)
+{
+    uint64_t key = 0;
+    PF_TRY(hash_value(all, cells, row, &key, err));
+    edge->ends[end] = token_of_endpoint(reader, end, key);
+    const size_t leader = leader_of(all, pf_number_map_find(&all->classes.names, edge->ends[end]));
+    if (leader != PF_NO_POSITION && all->members.items[leader].name != edge->ends[end]) {
+        edge->leaders[end] = leader;
+        edge->ends[end] = all->members.items[leader].name;
+    }
     return SLUICE_OK;
 }
 
@@ -125,12 +148,9 @@ static sluice_status identify(mrg_twins *all, st_table_reader *reader, mrg_ref r
     const uint32_t ends = type->edge ? 2 : 0;
     mrg_identity it = {.reader = reader, .leaders = {PF_NO_POSITION, PF_NO_POSITION}};
     for (uint32_t i = 0; i < ends; i++) {
-        PF_TRY(name_endpoint(all, reader, row.place, i, &it.ends[i], err));
-        const size_t leader = leader_of(all, pf_number_map_find(&all->classes.names, it.ends[i]));
-        if (leader != PF_NO_POSITION && all->members.items[leader].name != it.ends[i]) {
-            it.leaders[i] = leader;
-            it.ends[i] = all->members.items[leader].name;
-        }
+        st_row_key cell;
+        PF_TRY(mrg_read_cell(reader, row.place, i, &cell, err));
+        PF_TRY(mrg_name_endpoint(all, reader, i, cell.columns[0], cell.row, &it, err));
     }
     if (mrg_is_keyless(type))
         PF_TRY(st_place_row_id(it.reader, row.place, &it.id, err));
@@ -169,6 +189,14 @@ sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_r
         st_reader_limit_unpacked(identity.reader, (uint32_t)(row.place >> 32), &row_bytes);
         PF_TRY(mrg_step(all->job, all->steps++, err));
     }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_visit_sets(mrg_twins *all, uint32_t side, st_row_set *const *sets, mrg_visit_fn *each, void *context,
+                             sluice_error *err)
+{
+    for (uint32_t i = 0; i < all->schema->type_count; i++)
+        PF_TRY(mrg_visit(all, side, i, sets[mrg_side_slot(side, i)], each, context, err));
     return SLUICE_OK;
 }
 

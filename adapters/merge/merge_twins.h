@@ -125,9 +125,14 @@ sluice_status mrg_twin_reader(mrg_twins *all, mrg_ref row, st_table_reader **ret
 /* The element is valid until the next call. */
 sluice_status mrg_twin_element(mrg_twins *all, mrg_ref row, mrg_element *ret_element, sluice_error *err);
 sluice_status mrg_identify(mrg_twins *all, mrg_ref row, mrg_identity *ret_identity, sluice_error *err);
+/* Sets edge->ends[end] from a cell of that endpoint's column, and edge->leaders[end] if the endpoint is not its own leader. */
+sluice_status mrg_name_endpoint(mrg_twins *all, const st_table_reader *reader, uint32_t end, const st_column *cells,
+                                uint64_t row, mrg_identity *edge, sluice_error *err);
 typedef sluice_status mrg_visit_fn(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err);
 sluice_status mrg_visit(mrg_twins *all, uint32_t side, uint32_t type, const st_row_set *places, mrg_visit_fn *each,
                         void *context, sluice_error *err);
+sluice_status mrg_visit_sets(mrg_twins *all, uint32_t side, st_row_set *const *sets, mrg_visit_fn *each, void *context,
+                             sluice_error *err); /* arranged like mrg_twins.added */
 /* Is another side known to have a twin of the row with this name? It reads nothing, so a row may be neither paired nor new. */
 bool mrg_is_paired(const mrg_twins *all, uint32_t side, uint64_t name);
 sluice_status mrg_is_new(mrg_twins *all, mrg_ref row, bool *ret_new, sluice_error *err);

@@ -45,5 +45,5 @@ st_edge_ids st_edge_ids_decide(const st_policy *policy, const st_schema *schema,
 
 uint64_t st_edge_id(st_edge_ids ids, uint64_t generated, bool by_value)
 {
-    return ids.has_pattern && !by_value ? st_pattern_id(ids.term, generated) : generated;
+    return ids.has_pattern && !by_value ? st_bound_id(ids.term, generated, (st_pattern_traits){0}) : generated;
 }

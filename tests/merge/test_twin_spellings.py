@@ -213,6 +213,18 @@ class Spellings(TwinsTest):
             pairs, merged = self.follow(b, a, on_conflict="ours")
             self.assertEqual((pairs, content(self.graph, merged)), ([pair], content(self.graph, a)))
 
+    def test_look_alikes_among_unrelated_nodes(self) -> None:
+        base = self.fork("main", "CREATE (:T {k: -1, name: 'old'})")
+        many = "UNWIND range(1, 50) AS i CREATE (:T {k: i}), (:T {name: 'n' + i, x: 1}), (:T {tId: i, x: 1})"
+        others = self.fork(base, f"{many};CREATE (:T {{k: 'spilled'}}), (:T:U {{name: 7, x: 2}})")
+        for one, pairs in (("MERGE (:T {k: 7.0})", ["T.k"]), ("MERGE (:T {k: 'spilled'})", ["T.k"]),
+                           ("MERGE (:T {name: 7})", ["T.name"]), ("CREATE (:T {k: 8})", ["T.k"]),
+                           ("CREATE (:T {name: 'n3', y: 1})", ["T.name"]), ("CREATE (:T {tId: 3})", ["T.tId"]),
+                           ("CREATE (:T {k: 'spilled'})", ["T.k"]), ("MERGE (:T {k: 51}) CREATE (:T {x: 1})", [])):
+            with self.subTest(one=one):
+                one = self.fork(base, one)
+                self.assertEqual([self.follow(*sides, on_conflict="ours")[0] for sides in ((one, others), (others, one))], [pairs] * 2)
+
     def test_a_finished_merge_can_be_repeated_with_the_pair(self) -> None:
         a, b = (self.fork("main", f"CREATE (:T {{name: 'a', {own}: 1}})-[:{own}]->(:U {{{own}: 1}})") for own in "xy")
         repair = self.fork(a)
