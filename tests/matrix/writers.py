@@ -300,6 +300,7 @@ WRITERS = [
     Writer("merge-delete", ("merge", "G", "b", "--delete-source"), merge_and_delete, prepare=TWO_BRANCHES + MAIN_MOVES, halfway=merge,
            **MERGING),
     Writer("schema", ("schema", "apply", "G", "wider.json"), widen, other={"wider.json": "open.json"}),
+    Writer("schema-open", ("schema", "open", "G", "--no-index"), declare, declares='"open":true', other={"open": "apply", "--no-index": "wider.json"}),
     Writer("schema-rewrite", ("schema", "apply", "G", "retyped.json"), widen, **loading("retyped.json", "wider.json", "numbers.json")),
     Writer("optimize", ("optimize", "G", "--workers=2"), nothing, pool=True, prepare=FRAGMENTS, layout="fragments",
            other={"--workers=2": "--purge"}),
