@@ -209,7 +209,8 @@ static sluice_status put_warnings(const mrg_matcher *m, sluice_error *err)
 
 /* ---- finding look-alikes ---- */
 
-static const char *const usual_names[] = {"id", "uid", "uuid", "key", "name", "title", "email", "url", "uri", "code", "sku", "slug"};
+static const char *const usual_names[] = {"id",    "uid", "uuid", "key",  "name", "title",
+                                          "email", "url", "uri",  "code", "sku",  "slug"};
 
 /* `Person.name`, `Person.person_id` or `Person.personId`. */
 static bool is_naming_property(const char *label, const char *name)
@@ -347,9 +348,11 @@ static sluice_status add_identified(void *context, mrg_ref row, uint64_t hash, s
 /* Both arrays of sets are empty at first. */
 static sluice_status find_alike(mrg_matcher *m, st_row_set **identified, st_row_set **sifted, sluice_error *err)
 {
-    const mrg_value_sieve sieve = {may_be_naming_property, .compares_first = have_both_deleted(m->all), .compares_rest = true};
+    const mrg_value_sieve sieve = {may_be_naming_property, .compares_first = have_both_deleted(m->all),
+                                   .compares_rest = true};
     st_row_set *const *rows = m->edges ? m->all->added : sifted;
-    const mrg_tally_plan plan = {m->edges, m->smaller, {rows, rows}, identified, m->advice->warned, claim_row, judge_likeness, m};
+    const mrg_tally_plan plan = {m->edges,          m->smaller, {rows, rows},   identified,
+                                 m->advice->warned, claim_row,  judge_likeness, m};
     if (!m->edges)
         PF_TRY(mrg_sift_agreeing(m->all, &sieve, m->smaller, sifted, err));
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++)

@@ -272,10 +272,10 @@ static sluice_status embed_path(embedder *e, size_t first, sluice_error *err)
         if (!is_unpaired(e, first + i / 2, end) || !mrg_may_have_twins(&m->all->schema->types[image.type]))
             continue;
         PF_TRY(mrg_was_merged(m, image, &was_merged, err));
-        const mrg_obstacle obstacle = s.embeddings > 1 || s.tries == TRIES_MAX ? MRG_AMBIGUOUS
+        const mrg_obstacle obstacle = s.embeddings > 1 || s.tries == TRIES_MAX     ? MRG_AMBIGUOUS
                                       : st_id_is_partial(m->links.items[first].id) ? MRG_PARTIAL
-                                      : was_merged                             ? MRG_NO_OBSTACLE
-                                                                               : MRG_NO_PATTERN;
+                                      : was_merged                                 ? MRG_NO_OBSTACLE
+                                                                                   : MRG_NO_PATTERN;
         PF_TRY(mrg_propose(m, m->links.items[first + i / 2].nodes[end], image, obstacle, err));
     }
     return mrg_step(m->all->job, m->all->steps++, err);

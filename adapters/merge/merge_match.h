@@ -60,7 +60,7 @@ typedef struct mrg_matcher {
     PF_ARRAY(mrg_link) links;
     mrg_shapes link_shapes;
     st_row_set **path_nodes;                  /* that MERGE made with a link, arranged like mrg_twins.added */
-    st_row_set **patterned; /* likewise, the added rows whose ids may record a pattern */
+    st_row_set **patterned;                   /* likewise, the added rows whose ids may record a pattern */
     PF_ARRAY(mrg_proposal) proposals, doubts; /* without and with an obstacle */
     struct mrg_advice *advice;                /* merge_alike.c */
 } mrg_matcher;

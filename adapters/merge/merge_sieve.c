@@ -44,6 +44,7 @@ typedef struct scan scan;
 struct scan {
     mrg_twins *all;
     bool edges;
+    st_row_set *const *among;                           /* the rows to judge; NULL: all->added */
     sluice_status (*judge)(scan *s, sluice_error *err); /* sets `keeps`, itself or through `offer` */
     const mrg_value_sieve *sieve;                       /* for judge_values */
     bool either_direction;                              /* for judge_endpoints */
@@ -117,11 +118,11 @@ static sluice_status scan_rows(scan *s, const st_row_set *places, st_row_set *ke
     return SLUICE_OK;
 }
 
-/* Replaces the side's part of `sets`, which may be all->added or NULL, by the added rows that are kept. */
+/* Replaces the side's part of `sets`, which may be all->added or NULL, by the rows that are kept. */
 static sluice_status scan_side(scan *s, uint32_t side, st_row_set **sets, sluice_error *err)
 {
     for (s->row = (mrg_ref){.side = side}; s->row.type < s->all->schema->type_count; s->row.type++) {
-        const st_row_set *places = *mrg_added_rows(s->all, side, s->row.type);
+        const st_row_set *places = (s->among ? s->among : s->all->added)[mrg_side_slot(side, s->row.type)];
         st_row_set *kept = NULL;
         if (s->all->schema->types[s->row.type].edge != s->edges || st_row_set_count(places) == 0)
             continue;
@@ -281,9 +282,10 @@ static sluice_status judge_values(scan *s, sluice_error *err)
 }
 
 sluice_status mrg_sift_by_terms(mrg_twins *all, const mrg_value_sieve *sieve, uint32_t side, const mrg_filter *terms,
-                                st_row_set **sets, sluice_error *err)
+                                st_row_set *const *among, st_row_set **sets, sluice_error *err)
 {
-    return scan_side(&(scan){.all = all, .judge = judge_values, .sieve = sieve, .wanted = terms}, side, sets, err);
+    scan s = {.all = all, .among = among, .judge = judge_values, .sieve = sieve, .wanted = terms};
+    return scan_side(&s, side, sets, err);
 }
 
 sluice_status mrg_sift_agreeing(mrg_twins *all, const mrg_value_sieve *sieve, uint32_t smaller, st_row_set **sets,

@@ -29,9 +29,9 @@ typedef struct mrg_value_sieve {
     bool compares_rest;  /* a node without a compared property is compared by all its properties together */
 } mrg_value_sieve;
 
-/* Sets the side's part of `sets` to its added nodes of which a compared property has a term in the filter. */
+/* Sets the side's part of `sets` to those nodes in `among` of which a compared property has a term in the filter. */
 sluice_status mrg_sift_by_terms(mrg_twins *all, const mrg_value_sieve *sieve, uint32_t side, const mrg_filter *terms,
-                                st_row_set **sets, sluice_error *err);
+                                st_row_set *const *among, st_row_set **sets, sluice_error *err);
 /* Fills `sets` with the added nodes that agree with one of the other side in what is compared. */
 sluice_status mrg_sift_agreeing(mrg_twins *all, const mrg_value_sieve *sieve, uint32_t smaller, st_row_set **sets,
                                 sluice_error *err);

@@ -12,13 +12,15 @@
  * | several rows                                               | stay apart, with a warning                       |
  * | a directed MERGE of the source, against the target's arrow | stay two, with a warning: a twin would lose its  |
  * |                                                            | direction, because the target is never rewritten |
+ *
+ * The patterns of nodes are also matched against the old nodes that only the other side has changed. That only warns.
  */
 #include "adapters/merge/merge_match.h"
 #include "adapters/merge/merge_sieve.h"
 #include "adapters/merge/merge_tally.h"
 
-#define SIFTED_RATIO 4u /* nodes for each pattern of the other side, from which sifting them saves time */
-#define DOUBTS_MAX 16384u /* that wait for a later step to resolve them; further ones are warned of at once */
+#define SIFTED_RATIO 4u     /* nodes for each pattern of the other side, from which sifting them saves time */
+#define DOUBTS_MAX   16384u /* that wait for a later step to resolve them; further ones are warned of at once */
 
 /* ---- proposals ---- */
 
@@ -106,7 +108,7 @@ typedef struct pattern_search {
     mrg_matcher *m;
     uint32_t side; /* of the patterns */
     mrg_shapes shapes;
-    bool has_undirected;
+    bool has_undirected, has_warned;
 } pattern_search;
 
 static uint64_t sum_own_terms(const mrg_terms *terms)
@@ -131,7 +133,8 @@ static sluice_status claim_pattern(mrg_tally *tally, pattern_search *search, mrg
         terms->list.items[i].in_pattern &= terms->list.items[i].end == MRG_OWN;
     PF_TRY(mrg_shapes_add(&search->shapes, terms, err));
     search->has_undirected |= pattern.undirected;
-    return mrg_claim(tally, (pattern.undirected ? mrg_between_either : mrg_between)(identity, sum_own_terms(terms)), err);
+    return mrg_claim(tally, (pattern.undirected ? mrg_between_either : mrg_between)(identity, sum_own_terms(terms)),
+                     err);
 }
 
 static sluice_status claim_matches(mrg_tally *tally, void *context, mrg_ref row, const mrg_identity *identity,
@@ -254,26 +257,26 @@ static sluice_status add_sought(void *context, mrg_ref row, const mrg_identity *
 
 static bool is_sought(const void *names, const char *property)
 {
-    return pf_number_map_find(names, mrg_term_name(MRG_PROPERTY, (st_datum){property, strlen(property)})) != PF_NO_POSITION;
+    return pf_number_map_find(names, mrg_term_name(MRG_PROPERTY, (st_datum){property, strlen(property)})) !=
+           PF_NO_POSITION;
 }
 
-/* The other side's nodes that this side's patterns may match. *ret_sets stays NULL if all are to be read. */
-static sluice_status sift_matches(mrg_matcher *m, uint32_t side, st_row_set ***ret_sets, sluice_error *err)
+/* Those of the other side's nodes that this side's patterns may match. *ret_sets stays NULL if all are to be read. */
+static sluice_status sift_matches(mrg_matcher *m, uint32_t side, st_row_set *const *among, st_row_set ***ret_sets,
+                                  sluice_error *err)
 {
     sought_terms sought = {.m = m};
     const mrg_value_sieve sieve = {.is_compared = is_sought, .context = &sought.names};
-    uint64_t patterns = 0;
+    const uint64_t patterns = mrg_count_sets(m->all, side, m->patterned);
     sluice_status status;
-    for (uint32_t i = 0; i < m->all->schema->type_count; i++)
-        patterns += st_row_set_count(m->patterned[mrg_side_slot(side, i)]);
-    if (m->edges || patterns == 0 || patterns * SIFTED_RATIO > mrg_count_added(m->all, mrg_other_side(side), false))
+    if (m->edges || patterns == 0 || patterns * SIFTED_RATIO > mrg_count_sets(m->all, mrg_other_side(side), among))
         return SLUICE_OK;
     PF_GOTO(status, done, mrg_filter_begin(&sought.values, patterns * SIFTED_RATIO, err));
     PF_GOTO(status, done, mrg_visit_sets(m->all, side, m->patterned, add_sought, &sought, err));
     if (sought.has_bare)
         goto done;
     PF_GOTO(status, done, PF_NEW(*ret_sets, mrg_side_slot(0, m->all->schema->type_count), err));
-    status = mrg_sift_by_terms(m->all, &sieve, mrg_other_side(side), &sought.values, *ret_sets, err);
+    status = mrg_sift_by_terms(m->all, &sieve, mrg_other_side(side), &sought.values, among, *ret_sets, err);
 done:
     free(sought.values.words);
     pf_number_map_free(&sought.names);
@@ -282,14 +285,15 @@ done:
 
 /* ---- step 6 ---- */
 
-static sluice_status match_side(mrg_matcher *m, uint32_t side, sluice_error *err)
+static sluice_status match_side(mrg_matcher *m, uint32_t side, st_row_set *const *among, mrg_judge_fn *judge,
+                                sluice_error *err)
 {
     pattern_search search = {.m = m, .side = side};
-    mrg_tally_plan plan = {m->edges, side, .claim = claim_matches, .judge = judge_match, .context = &search};
+    mrg_tally_plan plan = {m->edges, side, .claim = claim_matches, .judge = judge, .context = &search};
     st_row_set **sifted = NULL;
-    sluice_status status = sift_matches(m, side, &sifted, err);
+    sluice_status status = sift_matches(m, side, among, &sifted, err);
     plan.rows[side] = m->patterned;
-    plan.rows[mrg_other_side(side)] = sifted ? sifted : m->all->added;
+    plan.rows[mrg_other_side(side)] = sifted ? sifted : among;
     if (status == SLUICE_OK)
         status = mrg_tally_run(m->all, &plan, err);
     mrg_free_side_sets(m->all, sifted);
@@ -300,8 +304,57 @@ static sluice_status match_side(mrg_matcher *m, uint32_t side, sluice_error *err
 sluice_status mrg_match_patterns(mrg_matcher *m, sluice_error *err)
 {
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
-        PF_TRY(match_side(m, side, err));
+        PF_TRY(match_side(m, side, m->all->added, judge_match, err));
     PF_TRY(mrg_settle_proposals(m, err));
     PF_ARRAY_FREE(&m->proposals);
     return SLUICE_OK;
+}
+
+/* ---- old nodes ---- */
+
+/* If the side of the MERGE has changed or deleted the old node too, the new one may be meant to take its place. */
+static sluice_status judge_updated(void *context, const mrg_meeting *meeting, sluice_error *err)
+{
+    pattern_search *search = context;
+    mrg_twins *all = search->m->all;
+    const mrg_ref changed = meeting->rows[mrg_other_side(search->side)];
+    mrg_ref own = {.side = search->side, .type = changed.type};
+    st_join_side there = {.use = ST_RUN_KEY}, here = {.use = ST_RUN_KEY};
+    const st_row_set *updated = all->updated[mrg_side_slot(own.side, own.type)];
+    bool is_new = false;
+    if (search->has_warned)
+        return SLUICE_OK;
+    PF_TRY(mrg_is_new(all, meeting->rows[search->side], &is_new, err));
+    PF_TRY(mrg_twin_reader(all, changed, &there.reader, err));
+    PF_TRY(mrg_twin_reader(all, own, &here.reader, err));
+    PF_TRY(st_join_first(&there, changed.place, &here, &own.place, err));
+    if (!is_new || own.place == ST_NOWHERE || (updated && st_row_set_contains(updated, own.place)))
+        return SLUICE_OK;
+    search->has_warned = true;
+    PF_TRY(pf_buffer_append_format(
+        &all->job->result->similar, err,
+        "one branch changed a node of %s so that it matches a MERGE of the other, and both nodes are kept; "
+        "--pair unites only new rows, so delete one of them if they are the same",
+        all->schema->types[changed.type].name));
+    return pf_buffer_append(&all->job->result->similar, "", 1, err);
+}
+
+static sluice_status match_updated(mrg_matcher *m, uint32_t side, sluice_error *err)
+{
+    PF_TRY(mrg_terms_begin(&m->terms, m->all, err));
+    PF_TRY(mrg_sift_patterned(m->all, false, &m->patterned, err));
+    return match_side(m, side, m->all->updated, judge_updated, err);
+}
+
+sluice_status mrg_warn_of_updated(mrg_twins *all, sluice_error *err)
+{
+    sluice_status status = SLUICE_OK;
+    for (uint32_t side = 0; side < MRG_ANCESTORS && status == SLUICE_OK; side++) {
+        mrg_matcher m = {.all = all};
+        if (mrg_count_added(all, side, false) > 0 && mrg_count_sets(all, mrg_other_side(side), all->updated) > 0)
+            status = match_updated(&m, side, err);
+        mrg_terms_free(&m.terms);
+        mrg_free_side_sets(all, m.patterned);
+    }
+    return status;
 }

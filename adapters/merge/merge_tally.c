@@ -2,8 +2,8 @@
 #include "adapters/merge/merge_tally.h"
 #include "adapters/merge/merge_sieve.h"
 
-#define MEETING_BYTES  (2 * sizeof(mrg_meeting) + 64) /* with its slot in the map, while both grow */
-#define CHECK_EVERY    1024u                          /* claims, between two comparisons with the share of memory */
+#define MEETING_BYTES (2 * sizeof(mrg_meeting) + 64) /* with its slot in the map, while both grow */
+#define CHECK_EVERY   1024u                          /* claims, between two comparisons with the share of memory */
 
 typedef enum phase {
     FILLING,   /* claims set bits */
@@ -18,7 +18,7 @@ struct mrg_tally {
     st_row_set **kept; /* arranged like plan->rows, which it replaces once the rows are filtered; or NULL */
     st_row_set *keeping;
     mrg_filter filters[MRG_ANCESTORS];
-    uint64_t claims;                         /* of the build side, in its last pass */
+    uint64_t claims; /* of the build side, in its last pass */
     uint64_t part, parts;
     bool may_overflow, overflowed; /* the meetings are then dropped, and claims are only counted */
     PF_ARRAY(mrg_meeting) meetings;

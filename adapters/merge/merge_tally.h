@@ -20,15 +20,16 @@ typedef struct mrg_meeting { /* a hash that rows of both sides claim */
 typedef struct mrg_tally mrg_tally;
 typedef sluice_status mrg_claim_fn(mrg_tally *tally, void *context, mrg_ref row, const mrg_identity *identity,
                                    sluice_error *err);
+typedef sluice_status mrg_judge_fn(void *context, const mrg_meeting *meeting, sluice_error *err);
 
 typedef struct mrg_tally_plan {
     bool edges;
     uint32_t build;
     st_row_set *const *rows[MRG_ANCESTORS]; /* per side, those that claim, arranged like mrg_twins.added */
-    st_row_set *const *skipped; /* likewise, exceptions among them; may be NULL */
-    const bool *done;           /* per type: its rows need not be read any more; may be NULL */
-    mrg_claim_fn *claim;        /* calls mrg_claim for each of a row's hashes. The build side's rows come first */
-    sluice_status (*judge)(void *context, const mrg_meeting *meeting, sluice_error *err);
+    st_row_set *const *skipped;             /* likewise, exceptions among them; may be NULL */
+    const bool *done;                       /* per type: its rows need not be read any more; may be NULL */
+    mrg_claim_fn *claim; /* calls mrg_claim for each of a row's hashes. The build side's rows come first */
+    mrg_judge_fn *judge;
     void *context;
 } mrg_tally_plan;
 

@@ -69,12 +69,13 @@ typedef struct mrg_twins {
     st_diff_rows *rows;        /* per type and side, from the target to it; the target's `to` unites all `from` */
     st_table_reader **readers; /* likewise, once used */
     st_row_set **added;        /* per type, of the target and the source: places that include all new rows; or NULL */
+    st_row_set **updated;      /* likewise, the nodes that the first merge base has too, and that may have changed */
     st_diff_rows *changed;     /* per type, from the first merge base to the source */
     bool adds[MRG_ANCESTORS], deletes[MRG_ANCESTORS]; /* rows without a declared key, since that base */
     mrg_commits recalled;                             /* commits that are no side, whose twins count too */
     mrg_sets classes;
     PF_ARRAY(mrg_member) members;
-    pf_number_map focus; /* the names of those nodes, on all sides */
+    pf_number_map focus;    /* the names of those nodes, on all sides */
     st_row_set **unmatched; /* like `added`: the links of paths of which a node has found no twin; or NULL */
     uint64_t steps;
     mrg_room room;
@@ -101,6 +102,7 @@ static inline st_row_set **mrg_added_rows(const mrg_twins *all, uint32_t side, u
     return &all->added[mrg_side_slot(side, type)];
 }
 
+uint64_t mrg_count_sets(const mrg_twins *all, uint32_t side, st_row_set *const *sets); /* in such an array */
 uint64_t mrg_count_added(const mrg_twins *all, uint32_t side, bool edges);
 void mrg_free_side_sets(const mrg_twins *all, st_row_set **sets); /* such an array and its sets; NULL allowed */
 
@@ -140,6 +142,8 @@ sluice_status mrg_fuse(mrg_twins *all, mrg_ref a, mrg_ref b, sluice_error *err);
 /* Warns that rows of the type could not be paired, although they may be twins. The first reason is kept. */
 void mrg_doubt(const mrg_twins *all, uint32_t type, const char *reason);
 
+/* merge_spelled.c: warns of new nodes whose MERGE matches an old node as the other side has changed it. */
+sluice_status mrg_warn_of_updated(mrg_twins *all, sluice_error *err);
 /* merge_match.c: fuses the new nodes, or the new edges. */
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err);
 

@@ -128,8 +128,8 @@ static sluice_status record_relationship(qy_run *run, const qy_pattern *pattern,
     const size_t relationships = pattern->elements.count / 2;
     const st_pattern_traits traits = {.undirected = element->direction == ST_BOTH,
                                       .partial = relationships > 1 && link->count < relationships};
-    PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[element->slot]), sum, is_link ? link : NULL,
-                                   traits, run->cx.err));
+    PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[element->slot]), sum, is_link ? link : NULL, traits,
+                                   run->cx.err));
     link->position += is_link;
     return SLUICE_OK;
 }
@@ -152,8 +152,8 @@ static sluice_status create(qy_run *run, const qy_op *op, const qy_pattern *patt
         PF_TRY(sums ? record_relationship(run, pattern, i - 1, sums, &link) : SLUICE_OK);
     }
     if (sums && pattern->elements.count == 1)
-        PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[elements->slot]), *sums, NULL, (st_pattern_traits){0},
-                                       run->cx.err));
+        PF_TRY(qy_graph_record_pattern(run->graph, qy_ref_of(run->frame[elements->slot]), *sums, NULL,
+                                       (st_pattern_traits){0}, run->cx.err));
     return pattern->symbol ? qy_eval(run, pattern->path, &run->frame[pattern->slot]) : SLUICE_OK;
 }
 

@@ -31,7 +31,7 @@
 #define ST_LINK_DIRECTED (UINT64_C(1) << 14) /* the lowest bit of the mark */
 #define ST_LINK_COMPLETE (UINT64_C(1) << 15) /* the next: the id is not partial */
 
-#define ST_ID_UNDIRECTED (UINT64_C(1) << 29) /* the pattern matches a relationship in either direction */
+#define ST_ID_UNDIRECTED   (UINT64_C(1) << 29) /* the pattern matches a relationship in either direction */
 #define ST_ID_PARTIAL_MASK (UINT64_C(0x1FF) << 20)
 #define ST_ID_PARTIAL_MARK (UINT64_C(0x169) << 20)
 
@@ -74,8 +74,8 @@ static inline uint64_t st_bound_id(uint64_t sum, uint64_t random, st_pattern_tra
 static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link, st_pattern_traits traits)
 {
     const uint64_t cleared = (traits.undirected ? ST_LINK_DIRECTED : 0) | (traits.partial ? ST_LINK_COMPLETE : 0);
-    return st_pattern_id(sum, 0) | (ST_LINK_MARK << 14 ^ cleared) | link.count << 8 |
-           link.position << 2 | (unsigned)link.creates[1] << 1 | (unsigned)link.creates[0];
+    return st_pattern_id(sum, 0) | (ST_LINK_MARK << 14 ^ cleared) | link.count << 8 | link.position << 2 |
+           (unsigned)link.creates[1] << 1 | (unsigned)link.creates[0];
 }
 
 static inline uint64_t st_link_without_traits(uint64_t id)

@@ -50,6 +50,8 @@ ALIKE = (
     ("MERGE (:T)", "CREATE (:T)", "T.*", "CREATE (:T)"),
     (*["CREATE (:`a.b's` {`x,``y`: 1})"] * 2, "`a.b's`.`x,``y`", "CREATE (:`a.b's` {`x,``y`: 1})"),
     (BOTH + "MERGE (a)-[:R]->(c)", BOTH + "CREATE (a)-[:R {w: 1}]->(c)", "R", BOTH + "CREATE (a)-[:R {w: 1}]->(c)"),
+    (BOTH + "MERGE (a)-[:R]->(c)", BOTH + "CREATE (a)-[:R {x: 1}]->(c), (a)-[:R {x: 1}]->(c)", "R",
+     BOTH + "CREATE (a)-[:R {x: 1}]->(c), (a)-[:R {x: 1}]->(c)"),
     (BOTH + "CREATE (a)-[:R {x: 1}]->(c)", BOTH + "CREATE (a)-[:R {y: 1}]->(c)", "R",
      BOTH + "CREATE (a)-[:R {x: 1, y: 1}]->(c)"),
     (*[BOTH + f"UNWIND {order} AS n CREATE (a)-[:R {{n: n, {own}: 0}}]->(c)"
@@ -224,6 +226,18 @@ class Spellings(TwinsTest):
             with self.subTest(one=one):
                 one = self.fork(base, one)
                 self.assertEqual([self.follow(*sides, on_conflict="ours")[0] for sides in ((one, others), (others, one))], [pairs] * 2)
+
+    def test_a_merge_that_matches_a_node_as_the_other_side_has_changed_it(self) -> None:
+        base = self.fork("main", "UNWIND range(1, 9) AS k CREATE (:T {k: k})")
+        for change, merge, warns in (("SET t.k = t.k + 10", "MERGE (:T {k: 11})", True),
+                                     ("SET t:Hot", "MERGE (:T:Hot {k: 1})", True),
+                                     ("SET t.x = 1", "MERGE (:T {k: 11})", False),
+                                     ("SET t.x = 1", "MATCH (t:T {k: 1}) SET t.k = 0;MERGE (:T {k: 1})", False)):
+            with self.subTest(change=change, merge=merge):
+                a, b = self.fork(base, f"MATCH (t:T) {change}"), self.fork(base, merge)
+                for source, target in ((a, self.fork(b)), (b, self.fork(a))):
+                    self.assertEqual("changed a node of T" in self.warning(source, target), warns)
+                    self.assertEqual(self.count(target), 10)
 
     def test_a_finished_merge_can_be_repeated_with_the_pair(self) -> None:
         a, b = (self.fork("main", f"CREATE (:T {{name: 'a', {own}: 1}})-[:{own}]->(:U {{{own}: 1}})") for own in "xy")
