@@ -21,6 +21,7 @@
 #include <strings.h>
 
 #define SUGGESTIONS_MAX 20u
+#define EXAMPLES_MAX    16384u /* look-alikes of one type that shape its suggestions */
 
 typedef enum likeness { EQUAL, AGREEING, PARALLEL, LIKENESSES } likeness;
 
@@ -33,7 +34,8 @@ typedef struct suggestion {
 typedef struct mrg_advice {
     PF_ARRAY(suggestion) suggestions;
     bool has_more;
-    bool *warned; /* per type */
+    bool *warned;                     /* per type */
+    uint32_t examples_type, examples; /* the last type in which look-alikes were found, and how many */
 } mrg_advice;
 
 void mrg_advice_free(mrg_advice *advice)
@@ -327,12 +329,19 @@ static sluice_status judge_likeness(void *context, const mrg_meeting *meeting, s
     const likeness kind = (likeness)(meeting->hash % LIKENESSES);
     const bool is_crowd = kind != EQUAL && (meeting->counts[MRG_TARGET] > 1 || meeting->counts[MRG_SOURCE] > 1);
     bool both_new = false, both_merged = kind != EQUAL;
+    mrg_advice *advice = m->advice;
+    const uint32_t type = meeting->rows[m->smaller].type; /* meetings come in the order of that side */
+    advice->examples = type == advice->examples_type ? advice->examples : 0;
+    advice->examples_type = type;
+    if (advice->examples >= EXAMPLES_MAX && advice->warned[type])
+        return SLUICE_OK;
     if (is_crowd && !(kind == PARALLEL && mrg_is_keyless(&m->all->schema->types[meeting->rows[MRG_TARGET].type])))
         return SLUICE_OK;
     for (uint32_t side = 0; side < MRG_ANCESTORS && both_merged; side++)
         PF_TRY(mrg_was_merged(m, meeting->rows[side], &both_merged, err));
     if (!both_merged)
         PF_TRY(are_new(m->all, meeting->rows, &both_new, err));
+    advice->examples += both_new && advice->examples < EXAMPLES_MAX;
     return both_new ? suggest(m, meeting->rows, MRG_NO_PATTERN, is_crowd, err) : SLUICE_OK;
 }
 

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Records ids of undirected and partial patterns, and twins in a closed schema, in releases/NAME. It is run like freeze.py."""
+"""Records ids of undirected and partial patterns, and twins in a closed schema, in releases/NAME.
+
+It is run like freeze.py.
+"""
 
 from __future__ import annotations
 

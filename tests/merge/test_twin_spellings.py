@@ -225,7 +225,8 @@ class Spellings(TwinsTest):
                            ("CREATE (:T {k: 'spilled'})", ["T.k"]), ("MERGE (:T {k: 51}) CREATE (:T {x: 1})", [])):
             with self.subTest(one=one):
                 one = self.fork(base, one)
-                self.assertEqual([self.follow(*sides, on_conflict="ours")[0] for sides in ((one, others), (others, one))], [pairs] * 2)
+                for sides in ((one, others), (others, one)):
+                    self.assertEqual(self.follow(*sides, on_conflict="ours")[0], pairs)
 
     def test_a_merge_that_matches_a_node_as_the_other_side_has_changed_it(self) -> None:
         base = self.fork("main", "UNWIND range(1, 9) AS k CREATE (:T {k: k})")
