@@ -167,6 +167,16 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
     return SLUICE_OK;
 }
 
+sluice_status mrg_row_spills(st_table_reader *reader, uint64_t place, bool *ret_spills, sluice_error *err)
+{
+    const int column = st_extra_column(reader->type);
+    st_row_key cell;
+    if (column >= 0)
+        PF_TRY(mrg_read_cell(reader, place, (uint32_t)column, &cell, err));
+    *ret_spills = column >= 0 && !st_column_is_null(cell.columns[0], cell.row);
+    return SLUICE_OK;
+}
+
 sluice_status mrg_element_identify(st_table_reader *reader, uint64_t place, mrg_element *element, sluice_error *err)
 {
     if (place == ST_NOWHERE)

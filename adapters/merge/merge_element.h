@@ -51,6 +51,8 @@ const char *mrg_name_in(const st_schema *schema, const st_type_def *type, const 
 /* `stored` may be NULL. It reads the same table under its own schema, for what the merge has displaced or renamed. */
 sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table_reader *stored, uint64_t place,
                                mrg_element *ret_element, sluice_error *err);
+/* May the row have properties outside its columns? */
+sluice_status mrg_row_spills(st_table_reader *reader, uint64_t place, bool *ret_spills, sluice_error *err);
 sluice_status mrg_element_identify(st_table_reader *reader, uint64_t place, mrg_element *element, sluice_error *err);
 /* Did one commit write both? Never unless both are identified. */
 bool mrg_element_same_version(const mrg_element *a, const mrg_element *b);

@@ -58,7 +58,6 @@ struct scan {
     uint32_t batch;
     uint64_t first, end; /* the places of that batch */
     scanned_column *columns;
-    int extra; /* the column of `_extra`, or -1 */
     bool keeps;
 };
 
@@ -100,7 +99,6 @@ static sluice_status scan_rows(scan *s, const st_row_set *places, st_row_set *ke
     const st_type_def *type = s->reader->type;
     uint64_t row_bytes = 0;
     s->end = 0;
-    s->extra = st_hidden_column(type, ST_PROPERTY_EXTRA);
     for (uint32_t i = 0; s->sieve && i < type->property_count; i++) {
         s->columns[i].is_hidden = st_property_is_hidden(&type->properties[i]);
         s->columns[i].is_compared =
@@ -254,13 +252,10 @@ static sluice_status read_term(scan *s, uint32_t index, uint64_t *ret_term, bool
 static sluice_status judge_values(scan *s, sluice_error *err)
 {
     const uint32_t count = s->reader->type->property_count;
-    bool is_plain = true, has_compared = false, seeks_first = s->sieve->compares_first;
+    bool spills = false, has_compared = false, seeks_first = s->sieve->compares_first;
     uint64_t sum = 0, term;
-    if (s->extra >= 0) {
-        const st_column *cells;
-        PF_TRY(read_column(s, (uint32_t)s->extra, &cells, err));
-        is_plain = st_column_is_null(cells, s->row.place - s->first);
-    }
+    PF_TRY(mrg_row_spills(s->reader, s->row.place, &spills, err));
+    bool is_plain = !spills;
     for (uint32_t i = 0; i < count && is_plain; i++) {
         if (!s->columns[i].is_compared && (!seeks_first || s->columns[i].is_hidden))
             continue;
