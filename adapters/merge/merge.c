@@ -171,12 +171,14 @@ static sluice_status merge_notes(const mrg_job *job, co_write *write, sluice_err
                           job->takes_schema ? source->schema : mrg_schema(job), &write->delta, err);
 }
 
-static sluice_status plan_rows(mrg_job *job, co_write *write, sluice_error *err)
+/* `target` is NULL for an undo. */
+static sluice_status plan_rows(mrg_job *job, co_write *write, const st_history *target, sluice_error *err)
 {
     st_commit *commit = &write->delta.commit;
     job->stages = job->options->delete_source && !st_graph_is_large(job->graph, mrg_schema(job));
     if (job->result->conflicts_found == 0)
         PF_TRY(compare_all(job, err));
+    PF_TRY(target ? mrg_check_double_undos(job, target, err) : SLUICE_OK);
     if (job->result->conflicts_found > 0)
         return mrg_fail_by_conflicts(job->result, err);
     commit->inserted = job->result->inserted;
@@ -257,7 +259,7 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     PF_TRY(ahead ? prepare_fast_forward(job, err) : align_sides(job, err));
     PF_TRY(ahead ? SLUICE_OK : mrg_audit_merges(job, target, err));
     PF_TRY(mrg_open_tables(job, err));
-    PF_TRY(plan_rows(job, write, err));
+    PF_TRY(plan_rows(job, write, target, err));
     PF_TRY(add_lineage(job, write, target, err));
     job->result->outcome = ahead ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED; /* by ancestry, as for a retry */
     return SLUICE_OK;
@@ -270,7 +272,7 @@ static sluice_status plan_undo(mrg_job *job, co_write *write, sluice_error *err)
     if (merges) {
         PF_TRY(job->result->outcome == CO_MERGE_FAST_FORWARD ? SLUICE_OK : align_sides(job, err));
         PF_TRY(mrg_open_tables(job, err));
-        PF_TRY(plan_rows(job, write, err));
+        PF_TRY(plan_rows(job, write, NULL, err));
     }
     return mrg_finish_undo(job, err);
 }

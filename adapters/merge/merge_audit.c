@@ -347,15 +347,6 @@ static sluice_status list_merges(st_graph *graph, const st_reach *reach, const s
     return status;
 }
 
-static bool has_sums(const mrg_job *job)
-{
-    const st_schema *schema = mrg_schema(job);
-    for (uint32_t i = 0; i < schema->type_count; i++)
-        if (mrg_has_rule(job, &schema->types[i], ST_SETTLE_SUM))
-            return true;
-    return false;
-}
-
 sluice_status mrg_audit_merges(mrg_job *job, const st_history *target, sluice_error *err)
 {
     const st_history *histories[MRG_ANCESTORS] = {[MRG_TARGET] = target, [MRG_SOURCE] = &job->source_history};
@@ -363,7 +354,7 @@ sluice_status mrg_audit_merges(mrg_job *job, const st_history *target, sluice_er
     struct mrg_doubts *doubts;
     audit of = {.job = job};
     sluice_status status = SLUICE_OK;
-    if (!has_sums(job))
+    if (!mrg_has_sums(job))
         return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(&job->write->arena, doubts, 1, err));
     for (uint32_t side = MRG_ANCESTORS; side-- > 0;) { /* most sources have merged nothing */

@@ -122,19 +122,29 @@ bool mrg_has_rule(const mrg_job *job, const st_type_def *type, st_settlement onl
     return false;
 }
 
+bool mrg_has_sums(const mrg_job *job)
+{
+    const st_schema *schema = mrg_schema(job);
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (mrg_has_rule(job, &schema->types[i], ST_SETTLE_SUM))
+            return true;
+    return false;
+}
+
 static bool has_label(const mrg_element sides[CO_SIDES], const char *label)
 {
     return mrg_element_find(&sides[CO_SIDE_OURS], MRG_LABEL, label) ||
            mrg_element_find(&sides[CO_SIDE_THEIRS], MRG_LABEL, label);
 }
 
-mrg_settlements mrg_rules_of(const mrg_job *job, const st_type_def *type, const mrg_element sides[CO_SIDES],
-                             const char *property)
+/* From the first `origins` origins. */
+static mrg_settlements find_settlements(const mrg_job *job, unsigned origins, const st_type_def *type,
+                                        const mrg_element sides[CO_SIDES], const char *property)
 {
     const int column = st_visible_property(type, property);
     if (column >= 0 && st_type_key_has(type, (uint32_t)column))
         return 0;
-    for (unsigned origin = 0; origin < MRG_ORIGINS; origin++) {
+    for (unsigned origin = 0; origin < origins; origin++) {
         const st_property_rule *rules = NULL;
         mrg_settlements general = 0, by_label = 0;
         const uint32_t count = st_property_rules_find(&job->rules[origin], property, &rules);
@@ -147,6 +157,17 @@ mrg_settlements mrg_rules_of(const mrg_job *job, const st_type_def *type, const 
             return by_label ? by_label : general;
     }
     return 0;
+}
+
+mrg_settlements mrg_rules_of(const mrg_job *job, const st_type_def *type, const mrg_element sides[CO_SIDES],
+                             const char *property)
+{
+    return find_settlements(job, MRG_ORIGINS, type, sides, property);
+}
+
+bool mrg_is_rule_requested(const mrg_ruling *ruling, const char *property)
+{
+    return find_settlements(ruling->job, MRG_REQUESTED + 1, ruling->type, ruling->heads, property) != 0;
 }
 
 static bool constrains(const st_rule *rule, const st_type_def *type, const mrg_element sides[CO_SIDES],

@@ -22,6 +22,7 @@ sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err);
 bool mrg_may_sum(const mrg_job *job, const st_type_def *type, const char *property);
 /* May a row of the type have a rule with this settlement, or with any if it is ST_SETTLE_NONE? */
 bool mrg_has_rule(const mrg_job *job, const st_type_def *type, st_settlement only);
+bool mrg_has_sums(const mrg_job *job); /* in any type */
 /* The rules for a property of an element, which has the labels of both sides. More than one: its labels disagree. */
 mrg_settlements mrg_rules_of(const mrg_job *job, const st_type_def *type, const mrg_element sides[CO_SIDES],
                              const char *property);
@@ -36,6 +37,7 @@ typedef struct mrg_ruling { /* one three-way merge of an element */
     const mrg_element *heads; /* by side: the target's and the source's, whose labels choose the rules */
     const mrg_element *sides; /* by side: those, or the ancestors that make a virtual base */
 } mrg_ruling;
+bool mrg_is_rule_requested(const mrg_ruling *ruling, const char *property); /* rather than stored */
 
 typedef struct mrg_verdict {
     bool is_settled;

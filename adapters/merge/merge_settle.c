@@ -25,6 +25,7 @@
 #define NO_NUMBER_TEXT  "both branches changed it, and its merge rule sum needs numbers"
 #define NO_BASE_TEXT    "its merge rule needs the value that both branches started from, which is unknown"
 #define OUT_OF_RANGE    "both branches changed it, and its type cannot hold the sum"
+#define DISCARDS_TEXT   "a later commit has changed it again, and its stored merge rule would discard that value"
 #define UNIQUE_SUM_TEXT "both branches changed it, and its merge rule sum does not apply to a unique property"
 
 /* ---- min and max ---- */
@@ -263,6 +264,10 @@ sluice_status mrg_settle(const mrg_ruling *ruling, const mrg_item *const items[C
         return SLUICE_OK;
     }
     PF_TRY(apply_rule(ruling, items, rules, ret_verdict, err));
+    /* Stored rules were chosen for merges. An undo discards a later value only if its own request says so. */
+    if (ruling->job->options->undo && !sums && !ret_verdict->obstacle && ret_verdict->item != items[CO_SIDE_OURS] &&
+        !mrg_is_rule_requested(ruling, any->name.bytes))
+        ret_verdict->obstacle = DISCARDS_TEXT;
     ret_verdict->is_settled = !ret_verdict->obstacle;
     return SLUICE_OK;
 }

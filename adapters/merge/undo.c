@@ -133,10 +133,7 @@ static sluice_status would_subtract_again(mrg_job *job, const st_history *target
 {
     pf_id earlier = {{0}};
     char text[PF_ID_TEXT];
-    bool sums = false;
-    for (uint32_t i = 0; i < mrg_schema(job)->type_count && !sums; i++)
-        sums = mrg_has_rule(job, &mrg_schema(job)->types[i], ST_SETTLE_SUM);
-    if (sums)
+    if (mrg_has_sums(job))
         PF_TRY(mrg_find_earlier_undo(job, target, &earlier, err));
     *ret_would = !pf_id_is_nil(&earlier);
     if (!*ret_would)
@@ -224,11 +221,11 @@ static sluice_status reword_conflicts(co_merge_result *result, sluice_error *err
         if (!wordings[conflict->kind].text ||
             (result->has_rules && conflict->property)) /* it may say why a rule fails */
             continue;
-        char *text = strdup(wordings[conflict->kind].text);
-        if (!text)
-            return pf_fail_memory(err);
+        const char *caption = strstr(conflict->text, " (the "); /* of a row whose key says little */
+        pf_buffer text = {0};
+        PF_TRY(pf_buffer_append_format(&text, err, "%s%s%c", wordings[conflict->kind].text, caption ? caption : "", 0));
         free(conflict->text);
-        conflict->text = text;
+        conflict->text = (char *)text.data;
     }
     PF_ASSERT(result->conflict_count > 0);
     const char *remedy = wordings[result->conflicts[0].kind].remedy;

@@ -4,6 +4,7 @@
  *   undo.c        finds the commit, and makes it and its parent the sides of each plan
  *   undo_schema.c the schema under which the parent is the source
  *   undo_marks.c  which commit an undo has undone
+ *   undo_twice.c  a merge of two branches that have undone the same commit
  */
 #ifndef ADAPTERS_MERGE_UNDO_JOB_H
 #define ADAPTERS_MERGE_UNDO_JOB_H
@@ -34,6 +35,16 @@ sluice_status mrg_open_undo_source(mrg_job *job, sluice_error *err);
 sluice_status mrg_warn_of_kept_schema(mrg_job *job, sluice_error *err);
 
 /* undo_marks.c */
+typedef struct mrg_undoing {
+    int64_t time_us;
+    st_reach place;
+    pf_id commit, undone; /* the second is nil for a plain revert */
+    bool is_empty;        /* it changed no row */
+} mrg_undoing;
+typedef PF_ARRAY(mrg_undoing) mrg_undoings;
+/* The undos that are in effect in `history`, and that `earlier` lacks. The caller frees the zeroed array, also on failure. */
+sluice_status mrg_list_undos(mrg_job *job, const st_history *history, const st_history *earlier,
+                             mrg_undoings *ret_undos, sluice_error *err);
 /* The log of a branch in some history, or NULL if gc has removed it. */
 sluice_status mrg_open_log_if_kept(st_graph *graph, uint64_t incarnation, st_log **ret_log, sluice_error *err);
 sluice_status mrg_mark_undo(co_write *write, const pf_id *undone, sluice_error *err);
@@ -41,5 +52,8 @@ sluice_status mrg_mark_undo(co_write *write, const pf_id *undone, sluice_error *
 sluice_status mrg_read_undo_mark(st_graph *graph, const st_reach *commit, pf_id *ret_undone, sluice_error *err);
 /* The commit of the target that has undone the job's commit and is still in effect; nil if there is none. */
 sluice_status mrg_find_earlier_undo(mrg_job *job, const st_history *target, pf_id *ret_commit, sluice_error *err);
+
+/* undo_twice.c: after a merge has compared its rows, lists a conflict for each commit that a sum would subtract twice. */
+sluice_status mrg_check_double_undos(mrg_job *job, const st_history *target, sluice_error *err);
 
 #endif

@@ -2,8 +2,8 @@
  * The mark of an undo (undo_job.h): the text "undo COMMIT". It is the commit's message or, if the user gave another, its
  * trailer (store/state/trailer.h). Neither is a new field, so every release reads such a commit.
  *
- * Marks only keep a sum from being reduced twice. A commit that recovery publishes may lack its trailer, and then counts as a
- * plain revert.
+ * Marks only keep a sum from being reduced twice. An undo that has lost its trailer to gc, or to recovery by a release up to
+ * 0.4.0, counts as a plain revert.
  */
 #include "adapters/merge/undo_job.h"
 #include "store/log/horizon.h"
@@ -28,13 +28,6 @@ sluice_status mrg_mark_undo(co_write *write, const pf_id *undone, sluice_error *
 
 /* ---- reading ---- */
 
-typedef struct undoing {
-    int64_t time_us;
-    st_reach place;
-    pf_id commit, undone; /* the second is nil for a plain revert */
-} undoing;
-typedef PF_ARRAY(undoing) undoings;
-
 static sluice_status parse_mark(const st_record *record, const st_attachments *attachments, const st_commit *commit,
                                 pf_id *ret_undone, sluice_error *err)
 {
@@ -54,7 +47,7 @@ static sluice_status parse_mark(const st_record *record, const st_attachments *a
 }
 
 /* Appends the reverts and undos of a generation, unless gc has dropped it. */
-static sluice_status read_generation(st_log *log, uint64_t number, undoings *found, sluice_error *err)
+static sluice_status read_generation(st_log *log, uint64_t number, mrg_undoings *found, sluice_error *err)
 {
     st_record record = {0};
     st_generation generation = {0};
@@ -68,9 +61,10 @@ static sluice_status read_generation(st_log *log, uint64_t number, undoings *fou
         status = st_manifest_decode(&record, &generation, &attachments, err);
     for (uint32_t i = 0; i < generation.commit_count && status == SLUICE_OK; i++) {
         const st_commit *commit = &generation.commits[i];
-        undoing one = {commit->time_us, {st_log_incarnation(log), number, i}, .commit = commit->id};
+        mrg_undoing one = {commit->time_us, {st_log_incarnation(log), number, i}, .commit = commit->id};
         if (strcmp(commit->kind, MRG_UNDO_KIND) != 0)
             continue;
+        one.is_empty = commit->inserted + commit->updated + commit->deleted == 0;
         PF_GOTO(status, done, parse_mark(&record, &attachments, commit, &one.undone, err));
         status = PF_ARRAY_PUSH(found, err, one);
     }
@@ -97,7 +91,7 @@ sluice_status mrg_open_log_if_kept(st_graph *graph, uint64_t incarnation, st_log
 sluice_status mrg_read_undo_mark(st_graph *graph, const st_reach *commit, pf_id *ret_undone, sluice_error *err)
 {
     st_log *log = NULL;
-    undoings found = {0};
+    mrg_undoings found = {0};
     *ret_undone = (pf_id){{0}};
     PF_TRY(st_graph_log(graph, commit->incarnation, &log, err));
     const sluice_status status = read_generation(log, commit->generation, &found, err);
@@ -111,7 +105,7 @@ sluice_status mrg_read_undo_mark(st_graph *graph, const st_reach *commit, pf_id 
 /* ---- is the commit undone? ---- */
 
 /* Reads each generation of the target that the earlier history lacks in whole or in part. */
-static sluice_status read_later(mrg_job *job, const st_history *target, const st_history *earlier, undoings *found,
+static sluice_status read_later(mrg_job *job, const st_history *target, const st_history *earlier, mrg_undoings *found,
                                 sluice_error *err)
 {
     uint64_t steps = 0;
@@ -132,42 +126,52 @@ static sluice_status read_later(mrg_job *job, const st_history *target, const st
 
 static int newest_first(const void *a, const void *b)
 {
-    const undoing *one = a, *two = b;
+    const mrg_undoing *one = a, *two = b;
     if (one->time_us != two->time_us)
         return one->time_us > two->time_us ? -1 : 1;
     return pf_compare_u64(&two->place.generation, &one->place.generation);
 }
 
-/* An undo is in effect unless a newer one that is in effect has undone it. A plain revert may have cancelled any before it. */
-static pf_id find_effective(undoings *found, const st_history *target, const pf_id *commit)
+/* An undo is in effect unless a newer one that is in effect has undone it. A plain revert may have cancelled any before it.
+ * Either has no effect if it changed no row, as when it was made only for its receipt. */
+static void keep_effective(mrg_undoings *found, const st_history *history, const st_history *earlier)
 {
     size_t effective = 0;
     PF_ARRAY_SORT(found, newest_first);
     for (size_t i = 0; i < found->count; i++) {
-        const undoing one = found->items[i];
-        bool holds = st_history_has(target, &one.place);
+        const mrg_undoing one = found->items[i];
+        bool holds = !one.is_empty && st_history_has(history, &one.place) && !st_history_has(earlier, &one.place);
         for (size_t k = 0; k < effective && holds; k++)
             holds = !pf_id_equal(&found->items[k].undone, &one.commit);
         if (holds && pf_id_is_nil(&one.undone))
             break;
-        if (holds && pf_id_equal(&one.undone, commit))
-            return one.commit;
         if (holds)
             found->items[effective++] = one;
     }
-    return (pf_id){{0}};
+    found->count = effective;
+}
+
+sluice_status mrg_list_undos(mrg_job *job, const st_history *history, const st_history *earlier,
+                             mrg_undoings *ret_undos, sluice_error *err)
+{
+    PF_TRY(read_later(job, history, earlier, ret_undos, err));
+    keep_effective(ret_undos, history, earlier);
+    return SLUICE_OK;
 }
 
 sluice_status mrg_find_earlier_undo(mrg_job *job, const st_history *target, pf_id *ret_commit, sluice_error *err)
 {
     const st_view *commit = st_snapshot_view(job->options->undo->commit);
     st_history earlier = {0};
-    undoings found = {0};
+    mrg_undoings undos = {0};
     sluice_status status = st_history_of(job->graph, commit, &earlier, err);
     if (status == SLUICE_OK)
-        status = read_later(job, target, &earlier, &found, err);
-    *ret_commit = find_effective(&found, target, &commit->head);
-    PF_ARRAY_FREE(&found);
+        status = mrg_list_undos(job, target, &earlier, &undos, err);
+    *ret_commit = (pf_id){{0}};
+    for (size_t i = 0; i < undos.count; i++)
+        if (pf_id_equal(&undos.items[i].undone, &commit->head))
+            *ret_commit = undos.items[i].commit;
+    PF_ARRAY_FREE(&undos);
     st_history_free(&earlier);
     return status;
 }

@@ -114,12 +114,17 @@ static void make_notes_path(const co_intent *intent, char ret_path[NOTES_PATH])
     (void)snprintf(ret_path, NOTES_PATH, "attempts/%s/notes-%s", attempt, commit);
 }
 
+bool co_plan_keeps_trailer(const st_delta *delta)
+{
+    return st_delta_changes_notes(delta) || (delta->trailer.length > 0 && strcmp(delta->commit.kind, "revert") == 0);
+}
+
 sluice_status co_plan_write_notes(pf_volume *volume, const co_intent *intent, const st_delta *delta, sluice_error *err)
 {
     char path[NOTES_PATH];
     pf_buffer bytes = {0};
     sluice_status status;
-    if (!st_delta_changes_notes(delta))
+    if (!co_plan_keeps_trailer(delta))
         return SLUICE_OK;
     const pf_sha256 digest = pf_sha256_of(delta->trailer.data, delta->trailer.length);
     make_notes_path(intent, path);

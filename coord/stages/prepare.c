@@ -339,7 +339,7 @@ static sluice_status make_room_for_plan(co_run *run, sluice_error *err)
     if (write->attempt || !(write->arms || write->effect_count > 0))
         return SLUICE_OK;
     sluice_status status = co_plan_encode(&write->reads, &write->delta, &plan, err);
-    if (status == SLUICE_OK && (plan.length > CO_FRAME_BYTES / 2 || st_delta_changes_notes(&write->delta)))
+    if (status == SLUICE_OK && (plan.length > CO_FRAME_BYTES / 2 || co_plan_keeps_trailer(&write->delta)))
         status = co_write_need_attempt(write, err);
     pf_buffer_free(&plan);
     return status;

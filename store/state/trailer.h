@@ -3,7 +3,8 @@
  * The writer puts it into st_delta.trailer.
  *
  * No manifest names it and no delta's digest covers it, so every release ignores one that it does not know. No reader may
- * depend on it: gc removes it with its segment, and a commit that recovery publishes has none, unless it has a patch of notes (notes.h).
+ * depend on it: gc removes it with its segment, and a commit that recovery publishes has none, with the exceptions of
+ * co_plan_keeps_trailer.
  */
 #ifndef STORE_STATE_TRAILER_H
 #define STORE_STATE_TRAILER_H

@@ -137,6 +137,74 @@ class Declared(UndoTest):
         self.graph.undo(bad)
         self.assertEqual(self.numbers(), {1: 2, 2: 1})
 
+    def miscount(self):
+        """The counter 1 gets 5 too many, and later rightly 1 more."""
+        self.graph.set_merge_rules({"n": "sum"})
+        bad = self.set(1, "n = p.n + 5")
+        self.set(1, "n = p.n + 1")
+        return bad
+
+    def test_two_branches_undo_one_commit(self):
+        bad, renamed = self.miscount(), self.set(2, "name = 'z'")
+        self.graph.create_branch("side")
+        for branch in ("main", "side"):
+            self.graph.undo(renamed, branch=branch)
+            self.set(2, "n = p.n + 10", branch)
+        self.graph.merge("side", dry_run=True)  # those undos changed no counter
+        ours, theirs = (self.graph.undo(bad, branch=branch, message="oops").commit for branch in ("main", "side"))
+        refused = self.refused(3, "merge", "G", "side")
+        self.assertRegex(refused.out, f"undone {bad}.*\n.*{ours} of main\n.*{theirs} of side")
+        self.assertIn("undo one of the two", refused.err)
+        self.graph.merge("side", rules={"n": "max"}, dry_run=True)
+        self.graph.undo(ours)
+        self.graph.merge("side")
+        self.graph.undo(bad)
+        self.assertEqual(self.numbers(), {1: 2, 2: 22})
+
+    def test_branches_from_before_and_after_a_miscount(self):
+        self.graph.create_branch("before")
+        bad = self.miscount()
+        self.graph.create_branch("after")
+        self.graph.undo(bad)
+        for branch in ("before", "after"):
+            self.set(1, "n = p.n + 10", branch)
+            self.graph.merge(branch)
+        self.assertEqual(self.numbers(), {1: 22, 2: 2})
+
+    def test_a_recovered_undo_is_not_repeated(self):
+        bad = self.miscount()
+        self.finish(self.start("undo", "G", bad, "-m", "oops", env={"SLUICE_FAILPOINT": "arm.after=kill"}))
+        self.done("recover", "G")
+        self.assertEqual(self.graph.log()[0].message, "oops")
+        self.assertIn("has already undone it", self.done("undo", "G", bad).err)
+        self.assertEqual(self.numbers(), {1: 2, 2: 2})
+
+    def test_a_commit_made_for_its_receipt_undoes_nothing(self):
+        bad = self.miscount()
+        self.assertEqual(self.graph.undo("head~1", rules={"n": "ours"}, operation="a").updated, 0)
+        self.assertEqual(self.graph.undo(bad).updated, 1)
+        self.assertEqual(self.graph.revert("head~0", operation="b").updated, 0)
+        self.assertIsNone(self.graph.undo(bad).commit)
+        self.assertEqual(self.numbers(), {1: 2, 2: 2})
+
+    def test_a_stored_rule_never_discards_a_later_value(self):
+        bad = self.run_statement("MATCH (p:P) SET p.n = 50, p.name = p.name + '!'")
+        self.set(1, "n = 60")
+        for rule in ("theirs", "min"):
+            self.graph.set_merge_rules({"n": rule})
+            self.assertEqual(self.conflicts(bad), ["divergent-update"])
+        for rule, options, expected in (
+            ("max", {}, 60),
+            ("ours", {}, 60),
+            ("theirs", {"on_conflict": "ours-value"}, 60),
+            ("theirs", {"on_conflict": "theirs"}, 1),
+            ("max", {"rules": {"P.n": "min"}}, 1),
+        ):
+            self.graph.set_merge_rules({"n": rule})
+            self.graph.undo(bad, **options)
+            self.assertEqual(self.values("MATCH (p:P) RETURN p.name, p.n"), [("a", expected), ("b", 2)], rule)
+            self.graph.revert("head~1")
+
     def test_a_commit_inside_a_group(self):
         rows = [{"op": "insert", "node": "P", "set": {"id": key, "name": str(key)}} for key in (3, 4, 5)]
         files = [self.write(f"{i}.jsonl", row) for i, row in enumerate(rows)]
@@ -181,6 +249,22 @@ class Declared(UndoTest):
         self.done("imports", "forget", "G", "Shop.owner")
         self.graph.undo("head")
         self.assertEqual(self.done("imports", "show", "G").out, recorded)
+
+    def test_a_link_that_a_later_night_has_changed_again(self):
+        def night(owner, *words):
+            self.done("import", "G", "Shop=" + self.write("shop.csv", f"id,owner\n7,{owner}\n"), *words)
+
+        again, owners = ("--as-before", "--mode", "sync"), "MATCH (s:Shop)-->(p) RETURN s.owner, p.id"
+        self.csv("P", "id,name 3,c")
+        night(1, "--link", "Shop.owner=P")
+        night(2, *again)
+        self.assertEqual(self.done("undo", "G", "head").err, "")
+        self.assertEqual(self.values(owners), [(1, 1)])
+        night(2, *again)
+        night(3, *again)
+        self.assertIn("--as-before", self.done("undo", "G", "head~1", "--on-conflict", "ours-value").err)
+        night(3, *again)
+        self.assertEqual(self.values(owners), [(3, 3)])
 
     def evolve(self):
         return self.csv("P", "id,name,n,x 1,a,5000000000,new 3,,3,", "--mode", "upsert", "--evolve")
@@ -279,6 +363,24 @@ class Open(UndoTest):
         self.graph.undo(bad)
         self.assertEqual(self.values("MATCH (n) RETURN n.k, n.x"), [(1, None), (3, 3), (4, None)])
         self.assertEqual(self.values("MATCH (a)-->(b) RETURN a.k, b.k"), [(3, 4)])
+
+    def test_a_conflict_names_its_node(self):
+        self.run_statement("CREATE (:A {name: 'Ann', x: 1})")
+        bad = self.run_statement("MATCH (a:A) SET a.x = 2")
+        self.run_statement("MATCH (a:A) SET a.x = 3")
+        self.assertRegex(self.refused(3, "undo", "G", bad).out, r"changed it again \(the node .*Ann")
+
+    def test_two_branches_undo_a_first_count(self):
+        self.run_statement("CREATE (:A {k: 1})")
+        bad = self.run_statement("MATCH (a:A) SET a.n = 5")
+        self.run_statement("MATCH (a:A) SET a.n = a.n + 1")
+        self.graph.create_branch("side")
+        rules = {"n": "sum"}
+        _, undo = (self.graph.undo(bad, branch=branch, rules=rules).commit for branch in ("main", "side"))
+        self.assertRaises(sluice.MergeConflict, self.graph.merge, "side", rules=rules)
+        self.graph.undo(undo, branch="side", rules=rules)
+        self.graph.merge("side", rules=rules)
+        self.assertEqual(self.values("MATCH (a:A) RETURN a.n"), [1])
 
     def test_a_constraint(self):
         self.run_statement("CREATE (:A {k: 1})")
