@@ -26,7 +26,7 @@
 
 static const op_field options[SHELL_SETTINGS] = {
     [SHELL_BRANCH] = {"branch", 0, OP_TEXT, "B", "the branch to read and write (default: main)", 0},
-    [SHELL_AT] = {"at", 0, OP_TEXT, "PLACE", "read at a commit id, generation number, time or checkpoint", 0},
+    [SHELL_AT] = {"at", 0, OP_TEXT, "PLACE", "read at a commit id, generation number, time, checkpoint or head~N", 0},
     [SHELL_FORMAT] = {"format", 0, OP_CHOICE, "table|csv|jsonl", "output format (default: table)", 0},
     [SHELL_MEMORY] = {"memory", 0, OP_SIZE, "SIZE", "memory limit of a statement (default: half of RAM)", 0},
     [SHELL_TIMEOUT] = {"timeout", 0, OP_NUMBER, "SECONDS", "fail a statement that takes longer", 0},

@@ -68,7 +68,7 @@ const char *op_member_name(const op_field *field, char name[OP_NAME_BYTES]);
 
 /* clang-format off */
 #define OP_SNAPSHOT_FIELDS OP_READ_BRANCH_FIELD, \
-    {"at", 0, OP_TEXT, "PLACE", "a commit id, generation number, time or checkpoint", 0}
+    {"at", 0, OP_TEXT, "PLACE", "a commit id, generation number, time, checkpoint or head~N", 0}
 #define OP_READ_BRANCH_FIELD {"branch", 0, OP_TEXT, "B", "the branch to read (default: main)", OP_BRANCH}
 #define OP_WRITE_BRANCH_FIELD {"branch", 0, OP_TEXT, "B", "the branch to write (default: main)", OP_BRANCH}
 #define OP_TYPE_FIELD(traits) {"type", 0, OP_TEXT, "TYPE", "a type, or a label such as :Person", OP_OPERAND | (traits)}

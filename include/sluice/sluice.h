@@ -121,7 +121,8 @@ sluice_status sluice_log(sluice_graph *graph, const char *branch, sluice_log_fn 
 /* ---- snapshots ---- */
 
 /* Pins a state, so that it stays whole whatever writers and gc do. `at`: a commit id, generation number, checkpoint or
- * time (ISO 8601) on the branch; NULL: its head. NOT_FOUND: no such branch or place, or it was collected. */
+ * time (ISO 8601) on the branch, or head~N for N commits before its head; NULL: its head. NOT_FOUND: no such branch or
+ * place, or it was collected. */
 sluice_status sluice_snapshot_open(sluice_graph *graph, const char *branch, const char *at,
                                    sluice_snapshot **ret_snapshot, sluice_error *err);
 void sluice_snapshot_close(sluice_snapshot *snapshot); /* NULL allowed */

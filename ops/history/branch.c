@@ -12,7 +12,7 @@ static const op_field create_fields[] = {
     {"name", 0, OP_TEXT, "NAME", "the new branch", OP_OPERAND | OP_REQUIRED},
     {"from", 0, OP_TEXT, "B", "create: the branch, commit of any branch, or checkpoint to start at (default: main)",
      OP_BRANCH},
-    {"at", 0, OP_TEXT, "PLACE", "create: a commit or generation of that branch (default: its head)", 0},
+    {"at", 0, OP_TEXT, "PLACE", "create: a commit of that branch, such as head~1 (default: its head)", 0},
     OP_ID_FIELD,
     {0},
 };

@@ -8,7 +8,8 @@
 static const op_field create_fields[] = {
     {"name", 0, OP_TEXT, "NAME", "the new checkpoint", OP_OPERAND | OP_REQUIRED},
     {"branch", 0, OP_TEXT, "B", "create: the branch whose commit gets the name (default: main)", OP_BRANCH},
-    {"at", 0, OP_TEXT, "PLACE", "create: a commit id, generation number, time or checkpoint (default: the head)", 0},
+    {"at", 0, OP_TEXT, "PLACE",
+     "create: a commit id, generation number, time, checkpoint or head~N (default: the head)", 0},
     OP_ID_FIELD,
     {0},
 };

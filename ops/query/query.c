@@ -19,7 +19,7 @@ static const op_field fields[] = {
     OP_MEMORY_FIELD,
     OP_SPREADSHEET_FIELD,
     {"branch", 0, OP_TEXT, "B", "the branch to read or write (default: main)", OP_BRANCH},
-    {"at", 0, OP_TEXT, "PLACE", "read at a commit id, generation number, time or checkpoint", 0},
+    {"at", 0, OP_TEXT, "PLACE", "read at a commit id, generation number, time, checkpoint or head~N", 0},
     OP_DRY_RUN_FIELD,
     OP_COMMIT_FIELDS,
     {"transaction", 0, OP_TEXT, "JSON", "for clients of a host: the transaction of this statement", OP_OBJECT},

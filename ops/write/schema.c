@@ -20,7 +20,7 @@
 
 static const op_field show_fields[] = {
     BRANCH_FIELD,
-    {"at", 0, OP_TEXT, "PLACE", "show: a commit id, generation number, time or checkpoint", 0},
+    {"at", 0, OP_TEXT, "PLACE", "show: a commit id, generation number, time, checkpoint or head~N", 0},
     {0},
 };
 static const op_field plan_fields[] = {CHANGE_FIELDS, {0}};
