@@ -5,7 +5,7 @@ The cases are in import_hints.txt. Each starts in an empty directory, and has li
 
     == TITLE
     file NAME: TEXT   writes a file; TEXT has Python's escapes for bytes
-    table NAME: JSON  writes these columns as Parquet or Arrow
+    table NAME: JSON  writes these columns as Parquet or Arrow; one named `union` gets that type
     base              makes the graph G of the two common files
     $ COMMAND         runs a command, whose output has the hint that the next lines follow.
                       `< FILE` among its words pipes that file to it
@@ -67,7 +67,7 @@ WITHOUT_CASE = {
         "the limit follows from --memory", "increase --memory", "unpack it first",
         "commit with --on-error skip, too", "%s the command above, which adds"],
     "it needs a damaged or unusual file, or an unusual graph": [
-        "%s with --ignore-unknown", "%s, and pass --delimiter", "use --mode sync, or a statement",
+        "%s, and pass --delimiter", "use --mode sync, or a statement",
         "--on-error skip keeps the existing rows", "an import of all files with --mode sync forgets"],
 }
 
@@ -157,7 +157,10 @@ class ImportHints(ProgramTest):
         elif kind == "table":
             name, _, content = text.partition(": ")
             write = pyarrow.parquet.write_table if name.endswith(".parquet") else pyarrow.feather.write_feather
-            write(pyarrow.table(json.loads(content)), self.path(name))
+            columns = {column: pyarrow.array(values) for column, values in json.loads(content).items()}
+            if values := columns.get("union"):
+                columns["union"] = pyarrow.UnionArray.from_sparse(pyarrow.array([0] * len(values), "int8"), [values])
+            write(pyarrow.table(columns), self.path(name))
         elif kind == "base":
             self.copy_graph("base", "G")
         elif kind == "$":
