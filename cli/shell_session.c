@@ -5,7 +5,6 @@
 #include "cli/output.h"
 #include "cli/shell.h"
 #include "platform/files/confined.h"
-#include "query/inspect.h"
 #include <strings.h>
 
 #define HISTORY_BYTES ((size_t)64 << 10)
@@ -63,7 +62,7 @@ sluice_status cli_shell_read_source(const cli_shell_state *shell, const char *na
 sluice_status cli_shell_check_statement(const cli_shell_state *shell, const char *text, sluice_error *err)
 {
     bool uses_graph = false;
-    PF_TRY(shell->on_system ? qy_uses_graph(text, &uses_graph, err) : SLUICE_OK);
+    PF_TRY(shell->on_system ? op_query_uses_graph(text, &uses_graph, err) : SLUICE_OK);
     if (uses_graph) {
         pf_fail(err, SLUICE_USAGE, "the database system has no graph to read or write");
         pf_hint(err, ":use neo4j returns to the graph");

@@ -244,7 +244,7 @@ static sluice_status run_current(op_call *call, sluice_error *err)
     }
     if (status != SLUICE_OK && err && op_field_index(call->op, "branch") >= 0)
         op_hint_branch(err, op_text(call, "branch"));
-    if (status == SLUICE_NOT_FOUND && pf_error_is(err, PF_REASON_NO_ATTEMPT_FILE) && call->path &&
+    if (status == SLUICE_NOT_FOUND && err && pf_error_is(err, PF_REASON_NO_ATTEMPT_FILE) && call->path &&
         pf_is_s3_url(call->path)) {
         err->code = status = SLUICE_IO;
         pf_hint(err, "this job's files in the cache directory (SLUICE_CACHE_DIR) were deleted; run it again");

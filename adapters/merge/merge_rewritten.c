@@ -227,10 +227,10 @@ static sluice_status note_counted(void *context, const st_row_change *change, sl
     (void)err;
     side->found |= change->kind == ST_INSERTED;
     for (uint32_t i = 0; i < change->property_count && !side->found; i++) {
-        const char *name = st_changed_property(change, i)->name;
-        side->found =
-            strcmp(name, ST_PROPERTY_EXTRA) == 0 ||
-            mrg_may_sum(side->job, side->merged, mrg_name_in(side->schema, change->newer, name, mrg_schema(side->job)));
+        const st_property *property = st_changed_property(change, i);
+        side->found = st_property_is_hidden(property) || /* it may hold a counter, or the label that has the rule */
+                      mrg_may_sum(side->job, side->merged,
+                                  mrg_name_in(side->schema, change->newer, property->name, mrg_schema(side->job)));
     }
     return SLUICE_OK;
 }

@@ -10,6 +10,7 @@
 #include "platform/process/memory.h"
 #include "platform/process/thread.h"
 #include "platform/volume/allowance.h"
+#include "query/inspect.h"
 #include "query/password.h"
 #include <stdatomic.h>
 #include <strings.h>
@@ -50,6 +51,11 @@ size_t op_query_length(const char *text)
 bool op_query_split(qy_splitter *splitter, const char *text, size_t length)
 {
     return qy_split(splitter, text, length);
+}
+
+sluice_status op_query_uses_graph(const char *text, bool *ret_uses, sluice_error *err)
+{
+    return qy_uses_graph(text, ret_uses, err);
 }
 
 bool op_query_has_password(const char *text)

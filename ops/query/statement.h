@@ -32,7 +32,8 @@ extern const op_def op_query_write_def, op_query_schema_def;
 const op_def *op_query_def_for(const char *text);
 /* The length of the first statement with its semicolon; 0 if there is none yet. */
 size_t op_query_length(const char *text);
-bool op_query_split(qy_splitter *splitter, const char *text, size_t length); /* qy_split */
+bool op_query_split(qy_splitter *splitter, const char *text, size_t length);            /* qy_split */
+sluice_status op_query_uses_graph(const char *text, bool *ret_uses, sluice_error *err); /* qy_uses_graph */
 bool op_query_has_password(const char *text);
 bool op_query_loads(const char *text); /* qy_loads */
 /* No effect on other operations, or on a read of a snapshot. */

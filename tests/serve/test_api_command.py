@@ -147,10 +147,13 @@ class Command(ApiTest):
 
     def test_triples_are_imported(self):
         self.host("G")
-        self.write("t.nt", "".join(f'<a:{at}> <a:next> <a:{at + 1}> .\n<a:{at}> <a:name> "{at}" .\n' for at in range(50)))
-        self.assertEqual(self.sluice("import", self.url(), "t.nt", "--json").document["rows"], {"Resource": 51, "next": 50})
+        lines = (f'<a:{at}> <a:next> <a:{at + 1}> .\n<a:{at}> <a:name> "{at}" .\n' for at in range(50))
+        self.write("t.nt", "".join(lines))
+        imported = self.sluice("import", self.url(), "t.nt", "--json").document
+        self.assertEqual(imported["rows"], {"Resource": 51, "next": 50})
         self.assertIn("nothing to do", self.sluice("import", self.url(), "t.nt", "--mode", "sync").out)
-        self.assertEqual(self.sluice("get", self.url(), "Resource", "a:7", "--json").document, {"uri": "a:7", "name": "7"})
+        node = self.sluice("get", self.url(), "Resource", "a:7", "--json").document
+        self.assertEqual(node, {"uri": "a:7", "name": "7"})
         self.end()
 
     def test_a_quote_in_a_name_arrives(self):

@@ -18,7 +18,8 @@ SCHEMA_TEXT = json.dumps(SCHEMA)
 # Parameters and body of a request that the job's token may make.
 VALID = {
     **dict.fromkeys(
-        ("count", "describe", "log", "changes", "snapshot", "schema_show", "schema_open", "optimize", "index"), (OWN, None)
+        ("count", "describe", "log", "changes", "snapshot", "schema_show", "schema_open", "optimize", "index"),
+        (OWN, None),
     ),
     **dict.fromkeys(("load", "import", "infer"), ({**OWN, "type": "P"}, "id\n")),
     **dict.fromkeys(("schema_plan", "schema_apply"), (OWN, SCHEMA_TEXT)),
