@@ -4,8 +4,10 @@
  * A worker opens the sides again and merges its table as this process would. It returns the table's sets and staged
  * fragments, which this process applies. It lists no conflicts: this process merges such a table again, so that the list
  * has one order.
+ *
+ * The edges of a link come last, because they follow the merged nodes (merge_links.h).
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_links.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
@@ -118,7 +120,7 @@ static sluice_status collect_table(void *context, uint32_t task, co_result *resu
 
 /* ---- all tables ---- */
 
-static sluice_status merge_in_pool(mrg_job *job, uint64_t work, sluice_error *err)
+static sluice_status merge_in_pool(mrg_job *job, const mrg_links *links, uint64_t work, sluice_error *err)
 {
     changed_tables changed = {job, calloc(job->table_count, sizeof *changed.indexes)};
     static const co_task_phase merging = {"table", run_task, collect_table, .worker_work = WORKER_ROWS};
@@ -126,7 +128,8 @@ static sluice_status merge_in_pool(mrg_job *job, uint64_t work, sluice_error *er
     if (!changed.indexes)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < job->table_count; i++)
-        if (!job->tables[i].source && mrg_count_changes(&job->tables[i].theirs) > 0)
+        if (!job->tables[i].source && mrg_count_changes(&job->tables[i].theirs) > 0 &&
+            !mrg_follows_links(links, &job->tables[i]))
             changed.indexes[tasks.count++] = i;
     sluice_status status =
         tasks.count > 0 ? co_write_tasks(job->write, &job->options->pool, job->options->watch, &tasks, err) : SLUICE_OK;
@@ -134,7 +137,7 @@ static sluice_status merge_in_pool(mrg_job *job, uint64_t work, sluice_error *er
     return status;
 }
 
-sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
+static sluice_status merge_independent(mrg_job *job, const mrg_links *links, sluice_error *err)
 {
     uint64_t rows = 0, largest = 0, memory = 0;
     unsigned workers = 1;
@@ -145,6 +148,8 @@ sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
     }
     job->large = rows > mrg_many_rows();
     for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        if (mrg_follows_links(links, table))
+            continue;
         PF_TRY(mrg_both_replaced(job, table->type, &table->by_value, err));
         PF_TRY(table->by_value ? mrg_merge_by_value(job, table, err) : mrg_settle_successors(job, table, err));
         PF_TRY(mrg_reuse_decisions(job, table, err));
@@ -156,9 +161,32 @@ sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
     if (job->large && job->base_count == 1 && !job->aligned)
         PF_TRY(co_write_workers(&job->options->pool, work, WORKER_ROWS, &workers, &memory, err));
     if (workers > 1)
-        return merge_in_pool(job, work, err);
+        return merge_in_pool(job, links, work, err);
     for (uint32_t i = 0; i < job->table_count; i++)
-        if (!job->tables[i].source)
+        if (!job->tables[i].source && !mrg_follows_links(links, &job->tables[i]))
             PF_TRY(mrg_merge_table(job, &job->tables[i], err));
     return SLUICE_OK;
+}
+
+static sluice_status merge_linked(mrg_job *job, const mrg_links *links, mrg_table *table, sluice_error *err)
+{
+    PF_TRY(mrg_both_replaced(job, table->type, &table->by_value, err));
+    PF_TRY(table->by_value ? SLUICE_OK : mrg_settle_successors(job, table, err));
+    PF_TRY(mrg_settle_links(job, links, table, err));
+    return table->by_value ? mrg_merge_by_value(job, table, err) : mrg_merge_table(job, table, err);
+}
+
+sluice_status mrg_merge_tables(mrg_job *job, sluice_error *err)
+{
+    mrg_links links = {0};
+    sluice_status status;
+    PF_GOTO(status, done, mrg_find_links(job, &links, err));
+    PF_GOTO(status, done, merge_independent(job, &links, err));
+    for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (mrg_follows_links(&links, table))
+            PF_GOTO(status, done, merge_linked(job, &links, table, err));
+    mrg_narrow_disputes(&links, job->result);
+done:
+    PF_ARRAY_FREE(&links);
+    return status;
 }

@@ -14,6 +14,7 @@
  * A change of a group is the sum of the hashes of its added rows, minus those of its removed rows. Only the candidates of
  * a diff are hashed. Groups that do not fit in memory together are decided in several passes, by their hash.
  */
+#include "adapters/common/deletes.h"
 #include "adapters/merge/merge_history.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
@@ -269,11 +270,27 @@ static sluice_status decide(grouping *all, st_diff_rows *taken, sluice_error *er
     return status;
 }
 
+/* The decisions about single rows (merge_links.h) outrank those about their groups. */
+static sluice_status apply_settled(const mrg_table *table, st_table_reader *reader, st_row_set *taken,
+                                   sluice_error *err)
+{
+    st_row_set *places = NULL;
+    sluice_status status;
+    PF_TRY(st_row_set_new(&places, err));
+    PF_GOTO(status, done, ad_row_places(reader, 0, table->settled, places, err));
+    PF_GOTO(status, done, st_row_set_remove_set(taken, places, err));
+    status = ad_row_places(reader, 0, table->conceded, taken, err);
+done:
+    st_row_set_free(places);
+    return status;
+}
+
 sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err)
 {
     grouping all = {.job = job, .table = table, .sums = mrg_has_rule(job, table->type, ST_SETTLE_SUM)};
     st_diff_rows taken = {0};
-    PF_TRY(mrg_open_table(job, table, err));
+    if (!table->source)
+        PF_TRY(mrg_open_table(job, table, err));
     PF_TRY(st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &table->ours, err));
     if (!table->ends)
         PF_TRY(mrg_both_synced(job, table->type->table, &all.by_row, err));
@@ -282,6 +299,10 @@ sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *e
         all.by_row = all.overlaps = false;
         status = decide(&all, &taken, err);
     }
+    if (status == SLUICE_OK && table->settled)
+        status = apply_settled(table, table->target, taken.from, err);
+    if (status == SLUICE_OK && table->settled)
+        status = apply_settled(table, table->source, taken.to, err);
     if (status == SLUICE_OK && job->result->conflicts_found == 0)
         status = mrg_take_rows(job, table, &taken, err);
     st_diff_rows_free(&taken);

@@ -15,7 +15,7 @@
 #include "ops/import/import.h"
 #include "store/state/notes.h"
 
-#define IMP_LINK_KEY       "link"
+#define IMP_LINK_KEY       ST_NOTE_LINK
 #define IMP_FORGOTTEN_LINK "{}" /* its text, which keeps --as-before from suggesting the link */
 
 typedef struct imp_stored_link {

@@ -23,6 +23,7 @@
 
 #define ST_NOTES_TABLE  (UINT64_C(1) << 42) /* above the ids of types and of rules */
 #define ST_NOTES_FORMAT "sluice-notes/1"
+#define ST_NOTE_LINK    "link" /* the key under which an import records the edges of a column */
 
 typedef struct st_note {
     uint64_t table, property; /* 0: the note is about the branch, or about the entire type */

@@ -1,0 +1,109 @@
+"""In a merge or an undo, the edges that an import made from a column follow the value that the column keeps."""
+
+import itertools
+import os
+import shutil
+
+from support.program import ProgramTest, main
+
+import support.package  # noqa: F401
+import sluice
+
+FIRST = {1: (1, 0), 2: (1, 0)}  # shop: city, staff
+EDGES = "MATCH (s:Shop) OPTIONAL MATCH (s)-[:IN]->(c) RETURN s.id AS shop, s.city AS city, collect(c.id) AS edges"
+
+
+class Linked(ProgramTest):
+    def says(self, *words, status=0):
+        process = self.start(*words)
+        said = b"".join(process.communicate()).decode()
+        self.assertEqual(process.returncode, status, said)
+        return said
+
+    def shops(self, rows):
+        return self.write("Shop.csv", "id,city,staff\n" + "".join(f"{k},{c},{s}\n" for k, (c, s) in rows.items()))
+
+    def begin(self, rows=FIRST, link="Shop.city=City:IN"):
+        shutil.rmtree(self.path("g"), ignore_errors=True)
+        cities = self.write("City.csv", "id,name\n1,Oslo\n2,Rome\n3,Bern\n4,Riga\n")
+        self.says("import", "g", cities, self.shops(rows), "--link", link)
+        self.says("branch", "create", "g", "b")
+
+    def night(self, rows, mode="sync", branch="main"):
+        self.says("import", "g", self.shops(rows), "--as-before", "--mode", mode, "--branch", branch)
+
+    def cities(self, branch="main"):
+        """Checks that each shop has the edges of its column, and returns the columns."""
+        with sluice.Graph.open(self.path("g")) as graph:
+            rows = list(graph.query(EDGES, branch=branch))
+        for row in rows:
+            wanted = [int(item) for item in str(row["city"] or "").split(";") if item]
+            self.assertEqual(sorted(row["edges"]), wanted, row)
+        return {row["shop"]: row["city"] for row in rows}
+
+    def test_every_pair_of_changes(self):
+        versions = [None, (1, 0), (1, 5), (1, 6), (2, 0), (2, 7), (3, 0), ("", 0)]
+        cases = dict(enumerate(itertools.product([None, (1, 0), ("", 0)], versions, versions), 1))
+        modes = ["sync", "upsert", "overwrite"]
+        pairs = itertools.product(modes, modes) if os.environ.get("SLUICE_LONG") else zip(modes, modes)
+        for ours, theirs in pairs:
+            base, mine, yours = ({k: case[i] for k, case in cases.items() if case[i]} for i in range(3))
+            self.begin(base)
+            self.night(mine, ours)
+            self.night(yours, theirs, "b")
+            for choice in "ours", "theirs", "ours-value", "theirs-value":
+                with self.subTest(ours=ours, theirs=theirs, choice=choice):
+                    self.says("branch", "create", "g", choice)
+                    self.assertNotIn("warning", self.says("merge", "g", "b", "--into", choice, "--on-conflict", choice))
+                    self.cities(choice)
+
+    def test_rules(self):
+        self.begin()
+        self.night({1: (2, 0), 2: (1, 0)})
+        self.night({1: (3, 0), 2: (1, 0)}, branch="b")
+        self.assertIn("--rule city=ours or =theirs\n", self.says("merge", "g", "b", status=3))
+        self.assertIn("import --as-before", self.says("merge", "g", "b", "--rule", "city=sum", "--dry-run"))
+        self.says("merge", "g", "b", "--rule", "city=theirs")
+        self.assertEqual(self.cities(), {1: 3, 2: 1})
+
+    def test_a_merge_after_one_that_united_two_edges(self):
+        self.begin()
+        for branch in "main", "b":
+            self.night({1: (2, 0)}, "upsert", branch)
+        self.says("merge", "g", "b")
+        self.night({1: (3, 0)}, "upsert", "b")
+        self.says("merge", "g", "b")
+        self.assertEqual(self.cities(), {1: 3, 2: 1})
+
+    def test_lists(self):
+        self.begin({1: ("1;2", 0)}, "Shop.city=City[;]:IN")
+        self.night({1: ("1;3", 0)}, "upsert")
+        self.night({1: ("1;2;4", 0)}, "upsert", "b")
+        self.says("merge", "g", "b", "--on-conflict", "theirs-value")
+        self.assertEqual(self.cities(), {1: "1;2;4"})
+
+    def test_a_new_edge_of_a_deleted_node_still_conflicts(self):
+        self.begin()
+        self.night({2: (1, 0)})
+        self.says("query", "g", "MATCH (s:Shop {id: 1}), (c:City {id: 2}) CREATE (s)-[:IN]->(c)", "--branch", "b")
+        self.assertIn("orphan-edge", self.says("merge", "g", "b", status=3))
+
+    def test_undo(self):
+        for choice, city in ("ours-value", 3), ("theirs-value", 1):
+            self.begin()
+            self.night({1: (2, 0), 2: (2, 0)})
+            self.night({1: (3, 0), 2: (2, 0)})
+            self.says("undo", "g", "head~1", "--on-conflict", choice)
+            self.assertEqual(self.cities(), {1: city, 2: 1})
+
+    def test_undo_after_a_repair_by_hand(self):
+        self.begin()
+        self.night({1: (2, 0), 2: (2, 0)})
+        repair = "MATCH (s:Shop {id: 1})-[r:IN]->(), (c:City {id: 1}) DELETE r SET s.city = 1 CREATE (s)-[:IN]->(c)"
+        self.says("query", "g", repair)
+        self.says("undo", "g", "head~1")
+        self.assertEqual(self.cities(), {1: 1, 2: 1})
+
+
+if __name__ == "__main__":
+    main()
