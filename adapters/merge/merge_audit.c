@@ -396,20 +396,10 @@ static bool is_miscounted(const findings *found, const uint64_t rows[MRG_ANCESTO
            st_bit(found->miscounted, slot_of(rows[MRG_SOURCE], property));
 }
 
-static bool names_sum(const st_property_rules *rules, const char *property)
-{
-    const st_property_rule *found = NULL;
-    const uint32_t count = st_property_rules_find(rules, property, &found);
-    for (uint32_t i = 0; i < count; i++)
-        if (found[i].settlement == ST_SETTLE_SUM)
-            return true;
-    return false;
-}
-
 static bool bases_store_sum(const mrg_job *job, const char *property)
 {
     for (uint32_t i = 0; i < job->base_count; i++)
-        if (!names_sum(&st_snapshot_view(job->bases[i].snapshot)->schema->merge_rules, property))
+        if (!mrg_names_sum(&st_snapshot_view(job->bases[i].snapshot)->schema->merge_rules, property))
             return false;
     return true;
 }

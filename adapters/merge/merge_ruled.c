@@ -6,6 +6,7 @@
  *
  * Invariant: stored rules are those of the target before the merge. So a branch cannot decide its own merge. Only main's
  * rules apply as they arrive: a branch that is older than a rule `sum` would otherwise lose counts when it catches up.
+ * For the same reason, main's rules `sum` also apply between two other branches that have never had a rule for the property.
  */
 #include "adapters/merge/merge_ruled.h"
 #include "store/labels/extra_scan.h"
@@ -49,6 +50,48 @@ static sluice_status read_rule(const mrg_job *job, const char *text, st_property
     return st_property_rule_fail_unknown(&rule, st_snapshot_view(job->source.snapshot)->schema, SLUICE_USAGE, err);
 }
 
+bool mrg_names_sum(const st_property_rules *rules, const char *property)
+{
+    const st_property_rule *found = NULL;
+    const uint32_t count = st_property_rules_find(rules, property, &found);
+    for (uint32_t i = 0; i < count; i++)
+        if (found[i].settlement == ST_SETTLE_SUM)
+            return true;
+    return false;
+}
+
+static bool has_rule_for(const st_property_rules *rules, const char *property)
+{
+    const st_property_rule *first = NULL;
+    return st_property_rules_find(rules, property, &first) > 0;
+}
+
+/* If a merge base has a rule that the target lacks, the target has dropped it on purpose. */
+static bool predates_rule(const mrg_job *job, const char *property)
+{
+    for (uint32_t i = 0; i < job->base_count; i++)
+        if (has_rule_for(&st_snapshot_view(job->bases[i].snapshot)->schema->merge_rules, property))
+            return false;
+    return !has_rule_for(&st_snapshot_view(job->write->base)->schema->merge_rules, property);
+}
+
+static sluice_status inherit_sums(mrg_job *job, const st_schema *merged, sluice_error *err)
+{
+    st_snapshot *trunk = NULL;
+    st_property_rules rules = {0};
+    PF_TRY(st_snapshot_open(job->graph, ST_MAIN_BRANCH, NULL, &trunk, err));
+    const st_schema *schema = st_snapshot_view(trunk)->schema;
+    sluice_status status = st_property_rules_follow(&schema->merge_rules, schema, merged, &rules, err);
+    for (uint32_t i = 0; i < rules.count && status == SLUICE_OK; i++)
+        if (mrg_names_sum(&rules, rules.items[i].property) && predates_rule(job, rules.items[i].property)) {
+            job->result->has_rules = true;
+            status = st_property_rules_set(&job->rules[MRG_STORED], &rules.items[i], err);
+        }
+    st_property_rules_free(&rules);
+    st_snapshot_close(trunk);
+    return status;
+}
+
 sluice_status mrg_find_rules(mrg_job *job, sluice_error *err)
 {
     const st_schema *target = st_snapshot_view(job->write->base)->schema;
@@ -67,7 +110,10 @@ sluice_status mrg_find_rules(mrg_job *job, sluice_error *err)
     PF_TRY(status);
     const st_schema *stored = job->source_incarnation == ST_MAIN_INCARNATION ? merged : target;
     job->result->has_rules = job->options->property_rule_count > 0 || stored->merge_rules.count > 0;
-    return st_property_rules_follow(&stored->merge_rules, stored, merged, &job->rules[MRG_STORED], err);
+    PF_TRY(st_property_rules_follow(&stored->merge_rules, stored, merged, &job->rules[MRG_STORED], err));
+    const bool bypasses_main = !job->options->undo && job->source_incarnation != ST_MAIN_INCARNATION &&
+                               job->target.incarnation != ST_MAIN_INCARNATION;
+    return bypasses_main && job->base_count > 0 ? inherit_sums(job, merged, err) : SLUICE_OK;
 }
 
 void mrg_drop_rules(mrg_job *job)

@@ -18,6 +18,8 @@ void mrg_drop_rules(mrg_job *job);
 /* Adds a warning if the merged schema has other stored rules than the target, unless they come from main. */
 sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err);
 
+/* Is `sum` among the rules for this property, with any label or none? */
+bool mrg_names_sum(const st_property_rules *rules, const char *property);
 /* May `sum` be the rule of this property in a row of the type, although rules of a higher rank come first? */
 bool mrg_may_sum(const mrg_job *job, const st_type_def *type, const char *property);
 /* May a row of the type have a rule with this settlement, or with any if it is ST_SETTLE_NONE? */

@@ -296,6 +296,18 @@ class EqualChanges(RuleTest):
         self.graph.merge("side", rules={"n": "max"})
         self.assertEqual(self.values(), [(3,)])
 
+    def test_a_sum_of_main_applies_between_older_branches(self):
+        self.create(None, "CREATE (:P {n: 1, m: 1})")
+        self.graph.set_merge_rules({"m": "sum"})
+        for branch in "side", "third":
+            self.graph.create_branch(branch)
+            self.graph.query("MATCH (p) SET p.n = 2, p.m = 2", branch=branch)
+        self.graph.set_merge_rules({"m": "none"}, branch="third")
+        self.graph.set_merge_rules({"n": "sum"})
+        self.graph.merge("side", into="third")
+        self.graph.merge("third")
+        self.assertEqual(self.values("p.n, p.m"), [(3, 2)])
+
     def test_a_virtual_base_that_is_unknown(self):
         self.cross(11, 11)
         self.assertIn(UNKNOWN, self.conflicts(rules={"n": "sum"})[0].text)
