@@ -10,6 +10,7 @@
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include <stdlib.h>
+#include <string.h>
 
 static sluice_status open_ancestors(mrg_job *job, const st_reach *commits, uint32_t count, sluice_error *err)
 {
@@ -72,6 +73,7 @@ sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error
 {
     st_reach *commits = NULL;
     uint32_t count = 0;
+    memset(job->virtuals, 0, sizeof job->virtuals); /* of an earlier plan */
     PF_TRY(st_history_bases(job->graph, target, &job->source_history, &commits, &count, err));
     sluice_status status = count > MRG_BASES_MAX ? pf_fail(err, SLUICE_RESOURCE_LIMIT,
                                                            "the branches have more than %u merge bases", MRG_BASES_MAX)

@@ -28,6 +28,10 @@
 #define DISCARDS_TEXT   "a later commit has changed it again, and its stored merge rule would discard that value"
 #define UNIQUE_SUM_TEXT "both branches changed it, and its merge rule sum does not apply to a unique property"
 
+#define EXPIRED_TEXT                                                                                                   \
+    NO_BASE_TEXT " because gc has expired it, or it lies too many merges back; set the right value on the target, "    \
+                 "then merge with the rule ours for this property"
+
 /* ---- min and max ---- */
 
 static bool have_one_type(const mrg_item *a, const mrg_item *b)
@@ -217,6 +221,14 @@ static bool knows_base(const mrg_element sides[CO_SIDES], const mrg_item *base)
            (sides[CO_SIDE_BASE].exists || ours->row_id == 0 || ours->row_id != theirs->row_id);
 }
 
+static const char *explain_unknown_base(const mrg_job *job)
+{
+    for (uint32_t i = 0; i < job->ancestor_count; i++)
+        if (job->virtuals[i].base == MRG_UNKNOWN)
+            return EXPIRED_TEXT;
+    return NO_BASE_TEXT;
+}
+
 /* ---- all rules ---- */
 
 static sluice_status apply_rule(const mrg_ruling *ruling, const mrg_item *const items[CO_SIDES], mrg_settlements rules,
@@ -240,7 +252,7 @@ static sluice_status apply_rule(const mrg_ruling *ruling, const mrg_item *const 
     } else if (knows_base(ruling->sides, items[CO_SIDE_BASE])) {
         return add_changes(ruling, items, verdict, err);
     } else {
-        verdict->obstacle = NO_BASE_TEXT;
+        verdict->obstacle = explain_unknown_base(ruling->job);
     }
     return SLUICE_OK;
 }

@@ -313,7 +313,7 @@ class EqualChanges(RuleTest):
         self.assertIn(UNKNOWN, self.conflicts(rules={"n": "sum"})[0].text)
         self.cross(11, 12, rules={"n": "sum"})
         self.graph.gc(keep=1)
-        self.assertIn(UNKNOWN, self.conflicts(rules={"n": "sum"})[0].text)
+        self.assertIn(UNKNOWN + " because gc has expired it", self.conflicts(rules={"n": "sum"})[0].text)
 
     def test_merges_that_lacked_the_rule_make_the_base_unknown(self):
         for theirs, options in (11, {}), (15, {"on_conflict": "ours"}), (15, {"rules": {"n": "min"}}):
