@@ -7,6 +7,7 @@
 #include "store/fragment/fragment_format.h"
 #include "store/labels/rule_values.h"
 #include "store/read/key_text.h"
+#include "store/schema/property_rules.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -343,6 +344,14 @@ static const char *remedy(const co_conflict *conflict)
     return "the merged rows would violate a constraint: change or delete them on one branch, then merge again";
 }
 
+static const char *suggest_rules(const co_merge_result *result)
+{
+    for (uint32_t i = 0; i < result->dispute_count; i++)
+        if (result->disputes[i].suitable >> ST_SETTLE_MIN & 1)
+            return "; --rule PROPERTY=ours, theirs, min, max or sum settles one property";
+    return result->dispute_count > 0 ? "; --rule PROPERTY=ours or theirs settles one property" : "";
+}
+
 sluice_status mrg_fail_by_conflicts(co_merge_result *result, sluice_error *err)
 {
     unsigned long long found = result->conflicts_found;
@@ -351,8 +360,6 @@ sluice_status mrg_fail_by_conflicts(co_merge_result *result, sluice_error *err)
     pf_details(err, "{\"conflicts\":%llu}", found);
     qsort(result->disputes, result->dispute_count, sizeof *result->disputes, compare_disputes);
     if (result->conflict_count > 0) /* schema, rows and constraints are checked in turn, so the first is typical */
-        pf_hint(err, "%s%s", remedy(&result->conflicts[0]),
-                result->dispute_count > 0 ? "; --rule PROPERTY=ours, theirs, min, max or sum settles one property"
-                                          : "");
+        pf_hint(err, "%s%s", remedy(&result->conflicts[0]), suggest_rules(result));
     return status;
 }

@@ -3,6 +3,7 @@
 import itertools
 import os
 import shutil
+from unittest import mock
 
 from support.program import ProgramTest, main
 
@@ -51,8 +52,11 @@ class Linked(ProgramTest):
             self.begin(base)
             self.night(mine, ours)
             self.night(yours, theirs, "b")
+            if ours == "upsert":
+                self.says("optimize", "g")
             for choice in "ours", "theirs", "ours-value", "theirs-value":
-                with self.subTest(ours=ours, theirs=theirs, choice=choice):
+                large = {"SLUICE_TEST_BULK": "1"} if choice in ("theirs", "ours-value") else {}
+                with self.subTest(ours=ours, theirs=theirs, choice=choice), mock.patch.dict(os.environ, large):
                     self.says("branch", "create", "g", choice)
                     self.assertNotIn("warning", self.says("merge", "g", "b", "--into", choice, "--on-conflict", choice))
                     self.cities(choice)
@@ -61,7 +65,9 @@ class Linked(ProgramTest):
         self.begin()
         self.night({1: (2, 0), 2: (1, 0)})
         self.night({1: (3, 0), 2: (1, 0)}, branch="b")
-        self.assertIn("--rule city=ours or =theirs\n", self.says("merge", "g", "b", status=3))
+        report = self.says("merge", "g", "b", status=3)
+        self.assertIn("--rule city=ours or =theirs\n", report)
+        self.assertNotIn("max", report)
         self.assertIn("import --as-before", self.says("merge", "g", "b", "--rule", "city=sum", "--dry-run"))
         self.says("merge", "g", "b", "--rule", "city=theirs")
         self.assertEqual(self.cities(), {1: 3, 2: 1})
