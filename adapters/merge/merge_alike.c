@@ -12,9 +12,11 @@
  * pattern of the caller distinguishes.
  *
  * There is one warning for each label. It suggests the properties in which all its look-alikes agree, so that this `--pair`
- * unites them all. Nodes that agree in none of those begin another suggestion.
+ * unites them all. Nodes that agree in none of those begin another suggestion. A property with a merge rule is expected to
+ * differ, so it never counts as agreeing.
  */
 #include "adapters/merge/merge_match.h"
+#include "adapters/merge/merge_ruled.h"
 #include "adapters/merge/merge_sieve.h"
 #include "adapters/merge/merge_tally.h"
 #include <stdio.h>
@@ -72,12 +74,14 @@ static sluice_status find_agreement(mrg_twins *all, const mrg_ref rows[MRG_ANCES
     PF_TRY(mrg_twin_reader(all, rows[MRG_SOURCE], &reader, err));
     PF_TRY(mrg_element_read(&all->room, reader, NULL, rows[MRG_SOURCE].place, &theirs, err));
     *ret = (agreement){.shared = {.items = ours.items}};
+    const mrg_element labeled[CO_SIDES] = {[CO_SIDE_THEIRS] = theirs}; /* `ours` is overwritten below */
+    const st_type_def *type = &all->schema->types[rows[MRG_SOURCE].type];
     for (size_t i = 0; i < theirs.count; i++)
         unshared += theirs.items[i].kind == MRG_PROPERTY;
     for (size_t i = 0; i < ours.count && ours.items[i].kind != MRG_TWIN; i++) {
         const mrg_item own = ours.items[i], *other = mrg_element_find(&theirs, own.kind, own.name.bytes);
         uint64_t terms[2] = {0, 1};
-        if (other) {
+        if (other && !(own.kind == MRG_PROPERTY && mrg_rules_of(all->job, type, labeled, own.name.bytes))) {
             PF_TRY(mrg_item_term(&all->room, &own, &terms[0], err));
             PF_TRY(mrg_item_term(&all->room, other, &terms[1], err));
         }
@@ -187,7 +191,11 @@ static sluice_status put_warning(const mrg_matcher *m, const suggestion *each, p
     PF_TRY(pf_buffer_append_format(out, err, "both branches added similar %s%s, and all are kept: %s; ",
                                    *label ? "rows to " : "nodes", label, reasons[each->obstacle]));
     if (!is_usable(&each->pair, m->edges))
-        return pf_buffer_append_text(out, "they agree in no property, so --pair cannot unite them", err);
+        return pf_buffer_append_format(out, err, "they agree in no property%s, so --pair cannot unite them",
+                                       m->all->job->result->has_rules ? " without a merge rule" : "");
+    if (!m->edges && mrg_count_added(m->all, MRG_TARGET, true) > 0 && mrg_count_added(m->all, MRG_SOURCE, true) > 0)
+        PF_TRY(pf_buffer_append_text(
+            out, "their relationships may need pairing too, so try the option in a dry run first; ", err));
     PF_TRY(pf_buffer_append_format(
         out, err, "the option pair unites such rows%s: --pair ",
         m->all->job->options->dry_run ? "" : " if you repeat the merge on a branch from the commit before it"));

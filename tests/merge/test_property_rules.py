@@ -362,6 +362,19 @@ class EqualChanges(RuleTest):
 
 
 class Choice(RuleTest):
+    def test_a_suggested_pair_names_no_property_with_a_rule(self):
+        self.create({"open": True, "merge_rules": {"n": "sum"}})
+        self.diverge(*["CREATE (:P {name: 'a', n: 1})-[:K {n: 1}]->(:P {name: 'b', n: 1})"] * 2)
+        pairs = []
+        for expected in r"relationships may need pairing.*--pair P\.name$", "--pair K$":
+            with self.assertLogs("sluice.merge") as logs:
+                self.graph.merge("side", pair=pairs, dry_run=True)
+            self.assertRegex(logs.output[0], expected)
+            pairs.append(logs.output[0].split()[-1])
+        self.graph.merge("side", pair=pairs)
+        counts = self.graph.query("MATCH (p)-[r]->(q) RETURN p.n, r.n, q.n")
+        self.assertEqual([tuple(row) for row in counts], [(2, 2, 2)])
+
     def test_precedence(self):
         self.create(None, "CREATE (:A {k: 1, n: 1}), (:B {k: 2, n: 1}), (:A:B {k: 3, n: 1})")
         self.graph.set_merge_rules({"n": "sum", "A.n": "max"})
