@@ -3,7 +3,6 @@
  */
 #include "adapters/merge/undo.h"
 #include "ops/hosting.h"
-#include "ops/import/record.h"
 #include "ops/indexes.h"
 #include "ops/pool.h"
 #include "ops/write/merge_run.h"
@@ -38,22 +37,6 @@ static sluice_status undo_commit(op_call *call, const co_merge_options *shared, 
     return co_undo(call->graph, &merge, &options, executor, ret_result, undone, err);
 }
 
-/* A linked column and its edges are undone separately. So where a later value of the column wins or loses, the node gets
- * the edges of both values. The commit stands, so a state that cannot be read counts as having links. */
-static void warn_of_links(op_call *call, const co_merge_result *result)
-{
-    st_snapshot *head = NULL;
-    const bool may_have_chosen = op_number(call, "on-conflict") != CO_MERGE_FAIL || result->settled > 0;
-    if (!may_have_chosen || call->receipt.repeated || result->inserted + result->deleted == 0)
-        return;
-    if (st_snapshot_open(call->graph, op_text(call, "branch"), NULL, &head, NULL) != SLUICE_OK ||
-        imp_has_links(st_snapshot_view(head)))
-        op_note_with(call, "stale", "edges",
-                     "warning: if a later commit has changed a linked column again, the undo leaves stale edges; "
-                     "`sluice import --as-before` with the right rows updates them");
-    st_snapshot_close(head);
-}
-
 static sluice_status report_undo(op_call *call, const co_merge_result *result, const pf_id *undone, sluice_error *err)
 {
     st_json *json = op_begin(call);
@@ -72,10 +55,8 @@ static sluice_status run_undo(op_call *call, sluice_error *err)
     co_merge_result result = {0};
     pf_id undone = {{0}};
     sluice_status status = op_run_merge(call, undo_commit, &undone, &result, err);
-    if (status == SLUICE_OK) {
-        warn_of_links(call, &result);
+    if (status == SLUICE_OK)
         status = report_undo(call, &result, &undone, err);
-    }
     co_merge_result_free(&result);
     return status;
 }

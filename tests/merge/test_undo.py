@@ -262,8 +262,7 @@ class Declared(UndoTest):
         self.assertEqual(self.values(owners), [(1, 1)])
         night(2, *again)
         night(3, *again)
-        self.assertIn("--as-before", self.done("undo", "G", "head~1", "--on-conflict", "ours-value").err)
-        night(3, *again)
+        self.assertEqual(self.done("undo", "G", "head~1", "--on-conflict", "ours-value").err, "")
         self.assertEqual(self.values(owners), [(3, 3)])
 
     def evolve(self):
