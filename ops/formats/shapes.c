@@ -513,7 +513,7 @@ static sluice_status read_graph(reader *r, value graph)
         return read_elements(r, graph, ELEMENTS);
     uint64_t other = find_parts(graph, parts);
     if (exists(parts[LINKED]))
-        return IMP_REFUSE(r->sink, 1, SLUICE_UNSUPPORTED_FORMAT, WK_HINT_RDF("json-ld"),
+        return IMP_REFUSE(r->sink, 1, SLUICE_UNSUPPORTED_FORMAT, WK_HINT_UNPACK WK_HINT_RDF("json-ld"),
                           "this is RDF (JSON-LD), which is not read");
     if (exists(member(parts[HYPER], NULL)))
         return REFUSE(r, parts[HYPER], "replace them with nodes and edges", "hyperedges are not supported");

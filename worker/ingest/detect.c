@@ -436,6 +436,27 @@ static bool starts_like_json(const char *text)
     return close && close[1 + strspn(close + 1, " ")] == ':';
 }
 
+static sluice_status refuse_archive(const char *name, const char *kind, const char *alternative, sluice_error *err)
+{
+    (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an input is an archive", "%s:1: this file is %s", name, kind);
+    pf_hint(err, "unpack it first%s; only gzip and zstd are read directly", alternative);
+    return SLUICE_INPUT_SYNTAX;
+}
+
+/* The converters that the hints name do not read compressed files. */
+static sluice_status detect_foreign(const sample *s, const char *name, wk_packing packing, wk_dialect *d,
+                                    sluice_error *err)
+{
+    const sluice_status status = wk_detect_foreign(name, s->text, d, err);
+
+    if (status == SLUICE_UNSUPPORTED_FORMAT && packing != WK_PACKING_NONE && err) {
+        char hint[sizeof err->hint];
+        memcpy(hint, err->hint, sizeof hint);
+        pf_hint(err, "unpack it with %s, then %s", packing == WK_PACKING_GZIP ? "gunzip" : "unzstd", hint);
+    }
+    return status;
+}
+
 /* Each signature has a byte that text lacks. */
 static sluice_status identify(sample *s, const char *name, wk_packing *packing, wk_format *format, wk_dialect *d,
                               sluice_error *err)
@@ -445,21 +466,15 @@ static sluice_status identify(sample *s, const char *name, wk_packing *packing, 
         *packing = s->text[0] == 0x1F ? WK_PACKING_GZIP : WK_PACKING_ZSTD;
         PF_TRY(read_head(s, name, *packing, NULL, err));
     }
-    PF_TRY(wk_detect_foreign(name, s->text, d, err));
-    const char *archive = HAS_MAGIC(s, 0, "PK\3\4")                    ? "a zip archive or a spreadsheet"
-                          : HAS_MAGIC(s, 257, "ustar") && !s->text[99] ? "a tar archive"
-                          : HAS_MAGIC(s, 0,
-                                      "\xFD"
-                                      "7zXZ")
-                              ? "compressed with xz"
-                          : HAS_MAGIC(s, 0, "BZh") && HAS_MAGIC(s, 4, "1AY&SY") ? "compressed with bzip2"
-                                                                                : NULL;
-    if (archive) {
-        (void)pf_fail_private(err, SLUICE_INPUT_SYNTAX, "an input is an archive", "%s:1: this file is %s", name,
-                              archive);
-        pf_hint(err, "unpack it first, or save the sheet as CSV; only gzip and zstd are read directly");
-        return SLUICE_INPUT_SYNTAX;
-    }
+    PF_TRY(detect_foreign(s, name, *packing, d, err));
+    if (HAS_MAGIC(s, 0, "PK\3\4"))
+        return refuse_archive(name, "a zip archive or a spreadsheet", ", or save the sheet as CSV", err);
+    if (HAS_MAGIC(s, 257, "ustar") && !s->text[99])
+        return refuse_archive(name, "a tar archive", "", err);
+    if (HAS_MAGIC(s, 0, "\3757zXZ"))
+        return refuse_archive(name, "compressed with xz", ", or pipe it through xzcat and give - as the input", err);
+    if (HAS_MAGIC(s, 0, "BZh") && HAS_MAGIC(s, 4, "1AY&SY"))
+        return refuse_archive(name, "compressed with bzip2", ", or pipe it through bzcat and give - as the input", err);
     if (!d->format_assumed)
         return SLUICE_OK;
     if (HAS_MAGIC(s, 0, "PAR1\x15") || HAS_MAGIC(s, 0, "ARROW1\0") || HAS_MAGIC(s, 0, "\xFF\xFF\xFF\xFF")) {

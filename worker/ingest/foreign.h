@@ -11,6 +11,7 @@
 #define WK_HINT_RDF(syntax)                                                                                            \
     "convert it to N-Triples with rdflib, and import that: python3 -Wignore -m rdflib.tools.rdfpipe -i " syntax        \
     " -o nt FILE >graph.nt"
+#define WK_HINT_UNPACK "unpack it if it is compressed, " /* precedes that where the compression is not known */
 
 /* By a file's name and its zero-terminated first bytes, unless the user has named its format or delimiter: refuses it,
  * or sets dialect->format to that of a graph file, or does nothing. */

@@ -6,7 +6,7 @@
 #include "store/format/utf8.h"
 #include "worker/ingest/foreign.h"
 
-#define HINT_TURTLE "if this is Turtle, " WK_HINT_RDF("turtle")
+#define HINT_TURTLE "if this is Turtle, " WK_HINT_UNPACK WK_HINT_RDF("turtle")
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the first byte of a vector is the lowest of its first word");
 
