@@ -418,3 +418,47 @@ void rdf_report(imp_job *job)
     warn_of(import, import->named_graphs,
             "the name of a triple's graph is dropped, since all graphs are joined into one");
 }
+
+static sluice_status hash_given_properties(const rdf_import *import, pf_number_map *hashes, sluice_error *err)
+{
+    for (size_t i = 0; i < import->terms.count; i++) {
+        const rdf_term *term = &import->terms.items[i];
+        if (term->text[0] != RDF_PROPERTY || term->triples == 0)
+            continue;
+        const uint64_t hash = pf_xxh64_of(term->name, strlen(term->name));
+        if (pf_number_map_find(hashes, hash) == PF_NO_POSITION)
+            PF_TRY(pf_number_map_add(hashes, hash, i, err));
+    }
+    return SLUICE_OK;
+}
+
+void rdf_filter_emptied(const imp_job *job, char *lines)
+{
+    pf_number_map given = {0};
+
+    if (lines && hash_given_properties(job->rdf, &given, NULL) == SLUICE_OK) { /* without memory, all lines stay */
+        char *kept = lines;
+        for (const char *line = lines, *next; *line; line = next) {
+            const char *name = line + strcspn(line, ".") + 1;
+            const size_t length = strcspn(name, "\n");
+            next = name + length + 1;
+            if (!imp_equals((wk_name){name, length}, ST_PROPERTY_LABELS) &&
+                pf_number_map_find(&given, pf_xxh64_of(name, length)) == PF_NO_POSITION)
+                kept = (char *)memmove(kept, line, (size_t)(next - line)) + (next - line);
+        }
+        *kept = '\0';
+    }
+    pf_number_map_free(&given);
+}
+
+void rdf_hint_at_blank_nodes(imp_job *job, sluice_error *err)
+{
+    bool has_blank_nodes = false;
+
+    for (uint32_t i = 0; i < job->table_count; i++)
+        has_blank_nodes |= job->rdf->files[i].digest != 0;
+    if (has_blank_nodes && job->rdf->notes_scopes) /* so their triples have changed */
+        pf_hint(err, "%s",
+                imp_format(job, "%s; blank nodes count as deleted if they have new labels, as after each run of rdflib",
+                           err->hint));
+}

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Imports of N-Triples and N-Quads."""
 
+import bz2
 import gzip
 import json
+import lzma
 import os
 import random
 import re
@@ -229,6 +231,29 @@ class Rdf(ProgramTest):
         [kept, new] = found()
         self.assertEqual(kept, ["a5", a])
         self.assertNotIn(new[1], (a, b))
+
+    def test_a_refused_sync_names_new_labels_of_blank_nodes(self):
+        self.imported("e:a e:has _:x", "e:b e:has e:a")
+        for lines, is_named in [(["e:a e:has _:y", "e:b e:has e:a"], True), (["e:a e:has _:x"], False)]:
+            self.write("in.nt", triples(*lines))
+            said = self.refused(4, "import", "G", "in.nt", "--mode", "sync", "--max-deleted", "0").err
+            self.assertEqual("blank nodes count as deleted" in said, is_named, said)
+
+    def test_a_sync_warns_only_of_a_property_that_the_whole_input_lacks(self):
+        kept = ['e:a e:age "1"', 'e:a e:at "10:00:01"^^xsd:time', "e:a e:p e:b"]
+        lost = ['e:b e:age "2"', 'e:b e:at "10:00:02"^^xsd:time', 'e:b e:name "B"', "e:b rdf:type e:C"]
+        self.imported(*kept, *lost)
+        said = self.imported(*kept, flags=["--mode", "sync"]).err
+        self.assertEqual(re.findall("the input lacks (.*?),", said), ["Resource.name"])
+        self.assertEqual(self.nodes()["b"], {})
+
+    def test_hints_for_compressed_files(self):
+        turtle = b"@prefix : <http://example.org/> .\n:a :p :b .\n"
+        said = self.refused(7, "import", "G", self.write("in.ttl.gz", gzip.compress(turtle))).err
+        self.assertIn("unpack it with gunzip, then convert it to N-Triples", said)
+        for name, module, tool in [("in.nt.bz2", bz2, "bzcat"), ("in.nt.xz", lzma, "xzcat")]:
+            self.write(name, module.compress(triples("e:a e:p e:b").encode()))
+            self.assertIn(f"pipe it through {tool} and give -", self.run_program("import", "G", name).err)
 
     def test_a_merge_warns_of_one_name_for_two_predicates(self):
         self.imported('e:a e:v "1"')
