@@ -209,26 +209,45 @@ static bool has_input_for(const imp_recall *recall, const imp_reading *reading)
     return false;
 }
 
+/* Higher is better. Shared columns count first, and then a file name that contains the type's. */
+static uint32_t rate_fit(imp_job *job, const imp_table *table, const imp_reading *reading)
+{
+    const char *name = imp_reading_name(reading);
+    uint32_t shared = 0;
+
+    for (uint32_t i = 0; reading->type && i < table->count; i++)
+        shared += st_type_find_property(reading->type, imp_column_name(job, table, i)) >= 0;
+    return 2 * shared + (name && strcasestr(table->stem, name + (name[0] == ':')));
+}
+
 /* A renamed file would become a new type, while the old one keeps its rows. */
-static void warn_of_new_name(imp_job *job, const co_load_input *input)
+static void warn_of_new_name(imp_job *job, const imp_table *table)
 {
     const imp_record *record = &job->recall->record;
+    const co_load_input *input = &table->given;
+    const imp_reading *best = NULL;
+    uint32_t best_fit = 0;
     char word[PF_WORD_BYTES];
 
     if (input->type[0] || st_schema_find(record->schema, imp_file_stem(job, input->path)))
         return;
     for (size_t i = 0; i < record->readings.count; i++) {
         const imp_reading *idle = &record->readings.items[i];
-        const char *name = imp_reading_name(idle);
         if (has_input_for(job->recall, idle))
             continue;
-        op_note(job->call, "warning: %s: no earlier import has read a file of this name; %s", input->path,
-                name
-                    ? imp_format(job, "if it has the rows of %s, which has no input, write %s", name,
-                                 pf_word(word, imp_format(job, "%s=%s", name, input->path)))
-                    : "if it replaces a file with labels, repeat that file's flags, which `sluice imports show` lists");
-        return;
+        const uint32_t fit = rate_fit(job, table, idle);
+        if (!best || fit > best_fit) {
+            best = idle;
+            best_fit = fit;
+        }
     }
+    if (!best)
+        return;
+    const char *name = imp_reading_name(best);
+    op_note(job->call, "warning: %s: no earlier import has read a file of this name; %s", input->path,
+            name ? imp_format(job, "if it has the rows of %s, which has no input, write %s", name,
+                              pf_word(word, imp_format(job, "%s=%s", name, input->path)))
+                 : "if it replaces a file with labels, repeat that file's flags, which `sluice imports show` lists");
 }
 
 static bool is_chosen(const op_value *list, uint64_t first, uint64_t end, const char *item)
@@ -407,7 +426,7 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
         if (input->stored)
             PF_TRY(recall_reading(job, table, &input->reading, err));
         else
-            warn_of_new_name(job, &table->given);
+            warn_of_new_name(job, table);
         warn_of_unrecorded_links(job, input->reading.type ? input->reading.type
                                                           : st_schema_find(recall->record.schema, name_of(table)));
     }
@@ -514,6 +533,11 @@ const char *imp_renamed_link(const imp_job *job, const imp_table *table, const s
             return link->column->name;
     }
     return NULL;
+}
+
+const imp_record *imp_recalled_record(const imp_job *job)
+{
+    return job->recall ? &job->recall->record : NULL;
 }
 
 bool imp_was_recalled(const imp_job *job, const imp_table *table, const imp_reading *reading)

@@ -11,6 +11,7 @@
 #include "ops/import/survey.h"
 
 struct imp_reading;
+struct imp_record;
 
 /* ---- steps of imp_open, which do nothing without --as-before or a graph ---- */
 
@@ -31,6 +32,7 @@ bool imp_had_header(const imp_job *job, const imp_table *table); /* an earlier i
 
 /* ---- what the record has added ---- */
 
+const struct imp_record *imp_recalled_record(const imp_job *job); /* NULL without --as-before */
 /* An item of a list such as --link. Unlike the request's own, it need not fit any input. */
 bool imp_is_recalled(const imp_job *job, const char *field, const char *item);
 uint32_t imp_count_recalled_links(const imp_job *job, const char *edges); /* that fill this type */

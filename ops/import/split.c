@@ -4,11 +4,14 @@
  * edges, so a table is read at most twice however many types it holds.
  */
 #include "ops/import/links.h"
+#include "ops/import/recall.h"
+#include "ops/import/record.h"
 #include "ops/import/survey.h"
 #include "store/schema/labels.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/rows.h"
 #include "worker/load/absent.h"
+#include "worker/load/keep.h"
 
 #define LABEL_FIELDS 32
 
@@ -528,6 +531,69 @@ static sluice_status add_input(splitter *s, imp_table *table, imp_mapping *mappi
     return pf_buffer_append(&job->inputs, &input, sizeof input, err);
 }
 
+/* A table with the link's nodes, if none has its column or its edges; else NULL. */
+static imp_table *find_unlinked_table(imp_job *job, const imp_stored_link *link)
+{
+    imp_table *found = NULL;
+
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
+            if (strcmp(m->type->name, link->edges->name) == 0)
+                return NULL;
+            if (m->if_missing || strcmp(m->type->name, link->node->name) != 0)
+                continue;
+            for (uint32_t i = 0; i < m->count; i++)
+                if (imp_equals(wk_heading_split(m->headings[i].text, m->headings[i].length).name, link->column->name))
+                    return NULL;
+            found = m->as_is ? found : table;
+        }
+    return found;
+}
+
+static sluice_status is_kept(const imp_job *job, const imp_record *record, const imp_stored_link *link, bool *ret_kept,
+                             sluice_error *err)
+{
+    wk_keep keep;
+    const sluice_status status =
+        wk_keep_open(record->schema, job->options.keep, job->options.keep_count, false, &keep, err);
+
+    *ret_kept = false;
+    for (size_t i = 0; status == SLUICE_OK && i < keep.entries.count; i++)
+        *ret_kept |= strcmp(keep.entries.items[i].property, link->column->name) == 0 &&
+                     wk_keep_entry_extent(&keep.entries.items[i], link->node) != ST_NO_ROWS;
+    wk_keep_close(&keep);
+    return status;
+}
+
+/* A sync or overwrite empties a linked column that its files lack. An input without rows then deletes the link's edges. */
+static sluice_status add_emptied_links(splitter *s, sluice_error *err)
+{
+    imp_job *job = s->job;
+    const imp_record *record = imp_recalled_record(job);
+
+    if (!record || (job->options.mode != CO_LOAD_SYNC && job->options.mode != CO_LOAD_OVERWRITE))
+        return SLUICE_OK;
+    for (size_t i = 0; i < record->links.count; i++) {
+        const imp_stored_link *link = &record->links.items[i];
+        imp_table *table = find_unlinked_table(job, link);
+        imp_mapping edges = {.type = st_schema_find(job->schema, link->edges->name), .count = 2, .form = IMP_FORM_ONE};
+        bool kept;
+        if (!table || !edges.type)
+            continue;
+        PF_TRY(is_kept(job, record, link, &kept, err));
+        if (kept)
+            continue;
+        IMP_NEW(job, edges.headings, edges.count + 1);
+        IMP_NEW(job, edges.sources, edges.count);
+        edges.headings[0] = (wk_name){"from", 4};
+        edges.headings[1] = (wk_name){"to", 2};
+        PF_TRY(add_input(s, table, &edges, err));
+        co_load_input *added = (co_load_input *)(void *)(job->inputs.data + job->inputs.length) - 1;
+        added->path = imp_format(job, "the missing column %s of %s", link->column->name, added->path);
+    }
+    return SLUICE_OK;
+}
+
 /* A matrix has a node for each row and column that its size line states, also for those without entries. */
 static sluice_status extract_matrix_nodes(splitter *s, imp_table *table, const imp_mapping *mapping, sluice_error *err)
 {
@@ -597,6 +663,7 @@ sluice_status imp_split(imp_job *job, sluice_error *err)
         if (table->mapping_count && !table->mappings[0].as_is && !table->json && !table->skip_other_rows)
             PF_TRY(check_used(&s, table, false, err));
     }
+    PF_TRY(add_emptied_links(&s, err));
     sluice_status status = imp_lookups_open(job, err);
     for (int pass = 0; pass < 2; pass++, s.second_pass = true)
         for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++)

@@ -6,6 +6,7 @@
  * edges is trusted, so that programs which maintain them pay for no audit.
  */
 #include "ops/import/stale_links.h"
+#include "adapters/load/load_sync.h"
 #include "ops/import/link_audit.h"
 #include "store/labels/source.h"
 #include "store/state/head.h"
@@ -226,7 +227,9 @@ void imp_hint_at_links(imp_job *job, sluice_status status, sluice_error *err)
     imp_record record = {.schema = job->base, .arena = &job->arena};
     st_snapshot *snapshot = NULL;
 
-    if (status != SLUICE_CONSTRAINT_ENDPOINT || !err || !job->base || mode == CO_LOAD_INSERT || mode == CO_LOAD_UPSERT)
+    const bool is_limit = load_sync_deletes_too_much(status, err);
+    if ((status != SLUICE_CONSTRAINT_ENDPOINT && !is_limit) || !err || !job->base || mode == CO_LOAD_INSERT ||
+        mode == CO_LOAD_UPSERT)
         return;
     if (imp_snapshot(job, &snapshot, NULL) != SLUICE_OK ||
         imp_record_read_links(st_snapshot_view(snapshot), &record, NULL) != SLUICE_OK)
@@ -234,6 +237,14 @@ void imp_hint_at_links(imp_job *job, sluice_status status, sluice_error *err)
     st_snapshot_close(snapshot);
     for (size_t i = 0; i < record.links.count; i++) {
         const imp_stored_link *link = &record.links.items[i];
+        if (is_limit && is_input(job, link->edges) && is_input(job, link->node)) {
+            pf_hint(err, "%s",
+                    imp_format(job, "%s; a changed or missing value of %s.%s counts as a deleted row of %s", err->hint,
+                               link->node->name, link->column->name, link->edges->name));
+            return;
+        }
+        if (is_limit || (job->recall && is_input(job, link->node))) /* the latter applies the link already */
+            continue;
         if (is_input(job, link->edges) || !(is_input(job, &job->base->types[link->edges->to]) ||
                                             (mode != CO_LOAD_DELETE && is_input(job, link->node))))
             continue;

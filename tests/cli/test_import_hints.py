@@ -9,6 +9,7 @@ The cases are in import_hints.txt. Each starts in an empty directory, and has li
     base              makes the graph G of the two common files
     $ COMMAND         runs a command, whose output has the hint that the next lines follow.
                       `< FILE` among its words pipes that file to it
+    says TEXT         that output contains TEXT
     never TEXT        that output does not contain TEXT
     add FLAGS         repeats the command with flags that the output contains.
                       {A=B} is A in the output, and B in the command
@@ -169,6 +170,8 @@ class ImportHints(ProgramTest):
             self.copy_graph("G", "before")
             self.command = shlex.split(text)
             self.said, self.is_after_hint = self.run_words(self.command).err, False
+        elif kind == "says":
+            self.assertIn(text, self.said)
         elif kind == "never":
             self.assertNotIn(text, self.said)
         elif kind == "add":
