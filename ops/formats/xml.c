@@ -616,7 +616,8 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
         return f->tag == DATA ? find_key(r, attribute(attributes, "key", NULL), parent) : SLUICE_OK;
     }
     if (parent == DOCUMENT && is(name, "RDF"))
-        return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, WK_HINT_UNPACK WK_HINT_RDF("xml"), "this is RDF/XML, which is not read");
+        return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, WK_HINT_UNPACK WK_HINT_RDF("xml"),
+                      "this is RDF/XML, which is not read");
     if (parent == DOCUMENT)
         return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "the XML formats that can be imported are GraphML and GEXF",
                       "the root element is <%.64s>, not <graphml> or <gexf>", name);
