@@ -102,9 +102,6 @@ sluice_status load_sync_find_unknown(const wk_keep *keep, const co_load_options 
                                      sluice_error *err);
 sluice_status load_sync_check_keep(load_job *job, sluice_error *err);
 
-/* Is this the refusal of an empty input, or of more deletes than the limit allows? `err` may be NULL. */
-bool load_sync_deletes_too_much(sluice_status status, const sluice_error *err);
-
 /* ---- load_sync_emptied.c ---- */
 
 typedef struct load_emptied_lines { /* zeroed, except for the first two members */

@@ -56,11 +56,6 @@ static sluice_status hint_limit(sluice_error *err)
     return SLUICE_CONSTRAINT_CHECK;
 }
 
-bool load_sync_deletes_too_much(sluice_status status, const sluice_error *err)
-{
-    return status == SLUICE_CONSTRAINT_CHECK && err && strstr(err->hint, "--max-deleted");
-}
-
 sluice_status load_sync_check_share(const co_load_limit *limit, const char *name, uint64_t vanished, uint64_t rows,
                                     sluice_error *err)
 {

@@ -6,8 +6,8 @@
  * edges is trusted, so that programs which maintain them pay for no audit.
  */
 #include "ops/import/stale_links.h"
-#include "adapters/load/load_sync.h"
 #include "ops/import/link_audit.h"
+#include "platform/reason.h"
 #include "store/labels/source.h"
 #include "store/state/head.h"
 #include <stdio.h>
@@ -221,13 +221,20 @@ static bool may_detach(const imp_job *job, const imp_record *record)
     return job->options.mode == CO_LOAD_DELETE;
 }
 
+/* The other failures with this status are those of a row, and name its input. */
+bool imp_exceeds_max_deleted(const imp_job *job, sluice_status status, const sluice_error *err)
+{
+    return status == SLUICE_CONSTRAINT_CHECK && job->options.max_deleted.text && err &&
+           !pf_has_detail(err, "input", NULL);
+}
+
 void imp_hint_at_links(imp_job *job, sluice_status status, sluice_error *err)
 {
     const co_load_mode mode = job->options.mode;
     imp_record record = {.schema = job->base, .arena = &job->arena};
     st_snapshot *snapshot = NULL;
 
-    const bool is_limit = load_sync_deletes_too_much(status, err);
+    const bool is_limit = imp_exceeds_max_deleted(job, status, err);
     if ((status != SLUICE_CONSTRAINT_ENDPOINT && !is_limit) || !err || !job->base || mode == CO_LOAD_INSERT ||
         mode == CO_LOAD_UPSERT)
         return;

@@ -18,6 +18,8 @@ void imp_warn_of_stale_links(op_call *call, st_graph *graph,
 /* The warning after `previous`, or with NULL the first one; NULL after the last. */
 const char *imp_next_warning(const pf_buffer *warnings, const char *previous);
 
+/* Has the load failed because of --max-deleted? */
+bool imp_exceeds_max_deleted(const struct imp_job *job, sluice_status status, const sluice_error *err);
 /* After a load of job->options has failed: if the edges of a link may be the cause, the hint names --as-before. */
 void imp_hint_at_links(struct imp_job *job, sluice_status status, sluice_error *err);
 

@@ -8,7 +8,6 @@
  * replaced: there, and on an object store, all rows are checked before the graph is created. If another process creates the graph
  * first, the import goes into that graph.
  */
-#include "adapters/load/load_sync.h"
 #include "ops/bind/bind.h"
 #include "ops/import/again.h"
 #include "ops/import/links.h"
@@ -588,7 +587,7 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
                 imp_format(job, "%s%sif the value is right, change the property's type with `schema apply`", err->hint,
                            err->hint[0] ? "; " : ""));
     imp_hint_at_links(job, status, err);
-    if (job->rdf && job->options.max_deleted.text && load_sync_deletes_too_much(status, err))
+    if (job->rdf && imp_exceeds_max_deleted(job, status, err))
         rdf_hint_at_blank_nodes(job, err);
     PF_TRY(status);
     if (job->rdf)
