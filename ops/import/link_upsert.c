@@ -14,8 +14,8 @@ typedef enum link_pass { ADD_ALL_ROWS, ADD_LAST_ROWS, WRITE_NEW_EDGES } link_pas
 typedef struct link_check {
     imp_job *job;
     const st_type_def *type;
-    uint32_t sources; /* set of keys; an entry has the place of its row */
-    uint32_t edges;   /* set of pairs of keys */
+    uint32_t sources;             /* set of keys; an entry has the place of its row */
+    uint32_t edges;               /* set of pairs of keys */
     const st_column_spec *target; /* the edges' second column */
     st_column_builder *composite; /* for one value of it, if that is a composite key; else NULL */
 

@@ -316,8 +316,8 @@ class BatchJobs(ProgramTest):
         self.write("e.csv", "from,to,w\n" + "".join("k%d,k%d,1\n" % (i % rows, i % 77) for i in range(5 * rows)))
         self.load("N=n.csv", "E=e.csv")
         self.done("branch", "create", "G", "b")
-        self.write("e.csv", "from,to,w\n" + "".join("k%d,k%d,2\n" % (i, i) for i in changed) * 2)
-        for branch, column in ("b", "v"), ("main", "u"):
+        for branch, column, step in ("b", "v", 0), ("main", "u", 1):  # equal edges would be examined as look-alikes
+            self.write("e.csv", "from,to,w\n" + "".join("k%d,k%d,2\n" % (i, i + step) for i in changed) * 2)
             self.write("n.csv", "id,%s\n" % column + "".join("k%d,%d\n" % (i, -1 - i) for i in changed))
             self.load("N=n.csv", "--mode", "upsert", "--branch", branch)
             self.load("E=e.csv", "--branch", branch)
