@@ -442,8 +442,8 @@ void rdf_filter_emptied(const imp_job *job, char *lines)
             const char *name = line + strcspn(line, ".") + 1;
             const size_t length = strcspn(name, "\n");
             next = name + length + 1;
-            if (!imp_equals((wk_name){name, length}, ST_PROPERTY_LABELS) &&
-                pf_number_map_find(&given, pf_xxh64_of(name, length)) == PF_NO_POSITION)
+            const bool is_hidden = name[0] == '_';
+            if (!is_hidden && pf_number_map_find(&given, pf_xxh64_of(name, length)) == PF_NO_POSITION)
                 kept = (char *)memmove(kept, line, (size_t)(next - line)) + (next - line);
         }
         *kept = '\0';
