@@ -1,6 +1,6 @@
 /*
  * See link_audit.h. A diff of the commit finds the nodes to examine: those that are new or have another reference, those that
- * have lost an edge, and those with an edge to a node whose referenced column has changed. The first stale one ends the audit.
+ * have lost or gained an edge, and those with an edge to a node whose referenced column has changed. The first stale one ends the audit.
  *
  * Values are compared by the hashes of their texts, since an endpoint may be stored in a narrower type than its key. They are
  * compared as sets, since a repeated item makes no second edge of a type with a key.
@@ -174,7 +174,7 @@ static sluice_status examine_changed_node(audit *a, const st_row_change *change,
 static sluice_status examine_changed_edge(audit *a, const st_row_change *change, sluice_error *err)
 {
     PF_ALWAYS(change->key_count > FROM_COLUMN);
-    return change->kind == ST_DELETED ? examine_source(a, change->key[FROM_COLUMN], change->key_row, err) : SLUICE_OK;
+    return change->kind != ST_UPDATED ? examine_source(a, change->key[FROM_COLUMN], change->key_row, err) : SLUICE_OK;
 }
 
 static sluice_status examine_changed_target(audit *a, const st_row_change *change, sluice_error *err)
@@ -253,8 +253,20 @@ static sluice_status examine_link(audit *a, const imp_stored_link *link, sluice_
     return a->column < 0 || a->is_stale ? SLUICE_OK : examine_tables(a, err);
 }
 
-sluice_status imp_audit_link(st_graph *graph, const co_receipt *commit, const imp_stored_link *link, bool *ret_is_stale,
-                             sluice_error *err)
+/* A merge that brings a link has broken it where the target had changed, so it is compared with its source instead. */
+static sluice_status open_earlier(audit *a, st_graph *graph, const st_reach *parent, const st_reach *source,
+                                  const imp_stored_link *link, sluice_error *err)
+{
+    PF_TRY(st_snapshot_open_commit(graph, parent, &a->before, err));
+    if (!source->incarnation || st_schema_find_table(st_snapshot_view(a->before)->schema, link->edges->table))
+        return SLUICE_OK;
+    st_snapshot_close(a->before);
+    a->before = NULL;
+    return st_snapshot_open_commit(graph, source, &a->before, err);
+}
+
+sluice_status imp_audit_link(st_graph *graph, const co_receipt *commit, const st_reach *source,
+                             const imp_stored_link *link, bool *ret_is_stale, sluice_error *err)
 {
     const st_reach place = {commit->incarnation, commit->generation, commit->index};
     const st_reach parent = commit->index > 0 ? (st_reach){place.incarnation, place.generation, place.index - 1}
@@ -262,8 +274,8 @@ sluice_status imp_audit_link(st_graph *graph, const co_receipt *commit, const im
     audit a = {0};
     sluice_status status;
 
-    PF_GOTO(status, done, st_snapshot_open_commit(graph, &parent, &a.before, err));
     PF_GOTO(status, done, st_snapshot_open_commit(graph, &place, &a.after, err));
+    PF_GOTO(status, done, open_earlier(&a, graph, &parent, source, link, err));
     PF_GOTO(status, done, st_snapshot_open_commit(graph, &place, &a.probed, err));
     status = examine_link(&a, link, err);
 done:

@@ -9,8 +9,9 @@
 #include "ops/import/record.h"
 
 /* Has the commit left a node whose edges are not those of its references? Also true if that cannot be known: gc has expired
- * the commit or its parent, or a changed row refers to a node by a composite key. */
-sluice_status imp_audit_link(st_graph *graph, const co_receipt *commit, const imp_stored_link *link, bool *ret_is_stale,
-                             sluice_error *err);
+ * the commit or its parent, or a changed row refers to a node by a composite key. `source` is the second parent of a merge,
+ * and otherwise zero. */
+sluice_status imp_audit_link(st_graph *graph, const co_receipt *commit, const st_reach *source,
+                             const imp_stored_link *link, bool *ret_is_stale, sluice_error *err);
 
 #endif

@@ -3,7 +3,8 @@
  *
  * Every kind of write is judged alike, after its commit. The commit's change sets show which links it may have broken, without
  * reading a row, and an audit of the changed rows (link_audit.h) then confirms that. A write that changes both a column and its
- * edges is trusted, so that programs which maintain them pay for no audit.
+ * edges is trusted, so that programs which maintain them pay for no audit. A merge of two changed states is not trusted, since each
+ * side may be consistent and their combination not.
  */
 #include "ops/import/stale_links.h"
 #include "ops/import/link_audit.h"
@@ -20,6 +21,13 @@ typedef struct judged_commit {
     uint32_t index;
     const st_changes *changes; /* NULL: a dry run */
 } judged_commit;
+
+typedef struct finished_write {
+    const co_receipt *receipt;
+    st_graph *graph;
+    const co_load_result *load; /* NULL for other writes */
+    bool combines_sides;        /* a merge or an undo that is no fast-forward */
+} finished_write;
 
 static bool has_change(const st_changes *changes, uint64_t table, st_space space, const st_property *property)
 {
@@ -51,9 +59,10 @@ static const struct co_load_rows *find_rows(const co_load_result *load, const st
 }
 
 /* What the write may have done to the link, for a message; NULL: nothing. */
-static const char *judge(const judged_commit *judged, const co_load_result *load, const imp_record *record,
+static const char *judge(const judged_commit *judged, const finished_write *write, const imp_record *record,
                          const imp_stored_link *link)
 {
+    const co_load_result *load = write->load;
     const st_changes *changes = judged->changes;
     const uint64_t node = link->node->table, target = record->schema->types[link->edges->to].table;
 
@@ -62,6 +71,10 @@ static const char *judge(const judged_commit *judged, const co_load_result *load
     if (!changes)
         return find_rows(load, link->node) && find_rows(load, link->node)->rows > 0 ? "would not update" : NULL;
     const bool edits_edges = has_edit(judged, link->edges->table);
+    if (write->combines_sides)
+        return edits_edges || has_edit(judged, node) || (link->target && has_edit(judged, target))
+                   ? "did not update all of"
+                   : NULL;
     if (edits_edges && has_change(changes, target, ST_SPACE_KEY_DELETED, NULL))
         return "deleted some of";
     const bool changes_references = has_change(changes, node, ST_SPACE_KEY_INSERTED, NULL) ||
@@ -71,9 +84,11 @@ static const char *judge(const judged_commit *judged, const co_load_result *load
 }
 
 /* One verdict for each link. They all precede the audits, because any other read of the log invalidates the commit's record. */
-static sluice_status judge_links(const co_receipt *receipt, st_graph *graph, const co_load_result *load,
-                                 const imp_record *record, const char **verdicts, sluice_error *err)
+static sluice_status judge_links(const finished_write *write, const imp_record *record, const char **verdicts,
+                                 st_reach *ret_source, sluice_error *err)
 {
+    const co_receipt *receipt = write->receipt;
+    st_graph *graph = write->graph;
     judged_commit judged = {.index = receipt->index};
     st_log *log = NULL;
     sluice_status status = SLUICE_OK;
@@ -82,27 +97,31 @@ static sluice_status judge_links(const co_receipt *receipt, st_graph *graph, con
         PF_TRY(st_graph_log(graph, receipt->incarnation, &log, err));
         PF_GOTO(status, done, st_judged_open(graph, log, receipt->generation, &judged.record, err));
         PF_GOTO(status, done, st_judged_changes(graph, &judged.record, receipt->index, &judged.changes, err));
+        const st_commit *commit = &judged.record.generation->commits[receipt->index];
+        if (commit->merged_count > 0)
+            *ret_source = commit->merged[0];
     }
     for (size_t i = 0; i < record->links.count; i++)
-        verdicts[i] = judge(&judged, load, record, &record->links.items[i]);
+        verdicts[i] = judge(&judged, write, record, &record->links.items[i]);
 done:
     st_judged_close(&judged.record);
     return status;
 }
 
-static sluice_status warn_of_links(const co_receipt *receipt, st_graph *graph, const co_load_result *load,
-                                   const imp_record *record, pf_buffer *warnings, sluice_error *err)
+static sluice_status warn_of_links(const finished_write *write, const imp_record *record, pf_buffer *warnings,
+                                   sluice_error *err)
 {
     const char **verdicts = NULL;
+    st_reach source = {0};
     sluice_status status;
 
     PF_TRY(PF_NEW(verdicts, record->links.count, err));
-    PF_GOTO(status, done, judge_links(receipt, graph, load, record, verdicts, err));
+    PF_GOTO(status, done, judge_links(write, record, verdicts, &source, err));
     for (size_t i = 0, count = 0; i < record->links.count && count < WARNINGS_MAX; i++) {
         const imp_stored_link *link = &record->links.items[i];
         bool is_stale = verdicts[i];
-        if (is_stale && receipt->committed)
-            PF_GOTO(status, done, imp_audit_link(graph, receipt, link, &is_stale, err));
+        if (is_stale && write->receipt->committed)
+            PF_GOTO(status, done, imp_audit_link(write->graph, write->receipt, &source, link, &is_stale, err));
         if (!is_stale)
             continue;
         count++;
@@ -136,38 +155,44 @@ static sluice_status load_links_state(const co_receipt *receipt, st_graph *graph
     return st_view_load(graph, log, false, ret_view, err);
 }
 
-static sluice_status check_write(const co_receipt *receipt, st_graph *graph, const co_load_result *load,
-                                 pf_buffer *warnings, sluice_error *err)
+static sluice_status check_write(const finished_write *write, pf_buffer *warnings, sluice_error *err)
 {
-    const st_view *kept = st_head_last(graph, receipt->incarnation); /* usually the write's base or result */
+    const st_view *kept =
+        st_head_last(write->graph, write->receipt->incarnation); /* usually the write's base or result */
     st_view *view = NULL;
     pf_arena arena = {0};
 
     if (kept && !imp_has_links(kept))
         return SLUICE_OK;
-    PF_TRY(load_links_state(receipt, graph, load, &view, err));
+    PF_TRY(load_links_state(write->receipt, write->graph, write->load, &view, err));
     imp_record record = {.schema = view->schema, .arena = &arena};
     sluice_status status = imp_record_read_links(view, &record, err);
     if (status == SLUICE_OK && record.links.count > 0)
-        status = warn_of_links(receipt, graph, load, &record, warnings, err);
+        status = warn_of_links(write, &record, warnings, err);
     st_view_free(view);
     pf_arena_free(&arena);
     return status;
 }
 
-void imp_find_stale_links(const op_call *call, st_graph *graph, const co_load_result *load, pf_buffer *warnings)
+static void find_stale_links(const op_call *call, const finished_write *write, pf_buffer *warnings)
 {
-    const co_receipt *receipt = &call->receipt;
+    const co_receipt *receipt = write->receipt;
+    const co_load_result *load = write->load;
     const bool is_dry_load = load && op_field_index(call->op, "dry-run") >= 0 && op_given(call, "dry-run") &&
                              !op_given(call, "create-branch");
-    const bool is_bulk = load || receipt->inserted + receipt->updated + receipt->deleted > 1;
+    const bool is_bulk = load || write->combines_sides || receipt->inserted + receipt->updated + receipt->deleted > 1;
 
-    if (!graph || !is_bulk || receipt->repeated || !receipt->incarnation || (!receipt->committed && !is_dry_load))
+    if (!write->graph || !is_bulk || receipt->repeated || !receipt->incarnation ||
+        (!receipt->committed && !is_dry_load))
         return;
     sluice_error error = {0};
-    if (check_write(receipt, graph, load, warnings, &error) !=
-        SLUICE_OK) /* without memory, there is no way to say so */
+    if (check_write(write, warnings, &error) != SLUICE_OK) /* without memory, there is no way to say so */
         (void)pf_buffer_append_format(warnings, NULL, "the edges of links were not checked: %s%c", error.message, '\0');
+}
+
+void imp_find_stale_links(const op_call *call, st_graph *graph, const co_load_result *load, pf_buffer *warnings)
+{
+    find_stale_links(call, &(finished_write){&call->receipt, graph, load, false}, warnings);
 }
 
 const char *imp_next_warning(const pf_buffer *warnings, const char *previous)
@@ -176,18 +201,28 @@ const char *imp_next_warning(const pf_buffer *warnings, const char *previous)
     return at < warnings->length ? (const char *)warnings->data + at : NULL;
 }
 
-void imp_warn_of_stale_links(op_call *call, st_graph *graph, const co_load_result *load)
+static void note_stale_links(op_call *call, const finished_write *write)
 {
     pf_buffer warnings = {0};
 
     if (call->event) /* else nobody receives notes */
-        imp_find_stale_links(call, graph, load, &warnings);
+        find_stale_links(call, write, &warnings);
     for (const char *text = NULL; (text = imp_next_warning(&warnings, text));) {
         char line[WARNING_BYTES];
         (void)snprintf(line, sizeof line, "warning: %s", text);
         op_note_with(call, "stale", "edges", line);
     }
     pf_buffer_free(&warnings);
+}
+
+void imp_warn_of_stale_links(op_call *call, st_graph *graph, const co_load_result *load)
+{
+    note_stale_links(call, &(finished_write){&call->receipt, graph, load, false});
+}
+
+void imp_warn_of_merged_links(op_call *call, bool is_fast_forward)
+{
+    note_stale_links(call, &(finished_write){&call->receipt, call->graph, NULL, !is_fast_forward});
 }
 
 /* ---- after a failure ---- */

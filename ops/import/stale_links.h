@@ -14,6 +14,8 @@ struct imp_job;
 void imp_find_stale_links(const op_call *call, st_graph *graph, const struct co_load_result *load, pf_buffer *warnings);
 void imp_warn_of_stale_links(op_call *call, st_graph *graph,
                              const struct co_load_result *load); /* the same, as notes */
+/* The same after a merge or an undo, which may break a link although it changes both its column and its edges. */
+void imp_warn_of_merged_links(op_call *call, bool is_fast_forward);
 
 /* The warning after `previous`, or with NULL the first one; NULL after the last. */
 const char *imp_next_warning(const pf_buffer *warnings, const char *previous);

@@ -188,7 +188,7 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
         call->receipt.inserted = result->inserted;
         call->receipt.updated = result->updated;
         call->receipt.deleted = result->deleted;
-        imp_warn_of_stale_links(call, call->graph, NULL);
+        imp_warn_of_merged_links(call, result->outcome == CO_MERGE_FAST_FORWARD);
     }
     return status == SLUICE_MERGE_CONFLICT && !call->merge ? report_conflicts(call, result, err) : status;
 }
