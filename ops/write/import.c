@@ -145,7 +145,7 @@ static bool prints_rejects(const imp_job *job)
 }
 
 /* Lists the keyless types among the inputs that have rows: an insert cannot tell those from the new ones. */
-static sluice_status find_keyless(imp_job *job, bool *ret_any, const char **ret_filled, sluice_error *err)
+static sluice_status find_keyless(imp_job *job, const char **ret_filled, sluice_error *err)
 {
     st_snapshot *snapshot = NULL;
     sluice_status status = SLUICE_OK;
@@ -160,7 +160,6 @@ static sluice_status find_keyless(imp_job *job, bool *ret_any, const char **ret_
             loaded |= strcmp(job->options.inputs[i].type, type->name) == 0;
         for (uint32_t i = 0; i < job->options.moved_count; i++)
             loaded &= strcmp(job->options.moved[i].type, type->name) != 0;
-        *ret_any |= loaded;
         if (loaded && known)
             status = st_snapshot_count(snapshot, known, &rows, err);
         if (rows && strlen(*ret_filled) < NAMES_SHOWN)
@@ -267,12 +266,11 @@ static sluice_status load_existing_graph(imp_job *job, co_load_result *result, s
     static const char overwrite[] = "--mode overwrite replaces all rows of the imported types, whatever their source, "
                                     "and --mode sync writes only the differences";
     const char *filled = "", *spared = NULL;
-    bool keyless = false;
     sluice_status status;
 
     PF_TRY(imp_check_links(job, err));
     if (job->options.mode != CO_LOAD_OVERWRITE && job->options.mode != CO_LOAD_SYNC)
-        PF_TRY(find_keyless(job, &keyless, &filled, err));
+        PF_TRY(find_keyless(job, &filled, err));
     PF_TRY(imp_check_labels(job, &spared, err));
     status = load_with_schema(job, result, err);
     if (status == SLUICE_CONSTRAINT_ENDPOINT)
@@ -282,15 +280,8 @@ static sluice_status load_existing_graph(imp_job *job, co_load_result *result, s
     if (status == SLUICE_OK && filled[0] && !result->receipt.repeated)
         op_note(job->call, "warning: rows are added to those of %s, where no key detects duplicates; %s", filled,
                 overwrite);
-    if (status != SLUICE_KEY_CONFLICT || !keyless || !err || !err->hint[0])
-        return status;
-    /* Its hint offers an upsert, which is refused, and skipping, which adds keyless rows again. */
-    bool offers_modes = pf_error_is(err, PF_REASON_KEY_EXISTS);
-    if (filled[0])
-        pf_hint(err, "%s; %s", offers_modes ? imp_format(job, "no key detects duplicates in %s", filled) : err->hint,
-                overwrite);
-    else if (offers_modes)
-        pf_hint(err, "--on-error skip keeps the existing rows and loads the others");
+    if (status == SLUICE_KEY_CONFLICT && filled[0] && err && err->hint[0])
+        pf_hint(err, "%s; %s", err->hint, overwrite);
     return status;
 }
 
