@@ -58,18 +58,12 @@ WITHOUT_CASE = {
         "--ignore-unknown skipped", "--where applies to every type", "--where compares",
         " of the part, and --max-errors"],
     "its command only shows the graph, or repeats a result": [
-        "warning: %s adds rows; a label's scan", "warning: %s; `scan --where`", "the load is committed; the same",
-        "%.80s has no key: edges name its nodes", "a scan with --columns _row_id", "no synced type has this property",
-        "remove the bad rows, which"],
-    "the user has to design a change of the schema": [
-        "; or add the type with", "a map needs a column", '; or give it "other_labels"',
-        "; or add one with `schema apply`", "change it with `schema apply` first", "this is the property's default"],
-    "it needs a memory limit, a cluster or a very long command": [
-        "the limit follows from --memory", "increase --memory", "unpack it first",
-        "commit with --on-error skip, too", "%s the command above, which adds"],
-    "it needs a damaged or unusual file, or an unusual graph": [
-        "%s, and pass --delimiter", "use --mode sync, or a statement",
-        "--on-error skip keeps the existing rows", "an import of all files with --mode sync forgets"],
+        "warning: %s adds rows; a label's scan", "warning: %s; `scan --where`", "the load is committed; the same"],
+    "it needs a memory limit or a cluster": [
+        "the limit follows from --memory", "increase --memory", "unpack it first", "commit with --on-error skip, too"],
+    "it needs an unusual graph": [
+        "change it with `schema apply` first", "this is the property's default",
+        "an import of all files with --mode sync forgets"],
 }
 
 
