@@ -17,8 +17,8 @@
  * side is trusted only for the counters whose rule the merge bases already stored.
  */
 #include "adapters/merge/merge_audit.h"
-#include "adapters/merge/merge_history.h"
 #include "adapters/merge/merge_ruled.h"
+#include "adapters/merge/merge_twins.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include "store/log/horizon.h"
@@ -75,7 +75,7 @@ static sluice_status hash_row(st_table_reader *reader, uint64_t place, uint64_t 
         PF_TRY(st_row_key_read(reader, columns, count, (uint32_t)(place >> 32), (uint32_t)place, &key, err));
         id = st_key_hash_row(key.columns, count, key.row);
     }
-    *ret_hash = st_mix(st_mix(type->table) + id);
+    *ret_hash = mrg_token_of(type, id);
     return SLUICE_OK;
 }
 

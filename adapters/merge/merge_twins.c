@@ -65,11 +65,6 @@ static size_t leader_of(const mrg_twins *all, size_t set)
     return root->crowded ? all->classes.all.items[set].first : root->leader;
 }
 
-static uint64_t token_of(const st_type_def *type, uint64_t id)
-{
-    return st_mix(st_mix(type->table) + id);
-}
-
 /* Adds one column to the hash of a key, which starts at 0. That of a single integer or row id is its value. */
 static sluice_status hash_value(mrg_twins *all, const st_column *cells, uint64_t row, uint64_t *hash, sluice_error *err)
 {
@@ -113,7 +108,7 @@ sluice_status mrg_twin_element(mrg_twins *all, mrg_ref row, mrg_element *ret_ele
 
 static uint64_t token_of_endpoint(const st_table_reader *edges, uint32_t end, uint64_t key)
 {
-    return token_of(&edges->schema->types[end ? edges->type->to : edges->type->from], key);
+    return mrg_token_of(&edges->schema->types[end ? edges->type->to : edges->type->from], key);
 }
 
 /* Its own name, and not that of its leader. */
@@ -156,7 +151,7 @@ static sluice_status identify(mrg_twins *all, st_table_reader *reader, mrg_ref r
         PF_TRY(st_place_row_id(it.reader, row.place, &it.id, err));
     for (uint32_t i = 0; i < type->key_count; i++)
         PF_TRY(hash_cell(all, it.reader, row.place, ends + type->key[i], &it.id, err));
-    it.token = token_of(type, it.id);
+    it.token = mrg_token_of(type, it.id);
     it.name = mrg_between(&it, it.token);
     PF_ASSERT(type->edge || it.name == it.token);
     *ret_identity = it;
@@ -470,8 +465,9 @@ static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_move
     if (!type)
         return SLUICE_OK;
     mrg_move move = {row.side, row.type, (uint32_t)(type - all->schema->types), .place = row.place, .id = leader.id};
-    move.token = renumbered || token_of(type, leader.id) != own.token ? own.token : 0;
-    move.assumed = move.token && (st_has_generated_key(type) || !is_rewired(&leader)) ? token_of(type, leader.id) : 0;
+    move.token = renumbered || mrg_token_of(type, leader.id) != own.token ? own.token : 0;
+    move.assumed =
+        move.token && (st_has_generated_key(type) || !is_rewired(&leader)) ? mrg_token_of(type, leader.id) : 0;
     move.reversed = own.ends[0] != leader.ends[0];
     if (!move.token && !move.reversed && !is_rewired(&own))
         return SLUICE_OK;

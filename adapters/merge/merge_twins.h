@@ -38,6 +38,11 @@ typedef struct mrg_identity {
     size_t leaders[2]; /* these, as members, where they are other rows than the endpoints; else PF_NO_POSITION */
 } mrg_identity;
 
+static inline uint64_t mrg_token_of(const st_type_def *type, uint64_t id) /* `id` as in mrg_identity */
+{
+    return st_mix(st_mix(type->table) + id);
+}
+
 typedef struct mrg_set { /* a name; at a root, also its class */
     size_t parent;
     size_t first, leader; /* members */
