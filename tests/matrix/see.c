@@ -54,6 +54,8 @@ static sluice_status see_ref(void *context, const char *name, uint64_t incarnati
     (void)fprintf(e->out, "branch %s\n", name);
     ASSERT_OK(st_snapshot_open(e->graph, name, NULL, &snapshot, &err));
     const st_schema *schema = st_snapshot_view(snapshot)->schema;
+    if (schema->open)
+        (void)fputs("open\n", e->out);
     for (uint32_t i = 0; i < schema->type_count; i++)
         see_type(e, snapshot, &schema->types[i]);
     st_snapshot_close(snapshot);
