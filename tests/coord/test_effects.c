@@ -160,7 +160,7 @@ static void the_registry_is_closed(void **state)
     uint32_t count = ad_registry.count;
     const co_adapter *const *all = ad_registry.adapters;
     static const char *const kinds[] = {"load",  "mutate", "merge", "schema", "optimize",
-                                        "index", "revert", "query", "purge"};
+                                        "index", "revert", "query", "purge",  "notes"};
     assert_true(count > 0 && count <= sizeof kinds / sizeof kinds[0]);
     for (uint32_t i = 0; i < count; i++) {
         bool designed = false;

@@ -51,7 +51,7 @@ class Source(unittest.TestCase):
         self.assertEqual(callers("co_slot_retire"), {"coord/stages/finalize.c", "coord/recovery/quarantine.c", "coord/recovery/resolve.c"})
 
     def test_each_job_writes_through_the_one_machine(self):
-        jobs = {"maintain/purge", "merge/merge", "mutate/mutate", "query/commit", "revert/revert", "schema/schema_change"}
+        jobs = {"maintain/purge", "merge/merge", "mutate/mutate", "notes/adapter", "query/commit", "revert/revert", "schema/schema_change"}
         self.assertEqual(callers("co_write_run"), {"adapters/%s.c" % job for job in jobs} | {"coord/pool/job.c"})
 
 
