@@ -72,7 +72,7 @@ class Hosted(ServeTest):
             (0, "scan", "GRAPH", "P", "--order-by", "key"), (0, "count", "GRAPH"), (0, "describe", "GRAPH", "P"),
             (0, "query", "GRAPH", "MATCH (p:P) RETURN count(p) AS n"),
             (0, "sql", "GRAPH", "SELECT count(*) AS n FROM P"), (8, "path", "GRAPH", "P", "1", "P", "2"),
-            (0, "import", "GRAPH", "P=more.csv"), (0, "imports", "show", "GRAPH"), (0, "undo", "GRAPH", "head"),
+            (0, "import", "GRAPH", "P=more.csv"), (0, "imports", "show", "GRAPH"), (0, "undo", "GRAPH", "head", "--message", "m"),
             (0, "search", "GRAPH", "P", "--on", "v", "--text", "mine"),
             (0, "neighbors", "GRAPH", "P", "1"), (0, "log", "GRAPH"), (0, "show", "GRAPH", "head"),
             (0, "diff", "GRAPH", "main", "b"), (0, "changes", "GRAPH"), (0, "status", "GRAPH"), (0, "verify", "GRAPH"),
