@@ -1,5 +1,6 @@
 """Neo4j's Python driver against a host: values, transactions, access and limits."""
 
+import contextlib
 import datetime
 import logging
 import math
@@ -291,7 +292,8 @@ class Driver(BoltTest):
             tx = session.begin_transaction()
             tx.run("MATCH (n) RETURN count(n)").consume()
             for runner in self.status(detail=True)["processes"]:  # one that keeps the transaction pins its state
-                os.kill(runner["pid"], signal.SIGKILL)
+                with contextlib.suppress(ProcessLookupError):  # it may have exited since the status
+                    os.kill(runner["pid"], signal.SIGKILL)
             for _ in range(2):
                 self.value(driver, create)
             self.command("gc", "G", "--keep", "1")
