@@ -1,4 +1,4 @@
-/* Making the tail of a log durable (coord/commit/durable.h). */
+/* Makes the tail of a log durable (coord/commit/durable.h). */
 #include "coord/commit/durable.h"
 #include "coord/commit/append.h"
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /*
- * Making the tail of a log durable before anything relies on it.
+ * Makes the tail of a log durable before anything relies on it.
  *
- * A record is visible before its flush returns, and its writer may die in between. Whoever builds on such a record, or
- * gives an answer that depends on it, must first raise the durable watermark over it (docs/reference/contract.md).
+ * A record is visible before its flush returns, and its writer may die in between. A caller that builds on such a record,
+ * or gives an answer that depends on it, must first raise the durable watermark over it (docs/reference/contract.md).
  *
  * `locks` is the branch's lock file, or NULL to open it for the call. The caller holds no publish lock, unless stated.
  */

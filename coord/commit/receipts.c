@@ -1,3 +1,9 @@
+/*
+ * Stores and looks up the receipts of branch and checkpoint operations (coord/commit/receipts.h).
+ *
+ * Only the newest ST_CONTROL_RECEIPTS_MAX receipts are kept. If an operation id has a time that is older than all of
+ * them, its outcome is reported as unknown.
+ */
 #include "coord/commit/receipts.h"
 #include "coord/base/request.h"
 #include "store/graph/transaction.h"
@@ -24,8 +30,9 @@ sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool g
     if (receipt && given && request && !pf_sha256_equal(&receipt->request, request))
         status = co_fail_other_request(err);
     else if (!receipt && given && has_expired(&control, operation)) {
-        status = pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,
-                         "this operation id is older than the receipts kept: expired, its outcome is unknown");
+        status =
+            pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,
+                    "this operation id is older than the receipts kept: it has expired, so its outcome is unknown");
         if (err)
             err->committed = err->acknowledged = SLUICE_UNKNOWN;
     }

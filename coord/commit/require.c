@@ -1,4 +1,4 @@
-/* Raising a graph's version and features (require.h). */
+/* Raises a graph's version and features (require.h). */
 #include "coord/commit/require.h"
 #include "coord/base/request.h"
 #include "coord/commit/append.h"

@@ -1,4 +1,4 @@
-/* See store/log/fork.h. */
+/* Compares two copies of a log to find where they diverge (store/log/fork.h). */
 #include "store/log/fork.h"
 #include "store/log/internal.h"
 #include <stdlib.h>

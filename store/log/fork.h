@@ -1,5 +1,5 @@
 /*
- * Finds where two copies of a log have parted. After that point both use the same segment numbers for different records.
+ * Finds where two copies of a log diverge. After that point both use the same segment numbers for different records.
  */
 #ifndef STORE_LOG_FORK_H
 #define STORE_LOG_FORK_H
