@@ -237,7 +237,7 @@ static sluice_status change_setting(cli_shell_state *shell, unsigned which, char
     if (*value)
         PF_TRY(op_parse_value(&options[which], value, &(op_value){0}, err));
     if (which <= SHELL_AT) {
-        PF_TRY(check_no_transaction(shell, "changing the branch or place", err));
+        PF_TRY(check_no_transaction(shell, "changing the branch or commit", err));
         PF_TRY(cli_shell_schema(&changed, NULL, NULL, err));
     }
     return replace(&shell->settings[which], changed.settings[which], err);

@@ -27,7 +27,8 @@ enum {
 };
 static const op_field tenant_options[TENANT_OPTIONS] = {
     {"socket", 0, OP_TEXT, "PATH", "the supervisor's socket (default: SLUICE_SOCKET)", 0},
-    {"url", 0, OP_TEXT, "URL", "instead: https://HOST:PORT of its API, with an operator's SLUICE_TOKEN", 0},
+    {"url", 0, OP_TEXT, "URL",
+     "instead of a socket: https://HOST:PORT of the host's API, with an operator's SLUICE_TOKEN", 0},
     {"schema", 0, OP_TEXT, "FILE", "create: the graph's schema (default: no types)", 0},
     {"open", 0, OP_FLAG, NULL, "create: let statements add labels and properties", 0},
     {"shared-types", 0, OP_FLAG, NULL, "create: like --open, but new labels share one table", 0},

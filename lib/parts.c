@@ -30,7 +30,7 @@ sluice_status sluice_parts_begin(sluice_graph *graph, const char *branch, const 
 {
     op_parts_begun begun = {0};
     op_call call = {.op = &op_load_begin_def, .context = &begun};
-    PF_TRY(lib_need(ret_parts, "the place for the handle", err));
+    PF_TRY(lib_need(ret_parts, "the pointer that receives the handle", err));
     *ret_parts = NULL;
     LIB_ENTER(graph, err);
     PF_TRY(lib_operation_id(operation, &op_set(&call, "op-id")->id, err));

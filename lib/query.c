@@ -70,7 +70,7 @@ static sluice_status check_options(const sluice_graph *graph, const sluice_query
     const sluice_write_options *write = &options->write;
     if (options->transaction && (options->at || options->snapshot || write->branch || write->operation ||
                                  write->if_head || write->message || write->dry_run))
-        return pf_fail(err, SLUICE_USAGE, "a statement in a transaction has no place or commit of its own");
+        return pf_fail(err, SLUICE_USAGE, "a statement in a transaction takes no branch, snapshot or commit options");
     return options->timeout_ms < 0 ? pf_fail(err, SLUICE_USAGE, "the timeout is negative") : SLUICE_OK;
 }
 

@@ -9,7 +9,7 @@
 
 #define OP_NO_COMPRESS_FIELD                                                                                           \
     {                                                                                                                  \
-        "no-compress", 0, OP_FLAG, NULL, "store the data uncompressed, and keep it so", 0                              \
+        "no-compress", 0, OP_FLAG, NULL, "store the data uncompressed, also in later writes", 0                        \
     }
 
 /* ST_COMPRESSION_UNSET if neither flag is given. */

@@ -452,7 +452,7 @@ sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
         return SLUICE_OK;
     if (write->delta.edit_count + write->delta.fold_count == 0) {
         pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit removed all the fragments to be rewritten");
-        pf_hint(err, "an overwrite, a revert or another optimize was faster; run it again");
+        pf_hint(err, "an overwrite, a revert or another optimize committed first; run it again");
         return SLUICE_WRITE_CONFLICT;
     }
     PF_TRY(ad_gate_branch(write, err));

@@ -539,7 +539,7 @@ sluice_status optimize_edit(maintain_job *job, co_write *write, uint32_t first, 
     PF_GOTO(status, done, holds(job, write, &edit, &hold, err));
     if (!hold && job->spec->options->purge) {
         status = pf_fail(err, SLUICE_WRITE_CONFLICT, "another commit replaced fragments that were being purged");
-        pf_hint(err, "an overwrite, a merge or a revert was faster; run it again");
+        pf_hint(err, "an overwrite, a merge or a revert committed first; run it again");
         goto done;
     }
     if (!hold) { /* something was taken away: the rest may still hold */

@@ -50,7 +50,7 @@ sluice_status mrg_named_parse(const st_schema *schema, const char *text, mrg_nam
             return SLUICE_OK;
     return refuse(text,
                   ret_named->count == 1 && !ret_named->all_properties
-                      ? "this is no relationship type, or it has a declared key"
+                      ? "this is not a relationship type, or it has a declared key"
                       : "no type has this label and these properties, or it has a declared key",
                   err);
 }

@@ -88,7 +88,7 @@ static void keep_name(mut_job *job, mut_draft *draft, const st_rule *rule)
         return;
     }
     mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the new element has several unique properties");
-    mut_hint(job, "say which one \"key\" gives, as in {\"name\": \"Ada\"}");
+    mut_hint(job, "name the property in \"key\", as in {\"name\": \"Ada\"}");
 }
 
 /* ---- nodes ---- */

@@ -279,16 +279,16 @@ bool mut_check_identity(mut_job *job, const st_type_def *type, const mut_draft *
 
     if (mut_is_keyless(type)) {
         if (op == MUT_UPSERT)
-            return refuse_identity(job, "upsert finds objects by their key, and the type has none");
+            return refuse_identity(job, "upsert finds rows by their key, and the type has none");
         if (op == MUT_INSERT && has_key)
-            return refuse_identity(job, "the type has no key: the store gives each object a row id");
+            return refuse_identity(job, "the type has no key: the store gives each row an id");
         if (op == MUT_INSERT)
             return !type->edge || has_ends || refuse_identity(job, "an edge needs \"from\" and \"to\"");
         return (!given->from && !given->to && has_key != (given->row_id != NULL) && !(has_key && type->edge)) ||
                refuse_keyless(job, type);
     }
     if (given->row_id)
-        return refuse_identity(job, "objects of this type are named by their key, not by \"_row_id\"");
+        return refuse_identity(job, "rows of this type are named by their key, not by \"_row_id\"");
     if (type->edge && !has_ends)
         return refuse_identity(job, "an edge is named by \"from\" and \"to\"");
     if (type->key_count == 0)

@@ -70,7 +70,7 @@ void mut_assign(mut_job *job, mut_object *object, uint32_t property)
     } else if (!mut_same(type, column, object->values[column], row)) {
         mut_fault(job, job->record, SLUICE_CONSTRAINT_CHECK, "column %s: a key cannot be changed",
                   type->def->properties[property].name);
-        mut_hint(job, "delete the object and insert another");
+        mut_hint(job, "delete the row and insert another");
     }
 }
 

@@ -509,8 +509,8 @@ static sluice_status run_on_base(ad_writer *writer, qy_graph *graph, const pf_id
         return pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT, "this operation id has been used");
     const sluice_status status = run_again(transaction, graph, writer->limits, err);
     if (status == SLUICE_WRITE_CONFLICT && transaction->admission) /* a plain retry would meet the same conflict */
-        pf_hint(err, "nothing of it was written; its own thread wrote beside it, so move that write into the "
-                     "transaction or after it");
+        pf_hint(err, "the transaction wrote nothing; its own thread made another write meanwhile, so move that write "
+                     "into the transaction or after it");
     return status;
 }
 

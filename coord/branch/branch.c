@@ -102,7 +102,8 @@ sluice_status co_source_find(st_graph *graph, const char *from, const char *at, 
     *ret_source = (co_source){0};
     PF_TRY(find_source(graph, from ? from : ST_MAIN_BRANCH, &ret_source->name, &is_place, err));
     if (is_place && at)
-        return pf_fail(err, SLUICE_USAGE, "give one starting point: a commit or checkpoint, or a place on a branch");
+        return pf_fail(err, SLUICE_USAGE,
+                       "give one starting point: a commit or checkpoint, or a branch and one of its commits");
     if (is_place || at)
         PF_TRY(copy_name(is_place ? from : at, &ret_source->at, err));
     if (at)

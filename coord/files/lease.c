@@ -122,7 +122,7 @@ sluice_status co_lease_check(st_graph *graph, const pf_id *attempt, sluice_error
     if (there)
         return SLUICE_OK;
     pf_fail_for(err, SLUICE_FENCED, PF_REASON_LEASE_LOST,
-                "this write was silent for so long that gc evicted its lease; nothing was committed");
+                "this write was idle for so long that gc evicted its lease; nothing was committed");
     pf_hint(err, "run it again; SLUICE_LEASE_SECONDS sets how long gc waits");
     return SLUICE_FENCED;
 }

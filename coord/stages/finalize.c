@@ -73,7 +73,8 @@ sluice_status co_run_give_up(co_run *run, sluice_error *err)
     run->committed = run->acknowledged = SLUICE_UNKNOWN;
     pf_error_clear(err);
     if (status == SLUICE_FENCED)
-        return pf_fail(err, SLUICE_FENCED, "this process was fenced with a write armed; recovery decides its outcome");
+        return pf_fail(err, SLUICE_FENCED,
+                       "this process was fenced after it wrote its intent; recovery decides the outcome");
     status = pf_fail(err, SLUICE_RECOVERY_REQUIRED, "a write gave up and could not retire its intent");
     pf_hint(err, "run `sluice recover GRAPH`, then retry with the same --op-id.");
     return status;

@@ -109,7 +109,7 @@ static sluice_status search_receipts(co_run *run, sluice_error *err)
         return SLUICE_OK;
     run->committed = run->acknowledged = SLUICE_UNKNOWN;
     return pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,
-                   "this operation id is older than the receipts kept: expired, its outcome is unknown");
+                   "this operation id is older than the receipts kept: it has expired, so its outcome is unknown");
 }
 
 sluice_status co_outcome_in_log(co_run *run, sluice_error *err)

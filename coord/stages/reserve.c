@@ -177,7 +177,7 @@ static sluice_status fail_reserved(pf_id holder, sluice_error *err)
     if (!pf_id_is_nil(&holder))
         pf_id_text(&holder, operation);
     pf_fail_for(err, SLUICE_LIVE_WRITER_CONTENTION, PF_REASON_RESERVED,
-                "timed out behind a large write that has reserved the same types%s%s",
+                "timed out waiting for a large write that has reserved the same types%s%s",
                 operation[0] ? ": operation " : "", operation);
     if (operation[0])
         pf_details(err, "{\"holder_operation\":\"%s\"}", operation);

@@ -137,7 +137,7 @@ static sluice_status check_branch(const host_token *token, const char *name, boo
     pf_id commit;
     if (writes && name && st_place_is_literal(name)) {
         pf_fail(err, SLUICE_PERMISSION,
-                "a token that is limited to branches may not write one whose name reads as a place");
+                "a token that is limited to branches may not write one whose name could mean a commit");
         return refuse("choose a name that is not head, a number, a time or a commit id", err);
     }
     if (!name || !token->branches || !pf_id_parse(name, &commit))

@@ -364,8 +364,7 @@ static sluice_status open_place(const char *path, pf_access access, bool creates
     if (!ret_archive->path)
         return pf_fail_memory(err);
     if (pf_folder_is_missing(path) && pf_path_exists(path)) {
-        pf_fail(err, access == PF_WRITE ? SLUICE_ALREADY_EXISTS : SLUICE_NOT_FOUND,
-                "the place of the backup is a file");
+        pf_fail(err, access == PF_WRITE ? SLUICE_ALREADY_EXISTS : SLUICE_NOT_FOUND, "the backup's location is a file");
         pf_hint(err, "move the file away, or choose a directory or an s3:// address");
         return err->code;
     }

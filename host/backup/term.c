@@ -226,7 +226,7 @@ sluice_status host_term_resume(host_transfer *transfer, sluice_error *err)
         pf_fail_for(err, SLUICE_FENCED, PF_REASON_OTHER_OWNER,
                     "only the primary writes the backup, and this host's role is %s",
                     host_server_role_names[standing.role]);
-        pf_hint(err, "back up to another place, or run `sluice host promote`");
+        pf_hint(err, "back up to another destination, or run `sluice host promote`");
         return SLUICE_FENCED;
     }
     archive->writer = archive->owner;

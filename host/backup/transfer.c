@@ -79,7 +79,7 @@ sluice_status host_archive_place(const host_config *config, const char *given, c
     *ret_path = given ? given : config->backup.destination;
     if (*ret_path)
         return SLUICE_OK;
-    pf_fail(err, SLUICE_USAGE, "the place of the backup is missing");
+    pf_fail(err, SLUICE_USAGE, "the backup's location is not given");
     pf_hint(err, "give a directory or an s3:// address, or set \"backup\" in the configuration");
     return SLUICE_USAGE;
 }

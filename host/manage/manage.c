@@ -333,7 +333,7 @@ static sluice_status start_backup(host_managing *request, sluice_error *err)
 
 #define TOKEN_FIELD                                                                                                    \
     {                                                                                                                  \
-        "name", 0, OP_TEXT, "NAME", "a token's id, or the name of all tokens that are meant", OP_REQUIRED              \
+        "name", 0, OP_TEXT, "NAME", "a token's id, or a name, which selects all tokens that have it", OP_REQUIRED      \
     }
 #define EXPIRES_FIELD(traits)                                                                                          \
     {                                                                                                                  \

@@ -220,7 +220,7 @@ static void put_failures(pf_buffer *page, const host_server *host, const char *n
 static void put_refusals(pf_buffer *page, const host_server *host)
 {
     static const char name[] = "sluice_jobs_refused_total";
-    put_head(page, name, "counter", "Jobs that were not admitted, by code.");
+    put_head(page, name, "counter", "Jobs that were refused, by code.");
     EACH_DETAILED(graph, host)
     {
         for (unsigned i = 0; i < CODES; i++) {

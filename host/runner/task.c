@@ -132,8 +132,9 @@ static sluice_status hide_store(co_host_task *task, sluice_error *err)
     pf_set_reason(err, PF_REASON_NONE);
     err->code = cause.committed == SLUICE_FALSE ? SLUICE_WRITER_BUSY : SLUICE_IO; /* a plain retry might write twice */
     (void)snprintf(err->message, sizeof err->message, "the host cannot use the graph's storage");
-    pf_hint(err, cause.committed == SLUICE_FALSE ? "try again later; the host's health check tells its operator"
-                                                 : "retry later with the same operation id to learn the outcome");
+    pf_hint(err, cause.committed == SLUICE_FALSE
+                     ? "try again later; the host's health check reports this to its operator"
+                     : "retry later with the same operation id to learn the outcome");
     return err->code;
 }
 

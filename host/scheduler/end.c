@@ -180,7 +180,7 @@ sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *er
 void host_fail_removed(sluice_error *error)
 {
     (void)pf_fail(error, SLUICE_CANCELLED, "the graph was removed");
-    pf_hint(error, "ask the host's operator, who has removed it");
+    pf_hint(error, "ask the host's operator to restore it");
     pf_details(error, "{\"removed\":true}");
 }
 

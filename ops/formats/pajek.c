@@ -491,7 +491,7 @@ static sluice_status open_edges(reader *r)
             if (name)
                 *name = r->relation;
         } else {
-            imp_sink_note(r->sink, r->line, "a number in a section's heading names a relation only after a colon");
+            imp_sink_note(r->sink, r->line, "a number in a section's header names a relation only after a colon");
         }
         colon = is_one_of(r->word, ":");
         PF_TRY(advance(r));

@@ -19,7 +19,7 @@
 static const op_field fields[] = {
     {"from", 0, OP_TEXT, "A", "a commit id, generation number, time, checkpoint, branch or head~N",
      OP_OPERAND | OP_REQUIRED},
-    {"to", 0, OP_TEXT, "B", "the place to compare it with", OP_OPERAND | OP_REQUIRED},
+    {"to", 0, OP_TEXT, "B", "the commit to compare it with, in any of those forms", OP_OPERAND | OP_REQUIRED},
     {"keys", 0, OP_FLAG, NULL, "list each changed row with its key and its updated properties", 0},
     {"values", 0, OP_FLAG, NULL, "list each changed row with its old and new values", 0},
     OP_DIFF_TYPE_FIELD,
@@ -27,7 +27,7 @@ static const op_field fields[] = {
      "count by type, by label and relationship type, or both (default: type, but both for a table of an open graph)",
      0},
     {"since-fork", 0, OP_FLAG, NULL, "only the changes of B: compare it with the last commit that it shares with A", 0},
-    {"branch", 0, OP_TEXT, "B", "the branch that the places are on (default: main)", OP_BRANCH},
+    {"branch", 0, OP_TEXT, "B", "the branch that the two commits are on (default: main)", OP_BRANCH},
     OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     {0},
@@ -107,7 +107,7 @@ sluice_status op_open_fork(op_call *call, const char *const branches[2], st_snap
     PF_GOTO(status, done, st_history_bases(graph, &one, &two, &bases, &count, err));
     PF_ALWAYS(count > 0);
     if (count > 1)
-        op_note(call, "warning: the places have %u merge bases, so both may have some of these changes", count);
+        op_note(call, "warning: the two commits have %u merge bases, so both may have some of these changes", count);
     status = limited ? open_on_either(graph, branches, bases, ret_fork, err)
                      : st_snapshot_open_commit(graph, bases, ret_fork, err);
     if (status == SLUICE_NOT_FOUND)

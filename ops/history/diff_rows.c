@@ -150,8 +150,8 @@ sluice_status op_diff_list(op_call *call, const op_diff *diff, sluice_error *err
 static const op_field fields[] = {
     OP_SNAPSHOT_FIELDS,
     {"to-branch", 0, OP_TEXT, "B", "the branch to compare with (default: main)", OP_BRANCH},
-    {"to", 0, OP_TEXT, "PLACE", "a place on it (default: its head)", 0},
-    {"since-fork", 0, OP_FLAG, NULL, "start at the last commit that the two places share", 0},
+    {"to", 0, OP_TEXT, "PLACE", "a commit of that branch (default: its head)", 0},
+    {"since-fork", 0, OP_FLAG, NULL, "start at the last commit that the two sides share", 0},
     {"captions", 0, OP_FLAG, NULL, "add \"caption\" and \"id\" to rows with generated keys", 0},
     OP_DIFF_TYPE_FIELD,
     OP_OPTIONAL_MEMORY_FIELD,

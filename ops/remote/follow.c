@@ -214,7 +214,7 @@ static sluice_status resume(op_call *call, op_follow_fn *request, op_follower *f
         if (status == SLUICE_OK || !may_pass(follower, &error) || pf_deadline_passed(patience))
             break;
         if (!warned)
-            op_note(call, "the feed was cut off (%s); resuming", error.message);
+            op_note(call, "the feed was interrupted (%s); resuming", error.message);
         pf_sleep_until(pf_deadline_in_ms(PAUSE_MS).monotonic_ns);
     }
     if (err)

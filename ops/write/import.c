@@ -423,7 +423,7 @@ static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_
 
     if (job->sampled && blames_input(status)) {
         if (!job->as_loaded)
-            op_on_info(job->call, "the first rows do not settle the plan; reading all rows");
+            op_on_info(job->call, "the first rows are not enough to infer the types; reading all rows");
         if (job->as_loaded) /* an import keeps its base, so that its values are checked against a type that is new to it */
             PF_TRY(imp_read_base(job, err));
         status = attempt_again(job, result, err);

@@ -18,17 +18,17 @@
     {"quote", 0, OP_BYTE, "C", "quote character; empty for none (default: \")", 0}, \
     {"escape", 0, OP_BYTE, "C", "escape character for quotes inside quotes (default: none, a quote is doubled)", 0}, \
     {"null", 0, OP_TEXT, "TOKEN", "also treat an unquoted field with this text as null", 0}, \
-    {"encoding", 0, OP_TEXT, "NAME", "of text files, such as windows-1252 (default: UTF-8, or by byte order mark)", 0}, \
+    {"encoding", 0, OP_TEXT, "NAME", "the encoding of text files, such as windows-1252 (default: UTF-8, or by byte order mark)", 0}, \
     {"skip-lines", 0, OP_NUMBER, "N", "lines above the table (default: detected)", 0}, \
     {"comment", 0, OP_BYTE, "C", "skip lines that start with this character", 0}, \
     {"short-rows", 0, OP_FLAG, NULL, "missing fields at the end of a row are empty", 0}, \
-    {"date-format", 0, OP_TEXT, "F", "of dates and timestamps in CSV, such as %d/%m/%Y", 0}, \
+    {"date-format", 0, OP_TEXT, "F", "the format of dates and timestamps in CSV, such as %d/%m/%Y", 0}, \
     {"decimal-comma", 0, OP_FLAG, NULL, "numbers in CSV are written as 1,5", 0}, \
     {"no-header", 0, OP_FLAG, NULL, "files have no header row: the names come from --columns", 0}, \
     {"columns", 0, OP_TEXT, "A,B", "names of the columns for --no-header", 0}, \
     {"header", 0, OP_CHOICE, "each|first", "every file has a header row (default), or only a type's first file", 0}
 #define OP_LOAD_FIELDS OP_LOAD_FIELDS_WITH("insert|upsert|overwrite|sync", \
-    "fail on existing keys (default), update them, replace all rows of the types, or make them equal to the input")
+    "insert (default) fails on existing keys, upsert updates them, overwrite replaces all rows, sync writes the differences")
 #define OP_SYNC_FIELDS \
     {"where", 0, OP_TEXT, "EXPR", "with --mode sync: cover only the rows that match, such as day = 2026-03-01", 0}, \
     {"max-deleted", 0, OP_TEXT, "N", "with --mode sync: fail if it would delete over N rows, or over N% of a type", 0}, \

@@ -8,8 +8,8 @@
 #include "store/schema/placement.h"
 
 static const op_field fields[] = {
-    OP_LOAD_FIELDS_WITH(CO_LOAD_CHOICES, "fail on existing keys (default), update them, replace all rows of the types, "
-                                         "delete rows, or make the types equal to the input"),
+    OP_LOAD_FIELDS_WITH(CO_LOAD_CHOICES, "insert (default) fails on existing keys, upsert updates them, delete removes "
+                                         "them, overwrite replaces all rows, sync writes the differences"),
     {"if-same", 0, OP_LIST, "PROPERTY",
      "with --mode upsert: only update stored rows that have the input's value in it (repeatable)", 0},
     {0},

@@ -18,7 +18,7 @@ static const op_field fields[] = {
     {"source", 0, OP_TEXT, "SOURCE", "the branch to merge", OP_OPERAND | OP_REQUIRED | OP_BRANCH},
     {"into", 0, OP_TEXT, "B", "the branch to merge into (default: main)", OP_BRANCH},
     {"on-conflict", 0, OP_CHOICE, OP_CONFLICT_CHOICES,
-     "if both sides changed an object: fail, or keep the target's or source's row, or only its conflicting values", 0},
+     "if both sides changed a row: fail, or keep the target's or source's row, or only its conflicting values", 0},
     {"rule", 0, OP_LIST, "[LABEL.]P=RULE",
      "if both sides changed this property, take ours, theirs, min, max or the sum of their changes (repeatable)", 0},
     {"pair", 0, OP_LIST, "LABEL[.P,...]",

@@ -27,7 +27,12 @@ void op_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed)
 
 /* The modes are in the order of co_load_mode. */
 #define MODE_FIELDS                                                                                                    \
-    {"mode", 0, OP_CHOICE, "insert|upsert|overwrite|delete|sync", "the same for each part and the commit", 0},         \
+    {"mode",                                                                                                           \
+     0,                                                                                                                \
+     OP_CHOICE,                                                                                                        \
+     "insert|upsert|overwrite|delete|sync",                                                                            \
+     "the mode of the load, the same for each part and the commit",                                                    \
+     0},                                                                                                               \
         {"on-error", 0, OP_CHOICE, "fail|skip", "a bad row fails the load (default), or is skipped and reported", 0},  \
     {                                                                                                                  \
         "max-errors", 0, OP_NUMBER, "N", "fail if more than N rows are skipped", 0                                     \
@@ -51,7 +56,7 @@ static sluice_status read_mode(const op_call *call, co_load_options *options, sl
 }
 
 static const op_field stage_fields[] = {
-    {"ticket", 0, OP_TEXT, "TICKET", "of the load", OP_REQUIRED},
+    {"ticket", 0, OP_TEXT, "TICKET", "the ticket of the load", OP_REQUIRED},
     {"part", 0, OP_NUMBER, "N", "the number of this part, from 0", 0},
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
     OP_NO_COMPRESS_FIELD,
@@ -88,9 +93,9 @@ const op_def op_load_stage_def = {
     .name = "load", .verb = "stage", .traits = OP_WRITES | OP_LOCAL, .fields = stage_fields, .run = run_stage};
 
 static const op_field commit_fields[] = {
-    {"ticket", 0, OP_TEXT, "TICKET", "of the load", OP_REQUIRED},
+    {"ticket", 0, OP_TEXT, "TICKET", "the ticket of the load", OP_REQUIRED},
     OP_WRITE_BRANCH_FIELD,
-    {"results", 0, OP_LIST, "RESULT", "one for each part", 0},
+    {"results", 0, OP_LIST, "RESULT", "the result of each part", 0},
     {"parts", 0, OP_NUMBER, "N", "the number of parts, if the load began without one", 0},
     MODE_FIELDS,
     OP_SYNC_FIELDS,
@@ -164,7 +169,7 @@ const op_def op_load_commit_def = {.name = "load",
                                    .run = run_commit};
 
 static const op_field task_fields[] = {
-    {"task", 0, OP_TEXT, "TASK", "of the commit", OP_REQUIRED},
+    {"task", 0, OP_TEXT, "TASK", "a task of the commit", OP_REQUIRED},
     {0},
 };
 

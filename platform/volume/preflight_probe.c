@@ -306,7 +306,7 @@ static bool wait_for_child(int told)
 static sluice_status check_excluded(const probe *p, int fd)
 {
     if (lock_byte(fd, F_RDLCK, 0) != EAGAIN || lock_byte(fd, F_WRLCK, 1) != EAGAIN)
-        return refuse(p, "not_excluded", "a lock of another process does not exclude");
+        return refuse(p, "not_excluded", "a lock does not exclude other processes");
     if (lock_byte(fd, F_RDLCK, 1) != 0 || lock_byte(fd, F_WRLCK, 2) != 0)
         return refuse(p, "not_excluded", "a lock excludes more than its range and mode");
     if (lock_byte(fd, F_UNLCK, 1) != 0 || lock_byte(fd, F_UNLCK, 2) != 0)
@@ -413,18 +413,18 @@ static sluice_status create_exclusively(probe *p)
     again = open_in(p, "two", O_RDWR | O_CREAT | O_EXCL);
     if (again >= 0) {
         (void)close(again);
-        return refuse(p, "not_excluded", "a second creator of one name is not refused");
+        return refuse(p, "not_excluded", "creating an existing file exclusively does not fail");
     }
     if (errno != EEXIST)
-        return refused_call(p, errno, "a second creator gets another error");
+        return refused_call(p, errno, "creating an existing file exclusively fails with the wrong error");
     if (!is_refused_as_there(linkat(p->folder, "one", p->folder, "two", 0)))
-        return refuse(p, "not_excluded", "a second creator of one name by link is not refused");
+        return refuse(p, "not_excluded", "linking to an existing name does not fail");
     if (!is_refused_as_there(renameat2(p->folder, "one", p->folder, "two", RENAME_NOREPLACE)))
-        return refuse(p, "not_excluded", "renaming without replacing replaces, or is not offered");
+        return refuse(p, "not_excluded", "a rename that must not replace its target does so, or is not supported");
     if (!holds(p->two, p->other))
-        return refuse(p, "bytes", "a refused creator changed the file");
+        return refuse(p, "bytes", "a failed exclusive creation changed the file");
     if (renameat2(p->folder, "one", p->folder, "three", RENAME_NOREPLACE) != 0)
-        return refused_call(p, errno, "renaming without replacing is not offered");
+        return refused_call(p, errno, "a rename that must not replace its target is not supported");
     return SLUICE_OK;
 }
 

@@ -50,7 +50,7 @@ static sluice_status mark_gap(uint64_t generation, sluice_error *err)
 
 static sluice_status fail_gap(uint64_t generation, sluice_error *err)
 {
-    (void)pf_fail(err, SLUICE_NOT_FOUND, "a gap: changes up to generation %llu were collected",
+    (void)pf_fail(err, SLUICE_NOT_FOUND, "the feed has a gap: changes up to generation %llu were collected",
                   (unsigned long long)generation);
     return mark_gap(generation, err);
 }
@@ -141,7 +141,7 @@ static sluice_status from_place(st_feed *feed, const char *place, sluice_error *
     if (status == SLUICE_OK &&
         (view->index >= feed->commits || !pf_id_equal(&feed->generation.commits[view->index].id, &view->head)))
         status =
-            pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "that place is not in the history of this branch");
+            pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT, "that commit is not in the history of this branch");
     return status;
 }
 

@@ -103,7 +103,7 @@ static sluice_status check_fragment(const st_verify *verify, uint64_t table, con
     PF_TRY(st_fragment_open(st_graph_volume(verify->graph), table, &add->fragment, &fragment, err));
     sluice_status status = check_columns(verify, table, fragment, path, err);
     if (status == SLUICE_OK && !st_borrows_equal(st_fragment_borrows(fragment), &add->borrows))
-        status = pf_fail_file(err, path, " has other lenders than the table's list says");
+        status = pf_fail_file(err, path, " has other lenders than the table's list names");
     if (status == SLUICE_OK && !verify->quick)
         status = st_fragment_verify(fragment, err);
     st_fragment_close(fragment);
