@@ -16,6 +16,7 @@
 #include "adapters/load/load_job.h"
 #include "store/format/json.h"
 #include "store/schema/grow.h"
+#include "store/schema/points.h"
 #include "store/schema/rules.h"
 #include "worker/ingest/widen.h"
 
@@ -99,6 +100,8 @@ static sluice_status take_head(const co_load_options *options, st_schema *schema
             return refuse(schema->types, "added a type to the closed schema", err);
         schema->open = true;
     }
+    if (st_schema_has_points(planned))
+        PF_TRY(st_schema_allow_points(schema, err));
     for (uint32_t i = 0; i < planned->shared_labels.count; i++)
         PF_TRY(st_labels_add(&schema->shared_labels, planned->shared_labels.names[i], err));
     for (uint32_t i = 0; i < planned->rule_count && planned->rules[i].listed; i++)

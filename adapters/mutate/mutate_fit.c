@@ -6,6 +6,7 @@
  */
 #include "adapters/mutate/mutate_bind.h"
 #include "store/schema/grow.h"
+#include "store/value/point.h"
 #include "worker/ingest/spelling.h"
 
 /* The text within a tag if the type holds that value exactly, and otherwise the node. */
@@ -115,7 +116,8 @@ st_fit mut_fit(const st_schema *schema, const st_type_def *type, st_writer write
     const st_policy *policy = &st_policies[writer];
     const int property = st_type_find_property(type, member->name);
     PF_ASSERT(!policy->spills_declared && !policy->adds_columns && policy->retypes == ST_RETYPES_NONE);
-    *ret_offer = (st_offer){member->name, member->name_length, .property = property};
+    *ret_offer =
+        (st_offer){member->name, member->name_length, .property = property, .has_point = st_node_holds_point(member)};
     if (property < 0 && mut_gives_all_spilled(member))
         return (st_fit){.kind = ST_FIT_EXTRA};
     if ((member->name[0] == '_' && st_hidden_find(member->name)) || !mut_is_property_value(member) ||

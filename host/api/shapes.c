@@ -76,7 +76,7 @@ static const struct {
      "`type` and `columns`, or with by=label the other members"},
     {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time,if_same?:bool,branch?:text,types?:[text]}",
      "`if_same` shows that a load takes that field; `branch` is the one that a place such as draft~1 names"},
-    {"Schema", "schema_show infer ", "{open?:bool,merge_rules?:{*:text},nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
+    {"Schema", "schema_show infer ", "{open?:bool,points?:bool,merge_rules?:{*:text},nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
     {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text}", NULL},
 
     /* History */

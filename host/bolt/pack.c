@@ -7,6 +7,7 @@
 #include "host/bolt/packstream.h"
 #include "platform/digest.h"
 #include "query/value/temporal.h"
+#include "store/value/point.h"
 #include "store/value/scalar.h"
 
 #define DEPTH_MAX (QY_DEPTH_MAX + 8u) /* a row, a path and a node add levels */
@@ -217,6 +218,19 @@ static sluice_status put_temporal(const packer *p, qy_kind kind, char tag, unsig
     return QY_IS(kind) & QY_WITH_ZONE ? put_integer(p, moment.offset) : SLUICE_OK;
 }
 
+static sluice_status put_point(const packer *p, const st_point *point)
+{
+    const unsigned count = point->crs->dimensions;
+    PF_TRY(put_structure(p, count == 2 ? 'X' : 'Y', 1 + count));
+    PF_TRY(put_integer(p, point->crs->srid));
+    for (unsigned i = 0; i < count; i++) {
+        uint64_t bits;
+        memcpy(&bits, &point->coordinates[i], sizeof bits);
+        PF_TRY(put_number(p, BOLT_FLOAT, 8, bits));
+    }
+    return SLUICE_OK;
+}
+
 /* ---- containers and entities ---- */
 
 static sluice_status put_value(packer *p, span value);
@@ -329,6 +343,9 @@ static sluice_status put_object(packer *p, span object)
         return put_path(p, inside(content));
     if (is(name, "$float"))
         return put_float(p, inside(content));
+    st_point point;
+    if (is(name, ST_POINT_TAG) && !st_point_parse(inside(content).at, inside(content).length, &point))
+        return put_point(p, &point);
     if (is(name, "$bytes"))
         return put_bytes(p, inside(content));
     for (size_t i = 0; i < sizeof temporals / sizeof *temporals; i++)

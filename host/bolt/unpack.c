@@ -2,6 +2,7 @@
  * Reading PackStream (packstream.h).
  */
 #include "host/bolt/packstream.h"
+#include "query/value/point.h"
 #include "query/value/temporal.h"
 #include "store/format/utf8.h"
 
@@ -88,6 +89,20 @@ static sluice_status make_temporal(const reader *r, qy_kind kind, const qy_value
     return qy_instant(r->cx, moment, ret);
 }
 
+static sluice_status make_point(const reader *r, size_t dimensions, qy_value fields, qy_value *ret)
+{
+    double coordinates[3] = {0};
+    st_point point;
+    bool fits = fields.length == 1 + dimensions && fields.items[0].kind == QY_INTEGER;
+    for (size_t i = 0; fits && i < dimensions; i++) {
+        fits = fields.items[1 + i].kind == QY_FLOAT;
+        coordinates[i] = fields.items[1 + i].real;
+    }
+    if (!fits)
+        return malformed(r, "a point has the wrong fields");
+    return qy_point_value(r->cx, st_point_make(fields.items[0].integer, coordinates, dimensions, &point), &point, ret);
+}
+
 static sluice_status read_structure(reader *r, size_t count, unsigned depth, qy_value *ret)
 {
     static const struct {
@@ -103,6 +118,8 @@ static sluice_status read_structure(reader *r, size_t count, unsigned depth, qy_
         return malformed(r, "this message takes no structure");
     PF_TRY(read_unsigned(r, 1, &tag));
     PF_TRY(read_container(r, QY_LIST, count, depth, &fields));
+    if (tag == 'X' || tag == 'Y')
+        return make_point(r, tag == 'X' ? 2 : 3, fields, ret);
     for (size_t i = 0; i < sizeof temporals / sizeof *temporals; i++) {
         if (tag != (uint8_t)temporals[i].tag)
             continue;
@@ -112,9 +129,8 @@ static sluice_status read_structure(reader *r, size_t count, unsigned depth, qy_
         return fits ? make_temporal(r, temporals[i].kind, fields.items, count, ret)
                     : malformed(r, "a temporal value has the wrong fields");
     }
-    qy_fail(r->cx->err, QY_TYPE_ERROR, "InvalidArgumentType",
-            "a parameter cannot be a point, a node, a relationship or a path");
-    pf_hint(r->cx->err, "pass a point as a list of numbers, and a node or a relationship by its elementId");
+    qy_fail(r->cx->err, QY_TYPE_ERROR, "InvalidArgumentType", "a parameter cannot be a node, a relationship or a path");
+    pf_hint(r->cx->err, "pass a node or a relationship by its elementId");
     return SLUICE_CONSTRAINT_TYPE;
 }
 

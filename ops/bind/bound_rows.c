@@ -5,6 +5,7 @@
  */
 #include "ops/bind/bound_rows.h"
 #include "ops/bind/float_lists.h"
+#include "ops/bind/points.h"
 #include "ops/bind/verdicts.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
@@ -286,6 +287,8 @@ static sluice_status note_wish(segment *own, const bind_field *field, uint32_t c
     }
     bind_wish *wish = &own->wishes.items[place->wish - 1];
     wish->must_spill |= must_spill;
+    if (must_spill)
+        PF_TRY(bind_detect_point(&field->value, &wish->has_point, err));
     for (unsigned i = 0; i < wish->type_count; i++)
         if (wish->types[i] == field->value.type)
             return SLUICE_OK;

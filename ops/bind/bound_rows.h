@@ -83,6 +83,7 @@ typedef struct bind_wish { /* of one field in a segment */
     st_type types[BIND_WISH_TYPES]; /* of the offers */
     uint8_t type_count;
     bool must_spill; /* some offer does */
+    bool has_point;  /* in some offer */
 } bind_wish;
 
 typedef struct bind_segment { /* in a task's result, its wishes and extents follow */

@@ -16,6 +16,7 @@
  *   | by_cell    | it is loose and in CSV, under a label or as a key      | 12 is a number and 007 text, cell by cell   |
  */
 #include "ops/bind/binder.h"
+#include "ops/bind/points.h"
 #include "ops/write/inputs.h"
 #include "store/format/mix.h"
 #include "store/labels/first_value.h"
@@ -159,6 +160,8 @@ static bind_role role_of(const bind_state *binder, uint32_t column, bind_field *
     if (imp_has_word(&field->parts, "LABEL TYPE") || (input->only && column == input->label_column) ||
         strcmp(name, st_label_property(input->edge)) == 0)
         return input->source->type ? BIND_PASSED : BIND_LABELS;
+    if (name[0] && name[0] != '_' && bind_has_point_heading(field) && bind_takes_points(binder))
+        return BIND_PROPERTY;
     if (!name[0] ||
         (field->parts.typed && !imp_has_word(&field->parts, "ID") && !wk_heading_type(&field->parts, &(st_type){0})))
         return BIND_PASSED;
@@ -396,6 +399,8 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
         op_note(binder->job->call, "%s.%s is a new property; --ignore-unknown skips such columns", input->name,
                 field->name);
     field->identifies = has_rule(binder, field->name) || (!input->edge && is_key_member(binder, field->name));
+    if (field->role == BIND_PROPERTY && bind_has_point_heading(field))
+        return bind_open_points(binder, field, err);
     field->heading = imp_format(binder->job, "%s%s", field->name, field->heading + field->parts.name.length);
     if (field->type != WK_UNTYPED || wk_heading_type(&field->parts, &field->type))
         return SLUICE_OK;
@@ -486,7 +491,7 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
             input->columns[field->role] = i;
         if (field->role != BIND_PROPERTY)
             continue;
-        if (bind_has_options(field))
+        if (bind_has_options(field) && !bind_has_point_heading(field))
             PF_TRY(read_options(binder, field, err));
         field->name_hash = pf_xxh64_of(field->name, strlen(field->name));
         input->columns_hash += pf_xxh64_of(field->heading, strlen(field->heading));

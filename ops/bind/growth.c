@@ -64,7 +64,8 @@ static sluice_status grant_wish(bind_state *binder, const bind_input *input, uin
     const int at = st_type_find_property(type, input->fields.items[wish->field].name);
     if (!binder->base->open || !may_spill(binder, input, type, wish, at))
         return SLUICE_OK;
-    return apply_fit(binder, table, &(st_offer){.property = at}, (st_fit){.kind = ST_FIT_EXTRA}, err);
+    return apply_fit(binder, table, &(st_offer){.property = at, .has_point = wish->has_point},
+                     (st_fit){.kind = ST_FIT_EXTRA}, err);
 }
 
 sluice_status bind_grow_columns(bind_state *binder, const bind_segment *segment, co_result wishes,

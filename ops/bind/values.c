@@ -3,6 +3,7 @@
  */
 #include "ops/bind/binder.h"
 #include "ops/bind/float_lists.h"
+#include "ops/bind/points.h"
 #include <inttypes.h>
 
 static bool is_time(st_type type)
@@ -345,6 +346,10 @@ sluice_status bind_read_values(bind_state *binder, bool identifying, sluice_erro
         const bind_field *field = &input->fields.items[i];
         if (field->role != BIND_PROPERTY || (identifying && !field->identifies))
             continue;
+        if (field->type == ST_JSON && bind_has_point_heading(field)) {
+            PF_TRY(bind_read_points(binder, i, err));
+            continue;
+        }
         bind_read_value(binder, i);
         if (field->value.type == ST_JSON)
             PF_TRY(read_tagged(binder, i, err));

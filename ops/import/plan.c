@@ -6,6 +6,7 @@
 #include "platform/files/path.h"
 #include "store/schema/extra.h"
 #include "store/schema/placement.h"
+#include "store/schema/points.h"
 #include "store/schema/rules.h"
 #include <inttypes.h>
 
@@ -173,10 +174,15 @@ static sluice_status parse(imp_job *job, sluice_error *err)
 {
     static const member of_plan[] = {
         {"format", ST_NODE_STRING, false}, {"inputs", ST_NODE_ARRAY, true}, {"schema", ST_NODE_OBJECT, false}, {0}};
-    static const member of_schema[] = {{"nodes", ST_NODE_OBJECT, false},        {"edges", ST_NODE_OBJECT, false},
-                                       {"open", ST_NODE_BOOL, false},           {"rules", ST_NODE_ARRAY, false},
-                                       {"shared_labels", ST_NODE_ARRAY, false}, {"shared_types", ST_NODE_BOOL, false},
-                                       {"merge_rules", ST_NODE_OBJECT, false},  {0}};
+    static const member of_schema[] = {{"nodes", ST_NODE_OBJECT, false},
+                                       {"edges", ST_NODE_OBJECT, false},
+                                       {"open", ST_NODE_BOOL, false},
+                                       {"rules", ST_NODE_ARRAY, false},
+                                       {"shared_labels", ST_NODE_ARRAY, false},
+                                       {"shared_types", ST_NODE_BOOL, false},
+                                       {"merge_rules", ST_NODE_OBJECT, false},
+                                       {"points", ST_NODE_BOOL, false},
+                                       {0}};
     static const member of_input[] = {{"file", ST_NODE_STRING, true},           {"options", ST_NODE_OBJECT, false},
                                       {"envelope", ST_NODE_BOOL, false},        {"as_text", ST_NODE_BOOL, false},
                                       {"skip_other_rows", ST_NODE_BOOL, false}, {"ignore", ST_NODE_ARRAY, false},
@@ -326,14 +332,15 @@ static bool brings_rule(const imp_job *job, const st_rule *rule)
     return brings;
 }
 
-/* Adds the plan's rules and shared labels to those of the graph. */
+/* Adds the plan's rules, shared labels and points to those of the graph. */
 static sluice_status take_head(imp_job *job, const st_node *planned, sluice_error *err)
 {
     st_schema *head = NULL;
     sluice_status status;
     st_json json;
 
-    if (!job->base || (!op_member(planned, "rules") && !op_member(planned, "shared_labels")))
+    if (!job->base ||
+        (!op_member(planned, "rules") && !op_member(planned, "shared_labels") && !op_member(planned, "points")))
         return SLUICE_OK;
     job->key.length = 0;
     st_json_begin(&json, &job->key);
@@ -343,6 +350,8 @@ static sluice_status take_head(imp_job *job, const st_node *planned, sluice_erro
     st_json_object_end(&json);
     PF_TRY(st_json_end(&json, true, err));
     PF_TRY(st_schema_parse((const char *)job->key.data, job->key.length, plan_name(job), &head, err));
+    if (st_schema_has_points(head))
+        PF_GOTO(status, done, st_schema_allow_points(job->schema, err));
     for (uint32_t i = 0; i < head->shared_labels.count; i++)
         PF_GOTO(status, done, st_labels_add(&job->schema->shared_labels, head->shared_labels.names[i], err));
     for (uint32_t i = 0; i < head->rule_count; i++)

@@ -606,6 +606,11 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
     if (declared && (!property->declared || widened || st_type_widens(property->type, type) ||
                      (property->type == ST_DATE && type == ST_TIMESTAMP)))
         property->type = type;
+    if (imp_has_word(&heading, "point") && !property->declared)
+        op_note(job->call,
+                "%s.%s keeps its points as text, which point() reads; a load by label into an open graph stores them "
+                "as points",
+                group->type->name, property->name);
     property->declared |= declared;
     property->is_id |= imp_has_word(&heading, "ID") || column == source->layout.id;
     field->suffix = "";

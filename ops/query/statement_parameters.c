@@ -3,6 +3,7 @@
  */
 #include "ops/query/statement.h"
 #include "query/value/convert.h"
+#include "store/value/point.h"
 #include <stdio.h>
 
 #define NODES_MAX (UINT32_C(1) << 24)
@@ -37,6 +38,13 @@ static sluice_status put_string(const char *tag, const char *text, pf_buffer *va
     return pf_buffer_append_text(value, tag ? "}" : "", err);
 }
 
+static sluice_status put_point(const char *text, pf_buffer *value, sluice_error *err)
+{
+    st_point point;
+    const char *problem = st_point_parse_any(text, strlen(text), (st_point_fields){0}, &point);
+    return problem ? pf_fail(err, SLUICE_CONSTRAINT_TYPE, "%s", problem) : st_point_write_tagged(&point, value, err);
+}
+
 /* `type_name` NULL: JSON if it is, otherwise a string. */
 static sluice_status put_value(const char *type_name, const char *text, pf_buffer *value, sluice_error *err)
 {
@@ -55,6 +63,8 @@ static sluice_status put_value(const char *type_name, const char *text, pf_buffe
     for (size_t i = 0; i < sizeof tags / sizeof *tags; i++)
         if (strcmp(type_name, tags[i]) == 0)
             return put_string(tags[i], text, value, err);
+    if (strcmp(type_name, "point") == 0)
+        return put_point(text, value, err);
     if (!st_type_parse(type_name, &type))
         return pf_fail_private(err, SLUICE_USAGE, "unknown type", "unknown type \"%s\"", type_name);
     return put_typed(type, text, value, err);

@@ -10,6 +10,7 @@
 #include "ops/output/rows.h"
 #include "ops/query/statement.h"
 #include "query/value/convert.h"
+#include "query/value/point.h"
 
 #define FETCH_BYTES ((size_t)64 << 10)
 #define HELD_BYTES  ((size_t)64 << 20)
@@ -33,6 +34,9 @@ static sluice_status json_cell(qy_context *cx, qy_value value, st_type *type, pf
 
 static sluice_status csv_cell(qy_context *cx, qy_value value, st_type *type, pf_buffer *buffer)
 {
+    char text[ST_POINT_TEXT_MAX];
+    if (value.kind == QY_POINT)
+        return pf_buffer_append(buffer, text, st_point_format(qy_point_of(value), text), cx->err);
     if (value.kind == QY_BYTES)
         return st_datum_text(ST_BYTES, (st_datum){value.text, value.length}, buffer, cx->err);
     if (qy_has_kind(value, QY_CONTAINERS | QY_ENTITIES))
@@ -46,8 +50,8 @@ static sluice_status table_cell(qy_context *cx, qy_value value, st_type *type, p
     bool doubtful = value.kind == QY_STRING && (value.length == 0 || qy_order(value, qy_cstring("null")) == 0);
     if (doubtful)
         return json_cell(cx, value, type, buffer);
-    return qy_has_kind(value, QY_CONTAINERS | QY_ENTITIES) ? qy_to_literal(cx, value, buffer)
-                                                           : csv_cell(cx, value, type, buffer);
+    return qy_has_kind(value, QY_CONTAINERS | QY_ENTITIES | QY_IS(QY_POINT)) ? qy_to_literal(cx, value, buffer)
+                                                                             : csv_cell(cx, value, type, buffer);
 }
 
 static sluice_status arrow_cell(qy_context *cx, qy_value value, st_type *type, pf_buffer *buffer)
@@ -67,7 +71,7 @@ static sluice_status arrow_cell(qy_context *cx, qy_value value, st_type *type, p
     if (status == SLUICE_OK && fit >= QY_FIT_EQUAL) {
         status = pf_buffer_append(buffer, datum.bytes, datum.length, cx->err);
     } else if (status == SLUICE_OK) {
-        *type = qy_has_kind(value, QY_TEMPORALS) ? ST_STRING : ST_JSON;
+        *type = qy_has_kind(value, QY_TEMPORALS | QY_IS(QY_POINT)) ? ST_STRING : ST_JSON;
         status = (*type == ST_STRING ? csv_cell : json_cell)(cx, value, type, buffer);
     }
     pf_buffer_free(&room.buffer);

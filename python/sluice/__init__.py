@@ -23,6 +23,7 @@ from .feed import Feed
 from .graph import Graph, import_graph, infer_schema
 from .parquet import to_parquet
 from .parts import DistributedLoad, stage
+from .point import Point
 from .remote import connect
 from .result import Changes, Result, Row
 from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Finding, Hop,
@@ -35,5 +36,5 @@ __version__ = VERSION
 __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", "Copied", "Feed", "Finding", "GapError",
            "Graph", "Hop", "MergeConflict", "MergeReceipt", "Neighbor", "DistributedLoad", "Place", "Receipt", "Reject",
            "Salvaged", "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph",
-           "infer_schema", "salvage", "stage", "to_parquet", "version", "Changes", "Duration", "Node", "Path",
+           "infer_schema", "salvage", "stage", "to_parquet", "version", "Changes", "Duration", "Node", "Path", "Point",
            "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview", "Operator", "Difference"]

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Iterable, Iterator, Sequence
 
 from ._library import ffi, lib
 from .elements import DateTime, Temporal, Time, parse_lines, plain
+from .point import Point
 from .errors import from_c
 
 if TYPE_CHECKING:
@@ -136,7 +137,7 @@ def _typed_column(values: Sequence[Any], exact: bool = True) -> pyarrow.Array | 
     import pyarrow
 
     kinds = {(type(value), getattr(value, "kind", None)) for value in values if value is not None}
-    if any(issubclass(kind, Temporal) or name == "time" for kind, name in kinds) and len(kinds) == 1:
+    if any(issubclass(kind, (Temporal, Point)) or name == "time" for kind, name in kinds) and len(kinds) == 1:
         return _as_text(values)
     if len(kinds) > 1 and kinds != {(int, None), (float, None)}:
         return None

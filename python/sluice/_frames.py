@@ -140,7 +140,8 @@ def _from_objects(name: str, values: list[Any], from_pandas: bool) -> tuple[Any,
         {"date", "datetime"},
         {"str", "UUID"},
     )
-    if kinds & {"dict", "list"} or (mixed and families == {"list"}):  # a struct would give every row the keys of all
+    # A struct would give every row the keys of all.
+    if kinds & {"dict", "list", "Point"} or (mixed and families == {"list"}):
         return pyarrow.array(
             [None if each is None else _json(each, from_pandas) for each in values], pyarrow.string()
         ), _JSON

@@ -12,6 +12,8 @@ import sys
 import uuid
 from typing import Any, Callable, Collection, Iterable, Iterator, KeysView, Mapping, Union, ValuesView
 
+from .point import Point
+
 Path = Union[str, "os.PathLike[str]"]
 Place = Union[str, int, datetime.date]
 Schema = Union[Path, Mapping[str, Any]]
@@ -31,6 +33,8 @@ def _as_json(value: Any) -> Any:
         return value.isoformat()
     if isinstance(value, uuid.UUID):
         return str(value)
+    if isinstance(value, Point):
+        return {"$point": str(value)}
     if isinstance(value, decimal.Decimal):
         return format(value, "f")
     if isinstance(value, Mapping):
@@ -100,7 +104,7 @@ def filter_parameters(parameters: Mapping[str, Any] | None) -> str | None:
 
 def sql_parameter(name: str | int, value: Any) -> str:
     """A value as `sluice sql --param` takes it."""
-    if isinstance(value, str):
+    if isinstance(value, (str, Point)):
         return f"{name}:string={value}"
     if isinstance(value, float) and not math.isfinite(value):
         return f"{name}:float64={json.dumps(value)}"

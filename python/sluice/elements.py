@@ -14,6 +14,7 @@ import uuid
 from typing import Any, Callable, Iterable, Mapping
 
 from ._values import Document, as_list
+from .point import Point
 
 
 class _Element:
@@ -166,10 +167,19 @@ def temporal(kind: str, text: str) -> Any:
 
 # ---- from tagged JSON ----
 
+def _untag_point(content: Any) -> Any:
+    """With any other content, `$point` is the key of an ordinary map."""
+    try:
+        return Point.parse(content)
+    except (TypeError, ValueError):
+        return {"$point": content}
+
+
 _TAGS: dict[str, Callable[[Any], Any]] = {
     "$node": lambda fields: Node(**fields),
     "$relationship": lambda fields: Relationship(**fields),
     "$path": lambda items: Path(tuple(items[::2]), tuple(items[1::2])),
+    "$point": _untag_point,
     "$float": float,
     "$bytes": base64.b64decode,
     **{"$" + kind: lambda text, kind=kind: temporal(kind, text)  # type: ignore[misc]
@@ -257,6 +267,8 @@ def _tag(value: Any) -> Any:
         return None
     if isinstance(value, (Temporal, datetime.date, datetime.time, datetime.timedelta)):
         return _tag_temporal(value)
+    if isinstance(value, Point):
+        return {"$point": str(value)}
     if isinstance(value, (bytes, bytearray, memoryview)):
         return {"$bytes": base64.b64encode(value).decode("ascii")}
     if isinstance(value, uuid.UUID):

@@ -8,15 +8,20 @@
     "apoc.map.clean({id: toString(id(" x ")), properties: properties(" x "), " members "}, [], [{}, []])"
 #define NODE_JSON(x) JSON_OF(x, "type: 'node', labels: labels(" x ")")
 
-/* Replaces each node and relationship by the map that APOC writes for it. */
+/* Replaces each node, relationship and point by the map that APOC writes for it. */
 static sluice_status describe_elements(qy_context *cx, qy_value *value)
 {
     static const char node[] = "RETURN " NODE_JSON("$x");
     static const char relationship[] = "WITH startNode($x) AS a, endNode($x) AS b RETURN " JSON_OF(
         "$x", "type: 'relationship', label: type($x), start: " NODE_JSON("a") ", end: " NODE_JSON("b"));
+    static const char point[] =
+        "WITH CASE WHEN $x.crs ENDS WITH '3d' THEN $x.z END AS z RETURN CASE WHEN $x.crs STARTS WITH 'wgs' "
+        "THEN {crs: $x.crs, latitude: $x.y, longitude: $x.x, height: z} ELSE {crs: $x.crs, x: $x.x, y: $x.y, z: z} END";
     qy_value *parts;
+    if (value->kind == QY_POINT)
+        return qy_apoc_evaluate(cx, point, *value, value);
     if (qy_has_kind(*value, QY_ENTITIES))
-        return qy_apoc_evaluate(cx, value->kind == QY_NODE ? node : relationship, *value, value);
+        PF_TRY(qy_apoc_evaluate(cx, value->kind == QY_NODE ? node : relationship, *value, value));
     if (!qy_has_kind(*value, QY_CONTAINERS))
         return qy_copy(cx->graph, cx->arena, *value, value, cx->err); /* so that the arena's limit bounds the JSON */
     PF_TRY(qy_visit(cx->graph, *value, cx->err));
@@ -59,7 +64,8 @@ static sluice_status type_name(const qy_call *call, qy_value *ret)
                                                 "STRING",
                                                 "BOOLEAN",
                                                 "INTEGER",
-                                                "FLOAT"};
+                                                "FLOAT",
+                                                "POINT"};
     const qy_value value = call->arguments[0];
     *ret = qy_cstring(names[value.kind]);
     if (value.kind != QY_LIST)

@@ -6,6 +6,7 @@
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_vectors.h"
+#include "store/schema/points.h"
 
 #define LISTED_MAX ((size_t)1 << 18) /* hashes of one probe */
 #define VALUES_MAX ((size_t)1 << 14)
@@ -182,7 +183,9 @@ static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, u
     qy_context cx = {.arena = arena, .err = err};
     if ((int)property != table->extra_column)
         return (shown ? qy_show_datum : qy_from_datum)(&cx, column->type, datum, ret_value);
-    const sluice_status status = qy_from_json(&cx, datum.bytes, datum.length, QY_JSON_EXTRA, ret_value);
+    const qy_json_style style =
+        st_schema_has_points(qy_graph_view(graph)->schema) ? QY_JSON_EXTRA : QY_JSON_EXTRA_WITHOUT_POINTS;
+    const sluice_status status = qy_from_json(&cx, datum.bytes, datum.length, style, ret_value);
     qy_context_free(&cx); /* a datetime without an offset has loaded its zone */
     return status;
 }

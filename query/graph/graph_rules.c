@@ -8,6 +8,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/open_hint.h"
 #include "store/schema/placement.h"
+#include "store/schema/points.h"
 #include "store/schema/rule_forms.h"
 #include <strings.h>
 
@@ -18,7 +19,8 @@ static const struct {
                               [ST_RULE_SORTED] = {{"RANGE", "RANGE"}, NULL},
                               [ST_RULE_STRING] = {{"TEXT", "TEXT"}, NULL},
                               [ST_RULE_TEXT] = {{"FULLTEXT", "FULLTEXT"}, "fulltext.analyzer"},
-                              [ST_RULE_VECTOR] = {{"VECTOR", "VECTOR"}, "vector.similarity_function"}};
+                              [ST_RULE_VECTOR] = {{"VECTOR", "VECTOR"}, "vector.similarity_function"},
+                              [ST_RULE_POINT] = {{"POINT", "POINT"}, NULL}};
 
 qy_index_changes qy_graph_index_changes(const qy_graph *graph)
 {
@@ -46,7 +48,8 @@ static sluice_status refuse_option(qy_value name, sluice_error *err)
                                          (int)name.length, name.text);
     pf_hint(err,
             "OPTIONS {indexConfig: {...}} takes `fulltext.analyzer`, or `vector.similarity_function`, "
-            "`vector.dimensions` from 1 to %u, and `vector.property_type`: 'list' or 'vector'",
+            "`vector.dimensions` from 1 to %u, and `vector.property_type`: 'list' or 'vector'; a point index takes "
+            "lists of numbers such as `spatial.wgs-84.min`",
             ST_VECTOR_LENGTH_MAX);
     return status;
 }
@@ -57,6 +60,20 @@ static void read_word(qy_value value, settings *into)
         into->word[i] = (char)(value.text[i] >= 'A' && value.text[i] <= 'Z' ? value.text[i] | 0x20 : value.text[i]);
     into->word[value.length] = '\0';
     into->option = is_text(value, "euclidean") ? "l2" : into->word;
+}
+
+/* Neo4j needs the bounds of its grid. Ours is fixed, and fine enough for any of them. */
+static bool is_spatial_bound(const qy_entry *entry)
+{
+    static const char *const names[] = {"spatial.cartesian.min",    "spatial.cartesian.max", "spatial.cartesian-3d.min",
+                                        "spatial.cartesian-3d.max", "spatial.wgs-84.min",    "spatial.wgs-84.max",
+                                        "spatial.wgs-84-3d.min",    "spatial.wgs-84-3d.max"};
+    bool is_valid = false;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        is_valid |= is_text(entry->key, names[i]) && entry->value.kind == QY_LIST;
+    for (size_t i = 0; is_valid && i < entry->value.length; i++)
+        is_valid = qy_has_kind(entry->value.items[i], QY_NUMBERS);
+    return is_valid;
 }
 
 static sluice_status read_setting(st_rule_kind kind, const qy_entry *entry, settings *into, sluice_error *err)
@@ -77,7 +94,7 @@ static sluice_status read_setting(st_rule_kind kind, const qy_entry *entry, sett
     else if (spellings[kind].setting && is_text(entry->key, spellings[kind].setting) && value.kind == QY_STRING &&
              value.length < sizeof into->word && !memchr(value.text, 0, value.length))
         read_word(value, into);
-    else
+    else if (kind != ST_RULE_POINT || !is_spatial_bound(entry))
         return refuse_option(entry->key, err);
     return SLUICE_OK;
 }
@@ -361,6 +378,17 @@ static sluice_status check_columns(const st_rule *rule, const st_type_def *type,
     return SLUICE_OK;
 }
 
+/* Points need no column. A closed schema can only have those that it got while it was open. */
+static sluice_status check_holds_points(const st_schema *schema, sluice_error *err)
+{
+    if (schema->open || st_schema_has_points(schema))
+        return SLUICE_OK;
+    const sluice_status status =
+        qy_fail(err, QY_UNSUPPORTED, "PointsNeedOpenGraph", "a closed schema has no points to index");
+    pf_hint(err, ST_OPEN_HINT);
+    return status;
+}
+
 static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, bool fixes_vector, sluice_error *err)
 {
     uint32_t columns[ST_KEY_MEMBERS_MAX] = {0};
@@ -368,6 +396,8 @@ static sluice_status prepare_types(qy_graph *graph, const st_rule *rule, bool fi
     bool is_served = false;
     for (uint32_t i = 0; i < rule->scope.count; i++)
         PF_TRY(want_type(graph, rule->scope.edges, rule->scope.labels[i], err));
+    if (rule->kind == ST_RULE_POINT)
+        return check_holds_points(graph->schema, err);
     for (uint32_t i = 0; i < graph->schema->type_count; i++) {
         const st_type_def *type = &graph->schema->types[i];
         if (type->shared || st_rule_extent(rule, type) == ST_NO_ROWS)

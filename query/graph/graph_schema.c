@@ -264,6 +264,14 @@ static sluice_status explain_misfit(qy_graph *graph, st_type type, qy_value list
     return SLUICE_OK;
 }
 
+static bool holds_point(qy_value value)
+{
+    for (size_t i = 0; value.kind == QY_LIST && i < value.length; i++)
+        if (value.items[i].kind == QY_POINT)
+            return true;
+    return value.kind == QY_POINT;
+}
+
 static sluice_status fail_type(qy_graph *graph, const st_type_def *type, const st_property *property, qy_value value,
                                sluice_error *err)
 {
@@ -283,6 +291,10 @@ static sluice_status fail_type(qy_graph *graph, const st_type_def *type, const s
         pf_hint(err, "to allow other values, remove the property's min_length with `sluice schema apply GRAPH FILE`");
     if (property->type == ST_TIMESTAMP && value.kind == QY_DATETIME)
         pf_hint(err, "a timestamp has 64 bits of microseconds; datetime.truncate('microsecond', x) drops nanoseconds");
+    if (holds_point(value))
+        pf_hint(err,
+                "only an optional property without checks in an open graph holds points; a string property can hold "
+                "toString(p), which point() reads back");
     return status;
 }
 
@@ -371,6 +383,7 @@ sluice_status qy_place_value(qy_graph *graph, qy_ref row, qy_name *name, qy_valu
             return fail_property(graph, table, name, err);
     }
     PF_TRY(qy_check_property(&cx, *value));
+    found.offer.has_point = holds_point(*value);
     PF_TRY(grow_for(graph, table, &found.offer, (st_fit){.kind = ST_FIT_EXTRA}, err));
     *ret_column = table->extra_column;
     return qy_move_to_utc(&cx, *value, false, value);

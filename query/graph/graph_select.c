@@ -6,6 +6,7 @@
 #include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_intervals.h"
+#include "query/graph/graph_points.h"
 #include "store/read/extra_order.h"
 #include "store/read/filter_build.h"
 #include <math.h>
@@ -202,6 +203,10 @@ static sluice_status translate(translation *t, const qy_predicate *predicate, un
 {
     const bool any = predicate->kind == QY_PREDICATE_ANY;
     *ret_condition = NULL;
+    if (predicate->kind == QY_PREDICATE_TEST && predicate->op == QY_WITHIN) {
+        *ret_condition = qy_table_finds_points(t->table) ? st_filter_never(t->filter) : NULL;
+        return SLUICE_OK;
+    }
     if (predicate->kind == QY_PREDICATE_TEST)
         return translate_test(t, predicate, ret_condition);
     if (depth > ST_FILTER_DEPTH_MAX)
@@ -239,10 +244,14 @@ static double count_lookups(const qy_predicate *predicate)
     return count;
 }
 
-static qy_access_path path_of(const qy_table *table, const qy_predicate *predicate, const st_filter *filter)
+static qy_access_path path_of(const qy_graph *graph, const qy_table *table, const qy_predicate *predicate,
+                              const st_filter *filter)
 {
     const st_access access = filter ? st_filter_access(filter, table->stored) : (st_access){0};
     const double rows = (double)table->rows, lookups = predicate ? count_lookups(predicate) : 0;
+    const char *spatial = filter && st_filter_is_never(filter) ? qy_point_index_name(graph, table, predicate) : NULL;
+    if (spatial)
+        return (qy_access_path){QY_BY_RANGE, spatial, fmin(rows, lookups * sqrt(rows))};
     if (access.by == ST_BY_RUN && !st_filter_is_never(filter))
         return (qy_access_path){QY_BY_KEY, NULL, fmin(rows, lookups)};
     if (!access.index)
@@ -261,7 +270,7 @@ sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy
         st_filter *filter = NULL;
         const sluice_status status = make_filter(graph, table, selection->predicate, true, &filter, err);
         if (status == SLUICE_OK && (!filter || !st_filter_is_never(filter) || qy_table_spills(table))) {
-            const qy_access_path own = path_of(table, selection->predicate, filter);
+            const qy_access_path own = path_of(graph, table, selection->predicate, filter);
             if (first || own.by < ret_path->by)
                 *ret_path = (qy_access_path){own.by, own.index, ret_path->rows};
             ret_path->rows += own.rows + (double)table->pending.count;
@@ -341,6 +350,7 @@ static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_sele
     PF_TRY(qy_table_open(graph, table, err));
     PF_TRY(st_selector_open(table->reader, state->filter, &state->selector, err));
     PF_TRY(add_extra_rows(graph, table, predicate, &state->others, err));
+    PF_TRY(qy_add_point_rows(graph, table, predicate, &state->others, err));
     for (size_t i = 0; i < table->pending.count; i++)
         PF_TRY(PF_ARRAY_PUSH(&state->others, err, qy_pending_at(&table->pending, i)->id));
     qy_order_rows(&state->others);

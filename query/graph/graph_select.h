@@ -16,7 +16,7 @@
 
 typedef struct qy_predicate {
     enum { QY_PREDICATE_TEST, QY_PREDICATE_ALL, QY_PREDICATE_ANY } kind;
-    /* A test is `property op value`, with one of the six comparisons, IN or STARTS WITH. */
+    /* A test is `property op value`, with one of the six comparisons, IN, STARTS WITH or QY_WITHIN (graph_points.h). */
     qy_name *property;
     qy_operator op;
     qy_value value;

@@ -5,6 +5,7 @@
 #include "platform/test_switch.h"
 #include "query/graph/graph_statistics.h"
 #include "query/plan/match.h"
+#include "query/plan/match_points.h"
 
 #include <math.h>
 
@@ -160,7 +161,7 @@ static sluice_status add_test(matcher *m, uint32_t slot, qy_expr *left, uint8_t 
         test->variant = side && !PF_SABOTAGE(comparison_not_mirrored) ? mirrored[op] : op;
         return QY_PUSH(m, &parent->args, test);
     }
-    return SLUICE_OK;
+    return qy_match_distance_test(m, slot, left, op, right, parent);
 }
 
 /* Appends to the conjunction `all` what the condition implies for the properties of the slot. */
@@ -174,7 +175,7 @@ static sluice_status add_implied_tests(matcher *m, uint32_t slot, const qy_expr 
     for (size_t i = 0; e->kind == QY_X_AND && i < e->args.count; i++)
         PF_TRY(add_implied_tests(m, slot, args[i], all));
     if (e->kind != QY_X_OR)
-        return SLUICE_OK;
+        return qy_match_box_test(m, slot, e, all);
     PF_TRY(qy_expr_new(m->arena, QY_X_OR, NULL, NULL, &any, m->err));
     QY_EACH (arg, e->args) {
         PF_TRY(qy_expr_new(m->arena, QY_X_AND, NULL, NULL, &alternative, m->err));

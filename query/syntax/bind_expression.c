@@ -172,7 +172,7 @@ static sluice_status bind_property(qy_binder *b, qy_expr *e)
 {
     const qy_expr *subject = e->args.items[0];
     PF_TRY(bind_arguments(b, e));
-    if (!may_be(subject, QY_ENTITIES | QY_IS(QY_MAP) | QY_TEMPORALS)) {
+    if (!may_be(subject, QY_ENTITIES | QY_IS(QY_MAP) | QY_TEMPORALS | QY_IS(QY_POINT))) {
         (void)QY_FAIL_AT(b, e->at, subject->kinds & QY_IS(QY_PATH) ? QY_SYNTAX_ERROR : QY_TYPE_ERROR,
                          "InvalidArgumentType", "%s has no properties", kind_of(subject));
         return subject->kinds & QY_IS(QY_PATH) ? SLUICE_INPUT_SYNTAX : SLUICE_CONSTRAINT_TYPE;

@@ -1,7 +1,7 @@
 /*
  * The rest of these commands, in Neo4j's syntax:
  *
- *   CREATE [RANGE | TEXT | FULLTEXT | VECTOR] INDEX [name] [IF NOT EXISTS] FOR pattern ON properties [OPTIONS map]
+ *   CREATE [RANGE | TEXT | POINT | FULLTEXT | VECTOR] INDEX [name] [IF NOT EXISTS] FOR pattern ON properties [OPTIONS map]
  *   CREATE LOOKUP INDEX [name] [IF NOT EXISTS] FOR (n) ON EACH labels(n), or FOR ()-[r]-() ON EACH type(r)
  *   CREATE CONSTRAINT [name] [IF NOT EXISTS] FOR pattern REQUIRE properties IS UNIQUE [OPTIONS map]
  *   DROP INDEX | CONSTRAINT name [IF EXISTS]
@@ -119,6 +119,7 @@ sluice_status qy_parse_create_index(qy_parser *p, qy_clause *clause)
     update.rule->kind = qy_is_words(p, word, "FULLTEXT") ? ST_RULE_TEXT
                         : qy_is_words(p, word, "VECTOR") ? ST_RULE_VECTOR
                         : qy_is_words(p, word, "TEXT")   ? ST_RULE_STRING
+                        : qy_is_words(p, word, "POINT")  ? ST_RULE_POINT
                                                          : ST_RULE_SORTED;
     if (!lookup && qy_is_words(p, p->token, "ON") && p->token[1].kind == ':')
         return parse_old_index(p, clause, &update);

@@ -6,7 +6,7 @@
 #include "query/value/value_type.h"
 
 #define NULLABLE QY_IS(QY_NULL)
-#define STORABLE (QY_NUMBERS | QY_TEMPORALS | QY_IS(QY_STRING) | QY_IS(QY_BOOLEAN) | QY_IS(QY_BYTES))
+#define STORABLE (QY_NUMBERS | QY_TEMPORALS | QY_IS(QY_STRING) | QY_IS(QY_BOOLEAN) | QY_IS(QY_BYTES) | QY_IS(QY_POINT))
 
 typedef PF_ARRAY(qy_value) type_parts;
 

@@ -12,6 +12,7 @@
  * Tagged JSON holds every value exactly. It is plain JSON in which a float always has a fraction or an exponent, and an
  * object with one member named by a tag stands for another kind:
  *   {"$date":"2020-01-31"}, likewise $time, $localtime, $datetime, $localdatetime and $duration, in ISO 8601
+ *   {"$point":"SRID=4326;POINT(12.5 55.7)"}; with any content but a valid point it is a map, as it was up to 0.4.0
  *   {"$float":"NaN"}, "Infinity" or "-Infinity"; {"$bytes":"base64"}; {"$map":{...}} for a map that looks like a tag
  *   {"$node":{"id":"","labels":[],"properties":{}}}                                   these three in results only
  *   {"$relationship":{"id":"","type":"","start":"","end":"","properties":{}}}
@@ -58,18 +59,19 @@ typedef enum qy_json_style {
     QY_JSON_TAGGED,
     /* Tagged, for reading `_extra`, into which a load can put any object. The object itself and a tag with invalid
      * content are maps, and a number beyond 64 bits is its text. */
-    QY_JSON_EXTRA
+    QY_JSON_EXTRA,
+    QY_JSON_EXTRA_WITHOUT_POINTS /* under a schema that has none (store/schema/points.h) */
 } qy_json_style;
 sluice_status qy_to_json(qy_context *cx, qy_value value, qy_json_style style, pf_buffer *buffer);
 sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_json_style style, qy_value *ret);
 
-/* Writes null, a boolean, a number or a temporal value, unterminated, and returns the length. */
+/* Writes null, a boolean, a number, a point or a temporal value, unterminated, and returns the length. */
 #define QY_SCALAR_TEXT 160
 size_t qy_format_scalar(qy_value value, char text[QY_SCALAR_TEXT]);
 /* A node's list of labels or a relationship's type, and the properties as qy_show_datum reads them.
  * A deleted one has no labels or properties. */
 sluice_status qy_entity_contents(qy_context *cx, qy_value entity, qy_value *ret_names, qy_value *ret_properties);
-/* As toString() does, for numbers, booleans, strings and temporal values. */
+/* As toString() does, for numbers, booleans, strings, points and temporal values. */
 sluice_status qy_to_string(qy_context *cx, qy_value value, qy_value *ret);
 /* In the language's notation, for people: 'a', [1, 2], (:Person {name: 'Ann'}), <(:A)-[:T]->(:B)>. */
 sluice_status qy_to_literal(qy_context *cx, qy_value value, pf_buffer *buffer);

@@ -11,7 +11,7 @@
 #define TO_BOOLEAN (T(BOOLEAN) | T(INTEGER) | T(STRING))
 #define TO_INTEGER (T(BOOLEAN) | QY_NUMBERS | T(STRING))
 #define TO_FLOAT   (QY_NUMBERS | T(STRING))
-#define TO_STRING  (TO_INTEGER | QY_TEMPORALS)
+#define TO_STRING  (TO_INTEGER | QY_TEMPORALS | T(POINT))
 
 static qy_value parse(qy_value string, qy_kind kind)
 {

@@ -17,7 +17,7 @@ struct qy_call {
 #define T(name) QY_IS(QY_##name)
 
 extern const qy_function qy_list_functions[], qy_graph_functions[], qy_number_functions[], qy_string_functions[],
-    qy_cast_functions[], qy_temporal_functions[], qy_aggregate_functions[];
+    qy_cast_functions[], qy_temporal_functions[], qy_point_functions[], qy_aggregate_functions[];
 
 /* TypeError unless the argument is null or has one of the kinds that the function accepts. */
 sluice_status qy_check_argument(qy_context *cx, const qy_function *function, size_t index, qy_value argument);

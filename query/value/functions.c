@@ -22,6 +22,7 @@ static const struct table {
               TABLE("String", qy_string_functions),
               TABLE("Numeric", qy_number_functions),
               TABLE("Temporal", qy_temporal_functions),
+              TABLE("Spatial", qy_point_functions),
               TABLE("APOC", qy_apoc_lists),
               TABLE("APOC", qy_apoc_maps),
               TABLE("APOC", qy_apoc_texts),

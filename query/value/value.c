@@ -7,6 +7,7 @@
 #include "query/value/value.h"
 #include "platform/array.h"
 #include "query/query.h"
+#include "query/value/point.h"
 #include "query/value/temporal.h"
 #include "store/value/pattern.h"
 
@@ -27,7 +28,7 @@ const char *qy_kind_name(qy_kind kind)
 {
     static const char *const names[QY_KINDS] = {
         "Null", "Map",  "Node",      "Relationship", "List",   "Path",    "ByteArray", "DateTime", "LocalDateTime",
-        "Date", "Time", "LocalTime", "Duration",     "String", "Boolean", "Integer",   "Float"};
+        "Date", "Time", "LocalTime", "Duration",     "String", "Boolean", "Integer",   "Float",    "Point"};
     return names[kind];
 }
 
@@ -144,6 +145,8 @@ sluice_status qy_copy(struct qy_graph *graph, pf_arena *arena, qy_value value, q
         for (size_t i = 0; i < count; i++)
             PF_TRY(qy_copy(graph, arena, value.items[i], &parts[i], err));
         value.items = parts;
+    } else if (value.kind == QY_POINT) {
+        return qy_point_value(&(qy_context){.arena = arena, .err = err}, NULL, qy_point_of(value), ret);
     } else if (qy_has_kind(value, QY_IS(QY_STRING) | QY_IS(QY_BYTES) | QY_TEMPORALS)) {
         bool temporal = qy_has_kind(value, QY_TEMPORALS);
         size_t size = temporal ? qy_boxed_size(value) : value.length;

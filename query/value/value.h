@@ -23,7 +23,7 @@
 #define QY_STEP_BYTES 64                  /* of text that count as one step */
 #define QY_LENGTH_MAX ((size_t)INT32_MAX) /* bytes of a string, items of a list */
 
-/* In the order of ORDER BY, except that null sorts last and that integers and floats sort together. */
+/* In the order of ORDER BY, except that null sorts last, integers and floats together, and points before datetimes. */
 typedef enum qy_kind {
     QY_NULL,
     QY_MAP,
@@ -42,6 +42,7 @@ typedef enum qy_kind {
     QY_BOOLEAN,
     QY_INTEGER,
     QY_FLOAT,
+    QY_POINT,
     QY_KINDS
 } qy_kind;
 
@@ -78,7 +79,7 @@ typedef struct qy_value {
         const struct qy_value *items; /* list; path: node, relationship, node, ... */
         const struct qy_entry *entries;
         uint64_t id;       /* node, relationship */
-        const void *boxed; /* private to temporal values */
+        const void *boxed; /* private to temporal values and points */
     };
 } qy_value;
 
@@ -276,7 +277,7 @@ typedef enum qy_operator {
     QY_CONTAINS,
     QY_MATCHES, /* =~ */
     QY_IN,
-    QY_INDEX, /* a[b] and a.b, on lists, maps, nodes, relationships and temporal values */
+    QY_INDEX, /* a[b] and a.b, on lists, maps, nodes, relationships, temporal values and points */
     QY_OPERATORS
 } qy_operator;
 

@@ -7,6 +7,7 @@
  *   order, DISTINCT   equivalent      equivalent    by kind
  */
 #include "platform/check.h"
+#include "query/value/point.h"
 #include "query/value/temporal.h"
 #include "query/value/vector.h"
 #include "store/format/mix.h"
@@ -53,7 +54,9 @@ static int order_maps(qy_value a, qy_value b)
 
 static int rank(qy_value value)
 {
-    return value.kind == QY_NULL ? QY_KINDS : value.kind == QY_FLOAT ? QY_INTEGER : value.kind;
+    if (value.kind == QY_POINT)
+        return 2 * QY_DATETIME - 1;
+    return 2 * (value.kind == QY_NULL ? QY_KINDS : value.kind == QY_FLOAT ? QY_INTEGER : value.kind);
 }
 
 int qy_order(qy_value a, qy_value b)
@@ -74,6 +77,8 @@ int qy_order(qy_value a, qy_value b)
     case QY_NODE:
     case QY_RELATIONSHIP:
         return a.table != b.table ? a.table - b.table : SIGN(a.id, b.id);
+    case QY_POINT:
+        return qy_point_order(a, b);
     case QY_MAP:
         return order_maps(a, b);
     case QY_LIST:
@@ -122,7 +127,7 @@ static qy_comparison compare_unnested(qy_value a, qy_value b)
         return QY_INCOMPARABLE;
     if (is_nan(a) || is_nan(b))
         return QY_UNORDERED;
-    if (a.kind == QY_DURATION) /* a month has no fixed number of days */
+    if (a.kind == QY_DURATION || a.kind == QY_POINT) /* their components have no common scale */
         return qy_order(a, b) == 0 ? QY_SAME : QY_INCOMPARABLE;
     int order = compare_simple(a, b);
     return order < 0 ? QY_BELOW : order > 0 ? QY_ABOVE : QY_SAME;
@@ -166,6 +171,8 @@ uint64_t qy_hash(qy_value value)
     case QY_NODE:
     case QY_RELATIONSHIP:
         return st_mix(value.id ^ (uint64_t)value.table << 47);
+    case QY_POINT:
+        return qy_point_hash(value);
     default:
         PF_ASSERT(qy_has_kind(value, QY_TEMPORALS));
         return st_mix((uint64_t)qy_temporal_nanos(value));

@@ -4,6 +4,7 @@
 #include "platform/array.h"
 #include "query/graph/graph.h"
 #include "query/value/convert.h"
+#include "query/value/point.h"
 #include "query/value/temporal.h"
 #include "store/format/tokens.h"
 #include "store/value/scalar.h"
@@ -13,7 +14,14 @@ static const char *const tags[QY_KINDS] = {
     [QY_MAP] = "$map",           [QY_NODE] = "$node",   [QY_RELATIONSHIP] = "$relationship",
     [QY_PATH] = "$path",         [QY_BYTES] = "$bytes", [QY_LOCAL_DATETIME] = "$localdatetime",
     [QY_DATETIME] = "$datetime", [QY_DATE] = "$date",   [QY_LOCAL_TIME] = "$localtime",
-    [QY_TIME] = "$time",         [QY_FLOAT] = "$float", [QY_DURATION] = "$duration"};
+    [QY_TIME] = "$time",         [QY_FLOAT] = "$float", [QY_DURATION] = "$duration",
+    [QY_POINT] = ST_POINT_TAG};
+
+static bool resembles_point(qy_value content)
+{
+    const size_t length = strlen(ST_POINT_PREFIX);
+    return content.kind == QY_STRING && content.length >= length && memcmp(content.text, ST_POINT_PREFIX, length) == 0;
+}
 
 /* The kind that a map would stand for, or QY_NULL. */
 static qy_kind tag_of(qy_value map)
@@ -22,7 +30,7 @@ static qy_kind tag_of(qy_value map)
         return QY_NULL;
     for (qy_kind kind = QY_MAP; kind < QY_KINDS; kind++)
         if (tags[kind] && qy_compare_text(map.entries[0].key, qy_cstring(tags[kind])) == 0)
-            return kind;
+            return kind != QY_POINT || resembles_point(map.entries[0].value) ? kind : QY_NULL;
     return QY_NULL;
 }
 
@@ -79,6 +87,8 @@ static sluice_status put_untagged(qy_context *cx, qy_value value, qy_json_style 
     case QY_NODE:
     case QY_RELATIONSHIP:
         return put_entity(cx, value, style, buffer);
+    case QY_POINT:
+        return st_datum_json(ST_STRING, (st_datum){text, st_point_format(qy_point_of(value), text)}, buffer, cx->err);
     case QY_MAP:
         return put_map(cx, value, style, buffer);
     case QY_LIST:
@@ -139,7 +149,7 @@ static sluice_status read_number(const reader *r, const st_token *token, qy_valu
     }
     if (parsed == ST_PARSE_OK)
         return SLUICE_OK;
-    if (r->style == QY_JSON_EXTRA || r->style == QY_JSON_SHOWN)
+    if (r->style != QY_JSON_PLAIN && r->style != QY_JSON_TAGGED)
         return qy_string_copy(cx, token->text, token->length, ret);
     return qy_fail(cx->err, QY_ARGUMENT_ERROR, "NumberOutOfRange", "%.*s does not fit a 64-bit %s",
                    token->length < 80 ? (int)token->length : 80, token->text, qy_kind_name(ret->kind));
@@ -224,10 +234,19 @@ static sluice_status try_tagged(qy_context *cx, qy_kind kind, qy_value *map)
     return status;
 }
 
+static sluice_status try_point(qy_context *cx, qy_value *map)
+{
+    const qy_value content = map->entries[0].value;
+    st_point point;
+    return st_point_parse(content.text, content.length, &point) ? SLUICE_OK : qy_point_value(cx, NULL, &point, map);
+}
+
 /* In place: the reader has just allocated the parts. */
 static sluice_status resolve_tags(qy_context *cx, qy_json_style style, bool outermost, qy_value *value)
 {
     const qy_kind kind = value->kind == QY_MAP ? tag_of(*value) : QY_NULL;
+    if (kind == QY_POINT)
+        return outermost || style == QY_JSON_EXTRA_WITHOUT_POINTS ? SLUICE_OK : try_point(cx, value);
     if (kind == QY_MAP && value->entries[0].value.kind == QY_MAP)
         *value = value->entries[0].value;
     else if (kind != QY_NULL && style == QY_JSON_TAGGED)
@@ -249,7 +268,7 @@ sluice_status qy_from_json(qy_context *cx, const char *text, size_t length, qy_j
     PF_GOTO(status, done, next_token(&r, &token));
     PF_GOTO(status, done, read_value(&r, &token, ret));
     PF_GOTO(status, done, next_token(&r, &token));
-    if (style == QY_JSON_TAGGED || style == QY_JSON_EXTRA)
+    if (style != QY_JSON_PLAIN && style != QY_JSON_SHOWN)
         status = resolve_tags(cx, style, true, ret);
 done:
     PF_ARRAY_FREE(&r.stack);

@@ -3,6 +3,7 @@
  */
 #include "query/graph/graph.h"
 #include "query/value/convert.h"
+#include "query/value/point.h"
 #include "query/value/regex.h"
 #include "query/value/temporal.h"
 #include "store/value/pattern_java.h"
@@ -35,7 +36,7 @@ static const struct rule {
     {PREDICATES, QY_ANY, QY_ANY, IS(BOOLEAN)},
     {OP(IN), QY_ANY, IS(LIST), IS(BOOLEAN)},
     {OP(INDEX), IS(LIST), IS(INTEGER), QY_ANY},
-    {OP(INDEX), IS(MAP) | QY_ENTITIES | QY_TEMPORALS, IS(STRING), QY_ANY},
+    {OP(INDEX), IS(MAP) | QY_ENTITIES | QY_TEMPORALS | IS(POINT), IS(STRING), QY_ANY},
 };
 
 qy_kinds qy_apply_kinds(qy_operator op, qy_kinds a, qy_kinds b)
@@ -207,10 +208,12 @@ static sluice_status element(qy_context *cx, qy_value a, qy_value b, qy_value *r
         *ret = index >= 0 && index < a.length ? a.items[index] : qy_null();
         return SLUICE_OK;
     }
-    if (b.kind != QY_STRING || !qy_has_kind(a, IS(MAP) | QY_ENTITIES | QY_TEMPORALS))
+    if (b.kind != QY_STRING || !qy_has_kind(a, IS(MAP) | QY_ENTITIES | QY_TEMPORALS | IS(POINT)))
         return mismatch(cx, QY_INDEX, a, b);
     if (qy_has_kind(a, QY_TEMPORALS))
         return qy_temporal_component(cx, a, b, ret);
+    if (a.kind == QY_POINT)
+        return qy_point_component(cx, a, b, ret);
     if (a.kind != QY_MAP)
         return qy_graph_property(cx->graph, qy_ref_of(a), &(qy_name){.text = b.text, .length = b.length}, cx->arena,
                                  ret, cx->err);

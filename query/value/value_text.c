@@ -4,6 +4,7 @@
 #include "platform/check.h"
 #include "query/graph/graph.h"
 #include "query/value/convert.h"
+#include "query/value/point.h"
 #include "query/value/temporal.h"
 #include "store/value/scalar.h"
 #include <math.h>
@@ -52,6 +53,8 @@ size_t qy_format_scalar(qy_value value, char text[QY_SCALAR_TEXT])
         return format_float(value.real, text);
     if (qy_has_kind(value, QY_TEMPORALS))
         return qy_temporal_format(value, false, text);
+    if (value.kind == QY_POINT)
+        return qy_point_format(value, text);
     return (size_t)snprintf(text, QY_SCALAR_TEXT, "%s",
                             value.kind == QY_NULL ? "null"
                             : value.boolean       ? "true"
@@ -63,7 +66,7 @@ sluice_status qy_to_string(qy_context *cx, qy_value value, qy_value *ret)
     char text[QY_SCALAR_TEXT];
     if (qy_has_kind(value, QY_TEMPORALS))
         return qy_string_copy(cx, text, qy_temporal_format(value, true, text), ret);
-    if (qy_has_kind(value, QY_NUMBERS | QY_IS(QY_BOOLEAN)))
+    if (qy_has_kind(value, QY_NUMBERS | QY_IS(QY_BOOLEAN) | QY_IS(QY_POINT)))
         return qy_string_copy(cx, text, qy_format_scalar(value, text), ret);
     PF_ASSERT(value.kind == QY_STRING || value.kind == QY_NULL);
     *ret = value;

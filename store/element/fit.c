@@ -4,6 +4,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/indexes.h"
 #include "store/schema/placement.h"
+#include "store/schema/points.h"
 #include "store/state/retype.h"
 #include <string.h>
 
@@ -125,13 +126,16 @@ st_fit st_fit_decide(const st_policy *policy, const st_schema *schema, const st_
 bool st_fit_needs_growth(const st_schema *schema, const st_type_def *type, const st_offer *offer, st_fit fit)
 {
     return fit.kind == ST_FIT_NEW_COLUMN || fit.kind == ST_FIT_RETYPE ||
-           (fit.kind == ST_FIT_EXTRA && st_spill_needs_growth(schema, type, offer->property));
+           (fit.kind == ST_FIT_EXTRA && (st_spill_needs_growth(schema, type, offer->property) ||
+                                         (offer->has_point && !st_schema_has_points(schema))));
 }
 
 sluice_status st_fit_grow(const st_view *view, st_schema *schema, uint64_t table, const st_offer *offer, st_fit fit,
                           sluice_error *err)
 {
     char name[NAME_ROOM];
+    if (fit.kind == ST_FIT_EXTRA && offer->has_point)
+        PF_TRY(st_schema_allow_points(schema, err));
     if (fit.kind == ST_FIT_EXTRA)
         return st_schema_allow_spill(schema, table, offer->property, err);
     if (fit.kind == ST_FIT_RETYPE)

@@ -28,6 +28,7 @@ typedef struct st_offer {
     bool has_type;       /* some column type holds the value exactly; an empty or mixed list has none */
     st_type type;
     bool is_settled; /* the column is known to have a value, in the base or from this write, so it keeps its type */
+    bool has_point;  /* the value is a point, or a list with one */
 } st_offer;
 
 typedef enum st_fit_kind {
@@ -53,7 +54,7 @@ st_fit st_fit_decide(const st_policy *policy, const st_schema *schema, const st_
 bool st_fit_keeps_kinds(const st_policy *policy, const st_schema *schema, const st_type_def *type, int property);
 
 bool st_fit_needs_growth(const st_schema *schema, const st_type_def *type, const st_offer *offer, st_fit fit);
-/* Grows a private copy of the view's schema, as store/schema/grow.h describes. It needs only the offer's name and property. With
+/* Grows a private copy of the view's schema, as store/schema/grow.h describes. It needs only the offer's name, property and `has_point`. With
  * ST_FIT_EXTRA and the property -1, it just gives the type `_extra`. */
 sluice_status st_fit_grow(const st_view *view, st_schema *schema, uint64_t table, const st_offer *offer, st_fit fit,
                           sluice_error *err);

@@ -7,6 +7,7 @@
 #include "store/schema/copy.h"
 #include "store/schema/grow.h"
 #include "store/schema/large.h"
+#include "store/schema/points.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -65,6 +66,12 @@ static bool has_merge_rules(const st_schema *before, const st_schema *after)
     return after->merge_rules.count > 0;
 }
 
+static bool has_points(const st_schema *before, const st_schema *after)
+{
+    (void)before;
+    return st_schema_has_points(after);
+}
+
 const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_DERIVED_IDS] = {"derived-ids", .mark = MARK(0), .used_by = has_derived_ids},
     [ST_FEATURE_REWRITTEN_TYPES] = {"rewritten-types", .readers = true, .mark = MARK(1), .used_by = rewrites_types},
@@ -73,6 +80,7 @@ const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_DROPPED_METADATA] = {"dropped-metadata", .readers = true},
     [ST_FEATURE_BORROWED_COLUMNS] = {"borrowed-columns", .readers = true},
     [ST_FEATURE_MERGE_RULES] = {"merge-rules", .readers = true, .used_by = has_merge_rules},
+    [ST_FEATURE_POINTS] = {"points", .readers = true, .used_by = has_points},
 };
 _Static_assert(ST_FEATURE_COUNT <= 8 * sizeof(st_feature_set), "a set has a bit for each feature");
 

@@ -8,6 +8,8 @@
 #include "platform/array.h"
 #include "store/arrow/list.h"
 #include "store/index/dictionary.h"
+#include "store/index/point_terms.h"
+#include "store/schema/extra.h"
 
 #define KEY_BYTES      7u
 #define INSERTION_MAX  24u
@@ -81,6 +83,24 @@ static sluice_status add_items(builder *b, st_type type, st_datum rest, sluice_e
     return st_items_end(rest, err);
 }
 
+/* An index on `_extra` has a term for each member that is a point. */
+static sluice_status add_points(builder *b, st_datum cell, sluice_error *err)
+{
+    st_extra extra;
+    sluice_status status = SLUICE_OK;
+    PF_TRY(st_extra_parse(cell, &extra, err));
+    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
+        uint8_t term[ST_POINT_TERM_BYTES];
+        st_point point;
+        if (!st_point_from_node(member, &point))
+            continue;
+        st_point_term((st_datum){member->name, member->name_length}, &point, term);
+        status = add_term(b, ST_BYTES, (st_datum){term, sizeof term}, err);
+    }
+    st_tree_free(extra.tree);
+    return status;
+}
+
 static sluice_status add(void *context, const st_column *column, uint64_t *row, uint64_t last, size_t memory,
                          sluice_error *err)
 {
@@ -89,8 +109,9 @@ static sluice_status add(void *context, const st_column *column, uint64_t *row, 
         if (st_column_is_null(column, *row))
             continue;
         const st_datum value = st_column_datum(column, *row);
-        PF_TRY(st_type_has_items(column->type) ? add_items(b, column->type, value, err)
-                                               : add_value(b, column->type, value, err));
+        PF_TRY(column->type == ST_JSON           ? add_points(b, value, err)
+               : st_type_has_items(column->type) ? add_items(b, column->type, value, err)
+                                                 : add_value(b, column->type, value, err));
     }
     return SLUICE_OK;
 }

@@ -100,7 +100,7 @@ static const st_node *find_spilled(const st_properties *view, uint32_t column)
     return property.name[0] == '_' || st_named_in_column(view, &property) ? NULL : st_named_member(&property);
 }
 
-/* Times and durations are read as strings, but are of other kinds. */
+/* Times, durations and points are read as strings, but are of other kinds. */
 static bool is_plain_text(const st_node *member)
 {
     for (const st_node *item = member->first; item; item = item->next)

@@ -386,9 +386,9 @@ static sluice_status read_head(const cJSON *document, st_schema *schema, sluice_
         st_json_check_format(document, ST_SCHEMA_FORMAT_5, NULL) != SLUICE_OK)
         PF_TRY(st_json_check_format(document, ST_SCHEMA_FORMAT_6, err));
     PF_TRY(st_property_rules_decode(st_json_field(document, "merge_rules"), &schema->merge_rules, err));
+    PF_TRY(read_growth(document, schema, err)); /* before a point rule can add to the retired ids */
     PF_TRY(st_rules_decode(st_json_field(document, "rules"), schema, err));
-    PF_TRY(read_labels(document, "shared_labels", &schema->shared_labels, err));
-    return read_growth(document, schema, err);
+    return read_labels(document, "shared_labels", &schema->shared_labels, err);
 }
 
 static sluice_status read_schema(const cJSON *document, void *value, sluice_error *err)

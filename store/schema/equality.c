@@ -6,6 +6,7 @@
 #include "platform/bytes.h"
 #include "platform/digest.h"
 #include "store/arrow/list.h"
+#include "store/value/point.h"
 #include "store/value/scalar.h"
 #include <float.h>
 #include <math.h>
@@ -174,7 +175,10 @@ sluice_status st_canonical_node(const st_node *node, pf_buffer *bytes, sluice_er
     PF_TRY(begin(of, bytes, err));
     for (const st_node *item = node->first; item && of == K_LIST; item = item->next)
         PF_TRY(st_canonical_node(item, bytes, err));
-    if (of != K_LIST)
+    st_point point;
+    if (st_point_from_node(node, &point))
+        PF_TRY(st_point_write_tagged(&point, bytes, err));
+    else if (of != K_LIST)
         PF_TRY(of == K_STRING ? pf_buffer_append(bytes, node->text, node->length, err)
                               : st_node_write(node, ST_JSON_VALUE_DEPTH, bytes, err));
     if (of == K_NUMBER)

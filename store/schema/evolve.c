@@ -6,6 +6,7 @@
 #include "platform/check.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
+#include "store/schema/points.h"
 #include "store/schema/property_rules.h"
 #include "store/schema/renames.h"
 #include "store/schema/rules.h"
@@ -485,6 +486,9 @@ static sluice_status compare_types(comparison *c)
     if (c->older->open != c->newer->open)
         PF_TRY(add_step(c, (st_step){.kind = ST_STEP_OPEN, .property_before = -1, .property_after = -1},
                         "the schema becomes %s", c->newer->open ? "open" : "closed"));
+    if (st_schema_has_points(c->newer) && !st_schema_has_points(c->older))
+        PF_TRY(add_step(c, (st_step){.kind = ST_STEP_OPEN, .property_before = -1, .property_after = -1},
+                        "properties may hold points"));
     for (uint32_t i = 0; i < c->newer->type_count; i++) {
         const st_type_def *type = &c->newer->types[i];
         st_step step = {.kind = ST_STEP_ADD_TYPE, .after = type, .property_before = -1, .property_after = -1};

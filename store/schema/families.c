@@ -1,6 +1,7 @@
 /* See families.h. */
 #include "store/schema/families.h"
 #include "store/arrow/list.h"
+#include "store/value/point.h"
 #include "store/value/scalar.h"
 
 #define EXACT_INTEGER (INT64_C(1) << 53) /* float64 holds every integer up to this one */
@@ -148,7 +149,7 @@ static st_type tagged_type(const st_node *node)
         for (size_t i = 0; i < sizeof tags / sizeof *tags; i++)
             if (strcmp(node->first->name, tags[i].name) == 0)
                 return tags[i].type;
-    return ST_JSON;
+    return st_point_from_node(node, &(st_point){0}) ? ST_STRING : ST_JSON;
 }
 
 sluice_status st_member_json(const st_node *member, pf_buffer *json, sluice_error *err)

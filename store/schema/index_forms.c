@@ -1,6 +1,7 @@
 /* See index_forms.h. */
 #include "store/schema/index_forms.h"
 #include "store/schema/labels.h"
+#include "store/schema/points.h"
 #include "store/value/scalar.h"
 
 static bool find_kind(const char *name, st_index_kind *ret_kind)
@@ -130,6 +131,10 @@ static bool decode_index(const cJSON *index, const st_type_def *type, st_index_d
     const char *option = st_index_option_name(kind);
     const bool derived = st_json_field(index, "derived") != NULL;
     const bool sized = st_json_get_u64(index, "dimensions", &id, NULL) == SLUICE_OK && id <= ST_VECTOR_LENGTH_MAX;
+    if (derived && count == 1 && st_index_is_of_points(type, kind, properties[0])) {
+        *ret_def = (st_index_def){.kind = kind, .properties = {properties[0]}, .count = 1, .derived = true};
+        return st_index_find_option(kind, NULL, &ret_def->option, NULL) == SLUICE_OK;
+    }
     if ((derived || sized ? st_index_define_search : st_index_define)(
             type, kind, properties, count, option ? cJSON_GetStringValue(st_json_field(index, option)) : NULL, ret_def,
             NULL) != SLUICE_OK)

@@ -202,7 +202,8 @@ uint32_t st_index_dimensions(const st_type_def *type, const st_index_def *def)
 const st_index_def *st_type_sorted_index(const st_type_def *type, uint32_t property)
 {
     for (uint32_t i = 0; i < type->index_count; i++)
-        if (type->indexes[i].kind == ST_INDEX_SORTED && type->indexes[i].properties[0] == property)
+        if (type->indexes[i].kind == ST_INDEX_SORTED && type->indexes[i].properties[0] == property &&
+            is_ordered(type->properties[property].type))
             return &type->indexes[i];
     return NULL;
 }

@@ -10,6 +10,7 @@
 #include "store/schema/labels.h"
 #include "store/schema/nearest.h"
 #include "store/schema/placement.h"
+#include "store/schema/points.h"
 #include "store/schema/property_rules.h"
 #include "store/schema/rule_forms.h"
 #include "store/value/scalar.h"
@@ -504,10 +505,18 @@ static sluice_status parse_options(const st_schema_parser *parser, const st_node
     return SLUICE_OK;
 }
 
+static sluice_status parse_points(const st_schema_parser *parser, const st_node *flag, st_schema *schema)
+{
+    if (!flag)
+        return SLUICE_OK;
+    PF_TRY(st_schema_expect(parser, flag, ST_NODE_BOOL));
+    return flag->boolean ? st_schema_allow_points(schema, parser->err) : SLUICE_OK;
+}
+
 static sluice_status parse_root(const st_schema_parser *parser, const st_node *root, st_schema *schema)
 {
-    static const char *const members[] = {"nodes",         "edges",        "open",        "rules",
-                                          "shared_labels", "shared_types", "merge_rules", NULL};
+    static const char *const members[] = {"nodes",        "edges",       "open",   "rules", "shared_labels",
+                                          "shared_types", "merge_rules", "points", NULL};
     void *array = NULL;
     PF_TRY(st_schema_expect_members(parser, root, members));
     const st_node *nodes = st_node_member(root, "nodes"), *edges = st_node_member(root, "edges");
@@ -533,6 +542,7 @@ static sluice_status parse_root(const st_schema_parser *parser, const st_node *r
         PF_TRY(st_schema_declare_shared(schema, parser->err));
     PF_TRY(parse_label_list(parser, st_node_member(root, "shared_labels"), &schema->shared_labels));
     PF_TRY(st_property_rules_parse(parser, st_node_member(root, "merge_rules"), &schema->merge_rules));
+    PF_TRY(parse_points(parser, st_node_member(root, "points"), schema));
     PF_TRY(st_rules_parse(parser, st_node_member(root, "rules"), schema));
     return st_rules_settle(schema, parser->err);
 }

@@ -35,7 +35,7 @@ static sluice_status check_texts(const char *const *texts, uint32_t count, sluic
 
 sluice_status st_rule_check(st_rule *rule, sluice_error *err)
 {
-    const uint32_t properties = rule->kind == ST_RULE_VECTOR ? 1 : ST_KEY_MEMBERS_MAX;
+    const uint32_t properties = rule->kind == ST_RULE_VECTOR || rule->kind == ST_RULE_POINT ? 1 : ST_KEY_MEMBERS_MAX;
     const uint32_t labels = st_rule_is_constraint(rule) && rule->scope.edges ? 1 : ST_RULE_LABELS_MAX;
     if (rule->count == 0 || rule->count > properties || rule->scope.count == 0 || rule->scope.count > labels)
         return pf_fail(err, SLUICE_USAGE, "a %s rule has 1 to %u labels and 1 to %u properties",
@@ -79,9 +79,10 @@ static sluice_status parse_rule(const st_schema_parser *parser, const st_node *o
     rule.scope.edges = st_node_member(object, "edges") != NULL;
     if (!find_kind(kind, &rule.kind) || !st_node_member(object, "name") || !st_node_member(object, "on") ||
         rule.scope.edges == (st_node_member(object, "nodes") != NULL))
-        return st_schema_fault(parser, object, SLUICE_INPUT_SYNTAX,
-                               "a rule needs a \"name\", the \"kind\" unique, sorted, string, text or vector, labels "
-                               "in either \"nodes\" or \"edges\", and properties in \"on\"");
+        return st_schema_fault(
+            parser, object, SLUICE_INPUT_SYNTAX,
+            "a rule needs a \"name\", the \"kind\" unique, sorted, string, point, text or vector, labels "
+            "in either \"nodes\" or \"edges\", and properties in \"on\"");
     const char *option = option_name(rule.kind), *scope = scope_names[rule.scope.edges];
     PF_TRY(st_schema_expect_members(
         parser, object, (const char *[]){"name", "kind", scope, "on", "dimensions", "declared", option, NULL}));

@@ -37,6 +37,10 @@ bool st_rule_is_key(const st_rule *rule, const st_type_def *type)
 static uint32_t find_columns(const st_rule *rule, const st_type_def *type, uint32_t *ret_columns)
 {
     uint32_t count = 0;
+    if (rule->kind == ST_RULE_POINT) {
+        ret_columns[0] = (uint32_t)st_extra_index(type);
+        return st_type_spills(type) ? 1 : 0;
+    }
     for (uint32_t i = 0; i < rule->count; i++) {
         const int column = st_visible_property(type, rule->properties[i]);
         if (column < 0)
@@ -64,9 +68,9 @@ sluice_status st_rule_declare_index(const st_rule *rule, st_type_def *type, slui
     uint32_t columns[ST_KEY_MEMBERS_MAX] = {0};
     st_index_def def, labeled = {0};
     drop_derived_indexes(type);
-    bool fits = !st_rule_is_constraint(rule) && type->index_count < ST_SCHEMA_INDEXES_MAX &&
-                st_name_is_valid(rule->name, strlen(rule->name), false) && !st_type_find_index(type, rule->name) &&
-                find_columns(rule, type, columns) == rule->count &&
+    bool fits = !st_rule_is_constraint(rule) && rule->kind != ST_RULE_POINT &&
+                type->index_count < ST_SCHEMA_INDEXES_MAX && st_name_is_valid(rule->name, strlen(rule->name), false) &&
+                !st_type_find_index(type, rule->name) && find_columns(rule, type, columns) == rule->count &&
                 (rule->kind != ST_RULE_VECTOR || rule->dimensions) &&
                 st_index_define_search(type, st_rule_index_kind(rule->kind), columns, rule->count,
                                        rule->option[0] ? rule->option : NULL, &def, NULL) == SLUICE_OK;

@@ -7,14 +7,16 @@
 #include "store/format/mix.h"
 #include "store/schema/copy.h"
 #include "store/schema/grow.h"
+#include "store/schema/points.h"
 
 static const struct {
     const char *name, *suffix;
     st_index_kind index;
 } kinds[ST_RULE_KINDS] = {
-    [ST_RULE_KEY] = {"key", "", ST_INDEX_SORTED},       [ST_RULE_UNIQUE] = {"unique", "", ST_INDEX_SORTED},
-    [ST_RULE_SORTED] = {"sorted", "", ST_INDEX_SORTED}, [ST_RULE_STRING] = {"string", "", ST_INDEX_SORTED},
-    [ST_RULE_TEXT] = {"text", "_text", ST_INDEX_TEXT},  [ST_RULE_VECTOR] = {"vector", "_vector", ST_INDEX_VECTOR}};
+    [ST_RULE_KEY] = {"key", "", ST_INDEX_SORTED},          [ST_RULE_UNIQUE] = {"unique", "", ST_INDEX_SORTED},
+    [ST_RULE_SORTED] = {"sorted", "", ST_INDEX_SORTED},    [ST_RULE_STRING] = {"string", "", ST_INDEX_SORTED},
+    [ST_RULE_TEXT] = {"text", "_text", ST_INDEX_TEXT},     [ST_RULE_VECTOR] = {"vector", "_vector", ST_INDEX_VECTOR},
+    [ST_RULE_POINT] = {"point", "_point", ST_INDEX_SORTED}};
 
 const char *st_rule_kind_name(st_rule_kind kind)
 {
@@ -157,6 +159,8 @@ sluice_status st_rules_copy(const st_schema *from, st_schema *to, sluice_error *
 
 sluice_status st_rules_list(st_schema *schema, const st_rule *rule, sluice_error *err)
 {
+    if (rule->kind == ST_RULE_POINT)
+        PF_TRY(st_schema_allow_points(schema, err));
     st_rule listed = *rule;
     PF_ASSERT(rule->kind != ST_RULE_KEY && rule->scope.count > 0 && rule->count > 0);
     listed.listed = true;

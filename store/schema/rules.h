@@ -31,6 +31,7 @@ typedef enum st_rule_kind {
     ST_RULE_STRING, /* a sorted index that statements call TEXT */
     ST_RULE_TEXT,
     ST_RULE_VECTOR,
+    ST_RULE_POINT, /* always listed (points.h) */
     ST_RULE_KINDS
 } st_rule_kind;
 

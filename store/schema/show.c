@@ -5,6 +5,7 @@
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "store/schema/index_forms.h"
+#include "store/schema/points.h"
 #include "store/schema/property_rules.h"
 #include "store/schema/rule_forms.h"
 #include <string.h>
@@ -150,6 +151,7 @@ static void show_inferred(st_json *json, const st_type_def *type)
 static void show_head(st_json *json, const st_schema *schema, bool editable)
 {
     st_schema_write_flag(json, "open", schema->open);
+    st_schema_write_flag(json, "points", st_schema_has_points(schema));
     st_rules_write(json, schema, editable);
     if (schema->shared_labels.count > 0)
         st_labels_write(json, "shared_labels", &schema->shared_labels);

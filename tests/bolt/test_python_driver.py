@@ -14,7 +14,7 @@ import pytz
 from bolting import ENDLESS, BoltTest
 from gateway import entry, free_port
 from neo4j.exceptions import AuthError, ClientError, Neo4jError, ServiceUnavailable, TransientError
-from neo4j.spatial import CartesianPoint
+from neo4j.spatial import CartesianPoint, WGS84Point
 from neo4j.time import Date, DateTime, Duration, Time
 from support.program import main
 
@@ -30,6 +30,10 @@ TEMPORALS = {
     "datetime('2026-10-25T02:30+01:00[Europe/Rome]')": ROME.localize(datetime.datetime(2026, 10, 25, 2, 30), False),
     "duration('P1Y2M3DT4.000000005S')": Duration(months=14, days=3, seconds=4, nanoseconds=5),
     "duration('P-1M2DT-0.25S')": Duration(months=-1, days=2, milliseconds=-250),
+    "point({x: 1, y: -2.5})": CartesianPoint((1, -2.5)),
+    "point({x: 1, y: 2, z: 3e300})": CartesianPoint((1, 2, 3e300)),
+    "point({longitude: 12.5, latitude: 55.7})": WGS84Point((12.5, 55.7)),
+    "point({longitude: 12.5, latitude: 55.7, height: 9})": WGS84Point((12.5, 55.7, 9)),
 }
 
 
@@ -127,7 +131,7 @@ class Driver(BoltTest):
             ("RETURN", {}, "Statement.SyntaxError"),
             ("RETURN $x", {}, "Statement.ParameterMissing"),
             ("RETURN 1 / $x", {"x": 0}, "Statement.ArithmeticError"),
-            ("RETURN $x", {"x": CartesianPoint((1, 2))}, "Statement.TypeError"),
+            ("RETURN $x", {"x": WGS84Point((1, 91))}, "Statement.ArgumentError"),
             ("RETURN 1\0", {}, "Statement.ArgumentError"),
             ("CALL apoc.help()", {}, "Procedure.ProcedureNotFound"),
             ("MATCH (a:A) DELETE a", {}, "Schema.ConstraintValidationFailed"),

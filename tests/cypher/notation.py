@@ -92,4 +92,4 @@ def normal(value: Any, sort_lists: bool = False) -> str:
         return f"<{normal(value.nodes[0])}{''.join(steps)}>"
     if isinstance(value, float):
         return repr(value + 0.0)  # -0.0 equals 0.0
-    return repr(str(value) if hasattr(value, "kind") else value)
+    return repr(str(value) if hasattr(value, "kind") or isinstance(value, sluice.Point) else value)

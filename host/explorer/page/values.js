@@ -3,7 +3,7 @@
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}]+/g;
 const INVISIBLE = /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu;
-const TEXT_TAGS = /^\$(?:(?:local)?(?:date)?time|date|duration|float|bytes)$/;
+const TEXT_TAGS = /^\$(?:(?:local)?(?:date)?time|date|duration|point|float|bytes)$/;
 const OPAQUE = /^(?:\P{L}*|(?:0x)?[\da-f-]{16,})$/iu; // a number, a UUID or a digest
 
 /** A value that is shown as the server wrote it, without quotes: a number, a time or bytes. */

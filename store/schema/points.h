@@ -1,0 +1,20 @@
+/*
+ * Points in a schema. A point has no column: it is always a member of `_extra` (extra.h), with the tag $point.
+ *
+ * Releases up to 0.4.0 read that tag as a map. So it is a point only under a schema that *has points*, which needs the
+ * feature `points` (store/graph/features.h). A schema gets points with the first point or point index that is written. It
+ * records that among its retired ids, which every later schema inherits, also through a merge, a revert or an undo.
+ */
+#ifndef STORE_SCHEMA_POINTS_H
+#define STORE_SCHEMA_POINTS_H
+
+#include "store/schema/indexes.h"
+
+bool st_schema_has_points(const st_schema *schema);
+sluice_status st_schema_allow_points(st_schema *schema, sluice_error *err); /* a private one; may change nothing */
+
+/* All point rules that reach a type share one derived index: a sorted one on `_extra` (store/index/point_terms.h). */
+bool st_index_is_of_points(const st_type_def *type, st_index_kind kind, uint32_t property);
+const st_index_def *st_type_point_index(const st_type_def *type); /* NULL when absent */
+
+#endif

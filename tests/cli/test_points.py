@@ -1,0 +1,138 @@
+#!/usr/bin/env python3
+"""Points keep their kind on every route into and out of a graph, and the first one makes it require their feature."""
+
+import json
+
+import support.package  # noqa: F401
+from support.program import ProgramTest, main
+
+import sluice
+
+TEXT = "SRID=4326;POINT(12.5 55.7)"
+TAG = {"$point": TEXT}
+POINT = "point({longitude: 12.5, latitude: 55.7})"
+READ = "MATCH (p:P) WHERE p.at IS NOT NULL RETURN p.at ORDER BY p.id"
+
+
+class Points(ProgramTest):
+    def create(self, graph="G"):
+        """It has `_extra` already, so that a point changes nothing else in its schema."""
+        self.done("init", graph, "--open")
+        self.done("query", graph, "CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+        self.done("query", graph, "CREATE (:P {id: 0, wait: duration('P1D')})")
+
+    def values(self, graph="G", text=READ, *words):
+        return [row[0] for row in self.done("query", graph, text, "--format", "typed", *words).lines[1:-1]]
+
+    def requires_points(self, graph="G"):
+        return "points" in [each["feature"] for each in self.done("status", graph, "--json").document["features"]]
+
+    def test_each_writer_stores_points_and_requires_the_feature(self):
+        row = {"id": 1, "at": TAG}
+        self.write("change.jsonl", json.dumps({"op": "insert", "node": ":P", "set": row}))
+        self.write("p.jsonl", json.dumps(row))
+        self.write("p.csv", 'id,at:point{crs:WGS-84}\n1,"{x:12.5, y:55.7}"\n2,\n')
+        writers = (
+            ("query", "CREATE (:P {id: 1, at: $p})", "--param", f"p:point={TEXT}"),
+            ("query", "CREATE (:P {id: $id, at: $at})", "--params", json.dumps(row)),
+            ("mutate", "change.jsonl"),
+            ("load", ":P=p.jsonl"),
+            ("load", ":P=p.csv", "--mode", "upsert"),
+            ("load", "P=p.csv"),
+            ("import", ":P=p.csv"),
+        )
+        for number, (command, *words) in enumerate(writers):
+            with self.subTest(command, words=words):
+                self.create(graph := f"g{number}")
+                self.done(command, graph, *words)
+                self.assertEqual((self.values(graph), self.requires_points(graph)), ([TAG], True))
+                self.clean(graph)
+
+    def test_a_point_column_takes_lists_and_refuses_other_text(self):
+        self.create()
+        self.write("p.csv", f'id,at:point[]\n1,"{TEXT};{{latitude:55.7,longitude:12.5}}"\n2,"{{x:1}}"\n')
+        self.assertIn("p.csv:3", self.run_program("load", "G", ":P=p.csv").err)
+        self.assertFalse(self.requires_points())
+        self.load(":P=p.csv", "--on-error", "skip", "--rejects", "rejects.jsonl")
+        self.assertEqual(self.values(), [[TAG, TAG]])
+
+    def test_an_import_into_a_type_keeps_the_text(self):
+        text = "{latitude:55.7, longitude:12.5}"
+        self.write("p.csv", f'id:ID,at:point\n1,"{text}"\n')
+        self.assertIn("P.at keeps its points as text", self.done("import", "G", "P=p.csv", "--open").err)
+        self.assertEqual(self.values(), [text])
+        self.done("query", "G", "MATCH (p:P) SET p.place = point(p.at)")
+        self.assertEqual(self.values("G", "MATCH (p:P) RETURN p.place"), [TAG])
+
+    def test_a_map_that_resembles_the_tag_stays_a_map(self):
+        self.create()
+        for content in "here", {"x": 1, "y": 2}, [1, 2], "POINT(1 2)":
+            given = {"$point": content}
+            self.assertEqual(self.values("G", "RETURN $p", "--params", json.dumps({"p": given})), [given])
+        self.load("P=" + self.write("p.jsonl", json.dumps({"id": 1, "_extra": {"at": TAG}})))
+        self.assertEqual((self.values(), self.requires_points()), ([{"$map": TAG}], False))
+
+    def test_readers_without_tags_show_the_text(self):
+        self.create()
+        self.done("checkpoint", "create", "G", "before")
+        self.done("query", "G", f"MATCH (p:P) SET p.at = {POINT}")
+        for words in (
+            ("query", "G", READ, "--json"),
+            ("query", "G", READ, "--format", "csv"),
+            ("scan", "G", ":P", "--json"),
+            ("sql", "G", 'SELECT "at" FROM ":P"', "--json"),
+            ("diff", "G", "before", "main", "--type", "P", "--json"),
+            ("changes", "G", "--json"),
+        ):
+            with self.subTest(words):
+                self.assertIn(TEXT, self.done(*words).out)
+        self.load(":P=" + self.write("p.csv", self.done("scan", "G", ":P", "--format", "csv").out), "--mode", "upsert")
+        self.assertEqual(self.values(), [TAG])
+
+    def test_exports_import_with_their_points(self):
+        self.create()
+        self.done("query", "G", f"MATCH (p:P) SET p.at = {POINT} CREATE (p)-[:R {{via: [p.at]}}]->(p)")
+        self.done("init", "from-csv", "--open")
+        for kind in "csv", "jsonl", "arrow", "graphml":
+            with self.subTest(kind):
+                self.done("export", "G", target := "out.graphml" if kind == "graphml" else kind, "--format", kind)
+                self.done("import", graph := f"from-{kind}", target)
+                self.assertEqual(self.values(graph, "MATCH (p)-[r]->() RETURN [p.at, r.via]"), [[TAG, [TAG]]])
+                self.assertTrue(self.requires_points(graph))
+
+    def test_points_outlast_a_merge_an_undo_and_an_older_schema_file(self):
+        self.create()
+        self.write("older.json", self.done("schema", "show", "G").out)
+        self.done("branch", "create", "G", "side")
+        self.done("query", "G", f"MATCH (p:P) SET p.at = {POINT}", "--branch", "side")
+        self.done("query", "G", "MATCH (p:P) SET p.wait = duration('P2D')")
+        merged = self.done("merge", "G", "side", "--json").document["commit"]["id"]
+        self.assertEqual(self.values(), [TAG])
+        self.done("query", "G", f"CREATE (:P {{id: 1, at: [{POINT}]}})")
+        self.done("undo", "G", merged)
+        self.done("schema", "apply", "G", "older.json")
+        self.assertEqual(self.values(), [[TAG]])
+
+    def test_a_constraint_sees_through_the_spelling(self):
+        self.create()
+        self.done("query", "G", "CREATE CONSTRAINT FOR (p:P) REQUIRE p.at IS UNIQUE")
+        self.done("query", "G", f"CREATE (:P {{id: 1, at: {POINT}}})")
+        self.write("p.jsonl", json.dumps({"id": 2, "at": {"$point": "SRID=4326;POINT (372.50 557e-1)"}}))
+        self.assertEqual(self.run_program("load", "G", ":P=p.jsonl", "--json").error["code"], "CONSTRAINT_UNIQUE")
+
+    def test_python_passes_points_in_parameters_rows_and_frames(self):
+        point = sluice.Point.wgs84(12.5, 55.7)
+        with sluice.Graph.create(self.path("G")) as graph:
+            graph.load({":P": {"id": [1], "at": [point]}})
+            graph.load({":P": [{"id": 2, "at": point}]})
+            graph.mutate([{"op": "insert", "node": ":P", "set": {"id": 3, "at": point}}])
+            graph.query("CREATE (:P {id: 4, at: $p})", {"p": point})
+            self.assertEqual([row[0] for row in graph.query(READ)], [point] * 4)
+            self.assertEqual(graph.query(READ).to_pandas()["p.at"].tolist(), [point] * 4)
+            self.assertEqual(graph.query(READ).to_arrow()["p.at"].to_pylist(), [TEXT] * 4)
+        for arguments in (1, 91, None, 4326), (1, 2, 3, 7203), (1, float("inf")):
+            self.assertRaises(ValueError, sluice.Point, *arguments)
+
+
+if __name__ == "__main__":
+    main()
