@@ -60,7 +60,10 @@ static sluice_status build_at(op_call *call, own_files *own, bool repairs, uint6
     PF_TRY(op_open(call, PF_READ, err));
     PF_TRY(own ? st_snapshot_open_commit(call->graph, &own->commit, &head, err)
                : st_snapshot_open(call->graph, op_branch(call), NULL, &head, err));
-    const sluice_status status = co_index_build(call->graph, head, &options, ret_built, err);
+    const sluice_status status =
+        call->scheduler && st_schema_has_indexes(st_snapshot_view(head)->schema)
+            ? co_index_build_on(call->scheduler, call->graph, op_branch(call), &options, ret_built, err)
+            : co_index_build(call->graph, head, &options, ret_built, err);
     st_snapshot_close(head);
     return status;
 }

@@ -66,6 +66,8 @@ struct op_call {
     bool has_generated_id;      /* the caller gave no "op-id", so a repeated request gets another */
     unsigned stopped_seconds;   /* coord/pool/pool.h */
     struct op_hosting *hosting; /* ops/hosting.h; NULL outside a runner */
+    /* Runs the tasks of optimize and index on a cluster (coord/pool/cluster.h); NULL: on this machine. */
+    const struct co_scheduler *scheduler;
 
     /* What it returns. Callbacks are optional. */
     pf_output *out;       /* rows, and documents as JSON Lines unless `each` takes them */

@@ -544,15 +544,9 @@ sluice_status load_parts_find_types(st_graph *graph, load_commit *commit, sluice
     return SLUICE_OK;
 }
 
-typedef struct serving {
-    st_graph *graph;
-    const co_load_options *callbacks;
-} serving;
-
-static sluice_status serve(void *context, co_batch *batch, co_result description, sluice_error *err)
+sluice_status co_parts_serve(st_graph *graph, co_batch *batch, co_result description, sluice_error *err)
 {
-    const serving *worker = context;
-    load_commit commit = {.parts.is_worker = true, .options = *worker->callbacks};
+    load_commit commit = {.parts.is_worker = true};
     PF_ARRAY(const char *) texts = {0};
     described_options described;
     pf_buffer names = {0};
@@ -576,19 +570,12 @@ static sluice_status serve(void *context, co_batch *batch, co_result description
     commit.options.keep = texts.items + 2;
     commit.options.keep_count = described.keep_count;
     PF_GOTO(status, done,
-            load_commit_open(worker->graph, texts.items[ticket], count, texts.items + ticket + 1, count, &names,
-                             &commit, err));
-    PF_GOTO(status, done, load_parts_find_types(worker->graph, &commit, err));
+            load_commit_open(graph, texts.items[ticket], count, texts.items + ticket + 1, count, &names, &commit, err));
+    PF_GOTO(status, done, load_parts_find_types(graph, &commit, err));
     status = co_batch_run(batch, &commit.spec.job, load_parts_adopt, load_commit_name_plan, err);
 done:
     load_commit_close(&commit);
     pf_buffer_free(&names);
     free(texts.items);
     return status;
-}
-
-sluice_status co_parts_run(st_graph *graph, const char *release, const char *batch, const co_load_options *options,
-                           pf_buffer *result, sluice_error *err)
-{
-    return co_cluster_serve(graph, release, batch, serve, &(serving){graph, options}, result, err);
 }

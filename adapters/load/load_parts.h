@@ -4,7 +4,7 @@
  *   co_parts_begin    makes the attempt, whose lock or lease protects staged files from gc, and a ticket
  *   co_parts_stage    the payload half of a load, for one part; returns a result that names the files it wrote
  *   co_parts_commit   the plan half over one result per part: all probes, one commit
- *   co_parts_run      some tasks of that plan, if the commit has a scheduler (coord/pool/cluster.h)
+ *   co_parts_serve    some tasks of that plan, if the commit has a scheduler (coord/pool/cluster.h)
  *
  * That is the way of a *staged* part. Which row an element is may depend on all inputs and on the base of the commit, as under a
  * label. Such a part is *unbound*: it stores its inputs as they are. If a load has one, its commit gathers the inputs of all parts
@@ -49,9 +49,7 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part
                               uint64_t count, const co_load_options *options, const co_scheduler *scheduler,
                               const co_parts_loader *loader, pf_buffer *names, co_load_result *ret_result,
                               sluice_error *err);
-/* co_cluster_serve. Uses the callbacks of `options`. */
-sluice_status co_parts_run(st_graph *graph, const char *release, const char *batch, const co_load_options *options,
-                           pf_buffer *result, sluice_error *err);
+co_serve_fn co_parts_serve;
 /* Ends the attempt. Its files are removed unless `maybe_committed`; what cannot be removed is left to gc. */
 void co_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed);
 

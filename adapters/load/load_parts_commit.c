@@ -86,7 +86,7 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part
                               sluice_error *err)
 {
     load_commit commit = {.options = *options};
-    co_cluster cluster = {.scheduler = *scheduler, .name_plan = load_commit_name_plan};
+    co_cluster cluster = {.scheduler = *scheduler, .kind = CO_CLUSTER_LOAD, .name_plan = load_commit_name_plan};
     pf_buffer description = {0};
     sluice_status status;
 

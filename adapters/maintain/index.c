@@ -18,12 +18,73 @@
 
 #define NAMES 256u /* see maintain_names */
 
+/* ---- the survey: its findings are a byte for each fragment ---- */
+
+enum {
+    LOST_RUNS = 1 << 0,
+    LOST_ADJACENCY = 1 << 1 /* only set for the first of consecutive fragments that share the files */
+};
+
+/* Both files can be opened. */
+static sluice_status is_readable(pf_volume *volume, uint64_t table, const st_index_ref *ref, bool *ret_readable,
+                                 sluice_error *err)
+{
+    const st_run_info *files[] = {&ref->out, &ref->in};
+    *ret_readable = true;
+    for (int i = 0; i < 2 && *ret_readable; i++) {
+        st_adjacency *adjacency = NULL;
+        sluice_error error = {0};
+        sluice_status status =
+            st_adjacency_open(volume, table, files[i], i == 0 ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN, &adjacency, &error);
+        st_adjacency_close(adjacency);
+        *ret_readable = status == SLUICE_OK;
+        if (status != SLUICE_OK && status != SLUICE_CORRUPT) {
+            if (err)
+                *err = error;
+            return status;
+        }
+    }
+    return SLUICE_OK;
+}
+
+static bool begins_cover(const st_table_list *list, uint32_t i)
+{
+    const st_index_ref *own = &list->fragments[i].index, *before = i > 0 ? &list->fragments[i - 1].index : NULL;
+    return own->present && (!before || !before->present || strcmp(before->out.name, own->out.name) != 0);
+}
+
+sluice_status index_inspect(const maintain_job *job, const maintain_slice *slice, pf_buffer *findings,
+                            sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    uint8_t *damage = NULL;
+    sluice_status status;
+
+    PF_TRY(st_table_reader_get(job->survey.base, slice->table, &reader, err));
+    const st_table_list *list = st_table_reader_list(reader);
+    PF_ALWAYS(slice->count > 0 && slice->first + slice->count <= list->count);
+    PF_TRY(PF_NEW(damage, slice->count, err));
+    for (uint32_t i = slice->first; i < slice->first + slice->count; i++) {
+        bool lost = false, readable = true;
+        if (!list->fragments[i].fragment.attached) /* else it has no runs until a fold moves its rows */
+            PF_GOTO(status, done, wk_runs_are_lost(reader, i, &lost, err));
+        if (begins_cover(list, i))
+            PF_GOTO(status, done,
+                    is_readable(job->runner.spool.volume, slice->table, &list->fragments[i].index, &readable, err));
+        damage[i - slice->first] = (uint8_t)((lost ? LOST_RUNS : 0) | (readable ? 0 : LOST_ADJACENCY));
+    }
+    status = co_put(findings, damage, slice->count, err);
+done:
+    free(damage);
+    return status;
+}
+
 /* ---- choosing ---- */
 
 typedef struct pair { /* an index that fragments of the list name */
     const st_index_ref *ref;
     uint64_t listed; /* edges of fragments that it covers and that are listed */
-    bool kept;
+    bool kept, is_lost;
 } pair;
 
 typedef struct choosing {
@@ -48,27 +109,6 @@ static pair *find_pair(choosing *c, const st_index_ref *ref)
     return NULL;
 }
 
-/* Both files can be opened. */
-static sluice_status is_readable(const choosing *c, const st_index_ref *ref, bool *ret_readable, sluice_error *err)
-{
-    const st_run_info *files[] = {&ref->out, &ref->in};
-    *ret_readable = true;
-    for (int i = 0; i < 2 && *ret_readable; i++) {
-        st_adjacency *adjacency = NULL;
-        sluice_error error = {0};
-        sluice_status status = st_adjacency_open(c->job->runner.spool.volume, c->type->table, files[i],
-                                                 i == 0 ? ST_ADJACENCY_OUT : ST_ADJACENCY_IN, &adjacency, &error);
-        st_adjacency_close(adjacency);
-        *ret_readable = status == SLUICE_OK;
-        if (status != SLUICE_OK && status != SLUICE_CORRUPT) {
-            if (err)
-                *err = error;
-            return status;
-        }
-    }
-    return SLUICE_OK;
-}
-
 static bool is_mostly_listed(const pair *files)
 {
     return files->listed >= files->ref->out.entries / 2;
@@ -85,17 +125,13 @@ static sluice_status find_pairs(choosing *c, sluice_error *err)
         if (ref->present && !found) {
             found = &c->pairs[c->pair_count++];
             found->ref = ref;
+            found->is_lost = c->job->survey.damage.data[i] & LOST_ADJACENCY;
         }
-        if (found)
+        if (found && !found->is_lost) /* else it counts as absent */
             found->listed += c->list->fragments[i].fragment.rows;
     }
-    for (uint32_t i = 0; i < c->pair_count; i++) {
-        bool readable = false;
-        PF_TRY(is_readable(c, c->pairs[i].ref, &readable, err));
-        if (!readable)
-            c->pairs[i].listed = 0; /* as if it were not there */
+    for (uint32_t i = 0; i < c->pair_count; i++)
         c->pairs[i].kept = c->pairs[i].listed >= c->most / 2 && is_mostly_listed(&c->pairs[i]);
-    }
     return SLUICE_OK;
 }
 
@@ -166,27 +202,33 @@ static sluice_status choose_adjacency(choosing *c, sluice_error *err)
     return group_candidates(c, true, err);
 }
 
-sluice_status index_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err)
+/* Chooses for the entire table, once it has the findings of its last slice. */
+sluice_status index_choose(maintain_job *job, st_snapshot *base, const maintain_slice *slice, co_result *findings,
+                           sluice_error *err)
 {
+    const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, slice->table);
+    const co_result found = co_take(findings);
+    pf_buffer *damage = &job->survey.damage;
     choosing c = {.job = job, .type = type, .most = wk_neighbourhood_edges(WK_COVER_EDGES)};
     st_table_reader *reader = NULL;
     sluice_status status;
     PF_TRY(st_table_reader_get(base, type->table, &reader, err));
     c.list = st_table_reader_list(reader);
+    PF_ASSERT(damage->length == slice->first && found.length == slice->count);
+    PF_TRY(pf_buffer_append(damage, found.data, found.length, err));
+    if (damage->length < c.list->count)
+        return SLUICE_OK;
     c.group = malloc(((size_t)c.list->count + 1) * sizeof *c.group);
     if (!c.group)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < c.list->count; i++) {
-        bool lost = false;
-        if (c.list->fragments[i].fragment.attached) /* without runs until a fold moves its rows */
-            continue;
-        PF_GOTO(status, done, wk_runs_are_lost(reader, i, &lost, err));
         const maintain_item item = {.table = type->table, .task = MAINTAIN_RUNS, .count = 1};
-        if (lost)
+        if (damage->data[i] & LOST_RUNS)
             PF_GOTO(status, done, maintain_work_add(&job->work, item, &i, err));
     }
     status = type->edge ? choose_adjacency(&c, err) : SLUICE_OK;
 done:
+    damage->length = 0;
     free(c.pairs);
     free(c.group);
     return status;

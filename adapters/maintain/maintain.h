@@ -1,12 +1,12 @@
 /*
  * Maintenance of tables: optimize (small fragments and those with many deleted rows become big ones) and index (the
- * adjacency of edge tables; key runs that are lost). Both are jobs on the pool, like a load, and publish one
+ * adjacency of edge tables; key runs that are lost). Both are jobs on a pool or cluster, like a load, and publish one
  * substitution per table, all in one commit, beside readers and writers (adapters/maintain/maintain_job.h).
  */
 #ifndef ADAPTERS_MAINTAIN_MAINTAIN_H
 #define ADAPTERS_MAINTAIN_MAINTAIN_H
 
-#include "coord/pool/pool.h"
+#include "coord/pool/cluster.h"
 #include "coord/write.h"
 
 typedef enum co_maintain_kind { CO_OPTIMIZE, CO_INDEX } co_maintain_kind;
@@ -38,6 +38,8 @@ typedef struct co_maintain_options {
     void *progress_context;
     void (*progress)(void *context, const wk_progress *progress, int64_t elapsed_ms);
     bool (*cancelled)(void *context); /* co_maintain_inline only; gets progress_context; may be NULL */
+    /* co_maintain_inline only; may be NULL. Its workers run all tasks, and `memory` is then that of each task. */
+    const co_scheduler *scheduler;
 } co_maintain_options;
 
 typedef struct co_maintain_size { /* of a table */
@@ -61,9 +63,10 @@ void co_maintain_result_free(co_maintain_result *result); /* its insides; safe o
  * another optimize or index of one of the tables does not end in time; WRITE_CONFLICT when all that it was to replace
  * was taken away meanwhile (overwrite, revert). */
 sluice_status co_maintain(const co_maintain_options *options, co_maintain_result *ret_result, sluice_error *err);
-/* The same in this process on an open graph (tests on the sim volume). */
+/* The same on an open graph, led by this process. */
 sluice_status co_maintain_inline(st_graph *graph, const co_maintain_options *options, co_maintain_result *ret_result,
                                  sluice_error *err);
+co_serve_fn co_maintain_serve;
 
 /* What makes two requests the same: kind, types in their order, how it is written. */
 sluice_status co_maintain_digest(const co_maintain_options *options, pf_sha256 *ret_digest, sluice_error *err);

@@ -133,7 +133,7 @@ static sluice_status write_file(void *context, co_task *task, sluice_error *err)
 
 static const co_task_phase piece_phase = {"piece", write_piece, .id = 56, .streams = true, OF_THE_LIST};
 static const co_task_phase file_phase = {"index", write_file, .id = 52, OF_THE_LIST};
-const co_task_phase *const maintain_phases[] = {&item_phase, &piece_phase, &file_phase, NULL};
+const co_task_phase *const maintain_phases[] = {&maintain_survey_phase, &item_phase, &piece_phase, &file_phase, NULL};
 
 /* The leader: runs all phases, and fills the list's results. */
 static sluice_status run_work(maintain_job *job, sluice_error *err)
@@ -249,17 +249,7 @@ static sluice_status choose(maintain_job *job, co_write *write, sluice_error *er
     PF_TRY(find_list(job, base, err));
     if (job->work.base)
         return SLUICE_OK;
-    for (uint32_t i = 0; i < job->table_count; i++) {
-        const st_type_def *type = st_schema_find_table(base->schema, job->tables[i]);
-        if (!type) /* dropped since */
-            continue;
-        bool wanted = true;
-        if (optimizes)
-            PF_TRY(optimize_is_wanted(job, write->base, type, &wanted, err));
-        if (wanted)
-            PF_TRY(optimizes ? optimize_choose(job, write->base, type, err)
-                             : index_choose(job, write->base, type, err));
-    }
+    PF_TRY(maintain_survey_run(job, write->base, err));
     /* A host purges only a graph that is full already. */
     if (optimizes && pf_allowance_is_scheduled() && !job->spec->options->purge)
         PF_TRY(optimize_limit_output(&job->work, write->base, pf_allowance_exemption_left(), err));
@@ -494,6 +484,7 @@ static void close_job(void *context)
 {
     maintain_job *job = context;
     maintain_work_drop(&job->work);
+    maintain_survey_drop(&job->survey);
     free(job->tables);
 }
 

@@ -1,6 +1,7 @@
 /*
- * The inside of the maintenance job. The input of its phases is the work list. The first phase rewrites fragments and
- * runs, one task for each item. The others build the adjacency of the items that are covered (adapters/common/covers.h).
+ * The inside of the maintenance job. A survey reads the tables' files, and yields the work list (maintain_survey.c). That
+ * is the input of the other phases. The first of them rewrites fragments and runs, one task for each item. The rest build
+ * the adjacency of the items that are covered (adapters/common/covers.h).
  *
  * The payload half chooses what to do by the first base, writes the list, and has it done: a substitution
  * stays good whatever rows change meanwhile, so a restart makes the edits anew and stages nothing again. Tasks open
@@ -64,9 +65,23 @@ typedef struct maintain_work {
     st_edit_add planned;          /* stands for the unwritten fragment of this process's piece */
 } maintain_work;
 
+typedef struct maintain_slice { /* consecutive fragments of a table */
+    uint64_t table;
+    uint32_t first, count; /* both 0 for optimize, which surveys a table as a whole */
+} maintain_slice;
+
+typedef struct maintain_survey {
+    uint32_t number;
+    st_snapshot *base; /* NULL: no survey is open */
+    PF_ARRAY(maintain_slice) slices;
+    PF_ARRAY(uint32_t) ends; /* for each task, the end of its slices */
+    pf_buffer damage;        /* leader of an index: the findings for the current table so far (index.c) */
+} maintain_survey;
+
 typedef struct maintain_job {
     co_runner runner;
     const maintain_spec *spec;
+    maintain_survey survey;
     maintain_work work;
     lk_lockfile *folders; /* conductor: folder bytes that are held */
     uint64_t incarnation; /* conductor: of the branch */
@@ -85,6 +100,18 @@ static inline bool maintain_outweighs(uint64_t rows, uint64_t all, uint64_t byte
 /* maintain_job.c */
 extern const co_job_type maintain_job_type;
 extern const co_task_phase *const maintain_phases[];
+
+/* maintain_survey.c */
+extern const co_task_phase maintain_survey_phase;
+/* The leader: replaces job->work by the items that the job's tables need at this base. */
+sluice_status maintain_survey_run(maintain_job *job, st_snapshot *base, sluice_error *err);
+void maintain_survey_drop(maintain_survey *survey);
+/* Any process: appends its findings about a slice of the open survey. It writes nothing else. */
+typedef sluice_status maintain_inspect_fn(const maintain_job *job, const maintain_slice *slice, pf_buffer *findings,
+                                          sluice_error *err);
+/* The leader: takes those findings, slice by slice, and adds items to job->work. */
+typedef sluice_status maintain_choose_fn(maintain_job *job, st_snapshot *base, const maintain_slice *slice,
+                                         co_result *findings, sluice_error *err);
 
 /* maintain_work.c: the list */
 extern const co_input maintain_work_input;
@@ -105,7 +132,8 @@ void maintain_names(const maintain_job *job, uint32_t item, char ret_prefix[48],
 /* Is one of the options' conditions reached, or none given? */
 sluice_status optimize_is_wanted(const maintain_job *job, st_snapshot *base, const st_type_def *type, bool *ret_wanted,
                                  sluice_error *err);
-sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err);
+maintain_inspect_fn optimize_inspect;
+maintain_choose_fn optimize_choose;
 /* After all tables are chosen: if workers would be idle, gives each run of a large group a task of its own. The files
  * have the same bytes either way. */
 sluice_status optimize_split(maintain_job *job, st_snapshot *base, sluice_error *err);
@@ -127,9 +155,9 @@ typedef enum optimize_gain {
     OPTIMIZE_PAYS,
     OPTIMIZE_GROWS_ANYWAY /* the row ids take clearly more than it saves */
 } optimize_gain;
-/* For a table without a setting. The items from `first` on are what optimize would do to it without compression. */
-sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list,
-                                     const st_footprint *sizes, size_t first, optimize_gain *ret_gain,
+/* For a table without a setting. `work` is what optimize would do to it without compression. */
+sluice_status optimize_estimate_gain(pf_volume *volume, uint64_t table, const st_table_list *list,
+                                     const st_footprint *sizes, const maintain_work *work, optimize_gain *ret_gain,
                                      sluice_error *err);
 /* Would these fragments clearly grow as one, with the compression that they have? Then it is not worth trying. */
 bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, const uint32_t *group, uint32_t count);
@@ -148,7 +176,8 @@ sluice_status optimize_find_stale(pf_volume *volume, const st_type_def *type, co
                                   sluice_error *err);
 
 /* index.c */
-sluice_status index_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err);
+maintain_inspect_fn index_inspect;
+maintain_choose_fn index_choose;
 sluice_status index_task(maintain_job *job, uint32_t number, pf_buffer *result, sluice_error *err);
 sluice_status index_edit(maintain_job *job, co_write *write, uint32_t first, uint32_t end, st_edit *ret_edit,
                          sluice_error *err);

@@ -32,7 +32,8 @@
 #define DEAD_SHARE    10u                   /* a tenth of the rows deleted is many */
 
 typedef struct choosing {
-    maintain_job *job;
+    const maintain_job *job;
+    maintain_work *work; /* of this table alone */
     st_snapshot *base;
     const st_type_def *type;
     st_table_reader *reader;
@@ -124,7 +125,7 @@ static sluice_status add_group(choosing *c, const uint32_t *group, uint32_t coun
     if (indexed && rows <= c->rows_aim + c->rows_aim / 2) /* more do not fit into a worker's part of the memory */
         item.covered = rows;
     item.no_ends = item.covered > 0 && wk_neighbourhood_is_runs(rows) && st_graph_format(c->job->runner.graph) > 1;
-    return maintain_work_add(&c->job->work, item, group, err);
+    return maintain_work_add(c->work, item, group, err);
 }
 
 /* The fragments of one load are combined whatever their sizes, which happens to a row only once. Those of one update by
@@ -294,43 +295,25 @@ static sluice_status choose_groups(choosing *c, sluice_error *err)
     return end_group(c, err);
 }
 
-/* For a table that will have no file. A flag gives a setting to one that never had any only if the command names it. */
-static sluice_status note_compression(const choosing *c, sluice_error *err)
-{
-    pf_volume *volume = st_graph_volume(c->job->runner.graph);
-    const st_largest_file largest = st_table_largest_file(c->list);
-    st_compression noted = ST_COMPRESSION_UNSET;
-    if (largest.live_rows > 0 || (!largest.info && c->compression == ST_COMPRESSION_UNSET))
-        return SLUICE_OK;
-    PF_TRY(st_compression_read_note(volume, c->type->table, &noted, err));
-    if (!largest.info && noted == ST_COMPRESSION_UNSET && c->job->spec->options->type_count == 0)
-        return SLUICE_OK;
-    return st_compression_write_note(volume, c->type->table, c->compression, err);
-}
-
 /* Whether compression pays for a table without a setting depends on the groups that it would otherwise get. */
 static sluice_status choose_with_compression(choosing *c, sluice_error *err)
 {
     const co_maintain_options *options = c->job->spec->options;
-    maintain_work *work = &c->job->work;
-    const size_t items = work->list.count, fragments = work->fragments.count;
     const bool may_convert = options->compression != ST_COMPRESSION_UNSET || !options->keeps_compression;
     optimize_gain gain = OPTIMIZE_GAINS_LITTLE;
 
     c->compression = options->compression;
     PF_TRY(st_table_compression(c->base, c->type->table, &c->compression, err));
-    PF_TRY(note_compression(c, err));
     c->may_grow = allows_growth(c);
     c->converts = may_convert && c->compression != ST_COMPRESSION_UNSET;
     if (c->converts || !may_convert)
         return choose_groups(c, err);
     c->compression = ST_COMPRESSION_DECLINED;
     PF_TRY(choose_groups(c, err));
-    PF_TRY(optimize_estimate_gain(c->job, c->type->table, c->list, c->sizes, items, &gain, err));
+    PF_TRY(optimize_estimate_gain(c->job->runner.spool.volume, c->type->table, c->list, c->sizes, c->work, &gain, err));
     if (gain == OPTIMIZE_GAINS_LITTLE)
         return SLUICE_OK;
-    work->list.count = items;
-    work->fragments.count = fragments;
+    c->work->list.count = c->work->fragments.count = 0;
     c->is_incompressible = gain == OPTIMIZE_GROWS_ANYWAY && !c->may_grow;
     c->converts = !c->is_incompressible;
     if (c->converts)
@@ -338,11 +321,16 @@ static sluice_status choose_with_compression(choosing *c, sluice_error *err)
     return choose_groups(c, err);
 }
 
-sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const st_type_def *type, sluice_error *err)
+static sluice_status find_groups(const maintain_job *job, st_snapshot *base, const st_type_def *type,
+                                 maintain_work *work, sluice_error *err)
 {
     uint64_t aim = job->spec->options->fragment_bytes;
-    choosing c = {
-        .job = job, .base = base, .type = type, .aim = aim ? aim : CO_FRAGMENT_BYTES, .rows_aim = rows_aimed_at(type)};
+    choosing c = {.job = job,
+                  .work = work,
+                  .base = base,
+                  .type = type,
+                  .aim = aim ? aim : CO_FRAGMENT_BYTES,
+                  .rows_aim = rows_aimed_at(type)};
     sluice_status status;
     PF_TRY(st_table_reader_get(base, type->table, &c.reader, err));
     c.list = st_table_reader_list(c.reader);
@@ -361,6 +349,62 @@ done:
     free(c.forms);
     free(c.sizes);
     return status;
+}
+
+/* The findings are whether the table is wanted, and then its items and their fragments. */
+sluice_status optimize_inspect(const maintain_job *job, const maintain_slice *slice, pf_buffer *findings,
+                               sluice_error *err)
+{
+    st_snapshot *base = job->survey.base;
+    const st_type_def *type = st_schema_find_table(st_snapshot_view(base)->schema, slice->table);
+    maintain_work work = {0};
+    bool wanted = false;
+    sluice_status status;
+
+    PF_TRY(optimize_is_wanted(job, base, type, &wanted, err));
+    if (wanted)
+        PF_GOTO(status, done, find_groups(job, base, type, &work, err));
+    PF_GOTO(status, done, co_put(findings, &wanted, sizeof wanted, err));
+    PF_GOTO(status, done, co_put(findings, work.list.items, work.list.count * sizeof(maintain_item), err));
+    status = co_put(findings, work.fragments.items, work.fragments.count * sizeof(uint32_t), err);
+done:
+    maintain_work_drop(&work);
+    return status;
+}
+
+/* For a table that will have no file. A flag gives a setting to one that never had any only if the command names it.
+ * Only the leader writes the note, since a late task could replace a newer one. */
+static sluice_status note_compression(const maintain_job *job, st_snapshot *base, uint64_t table, sluice_error *err)
+{
+    pf_volume *volume = st_graph_volume(job->runner.graph);
+    st_compression compression = job->spec->options->compression, noted = ST_COMPRESSION_UNSET;
+    st_table_reader *reader = NULL;
+
+    PF_TRY(st_table_reader_get(base, table, &reader, err));
+    const st_largest_file largest = st_table_largest_file(st_table_reader_list(reader));
+    if (largest.live_rows > 0)
+        return SLUICE_OK;
+    PF_TRY(st_table_compression(base, table, &compression, err));
+    if (!largest.info && compression == ST_COMPRESSION_UNSET)
+        return SLUICE_OK;
+    PF_TRY(st_compression_read_note(volume, table, &noted, err));
+    if (!largest.info && noted == ST_COMPRESSION_UNSET && job->spec->options->type_count == 0)
+        return SLUICE_OK;
+    return st_compression_write_note(volume, table, compression, err);
+}
+
+sluice_status optimize_choose(maintain_job *job, st_snapshot *base, const maintain_slice *slice, co_result *findings,
+                              sluice_error *err)
+{
+    bool wanted = false;
+
+    co_take_copy(findings, &wanted, sizeof wanted);
+    const co_result list = co_take(findings);
+    const maintain_item *items = (const void *)list.data;
+    const uint32_t *fragments = (const void *)co_take(findings).data;
+    for (size_t i = 0; i < list.length / sizeof *items; i++)
+        PF_TRY(maintain_work_add(&job->work, items[i], fragments + items[i].first, err));
+    return wanted ? note_compression(job, base, slice->table, err) : SLUICE_OK;
 }
 
 /* Appends the item to the job's list, followed by one for each of its runs if it is large. */

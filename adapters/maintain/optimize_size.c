@@ -69,11 +69,10 @@ bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, co
     return growth > 0;
 }
 
-sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, const st_table_list *list,
-                                     const st_footprint *sizes, size_t first, optimize_gain *ret_gain,
+sluice_status optimize_estimate_gain(pf_volume *volume, uint64_t table, const st_table_list *list,
+                                     const st_footprint *sizes, const maintain_work *work, optimize_gain *ret_gain,
                                      sluice_error *err)
 {
-    const maintain_work *work = &job->work;
     const st_fragment_info *largest = st_table_largest_file(list).info;
     st_fragment_form form = {0};
     double growth = 0, bytes = 0, ratio = 1;
@@ -81,7 +80,7 @@ sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, co
     for (uint32_t i = 0; i < list->count; i++)
         if (!list->fragments[i].fragment.attached)
             bytes += (double)(sizes[i].bytes - sizes[i].dead);
-    for (size_t i = first; i < work->list.count; i++)
+    for (size_t i = 0; i < work->list.count; i++)
         growth +=
             estimate_growth(list, sizes, work->fragments.items + work->list.items[i].first, work->list.items[i].count);
     const bool grows = growth > SLACK_BYTES / 2.0;
@@ -90,12 +89,12 @@ sluice_status optimize_estimate_gain(const maintain_job *job, uint64_t table, co
         return SLUICE_OK;
     /* Other samples of the same rows must not give the next optimize another opinion. */
     bool rewrites = false;
-    for (size_t i = first; i < work->list.count; i++)
+    for (size_t i = 0; i < work->list.count; i++)
         rewrites |= !work->list.items[i].only_unlists;
-    PF_TRY(st_fragment_read_form(job->runner.spool.volume, table, largest, &form, err));
+    PF_TRY(st_fragment_read_form(volume, table, largest, &form, err));
     if (form.compression == ST_COMPRESSION_DECLINED && !rewrites)
         return SLUICE_OK;
-    PF_TRY(st_compression_estimate(job->runner.spool.volume, table, largest, &ratio, err));
+    PF_TRY(st_compression_estimate(volume, table, largest, &ratio, err));
     if (ratio <= PAYING_RATIO)
         *ret_gain = OPTIMIZE_PAYS;
     else if (grows && bytes * (1 - ratio) < growth / 2) /* else a host would try it in every round */

@@ -56,7 +56,7 @@ typedef enum purge_step { MOVE_ROWS, FOLD_ALL, NOTHING } purge_step;
 typedef struct purge {
     st_graph *graph;
     const co_maintain_options *options;
-    wk_executor *executor;
+    wk_executor executor;
     pf_sha256 digest; /* of the request */
     purge_step step;
     uint64_t incarnation;      /* 0 during step 0 */
@@ -221,6 +221,13 @@ static sluice_status plan(void *context, co_write *write, sluice_error *err)
 
 const co_adapter ad_purge = {.kind = AD_PURGE_KIND, .version = 1, .replays = true, .retry_budget = 16, .plan = plan};
 
+/* The driver of a cluster builds no shards. A worker renews the summaries after step 2, and in step 6. */
+static bool postpone_summaries(void *context, uint64_t incarnation)
+{
+    (void)context, (void)incarnation;
+    return true;
+}
+
 static sluice_status commit(purge *job, purge_step step, const pf_id *operation, const pf_id *if_head,
                             co_receipt *ret_receipt, sluice_error *err)
 {
@@ -229,7 +236,7 @@ static sluice_status commit(purge *job, purge_step step, const pf_id *operation,
     request.message = job->options->message;
     request.if_head = *if_head;
     job->step = step;
-    return co_write_run(job->graph, &request, NULL, job->executor, &ad_purge, job, ret_receipt, err);
+    return co_write_run(job->graph, &request, NULL, &job->executor, &ad_purge, job, ret_receipt, err);
 }
 
 /* ---- step 0 ---- */
@@ -533,16 +540,22 @@ static sluice_status finish(purge *job, co_maintain_result *result, st_reach *re
         PF_TRY(fold_rest(job, ret_clean, err));
     if (!result->tables)
         PF_TRY(co_maintain_measure(job->graph, job->options, NULL, NULL, result, err));
-    return st_graph_in_bucket(job->graph) ? co_summaries_purge(job->graph, job->incarnation, err) : SLUICE_OK;
+    if (!st_graph_in_bucket(job->graph))
+        return SLUICE_OK;
+    if (job->options->scheduler)
+        co_cluster_purge_summaries(job->options->scheduler, job->graph, job->incarnation);
+    return co_summaries_purge(job->graph, job->incarnation, err);
 }
 
-sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool pooled, wk_executor *executor,
+sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool pooled, const wk_executor *executor,
                        co_maintain_result *ret_result, st_reach *ret_clean, sluice_error *err)
 {
-    purge job = {.graph = graph, .options = options, .executor = executor};
+    purge job = {.graph = graph, .options = options, .executor = *executor};
     sluice_status status;
     PF_ASSERT(options->purge && options->kind == CO_OPTIMIZE);
     *ret_result = (co_maintain_result){0};
+    if (options->scheduler)
+        job.executor.summarize = postpone_summaries;
     PF_TRY(co_maintain_digest(options, &job.digest, err));
     PF_TRY(look_up(&job, &ret_result->receipt, err));
     status = ret_result->receipt.repeated ? SLUICE_OK : run_steps(&job, pooled, ret_result, err);

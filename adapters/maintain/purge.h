@@ -11,7 +11,7 @@
  * The receipt is the last commit's, which has the operation id; there is none if the head is already purged.
  * *ret_clean: the first generation from which the branch's states need none of those files. After a failure or a kill,
  * no row has changed, and the call can be repeated. */
-sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool pooled, wk_executor *executor,
+sluice_status co_purge(st_graph *graph, const co_maintain_options *options, bool pooled, const wk_executor *executor,
                        co_maintain_result *ret_result, st_reach *ret_clean, sluice_error *err);
 
 #endif

@@ -4,7 +4,8 @@
  *   {"format":FORMAT,"release":"0.5.0","plan":ID,"base":ID,"body":BASE64,"digest":SHA-256,"signature":SHA-256}
  *
  * A body is a sequence of items (result.h) that begins with a batch_head. In a batch, a reference to the list of shared
- * files follows. In a result, the error follows or is empty, and then the entries of the files that the batch wrote.
+ * files follows. In a result, the error follows. If it is empty, the batch's progress and the entries of the files that it
+ * wrote follow.
  *
  * The digest is of the body, and the signature of the secret and the digest. The secret ends with the attempt. A result
  * that a worker could not sign therefore has only its head, as both texts of the summaries do.
@@ -16,6 +17,7 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/memory.h"
+#include "store/bucket/bucket.h"
 #include "store/value/scalar.h"
 
 #define SUMMARIES 0u /* instead of the number of a phase, whose id is never 0 */
@@ -28,15 +30,20 @@ typedef struct batch_head { /* without padding: heads are compared as bytes */
     uint64_t secret;      /* its number */
     uint64_t memory;      /* the driver's share, by which all processes size the tasks */
     uint64_t incarnation; /* of the branch, for SUMMARIES */
-    uint32_t description, phase, first, count;
+    uint32_t purges;      /* likewise: 1 for co_summaries_purge */
+    uint32_t kind, description, phase, first, count;
 } batch_head;
+
+typedef struct batch_progress {
+    uint64_t rows, bytes;
+} batch_progress;
 
 /* ---- texts ---- */
 
 typedef struct text_kind {
     const char *format, *invalid;
 } text_kind;
-static const text_kind batch_text = {"sluice-task/1", "this is not a task of a distributed load"};
+static const text_kind batch_text = {"sluice-task/1", "this is not a task of a distributed job"};
 static const text_kind result_text = {"sluice-task-result/1", "this is not the result of a task"};
 
 typedef struct message {
@@ -102,7 +109,7 @@ static sluice_status read_message(const text_kind *kind, const char *release, co
     if (strcmp(sender, release) != 0) {
         pf_fail_private(err, SLUICE_UNSUPPORTED_FORMAT, "the driver and a worker are of different releases",
                         "the driver and a worker are of different releases: %.32s and %s", sender, release);
-        pf_hint(err, "install the same release on all machines, or commit without workers");
+        pf_hint(err, "install the same release on all machines, or run it without workers");
         return SLUICE_UNSUPPORTED_FORMAT;
     }
     PF_TRY(st_json_get_id(document, "plan", &got->plan, err));
@@ -141,6 +148,15 @@ static sluice_status fail_ended(sluice_error *err)
     return pf_fail(err, SLUICE_FENCED, "the load of this ticket has ended");
 }
 
+static sluice_status fail_job_ended(co_cluster_kind kind, sluice_error *err)
+{
+    if (kind == CO_CLUSTER_LOAD)
+        return fail_ended(err);
+    pf_fail(err, SLUICE_FENCED, "a worker found that the job has ended");
+    pf_hint(err, "gc may have evicted its lease, or the worker opened a copy of the graph; run it again");
+    return SLUICE_FENCED;
+}
+
 static bool names_plan(const message *got, const pf_id *plan, const pf_id *base)
 {
     return pf_id_equal(&got->plan, plan) && pf_id_equal(&got->base, base);
@@ -176,6 +192,22 @@ done:
     return status;
 }
 
+static void advance(void *context, uint64_t rows, uint64_t bytes)
+{
+    const wk_executor *inner = ((const co_cluster *)context)->inner;
+    inner->advance(inner->context, rows, bytes);
+}
+
+static sluice_status take_success(co_cluster *cluster, co_result rest, sluice_error *err)
+{
+    batch_progress progress;
+
+    co_take_copy(&rest, &progress, sizeof progress);
+    if (progress.rows > 0 || progress.bytes > 0)
+        advance(cluster, progress.rows, progress.bytes);
+    return co_exchange_take(&cluster->exchange, rest, err);
+}
+
 static sluice_status take_result(batch_round *round, message *got, sluice_error *err)
 {
     uint32_t at = 0;
@@ -190,13 +222,15 @@ static sluice_status take_result(batch_round *round, message *got, sluice_error 
     if (round->batches[at].done)
         return SLUICE_OK;
     round->batches[at].done = true;
+    if (got->head.phase == SUMMARIES) /* there may be no secret, so nothing more is read */
+        return SLUICE_OK;
     if (got->rest.length == 0)
-        return got->head.phase == SUMMARIES ? SLUICE_OK : fail_ended(err);
+        return fail_job_ended(round->cluster->kind, err);
     if (!is_signed(got, &round->cluster->secret)) /* invariant 4 */
         return pf_fail(err, SLUICE_USAGE, "%s", result_text.invalid);
     const co_result failure = co_take(&got->rest);
     if (failure.length == 0)
-        return co_exchange_take(&round->cluster->exchange, got->rest, err);
+        return take_success(round->cluster, got->rest, err);
     PF_ALWAYS(failure.length == sizeof round->failure);
     if (at < round->failed) {
         round->failed = at;
@@ -226,11 +260,11 @@ static sluice_status send_pending(batch_round *round, bool may_send, bool *ret_s
         return SLUICE_OK;
     if (!may_send) {
         pf_fail(err, SLUICE_IO, "%zu tasks have no result after %u tries", count, WK_TASK_TRIES);
-        pf_hint(err, "find out why the workers fail, and commit again");
+        pf_hint(err, "find out why the workers fail, and try again");
         return SLUICE_IO;
     }
     if (is_cancelled(round->cluster) || !scheduler->map(scheduler->context, texts, count, results))
-        return pf_fail(err, SLUICE_CANCELLED, "cancelled before the write's intent was written");
+        return pf_fail(err, SLUICE_CANCELLED, "cancelled before the workers had run all tasks");
     for (size_t i = 0; i < count; i++) {
         message got;
         if (!results[i])
@@ -279,7 +313,7 @@ static sluice_status run_round(co_cluster *cluster, batch_head head, uint32_t ta
     batch_round *round = NULL;
     sluice_status status;
 
-    if (head.phase != SUMMARIES)
+    if (head.phase != SUMMARIES && cluster->name_plan)
         name = cluster->name_plan(cluster->runner->context);
     PF_TRY(PF_NEW(round, 1, err));
     round->cluster = cluster;
@@ -291,6 +325,7 @@ static sluice_status run_round(co_cluster *cluster, batch_head head, uint32_t ta
     head.round = pf_random_u64();
     head.secret = cluster->secret_number;
     head.memory = pf_memory_part(1, 0, UINT64_MAX);
+    head.kind = cluster->kind;
     head.description = name.description;
     for (uint64_t i = 0; i < batches; i++) {
         bool finished = false;
@@ -308,10 +343,14 @@ done:
     return status;
 }
 
-static sluice_status make_secret(co_cluster *cluster, sluice_error *err)
+/* Stores what all batches of the job need. */
+static sluice_status prepare_rounds(co_cluster *cluster, sluice_error *err)
 {
     const uint64_t number = pf_random_u64() | 1;
 
+    if (!cluster->name_plan)
+        PF_TRY(co_input_add(cluster->runner, &co_description_input, cluster->description.data,
+                            cluster->description.length, &(uint32_t){0}, err));
     pf_random_bytes(&cluster->secret, sizeof cluster->secret);
     PF_TRY(co_secret_put(&cluster->runner->spool, number, &cluster->secret, err));
     cluster->secret_number = number;
@@ -325,7 +364,7 @@ static sluice_status run_phase(void *context, uint32_t phase, uint32_t count, sl
     sluice_status status;
 
     if (cluster->secret_number == 0)
-        PF_TRY(make_secret(cluster, err));
+        PF_TRY(prepare_rounds(cluster, err));
     PF_GOTO(status, done, co_exchange_share(&cluster->exchange, err));
     PF_GOTO(status, done, co_exchange_put_list(&cluster->exchange, &files, err));
     PF_GOTO(status, done, run_round(cluster, (batch_head){.phase = phase & ~WK_PHASE_ANEW}, count, &files, err));
@@ -335,16 +374,23 @@ done:
     return status;
 }
 
-static bool summarize(void *cluster, uint64_t incarnation)
+static sluice_status run_summaries(co_cluster *cluster, uint64_t incarnation, bool purges)
 {
-    const batch_head head = {.phase = SUMMARIES, .incarnation = incarnation};
-    return run_round(cluster, head, 1, &(pf_buffer){0}, NULL) == SLUICE_OK;
+    const batch_head head = {.phase = SUMMARIES, .incarnation = incarnation, .purges = purges};
+
+    PF_TRY(run_round(cluster, head, 1, &(pf_buffer){0}, NULL));
+    return st_bucket_refresh(st_graph_volume(cluster->runner->graph), NULL);
 }
 
-static void advance(void *context, uint64_t rows, uint64_t bytes)
+static bool summarize(void *cluster, uint64_t incarnation)
 {
-    const wk_executor *inner = ((const co_cluster *)context)->inner;
-    inner->advance(inner->context, rows, bytes);
+    return run_summaries(cluster, incarnation, false) == SLUICE_OK;
+}
+
+void co_cluster_purge_summaries(const co_scheduler *scheduler, st_graph *graph, uint64_t incarnation)
+{
+    co_cluster cluster = {.scheduler = *scheduler, .runner = &(co_runner){.graph = graph}, .inner = &(wk_executor){0}};
+    (void)run_summaries(&cluster, incarnation, true); /* else the caller does all the work */
 }
 
 static void replace_executor(void *context, co_runner *runner)
@@ -356,7 +402,7 @@ static void replace_executor(void *context, co_runner *runner)
     cluster->runner = runner;
     cluster->inner = inner;
     cluster->executor = (wk_executor){.context = cluster,
-                                      .workers = inner->workers,
+                                      .workers = cluster->workers ? cluster->workers : inner->workers,
                                       .run = run_phase,
                                       .advance = advance,
                                       .epoch = inner->epoch,
@@ -376,6 +422,7 @@ void co_cluster_attach(co_cluster *cluster, co_job *job)
 void co_cluster_close(co_cluster *cluster)
 {
     co_exchange_close(&cluster->exchange);
+    pf_buffer_free(&cluster->description);
 }
 
 /* ---- a worker ---- */
@@ -383,7 +430,9 @@ void co_cluster_close(co_cluster *cluster)
 struct co_batch {
     co_job_answer answer; /* first: the job's `lead` gets its address */
     message given;
+    const co_cluster_worker *worker;
     st_graph *graph;
+    batch_progress progress;
     co_attempt attempt; /* the driver's; on an object store, one of its own for the spool */
     pf_sha256 secret;   /* zeroed until it is read */
     co_exchange exchange;
@@ -421,16 +470,29 @@ static sluice_status run_tasks(void *context, void *answer, sluice_error *err)
     const wk_executor *executor = runner->executor;
 
     runner->spool.attempt = head->attempt; /* invariant 3 */
-    PF_TRY(batch->adopt(context, head->description, err));
+    if (batch->adopt)
+        PF_TRY(batch->adopt(context, head->description, err));
     for (uint32_t i = 0; i < head->count; i++) {
         if (executor->cancelled(executor->context))
             return pf_fail(err, SLUICE_CANCELLED, "a worker's task was cancelled");
         PF_TRY(co_job_task(batch->job, runner, head->phase, head->first + i, err));
     }
-    const co_plan_name name = batch->name_plan(context);
+    const co_plan_name name = batch->name_plan ? batch->name_plan(context) : (co_plan_name){0};
     return names_plan(&batch->given, &name.commit, &name.base)
                ? SLUICE_OK
-               : pf_fail(err, SLUICE_USAGE, "a task names another plan or base than the load has");
+               : pf_fail(err, SLUICE_USAGE, "a task names another plan or base than the job has");
+}
+
+static void note_progress(void *context, const wk_progress *progress, int64_t elapsed_ms)
+{
+    (void)elapsed_ms;
+    ((co_batch *)context)->progress = (batch_progress){progress->rows, progress->bytes};
+}
+
+static bool is_batch_cancelled(void *context)
+{
+    const co_cluster_worker *worker = ((const co_batch *)context)->worker;
+    return worker->cancelled && worker->cancelled(worker->context);
 }
 
 sluice_status co_batch_run(co_batch *batch, co_job *job, co_adopt_fn *adopt, co_name_plan_fn *name_plan,
@@ -443,6 +505,8 @@ sluice_status co_batch_run(co_batch *batch, co_job *job, co_adopt_fn *adopt, co_
     job->type = &type;
     job->graph = batch->graph;
     job->borrowed = &batch->attempt.id;
+    job->pool = (co_pool_options){.progress_context = batch, .progress = note_progress};
+    job->cancelled = is_batch_cancelled;
     batch->job = job;
     batch->adopt = adopt;
     batch->name_plan = name_plan;
@@ -459,7 +523,7 @@ static wk_spool spool_of(const co_batch *batch)
     return spool;
 }
 
-/* Joins the attempt, and checks invariant 4. *ret_open false: the load has ended. */
+/* Joins the attempt, and checks invariant 4. *ret_open false: the job has ended. */
 static sluice_status admit(co_batch *batch, bool *ret_open, sluice_error *err)
 {
     const sluice_status status = co_cluster_join(batch->graph, &batch->given.head.attempt, &batch->attempt, err);
@@ -476,7 +540,7 @@ static sluice_status admit(co_batch *batch, bool *ret_open, sluice_error *err)
                                                                   : SLUICE_OK;
 }
 
-static sluice_status serve_phase(co_batch *batch, co_serve_fn *serve, void *context, sluice_error *err)
+static sluice_status serve_phase(co_batch *batch, co_serve_fn *serve, sluice_error *err)
 {
     const batch_head *head = &batch->given.head;
     pf_buffer buffer = {0};
@@ -492,7 +556,7 @@ static sluice_status serve_phase(co_batch *batch, co_serve_fn *serve, void *cont
     PF_GOTO(status, done, co_exchange_take_list(&batch->exchange, batch->given.rest, err));
     batch->taken = batch->exchange.list.length;
     PF_GOTO(status, done, co_input_read(&spool, &co_description_input, head->description, &buffer, &description, err));
-    PF_GOTO(status, done, serve(context, batch, description, err));
+    PF_GOTO(status, done, serve(batch->graph, batch, description, err));
     PF_GOTO(status, done, co_exchange_share(&batch->exchange, err));
     status = PF_FAILPOINT(CLUSTER_AFTER_TASKS, err);
 done:
@@ -501,23 +565,28 @@ done:
 }
 
 /* Appends the rest of the result's body. */
-static sluice_status serve_batch(co_batch *batch, co_serve_fn *serve, void *context, pf_buffer *body, sluice_error *err)
+static sluice_status serve_batch(co_batch *batch, co_serve_fn *const *serve, pf_buffer *body, sluice_error *err)
 {
     const batch_head *head = &batch->given.head;
     const pf_buffer *list = &batch->exchange.list;
     sluice_error failure = {0};
     bool is_open = false;
 
-    if (head->phase == SUMMARIES)
-        co_summaries_update_branch(batch->graph, head->incarnation);
-    else
+    if (head->phase != SUMMARIES)
         PF_TRY(admit(batch, &is_open, err));
+    else if (head->purges)
+        (void)co_summaries_purge(batch->graph, head->incarnation, NULL); /* the driver repeats it */
+    else
+        co_summaries_update_branch(batch->graph, head->incarnation);
     if (!is_open)
         return SLUICE_OK;
+    PF_ALWAYS(head->kind < CO_CLUSTER_KINDS); /* it is signed */
     const uint64_t advised = pf_memory_advise(head->memory);
-    failure.code = serve_phase(batch, serve, context, &failure);
+    failure.code = serve_phase(batch, serve[head->kind], &failure);
     (void)pf_memory_advise(advised);
     sluice_status status = co_put(body, &failure, failure.code == SLUICE_OK ? 0 : sizeof failure, err);
+    if (status == SLUICE_OK && failure.code == SLUICE_OK)
+        status = co_put(body, &batch->progress, sizeof batch->progress, err);
     if (status == SLUICE_OK && failure.code == SLUICE_OK && list->length > batch->taken)
         status = pf_buffer_append(body, list->data + batch->taken, list->length - batch->taken, err);
     co_exchange_close(&batch->exchange);
@@ -526,21 +595,21 @@ static sluice_status serve_batch(co_batch *batch, co_serve_fn *serve, void *cont
     return status;
 }
 
-sluice_status co_cluster_serve(st_graph *graph, const char *release, const char *text, co_serve_fn *serve,
-                               void *context, pf_buffer *result, sluice_error *err)
+sluice_status co_cluster_serve(const co_cluster_worker *worker, co_serve_fn *const serve[CO_CLUSTER_KINDS],
+                               const char *text, pf_buffer *result, sluice_error *err)
 {
-    co_batch batch = {.graph = graph};
+    co_batch batch = {.worker = worker, .graph = worker->graph};
     message reply = {0};
     sluice_status status;
 
-    PF_GOTO(status, done, decode(&batch_text, release, text, &batch.given, err));
-    if (!pf_id_equal(&batch.given.head.graph, st_graph_id(graph)))
+    PF_GOTO(status, done, decode(&batch_text, worker->release, text, &batch.given, err));
+    if (!pf_id_equal(&batch.given.head.graph, st_graph_id(batch.graph)))
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the task is for another graph"));
     reply.plan = batch.given.plan;
     reply.base = batch.given.base;
     PF_GOTO(status, done, co_put(&reply.body, &batch.given.head, sizeof batch.given.head, err));
-    PF_GOTO(status, done, serve_batch(&batch, serve, context, &reply.body, err));
-    status = encode(&result_text, release, &reply, &batch.secret, result, err);
+    PF_GOTO(status, done, serve_batch(&batch, serve, &reply.body, err));
+    status = encode(&result_text, worker->release, &reply, &batch.secret, result, err);
 done:
     co_attempt_leave(&batch.attempt);
     pf_buffer_free(&reply.body);

@@ -10,7 +10,8 @@
  *   1. A batch may run any number of times, at once and after the job has ended. The driver takes one result for it.
  *   2. A result repeats its batch: the attempt, round, plan and base. The driver takes no other.
  *   3. Workers write only under the driver's attempt, whose lock or lease keeps their files from gc, and never to the log.
- *      The summaries after a commit are the exception: they have a lease of their own (coord/targets/summary.h).
+ *      There are two exceptions. Summaries have a lease of their own (coord/targets/summary.h), and no commit names an
+ *      index file (store/index/files.h).
  *   4. Texts are outside input. Beyond its head, a text is read only if it is signed with the commit's secret, which is in
  *      the graph's storage. So no count, struct or file name comes from a sender that has no access to the graph.
  *
@@ -28,11 +29,19 @@
 /* The input that tells workers what the job is. Only the adapter reads its bytes. */
 extern const co_input co_description_input;
 
+/* The kinds of job, each with its own form of description (adapters/cluster_worker.c). */
+typedef enum co_cluster_kind {
+    CO_CLUSTER_LOAD,
+    CO_CLUSTER_MAINTAIN,
+    CO_CLUSTER_INDEX_FILES,
+    CO_CLUSTER_KINDS
+} co_cluster_kind;
+
 typedef struct co_plan_name {
     uint32_t description; /* its number */
     pf_id commit, base;   /* that the plan may become, and is made for */
 } co_plan_name;
-/* Of the plan that a process of the job has open. */
+/* Of the plan that a process of the job has open. A job needs none if its tasks stay valid for every plan. */
 typedef co_plan_name co_name_plan_fn(const void *context);
 
 typedef struct co_scheduler {
@@ -46,7 +55,10 @@ typedef struct co_scheduler {
 
 typedef struct co_cluster {
     co_scheduler scheduler;
-    co_name_plan_fn *name_plan;
+    co_cluster_kind kind;
+    unsigned workers;           /* for which a job may split its work further; 0: unknown */
+    co_name_plan_fn *name_plan; /* NULL: the job has one description, */
+    pf_buffer description;      /* which is this. co_cluster_close frees it */
     /* Private */
     const co_job *job;
     const co_runner *runner;
@@ -61,22 +73,34 @@ void co_cluster_attach(co_cluster *cluster, co_job *job);
 /* After the owner has read the job's spool. Safe if the job never ran. */
 void co_cluster_close(co_cluster *cluster);
 
+/* Outside a job: has a worker try co_summaries_purge. Its result is unsigned, so the caller must still run that itself,
+ * and then finds nothing left to do. */
+void co_cluster_purge_summaries(const co_scheduler *scheduler, st_graph *graph, uint64_t incarnation);
+
 /* ---- a worker ---- */
 
 /* Begins work under another process's attempt. FENCED if that has ended. The caller leaves *ret_attempt, which stays
  * zeroed on an object store: there is nothing to hold, and uploads after the lease's end are garbage that no commit names. */
 sluice_status co_cluster_join(st_graph *graph, const pf_id *id, co_attempt *ret_attempt, sluice_error *err);
 
+typedef struct co_cluster_worker {
+    st_graph *graph;
+    const char *release;
+    bool (*cancelled)(void *context); /* may be NULL */
+    void *context;
+} co_cluster_worker;
+
 typedef struct co_batch co_batch;
 /* Makes the job of this description, and calls co_batch_run. */
-typedef sluice_status co_serve_fn(void *context, co_batch *batch, co_result description, sluice_error *err);
+typedef sluice_status co_serve_fn(st_graph *graph, co_batch *batch, co_result description, sluice_error *err);
 /* Runs a batch, and appends the text of its result. That also carries a task's failure to the driver, so this fails only
  * without memory or the secret's storage, or for a text that is no batch of this graph and release. */
-sluice_status co_cluster_serve(st_graph *graph, const char *release, const char *text, co_serve_fn *serve,
-                               void *context, pf_buffer *result, sluice_error *err);
+sluice_status co_cluster_serve(const co_cluster_worker *worker, co_serve_fn *const serve[CO_CLUSTER_KINDS],
+                               const char *text, pf_buffer *result, sluice_error *err);
 
 /* Gives a new process of the job what the driver had before its first plan. */
 typedef sluice_status co_adopt_fn(void *context, uint32_t description, sluice_error *err);
+/* `adopt` and `name_plan` may be NULL. */
 sluice_status co_batch_run(co_batch *batch, co_job *job, co_adopt_fn *adopt, co_name_plan_fn *name_plan,
                            sluice_error *err);
 

@@ -12,6 +12,7 @@
 #include "platform/failpoint.h"
 #include "store/arrow/codec.h"
 #include "store/bucket/bucket.h"
+#include "store/index/files.h"
 #include <inttypes.h>
 #include <search.h>
 #include <stdio.h>
@@ -340,7 +341,9 @@ static sluice_status reserve(void *context, const char *path, sluice_error *err)
 
     if (begins_with(path, FOLDER))
         return SLUICE_OK;
-    object_key(&exchange->spool, pf_xxh64_of(path, strlen(path)), "name", key);
+    /* Any try may replace an index file. Its marker only shows gc that the attempt is not silent. */
+    const uint64_t number = st_index_is_path(path) ? pf_random_u64() : pf_xxh64_of(path, strlen(path));
+    object_key(&exchange->spool, number, "name", key);
     sluice_status status = create_marker(st_bucket_objects(exchange->spool.volume), key, &stored, err);
     pf_buffer_free(&stored);
     PF_TRY(status);

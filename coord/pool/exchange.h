@@ -10,7 +10,7 @@
  *   1. The first entry of a name stays.
  *   2. No object is written by two processes. Those above have random names. A worker takes the name of a table's file by
  *      creating a marker object, and then requires the lease: gc removes markers only after the lease has ended, so a late
- *      try cannot take the name of a committed file.
+ *      try cannot take the name of a committed file. Index files are exempt, since each try writes a complete and valid one.
  *
  * In a directory all processes have the same spool: the list is empty, and the co_exchange functions do nothing.
  */

@@ -1,6 +1,6 @@
 /*
- * One load from many processes or machines. Included by sluice/sluice.h, whose rules for errors, ownership, threads and
- * forks apply.
+ * One load, optimize or index on many processes or machines. Included by sluice/sluice.h, whose rules for errors,
+ * ownership, threads and forks apply. sluice_maintain_with is one call, and a load has these steps:
  *
  *   driver    sluice_parts_begin, and sends sluice_parts_ticket to the workers
  *   workers   sluice_parts_stage for each part, and send the results back
@@ -64,8 +64,18 @@ sluice_status sluice_parts_commit_with(sluice_parts *parts, const char *const *r
                                        sluice_parts_map_fn *map, void *context, const char *request,
                                        const struct sluice_call_options *options, char **ret_result, sluice_error *err);
 
-/* Runs such a task. `graph` is as for sluice_parts_stage. `request` has no fields, and of `options` only `cancelled` is
- * used; both may be NULL. A task may run any number of times, also at once and after the load has ended, and its process
+/* sluice_call of the `operation` "optimize" or "index", in which `map` (NULL: none) has workers read and write the tables'
+ * files. The calling thread only plans and commits. With `map`, "workers" in `request` is the number of tasks that can run
+ * at once, and "memory" is what each task is planned for. Errors are as for sluice_parts_commit_with.
+ *
+ * The files of declared indexes are built after the commit. If that fails, optimize warns, and index returns an error whose
+ * `committed` reports the commit. Free *ret_result with sluice_free. */
+sluice_status sluice_maintain_with(sluice_graph *graph, const char *operation, sluice_parts_map_fn *map, void *context,
+                                   const char *request, const struct sluice_call_options *options, char **ret_result,
+                                   sluice_error *err);
+
+/* Runs one task. `graph` is as for sluice_parts_stage. `request` has no fields, and of `options` only `cancelled` is
+ * used; both may be NULL. A task may run any number of times, also at once and after its job has ended, and its process
  * may die. If it fails, the result says so. Free *ret_result with sluice_free.
  * USAGE: it is no task of this graph, or was altered. UNSUPPORTED_FORMAT: the driver is of another release. */
 sluice_status sluice_parts_run(sluice_graph *graph, const char *task, const char *request,

@@ -1,5 +1,5 @@
 /*
- * optimize and index, by a pool of workers if the call owns its process.
+ * optimize and index, by a pool of workers if the call owns its process, and by a cluster if it has a scheduler.
  */
 #include "adapters/maintain/purge.h"
 #include "ops/admin/readers.h"
@@ -111,7 +111,8 @@ static sluice_status maintain_types(op_call *call, sluice_error *err)
                                    .message = op_text(call, "message"),
                                    .progress_context = call,
                                    .progress = op_on_progress,
-                                   .cancelled = op_on_cancelled};
+                                   .cancelled = op_on_cancelled,
+                                   .scheduler = call->scheduler};
     co_maintain_result result = {0};
     st_reach clean = {0};
     sluice_status status;

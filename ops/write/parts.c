@@ -1,4 +1,5 @@
 #include "ops/write/parts.h"
+#include "adapters/cluster_worker.h"
 #include "ops/import/stale_links.h"
 #include "ops/write/inputs.h"
 #include "ops/write/part_inputs.h"
@@ -175,10 +176,9 @@ static const op_field task_fields[] = {
 
 static sluice_status run_task(op_call *call, sluice_error *err)
 {
-    const co_load_options options = {.progress_context = call, .cancelled = call->cancelled ? op_on_cancelled : NULL};
+    const co_cluster_worker worker = {call->graph, ((op_parts_call *)call)->scheduler.release, op_on_cancelled, call};
 
-    PF_TRY(co_parts_run(call->graph, ((op_parts_call *)call)->scheduler.release, op_text(call, "task"), &options,
-                        &call->document, err));
+    PF_TRY(ad_cluster_serve(&worker, op_text(call, "task"), &call->document, err));
     return pf_output_write(call->out, call->document.data, call->document.length, err);
 }
 

@@ -16,6 +16,7 @@ import dask
 
 from . import _paths
 from ._dask_read import read as read
+from ._values import Document
 from .errors import SluiceError, refusal
 from .graph import Graph
 from .parts import DistributedLoad, check_flags, check_graph, mode_fields, stage
@@ -125,6 +126,11 @@ def _shares_threads(client: Any) -> bool:
     return isinstance(pool, (concurrent.futures.ThreadPoolExecutor, multiprocessing.pool.ThreadPool))
 
 
+def _spread(client: Any, name: str, function: Callable[[str], str], tasks: list[str]) -> Any:
+    task = _dask.delayed(function, name=name, pure=False)
+    return _dask.compute(*map(task, tasks), scheduler=client)
+
+
 def _blames_workers(error: Exception, failures: list[Exception]) -> bool:
     """Whether a commit in this process may still succeed: workers may have another release, or too little room."""
     if isinstance(error, SluiceError):
@@ -174,9 +180,8 @@ def load(
     failures: list[Exception] = []  # of the scheduler
 
     def on_workers(function: Callable[[str], str], tasks: list[str]) -> Any:
-        task = _dask.delayed(function, name="sluice-commit", pure=False)
         try:
-            return _dask.compute(*map(task, tasks), scheduler=client)
+            return _spread(client, "sluice-commit", function, tasks)
         except Exception as error:
             failures.append(error)
             raise
@@ -213,3 +218,15 @@ def load(
                 raise
             logging.getLogger("sluice.dask").warning("committing without the workers, which failed: %r", error)
         return commit()
+
+
+def optimize(graph: Graph, *types: str, client: Any = None, **options: Any) -> Document:
+    """Graph.optimize, with its tasks on `client`, by default on Dask's current scheduler."""
+    check_graph(graph)
+    return graph.optimize(*types, map=functools.partial(_spread, client, "sluice-optimize"), **options)
+
+
+def index(graph: Graph, *types: str, client: Any = None, **options: Any) -> Document:
+    """Graph.index, with its tasks on `client`, by default on Dask's current scheduler."""
+    check_graph(graph)
+    return graph.index(*types, map=functools.partial(_spread, client, "sluice-index"), **options)

@@ -36,6 +36,8 @@ if TYPE_CHECKING:
     import polars
     import pyarrow
 
+    from .parts import Map
+
 _NO_OPTIONS = (*[None] * 8, False, None, None)
 _MODES = {"optimistic": lib.SLUICE_OPTIMISTIC, "single": lib.SLUICE_SINGLE, "queued": lib.SLUICE_QUEUED}
 # In 0.3.0 ":memory:" was a directory, which a program could close and open again. So this maps each such absolute path
@@ -734,23 +736,36 @@ class Graph:
 
     # ---- maintenance ----
 
+    def _maintain(self, name: str, map: Map | None, **request: Any) -> Document:
+        if map is None:
+            return self._run(name, **request).document
+        from ._maintain import maintain  # which imports this module
+
+        return maintain(self, name, map, **request)
+
     def optimize(self, *types: str, branch: str | None = None, workers: int | None = None,
                  memory: int | str | None = None, progress: Progress | None = None, operation: str | None = None,
-                 **flags: Any) -> Document:
+                 map: Map | None = None, **flags: Any) -> Document:
         """Compacts types (default: all). Other arguments are the flags of `sluice optimize`, such as no_compress=True.
 
         It compresses a type where that pays. With compress=False, each type keeps the compression that it has.
         With purge=True, gc can then erase all deleted data, unless the result's "holders" keep it.
+
+        With `map`, such as Executor.map, a scheduler's workers do the work, as for DistributedLoad.commit. `workers` is
+        then the number of tasks that can run at once, and `memory` is what each task is planned for.
         """
-        return self._run("optimize", types=types, branch=branch, workers=workers, memory=memory, progress=progress,
-                         op_id=operation, **flags).document
+        return self._maintain("optimize", map, types=types, branch=branch, workers=workers, memory=memory,
+                              progress=progress, op_id=operation, **flags)
 
     def index(self, *types: str, branch: str | None = None, workers: int | None = None,
               memory: int | str | None = None, progress: Progress | None = None, operation: str | None = None,
-              **flags: Any) -> Document:
-        """Builds the adjacency and index files of types (default: all). Takes the flags of `sluice index`."""
-        return self._run("index", types=types, branch=branch, workers=workers, memory=memory, progress=progress,
-                         op_id=operation, **flags).document
+              map: Map | None = None, **flags: Any) -> Document:
+        """Builds the adjacency and index files of types (default: all). Takes the flags of `sluice index`.
+
+        `map` is as for optimize.
+        """
+        return self._maintain("index", map, types=types, branch=branch, workers=workers, memory=memory,
+                              progress=progress, op_id=operation, **flags)
 
     def gc(self, *, keep: int = 0, keep_seconds: int = 0, dry_run: bool = False,
            drop_metadata: bool = False) -> Collected:

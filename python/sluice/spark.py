@@ -25,6 +25,7 @@ from pyspark import TaskContext
 from pyspark.sql import DataFrame, SparkSession, datasource, types
 from pyspark.sql.pandas.types import from_arrow_schema, to_arrow_schema
 
+from ._values import Document
 from .errors import batches, refusal
 from .graph import Graph
 from .parts import DistributedLoad, check_graph, mode_fields, stage
@@ -295,6 +296,21 @@ class _Writer(datasource.DataSourceArrowWriter):  # type: ignore[misc]
 
     def abort(self, messages: Sequence[Any]) -> None:
         _ask(self._driver, "abort", self._stager.ticket)
+
+
+# ---- maintenance ----
+
+
+def optimize(graph: Graph, *types: str, spark: SparkSession | None = None, **options: Any) -> Document:
+    """Graph.optimize, with its tasks on the executors of `spark`, by default of the active session."""
+    check_graph(graph)
+    return graph.optimize(*types, map=functools.partial(_spread, spark or SparkSession.active()), **options)
+
+
+def index(graph: Graph, *types: str, spark: SparkSession | None = None, **options: Any) -> Document:
+    """Graph.index, with its tasks on the executors of `spark`, by default of the active session."""
+    check_graph(graph)
+    return graph.index(*types, map=functools.partial(_spread, spark or SparkSession.active()), **options)
 
 
 # ---- the data source ----

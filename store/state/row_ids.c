@@ -2,21 +2,48 @@
  * Row ids of fragments (list.h): first id plus position, or an explicit, ascending column _row_id, which is read here.
  */
 #include "platform/check.h"
+#include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/unpacked.h"
 #include "store/state/damage.h"
 #include "store/state/list.h"
 #include <stdlib.h>
 
+#define FEW_IDS 4u /* on an object store, the batches of so many are fetched as they are read */
+
 static sluice_status damaged(const st_edit_add *add, uint64_t table, sluice_error *err)
 {
     return st_fail_table_file(err, table, "fragments", add->fragment.name, ": its row ids are damaged");
 }
 
-static sluice_status open_ids(pf_volume *volume, uint64_t table, const st_edit_add *add, st_fragment **ret_fragment,
-                              uint32_t *ret_column, sluice_error *err)
+static bool is_id_column(const void *context, const st_fragment *fragment, uint32_t column)
 {
-    PF_TRY(st_fragment_open(volume, table, &add->fragment, ret_fragment, err));
+    (void)context;
+    return st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID) == (int)column;
+}
+
+static bool is_outer_batch(const void *context, const st_fragment *fragment, uint32_t batch)
+{
+    (void)context;
+    return batch == 0 || batch + 1 == st_fragment_batches(fragment);
+}
+
+static bool is_no_column(const void *context, const st_fragment *fragment, uint32_t column)
+{
+    (void)context, (void)fragment, (void)column;
+    return false;
+}
+
+/* What is downloaded at once in order to look up so many ids or positions. */
+static st_column_choice choose_download(uint64_t count)
+{
+    return (st_column_choice){.wants = count <= FEW_IDS ? is_no_column : is_id_column};
+}
+
+static sluice_status open_ids(pf_volume *volume, uint64_t table, const st_edit_add *add, st_column_choice choice,
+                              st_fragment **ret_fragment, uint32_t *ret_column, sluice_error *err)
+{
+    PF_TRY(st_fragment_open_columns(volume, table, &add->fragment, &choice, ret_fragment, err));
     int column = st_fragment_find_name(*ret_fragment, "_row_id");
     if (column < 0) {
         st_fragment_close(*ret_fragment);
@@ -55,7 +82,8 @@ sluice_status st_row_ids_bounds(pf_volume *volume, uint64_t table, const st_edit
         *ret_high = add->high;
         return SLUICE_OK;
     }
-    PF_TRY(open_ids(volume, table, add, &fragment, &column, err));
+    const st_column_choice outer_ids = {.wants = is_id_column, .wants_batch = is_outer_batch};
+    PF_TRY(open_ids(volume, table, add, outer_ids, &fragment, &column, err));
     uint32_t batches = st_fragment_batches(fragment);
     if (batches == 0) {
         status = damaged(add, table, err);
@@ -200,7 +228,7 @@ sluice_status st_row_ids_positions(pf_volume *volume, st_open_ids *open, uint64_
     open = add->fragment.attached ? NULL : open; /* a row block has no footer to know it by */
     st_fragment *kept = find_open(open, add), *fragment = kept;
     if (!kept)
-        PF_TRY(open_ids(volume, table, add, &fragment, &column, err));
+        PF_TRY(open_ids(volume, table, add, choose_download(count), &fragment, &column, err));
     sluice_status status = count > add->fragment.rows ? sift_ids(fragment, rows, positions, err)
                                                       : seek_ids(fragment, item, rows, positions, err);
     if (!kept)
@@ -232,7 +260,8 @@ sluice_status st_row_ids_of(pf_volume *volume, uint64_t table, const st_item *it
     sluice_status status = SLUICE_OK;
 
     if (item->add.fragment.explicit_ids)
-        PF_TRY(open_ids(volume, table, &item->add, &fragment, &column, err));
+        PF_TRY(
+            open_ids(volume, table, &item->add, choose_download(st_row_set_count(positions)), &fragment, &column, err));
     for (uint32_t got; (got = st_row_set_read(positions, next, window, ST_ROW_WINDOW)) > 0;) {
         next = window[got - 1] + 1;
         for (uint32_t i = 0; i < got; i++) {

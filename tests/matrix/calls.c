@@ -1,6 +1,6 @@
 /* Rows of the table of writers, as calls (calls.h). */
 #include "calls.h"
-#include "adapters/load/load_parts.h"
+#include "adapters/cluster_worker.h"
 #include "cli/command.h"
 #include "lib/call.h"
 #include "ops/query/statement.h"
@@ -154,10 +154,10 @@ typedef struct workers {
 static bool run_tasks(void *context, const char *const *tasks, size_t count, const char **results)
 {
     workers *own = context;
+    const co_cluster_worker worker = {.graph = own->graph, .release = sluice_version()};
     for (size_t i = 0; i < count; i++) {
         own->results[i].length = 0;
-        if (co_parts_run(own->graph, sluice_version(), tasks[i], &(co_load_options){0}, &own->results[i], NULL) ==
-            SLUICE_OK)
+        if (ad_cluster_serve(&worker, tasks[i], &own->results[i], NULL) == SLUICE_OK)
             results[i] = (const char *)own->results[i].data; /* else the task comes again */
     }
     return true;
@@ -194,12 +194,32 @@ static sluice_status call_parts(arguments *a, sluice_error *err)
     return load_parts(a, NULL, err);
 }
 
+static void free_results(workers *own)
+{
+    for (size_t i = 0; i < CO_BATCHES_MAX; i++)
+        pf_buffer_free(&own->results[i]);
+}
+
+/* OPERATION, and a member of its request as JSON */
+static sluice_status call_maintain_with(arguments *a, sluice_error *err)
+{
+    const sluice_call_options options = {.size = sizeof options, .context = a->receipt, .event = take_receipt};
+    const char *common = REQUEST("message", a->write.message ? a->write.message : "upkeep", "op_id", a->write.operation,
+                                 "if_head", a->write.if_head);
+    workers own = {.graph = a->graph->graph};
+    char request[2 * TEXT_MAX];
+    (void)snprintf(request, sizeof request, "{%s,%s", a->operands[1], common + 1);
+    sluice_status status =
+        sluice_maintain_with(a->graph, a->operands[0], run_tasks, &own, request, &options, NULL, err);
+    free_results(&own);
+    return status;
+}
+
 static sluice_status call_parts_with(arguments *a, sluice_error *err)
 {
     workers own = {.graph = a->graph->graph};
     sluice_status status = load_parts(a, &own, err);
-    for (size_t i = 0; i < CO_BATCHES_MAX; i++)
-        pf_buffer_free(&own.results[i]);
+    free_results(&own);
     return status;
 }
 
@@ -211,6 +231,7 @@ static const struct {
     {"sluice_commit", call_commit},
     {"sluice_load", call_load},
     {"sluice_load_with", call_load_with},
+    {"sluice_maintain_with", call_maintain_with},
     {"sluice_merge", call_merge},
     {"sluice_parts_commit", call_parts},
     {"sluice_parts_commit_with", call_parts_with},

@@ -8,6 +8,7 @@
  *
  * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
  */
+#include "adapters/cluster_worker.h"
 #include "adapters/load/load_parts.h"
 #include "coord/files/objects.h"
 #include "coord/gc/gc.h"
@@ -202,8 +203,8 @@ static void run_worker(void *context)
         pf_buffer result = {0};
         sluice_error err = {0};
         run->call_of[fibers_current(run->site.fibers)] = ++run->calls;
-        const sluice_status status =
-            co_parts_run(graph, RELEASE, run->tasks.items[chosen].text, &(co_load_options){0}, &result, &err);
+        const sluice_status status = ad_cluster_serve(&(co_cluster_worker){.graph = graph, .release = RELEASE},
+                                                      run->tasks.items[chosen].text, &result, &err);
         const bool died = sim_store_client_is_dead(st_bucket_objects(st_graph_volume(graph)));
         REQUIRE(status == SLUICE_OK || died);
         seen.deaths += died;
