@@ -80,6 +80,28 @@ static void a_commit_can_be_stopped_and_repeated(void **state)
     sluice_free(report);
 }
 
+static void maintenance_can_be_stopped_and_repeated(void **state)
+{
+    const lib_fixture *fixture = *state;
+    scheduler own = {.last_call = 1};
+    char *report;
+
+    ASSERT_OK(sluice_open(fixture->path, SLUICE_WRITE, &own.worker, &err));
+    ASSERT_FAILS(SLUICE_USAGE, sluice_maintain_with(NULL, "index", map, &own, NULL, NULL, NULL, &err));
+    ASSERT_FAILS(SLUICE_USAGE, sluice_maintain_with(fixture->graph, NULL, map, &own, NULL, NULL, NULL, &err));
+    ASSERT_FAILS(SLUICE_USAGE, sluice_maintain_with(fixture->graph, "gc", map, &own, NULL, NULL, &report, &err));
+    assert_null(report);
+    ASSERT_FAILS(SLUICE_CANCELLED, sluice_maintain_with(fixture->graph, "optimize", map, &own, NULL, NULL, NULL, &err));
+    ASSERT_OK(sluice_maintain_with(fixture->graph, "optimize", NULL, NULL, NULL, NULL, NULL, &err));
+    ASSERT_OK(sluice_maintain_with(fixture->graph, "optimize", map, &own, NULL, NULL, &report, &err));
+    assert_int_equal(own.calls, 2);
+    assert_non_null(strstr(report, "\"Person\":{\"before\""));
+    sluice_close(own.worker);
+    for (unsigned i = 0; i < TASKS_MAX; i++)
+        sluice_free(own.results[i]);
+    sluice_free(report);
+}
+
 static void only_tasks_are_run(void **state)
 {
     const lib_fixture *fixture = *state;
@@ -97,6 +119,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_commit_can_be_stopped_and_repeated, lib_fixture_make, lib_fixture_free),
+        cmocka_unit_test_setup_teardown(maintenance_can_be_stopped_and_repeated, lib_fixture_make, lib_fixture_free),
         cmocka_unit_test_setup_teardown(only_tasks_are_run, lib_fixture_make, lib_fixture_free),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,11 +5,14 @@
  * last collection must leave nothing that the workers exchanged.
  *
  * In other histories some parts are unbound. Their tries meet the same faults, and the driver loads what they stored.
+ * In a third kind, the same workers run index, then optimize or a purge, and then build index files.
  *
  * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
  */
 #include "adapters/cluster_worker.h"
 #include "adapters/load/load_parts.h"
+#include "adapters/maintain/index_files.h"
+#include "adapters/maintain/purge.h"
 #include "coord/files/objects.h"
 #include "coord/gc/gc.h"
 #include "platform/array.h"
@@ -48,7 +51,7 @@ typedef struct history {
 } history;
 
 static struct {
-    unsigned deaths, taken_names, late_calls, restarts, failed_parts;
+    unsigned deaths, taken_names, late_calls, restarts, failed_parts, index_files;
 } seen; /* over all histories */
 
 static void pause_up_to(history *run, uint32_t ms)
@@ -191,6 +194,68 @@ static void run_driver(void *context)
     pf_buffer_free(&parts[1]);
 }
 
+/* Workers may fail or stall so often that a job gives up. */
+static bool must_repeat(history *run, sluice_status status, sluice_error *err)
+{
+    if (status != SLUICE_OK && (status != SLUICE_IO || err->committed != SLUICE_FALSE))
+        fail_msg("seed %llu: %s", (unsigned long long)run->site.seed, err->text);
+    pf_error_clear(err);
+    return status != SLUICE_OK;
+}
+
+static void maintain(history *run, st_graph *graph, const co_maintain_options *options)
+{
+    const wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    co_maintain_result result;
+    sluice_error err = {0};
+    sluice_status status;
+
+    do {
+        status = options->purge ? co_purge(graph, options, false, &executor, &result, &(st_reach){0}, &err)
+                                : co_maintain_inline(graph, options, &result, &err);
+    } while (must_repeat(run, status, &err));
+    REQUIRE(result.receipt.committed);
+    co_maintain_result_free(&result);
+}
+
+static void check_layout(history *run, st_graph *graph)
+{
+    const co_maintain_options edges = {.types = (const char *[]){"K"}, .type_count = 1};
+    co_maintain_result result = {0};
+    sluice_error err = {0};
+
+    ASSERT_OK(co_maintain_measure(graph, &edges, NULL, NULL, &result, &err));
+    REQUIRE(result.tables[0].after.fragments == 1 && result.tables[0].after.indexed == 1);
+    co_maintain_result_free(&result);
+}
+
+static void run_maintainer(void *context)
+{
+    history *run = context;
+    const co_scheduler scheduler = {RELEASE, map, run};
+    const co_index_options files = {.repairs = true};
+    st_graph *graph = site_graph(&run->site, on_sound_request);
+    st_snapshot *head = NULL;
+    sluice_error err = {0};
+    uint64_t built = 0;
+
+    REQUIRE(upsert(run, on_sound_request, NODES, 2).committed);
+    maintain(run, graph, &(co_maintain_options){.kind = CO_INDEX, .scheduler = &scheduler});
+    maintain(run, graph,
+             &(co_maintain_options){
+                 .kind = CO_OPTIMIZE, .compression = ST_COMPRESSION_ON, .purge = below(2), .scheduler = &scheduler});
+    check_layout(run, graph);
+    ASSERT_OK(st_snapshot_open(graph, NULL, NULL, &head, &err));
+    while (must_repeat(run, co_index_build_on(&scheduler, graph, "main", &files, &built, &err), &err))
+        continue;
+    seen.index_files += built > 0;
+    run->ended = true;
+    ASSERT_OK(co_index_build(graph, head, &files, &built, &err));
+    REQUIRE(built == 0);
+    st_snapshot_close(head);
+    st_graph_close(graph);
+}
+
 static void run_worker(void *context)
 {
     history *run = context;
@@ -249,16 +314,17 @@ static void check_graph(history *run)
     REQUIRE(upsert(run, NULL, RIVAL, 1).committed != run->overtaken);
 }
 
-static void run_history(uint64_t seed, unsigned unbound)
+static void run_history(uint64_t seed, void (*drive)(void *run), unsigned unbound)
 {
     static const char schema[] = "{\"nodes\":{\"P\":{\"key\":\"id\",\"properties\":{\"id\":\"int64\",\"v\":\"int64\","
-                                 "\"w\":\"int64?\"}}},\"edges\":{\"K\":{\"from\":\"P\",\"to\":\"P\",\"key\":[]}}}";
+                                 "\"w\":\"int64?\"},\"indexes\":{\"by_v\":{\"kind\":\"sorted\",\"on\":\"v\"}}}},"
+                                 "\"edges\":{\"K\":{\"from\":\"P\",\"to\":\"P\",\"key\":[]}}}";
     history *run = &(history){.unbound = unbound};
 
     site_open(&run->site, seed, schema);
     (void)upsert(run, NULL, BASE, 1);
     for (uint32_t i = 0; i < WORKERS + 2; i++)
-        (void)fibers_add(run->site.fibers, i < WORKERS ? run_worker : i == WORKERS ? run_driver : run_collector, run);
+        (void)fibers_add(run->site.fibers, i < WORKERS ? run_worker : i == WORKERS ? drive : run_collector, run);
     site_run(&run->site);
     check_graph(run);
     for (size_t i = 0; i < run->tasks.count; i++) {
@@ -277,20 +343,23 @@ static void repeated_late_and_dying_tasks_change_no_result(void **state)
     char *folder = test_folder_make(), *paths[FILES];
 
     (void)state;
+    assert_int_equal(setenv("SLUICE_TEST_INDEX_PART", "4096", 1), 0); /* so that tiny fragments get index files */
     for (unsigned i = 0; i < FILES; i++) {
         inputs[i].path = paths[i] = test_path(folder, (char[]){(char)('a' + i), '.', 'c', 's', 'v', 0});
         FILE *file = fopen(paths[i], "w");
         assert_true(file && fputs(texts[i], file) >= 0 && fclose(file) == 0);
     }
     for (uint64_t seed = first; seed < first + count; seed++) {
-        run_history(seed, 0);
-        run_history(seed, 1 + (unsigned)(seed % 3));
+        run_history(seed, run_driver, 0);
+        run_history(seed, run_driver, 1 + (unsigned)(seed % 3));
+        run_history(seed, run_maintainer, 0);
     }
     print_message(
         "%u deaths, %u names in doubt or taken, %u calls that outlasted the load, %u restarts, %u failed parts\n",
         seen.deaths, seen.taken_names, seen.late_calls, seen.restarts, seen.failed_parts);
     if (first == TEST_FIXED_SEED && count >= 8)
-        assert_true(seen.deaths && seen.taken_names && seen.late_calls && seen.restarts && seen.failed_parts);
+        assert_true(seen.deaths && seen.taken_names && seen.late_calls && seen.restarts && seen.failed_parts &&
+                    seen.index_files);
     for (unsigned i = 0; i < FILES; i++)
         free(paths[i]);
     test_folder_remove(folder);

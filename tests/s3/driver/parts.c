@@ -2,6 +2,8 @@
  * s3_parts URL OPERATION TYPE FILE...: a distributed load with one part for each file, in a process that obeys
  * SLUICE_FAILPOINT, which the library alone does not. If PARTS_WORKERS is set, its commit's tasks run as on workers.
  *
+ * s3_parts URL OPERATION REQUEST: the driver of an optimize or index, with such workers.
+ *
  * s3_parts URL TASK: a worker, which prints the result.
  */
 #include "platform/failpoint.h"
@@ -58,12 +60,13 @@ int main(int argc, char **argv)
     sluice_graph *graph = NULL;
     sluice_error err = {0};
 
-    if (argc < 3 || argc == FIRST_FILE || argc > FIRST_FILE + PARTS_MAX)
+    if (argc < 3 || argc > FIRST_FILE + PARTS_MAX)
         return 2;
     bool loaded = pf_failpoints_init(&err) == SLUICE_OK &&
                   sluice_open(argv[1], SLUICE_WRITE, &graph, &err) == SLUICE_OK &&
-                  (argc == 3 ? work(graph, argv[2], results, &err)
-                             : load(graph, argv, (unsigned)(argc - FIRST_FILE), results, &err)) == SLUICE_OK;
+                  (argc == 3   ? work(graph, argv[2], results, &err)
+                   : argc == 4 ? sluice_maintain_with(graph, argv[2], run_tasks, argv[1], argv[3], NULL, NULL, &err)
+                               : load(graph, argv, (unsigned)(argc - FIRST_FILE), results, &err)) == SLUICE_OK;
     if (!loaded)
         (void)fprintf(stderr, "%s\n", err.text);
     for (unsigned i = 0; i < PARTS_MAX; i++)
