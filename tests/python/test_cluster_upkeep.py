@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import itertools
+import multiprocessing
 import os
 import random
 import signal
@@ -187,6 +188,13 @@ class Local(Workers, ProgramTest):
             self.graph.optimize(map=twice, workers=8)
         self.assertEqual(self.answers(), before)
         self.check_intact()
+
+    def test_workers_that_are_forked_during_a_job_keep_none_of_its_locks(self):
+        with concurrent.futures.ProcessPoolExecutor(2, multiprocessing.get_context("fork")) as pool:
+            self.graph.optimize(map=pool.map)
+            self.assertEqual(layout(self.graph.index(map=pool.map)), ({"P": (1, 0), "K": (1, 1)}, True, 0))
+            self.graph.gc(keep=1)
+            self.assertEqual((len(self.files("tables/*/fragments/*")), self.files("attempts/*/*")), (2, []))
 
     def test_workers_find_and_replace_damaged_files(self):
         self.graph.index()
