@@ -265,6 +265,30 @@ class Spark(ProgramTest):
             self.save(self.people(0, 1000, tasks=4).mapInArrow(collecting, "id long, n long"), "P", graph=each)
             self.assertEqual(self.frame("P", each, partitions=2).selectExpr("sum(id)").first()[0], 499500)
 
+    def test_optimize_and_index_on_s3_survive_a_killed_task(self):
+        def spread_and_kill(spark, function, tasks):
+            def dying(task):
+                result = function(task)
+                if TaskContext.get().attemptNumber() == 0 and task == tasks[0]:
+                    marker.touch()
+                    os.kill(os.getpid(), signal.SIGKILL)
+                return result
+
+            return spread(spark, dying if len(tasks) > 1 else function, tasks)
+
+        graph = self.create(f"s3://{shared_server().make_bucket()}/g")
+        for keys in range(50), range(50, 100):
+            graph.load({"P": [{"id": key} for key in keys], "K": [{"from": key, "to": 0} for key in keys]})
+        before, marker, spread = graph.to_arrow("K"), Path(self.path("killed")), sluice.spark._spread
+        self.addCleanup(setattr, sluice.spark, "_spread", spread)
+        sluice.spark._spread = spread_and_kill
+        (example,) = re.findall(r"(?ms)^```py\n(.*?)^```$", (ROOT / "docs/guides/cluster-upkeep.md").read_text())
+        exec(example, {"path": graph.path})
+        again = sluice.spark.index(graph, "K", spark=self.spark)
+        size = again["tables"]["K"]["after"]
+        self.assertEqual((marker.exists(), again["commit"], size["fragments"], size["indexed"]), (True, None, 1, 1))
+        self.assertEqual((graph.to_arrow("K"), graph.verify()["problems"]), (before, []))
+
     def test_the_manual(self):
         graph = self.enterContext(sluice.Graph.create(self.path("social"), ROOT / "examples/social/schema.json"))
         blocks = re.findall(r"(?ms)^```py\n(.*?)^```$", (ROOT / "docs/guides/splits.md").read_text())
