@@ -219,13 +219,17 @@ static sluice_status reduce(qy_run *run, const qy_expr *e, qy_value list, qy_val
     return status;
 }
 
+/* As in UNWIND, a value that is no list counts as one item. */
 static sluice_status eval_iteration(qy_run *run, const qy_expr *e, qy_value *ret)
 {
-    qy_value list;
-    PF_TRY(qy_eval_as(run, e->args.items[1], QY_IS(QY_LIST), "a list", &list));
+    qy_value given;
+    PF_TRY(qy_eval(run, e->args.items[1], &given));
     *ret = qy_null();
-    if (list.kind == QY_NULL)
+    if (given.kind == QY_NULL)
         return SLUICE_OK;
+    qy_value list = given;
+    if (given.kind != QY_LIST)
+        PF_TRY(qy_list(&run->cx, &given, 1, &list));
     return (e->kind == QY_X_REDUCE ? reduce : e->kind == QY_X_QUANTIFIER ? quantify : comprehend)(run, e, list, ret);
 }
 

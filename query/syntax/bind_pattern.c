@@ -213,6 +213,41 @@ static sluice_status add_computed(qy_binder *b, qy_clause *clause, const qy_elem
     return SLUICE_OK;
 }
 
+/* The expression that an element before `reader` in a MERGE gives for this property of its variable, or NULL. */
+static qy_expr *find_stated_value(const qy_clause *merge, const qy_element *reader, const qy_expr *property)
+{
+    const qy_expr *subject = property->args.items[0];
+    qy_expr *found = NULL;
+    const qy_value key = qy_string(property->name.text, property->name.length);
+    for (const qy_element *element = merge->patterns.items->elements.items; element < reader; element++) {
+        const qy_expr *map = element->properties;
+        if (!map || subject->kind != QY_X_VARIABLE || subject->slot != element->slot)
+            continue;
+        for (size_t i = 0; i < map->args.count; i += 2)
+            if (qy_compare_text(map->args.items[i]->value, key) == 0)
+                found = map->args.items[i + 1];
+    }
+    return found;
+}
+
+/* A constant, a variable, or a property of one. Copying only those keeps a tree from growing with each copy. */
+static bool is_simple_value(const qy_expr *e)
+{
+    return (e->kind == QY_X_PROPERTY ? e->args.items[0] : e)->kind <= QY_X_VARIABLE;
+}
+
+/* In MERGE (a {k: x})-[:T]->(b {k: a.k}), a.k becomes x. So the pattern is known before any of it exists. */
+static void inline_stated_values(const qy_clause *merge, const qy_element *reader, qy_expr **e)
+{
+    qy_expr *stated = (*e)->kind == QY_X_PROPERTY ? find_stated_value(merge, reader, *e) : NULL;
+    if (stated && is_simple_value(stated)) {
+        *e = stated;
+        return;
+    }
+    QY_EACH (argument, (*e)->args)
+        inline_stated_values(merge, reader, argument);
+}
+
 static sluice_status add_properties(qy_binder *b, qy_clause *clause, const qy_element *element)
 {
     const qy_expr *map = element->properties;
@@ -223,6 +258,9 @@ static sluice_status add_properties(qy_binder *b, qy_clause *clause, const qy_el
     for (size_t i = 0; i < map->args.count; i += 2) {
         qy_expr *value = map->args.items[i + 1];
         PF_TRY(qy_bind_expression(b, value));
+        if (clause->kind == QY_C_MERGE && qy_expr_reads(value, clause->first_slot, clause->pattern_end))
+            inline_stated_values(clause, element, &value);
+        map->args.items[i + 1] = value;
         if (clause->kind == QY_C_MERGE && qy_expr_reads(value, clause->first_slot, clause->pattern_end))
             return QY_REFUSE(b, value->at, "a property in MERGE that reads a variable of the same pattern");
         PF_TRY(add_property(b, clause, element, map->args.items[i], value));
