@@ -82,11 +82,58 @@ sluice_status qy_apoc_elements(qy_context *cx, qy_kind kind, qy_value value, qy_
 sluice_status qy_apoc_call_on_elements(const qy_procedure *self, qy_graph *graph, qy_kind kind,
                                        const qy_value *arguments, pf_arena *arena, qy_value *rows, sluice_error *err)
 {
-    qy_value given[3];
+    qy_value given[4];
     PF_ASSERT(self->input_count <= sizeof given / sizeof *given);
     memcpy(given, arguments, self->input_count * sizeof *given);
     PF_TRY(qy_apoc_elements(qy_caller_context(graph), kind, *arguments, given));
     return qy_call_body(self, graph, given, arena, rows, err);
+}
+
+sluice_status qy_apoc_call_on_nodes(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
+                                    pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    return qy_apoc_call_on_elements(self, graph, QY_NODE, arguments, arena, rows, err);
+}
+
+sluice_status qy_apoc_call_on_relationships(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
+                                            pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    return qy_apoc_call_on_elements(self, graph, QY_RELATIONSHIP, arguments, arena, rows, err);
+}
+
+typedef struct wrapped_function {
+    qy_procedure procedure;
+    const qy_function *function;
+} wrapped_function;
+
+static sluice_status call_wrapped(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                  qy_value *rows, sluice_error *err)
+{
+    qy_context *cx = qy_caller_context(graph);
+    qy_value *values; /* the result, and then its row */
+    PF_TRY(PF_ARENA_NEW(arena, values, 2, err));
+    PF_TRY(qy_function_call(cx, ((const wrapped_function *)self)->function, arguments, self->input_count, &values[0]));
+    PF_TRY(qy_list(cx, &values[0], 1, &values[1]));
+    return qy_list(cx, &values[1], 1, rows);
+}
+
+sluice_status qy_apoc_wrap_function(const qy_function *function, size_t count, pf_arena *arena,
+                                    const qy_procedure **ret, sluice_error *err)
+{
+    static const qy_procedure_field untyped[] = {{"value", "ANY"}, {"value", "ANY"}, {"value", "ANY"}};
+    wrapped_function *made;
+    PF_ASSERT(count <= sizeof untyped / sizeof *untyped);
+    PF_TRY(PF_ARENA_NEW(arena, made, 1, err));
+    made->procedure = (qy_procedure){function->name,     .inputs = untyped, .input_count = count,
+                                     .outputs = untyped, .output_count = 1, .call = call_wrapped};
+    made->function = function;
+    *ret = &made->procedure;
+    return SLUICE_OK;
+}
+
+qy_value qy_apoc_text_or(const qy_call *call, size_t index, const char *otherwise)
+{
+    return index < call->count && call->arguments[index].length ? call->arguments[index] : qy_cstring(otherwise);
 }
 
 sluice_status qy_apoc_add_name(qy_context *cx, const char *before, qy_value name, qy_values *parts)

@@ -9,12 +9,6 @@
 #define MILLISECOND         (QY_SECOND / 1000)
 #define FIRST_GREGORIAN_DAY (-141427) /* 1582-10-15 */
 
-/* The argument, unless it is omitted, null or empty. */
-static qy_value text_or(const qy_call *call, size_t index, const char *otherwise)
-{
-    return index < call->count && call->arguments[index].length ? call->arguments[index] : qy_cstring(otherwise);
-}
-
 /* The length of the unit that an argument names, in nanoseconds. */
 static sluice_status read_unit(const qy_call *call, size_t index, int64_t *ret)
 {
@@ -26,7 +20,7 @@ static sluice_status read_unit(const qy_call *call, size_t index, int64_t *ret)
                  {{"m", "minute", "minutes"}, QY_MINUTE},
                  {{"h", "hour", "hours"}, QY_HOUR},
                  {{"d", "day", "days"}, QY_DAY}};
-    const qy_value name = text_or(call, index, "ms");
+    const qy_value name = qy_apoc_text_or(call, index, "ms");
     for (size_t i = 0; i < sizeof units / sizeof *units; i++)
         for (size_t k = 0; k < 4 && units[i].names[k]; k++)
             if (st_ascii_is(name.text, name.length, units[i].names[k])) {
@@ -71,11 +65,11 @@ static sluice_status format_timestamp(const qy_call *call, qy_value *ret)
         return SLUICE_OK;
     PF_TRY(read_unit(call, 1, &unit));
     PF_TRY(count_units(cx, (qy_nanos)call->arguments[0].integer * unit, MILLISECOND, &milliseconds));
-    PF_TRY(qy_zone_parse(cx, text_or(call, 3, "UTC"), &moment));
+    PF_TRY(qy_zone_parse(cx, qy_apoc_text_or(call, 3, "UTC"), &moment));
     PF_TRY(qy_moment_move(cx, &moment, (qy_nanos)milliseconds.integer * MILLISECOND));
     PF_TRY(check_calendar(cx, &moment));
     qy_date_fields_of(moment, &fields);
-    return qy_date_format(cx, QY_SIMPLE_DATE_FORMAT, text_or(call, 2, DEFAULT_PATTERN), &fields, ret);
+    return qy_date_format(cx, QY_SIMPLE_DATE_FORMAT, qy_apoc_text_or(call, 2, DEFAULT_PATTERN), &fields, ret);
 }
 
 /* Of a local time that occurs twice, Java's Calendar takes the later instant. */
@@ -99,11 +93,11 @@ static sluice_status parse_timestamp(const qy_call *call, qy_value *ret)
     if (blanks == text.length)
         return SLUICE_OK;
     PF_TRY(read_unit(call, 1, &unit));
-    PF_TRY(qy_date_parse(call->cx, QY_SIMPLE_DATE_FORMAT, text_or(call, 2, DEFAULT_PATTERN), text, &fields));
+    PF_TRY(qy_date_parse(call->cx, QY_SIMPLE_DATE_FORMAT, qy_apoc_text_or(call, 2, DEFAULT_PATTERN), text, &fields));
     qy_moment moment = qy_date_fields_moment(&fields);
     PF_TRY(check_calendar(call->cx, &moment));
     moment.offset = (int32_t)fields.of['X'];
-    PF_TRY(fields.has['X'] ? SLUICE_OK : resolve_zone(call->cx, text_or(call, 3, "UTC"), &moment));
+    PF_TRY(fields.has['X'] ? SLUICE_OK : resolve_zone(call->cx, qy_apoc_text_or(call, 3, "UTC"), &moment));
     return count_units(call->cx, qy_moment_nanos(moment), unit, ret);
 }
 
@@ -113,7 +107,7 @@ static sluice_status convert_format(const qy_call *call, qy_value *ret)
     if (call->arguments[0].length == 0)
         return SLUICE_OK;
     PF_TRY(qy_date_parse(call->cx, QY_DATE_TIME_FORMATTER, call->arguments[1], call->arguments[0], &fields));
-    return qy_date_format(call->cx, QY_DATE_TIME_FORMATTER, text_or(call, 2, "date"), &fields, ret);
+    return qy_date_format(call->cx, QY_DATE_TIME_FORMATTER, qy_apoc_text_or(call, 2, "date"), &fields, ret);
 }
 
 static sluice_status list_fields(const qy_call *call, qy_value *ret)
@@ -125,7 +119,8 @@ static sluice_status list_fields(const qy_call *call, qy_value *ret)
     qy_date_fields fields;
     if (call->arguments[0].kind == QY_NULL)
         return qy_map(cx, entries.items, 0, ret);
-    PF_TRY(qy_date_parse(cx, QY_DATE_TIME_FORMATTER, text_or(call, 1, DEFAULT_PATTERN), call->arguments[0], &fields));
+    PF_TRY(qy_date_parse(cx, QY_DATE_TIME_FORMATTER, qy_apoc_text_or(call, 1, DEFAULT_PATTERN), call->arguments[0],
+                         &fields));
     if (fields.has['X'])
         return APOC_FAIL(cx, "%s() reads no zone; use datetime() and its components", call->function->name);
     for (size_t i = 0; letters[i]; i++)
@@ -135,11 +130,40 @@ static sluice_status list_fields(const qy_call *call, qy_value *ret)
     return qy_map(cx, entries.items, entries.count, ret);
 }
 
+/* clang-format off */
+/* $x has a duration and a pattern. A run of a letter is a component, padded with zeros. The letter I is a point and the
+ * fraction of a second, or nothing. Other letters are refused, so that an unknown format's name is not read as a pattern. */
+static const char write_duration[] =
+    "WITH $x[0] AS span, {y: 'years', Y: 'years', u: 'years', q: 'quartersOfYear', Q: 'quartersOfYear', "
+    "M: 'monthsOfYear', L: 'monthsOfYear', w: 'weeks', W: 'weeks', d: 'days', D: 'days', h: 'hours', H: 'hours', "
+    "k: 'hours', K: 'hours', m: 'minutesOfHour', s: 'secondsOfMinute', A: 'milliseconds', N: 'nanoseconds'} AS names "
+    "WITH *, apoc.text.format('%09d', [span.nanosecondsOfSecond]) AS fraction, CASE toLower($x[1]) "
+    "WHEN 'date', 'iso_date', 'iso_local_date' THEN 'yyyy-MM-dd' WHEN 'iso_time', 'iso_local_time' THEN 'HH:mm:ssI' "
+    "WHEN 'iso_date_time', 'iso_local_date_time' THEN \"yyyy-MM-dd'T'HH:mm:ssI\" WHEN 'hour' THEN 'HH' "
+    "WHEN 'hour_minute' THEN 'HH:mm' WHEN 'hour_minute_second' THEN 'HH:mm:ss' ELSE $x[1] END AS pattern "
+    "UNWIND apoc.text.regexGroups(pattern, \"'([^']*)'?|([A-Za-z])\\\\2*|[^A-Za-z']+\") AS m "
+    "WITH m, CASE WHEN m[2] IS NULL THEN coalesce(m[1], m[0]) "
+    "WHEN m[2] = 'I' THEN rtrim('.' + fraction, '.0') WHEN m[2] IN ['S', 'n'] THEN left(fraction, size(m[0])) "
+    "WHEN names[m[2]] IS NOT NULL THEN apoc.text.format('%0' + size(m[0]) + 'd', [span[names[m[2]]]]) END AS part "
+    REFUSE("part IS NULL", "a duration has no field %s; put literal text in single quotes", "m[2]")
+    "RETURN apoc.text.join(collect(part), '')";
+/* clang-format on */
+
+static sluice_status format_duration(const qy_call *call, qy_value *ret)
+{
+    const qy_value inputs[] = {call->arguments[0], qy_apoc_text_or(call, 1, "date")};
+    qy_value x;
+    PF_TRY(qy_list(call->cx, inputs, 2, &x));
+    return qy_apoc_evaluate(call->cx, write_duration, x, ret);
+}
+
 static sluice_status format_temporal(const qy_call *call, qy_value *ret)
 {
     qy_date_fields fields;
+    if (call->arguments[0].kind == QY_DURATION)
+        return format_duration(call, ret);
     qy_date_fields_of(qy_moment_of(call->arguments[0]), &fields);
-    return qy_date_format(call->cx, QY_DATE_TIME_FORMATTER, text_or(call, 1, "date"), &fields, ret);
+    return qy_date_format(call->cx, QY_DATE_TIME_FORMATTER, qy_apoc_text_or(call, 1, "date"), &fields, ret);
 }
 
 /* clang-format off */
@@ -186,9 +210,12 @@ const qy_apoc_function qy_apoc_dates[] = {
       "apoc.date.currentTimestamp() > 0"}, "RETURN timestamp()"},
     {{"apoc.date.systemTimezone", 0, 0, {0}, T(STRING), qy_body, 0, 0, {0}, "Names the default zone.",
       "apoc.date.systemTimezone()"}, "RETURN 'UTC'"},
-    {{"apoc.temporal.format", 1, 2, {QY_INSTANTS, T(STRING)}, T(STRING), format_temporal, 0, 0, {"temporal", "format"},
+    {{"apoc.temporal.format", 1, 2, {QY_TEMPORALS, T(STRING)}, T(STRING), format_temporal, 0, 0, {"temporal", "format"},
       "Formats a date or time by a pattern of Java's `DateTimeFormatter`.",
       "apoc.temporal.format(date('2020-01-31'), 'EEEE, d MMMM yyyy')"}, NULL},
+    {{"apoc.temporal.formatDuration", 2, 2, {T(DURATION), T(STRING)}, T(STRING), format_duration, 0, 0,
+      {"duration", "format"}, "Formats the components of a duration.",
+      "apoc.temporal.formatDuration(duration({minutes: 90}), 'HH:mm')"}, NULL},
     {{"apoc.temporal.toZonedTemporal", 1, 3, {T(STRING), T(STRING), T(STRING)}, T(DATETIME), qy_body, 0, 0,
       {"time", "format", "timezone"}, "Reads a datetime as `apoc.date.parse` does.",
       "apoc.temporal.toZonedTemporal('2020-01-31 12:00:00')"},

@@ -1,13 +1,13 @@
 /*
- * apoc.text.format, which follows Java's String.format in English: %[position$][flags][width][.precision]conversion.
+ * apoc.text.format, which follows Java's String.format: %[position$][flags][width][.precision]conversion.
  */
 #include "query/apoc/apoc.h"
+#include "query/apoc/decimal.h"
 #include "query/value/convert.h"
 #include "store/format/utf8.h"
 #include <ctype.h>
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #define NUMBER_MAX 100000000 /* of a position, width or precision */
 
@@ -15,6 +15,7 @@ typedef struct specifier {
     int64_t position, width, precision; /* -1: none */
     bool left, zeros, groups, plus;
     char conversion;
+    qy_number_marks marks;
 } specifier;
 
 static int64_t read_number(const char **at, const char *end)
@@ -61,23 +62,15 @@ static sluice_status add_repeated(qy_context *cx, const char *text, int64_t coun
  * rounded magnitude without the point, which has at least one digit before it. */
 static sluice_status round_digits(qy_context *cx, double real, int64_t precision, qy_value *ret)
 {
-    char text[QY_SCALAR_TEXT + 1], *digits;
-    text[qy_format_scalar(qy_float(fabs(real)), text)] = '\0';
-    const int64_t before = (int64_t)strcspn(text, "."), count = (int64_t)strcspn(text, "Ee") - 1;
-    const int64_t point = before + (text[count + 1] ? strtol(text + count + 2, NULL, 10) : 0);
-    const int64_t length = (point > 1 ? point : 1) + 1 + precision; /* with room for a carry */
-    memmove(text + before, text + before + 1, (size_t)(count - before));
-    PF_TRY(qy_string_new(cx, (uint64_t)length, &digits, ret));
+    char text[QY_SCALAR_TEXT], *digits;
+    qy_decimal number;
+    PF_TRY(qy_decimal_parse(cx, qy_string(text, qy_format_scalar(qy_float(real), text)), &number));
+    PF_TRY(qy_decimal_round(cx, number, (int)-precision, QY_DECIMAL_HALF_UP, &number));
+    const int whole = qy_decimal_top(number) > 1 ? qy_decimal_top(number) : 1;
+    PF_TRY(qy_string_new(cx, (uint64_t)(whole + precision), &digits, ret));
     PF_TRY(qy_visit(cx->graph, *ret, cx->err));
-    const int64_t dropped = point + precision; /* the position in `text` of the first digit that is dropped */
-    int carry = dropped >= 0 && dropped < count && text[dropped] >= '5';
-    for (int64_t i = length - 1, from = dropped - 1; i >= 0; i--, from--) {
-        const int digit = (from >= 0 && from < count ? text[from] - '0' : 0) + carry;
-        digits[i] = (char)('0' + digit % 10);
-        carry = digit / 10;
-    }
-    if (*digits == '0')
-        *ret = qy_string(digits + 1, (size_t)length - 1);
+    for (int power = whole - 1; power >= -precision; power--)
+        *digits++ = (char)('0' + qy_decimal_digit(number, power));
     return SLUICE_OK;
 }
 
@@ -105,10 +98,10 @@ static sluice_status add_number(qy_context *cx, const specifier *spec, qy_value 
     if (spec->zeros)
         PF_TRY(add_repeated(cx, "0", spec->width - sign.length - digits.length - commas - (fraction > 0), parts));
     for (int64_t at = 0, size = whole - 3 * commas; at < whole; at += size, size = 3) {
-        PF_TRY(QY_PUSH(cx, parts, qy_cstring(at ? "," : "")));
+        PF_TRY(QY_PUSH(cx, parts, qy_cstring(at ? spec->marks.group : "")));
         PF_TRY(QY_PUSH(cx, parts, qy_string(digits.text + at, (size_t)size)));
     }
-    PF_TRY(QY_PUSH(cx, parts, qy_cstring(fraction ? "." : "")));
+    PF_TRY(QY_PUSH(cx, parts, qy_cstring(fraction ? spec->marks.point : "")));
     return QY_PUSH(cx, parts, qy_string(digits.text + whole, (size_t)fraction));
 }
 
@@ -147,6 +140,7 @@ sluice_status qy_apoc_format(const qy_call *call, qy_value *ret)
         PF_TRY(QY_PUSH(cx, &parts, qy_string(at, (size_t)(mark - at))));
         at = mark + 1;
         PF_TRY(read_specifier(cx, &at, end, &spec));
+        PF_TRY(qy_apoc_read_language(call, &spec.marks));
         qy_value text = qy_cstring(spec.conversion == 'n' ? "\n" : "%");
         if (spec.conversion != 'n' && spec.conversion != '%') {
             const int64_t position = spec.position > 0 ? spec.position : ++used;

@@ -227,6 +227,18 @@ const qy_apoc_function qy_apoc_lists[] = {
     {{"apoc.coll.combinations", 2, 3, {T(LIST), T(INTEGER), T(INTEGER)}, T(LIST), combinations, QY_TAKES_NULL, 0,
       {"list", "least", "most"}, "Lists the selections of so many items.",
        "apoc.coll.combinations([1, 2, 3], 2)"}, NULL},
+    {{"apoc.coll.containsSorted", 2, 2, {T(LIST), QY_ANY}, T(BOOLEAN), qy_body, QY_TAKES_NULL, 0, {"list", "item"},
+      "Calls `contains`.", "apoc.coll.containsSorted([1, 2], 2)"}, "RETURN apoc.coll.contains($list, $item)"},
+    {{"apoc.coll.containsAllSorted", 2, 2, {T(LIST), T(LIST)}, T(BOOLEAN), qy_body, QY_TAKES_NULL, 0, {"list", "items"},
+      "Tests for all of the items.", "apoc.coll.containsAllSorted([1, 2], [2])"},
+      "RETURN $list IS NOT NULL AND coalesce(isEmpty(apoc.coll.subtract($items, $list)), false)"},
+    /* One stable sort for each key, from the last to the first. */
+    {{"apoc.coll.sortMulti", 1, 4, {T(LIST), T(LIST), T(INTEGER)}, T(LIST), qy_body, QY_TAKES_NULL, 0,
+      {"list", "keys", "limit", "skip"}, "Sorts by several keys, as `sortMaps` does by one.",
+      "apoc.coll.sortMulti([{a: 1, b: 1}, {a: 1, b: 2}], ['^a', 'b'], 1)"},
+      "WITH reduce(maps = $list, key IN reverse(coalesce($keys, [])) | apoc.coll.sortMaps(maps, key)) AS maps "
+      "WITH CASE WHEN $skip > 0 THEN maps[$skip..] ELSE maps END AS maps "
+      "RETURN CASE WHEN $limit >= 0 THEN maps[..$limit] ELSE maps END"},
     {.body = NULL},
 };
 /* clang-format on */

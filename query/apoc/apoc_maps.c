@@ -1,5 +1,5 @@
 /*
- * apoc.map and apoc.any. A node or relationship stands for the map of its properties.
+ * apoc.map, apoc.any and apoc.diff. A node or relationship stands for the map of its properties.
  */
 #include "query/apoc/apoc.h"
 
@@ -45,6 +45,88 @@ static sluice_status flatten(const qy_call *call, qy_value *ret)
         call->count > 1 && call->arguments[1].kind != QY_NULL ? call->arguments[1] : qy_cstring(".");
     PF_TRY(add_leaves(call->cx, call->arguments[0], qy_cstring(""), delimiter, &leaves));
     return qy_map(call->cx, leaves.items, leaves.count, ret);
+}
+
+static bool has_prefix(qy_value text, qy_value prefix)
+{
+    return text.length >= prefix.length && memcmp(text.text, prefix.text, prefix.length) == 0;
+}
+
+/* Nests sorted entries whose keys share their first `skipped` bytes. Those of one inner map are adjacent. */
+static sluice_status nest_entries(const qy_call *call, const qy_entry *entries, size_t count, size_t skipped,
+                                  unsigned depth, qy_value *ret)
+{
+    qy_context *cx = call->cx;
+    const qy_value delimiter = qy_apoc_text_or(call, 1, ".");
+    entry_array made = {0};
+    if (depth > QY_DEPTH_MAX)
+        return APOC_FAIL(cx, "a key has more than %d parts", QY_DEPTH_MAX);
+    for (size_t first = 0, end = 1; first < count; first = end++) {
+        const qy_value key = entries[first].key;
+        qy_entry entry = {qy_string(key.text + skipped, key.length - skipped), entries[first].value};
+        const char *found = memmem(entry.key.text, entry.key.length, delimiter.text, delimiter.length);
+        PF_TRY(qy_spend(cx->graph, 1 + qy_cost(key), cx->err));
+        if (found) {
+            const qy_value prefix = qy_string(key.text, (size_t)(found - key.text) + delimiter.length);
+            while (end < count && has_prefix(entries[end].key, prefix))
+                end++;
+            entry.key.length = (uint32_t)(found - entry.key.text);
+            PF_TRY(nest_entries(call, entries + first, end - first, prefix.length, depth + 1, &entry.value));
+        }
+        PF_TRY(QY_PUSH(cx, &made, entry));
+    }
+    PF_TRY(qy_map(cx, made.items, made.count, ret));
+    return ret->length == made.count ? SLUICE_OK : APOC_FAIL(cx, "a key has a value, and also keys below it");
+}
+
+static sluice_status unflatten(const qy_call *call, qy_value *ret)
+{
+    const qy_value map = call->arguments[0];
+    return map.kind == QY_NULL ? SLUICE_OK : nest_entries(call, map.entries, map.length, 0, 1, ret);
+}
+
+typedef struct tree_updates {
+    qy_value key;
+    qy_set ids;     /* values of that key */
+    qy_value *maps; /* the new entries for each id */
+} tree_updates;
+
+static sluice_status update_maps(qy_context *cx, const tree_updates *updates, unsigned depth, qy_value *value)
+{
+    const bool is_map = value->kind == QY_MAP;
+    const qy_value *id = is_map ? qy_map_find(*value, updates->key) : NULL;
+    const uint32_t index = id ? qy_set_find(&updates->ids, id) : QY_ABSENT;
+    const qy_value more = index == QY_ABSENT ? qy_null() : updates->maps[index];
+    const size_t own = qy_part_count(*value), count = own + qy_part_count(more);
+    qy_value *parts;
+    if (depth > QY_DEPTH_MAX)
+        return APOC_FAIL(cx, "the updated tree nests more than %d deep", QY_DEPTH_MAX);
+    PF_TRY(qy_spend(cx->graph, count, cx->err));
+    PF_TRY(PF_ARENA_NEW(cx->arena, parts, count, cx->err));
+    for (size_t i = 0; i < count; i++) {
+        parts[i] = i < own ? value->items[i] : more.items[i - own];
+        if (parts[i].kind == QY_MAP || (is_map && parts[i].kind == QY_LIST))
+            PF_TRY(update_maps(cx, updates, depth + 1, &parts[i]));
+    }
+    return is_map ? qy_map(cx, (qy_entry *)parts, count / 2, value) : qy_list(cx, parts, count, value);
+}
+
+static sluice_status update_tree(const qy_call *call, qy_value *ret)
+{
+    qy_context *cx = call->cx;
+    const qy_value pairs = call->arguments[2];
+    tree_updates updates = {.key = call->arguments[1], .ids = {.arena = cx->arena, .width = 1, .graph = cx->graph}};
+    PF_TRY(PF_ARENA_NEW(cx->arena, updates.maps, pairs.length, cx->err));
+    for (size_t i = 0; i < pairs.length; i++) {
+        const qy_value pair = pairs.items[i];
+        uint32_t index;
+        if (pair.kind != QY_LIST || pair.length < 2 || pair.items[1].kind != QY_MAP)
+            return APOC_FAIL(cx, "update %zu must be a list of a value and a map", i + 1);
+        PF_TRY(qy_set_add(&updates.ids, &pair.items[0], &index, cx->err));
+        updates.maps[index] = pair.items[1];
+    }
+    *ret = call->arguments[0];
+    return update_maps(cx, &updates, 1, ret);
 }
 
 /* From the maps within the values of a map, also those in lists. A map that becomes empty is removed too. */
@@ -158,6 +240,17 @@ const qy_apoc_function qy_apoc_maps[] = {
       GROUPED "RETURN apoc.map.fromPairs(collect([k, group]))"},
     {{"apoc.map.flatten", 1, 2, {T(MAP), T(STRING)}, T(MAP), flatten, QY_TAKES_NULL, 0, {"map", "delimiter"},
       "Joins the keys of nested maps.", "apoc.map.flatten({a: {b: 1}}, '_')"}, NULL},
+    {{"apoc.map.unflatten", 1, 2, {T(MAP), T(STRING)}, T(MAP), unflatten, QY_TAKES_NULL, 0, {"map", "delimiter"},
+      "Splits keys into those of nested maps.", "apoc.map.unflatten({a_b: 1}, '_')"}, NULL},
+    {{"apoc.map.updateTree", 3, 3, {T(MAP), T(STRING), T(LIST)}, T(MAP), update_tree, 0, 0, {"tree", "key", "updates"},
+      "Adds entries to each nested map that has a value for the key.",
+      "apoc.map.updateTree({a: {id: 1}}, 'id', [[1, {b: 2}]])"}, NULL},
+    {{"apoc.diff.nodes", 2, 2, {MAPS, MAPS}, T(MAP), qy_body, 0, 0, {"left", "right"},
+      "Sorts properties into `leftOnly`, `rightOnly`, `inCommon` and `different`.", "apoc.diff.nodes(ann, up).leftOnly"},
+      "WITH $left AS a, $right AS b RETURN {leftOnly: apoc.map.removeKeys(a, keys(b)), "
+      "rightOnly: apoc.map.removeKeys(b, keys(a)), "
+      "inCommon: apoc.map.fromPairs([k IN keys(a) WHERE a[k] = b[k] | [k, a[k]]]), "
+      "different: apoc.map.fromPairs([k IN keys(a) WHERE a[k] <> b[k] | [k, {left: a[k], right: b[k]}]])}"},
     {{"apoc.any.property", 2, 2, {MAPS, T(STRING)}, QY_ANY, qy_body, 0, 0, {"map", "key"}, "Returns a property.",
       "apoc.any.property(ann, 'born')"}, "RETURN $map[$key]"},
     {{"apoc.any.properties", 1, 2, {MAPS, T(LIST)}, T(MAP), qy_body, QY_TAKES_NULL, 0, {"map", "keys"},

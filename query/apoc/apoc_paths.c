@@ -9,12 +9,15 @@
  *   END                            yes                                  yes
  *   ALLOWED, or nothing is         unless something is TERMINAL or END  yes
  *   otherwise                      no                                   no
+ *
+ * Filters with commas are a *sequence*, with one filter for each depth, which repeats. A *lead-in* is a first relationship
+ * before the part that repeats; the start node then has no filter on its labels.
  */
 #include "query/apoc/apoc.h"
+#include "query/apoc/path_filter.h"
 #include "query/run/procedure_cursor.h"
 #include "store/format/utf8.h"
 
-enum { DENIED, TERMINAL, END, ALLOWED, ROLES };
 enum { RELATIONSHIP_PATH, NODE_PATH, RELATIONSHIP_GLOBAL, NODE_GLOBAL, NONE };
 
 typedef struct branch {
@@ -29,9 +32,10 @@ typedef struct traversal {
     int64_t least, most, limit; /* negative: none */
     bool breadth_first, filters_start, returns_nodes;
     unsigned uniqueness;
-    PF_ARRAY(qy_step) steps;
-    PF_ARRAY(qy_names) labels[ROLES];
-    qy_set nodes[ROLES], visited;
+    bool has_lead_in, has_end_labels;
+    PF_ARRAY(qy_type_filter) types;   /* at least one after the lead-in */
+    PF_ARRAY(qy_label_filter) labels; /* at least one */
+    qy_set nodes[QY_NODE_ROLES], visited;
     PF_ARRAY(const branch *) waiting;
     size_t first; /* of those that still wait */
     qy_hops hops; /* the only member that is not in the arena; freed after each row */
@@ -56,70 +60,60 @@ static sluice_status read_option(const traversal *t, const char *name, qy_value 
     if (ret->kind != fallback.kind)
         return APOC_FAIL(t->cx, "the option %s must be %s, not %s", name, qy_kind_name(fallback.kind),
                          qy_kind_name(ret->kind));
-    if (ret->kind == QY_STRING && memchr(ret->text, ',', ret->length))
-        return APOC_FAIL(t->cx, "sequences in %s are not supported; use a quantified path pattern", name);
     return SLUICE_OK;
 }
 
-static qy_value strip(qy_value text, const char *characters)
+static sluice_status add_filter(traversal *t, qy_value text, bool of_labels)
 {
-    while (text.length && strchr(characters, text.text[0]))
-        text.text++, text.length--;
-    while (text.length && strchr(characters, text.text[text.length - 1]))
-        text.length--;
-    return text;
-}
-
-/* Takes the next part that is not empty. */
-static bool take_part(qy_value *rest, char separator, qy_value *part)
-{
-    for (*part = qy_cstring(""); rest->length && !part->length;) {
-        const char *found = memchr(rest->text, separator, rest->length);
-        const size_t length = found ? (size_t)(found - rest->text) : rest->length, used = length + (found != NULL);
-        *part = strip(qy_string(rest->text, length), " `");
-        *rest = qy_string(rest->text + used, rest->length - used);
+    qy_type_filter types;
+    qy_label_filter labels;
+    if (!of_labels) {
+        PF_TRY(qy_read_type_filter(t->cx, text, &types));
+        return QY_PUSH(t->cx, &t->types, types);
     }
-    return part->length > 0;
+    PF_TRY(qy_read_label_filter(t->cx, text, &labels));
+    t->has_end_labels |= labels.roles[QY_NODE_TERMINAL].count || labels.roles[QY_NODE_END].count;
+    return QY_PUSH(t->cx, &t->labels, labels);
 }
 
-static sluice_status read_names(qy_context *cx, qy_value text, qy_names *ret)
+/* Adds one filter for each part between commas, or one that admits everything for an empty text. */
+static sluice_status add_sequence(traversal *t, qy_value text, bool of_labels, bool alternates)
 {
-    PF_ARRAY(qy_name) names = {0};
-    for (qy_value name; take_part(&text, ':', &name);)
-        PF_TRY(QY_PUSH(cx, &names, (qy_name){.text = name.text, .length = name.length}));
-    *ret = (qy_names){names.items, names.count};
-    return names.count > QY_MAX_NAMES ? APOC_FAIL(cx, "a filter joins more than %d names", QY_MAX_NAMES) : SLUICE_OK;
+    const char *at = text.text, *end = at + text.length;
+    do {
+        const char *comma = memchr(at, ',', (size_t)(end - at));
+        PF_TRY(add_filter(t, qy_string(at, (size_t)((comma ? comma : end) - at)), of_labels));
+        of_labels ^= alternates;
+        at = comma ? comma + 1 : end;
+    } while (at < end);
+    return SLUICE_OK;
 }
 
 static sluice_status read_filters(traversal *t)
 {
-    static const char signs[ROLES] = {'-', '/', '>', '+'};
-    qy_value rest, part;
-    if (entry_of(t, "sequence").kind != QY_NULL)
-        return APOC_FAIL(t->cx, "the option sequence is not supported; use a quantified path pattern");
-    PF_TRY(read_option(t, "relationshipFilter", qy_cstring(""), &rest));
-    while (take_part(&rest, '|', &part) || !t->steps.count) {
-        qy_step step = {.direction = memchr(part.text, '<', part.length)   ? ST_IN
-                                     : memchr(part.text, '>', part.length) ? ST_OUT
-                                                                           : ST_BOTH};
-        PF_TRY(read_names(t->cx, strip(part, "<>"), &step.types));
-        PF_TRY(QY_PUSH(t->cx, &t->steps, step));
+    qy_value at_start, sequence, types, labels;
+    PF_TRY(read_option(t, "beginSequenceAtStart", qy_boolean(true), &at_start));
+    PF_TRY(read_option(t, "sequence", qy_cstring(""), &sequence));
+    PF_TRY(read_option(t, "relationshipFilter", qy_cstring(""), &types));
+    PF_TRY(read_option(t, "labelFilter", qy_cstring(""), &labels));
+    t->has_lead_in = !at_start.boolean;
+    if (sequence.length) {
+        PF_TRY(add_sequence(t, sequence, !t->has_lead_in, true));
+        if (t->labels.count == 0 || t->types.count <= t->has_lead_in)
+            return APOC_FAIL(t->cx, "a sequence needs labels and a type that repeat, as in 'Person, KNOWS>'");
+        return SLUICE_OK;
     }
-    PF_TRY(read_option(t, "labelFilter", qy_cstring(""), &rest));
-    while (take_part(&rest, '|', &part)) {
-        const char *sign = memchr(signs, part.text[0], ROLES);
-        qy_names labels;
-        PF_TRY(read_names(t->cx, strip(sign ? qy_string(part.text + 1, part.length - 1) : part, "*"), &labels));
-        PF_TRY(QY_PUSH(t->cx, &t->labels[sign ? sign - signs : ALLOWED], labels));
-    }
-    return SLUICE_OK;
+    PF_TRY(add_sequence(t, types, false, false));
+    if (t->has_lead_in && t->types.count == 1) /* a single filter applies at every depth */
+        PF_TRY(add_sequence(t, types, false, false));
+    return add_sequence(t, labels, true, false);
 }
 
 static sluice_status read_node_lists(traversal *t)
 {
-    static const char *const names[ROLES][2] = {
+    static const char *const names[QY_NODE_ROLES][2] = {
         {"denylistNodes", "blacklistNodes"}, {"terminatorNodes"}, {"endNodes"}, {"allowlistNodes", "whitelistNodes"}};
-    for (unsigned role = 0; role < ROLES; role++) {
+    for (unsigned role = 0; role < QY_NODE_ROLES; role++) {
         qy_value nodes = qy_null();
         uint32_t index;
         t->nodes[role] = t->visited;
@@ -174,22 +168,24 @@ static sluice_status check_unique(traversal *t, const branch *b, bool *unique)
 /* Applies the table above, and clears what it rules out. */
 static sluice_status filter(traversal *t, const branch *b, bool by_label, bool *returns, bool *extends)
 {
-    const bool exempt = !b->parent && !t->filters_start;
-    bool listed[ROLES], has[ROLES] = {0};
-    for (unsigned role = 0; role < ROLES; role++) {
-        listed[role] = by_label ? t->labels[role].count : t->nodes[role].count;
+    const bool exempt = !b->parent && (!t->filters_start || (by_label && t->has_lead_in));
+    const qy_label_filter *labels =
+        &t->labels.items[b->parent ? (size_t)(b->depth - t->has_lead_in) % t->labels.count : 0];
+    bool listed[QY_NODE_ROLES], has[QY_NODE_ROLES] = {0};
+    for (unsigned role = 0; role < QY_NODE_ROLES; role++) {
+        listed[role] = by_label ? labels->roles[role].count : t->nodes[role].count;
         if (exempt || !listed[role])
             continue;
         has[role] = !by_label && qy_set_find(&t->nodes[role], &b->node) != QY_ABSENT;
-        for (size_t i = 0; by_label && !has[role] && i < t->labels[role].count; i++)
-            PF_TRY(qy_graph_has_labels(t->cx->graph, qy_ref_of(b->node), &t->labels[role].items[i], &has[role],
+        for (size_t i = 0; by_label && !has[role] && i < labels->roles[role].count; i++)
+            PF_TRY(qy_graph_has_labels(t->cx->graph, qy_ref_of(b->node), &labels->roles[role].items[i], &has[role],
                                        t->cx->err));
-        PF_TRY(qy_spend(t->cx->graph, t->labels[role].count, t->cx->err));
+        PF_TRY(qy_spend(t->cx->graph, labels->roles[role].count, t->cx->err));
     }
-    const bool ends = has[TERMINAL] || has[END],
-               passes = !has[DENIED] && (ends || exempt || has[ALLOWED] || !listed[ALLOWED]);
-    *returns &= passes && (ends || !(listed[TERMINAL] || listed[END]));
-    *extends &= passes && (!has[TERMINAL] || b->depth < t->least);
+    const bool ends = has[QY_NODE_TERMINAL] || has[QY_NODE_END],
+               passes = !has[QY_NODE_DENIED] && (ends || exempt || has[QY_NODE_ALLOWED] || !listed[QY_NODE_ALLOWED]);
+    *returns &= passes && (ends || !(by_label ? t->has_end_labels : listed[QY_NODE_TERMINAL] || listed[QY_NODE_END]));
+    *extends &= passes && (!has[QY_NODE_TERMINAL] || b->depth < t->least);
     return SLUICE_OK;
 }
 
@@ -225,7 +221,9 @@ static sluice_status offer(traversal *t, branch b)
 
 static sluice_status extend(traversal *t, const branch *b)
 {
-    QY_EACH (step, t->steps) {
+    const size_t lead = t->has_lead_in,
+                 position = b->parent ? lead + ((size_t)b->depth - lead) % (t->types.count - lead) : 0;
+    QY_EACH (step, t->types.items[position]) {
         t->hops.count = 0;
         PF_TRY(qy_graph_expand(t->cx->graph, qy_ref_of(b->node), step, NULL, &t->hops, t->cx->err));
         PF_TRY(qy_spend(t->cx->graph, 1 + t->hops.count, t->cx->err));
@@ -289,7 +287,7 @@ static sluice_status expand(const qy_procedure *self, qy_graph *graph, const qy_
 /* clang-format off */
 const qy_procedure qy_apoc_paths[] = {
     {"apoc.path.expandConfig", QY_INPUTS({"start", "ANY"}, {"config", "MAP"}), QY_OUTPUTS({"path", "PATH"}),
-     .call = expand, .description = "Lists the paths that pass the filters. Sequences are not supported.",
+     .call = expand, .description = "Lists the paths that pass the filters.",
      .example = "MATCH (p:Person) CALL apoc.path.expandConfig(p, {labelFilter: '/Film', limit: 5}) YIELD path "
                 "RETURN length(path)"},
     {"apoc.path.expand", QY_INPUTS({"start", "ANY"}, {"relFilter", "STRING"}, {"labelFilter", "STRING"},
@@ -310,8 +308,7 @@ const qy_procedure qy_apoc_paths[] = {
      .description = "Returns the reachable nodes and all relationships between them.",
      .example = "MATCH (p:Person) CALL apoc.path.subgraphAll(p, {maxLevel: 2}) YIELD nodes RETURN size(nodes)",
      .body = "CALL apoc.path.subgraphNodes($start, $config) YIELD node WITH collect(node) AS nodes "
-             "RETURN nodes, apoc.coll.intersection(COLLECT { UNWIND nodes AS n MATCH (n)-[r]->() RETURN r }, "
-             "COLLECT { UNWIND nodes AS n MATCH (n)<-[r]-() RETURN r })"},
+             "RETURN nodes, " RELATIONSHIPS_AMONG("nodes")},
     {0},
 };
 /* clang-format on */

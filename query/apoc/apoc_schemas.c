@@ -35,6 +35,12 @@ static sluice_status run_commands(const qy_procedure *self, qy_graph *graph, con
     "RETURN [toLower(entityType), l, p] }"
 #define RULES_OF_LABEL(procedure, value) \
     "COLLECT { " RULES(procedure) "WHERE entityType = 'NODE' AND label IN labelsOrTypes RETURN " value " }"
+/* A constraint appears twice: as itself, and as its `index`. */
+#define ALL_RULES \
+    "CALL () { " RULES("db.indexes") "RETURN *, true AS index " \
+    "UNION " RULES("db.constraints") "UNWIND [true, false] AS index " \
+    "RETURN name, CASE WHEN index THEN 'RANGE' ELSE type END AS type, entityType, labelsOrTypes, properties, index } "
+#define RULE_TITLE "':' + apoc.text.join(labelsOrTypes, ',') + '(' + apoc.text.join(properties, ',') + ')'"
 #define KIND(value) "split(apoc.meta.cypher.type(" value "), ' ')[0]"
 #define CHOSEN(name, included, excluded) \
     "coalesce(" name " IN nullIf($config." included ", []), true) " \
@@ -48,18 +54,22 @@ static sluice_status run_commands(const qy_procedure *self, qy_graph *graph, con
     "  WHERE start IN chosen AND end IN chosen AND " CHOSEN("type", "includeRels", "excludeRels") \
     "  RETURN {start: start, type: type, end: end, count: counts[type]} }"
 
-/* From rows of `e` and its `owner` to rows of `owner`, `key`, `types` and `mandatory`. */
+/* From rows of `e` and its `owner` to rows of `owner`, `key`, `types`, `mandatory`, and `n` of `total` elements. */
 #define TYPE_PROPERTIES \
     "WITH owner, [k IN keys(e) | [k, apoc.meta.cypher.type(e[k])]] AS shape, count(*) AS n " \
     "WITH owner, sum(n) AS total, collect([shape, n]) AS shapes " \
     "UNWIND shapes AS s UNWIND CASE WHEN size(shapes) = 1 AND s[0] = [] THEN [null] ELSE s[0] END AS p " \
     "WITH owner, total, p[0] AS key, sum(s[1]) AS n, collect(DISTINCT split(p[1], ' ')) AS kinds ORDER BY owner, key " \
-    "WITH owner, key, key IS NOT NULL AND n = total AS mandatory, nullIf([k IN kinds | CASE last(k) " \
+    "WITH owner, key, n, total, key IS NOT NULL AND n = total AS mandatory, nullIf([k IN kinds | CASE last(k) " \
     "  WHEN 'INTEGER' THEN 'Long' WHEN 'FLOAT' THEN 'Double' ELSE apoc.text.upperCamelCase(last(k)) END " \
     "  + CASE WHEN size(k) > 1 THEN 'Array' ELSE '' END], []) AS types "
-/* clang-format on */
+/* For APOC a property is mandatory only under a constraint on existence, which no label has. */
+#define OBSERVED_FIELDS \
+    {"propertyName", "STRING"}, {"propertyTypes", "LIST"}, {"mandatory", "BOOLEAN"}, \
+    {"propertyObservations", "INTEGER"}, {"totalObservations", "INTEGER"}
+#define OBSERVED "key, types, false, CASE WHEN key IS NULL THEN 0 ELSE n END, total"
+#define HAS_CHOSEN_LABEL(node) "any(l IN labels(" node ") WHERE " CHOSEN("l", "includeLabels", "excludeLabels") ") "
 
-/* clang-format off */
 const qy_procedure qy_apoc_schemas[] = {
     {"apoc.meta.data", QY_INPUTS({"config", "MAP"}), QY_OUTPUTS({"label", "STRING"}, {"property", "STRING"},
      {"count", "INTEGER"}, {"unique", "BOOLEAN"}, {"index", "BOOLEAN"}, {"existence", "BOOLEAN"}, {"type", "STRING"},
@@ -116,6 +126,28 @@ const qy_procedure qy_apoc_schemas[] = {
      .optional_count = 1, .call = qy_call_body,
      .description = "Lists the labels and the types that connect them, as maps.",
      .example = "CALL apoc.meta.graph() YIELD relationships", .body = META_GRAPH},
+    {"apoc.meta.graphSample", QY_INPUTS({"config", "MAP"}), QY_OUTPUTS({"nodes", "LIST"}, {"relationships", "LIST"}),
+     .optional_count = 1, .call = qy_call_body, .description = "Returns `apoc.meta.graph`.",
+     .example = "CALL apoc.meta.graphSample() YIELD nodes", .body = META_GRAPH},
+    {"apoc.meta.nodeTypeProperties", QY_INPUTS({"config", "MAP"}), QY_OUTPUTS({"nodeType", "STRING"},
+     {"nodeLabels", "LIST"}, OBSERVED_FIELDS), .optional_count = 1, .call = qy_call_body,
+     .description = "Counts the properties of each set of labels.",
+     .example = "CALL apoc.meta.nodeTypeProperties({includeLabels: ['Person']}) YIELD propertyName, propertyTypes",
+     .body = "MATCH (e) WHERE " HAS_CHOSEN_LABEL("e")
+             "AND CASE WHEN coalesce($config.includeRels, $config.excludeRels) IS NULL THEN true "
+             "ELSE NOT EXISTS { (e)--() } "
+             "OR EXISTS { (e)-[r]-() WHERE " CHOSEN("type(r)", "includeRels", "excludeRels") "} END "
+             "WITH labels(e) AS names, collect(e) AS group "
+             "WITH apoc.coll.sort(names) AS owner, group UNWIND group AS e " TYPE_PROPERTIES
+             "RETURN apoc.text.join([l IN owner | ':`' + l + '`'], ''), owner, " OBSERVED},
+    {"apoc.meta.relTypeProperties", QY_INPUTS({"config", "MAP"}), QY_OUTPUTS({"relType", "STRING"},
+     {"sourceNodeLabels", "LIST"}, {"targetNodeLabels", "LIST"}, OBSERVED_FIELDS), .optional_count = 1,
+     .call = qy_call_body, .description = "Counts the properties of each relationship type, by its endpoints' labels.",
+     .example = "CALL apoc.meta.relTypeProperties() YIELD targetNodeLabels, propertyName",
+     .body = "MATCH (a)-[e]->(b) WHERE " HAS_CHOSEN_LABEL("a") "AND " CHOSEN("type(e)", "includeRels", "excludeRels")
+             "WITH type(e) AS type, labels(a) AS starts, labels(b) AS ends, collect(e) AS group "
+             "WITH [type, apoc.coll.sort(starts), apoc.coll.sort(ends)] AS owner, group UNWIND group AS e "
+             TYPE_PROPERTIES "RETURN ':`' + owner[0] + '`', owner[1], owner[2], " OBSERVED},
     {"apoc.meta.subGraph", QY_INPUTS({"config", "MAP"}), QY_OUTPUTS({"nodes", "LIST"}, {"relationships", "LIST"}),
      .call = qy_call_body, .description = "Restricts `apoc.meta.graph` to some labels or types.",
      .example = "CALL apoc.meta.subGraph({excludeLabels: ['Person']})", .body = META_GRAPH},
@@ -141,21 +173,24 @@ const qy_procedure qy_apoc_schemas[] = {
      {"userDescription", "STRING"}), .optional_count = 1, .call = qy_call_body,
      .description = "Lists the indexes and constraints of nodes.",
      .example = "CALL apoc.schema.nodes({labels: ['Person']}) YIELD name, type, size",
-     .body = "CALL () { " RULES("db.indexes") "RETURN *, true AS index "
-             "UNION " RULES("db.constraints") "UNWIND [true, false] AS index "
-             "RETURN name, CASE WHEN index THEN 'RANGE' ELSE type END AS type, entityType, labelsOrTypes, "
-             "properties, index } "
-             "WITH * WHERE entityType = 'NODE' AND any(l IN labelsOrTypes WHERE "
+     .body = ALL_RULES "WITH * WHERE entityType = 'NODE' AND any(l IN labelsOrTypes WHERE "
              CHOSEN("l", "labels", "excludeLabels") ") "
              "CALL (*) { UNWIND CASE WHEN index THEN labelsOrTypes END AS l MATCH (n:$(l)) "
              "WHERE all(p IN properties WHERE n[p] IS NOT NULL) "
              "RETURN count(*) AS size, count(DISTINCT CASE type WHEN 'RANGE' THEN [p IN properties | n[p]] ELSE n "
              "END) AS values } "
-             "RETURN ':' + apoc.text.join(labelsOrTypes, ',') + '(' + apoc.text.join(properties, ',') + ')' AS "
-             "title, "
+             "RETURN " RULE_TITLE " AS title, "
              "CASE size(labelsOrTypes) WHEN 1 THEN labelsOrTypes[0] ELSE labelsOrTypes END, properties, "
              "CASE WHEN index THEN 'ONLINE' ELSE '' END, type, 'NO FAILURE', 100.0 * toInteger(index), size, "
              "CASE size WHEN 0 THEN 1.0 * toInteger(index) ELSE 1.0 * values / size END, name ORDER BY title, type"},
+    {"apoc.schema.relationships", QY_INPUTS({"config", "MAP"}), QY_OUTPUTS({"name", "STRING"}, {"type", "STRING"},
+     {"properties", "LIST"}, {"status", "STRING"}, {"relationshipType", "ANY"}), .optional_count = 1,
+     .call = qy_call_body, .description = "Lists the indexes and constraints of relationships.",
+     .example = "CALL apoc.schema.relationships() YIELD name, type",
+     .body = ALL_RULES "WITH * WHERE entityType = 'RELATIONSHIP' AND any(l IN labelsOrTypes WHERE "
+             CHOSEN("l", "relationships", "excludeRelationships") ") "
+             "RETURN " RULE_TITLE " AS title, type, properties, CASE WHEN index THEN 'ONLINE' ELSE '' END, "
+             "CASE size(labelsOrTypes) WHEN 1 THEN labelsOrTypes[0] ELSE labelsOrTypes END ORDER BY title, type"},
     {"apoc.schema.assert", QY_INPUTS({"indexes", "MAP"}, {"constraints", "MAP"}, {"dropExisting", "BOOLEAN"}),
      QY_OUTPUTS({"label", "ANY"}, {"key", "STRING"}, {"keys", "LIST"}, {"unique", "BOOLEAN"}, {"action", "STRING"}),
      .optional_count = 1, .access = QY_DEFINES, .call = run_commands,
@@ -190,6 +225,15 @@ const qy_procedure qy_apoc_schemas[] = {
      QY_OUTPUTS({"value", "LIST"}), .call = qy_call_body, .description = "Lists a property's distinct values.",
      .example = "CALL apoc.schema.properties.distinct('Film', 'title')",
      .body = "MATCH (n:$($label)) WITH DISTINCT n[$key] AS value ORDER BY value RETURN collect(value)"},
+    {"apoc.schema.properties.distinctCount", QY_INPUTS({"label", "STRING"}, {"key", "STRING"}),
+     QY_OUTPUTS({"label", "STRING"}, {"key", "STRING"}, {"value", "ANY"}, {"count", "INTEGER"}), .optional_count = 2,
+     .call = qy_call_body, .description = "Counts each value of a property, by default of all indexed ones.",
+     .example = "CALL apoc.schema.properties.distinctCount('Film', 'title')",
+     .body = "UNWIND " RULED("db.indexes") " + " RULED("db.constraints") " + [['node', $label, $key]] AS rule "
+             "WITH DISTINCT rule[0] AS entity, rule[1] AS label, rule[2] AS key WHERE entity = 'node' AND label <> '' "
+             "AND key <> '' AND coalesce($label, '') IN ['', label] AND coalesce($key, '') IN ['', key] "
+             "MATCH (n:$(label)) WHERE n[key] IS NOT NULL "
+             "RETURN label, key, n[key] AS value, count(*) ORDER BY label, key, value"},
     {"db.schema.visualization", QY_OUTPUTS({"nodes", "LIST"}, {"relationships", "LIST"}), .call = qy_call_body,
      .description = "Lists the labels as maps, and their connections as lists of start, type and end.",
      .example = "CALL db.schema.visualization() YIELD relationships RETURN [r IN relationships | [r[0].name, "

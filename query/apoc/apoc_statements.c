@@ -6,6 +6,7 @@
  */
 #include "query/apoc/apoc.h"
 #include "query/graph/graph_impl.h"
+#include "query/syntax/lexer.h"
 
 typedef struct invocation {
     const qy_procedure *procedure;
@@ -62,13 +63,11 @@ static sluice_status require_text(const invocation *call, qy_value text)
                                               call->procedure->name, qy_kind_name(text.kind));
 }
 
-/* Each parameter is a variable too. The result has one column, which is a map of the statement's columns. */
-static sluice_status yield_values(const invocation *call, qy_value text, qy_value parameters, qy_value *rows)
+/* Makes each parameter a variable too. */
+static sluice_status run_with_variables(const invocation *call, qy_value text, qy_value parameters, table *ret)
 {
     qy_context *cx = call->cx;
     qy_values parts = {0};
-    qy_value *wrapped;
-    table result;
     PF_TRY(require_text(call, text));
     for (size_t i = 0; i < parameters.length; i++) {
         PF_TRY(qy_apoc_add_name(cx, i ? ", $" : "WITH $", parameters.entries[i].key, &parts));
@@ -77,7 +76,16 @@ static sluice_status yield_values(const invocation *call, qy_value text, qy_valu
     PF_TRY(QY_PUSH(cx, &parts, qy_cstring(parameters.length ? "\n" : "")));
     PF_TRY(QY_PUSH(cx, &parts, text));
     PF_TRY(qy_apoc_join(cx, &parts, &text));
-    PF_TRY(run_supplied(call, text, parameters, &result));
+    return run_supplied(call, text, parameters, ret);
+}
+
+/* The result has one column, which is a map of the statement's columns. */
+static sluice_status yield_values(const invocation *call, qy_value text, qy_value parameters, qy_value *rows)
+{
+    qy_context *cx = call->cx;
+    qy_value *wrapped;
+    table result;
+    PF_TRY(run_with_variables(call, text, parameters, &result));
     PF_TRY(PF_ARENA_NEW(cx->arena, wrapped, result.rows.length, cx->err));
     for (size_t i = 0; i < result.rows.length; i++)
         PF_TRY(qy_list(cx, &result.rows.items[i], 1, &wrapped[i]));
@@ -118,14 +126,95 @@ static sluice_status run_chosen(const qy_procedure *self, qy_graph *graph, const
     return yield_values(&call, text, arguments[self->input_count - 1], rows);
 }
 
+static sluice_status list_first_column(const qy_call *call, qy_value *ret)
+{
+    qy_context *cx = call->cx;
+    const qy_procedure reader = {.name = call->function->name, .access = QY_READS};
+    qy_values values = {0};
+    table result;
+    PF_TRY(run_with_variables(&(invocation){&reader, cx}, call->arguments[0], call->arguments[1], &result));
+    for (size_t i = 0; i < result.rows.length; i++)
+        PF_TRY(QY_PUSH(cx, &values, *qy_map_find(result.rows.items[i], result.columns.items[0])));
+    return qy_list(cx, values.items, values.count, ret);
+}
+
+static sluice_status take_first_value(const qy_call *call, qy_value *ret)
+{
+    qy_value values;
+    PF_TRY(list_first_column(call, &values));
+    *ret = values.length ? values.items[0] : qy_null();
+    return SLUICE_OK;
+}
+
+/* ---- several statements ---- */
+
+/* Skips the statements that have only spaces and comments. */
+static sluice_status split_script(qy_context *cx, qy_value script, qy_values *statements)
+{
+    qy_tokens tokens = {0};
+    if (script.length > QY_MAX_TEXT_BYTES)
+        return pf_fail(cx->err, SLUICE_RESOURCE_LIMIT, "the statements are longer than %zu bytes", QY_MAX_TEXT_BYTES);
+    PF_TRY(qy_visit(cx->graph, script, cx->err));
+    sluice_status status = qy_tokenize(script.text, script.length, &tokens, cx->err);
+    for (size_t i = 0, first = 0; status == SLUICE_OK && i < tokens.count; i++) {
+        if (tokens.items[i].kind != ';' && tokens.items[i].kind != QY_T_END)
+            continue;
+        const size_t at = tokens.items[first].at;
+        if (i > first)
+            status = QY_PUSH(cx, statements, qy_string(script.text + at, tokens.items[i - 1].end - at));
+        first = i + 1;
+    }
+    PF_ARRAY_FREE(&tokens);
+    return status;
+}
+
+static sluice_status add_numbered_row(qy_context *cx, int64_t number, qy_value map, qy_values *rows)
+{
+    qy_value *values, row;
+    PF_TRY(PF_ARENA_NEW(cx->arena, values, 2, cx->err));
+    values[0] = qy_integer(number);
+    values[1] = map;
+    PF_TRY(qy_list(cx, values, 2, &row));
+    return QY_PUSH(cx, rows, row);
+}
+
+static sluice_status run_many(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                              qy_value *rows, sluice_error *err)
+{
+    const invocation call = {self, qy_caller_context(graph)};
+    qy_context *cx = call.cx;
+    qy_values statements = {0}, all = {0};
+    qy_value reports;
+    (void)arena, (void)err;
+    PF_TRY(require_text(&call, arguments[0]));
+    PF_TRY(qy_apoc_evaluate(cx, "RETURN coalesce(toBoolean($x.statistics), true)", arguments[2], &reports));
+    PF_TRY(split_script(cx, arguments[0], &statements));
+    QY_EACH (statement, statements) {
+        const qy_changes before = graph->changes;
+        qy_value counts;
+        table result;
+        PF_TRY(run_supplied(&call, *statement, arguments[1], &result));
+        for (uint32_t i = 0; i < result.rows.length; i++)
+            PF_TRY(add_numbered_row(cx, i, result.rows.items[i], &all));
+        if (!qy_is_true(reports))
+            continue;
+        const qy_entry more[] = {{qy_cstring("rows"), qy_integer(result.rows.length)},
+                                 {qy_cstring("time"), qy_integer(0)}};
+        PF_TRY(qy_apoc_count_changes(cx, &before, true, &counts));
+        PF_TRY(extend_map(cx, counts, more, 2, &counts));
+        PF_TRY(add_numbered_row(cx, -1, counts, &all));
+    }
+    return qy_list(cx, all.items, all.count, rows);
+}
+
 /* ---- apoc.periodic ---- */
 
 /* clang-format off */
 #define FINDS(pattern) "apoc.text.regexGroups($x.action, '(?i)" pattern "\\\\s+AS\\\\s')"
 
 /* From $x.config, the $x.action and the first statement's $x.columns to a list of: the parameters, the size of a batch, whether
- * the action runs for each row with its columns as parameters, and the action's complete text. That text starts by
- * dropping the variables that apoc.cypher.doIt makes of the parameters. */
+ * the action runs for each row with its columns as parameters, the action's complete text, and the number of rows to
+ * report of a failed batch. The text starts by dropping the variables that apoc.cypher.doIt makes of the parameters. */
 static const char plan_batches[] =
     "WITH coalesce($x.config.params, {}) AS params, toInteger(coalesce($x.config.batchSize, 10000)) AS size, "
     "toUpper(coalesce($x.config.batchMode, CASE WHEN NOT toBoolean($x.config.iterateList) THEN 'SINGLE' END, 'BATCH')) "
@@ -133,14 +222,13 @@ static const char plan_batches[] =
     REFUSE("NOT params IS :: MAP", "params must be a map", "")
     REFUSE("coalesce(size < 1, true)", "batchSize must be a positive integer", "")
     REFUSE("NOT mode IN ['BATCH', 'SINGLE', 'BATCH_SINGLE']", "batchMode cannot be %s", "mode")
-    REFUSE("toInteger($x.config.failedParams) >= 0", "the option failedParams is not supported", "")
     "WITH *, [c IN $x.columns | " QUOTED("c") "] AS names "
     "RETURN [params, size, mode = 'SINGLE' OR reads_parameters, CASE "
     "WHEN reads_parameters OR mode = 'BATCH_SINGLE' OR names = [] "
     "  OR mode = 'BATCH' AND " FINDS("UNWIND\\\\s+\\\\$_batch") " <> [] THEN 'WITH 1 AS ` `' "
     "WHEN mode = 'SINGLE' THEN 'WITH ' + apoc.text.join([n IN names | '$' + n + ' AS ' + n], ', ') "
     "ELSE 'UNWIND $_batch AS ` ` WITH ' + apoc.text.join([n IN names | '` `.' + n + ' AS ' + n], ', ') "
-    "END + '\\n' + $x.action]";
+    "END + '\\n' + $x.action, toInteger($x.config.failedParams)]";
 
 /* $batches has a list for each batch, with the parameters of each run of the $action. The positions are unwound in place of
  * the items, which would be copied. The last column is the warning, and the one before it is left for the counts of changes. */
@@ -148,14 +236,16 @@ static const char run_batches[] =
     "UNWIND " POSITIONS("$batches") " AS i "
     "CALL (i) { UNWIND " POSITIONS("$batches[i]") " AS k CALL apoc.cypher.doIt($action, $batches[i][k]) YIELD value "
     "  RETURN count(*) AS returned } IN TRANSACTIONS OF 1 ROW ON ERROR CONTINUE REPORT STATUS AS status "
-    "WITH status.errorMessage AS error, count(*) AS n, sum(size($batches[i][0]._batch)) AS rows, min(i) AS first "
-    "ORDER BY first "
+    "WITH status.errorMessage AS error, count(*) AS n, sum(size($batches[i][0]._batch)) AS rows, min(i) AS first, "
+    "  collect(CASE WHEN $reported >= 0 AND NOT status.committed "
+    "    THEN [toString(i), $batches[i][0]._batch[..$reported + 1]] END) AS samples ORDER BY first "
     "WITH sum(n) AS batches, sum(rows) AS total, collect(CASE WHEN error IS NOT NULL THEN [error, n] END) AS errors, "
-    "  sum(n * toInteger(error IS NOT NULL)) AS undone, sum(rows * toInteger(error IS NOT NULL)) AS failed "
+    "  sum(n * toInteger(error IS NOT NULL)) AS undone, sum(rows * toInteger(error IS NOT NULL)) AS failed, "
+    "  apoc.map.fromPairs(apoc.coll.flatten(collect(samples))) AS samples "
     "WITH *, apoc.map.fromPairs(errors) AS messages "
     "RETURN batches, total, 0 AS time, total - failed, failed, undone, 0 AS retries, messages, "
     "{total: batches, committed: batches - undone, failed: undone, errors: messages}, "
-    "{total: total, committed: total - failed, failed: failed, errors: messages}, false, {}, null, "
+    "{total: total, committed: total - failed, failed: failed, errors: messages}, false, samples, null, "
     "'failed batches were undone; the first error: ' + errors[0][0]";
 /* clang-format on */
 
@@ -188,20 +278,6 @@ static sluice_status make_batches(qy_context *cx, qy_value parameters, qy_value 
     return qy_list(cx, batches.items, batches.count, ret);
 }
 
-static sluice_status count_changes(qy_context *cx, const qy_changes *before, const qy_changes *after, qy_value *ret)
-{
-#define COUNT(name, member) ((qy_entry){qy_cstring(name), qy_integer((int64_t)(after->member - before->member))})
-    const qy_entry counts[] = {COUNT("nodesCreated", nodes_created),
-                               COUNT("nodesDeleted", nodes_deleted),
-                               COUNT("relationshipsCreated", relationships_created),
-                               COUNT("relationshipsDeleted", relationships_deleted),
-                               COUNT("propertiesSet", properties_set),
-                               COUNT("labelsAdded", labels_added),
-                               COUNT("labelsRemoved", labels_removed)};
-#undef COUNT
-    return extend_map(cx, qy_null(), counts, sizeof counts / sizeof *counts, ret);
-}
-
 static sluice_status plan_iteration(qy_context *cx, qy_value config, qy_value action, qy_value columns, qy_value *ret)
 {
     qy_entry inputs[] = {
@@ -228,7 +304,7 @@ static sluice_status report_iteration(const invocation *call, const qy_caller *c
 static sluice_status iterate(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                              qy_value *rows, sluice_error *err)
 {
-    enum { PARAMETERS, SIZE, BY_ROW, ACTION };
+    enum { PARAMETERS, SIZE, BY_ROW, ACTION, REPORTED };
     const invocation call = {self, qy_caller_context(graph)};
     qy_context *cx = call.cx;
     qy_value plan, batches, parameters, changes;
@@ -243,11 +319,13 @@ static sluice_status iterate(const qy_procedure *self, qy_graph *graph, const qy
     PF_TRY(qy_check_supplied(cx, as_supplied(&call, plan.items[ACTION]), &(const char *){0}));
     PF_TRY(make_batches(cx, plan.items[PARAMETERS], source.rows, (uint64_t)plan.items[SIZE].integer,
                         qy_is_true(plan.items[BY_ROW]), &batches));
-    qy_entry inputs[] = {{qy_cstring("batches"), batches}, {qy_cstring("action"), plan.items[ACTION]}};
+    qy_entry inputs[] = {{qy_cstring("batches"), batches},
+                         {qy_cstring("action"), plan.items[ACTION]},
+                         {qy_cstring("reported"), plan.items[REPORTED]}};
     PF_TRY(qy_map(cx, inputs, sizeof inputs / sizeof *inputs, &parameters));
     const qy_changes before = graph->changes;
     PF_TRY(qy_run_nested(cx, qy_cstring(run_batches), parameters, rows));
-    PF_TRY(count_changes(cx, &before, &graph->changes, &changes));
+    PF_TRY(qy_apoc_count_changes(cx, &before, false, &changes));
     return report_iteration(&call, &graph->caller, changes, rows);
 }
 
@@ -292,6 +370,18 @@ static sluice_status repeat_until_zero(const qy_procedure *self, qy_graph *graph
               VALUE, .optional_count = 2, .call = run_chosen
 #define CASE  QY_INPUTS({"conditionals", "LIST"}, {"elseQuery", "STRING"}, {"params", "MAP"}), VALUE, \
               .optional_count = 2, .call = run_chosen
+#define MANY  QY_INPUTS({"statements", "STRING"}, {"params", "MAP"}, {"config", "MAP"}), \
+              QY_OUTPUTS({"row", "INTEGER"}, {"result", "MAP"}), .optional_count = 1, .call = run_many
+
+const qy_apoc_function qy_apoc_subqueries[] = {
+    {{"apoc.cypher.runFirstColumnMany", 2, 2, {T(STRING), T(MAP)}, T(LIST), list_first_column,
+      QY_READS_GRAPH | QY_TAKES_NULL, 0, {"statement", "params"}, "Lists the first column of a statement that reads.",
+      "apoc.cypher.runFirstColumnMany('MATCH (p)-->(f) RETURN f.title', {p: ann})"}, NULL},
+    {{"apoc.cypher.runFirstColumnSingle", 2, 2, {T(STRING), T(MAP)}, QY_ANY, take_first_value,
+      QY_READS_GRAPH | QY_TAKES_NULL, 0, {"statement", "params"}, "Returns the first value of that column.",
+      "apoc.cypher.runFirstColumnSingle('RETURN x + 1', {x: 1})"}, NULL},
+    {.body = NULL},
+};
 
 const qy_procedure qy_apoc_statements[] = {
     {"apoc.cypher.run", RUN, .description = "Runs a statement that reads. Each parameter is a variable there too.",
@@ -300,6 +390,11 @@ const qy_procedure qy_apoc_statements[] = {
      .example = "CALL apoc.cypher.doIt('CREATE (f:Film {title: t}) RETURN f.title AS title', {t: 'Big'})"},
     {"apoc.cypher.runWrite", RUN, .access = QY_WRITES, .description = "Runs a statement that may write.",
      .example = "CALL apoc.cypher.runWrite('CREATE (:Film) RETURN 1 AS created', {})"},
+    {"apoc.cypher.runMany", MANY, .access = QY_WRITES,
+     .description = "Runs statements in turn. Unless `statistics` is false, the row -1 of each counts its changes.",
+     .example = "CALL apoc.cypher.runMany('CREATE (:Film); RETURN 1 AS n', {}, {statistics: false})"},
+    {"apoc.cypher.runManyReadOnly", MANY, .description = "Runs statements that read, in turn.",
+     .example = "CALL apoc.cypher.runManyReadOnly('RETURN 1 AS n; RETURN 2 AS n', {}, {statistics: false})"},
     {"apoc.when", WHEN, .description = "Runs one of two statements that read.",
      .example = "CALL apoc.when(1 > 2, 'RETURN 1 AS n', 'RETURN 2 AS n')"},
     {"apoc.do.when", WHEN, .access = QY_WRITES, .description = "Runs one of two statements that may write.",

@@ -5,6 +5,7 @@
 #include "query/value/convert.h"
 #include "query/value/regex.h"
 #include "store/format/utf8.h"
+#include "store/value/pattern.h"
 #include "store/value/scalar.h"
 #include <ctype.h>
 #include <stdio.h>
@@ -63,6 +64,23 @@ static sluice_status regex_groups(const qy_call *call, qy_value *ret)
         PF_TRY(QY_PUSH(cx, &matches, match));
     }
     return qy_list(cx, matches.items, matches.count, ret);
+}
+
+/* Runs the body with the list of matches as $text, and a map from names to the numbers of groups as $regex. */
+static sluice_status name_groups(const qy_call *call, qy_value *ret)
+{
+    qy_context *cx = call->cx;
+    PF_ARRAY(qy_entry) names = {0};
+    qy_value inputs[2];
+    size_t group;
+    PF_TRY(regex_groups(call, &inputs[0]));
+    for (const char *name; inputs[0].length > 0 && (name = st_pattern_group_name(cx->regex, names.count, &group));) {
+        qy_entry entry = {.value = qy_integer((int64_t)group)};
+        PF_TRY(qy_string_copy(cx, name, strlen(name), &entry.key));
+        PF_TRY(QY_PUSH(cx, &names, entry));
+    }
+    PF_TRY(qy_map(cx, names.items, names.count, &inputs[1]));
+    return qy_body(&(qy_call){cx, call->function, inputs, 2}, ret);
 }
 
 static bool is_digit(const char *at, const char *end)
@@ -134,15 +152,32 @@ static sluice_status split(const qy_call *call, qy_value *ret)
 
 /* ---- others ---- */
 
+static sluice_status list_positions(const qy_call *call, qy_value *ret)
+{
+    qy_context *cx = call->cx;
+    const qy_value text = call->arguments[0], part = call->arguments[1];
+    const int64_t from = call->count > 2 && call->arguments[2].kind == QY_INTEGER ? call->arguments[2].integer : 0;
+    const int64_t to = call->count > 3 && call->arguments[3].kind == QY_INTEGER ? call->arguments[3].integer : -1;
+    qy_values positions = {0};
+    int64_t position = 0;
+    if (text.kind == QY_NULL)
+        return SLUICE_OK;
+    for (const char *at = text.text, *end = at + text.length; part.kind != QY_NULL && at < end; position++) {
+        const char *found = memmem(at, (size_t)(end - at), part.text, part.length);
+        if (!found)
+            break;
+        PF_TRY(qy_spend(cx->graph, 1 + qy_cost(part), cx->err));
+        position += (int64_t)st_utf8_code_points(at, (size_t)(found - at));
+        if (position >= from && (to == -1 || position < to))
+            PF_TRY(QY_PUSH(cx, &positions, qy_integer(position)));
+        at = found + st_utf8_sequence((const uint8_t *)found, (size_t)(end - found));
+    }
+    return qy_list(cx, positions.items, positions.count, ret);
+}
+
 static sluice_status repeat(const qy_call *call, qy_value *ret)
 {
     return qy_apoc_repeat(call->cx, call->arguments[0], call->arguments[1].integer, ret);
-}
-
-static sluice_status count_bytes(const qy_call *call, qy_value *ret)
-{
-    *ret = qy_integer(call->arguments[0].length);
-    return SLUICE_OK;
 }
 
 /* As for an HTML form: a space becomes +. */
@@ -270,14 +305,19 @@ const qy_apoc_function qy_apoc_texts[] = {
       "apoc.text.join(['a', 'b'], '-')"}, NULL},
     {{"apoc.text.regexGroups", 2, 2, {T(STRING), T(STRING)}, T(LIST), regex_groups, QY_TAKES_NULL, 0,
       {"text", "regex"}, "Lists the groups of each match.", "apoc.text.regexGroups('a1 b2', '(.)[0-9]')"}, NULL},
+    {{"apoc.text.regexGroupsByName", 2, 2, {T(STRING), T(STRING)}, T(LIST), name_groups, QY_TAKES_NULL, 0,
+      {"text", "regex"}, "Lists each match with its named groups.", "apoc.text.regexGroupsByName('a1', '.(?<n>.)')"},
+      "RETURN [m IN $text | {group: m[0], matches: "
+      "apoc.map.fromPairs([k IN keys($regex) WHERE m[$regex[k]] IS NOT NULL | [k, m[$regex[k]]]])}]"},
     {{"apoc.text.replace", 3, 3, {T(STRING), T(STRING), T(STRING)}, T(STRING), replace, 0, 0,
       {"text", "regex", "replacement"}, "Replaces each match.", "apoc.text.replace('a1 b2', '(.)[0-9]', '$1!')"}, NULL},
     {{"apoc.text.regreplace", 3, 3, {T(STRING), T(STRING), T(STRING)}, T(STRING), replace, 0, 0,
       {"text", "regex", "replacement"}, "Replaces each match.", "apoc.text.regreplace('a1', '[0-9]', '')"}, NULL},
     {{"apoc.text.split", 2, 3, {T(STRING), T(STRING), T(INTEGER)}, T(LIST), split, 0, 0, {"text", "regex", "limit"},
       "Splits at each match.", "apoc.text.split('a, b,c', ', *', 2)"}, NULL},
-    {{"apoc.text.format", 2, 2, {T(STRING), T(LIST)}, T(STRING), qy_apoc_format, QY_TAKES_NULL, 0, {"format", "values"},
-      "Fills in values, as Java's `String.format` does.", "apoc.text.format('%s: %03d, %.2f', ['x', 1, 0.5])"}, NULL},
+    {{"apoc.text.format", 2, 3, {T(STRING), T(LIST), T(STRING)}, T(STRING), qy_apoc_format, QY_TAKES_NULL, 0,
+      {"format", "values", "language"}, "Fills in values, as Java's `String.format` does.",
+      "apoc.text.format('%s: %03d, %.2f', ['x', 1, 0.5])"}, NULL},
     {{"apoc.text.indexOf", 2, 4, {T(STRING), T(STRING), T(INTEGER)}, T(INTEGER), qy_body, QY_TAKES_NULL, 0,
       {"text", "part", "from", "to"}, "Finds a part's first position, or -1.", "apoc.text.indexOf('banana', 'an', 2)"},
       "WITH CASE WHEN $from > 0 THEN $from ELSE 0 END AS start "
@@ -285,6 +325,8 @@ const qy_apoc_function qy_apoc_texts[] = {
       "IS NOT NULL "
       "RETURN CASE WHEN $part = '' THEN start WHEN rest CONTAINS $part THEN start + size(split(rest, $part)[0]) "
       "ELSE -1 END"},
+    {{"apoc.text.indexesOf", 2, 4, {T(STRING), T(STRING), T(INTEGER)}, T(LIST), list_positions, QY_TAKES_NULL, 0,
+      {"text", "part", "from", "to"}, "Lists all positions of a part.", "apoc.text.indexesOf('banana', 'ana')"}, NULL},
     {{"apoc.text.repeat", 2, 2, {T(STRING), T(INTEGER)}, T(STRING), repeat, 0, 0, {"text", "count"},
       "Repeats a string.", "apoc.text.repeat('ab', 2)"}, NULL},
     {{"apoc.text.lpad", 2, 3, {T(STRING), T(INTEGER), T(STRING)}, T(STRING), qy_body, 0, 0, {"text", "width", "pad"},
@@ -342,8 +384,6 @@ const qy_apoc_function qy_apoc_texts[] = {
       "apoc.text.urlencode('a b&c')"}, NULL},
     {{"apoc.text.urldecode", 1, 1, {T(STRING)}, T(STRING), url_decode, 0, 0, {"text"}, "Decodes that form.",
       "apoc.text.urldecode('a+b%26c')"}, NULL},
-    {{"apoc.text.byteCount", 1, 1, {T(STRING)}, T(INTEGER), count_bytes, 0, 0, {"text"}, "Counts the bytes in UTF-8.",
-      "apoc.text.byteCount('ab')"}, NULL},
     {{"apoc.text.hexValue", 1, 1, {T(INTEGER)}, T(STRING), qy_body, 0, 0, {"value"},
       "Writes 4, 8 or 16 hexadecimal digits.", "apoc.text.hexValue(255)"},
       "RETURN apoc.text.format(CASE WHEN $value > 0xFFFFFFFF THEN '%016X' WHEN $value > 0xFFFF THEN '%08X' "
@@ -360,9 +400,10 @@ const qy_apoc_function qy_apoc_texts[] = {
     {{"apoc.text.jaroWinklerDistance", 2, 2, {T(STRING), T(STRING)}, T(FLOAT), jaro_winkler_distance, 0, 0,
       {"text", "other"}, "Computes the Jaro-Winkler distance, which is 0 for equal strings.",
       "round(apoc.text.jaroWinklerDistance('martha', 'marhta'), 3)"}, NULL},
-    {{"apoc.text.sorensenDiceSimilarity", 2, 2, {T(STRING), T(STRING)}, T(FLOAT), qy_body, 0, 0, {"text", "other"},
-      "Computes the share of common pairs of letters, in any case.",
+    {{"apoc.text.sorensenDiceSimilarity", 2, 3, {T(STRING), T(STRING), T(STRING)}, T(FLOAT), qy_body, 0, 0,
+      {"text", "other", "language"}, "Computes the share of common pairs of letters, in any case.",
       "apoc.text.sorensenDiceSimilarity('night', 'nacht')"},
+      REFUSE("$language =~ '(?i)(tr|az|lt)(-.*)?'", "the upper case of the language %s is not supported", "$language")
       "WITH [t IN [$text, $other] | apoc.text.split(toUpper(trim(t)), '\\\\s+')] AS words "
       "CALL (words) { UNWIND [0, 1] AS side UNWIND words[side] AS word WITH side, split(word, '') AS letters "
       "UNWIND apoc.coll.pairsMin(letters) AS pair WITH pair, count(*) AS n, sum(side) AS second "

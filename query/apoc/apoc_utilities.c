@@ -1,37 +1,13 @@
 /*
- * apoc.util, apoc.agg, apoc.math, apoc.bitwise and apoc.version.
+ * apoc.util apart from its hashes, apoc.math, apoc.scoring, apoc.bitwise and apoc.version.
  */
 #include "platform/clock.h"
-#include "platform/message_digest.h"
 #include "query/apoc/apoc.h"
 #include "query/run/procedure_server.h"
 #include "store/format/utf8.h"
 
 #define NAP_NS    INT64_C(5000000)
 #define NAP_STEPS 10000 /* enough for the statement to check its limits after each nap */
-
-static sluice_status digest(const qy_call *call, qy_value *ret)
-{
-    qy_context *cx = call->cx;
-    const qy_value values = call->arguments[0];
-    uint8_t bytes[PF_DIGEST_MAX];
-    qy_values parts = {0};
-    qy_value text;
-    char *hex;
-    for (size_t i = 0; i < values.length; i++) {
-        PF_TRY(qy_apoc_java_text(cx, values.items[i], qy_cstring(""), &text));
-        PF_TRY(QY_PUSH(cx, &parts, text));
-    }
-    PF_TRY(qy_apoc_join(cx, &parts, &text));
-    const size_t length = pf_message_digest(call->function->variant, text.text, text.length, bytes);
-    if (length == 0)
-        return qy_fail(cx->err, QY_UNSUPPORTED, "NotImplemented", "this system has no algorithm for %s()",
-                       call->function->name);
-    PF_TRY(qy_string_new(cx, 2 * length, &hex, ret));
-    for (size_t i = 0; i < 2 * length; i++)
-        hex[i] = "0123456789abcdef"[i % 2 ? bytes[i / 2] & 15 : bytes[i / 2] >> 4];
-    return SLUICE_OK;
-}
 
 static bool is_operator(qy_value given, const char *sign, const char *name)
 {
@@ -86,9 +62,6 @@ static sluice_status wait_for(const qy_procedure *self, qy_graph *graph, const q
 }
 
 /* clang-format off */
-#define DIGEST(name, kind) \
-    {{"apoc.util." name, 1, 1, {T(LIST)}, T(STRING), digest, 0, PF_DIGEST_##kind, {"values"}, \
-      "Hashes the concatenated values.", "left(apoc.util." name "(['a', 1]), 8)"}, NULL}
 #define MATH(name, description, formula) \
     {{"apoc.math." name, 1, 1, {QY_NUMBERS}, T(FLOAT), qy_body, 0, 0, {"x"}, description, \
       "round(apoc.math." name "(1), 3)"}, "RETURN " formula}
@@ -104,11 +77,6 @@ const qy_apoc_function qy_apoc_utilities[] = {
       {"predicate", "message", "params"}, "Fails with the formatted message if the predicate is true.",
       "apoc.util.validatePredicate(1 > 2, '%d is too large', [1])"},
       "CALL apoc.util.validate($predicate, $message, $params) RETURN true"},
-    DIGEST("md5", MD5),
-    DIGEST("sha1", SHA1),
-    DIGEST("sha256", SHA256),
-    DIGEST("sha384", SHA384),
-    DIGEST("sha512", SHA512),
     {{"apoc.bitwise.op", 3, 3, {T(INTEGER), T(STRING), T(INTEGER)}, T(INTEGER), bitwise, QY_TAKES_NULL, 0,
       {"a", "operator", "b"}, "Applies an operator to the bits of integers.", "apoc.bitwise.op(6, '&', 3)"}, NULL},
     MATH("sigmoid", "Computes the logistic function.", "1 / (1 + exp(-$x))"),
@@ -129,24 +97,13 @@ const qy_apoc_function qy_apoc_utilities[] = {
     LIMIT("maxDouble", FLOAT, "Returns the greatest finite float.", "1.7976931348623157e308"),
     {{"apoc.math.minDouble", 0, 0, {0}, T(FLOAT), qy_body, 0, 0, {0}, "Returns the least positive float.",
       "toString(apoc.math.minDouble())"}, "RETURN 4.9e-324"},
-    /* The parser passes these the collect() of their first argument. */
-    {{APOC_AGGREGATES "first", 1, 1, {QY_ANY}, QY_ANY, qy_body, 0, 0, {"value"}, "Aggregates to the first value.",
-      "apoc.agg.first(1)"}, "RETURN head($value)"},
-    {{APOC_AGGREGATES "last", 1, 1, {QY_ANY}, QY_ANY, qy_body, 0, 0, {"value"}, "Aggregates to the last value.",
-      "apoc.agg.last(1)"}, "RETURN last($value)"},
-    {{APOC_AGGREGATES "nth", 2, 2, {QY_ANY, T(INTEGER)}, QY_ANY, qy_body, 0, 0, {"value", "offset"},
-      "Aggregates to the value at a position; -1 is the last.", "apoc.agg.nth(1, 0)"},
-      "RETURN CASE WHEN $offset >= -1 THEN $value[$offset] END"},
-    {{APOC_AGGREGATES "slice", 1, 3, {QY_ANY, T(INTEGER), T(INTEGER)}, T(LIST), qy_body, 0, 0, {"value", "from",
-      "length"},
-      "Aggregates to a part of the values.", "apoc.agg.slice(1, 0, 2)"},
-      "WITH coalesce($from, 0) AS from RETURN [i IN " POSITIONS("$value")
-      " WHERE i >= from AND (coalesce($length, -1) = -1 OR i - from < $length) | $value[i]]"},
-    {{APOC_AGGREGATES "median", 1, 1, {QY_ANY}, T(FLOAT), qy_body, 0, 0, {"value"}, "Aggregates to the median.",
-      "apoc.agg.median(1)"},
-      "UNWIND $value AS x WITH x WHERE x IS :: INTEGER | FLOAT RETURN toFloat(percentileCont(x, 0.5))"},
-    {{APOC_AGGREGATES "product", 1, 1, {QY_ANY}, QY_NUMBERS, qy_body, 0, 0, {"value"}, "Aggregates to the product.",
-      "apoc.agg.product(2)"}, "RETURN CASE $value WHEN [] THEN 0.0 ELSE reduce(p = 1, x IN $value | p * x) END"},
+    {{"apoc.scoring.existence", 2, 2, {T(INTEGER), T(BOOLEAN)}, T(FLOAT), qy_body, 0, 0, {"score", "exists"},
+      "Returns the score, or 0.", "apoc.scoring.existence(5, true)"}, "RETURN toFloat($score * toInteger($exists))"},
+    {{"apoc.scoring.pareto", 4, 4, {T(INTEGER), T(INTEGER), T(INTEGER)}, T(FLOAT), qy_body, 0, 0,
+      {"threshold", "eightyPercentValue", "maximum", "score"}, "Scales a score so that it approaches a maximum.",
+      "round(apoc.scoring.pareto(0, 10, 100, 10))"},
+      "RETURN CASE WHEN $score < $threshold THEN 0.0 "
+      "ELSE $maximum * (1 - 0.2 ^ (toFloat($score) / $eightyPercentValue)) END"},
     {.body = NULL},
 };
 

@@ -104,6 +104,14 @@ static sluice_status create_path(const qy_call *call, qy_value *ret)
 }
 
 /* clang-format off */
+#define CASTS(name, kind, example) \
+    {{"apoc.convert.to" name, 1, 1, {QY_ANY}, T(kind), qy_body, 0, 0, {"value"}, \
+      "Returns a value of that type, or null.", "apoc.convert.to" name "(" example ") = " example}, \
+      "RETURN CASE WHEN $value IS :: " #kind " THEN $value END"}, \
+    {{"apoc.convert.to" name "List", 1, 1, {QY_ANY}, T(LIST), qy_body, 0, 0, {"list"}, \
+      "Replaces the items of other types by null.", "apoc.convert.to" name "List([1])"}, \
+      "RETURN [x IN [] + $list | CASE WHEN x IS :: " #kind " THEN x END]"}
+
 const qy_apoc_function qy_apoc_values[] = {
     {{"apoc.convert.toJson", 1, 1, {QY_ANY}, T(STRING), to_json, QY_TAKES_NULL, 0, {"value"}, "Writes JSON.",
       "apoc.convert.toJson({a: [1, null]})"}, NULL},
@@ -115,6 +123,12 @@ const qy_apoc_function qy_apoc_values[] = {
       "apoc.convert.toList(1)"}, "RETURN [] + $value"},
     {{"apoc.convert.toSet", 1, 1, {T(LIST)}, T(LIST), qy_body, 0, 0, {"list"}, "Removes duplicates.",
       "apoc.convert.toSet([1, 1])"}, "RETURN apoc.coll.toSet($list)"},
+    CASTS("Node", NODE, "ann"),
+    CASTS("Relationship", RELATIONSHIP, "rated"),
+    {{"apoc.convert.toSortedJsonMap", 1, 2, {T(MAP) | T(NODE), T(BOOLEAN)}, T(STRING), qy_body, 0, 0,
+      {"map", "ignoreCase"}, "Writes JSON with sorted keys.", "apoc.convert.toSortedJsonMap({a: 1, B: 2})"},
+      "RETURN '{' + apoc.text.join([p IN apoc.map.sortedProperties($map, coalesce($ignoreCase, true)) | "
+      "apoc.convert.toJson(p[0]) + ':' + apoc.convert.toJson(p[1])], ',') + '}'"},
     {{"apoc.create.uuid", 0, 0, {0}, T(STRING), qy_body, QY_RANDOM, 0, {0}, "Calls `randomUUID`.",
       "size(apoc.create.uuid())"}, "RETURN randomUUID()"},
     {{"apoc.meta.cypher.type", 1, 1, {QY_ANY}, T(STRING), type_name, QY_TAKES_NULL, 0, {"value"},

@@ -3,6 +3,7 @@
  * recorded reads.
  */
 #include "query/apoc/apoc.h"
+#include "query/graph/graph_impl.h"
 
 /* Runs the body with its first argument as a list of elements, of the output's kind. */
 static sluice_status on_elements(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
@@ -17,7 +18,7 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
                            qy_value *rows, sluice_error *err)
 {
     qy_context *cx = qy_caller_context(graph);
-    const bool is_node = qy_field_kinds(self->outputs) == T(NODE);
+    const bool is_node = qy_field_kinds(self->inputs) == T(LIST);
     const qy_value identity = arguments[is_node ? 1 : 2];
     const char *gap = strchr(self->body, '?');
     qy_procedure complete = *self;
@@ -39,19 +40,57 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
     return qy_call_body(&complete, graph, arguments, arena, rows, err);
 }
 
+sluice_status qy_apoc_count_changes(qy_context *cx, const qy_changes *before, bool rules, qy_value *ret)
+{
+    enum { RULE_COUNTS = 4 };
+#define COUNT(name, member)                                                                                            \
+    ((qy_entry){qy_cstring(name), qy_integer((int64_t)(cx->graph->changes.member - before->member))})
+    qy_entry counts[] = {COUNT("nodesCreated", nodes_created),
+                         COUNT("nodesDeleted", nodes_deleted),
+                         COUNT("relationshipsCreated", relationships_created),
+                         COUNT("relationshipsDeleted", relationships_deleted),
+                         COUNT("propertiesSet", properties_set),
+                         COUNT("labelsAdded", labels_added),
+                         COUNT("labelsRemoved", labels_removed),
+                         COUNT("constraintsAdded", constraints_added),
+                         COUNT("constraintsRemoved", constraints_removed),
+                         {qy_cstring("indexesAdded"), qy_integer(0)}, /* no caller may change an index */
+                         {qy_cstring("indexesRemoved"), qy_integer(0)}};
+#undef COUNT
+    PF_TRY(qy_map(cx, counts, sizeof counts / sizeof *counts - (rules ? 0 : RULE_COUNTS), ret));
+    return qy_copy(cx->graph, cx->arena, *ret, ret, cx->err);
+}
+
+/* Puts the counts of changes before each merged element. */
+static sluice_status merge_and_count(const qy_procedure *self, qy_graph *graph, const qy_value *arguments,
+                                     pf_arena *arena, qy_value *rows, sluice_error *err)
+{
+    qy_context *cx = qy_caller_context(graph);
+    const qy_changes before = graph->changes;
+    qy_procedure plain = *self;
+    qy_value parts[2], pair;
+    plain.output_count = 1;
+    PF_TRY(merge(&plain, graph, arguments, arena, &parts[1], err));
+    PF_TRY(qy_apoc_count_changes(cx, &before, true, &parts[0]));
+    PF_TRY(qy_list(cx, parts, 2, &pair));
+    return qy_apoc_evaluate(cx, "RETURN [row IN $x[1] | [$x[0], row[0]]]", pair, rows);
+}
+
 /* clang-format off */
 #define MERGE_ACTIONS \
     "ON CREATE SET e += coalesce($onCreateProps, {}) ON MATCH SET e += coalesce($onMatchProps, {}) RETURN e"
-#define MERGE_NODE(name) \
+#define ALONE(column, type)      QY_OUTPUTS({column, type}), .call = merge
+#define WITH_STATS(column, type) QY_OUTPUTS({"stats", "MAP"}, {column, type}), .call = merge_and_count
+#define MERGE_NODE(name, result) \
     {name, QY_INPUTS({"labels", "LIST"}, {"identProps", "MAP"}, {"onCreateProps", "MAP"}, {"onMatchProps", "MAP"}), \
-     QY_OUTPUTS({"node", "NODE"}), .optional_count = 2, .access = QY_WRITES, .call = merge, \
+     result("node", "NODE"), .optional_count = 2, .access = QY_WRITES, \
      .description = "Matches or creates a node.", \
      .example = "CALL " name "(['Person'], {name: 'Ann'}) YIELD node RETURN node.born", \
      .body = "MERGE (e?) " MERGE_ACTIONS}
-#define MERGE_RELATIONSHIP(name) \
+#define MERGE_RELATIONSHIP(name, result) \
     {name, QY_INPUTS({"startNode", "NODE"}, {"relType", "STRING"}, {"identProps", "MAP"}, {"onCreateProps", "MAP"}, \
-     {"endNode", "NODE"}, {"onMatchProps", "MAP"}), QY_OUTPUTS({"rel", "RELATIONSHIP"}), .optional_count = 1, \
-     .access = QY_WRITES, .call = merge, .description = "Matches or creates a relationship.", \
+     {"endNode", "NODE"}, {"onMatchProps", "MAP"}), result("rel", "RELATIONSHIP"), .optional_count = 1, \
+     .access = QY_WRITES, .description = "Matches or creates a relationship.", \
      .example = "MATCH (a)-->(b) CALL " name "(a, 'RATED', {}, {}, b) YIELD rel RETURN rel.review", \
      .body = "WITH $startNode AS a, $endNode AS b MERGE (a)-[e?]->(b) " MERGE_ACTIONS}
 #define GIVEN_LABELS "[l IN coalesce($labels, []) WHERE l IS NOT NULL]"
@@ -63,7 +102,6 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
 /* Binds `group` to the distinct elements, `kept` to the first, and `merged` to its new properties. In a map
  * of policies, a property's own name comes first, and then the longest pattern that matches it. */
 #define COMBINED(list, default_policy) \
-    REFUSE("$config.countMerge", "the option countMerge is not supported", "") \
     "WITH apoc.coll.toSet(" list ") AS group WHERE size(group) > 0 " \
     "CALL (group) { " \
     "  UNWIND group AS e UNWIND keys(e) AS k WITH k, collect(e[k]) AS values " \
@@ -83,10 +121,14 @@ static sluice_status merge(const qy_procedure *self, qy_graph *graph, const qy_v
 
 /* clang-format off */
 const qy_procedure qy_apoc_writers[] = {
-    MERGE_NODE("apoc.merge.node"),
-    MERGE_NODE("apoc.merge.node.eager"),
-    MERGE_RELATIONSHIP("apoc.merge.relationship"),
-    MERGE_RELATIONSHIP("apoc.merge.relationship.eager"),
+    MERGE_NODE("apoc.merge.node", ALONE),
+    MERGE_NODE("apoc.merge.node.eager", ALONE),
+    MERGE_NODE("apoc.merge.nodeWithStats", WITH_STATS),
+    MERGE_NODE("apoc.merge.nodeWithStats.eager", WITH_STATS),
+    MERGE_RELATIONSHIP("apoc.merge.relationship", ALONE),
+    MERGE_RELATIONSHIP("apoc.merge.relationship.eager", ALONE),
+    MERGE_RELATIONSHIP("apoc.merge.relationshipWithStats", WITH_STATS),
+    MERGE_RELATIONSHIP("apoc.merge.relationshipWithStats.eager", WITH_STATS),
     {"apoc.create.node", QY_INPUTS({"labels", "LIST"}, {"props", "MAP"}), QY_OUTPUTS({"node", "NODE"}),
      .access = QY_WRITES, .call = qy_call_body, .description = "Creates a node.",
      .example = "CALL apoc.create.node(['Film'], {title: 'Big'}) YIELD node RETURN node.title",
@@ -159,7 +201,8 @@ const qy_procedure qy_apoc_writers[] = {
                 "node.title",
      .body = COMBINED("$nodes", "overwrite")
              "WITH *, apoc.coll.toSet(apoc.coll.flatten([n IN group | labels(n)])) AS names "
-             REFUSE("NOT $config.preserveExistingSelfRels", "the option preserveExistingSelfRels must be true", "")
+             "CALL (group) { WITH * WHERE NOT $config.preserveExistingSelfRels AND NOT $config.produceSelfRel "
+             "AND $config.mergeRels AND size(group) > 1 UNWIND group AS n MATCH (n)-[r]->(n) DELETE r } "
              "CALL (group, kept) { UNWIND tail(group) AS n MATCH (n)-[r]-() WITH DISTINCT r "
              "WITH r, type(r) AS type, properties(r) AS props, startNode(r) = endNode(r) AS loop, "
              "[n IN [startNode(r), endNode(r)] | CASE WHEN n IN $nodes THEN kept ELSE n END] AS ends "

@@ -91,6 +91,10 @@ static sluice_status set_vector(const qy_procedure *self, qy_graph *graph, const
                         &(qy_name){.text = arguments[1].text, .length = arguments[1].length}, vector, err);
 }
 
+#define NAMED_INDEX                                                                                                    \
+    "CALL db.indexes() YIELD name WHERE name = $indexName RETURN name UNION "                                          \
+    "CALL db.constraints() YIELD name WHERE name = $indexName RETURN name"
+
 /* A search scans the rows that no index file covers yet, so an index is usable as soon as it is declared. */
 static sluice_status await_index(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
                                  qy_value *rows, sluice_error *err)
@@ -114,12 +118,15 @@ static const qy_procedure procedures[] = {
      .call = set_vector, .description = "Sets a property to a list of floats.",
      .example = "MATCH ()-[r]->() CALL db.create.setRelationshipVectorProperty(r, 'mood', [1, 1])"},
     {"db.awaitIndex", QY_INPUTS({"indexName", "STRING"}, {"timeOutSeconds", "INTEGER"}), .optional_count = 1,
-     .call = await_index,
-     .body = "CALL db.indexes() YIELD name WHERE name = $indexName RETURN name UNION "
-             "CALL db.constraints() YIELD name WHERE name = $indexName RETURN name",
-     .description = "Fails unless the index exists.", .example = "CALL db.awaitIndex('plots')"},
+     .call = await_index, .body = NAMED_INDEX, .description = "Fails unless the index exists.",
+     .example = "CALL db.awaitIndex('plots')"},
     {"db.awaitIndexes", QY_INPUTS({"timeOutSeconds", "INTEGER"}), .optional_count = 1, .call = await_index,
      .description = "Returns at once, since indexes are always usable.", .example = "CALL db.awaitIndexes()"},
+    {"db.resampleIndex", QY_INPUTS({"indexName", "STRING"}), .call = await_index, .body = NAMED_INDEX,
+     .description = "Fails unless the index exists. Indexes keep no samples that could be outdated.",
+     .example = "CALL db.resampleIndex('plots')"},
+    {"db.resampleOutdatedIndexes", .call = await_index,
+     .description = "Returns at once, since indexes keep no samples.", .example = "CALL db.resampleOutdatedIndexes()"},
     {"db.index.fulltext.awaitEventuallyConsistentIndexRefresh", .call = await_index,
      .description = "Returns at once, since searches see every commit.",
      .example = "CALL db.index.fulltext.awaitEventuallyConsistentIndexRefresh()"},
@@ -150,7 +157,8 @@ const qy_procedure *qy_procedure_at(size_t index)
     const size_t count = sizeof procedures / sizeof *procedures;
     static const qy_procedure *const tables[] = {qy_server_procedures, qy_algorithms,   qy_apoc_controls,
                                                  qy_apoc_statements,   qy_apoc_writers, qy_apoc_refactorings,
-                                                 qy_apoc_paths,        qy_apoc_schemas};
+                                                 qy_apoc_paths,        qy_apoc_schemas, qy_apoc_searches,
+                                                 qy_apoc_trees,        qy_apoc_rows};
     if (index < count)
         return &procedures[index];
     index -= count;

@@ -429,12 +429,40 @@ static sluice_status add_arguments(qy_parser *p, qy_expr *e)
 static sluice_status collect_first(qy_parser *p, qy_expr *call, bool distinct)
 {
     qy_expr *list;
+    if (call->function->variant == APOC_COLLECTS_PAIRS && call->args.count > 1) {
+        PF_TRY(wrap(p, QY_X_LIST, 0, &call->args.items[0], call->args.items[1]));
+        PF_TRY(qy_literal(p, qy_null(), &call->args.items[1]));
+    }
     PF_TRY(qy_expr_new(p->arena, QY_X_AGGREGATE, call->args.items[0], NULL, &list, p->err));
     list->function = qy_function_find("collect", strlen("collect"));
     list->variant = distinct;
     list->flags |= QY_HAS_AGGREGATE;
     call->flags |= QY_HAS_AGGREGATE;
     call->args.items[0] = list;
+    return SLUICE_OK;
+}
+
+/* f(x) becomes head(COLLECT { CALL f(x) YIELD value RETURN value }), so that all later steps see a read of the graph. */
+static sluice_status wrap_in_subquery(qy_parser *p, qy_expr **e)
+{
+    const qy_expr *call = *e;
+    qy_clause *clause;
+    qy_expr *value;
+    PF_TRY(begin_subquery(p, QY_S_COLLECT, e));
+    (*e)->at = call->at;
+    (*e)->end = p->token[-1].end;
+    (*e)->flags |= call->flags & QY_HAS_RANDOM;
+    PF_TRY(qy_add_clause(p, &(*e)->query, QY_C_PROCEDURE, &clause));
+    clause->at = (*e)->at;
+    clause->end = (*e)->end;
+    clause->arguments = call->args;
+    PF_TRY(qy_apoc_wrap_function(call->function, call->args.count, p->arena, &clause->procedure, p->err));
+    PF_TRY(qy_variable_expr(p, 0, &value));
+    PF_TRY(qy_intern(p, " value", strlen(" value"), &value->symbol));
+    PF_TRY(QY_PUSH(p, &clause->items, (qy_item){.at = call->at, .symbol = value->symbol}));
+    PF_TRY(add_return(p, *e, value));
+    PF_TRY(wrap(p, QY_X_FUNCTION, 0, e, NULL));
+    (*e)->function = qy_function_find("head", strlen("head"));
     return SLUICE_OK;
 }
 
@@ -464,7 +492,7 @@ static sluice_status parse_call(qy_parser *p, qy_expr **ret)
     PF_TRY(collects && e->args.count ? collect_first(p, e, distinct) : SLUICE_OK);
     f = e->function;
     if (e->args.count >= f->least && e->args.count <= f->most)
-        return SLUICE_OK;
+        return f->flags & QY_READS_GRAPH ? wrap_in_subquery(p, ret) : SLUICE_OK;
     unsigned bound = e->args.count < f->least ? f->least : f->most;
     return QY_INVALID(p, e->at, "InvalidNumberOfArguments", "%s() takes %s%u argument%s, not %zu", f->name,
                       f->least == f->most        ? ""

@@ -30,6 +30,13 @@ static const struct table {
               TABLE("APOC", qy_apoc_json),
               TABLE("APOC", qy_apoc_dates),
               TABLE("APOC", qy_apoc_utilities),
+              TABLE("APOC", qy_apoc_aggregates),
+              TABLE("APOC", qy_apoc_characters),
+              TABLE("APOC", qy_apoc_numbers),
+              TABLE("APOC", qy_apoc_decimals),
+              TABLE("APOC", qy_apoc_hashes),
+              TABLE("APOC", qy_apoc_nodes),
+              TABLE("APOC", qy_apoc_subqueries),
               {0}};
 
 static const qy_function *next_row(const struct table *table, const qy_function *row)

@@ -10,8 +10,9 @@
 #define QY_ARGUMENTS_MAX 255
 
 enum {
-    QY_TAKES_NULL = 1, /* without it, a null argument makes the result null */
-    QY_RANDOM = 2,     /* differs between calls: refused in an aggregate */
+    QY_TAKES_NULL = 1,  /* without it, a null argument makes the result null */
+    QY_RANDOM = 2,      /* differs between calls: refused in an aggregate */
+    QY_READS_GRAPH = 4, /* beyond its arguments and their endpoints: the parser makes it a subquery */
 };
 
 typedef struct qy_call qy_call;

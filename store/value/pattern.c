@@ -184,6 +184,19 @@ size_t st_pattern_groups(const st_pattern *pattern, const size_t **ret_offsets)
     return pcre2_get_ovector_count(pattern->data);
 }
 
+const char *st_pattern_group_name(const st_pattern *pattern, size_t index, size_t *ret_group)
+{
+    uint32_t count, size;
+    PCRE2_SPTR table;
+    if (pcre2_pattern_info(pattern->code, PCRE2_INFO_NAMECOUNT, &count) != 0 || index >= count ||
+        pcre2_pattern_info(pattern->code, PCRE2_INFO_NAMEENTRYSIZE, &size) != 0 ||
+        pcre2_pattern_info(pattern->code, PCRE2_INFO_NAMETABLE, &table) != 0)
+        return NULL;
+    PCRE2_SPTR entry = table + index * size; /* the number in two big-endian bytes, and then the name */
+    *ret_group = (size_t)entry[0] << 8 | entry[1];
+    return (const char *)entry + 2;
+}
+
 st_match st_pattern_match_from(st_pattern *pattern, const void *value, size_t length, size_t from,
                                st_match_watch *watch)
 {

@@ -36,5 +36,7 @@ st_match st_pattern_match_from(st_pattern *pattern, const void *value, size_t le
                                st_match_watch *watch);
 /* After such a search: the number of groups, with the whole match as the first. Each has two offsets, or SIZE_MAX twice. */
 size_t st_pattern_groups(const st_pattern *pattern, const size_t **ret_offsets);
+/* Each named group in turn: its name, which the pattern owns, and its number. NULL after the last. */
+const char *st_pattern_group_name(const st_pattern *pattern, size_t index, size_t *ret_group);
 
 #endif

@@ -56,6 +56,9 @@ static void long_steps_poll(void **state)
         "CREATE (n:L) FOREACH (i IN range(1, 8) | CREATE (n)-[:T]->(n)) WITH n "
         "CALL apoc.path.expandConfig(n, {minLevel: 9}) YIELD path RETURN path",
         SHARED "RETURN size(apoc.coll.flatten(l, true))",
+        SHARED "RETURN apoc.hashing.fingerprint(l)",
+        LONG_TEXT "RETURN size(apoc.text.indexesOf(s + s + s, 'a'))",
+        "RETURN apoc.number.exact.div('1', apoc.text.repeat('7', 2000), 2000)",
         SHARED "RETURN size(apoc.convert.toJson(l))",
         SHARED "RETURN l = l",
         SHARED "RETURN l < l",
