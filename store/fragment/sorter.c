@@ -293,23 +293,3 @@ sluice_status st_sorter_read(st_sorter *sorter, uint32_t which, st_sorted_fn *us
     drop_entries(run);
     return status;
 }
-
-typedef struct run_file {
-    pf_volume *volume;
-    uint64_t table;
-    const char *name;
-    st_run_info *info;
-} run_file;
-
-static sluice_status write_run(void *context, const st_run_source *source, uint64_t count, sluice_error *err)
-{
-    const run_file *file = context;
-    return st_run_write_sorted(file->volume, file->table, file->name, source, count, file->info, err);
-}
-
-sluice_status st_sorter_write(st_sorter *sorter, uint32_t which, pf_volume *volume, uint64_t table, const char *name,
-                              st_run_info *ret_info, sluice_error *err)
-{
-    run_file file = {volume, table, name, ret_info};
-    return st_sorter_read(sorter, which, write_run, &file, err);
-}

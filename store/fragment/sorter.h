@@ -28,8 +28,5 @@ sluice_status st_sorter_add_entries(st_sorter *sorter, uint32_t run, const st_ru
 /* Hands the entries of a run to `use`, sorted and rewound, and frees their memory. Once for each run. */
 typedef sluice_status st_sorted_fn(void *context, const st_run_source *source, uint64_t count, sluice_error *err);
 sluice_status st_sorter_read(st_sorter *sorter, uint32_t run, st_sorted_fn *use, void *context, sluice_error *err);
-/* Writes them as a file (run.h): the same bytes, however much was spilled. */
-sluice_status st_sorter_write(st_sorter *sorter, uint32_t run, pf_volume *volume, uint64_t table, const char *name,
-                              st_run_info *ret_info, sluice_error *err);
 
 #endif

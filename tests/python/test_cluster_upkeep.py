@@ -269,6 +269,17 @@ class OnS3(Workers, S3Test):
     def stored(self):
         return {key.removeprefix("g/") for key in self.server.sizes(self.bucket, "g/tables/")}
 
+    def test_a_run_gets_another_name_than_a_dead_worker_has_reserved(self):
+        def killing(function, tasks):
+            kills.append(self.is_killed("cluster.after_reserve=kill", tasks[0]))
+            return self.machines(function, tasks)
+
+        kills = []
+        with mock.patch.dict(os.environ, SLUICE_TEST_BULK="1"):  # each run is a task, and those come first
+            self.graph.optimize("P", map=killing, workers=8, no_index=True)
+        self.assertEqual(kills, [False, True, False])
+        self.check_intact()
+
     def test_an_evicted_lease_ends_the_job(self):
         def evicted(function, tasks):
             self.done("gc", self.graph.path, env={"SLUICE_LEASE_SECONDS": "0"})

@@ -242,8 +242,11 @@ static void run_maintainer(void *context)
     REQUIRE(upsert(run, on_sound_request, NODES, 2).committed);
     maintain(run, graph, &(co_maintain_options){.kind = CO_INDEX, .scheduler = &scheduler});
     maintain(run, graph,
-             &(co_maintain_options){
-                 .kind = CO_OPTIMIZE, .compression = ST_COMPRESSION_ON, .purge = below(2), .scheduler = &scheduler});
+             &(co_maintain_options){.kind = CO_OPTIMIZE,
+                                    .compression = ST_COMPRESSION_ON,
+                                    .purge = below(2),
+                                    .workers = below(8),
+                                    .scheduler = &scheduler});
     check_layout(run, graph);
     ASSERT_OK(st_snapshot_open(graph, NULL, NULL, &head, &err));
     while (must_repeat(run, co_index_build_on(&scheduler, graph, "main", &files, &built, &err), &err))
@@ -352,7 +355,9 @@ static void repeated_late_and_dying_tasks_change_no_result(void **state)
     for (uint64_t seed = first; seed < first + count; seed++) {
         run_history(seed, run_driver, 0);
         run_history(seed, run_driver, 1 + (unsigned)(seed % 3));
+        assert_int_equal(setenv("SLUICE_TEST_BULK", "1", 1), 0); /* so that idle workers split files */
         run_history(seed, run_maintainer, 0);
+        assert_int_equal(unsetenv("SLUICE_TEST_BULK"), 0);
     }
     print_message(
         "%u deaths, %u names in doubt or taken, %u calls that outlasted the load, %u restarts, %u failed parts\n",

@@ -2,7 +2,6 @@
 
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include "store/fragment/sealed.h"
 #include "store/fragment/sorter.h"
 #include "store/state/layout.h"
 #include <inttypes.h>
@@ -363,39 +362,43 @@ static void run_name(const wk_sink *s, const wk_run_plan *plan, char *ret_name, 
     (void)snprintf(ret_name, room, "%s%" PRIu64 ".%s%s.run", s->setup.prefix, s->number, uses[plan->use], unique);
 }
 
+typedef struct run_output {
+    wk_sink *sink;
+    const wk_run_plan *plan;
+    st_run_info *info;
+} run_output;
+
+/* A run has the number of its fragment. One without a fragment takes the first name that it can create, since another try
+ * of the task may be running, or may have reserved a name on an object store and died. */
+static sluice_status write_run(void *context, const st_run_source *source, uint64_t count, sluice_error *err)
+{
+    const run_output *run = context;
+    wk_sink *s = run->sink;
+    char name[sizeof run->info->name];
+
+    for (; s->tries < WK_SINK_NAMES; s->tries++) {
+        if (s->setup.only_run)
+            s->number = s->setup.number + s->tries;
+        run_name(s, run->plan, name, sizeof name);
+        const sluice_status status =
+            st_run_write_sorted(s->setup.volume, s->setup.type->table, name, source, count, run->info, err);
+        if (status != SLUICE_ALREADY_EXISTS || !s->setup.only_run)
+            return status;
+        pf_error_clear(err);
+    }
+    return pf_fail(err, SLUICE_INTERNAL, "a run was tried %u times without success", WK_SINK_NAMES);
+}
+
 static sluice_status write_runs(wk_sink *s, st_edit_add *add, sluice_error *err)
 {
-    char name[sizeof add->runs->info.name];
-
     for (uint32_t p = 0; p < s->plan_count; p++) {
         st_run_ref *ref = &add->runs[add->run_count];
         ref->use = s->plans[p].use;
         ref->unique = s->plans[p].unique;
-        run_name(s, &s->plans[p], name, sizeof name);
-        PF_TRY(st_sorter_write(s->sorter, p, s->setup.volume, s->setup.type->table, name, &ref->info, err));
+        PF_TRY(st_sorter_read(s->sorter, p, write_run, &(run_output){s, &s->plans[p], &ref->info}, err));
         add->run_count++;
     }
     return SLUICE_OK;
-}
-
-/* A run without a fragment takes the first of the task's names that no earlier try has taken. */
-static sluice_status number_run(wk_sink *s, sluice_error *err)
-{
-    char name[sizeof s->name], path[ST_PATH_MAX];
-    pf_stat stat;
-
-    for (; s->tries < WK_SINK_NAMES; s->tries++) {
-        s->number = s->setup.number + s->tries;
-        run_name(s, s->plans, name, sizeof name);
-        PF_TRY(st_sealed_path(s->setup.type->table, "keys", name, path, err));
-        sluice_status status = pf_stat_path(s->setup.volume, path, &stat, err);
-        if (status == SLUICE_NOT_FOUND) {
-            pf_error_clear(err);
-            return SLUICE_OK;
-        }
-        PF_TRY(status);
-    }
-    return pf_fail(err, SLUICE_INTERNAL, "a run was tried %u times without success", WK_SINK_NAMES);
 }
 
 sluice_status wk_sink_finish(wk_sink *s, st_edit_add *ret_add, sluice_error *err)
@@ -403,9 +406,7 @@ sluice_status wk_sink_finish(wk_sink *s, st_edit_add *ret_add, sluice_error *err
     if (s->written == 0)
         return SLUICE_OK;
     PF_TRY(PF_FAILPOINT(LOAD_AFTER_FRAGMENT_WRITE, err));
-    if (s->setup.only_run) {
-        PF_TRY(number_run(s, err));
-    } else {
+    if (!s->setup.only_run) {
         PF_TRY(st_layout_describe(s->setup.schema, s->setup.type, s->writer, err));
         PF_TRY(finish_fragment(s, &ret_add->fragment, err));
     }
