@@ -10,6 +10,8 @@
 #include "platform/check.h"
 #include "store/graph/schemas.h"
 #include "store/graph/transaction.h"
+#include "store/labels/extra_scan.h"
+#include "store/schema/points.h"
 
 static sluice_status store_marked(co_run *run, const st_schema *after, st_feature_set features, sluice_error *err)
 {
@@ -22,9 +24,17 @@ static sluice_status store_marked(co_run *run, const st_schema *after, st_featur
     return status;
 }
 
+/* Only a schema file may turn stored maps into points. */
+static bool gains_points_implicitly(const co_run *run, const st_schema *before, const st_schema *after)
+{
+    return st_schema_has_points(after) && !st_schema_has_points(before) && strcmp(run->adapter->kind, "schema") != 0;
+}
+
 static sluice_status record(co_run *run, const st_schema *before, const st_schema *after, sluice_error *err)
 {
     st_feature_set used = st_features_used(before, after) | st_features_marked(before), marked = 0;
+    if (gains_points_implicitly(run, before, after))
+        PF_TRY(st_check_no_point_tags(run->write.base, err));
     for (unsigned id = 0; id < ST_FEATURE_COUNT; id++)
         marked |= st_features[id].mark ? used & ST_FEATURE_BIT(id) : 0;
     if (marked & ~st_features_marked(after))

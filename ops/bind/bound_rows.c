@@ -600,8 +600,9 @@ static sluice_status write_row(bind_state *binder, sluice_error *err)
 
     if (table->fault)
         return put_reject(binder, table->fault, err);
-    PF_TRY(bind_read_values(binder, binder->mode == CO_LOAD_DELETE, err));
-    const sluice_status status = binder->task->writer->take(binder, err);
+    sluice_status status = bind_read_values(binder, binder->mode == CO_LOAD_DELETE, err);
+    if (status == SLUICE_OK)
+        status = binder->task->writer->take(binder, err);
     if (status == SLUICE_OK || !binder->fault.present || !binder->job->options.skip_bad_rows)
         return status;
     pf_error_clear(err);

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 import dataclasses
+import decimal
 import math
 import re
 
 _CRS = {7203: "cartesian", 9157: "cartesian-3d", 4326: "wgs-84", 4979: "wgs-84-3d"}
 _POINT = re.compile(r"SRID=(\d+);POINT *(?:Z *)?\((\S+) (\S+)(?: (\S+))?\)")
+
+
+def _format_number(number: float) -> str:
+    """As the library writes a coordinate, since filters and SQL compare the text of a point."""
+    digits = decimal.Decimal(repr(float(number) + 0.0))
+    return format(digits, "f" if -6 < digits.adjusted() < 17 else "e").replace("+", "").removesuffix(".0")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,5 +61,5 @@ class Point:
         return _CRS[self.srid]
 
     def __str__(self) -> str:
-        numbers = " ".join(repr(float(number)).removesuffix(".0") for number in self.coordinates)
+        numbers = " ".join(map(_format_number, self.coordinates))
         return f"SRID={self.srid};POINT{'' if self.z is None else ' Z '}({numbers})"

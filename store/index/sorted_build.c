@@ -9,7 +9,7 @@
 #include "store/arrow/list.h"
 #include "store/index/dictionary.h"
 #include "store/index/point_terms.h"
-#include "store/schema/extra.h"
+#include "store/schema/points.h"
 
 #define KEY_BYTES      7u
 #define INSERTION_MAX  24u
@@ -84,21 +84,11 @@ static sluice_status add_items(builder *b, st_type type, st_datum rest, sluice_e
 }
 
 /* An index on `_extra` has a term for each member that is a point. */
-static sluice_status add_points(builder *b, st_datum cell, sluice_error *err)
+static sluice_status add_point(void *context, st_datum name, const st_point *point, sluice_error *err)
 {
-    st_extra extra;
-    sluice_status status = SLUICE_OK;
-    PF_TRY(st_extra_parse(cell, &extra, err));
-    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
-        uint8_t term[ST_POINT_TERM_BYTES];
-        st_point point;
-        if (!st_point_from_node(member, &point))
-            continue;
-        st_point_term((st_datum){member->name, member->name_length}, &point, term);
-        status = add_term(b, ST_BYTES, (st_datum){term, sizeof term}, err);
-    }
-    st_tree_free(extra.tree);
-    return status;
+    uint8_t term[ST_POINT_TERM_BYTES];
+    st_point_term(name, point, term);
+    return add_term(context, ST_BYTES, (st_datum){term, sizeof term}, err);
 }
 
 static sluice_status add(void *context, const st_column *column, uint64_t *row, uint64_t last, size_t memory,
@@ -109,7 +99,7 @@ static sluice_status add(void *context, const st_column *column, uint64_t *row, 
         if (st_column_is_null(column, *row))
             continue;
         const st_datum value = st_column_datum(column, *row);
-        PF_TRY(column->type == ST_JSON           ? add_points(b, value, err)
+        PF_TRY(column->type == ST_JSON           ? st_each_point(value, add_point, b, err)
                : st_type_has_items(column->type) ? add_items(b, column->type, value, err)
                                                  : add_value(b, column->type, value, err));
     }

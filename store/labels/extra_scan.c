@@ -4,6 +4,7 @@
 #include "store/labels/extra_scan.h"
 #include "store/labels/element_text.h"
 #include "store/labels/source_impl.h"
+#include "store/value/point.h"
 #include <string.h>
 
 static const char *find_member(const st_type_def *type, const st_extra *extra, const char *name)
@@ -61,6 +62,66 @@ sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watc
         status = st_row_set_add(*set, places.items[i], err);
     free(places.items);
     return status;
+}
+
+/* ---- maps that look like points ---- */
+
+/* At any depth. The object inside {"$map": ...} is never a tag, but its members can be. */
+static bool has_point_tag(const st_node *node)
+{
+    const st_node *wrapped = node->kind == ST_NODE_OBJECT && node->count == 1 ? st_node_member(node, "$map") : NULL;
+    for (const st_node *part = wrapped ? wrapped->first : node->first; part; part = part->next)
+        if (has_point_tag(part))
+            return true;
+    return st_point_from_node(node, &(st_point){0});
+}
+
+static sluice_status refuse_point_tag(const st_type_def *type, const st_node *member, sluice_error *err)
+{
+    pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a stored map would become a point",
+                    "%s.%s holds a map with the key " ST_POINT_TAG
+                    ", which would become a point once the graph has points",
+                    type->name, member->name);
+    pf_hint(err, "replace or remove such values first; to accept them as points, add \"points\": true to the output of "
+                 "`sluice schema show GRAPH`, and run `sluice schema apply GRAPH FILE`");
+    return SLUICE_CONSTRAINT_TYPE;
+}
+
+static sluice_status check_row_tags(const st_type_def *type, st_datum cell, sluice_error *err)
+{
+    st_extra extra;
+    if (cell.length == 0 || !memmem(cell.bytes, cell.length, ST_POINT_TAG, strlen(ST_POINT_TAG)))
+        return SLUICE_OK;
+    sluice_status status = st_extra_parse(cell, &extra, err);
+    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next)
+        if (has_point_tag(member))
+            status = refuse_point_tag(type, member, err);
+    st_tree_free(extra.tree);
+    return status;
+}
+
+static sluice_status check_type_tags(st_snapshot *rows, const st_type_def *type, sluice_error *err)
+{
+    st_scan *scan = NULL;
+    const st_batch *batch = NULL;
+    sluice_status status;
+    PF_TRY(st_scan_open(rows, type, &(uint32_t){(uint32_t)st_extra_column(type)}, 1, &scan, err));
+    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch)
+        for (uint64_t row = 0; row < batch->rows; row++)
+            if (!st_column_is_null(batch->columns, row))
+                PF_GOTO(status, done, check_row_tags(type, st_column_datum(batch->columns, row), err));
+done:
+    st_scan_close(scan);
+    return status;
+}
+
+sluice_status st_check_no_point_tags(st_snapshot *rows, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(rows)->schema;
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (st_type_spills(&schema->types[i]))
+            PF_TRY(check_type_tags(rows, &schema->types[i], err));
+    return SLUICE_OK;
 }
 
 /* ---- single rows ---- */

@@ -4,6 +4,7 @@
  */
 #include "store/schema/extra.h"
 #include "store/schema/equality.h"
+#include "store/schema/points.h"
 #include "store/value/value.h"
 #include <string.h>
 
@@ -211,6 +212,25 @@ sluice_status st_extra_settle(const st_type_def *type, st_column_builder *const 
         status = st_append_datum(builders[column], (st_datum){rest.data, rest.length}, err);
     }
     pf_buffer_free(&rest);
+    st_tree_free(extra.tree);
+    return status;
+}
+
+/* ---- points (points.h) ---- */
+
+int st_points_property(const st_type_def *type)
+{
+    return st_extra_index(type);
+}
+
+sluice_status st_each_point(st_datum cell, st_point_fn *each, void *context, sluice_error *err)
+{
+    st_extra extra;
+    st_point point;
+    sluice_status status = st_extra_parse(cell, &extra, err);
+    for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next)
+        if (st_point_from_node(member, &point))
+            status = each(context, (st_datum){member->name, member->name_length}, &point, err);
     st_tree_free(extra.tree);
     return status;
 }

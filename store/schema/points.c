@@ -1,7 +1,6 @@
 /* See points.h. */
 #include "store/schema/points.h"
 #include "platform/array.h"
-#include "store/schema/extra.h"
 #include "store/schema/grow.h"
 
 static const uint64_t mark = 2 * ST_DERIVED_ID_FIRST + 2; /* follows the marks of store/graph/features.c */
@@ -20,7 +19,7 @@ sluice_status st_schema_allow_points(st_schema *schema, sluice_error *err)
 bool st_index_is_of_points(const st_type_def *type, st_index_kind kind, uint32_t property)
 {
     return kind == ST_INDEX_SORTED && type->properties[property].type == ST_JSON &&
-           (int)property == st_extra_index(type);
+           (int)property == st_points_property(type);
 }
 
 const st_index_def *st_type_point_index(const st_type_def *type)

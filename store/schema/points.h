@@ -9,6 +9,8 @@
 #define STORE_SCHEMA_POINTS_H
 
 #include "store/schema/indexes.h"
+#include "store/value/point.h"
+#include "store/value/value.h"
 
 bool st_schema_has_points(const st_schema *schema);
 sluice_status st_schema_allow_points(st_schema *schema, sluice_error *err); /* a private one; may change nothing */
@@ -16,5 +18,13 @@ sluice_status st_schema_allow_points(st_schema *schema, sluice_error *err); /* a
 /* All point rules that reach a type share one derived index: a sorted one on `_extra` (store/index/point_terms.h). */
 bool st_index_is_of_points(const st_type_def *type, st_index_kind kind, uint32_t property);
 const st_index_def *st_type_point_index(const st_type_def *type); /* NULL when absent */
+
+/* ---- extra.c ---- */
+
+/* The index of the property that holds the type's points, or -1. */
+int st_points_property(const st_type_def *type);
+typedef sluice_status st_point_fn(void *context, st_datum name, const st_point *point, sluice_error *err);
+/* Calls `each` for the members of one of its cells that are points. */
+sluice_status st_each_point(st_datum cell, st_point_fn *each, void *context, sluice_error *err);
 
 #endif

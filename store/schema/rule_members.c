@@ -8,6 +8,7 @@
 #include "store/schema/fixed_vector.h"
 #include "store/schema/grow.h"
 #include "store/schema/placement.h"
+#include "store/schema/points.h"
 #include "store/schema/rules.h"
 #include <stdio.h>
 
@@ -38,7 +39,7 @@ static uint32_t find_columns(const st_rule *rule, const st_type_def *type, uint3
 {
     uint32_t count = 0;
     if (rule->kind == ST_RULE_POINT) {
-        ret_columns[0] = (uint32_t)st_extra_index(type);
+        ret_columns[0] = (uint32_t)st_points_property(type);
         return st_type_spills(type) ? 1 : 0;
     }
     for (uint32_t i = 0; i < rule->count; i++) {

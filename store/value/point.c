@@ -113,6 +113,8 @@ size_t st_point_format(const st_point *point, char text[ST_POINT_TEXT_MAX])
     for (unsigned i = 0; i < count; i++) {
         PF_ASSERT(length + ST_SCALAR_TEXT_MAX < ST_POINT_TEXT_MAX);
         length += st_format_f64(point->coordinates[i], text + length);
+        if (memcmp(text + length - 2, ".0", 2) == 0)
+            length -= 2;
         text[length++] = i + 1 < count ? ' ' : ')';
     }
     return length;

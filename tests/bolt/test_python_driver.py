@@ -20,7 +20,7 @@ from support.program import main
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
 ROME = pytz.timezone("Europe/Rome")
-TEMPORALS = {
+STRUCTURES = {
     "date('1969-07-20')": Date(1969, 7, 20),
     "localtime('23:59:59.999999999')": Time(23, 59, 59, 999999999),
     "time('00:30-05:30')": Time(0, 30, tzinfo=pytz.FixedOffset(-330)),
@@ -67,6 +67,8 @@ class Driver(BoltTest):
             {"$node": 1, "b": 2},
             {"$map": {"$bytes": b""}},
             {"$x": 1},
+            {"$point": "SRID=7203;POINT(1 2)"},
+            {"$point": [1, 2]},
             {str(i): {} for i in range(300)},
         ]
         plain = [
@@ -92,7 +94,7 @@ class Driver(BoltTest):
         self.assertEqual(
             str(self.value(driver, "RETURN reduce(l = 1, i IN range(1, 90) | [l])")), "[" * 90 + "1" + "]" * 90
         )
-        for literal, value in TEMPORALS.items():
+        for literal, value in STRUCTURES.items():
             back, equal = self.value(driver, f"RETURN [{literal}, {literal} = $v]", v=value)
             self.assertEqual(
                 (back, str(getattr(back, "tzinfo", 0)), equal), (value, str(getattr(value, "tzinfo", 0)), True)
@@ -100,10 +102,10 @@ class Driver(BoltTest):
 
         made = driver.execute_query(
             "CREATE p = (a:A:B $a)-[r:R {n: 1}]->(:C)<-[:S]-(:C) RETURN p, r, id(a), elementId(a)",
-            a={str(i): value for i, value in enumerate(TEMPORALS.values())},
+            a={f"{i:02}": value for i, value in enumerate(STRUCTURES.values())},
         )
         counters = made.summary.counters
-        self.assertEqual((counters.nodes_created, counters.relationships_created, counters.properties_set), (3, 2, 10))
+        self.assertEqual((counters.nodes_created, counters.relationships_created, counters.properties_set), (3, 2, 14))
         self.assertEqual((made.summary.query_type, made.summary.database), ("rw", "G"))
         path, r, number, element = made.records[0]
         first, second, third = path.nodes
@@ -113,7 +115,7 @@ class Driver(BoltTest):
         )
         self.assertEqual((r, dict(r)), (path.relationships[0], {"n": 1}))
         by_id = "MATCH (n) WHERE elementId(n) = $id RETURN n"
-        self.assertEqual(list(self.value(driver, by_id, id=element).values()), list(TEMPORALS.values()))
+        self.assertEqual(list(self.value(driver, by_id, id=element).values()), list(STRUCTURES.values()))
         self.assertIn("SeekElementId", str(driver.execute_query("EXPLAIN " + by_id, id=element).records))
 
         with driver.session(fetch_size=7) as session, session.begin_transaction() as tx:

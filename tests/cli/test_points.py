@@ -48,13 +48,21 @@ class Points(ProgramTest):
                 self.assertEqual((self.values(graph), self.requires_points(graph)), ([TAG], True))
                 self.clean(graph)
 
-    def test_a_point_column_takes_lists_and_refuses_other_text(self):
+    def test_spooled_and_spilled_writes_keep_points(self):
         self.create()
-        self.write("p.csv", f'id,at:point[]\n1,"{TEXT};{{latitude:55.7,longitude:12.5}}"\n2,"{{x:1}}"\n')
-        self.assertIn("p.csv:3", self.run_program("load", "G", ":P=p.csv").err)
-        self.assertFalse(self.requires_points())
-        self.load(":P=p.csv", "--on-error", "skip", "--rejects", "rejects.jsonl")
-        self.assertEqual(self.values(), [[TAG, TAG]])
+        text = "UNWIND range(1, 300) AS i WITH i, point({x: i, y: -i}) AS p ORDER BY p CREATE (:P {id: i, at: p})"
+        self.done("query", "G", text, env={"SLUICE_TEST_SPOOL": "1", "SLUICE_TEST_BULK": "1"})
+        self.assertEqual(self.values(), [{"$point": f"SRID=7203;POINT({i} {-i})"} for i in range(1, 301)])
+
+    def test_a_point_column_takes_lists_and_refuses_other_text(self):
+        self.write("p.csv", f'id,at:point[]\n1,"{{x:1}}"\n0,"{TEXT};{{latitude:55.7,longitude:12.5}}"\n2,\n')
+        for mode in "upsert", "overwrite":
+            self.create(mode)
+            self.assertIn("p.csv:2", self.refused(4, "load", mode, ":P=p.csv", "--mode", mode).err)
+            self.assertFalse(self.requires_points(mode))
+            self.load(":P=p.csv", "--mode", mode, "--on-error", "skip", graph=mode)
+            rows = self.values(mode, "MATCH (p:P) RETURN [p.id, p.at] ORDER BY p.id")
+            self.assertEqual(rows, [[0, [TAG, TAG]], [2, None]])
 
     def test_an_import_into_a_type_keeps_the_text(self):
         text = "{latitude:55.7, longitude:12.5}"
@@ -71,6 +79,11 @@ class Points(ProgramTest):
             self.assertEqual(self.values("G", "RETURN $p", "--params", json.dumps({"p": given})), [given])
         self.load("P=" + self.write("p.jsonl", json.dumps({"id": 1, "_extra": {"at": TAG}})))
         self.assertEqual((self.values(), self.requires_points()), ([{"$map": TAG}], False))
+        self.assertIn("P.at holds a map", self.refused(4, "query", "G", f"CREATE (:Q {{at: {POINT}}})").err)
+        self.assertFalse(self.requires_points())
+        schema = {**json.loads(self.done("schema", "show", "G").out), "points": True}
+        self.done("schema", "apply", "G", self.write("points.json", schema))
+        self.assertEqual((self.values(), self.requires_points()), ([TAG], True))
 
     def test_readers_without_tags_show_the_text(self):
         self.create()
@@ -80,8 +93,9 @@ class Points(ProgramTest):
             ("query", "G", READ, "--json"),
             ("query", "G", READ, "--format", "csv"),
             ("scan", "G", ":P", "--json"),
+            ("scan", "G", ":P", "--where", f"at = '{TEXT}'", "--json"),
             ("sql", "G", 'SELECT "at" FROM ":P"', "--json"),
-            ("diff", "G", "before", "main", "--type", "P", "--json"),
+            ("diff", "G", "before", "main", "--values", "--json"),
             ("changes", "G", "--json"),
         ):
             with self.subTest(words):
@@ -130,6 +144,9 @@ class Points(ProgramTest):
             self.assertEqual([row[0] for row in graph.query(READ)], [point] * 4)
             self.assertEqual(graph.query(READ).to_pandas()["p.at"].tolist(), [point] * 4)
             self.assertEqual(graph.query(READ).to_arrow()["p.at"].to_pylist(), [TEXT] * 4)
+        points = [sluice.Point(sign * 10.0**power, -0.0, 1) for power in range(-9, 24) for sign in (1, -1.25)]
+        given = json.dumps({"all": [{"$point": str(each)} for each in points]})
+        self.assertEqual(self.values("G", "RETURN {all: $all}", "--params", given), [json.loads(given)])
         for arguments in (1, 91, None, 4326), (1, 2, 3, 7203), (1, float("inf")):
             self.assertRaises(ValueError, sluice.Point, *arguments)
 

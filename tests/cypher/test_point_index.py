@@ -84,7 +84,9 @@ class PointIndex(Case):
         self.fill(lambda i: Point.wgs84(155 + i % 50, i // 50))
         corners = {"low": Point.wgs84(179, 9), "high": Point.wgs84(-179, 10)}
         values = {"centre": Point.wgs84(180, 10), "radius": 120000, **corners}
-        self.assertEqual([row[0] for row in self.graph.query(f"{NEAR} ORDER BY n.id", values)], [475, 524, 525, 526, 575])
+        self.assertEqual(
+            [row[0] for row in self.graph.query(f"{NEAR} ORDER BY n.id", values)], [475, 524, 525, 526, 575]
+        )
         self.check_reads(60, [NEAR, BOX, ON_EDGES], values)
         self.assertIn("places", str(rows_of(self.graph, f"EXPLAIN {NEAR}", values)))
         join = "MATCH (a:P), (b:P) WHERE a.id < 10 AND point.distance(a.at, b.at) < $radius RETURN a.id, b.id"
