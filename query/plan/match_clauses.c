@@ -10,6 +10,7 @@
 #include "platform/sabotage.h"
 #include "platform/test_switch.h"
 #include "query/plan/match.h"
+#include "query/plan/match_points.h"
 
 #define LOOKAHEAD 16 /* clauses from which comparisons are copied */
 
@@ -136,8 +137,8 @@ static sluice_status copy_comparisons(matcher *m, qy_clause *const *clause, cons
     if (e->kind != QY_X_BINARY || !qy_narrows(e->variant) || m->conditions.count >= MAX_TERMS)
         return SLUICE_OK;
     PF_TRY(qy_plan_tick(m->p));
-    qy_expr *left = qy_match_early_operand(m, clause, e->args.items[0]),
-            *right = qy_match_early_operand(m, clause, e->args.items[1]);
+    qy_expr *left = qy_match_early_comparand(m, clause, e->args.items[0]),
+            *right = qy_match_early_comparand(m, clause, e->args.items[1]);
     qy_expr *copy;
     if (!left || !right)
         return SLUICE_OK;

@@ -47,3 +47,16 @@ sluice_status qy_match_box_test(matcher *m, uint32_t slot, const qy_expr *e, qy_
     return qy_expr_calls(e, "point.withinBBox") ? add_region_test(m, slot, args[0], args[1], args[2], parent)
                                                 : SLUICE_OK;
 }
+
+qy_expr *qy_match_early_comparand(const matcher *m, qy_clause *const *clause, qy_expr *e)
+{
+    qy_expr *named = e;
+    for (qy_clause *const *each = clause; each >= m->rest; each--)
+        QY_EACH (key, (*each)->keys)
+            if (is_variable(named, key->slot))
+                named = key->expr;
+    const bool is_early_distance = qy_expr_calls(named, "point.distance") && !named->flags &&
+                                   !qy_expr_reads(named, m->end_slot, UINT32_MAX) &&
+                                   !qy_match_is_unbounded(m->p->ast, named) && !pf_test_without("point_index");
+    return is_early_distance ? named : qy_match_early_operand(m, clause, e);
+}

@@ -14,4 +14,7 @@ sluice_status qy_match_distance_test(matcher *m, uint32_t slot, qy_expr *left, u
 /* point.withinBBox(x.key, lower left, upper right) */
 sluice_status qy_match_box_test(matcher *m, uint32_t slot, const qy_expr *e, qy_expr *parent);
 
+/* qy_match_early_operand, which also follows a variable to a point.distance() that the pattern could compute itself. */
+qy_expr *qy_match_early_comparand(const matcher *m, qy_clause *const *clause, qy_expr *e);
+
 #endif

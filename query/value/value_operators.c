@@ -242,7 +242,7 @@ sluice_status qy_apply(qy_context *cx, qy_operator op, qy_value a, qy_value b, q
     } else if (op <= QY_GREATER_EQUAL) {
         qy_comparison comparison = QY_INCOMPARABLE;
         PF_TRY(qy_compare(cx, a, b, &comparison));
-        if (comparison != QY_INCOMPARABLE)
+        if (comparison != QY_INCOMPARABLE && (a.kind != QY_POINT || accepted[op] & QY_SAME)) /* p < p is null too */
             *ret = qy_boolean(accepted[op] & comparison);
     } else if (op <= QY_CONCATENATE) {
         return arithmetic(cx, op, a, b, ret);

@@ -13,6 +13,7 @@ COUNT = 1500
 NEAR = "MATCH (n:P) WHERE point.distance(n.at, $centre) <= $radius RETURN n.id"
 BOX = "MATCH (n:P) WHERE point.withinBBox(n.at, $low, $high) RETURN n.id"
 ON_EDGES = "MATCH ()-[n:R]->() WHERE $radius >= point.distance($centre, n.at) RETURN n.id"
+NAMED = "MATCH (n:P) WITH n, point.distance(n.at, $centre) AS d WHERE d <= $radius RETURN n.id, d"
 COMBINED = [
     "MATCH (n:P) WHERE 0 < point.distance(n.at, $centre) < $radius OR n.id = 7 OR n.at = 3 RETURN n.id",
     "MATCH (n:P) WHERE n.id > 99 AND (point.withinBBox(n.at, $low, $high) OR point.distance(n.at, $centre) = $radius)"
@@ -76,7 +77,7 @@ class PointIndex(Case):
                 self.compare([NEAR, BOX, *COMBINED[:3]], {**self.draw_region(), "radius": radius})
             for self.writes in WRITES, ():
                 for _ in range(3 * ROUNDS):
-                    self.compare([NEAR, BOX, ON_EDGES, *COMBINED], self.draw_region())
+                    self.compare([NEAR, BOX, ON_EDGES, NAMED, *COMBINED], self.draw_region())
                 for text in self.writes:
                     self.graph.query(text)
 
@@ -87,7 +88,7 @@ class PointIndex(Case):
         self.assertEqual(
             [row[0] for row in self.graph.query(f"{NEAR} ORDER BY n.id", values)], [475, 524, 525, 526, 575]
         )
-        self.check_reads(60, [NEAR, BOX, ON_EDGES], values)
+        self.check_reads(60, [NEAR, BOX, ON_EDGES, NAMED], values)
         self.assertIn("places", str(rows_of(self.graph, f"EXPLAIN {NEAR}", values)))
         join = "MATCH (a:P), (b:P) WHERE a.id < 10 AND point.distance(a.at, b.at) < $radius RETURN a.id, b.id"
         self.check_reads(600, [join], values)
