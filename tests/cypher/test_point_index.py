@@ -35,8 +35,8 @@ class PointIndex(Case):
         """Often on an anchor, or very near it."""
         return self.chance.choice(anchors) + self.chance.uniform(-1, 1) * self.chance.choice((0, 1e-9, 1e-3, 1, 40))
 
-    def draw_point(self, srid=None):
-        srid = srid or self.chance.choice((4326, 4979, 7203, 9157))
+    def draw_point(self):
+        srid = self.chance.choice((4326, 4979, 7203, 9157))
         z = self.draw_near(0, 8000, -3e6) if srid in (4979, 9157) else None
         if srid > 5000:
             return Point(self.draw_near(0, 5e5, 2**35, -1e150), self.draw_near(0, -64, -(2**35)), z)
@@ -54,9 +54,9 @@ class PointIndex(Case):
         graph.query("CREATE INDEX FOR (n:P) ON (n.at)")
         graph.optimize()
 
-    def draw_region(self):
+    def draw_region(self, centre=None):
         """A stored point is on the border of the circle, and in a corner of the box."""
-        centre = self.draw_point()
+        centre = centre or self.draw_point()
         points = [row["at"] for row in self.rows if getattr(row["at"], "srid", 0) == centre.srid]
         text = "UNWIND $points AS p RETURN p, point.distance(p, $centre) AS d ORDER BY d SKIP $skip LIMIT 1"
         values = {"points": points, "centre": centre, "skip": self.chance.choice((0, 5, 20, 80))}
@@ -67,12 +67,27 @@ class PointIndex(Case):
         corners = {"low": Point(*low, srid=centre.srid), "high": Point(*high, srid=centre.srid)}
         return {"centre": centre, "radius": radius, **corners}
 
+    def compare_regions(self, count, draw_centre=lambda: None):
+        narrowed = 0
+        for _ in range(count):
+            region = self.draw_region(draw_centre())
+            self.compare([NEAR, BOX, ON_EDGES], region)
+            narrowed += self.reads(self.graph, NEAR, region) < COUNT / 4
+        self.assertGreater(narrowed, count / 4)
+
+    def test_dense_points_at_the_date_line_and_near_the_poles(self):
+        def draw(_=None):
+            pole = self.chance.choice((-1, 1))
+            return Point.wgs84(self.chance.gauss(180, 6), pole * self.chance.uniform(60, 90))
+
+        self.fill(draw)
+        self.compare_regions(60 * ROUNDS, draw)
+
     def test_random_regions_give_the_rows_of_a_scan(self):
         others = ["text", 3, None, [Point(0, 0)]]
         for schema in None, {"shared_types": True}:
             self.fill(lambda i: others[i % 50] if i % 50 < len(others) else self.draw_point(), schema)
-            for _ in range(30 * ROUNDS):
-                self.compare([NEAR, BOX, ON_EDGES], self.draw_region())
+            self.compare_regions(20 * ROUNDS)
             for radius in -1, math.nan, math.inf, None, "far", Point(1, 1):
                 self.compare([NEAR, BOX, *COMBINED[:3]], {**self.draw_region(), "radius": radius})
             for self.writes in WRITES, ():
