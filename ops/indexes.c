@@ -1,6 +1,7 @@
 /* See indexes.h. */
 #include "ops/indexes.h"
 #include "adapters/maintain/index_files.h"
+#include "coord/stages/fate.h"
 #include "platform/process/thread.h"
 #include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
@@ -58,6 +59,8 @@ static sluice_status build_at(op_call *call, own_files *own, bool repairs, uint6
     if (call->graph && call->owns_process && !call->snapshot) /* workers may have committed, through other handles */
         st_bucket_set_fresh(st_graph_volume(call->graph), false);
     PF_TRY(op_open(call, PF_READ, err));
+    if (own)
+        PF_TRY(co_reach_generation(call->graph, own->commit.incarnation, own->commit.generation, err));
     PF_TRY(own ? st_snapshot_open_commit(call->graph, &own->commit, &head, err)
                : st_snapshot_open(call->graph, op_branch(call), NULL, &head, err));
     const sluice_status status =

@@ -10,16 +10,19 @@
  * The leader defers no unique check, so it declines a transaction that needs that, and the owner commits it.
  */
 #include "adapters/query/statement.h"
+#include "coord/stages/fate.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/test_switch.h"
+#include "store/graph/transaction.h"
 
-#define CLOCK_BYTES  8u
-#define TRANSACTION  UINT64_MAX /* no text has this length, so leaders of older releases decline it */
-#define PAIR_BYTES   16u
-#define GUEST_STEPS  4096u /* bounds of a statement that a leader runs for a member */
-#define GUEST_MS     20
-#define GUEST_MEMORY (UINT64_C(16) << 20)
+#define CLOCK_BYTES    8u
+#define TRANSACTION    UINT64_MAX /* no text has this length, so leaders of older releases decline it */
+#define PAIR_BYTES     16u
+#define GUEST_STEPS    4096u /* bounds of a statement that a leader runs for a member */
+#define GUEST_MS       20
+#define GUEST_FETCH_MS 500 /* more on an object store, for downloads */
+#define GUEST_MEMORY   (UINT64_C(16) << 20)
 
 typedef struct note {
     uint64_t base;     /* the generation that the statement ran on */
@@ -174,9 +177,10 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err)
 {
     PF_ERROR(unreported); /* the interpreter needs an error to fill */
+    const int64_t limit_ms = GUEST_MS + (st_graph_in_bucket(write->graph) ? GUEST_FETCH_MS : 0);
     offered offer = {
         .guest = {.handle = write->graph,
-                  .limits.deadline = pf_deadline_in_ms(GUEST_MS * pf_test_switch("SLUICE_TEST_SLOWNESS", 1))}};
+                  .limits.deadline = pf_deadline_in_ms(limit_ms * pf_test_switch("SLUICE_TEST_SLOWNESS", 1))}};
     ad_writer writer = {.context = &offer, .limits = &offer.guest.limits};
     sluice_status status = plan_offer(write, &offer, &writer, err ? err : &unreported);
     ad_replay_free(&writer.replay);
@@ -226,6 +230,7 @@ static sluice_status open_read_state(ad_writer *writer, const co_receipt *receip
             return status;
         pf_error_clear(err);
     }
+    PF_TRY(co_reach_generation(handle, place->incarnation, place->generation, err));
     return st_snapshot_open_commit(handle, place, ret_snapshot, err);
 }
 

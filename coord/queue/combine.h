@@ -21,6 +21,16 @@
  *   7. So does, without that rank, an offer whose base is too old or has an old schema, or whose group needed row ids.
  *      Were a whole group declined, its members would write alone, and overtake the next leader in turn.
  *
+ * On an object store, the members are the handles of one process, and a group shares a swap of ROOT. The leader runs stage G
+ * in a transaction, and again after each lost swap. The graph's locks exclude nobody there, and a swap may land after its
+ * sender has given up. So these replace invariant 2:
+ *   8. Replies stay in the leader's memory until its swap has won. Any other end of the transaction retracts them.
+ *   9. The leader tests a token after it has read the ROOT that it replaces, and a member reads ROOT after it has withdrawn.
+ *      So a swap that can still commit the offer replaces the very ROOT that the member has read.
+ *  10. From then on the member searches each new generation for its operation. Its own swap excludes the leader's, and it
+ *      fences before it reports a failure as not committed. An empty plan or a violated constraint needs no fence, since
+ *      the leader cannot have had another result on the same ROOT.
+ *
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.
  *
@@ -53,11 +63,15 @@ typedef struct co_combiner { /* kept with the graph handle */
     int64_t returned_ns;
     bool stalled; /* an offer timed out, in this round: */
     uint32_t stalled_round;
-    uint32_t expected;    /* offers in the last round that it led, whose owners may be about to post again */
-    uint32_t impatient;   /* rounds in which it does not wait for them, since that was in vain */
-    uint32_t retried;     /* the first so many guests are deferred offers, */
-    uint32_t window;      /* of which it plans one more than this in a round: most would lose again */
-    co_queue_offer offer; /* scratch */
+    uint32_t expected;      /* offers in the last round that it led, whose owners may be about to post again */
+    uint32_t impatient;     /* rounds in which it does not wait for them, since that was in vain */
+    uint32_t retried;       /* the first so many guests are deferred offers, */
+    uint32_t window;        /* of which it plans one more than this in a round: most would lose again */
+    bool has_planned;       /* the guests of this round */
+    bool had_company;       /* its last round, as leader or member */
+    uint32_t fresh_offers;  /* in this round, of members that had seen its base */
+    pf_deadline plan_until; /* on an object store, where plans may download, later guests wait for the next round */
+    co_queue_offer offer;   /* scratch */
     co_companion *companions;
     uint32_t companion_count;
     lk_gates *gates;  /* of the guests */
@@ -79,6 +93,11 @@ co_stage_fn co_combine_plan;
 void co_guests_hold(co_run *run);
 /* co_group.publish, for the guests that are still offered. */
 sluice_status co_guests_publish(co_run *run, co_member *own, bool *ret_block, sluice_error *err);
+/* co_group.settle. */
+void co_guests_settle(co_run *run, co_swap_outcome outcome);
+/* Before a leader on an object store resigns. If its own plan was empty or failed, it declines the writes that are alike.
+ * They then run in parallel, instead of leading one round each. */
+void co_guests_screen(co_run *run);
 /* Drops the guests and releases their gates. Those without a reply keep waiting. */
 void co_guests_drop(co_combiner *combiner);
 void co_guests_free_spares(co_combiner *combiner);

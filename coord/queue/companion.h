@@ -3,7 +3,7 @@
  *
  * If that write leads its branch's commit queue (coord/queue/combine.h), it takes them along like offers, each as a commit
  * of its own in one generation. As for a member, the only result is an acknowledged commit. The caller runs any other
- * companion by itself, under the same operation id.
+ * companion again, under the same operation id.
  */
 #ifndef COORD_QUEUE_COMPANION_H
 #define COORD_QUEUE_COMPANION_H
@@ -17,6 +17,7 @@ typedef struct co_companion {
     co_request request;
     co_receipt receipt; /* set if it was committed */
     bool in_doubt;      /* its record may have been appended, but was not acknowledged */
+    bool declined;      /* another group would not take it either */
 } co_companion;
 
 /* Commits a request as a companion, in place of co_write_run. After an error the caller runs it again, without a carrier. */

@@ -12,12 +12,16 @@
 #include "platform/failpoint.h"
 #include "platform/process/tally.h"
 #include "platform/sabotage.h"
+#include "store/bucket/bucket.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define GROUP_TEXT_MAX   ((size_t)128 * 1024) /* bounds the record, and the delay of the leader's own write */
-#define GATHER_NS        INT64_C(200000)      /* about one flush */
-#define IMPATIENT_ROUNDS 8u
+#define GROUP_TEXT_MAX      ((size_t)128 * 1024) /* bounds the record, and the delay of the leader's own write */
+#define GATHER_NS           INT64_C(200000)      /* about one flush */
+#define SWAP_GATHER_MAX_NS  INT64_C(100000000)
+#define SWAP_GATHER_POLL_MS 1
+#define SWAP_PLAN_MS        500
+#define IMPATIENT_ROUNDS    8u
 
 _Static_assert(CO_QUEUE_SLOTS <= CO_GROUP_MAX, "a full queue fits one generation");
 
@@ -43,6 +47,8 @@ static co_guest *take_spare(co_combiner *combiner)
 
 static void retire_guest(co_combiner *combiner, co_guest *guest)
 {
+    if (guest->companion && guest->companion->receipt.committed)
+        pf_tally_add(PF_TALLY_COMMITS, 1);
     guest->run.write.base = NULL; /* the leader's */
     co_run_drop_plan(&guest->run);
     guest->next_spare = combiner->spares;
@@ -127,17 +133,33 @@ static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *o
     return true;
 }
 
+static void begin_round(const co_run *run)
+{
+    co_combiner *combiner = co_combiner_of(run);
+    combiner->has_planned = true;
+    combiner->fresh_offers = 0;
+    if (st_is_bucket(run->volume))
+        combiner->plan_until = pf_deadline_in_ms(SWAP_PLAN_MS);
+}
+
+static bool has_room(const co_combiner *combiner, size_t bytes)
+{
+    return bytes < GROUP_TEXT_MAX && combiner->group.guest_count + 1 < CO_QUEUE_SLOTS &&
+           (combiner->plan_until.monotonic_ns == 0 || !pf_deadline_passed(combiner->plan_until));
+}
+
 /* They were in hand before the base was pinned, and share the run's epoch. Each is tried once. */
 static void plan_companions(const co_run *run)
 {
     co_combiner *combiner = co_combiner_of(run);
     uint64_t base = st_snapshot_view(run->write.base)->generation;
-    for (uint32_t i = 0; i < combiner->companion_count && combiner->group.guest_count + 1 < CO_QUEUE_SLOTS; i++) {
+    for (uint32_t i = 0; i < combiner->companion_count && has_room(combiner, 0); i++) {
         co_companion *companion = &combiner->companions[i];
         const char *branch = companion->request.branch ? companion->request.branch : ST_MAIN_BRANCH;
         co_guest *guest = strcmp(branch, run->request.branch) == 0
                               ? plan_guest(run, &companion->request, &run->write.executor->epoch, base)
                               : NULL;
+        companion->declined = !guest;
         if (guest)
             guest->companion = companion;
     }
@@ -149,17 +171,16 @@ static void plan_slot(const co_run *run, uint32_t slot, size_t *bytes)
     co_queue *queue = &co_combiner_of(run)->queue;
     co_queue_offer *offer = &co_combiner_of(run)->offer;
     bool intact = co_queue_fetch(queue, slot, offer);
-    if (intact && offer->since > st_snapshot_view(run->write.base)->generation)
+    const uint64_t base = st_snapshot_view(run->write.base)->generation;
+    co_combiner_of(run)->fresh_offers += intact && offer->since >= base;
+    if (intact && offer->since > base)
         return;
+    if (intact && st_is_bucket(run->volume) && strcmp(offer->kind, run->adapter->kind) != 0)
+        return; /* it waits for a leader of its kind, since alone it would compete for the swap */
     if (intact && plan_offer(run, slot, offer))
         *bytes += offer->length;
     else
         decline(queue, slot, queue->board.tokens[slot]);
-}
-
-static bool has_room(const co_combiner *combiner, size_t bytes)
-{
-    return bytes < GROUP_TEXT_MAX && combiner->group.guest_count + 1 < CO_QUEUE_SLOTS;
 }
 
 /* Plans the oldest deferred offers, and marks all as visited. Returns their number. */
@@ -203,22 +224,62 @@ static uint32_t plan_waiting(co_run *run, bool visited[CO_QUEUE_SLOTS], size_t *
 
 /* The members that the last round answered need a moment to post again. Without a short wait they miss this flush, and
  * every other flush serves the leader alone. */
-static void plan_guests(co_run *run)
+static void gather_for_flush(co_run *run, bool contended, bool visited[CO_QUEUE_SLOTS], size_t *bytes)
 {
     co_combiner *combiner = co_combiner_of(run);
-    bool visited[CO_QUEUE_SLOTS] = {false};
-    size_t bytes = 0;
-    bool contended = plan_deferred(run, visited, &bytes) > 0;
     uint32_t offers = 0, found = 0, expected = combiner->impatient > 0 || contended ? 0 : combiner->expected;
     const pf_deadline until = {pf_monotonic_ns() + GATHER_NS};
     do {
-        found = plan_waiting(run, visited, &bytes);
+        found = plan_waiting(run, visited, bytes);
         offers += found;
     } while (found > 0 ||
              (offers < expected && !pf_deadline_passed(until) && pf_file_futex_yield(&combiner->queue.futex)));
     combiner->impatient =
         expected > 0 && offers == 0 ? IMPATIENT_ROUNDS : combiner->impatient - (combiner->impatient > 0);
     combiner->expected = offers;
+}
+
+/* The writers of the base's generation read ROOT before they post again. Waiting for them costs at most one more request,
+ * whereas a round of their own takes two. */
+static void gather_for_swap(co_run *run, bool contended, bool visited[CO_QUEUE_SLOTS], size_t *bytes)
+{
+    co_combiner *combiner = co_combiner_of(run);
+    const st_view *base = st_snapshot_view(run->write.base);
+    const uint32_t others = base->index + (run->queued_since && run->queued_since < base->generation);
+    const uint32_t expected = combiner->had_company && !contended ? others : 0;
+    const int64_t latency_ns = st_bucket_latency_ns(run->volume);
+    const pf_deadline until = {pf_monotonic_ns() + (latency_ns < SWAP_GATHER_MAX_NS ? latency_ns : SWAP_GATHER_MAX_NS)};
+    for (;;) {
+        if (plan_waiting(run, visited, bytes) > 0)
+            continue;
+        if (combiner->fresh_offers >= expected || !has_room(combiner, *bytes) || pf_deadline_passed(until))
+            return;
+        pf_sleep_until(pf_deadline_in_ms(SWAP_GATHER_POLL_MS).monotonic_ns);
+    }
+}
+
+static void plan_guests(co_run *run)
+{
+    bool visited[CO_QUEUE_SLOTS] = {false};
+    size_t bytes = 0;
+    begin_round(run);
+    const bool contended = plan_deferred(run, visited, &bytes) > 0;
+    if (st_is_bucket(run->volume))
+        gather_for_swap(run, contended, visited, &bytes);
+    else
+        gather_for_flush(run, contended, visited, &bytes);
+    plan_companions(run);
+}
+
+void co_guests_screen(co_run *run)
+{
+    bool visited[CO_QUEUE_SLOTS] = {false};
+    size_t bytes = 0;
+    const bool goes_on_alone = run->request.unqueued || run->write.arms || st_delta_changes_schema(&run->write.delta);
+    if (co_combiner_of(run)->has_planned || !run->write.base || goes_on_alone || co_run_check(run, NULL) != SLUICE_OK)
+        return;
+    begin_round(run);
+    (void)plan_waiting(run, visited, &bytes);
     plan_companions(run);
 }
 
@@ -229,9 +290,10 @@ sluice_status co_combine_plan(co_run *run, sluice_error *err)
         co_run_resign(run);
     if (!run->group)
         return SLUICE_OK;
-    if (!run->queued_since)
-        run->queued_since = st_snapshot_view(run->write.base)->generation;
     plan_guests(run);
+    const bool is_alone = st_is_bucket(run->volume) && run->group->guest_count == 0; /* every small write leads there */
+    if (!run->queued_since && !is_alone)
+        run->queued_since = st_snapshot_view(run->write.base)->generation;
     return SLUICE_OK;
 }
 
@@ -285,7 +347,8 @@ void co_guests_hold(co_run *run)
 {
     guest_needs needs = {0};
     bool due = false;
-    PF_ASSERT(!co_combiner_of(run)->gates);
+    lk_gates_release(co_combiner_of(run)->gates); /* of a swap that was lost */
+    co_combiner_of(run)->gates = NULL;
     if (run->group->guest_count > 0 && (take_gates(run, &needs, &due, NULL) != SLUICE_OK || due)) {
         decline_all(co_combiner_of(run));
         co_guests_drop(co_combiner_of(run));
@@ -316,11 +379,11 @@ static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer 
 static void answer_companion(const co_guest *guest, const co_answer *answer)
 {
     co_companion *companion = guest->companion;
+    companion->declined = answer->status != SLUICE_OK;
     companion->in_doubt |= answer->tried && answer->outcome != ST_APPEND_ACKNOWLEDGED;
     if (!answer->tried || companion->in_doubt)
         return;
     companion->receipt = co_receipt_of(&guest->run, answer);
-    pf_tally_add(PF_TALLY_COMMITS, 1);
 }
 
 /* `checked`: the last epoch found valid under this hold of the publish lock. Guests mostly share one. */
@@ -410,4 +473,28 @@ sluice_status co_guests_publish(co_run *run, co_member *own, bool *ret_block, sl
     /* A new block of row ids that only the guests needed is not the leader's concern. */
     *ret_block = *ret_block && own->again;
     return status;
+}
+
+static void retract_answer(co_queue *queue, const co_guest *guest, co_swap_outcome outcome)
+{
+    co_companion *companion = guest->companion;
+    if (companion) {
+        companion->in_doubt = outcome == CO_SWAP_UNKNOWN && companion->receipt.committed;
+        companion->declined = outcome == CO_SWAP_FAILED;
+        companion->receipt = (co_receipt){0};
+    } else if (outcome == CO_SWAP_UNDONE) {
+        co_queue_set_reply(queue, guest->slot, (co_queue_reply){0});
+    } else {
+        decline(queue, guest->slot, guest->token);
+    }
+}
+
+void co_guests_settle(co_run *run, co_swap_outcome outcome)
+{
+    co_combiner *combiner = co_combiner_of(run);
+    combiner->group.is_provisional = false;
+    if (outcome == CO_SWAP_WON || PF_SABOTAGE(swap_replies_kept))
+        return;
+    for (uint32_t i = 0; i < combiner->group.guest_count; i++)
+        retract_answer(&combiner->queue, guest_at(combiner, i), outcome); /* queue invariant 8 */
 }

@@ -3,6 +3,7 @@
  * affect only speed.
  */
 #include "coord/queue/combine.h"
+#include "coord/stages/fate.h"
 #include "coord/stages/outcome.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
@@ -25,6 +26,8 @@
 #define POLL_MS          10   /* a leader that dies wakes nobody */
 #define SLOT_POLL_MS     500  /* nor does a member that dies in its slot */
 #define PATIENCE_MS      2000 /* with a stopped leader; long, since members that leave slow a live one further */
+#define SWAP_PATIENCE_MS 5000 /* on an object store, where a round may compact, or wait for another writer's turn */
+#define SWAP_SLEEP_MS    100  /* at most, between two checks for cancellation */
 
 static void release_combiner(void *data)
 {
@@ -48,8 +51,25 @@ static void detach(co_combiner *combiner)
 
 static bool is_eligible(const co_run *run)
 {
-    return co_run_is_small(run) && !run->request.unqueued && pf_id_is_nil(&run->request.if_head) &&
-           st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC && co_run_check_limits(run, NULL) == SLUICE_OK;
+    return co_run_is_small(run) && st_graph_access(run->write.graph) == PF_WRITE && !run->request.unqueued &&
+           pf_id_is_nil(&run->request.if_head) && st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC &&
+           co_run_check_limits(run, NULL) == SLUICE_OK;
+}
+
+/* On an object store, the call has read ROOT already, and a pin would not hold off gc. An earlier offer of the run may still
+ * be committed there, so the next one keeps its `since`. */
+static sluice_status find_since(co_run *run, uint64_t *ret_since, sluice_error *err)
+{
+    const co_request *request = &run->request;
+    if (st_is_bucket(run->volume)) {
+        PF_TRY(st_log_refresh(run->log, err));
+        *ret_since = run->offered_since ? run->offered_since : st_log_end(run->log).number;
+        return SLUICE_OK;
+    }
+    PF_TRY(st_log_read_watermark(run->log, ret_since, err));
+    return request->history && !*request->history
+               ? st_snapshot_pin(run->write.graph, run->incarnation, *ret_since, request->history, err)
+               : SLUICE_OK;
 }
 
 static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
@@ -58,9 +78,7 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     co_queue_offer *offer = &combiner->offer;
     memset(offer, 0, offsetof(co_queue_offer, text));
     PF_TRY(pf_volume_check_identity(run->volume, err));
-    PF_TRY(st_log_read_watermark(run->log, &offer->since, err));
-    if (request->history && !*request->history)
-        PF_TRY(st_snapshot_pin(run->write.graph, run->incarnation, offer->since, request->history, err));
+    PF_TRY(find_since(run, &offer->since, err));
     offer->operation = request->operation;
     offer->operation_given = request->operation_given;
     offer->epoch = run->write.executor->epoch;
@@ -105,12 +123,24 @@ static void await_reply(co_queue *queue, int64_t waited_ns)
     co_queue_await_round(queue, until);
 }
 
+/* Leaders on an object store take no lease, and wake all members when they resign. Their rounds can be long, so a member
+ * attends to its caller meanwhile. */
+static sluice_status await_swap(const co_run *run, co_queue *queue, pf_deadline limit, sluice_error *err)
+{
+    const pf_deadline until = pf_deadline_in_ms(SWAP_SLEEP_MS);
+    co_queue_await_round(queue, until);
+    if (pf_deadline_passed(limit))
+        return pf_fail(err, SLUICE_TIMEOUT, "the commit queue did not serve the write in time");
+    return pf_deadline_passed(until) ? co_run_check(run, err) : SLUICE_OK;
+}
+
 /* Returns when the handle leads, has a reply, or has waited long enough. */
 static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret_leads, sluice_error *err)
 {
     co_queue *queue = &combiner->queue;
     const pf_deadline limit = co_run_deadline(run);
     pf_deadline patience = limit; /* for a slot; then for each further round */
+    const int64_t patience_ms = st_is_bucket(run->volume) ? SWAP_PATIENCE_MS : PATIENCE_MS;
     int64_t posted_ns = 0;
     if (!queue->file)
         PF_TRY(co_queue_open(run->volume, run->incarnation, queue, err));
@@ -120,7 +150,7 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
         if (*ret_leads || co_queue_own_reply(queue))
             return SLUICE_OK;
         if (queue->token && combiner->stalled_round != queue->board.round && !pf_deadline_passed(limit))
-            patience = pf_deadline_in_ms(PATIENCE_MS); /* the leader is alive, and serves older offers */
+            patience = pf_deadline_in_ms(patience_ms); /* the leader is alive, and serves older offers */
         combiner->stalled =
             pf_deadline_passed(patience) || (combiner->stalled && combiner->stalled_round == queue->board.round);
         combiner->stalled_round = queue->board.round;
@@ -129,9 +159,11 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
         if (!queue->token) {
             PF_TRY(post(run, combiner, err));
             posted_ns = pf_monotonic_ns();
-            patience = queue->token ? pf_deadline_in_ms(PATIENCE_MS) : patience;
+            patience = queue->token ? pf_deadline_in_ms(patience_ms) : patience;
         }
-        if (queue->token)
+        if (st_is_bucket(run->volume))
+            PF_TRY(await_swap(run, queue, limit, err));
+        else if (queue->token)
             await_reply(queue, pf_monotonic_ns() - posted_ns);
         else
             co_queue_await_slot(queue, pf_deadline_in_ms(SLOT_POLL_MS));
@@ -222,20 +254,41 @@ static void resign(co_run *run)
         detach(combiner);
 }
 
+/* co_group.resign on an object store. A leader needs a request before it can lead again, so it takes no lease. */
+static void resign_after_swap(co_run *run)
+{
+    co_combiner *combiner = co_combiner_of(run);
+    PF_ALWAYS(!combiner->group.is_provisional); /* queue invariant 8 */
+    co_guests_screen(run);
+    run->group = NULL;
+    combiner->had_company = combiner->queue.reply_count > 0;
+    const sluice_status status = co_queue_resign(&combiner->queue, 0, NULL);
+    co_guests_drop(combiner);
+    if (status != SLUICE_OK)
+        detach(combiner);
+}
+
 static void lead(co_run *run, co_combiner *combiner)
 {
     PF_ASSERT(combiner->group.guest_count == 0);
     combiner->group.hold = co_guests_hold;
     combiner->group.publish = co_guests_publish;
-    combiner->group.resign = resign;
+    combiner->group.settle = co_guests_settle;
+    combiner->group.resign = st_is_bucket(run->volume) ? resign_after_swap : resign;
+    combiner->has_planned = false;
     run->group = &combiner->group;
+}
+
+/* On an object store, the queue costs nothing compared with a request. */
+static bool should_attach(co_run *run)
+{
+    return st_is_bucket(run->volume) || has_companions(run) || starts_among_writers(run);
 }
 
 sluice_status co_combine_enter(co_run *run, sluice_error *err)
 {
     PF_ASSERT(!run->group);
-    if (run->pinned || run->has_turn || !is_eligible(run) ||
-        !(is_attached(run) || ((has_companions(run) || starts_among_writers(run)) && attach(run))))
+    if (run->pinned || run->has_turn || !is_eligible(run) || !(is_attached(run) || (should_attach(run) && attach(run))))
         return SLUICE_OK;
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     bool leads = false;
@@ -243,22 +296,31 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     if (!run->write.executor->gates && !run->queued_since)
         note_prospect(combiner, pf_monotonic_ns() - combiner->returned_ns <= QUICK_RETURN_NS);
     co_run_leave_admission(run); /* of an earlier pass */
-    bool usable = wait_in_queue(run, combiner, &leads, NULL) == SLUICE_OK;
+    const sluice_status waited = wait_in_queue(run, combiner, &leads, NULL);
     bool posted = combiner->queue.token != 0;
     const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);
     if (reply && reply->generation)
         accept_reply(run, &combiner->queue, reply);
+    combiner->had_company |= posted;
     if (posted)
         combiner->lone_rounds = 0;
     if (posted && !run->queued_since)
         run->queued_since = combiner->offer.since;
     co_queue_withdraw(&combiner->queue);
-    if (!usable || !combiner->queue.file)
+    if (waited != SLUICE_OK || !combiner->queue.file)
         detach(combiner);
     else if (leads)
         lead(run, combiner);
     PF_ASSERT(!combiner->queue.token); /* queue invariant 2: the log is searched only after the withdrawal */
-    return posted && !run->done ? co_outcome_of_offer(run, combiner->offer.since, err) : SLUICE_OK;
+    if (posted && !run->done)
+        PF_TRY(co_outcome_of_offer(run, combiner->offer.since, err));
+    if (waited == SLUICE_CANCELLED && !run->done)
+        return pf_fail(err, SLUICE_CANCELLED, "cancelled in the commit queue; nothing has changed");
+    if (!posted && run->group &&
+        st_is_bucket(run->volume)) /* it may have read ROOT just before the last leader's swap */
+        return co_reach_generation(run->write.graph, run->incarnation, co_queue_newest_generation(&combiner->queue),
+                                   err);
+    return SLUICE_OK;
 }
 
 void co_combine_leave(co_run *run)
@@ -270,4 +332,6 @@ void co_combine_leave(co_run *run)
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     if (combiner)
         combiner->returned_ns = pf_monotonic_ns();
+    if (combiner && st_is_bucket(run->volume))
+        detach(combiner); /* so that an idle process keeps no request in its cache directory */
 }

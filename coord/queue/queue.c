@@ -1,6 +1,7 @@
 /* The queue file (coord/queue/queue.h): the board in the first block, then one block per slot for its offer, then the notes. */
 #include "coord/queue/queue.h"
 #include "platform/sabotage.h"
+#include "store/bucket/bucket.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -23,7 +24,7 @@ _Static_assert(sizeof(co_queue_board) <= BLOCK && sizeof(co_queue_offer) <= BLOC
 
 static sluice_status try_byte(co_queue *queue, uint64_t byte, bool *ret_taken, sluice_error *err)
 {
-    sluice_status status = pf_lock(queue->file, byte, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err);
+    sluice_status status = pf_lock(queue->file, queue->first_lock + byte, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err);
     *ret_taken = status == SLUICE_OK;
     if (status != SLUICE_LIVE_WRITER_CONTENTION)
         return status;
@@ -74,26 +75,45 @@ bool co_queue_is_occupied(pf_volume *volume, uint64_t incarnation)
     return tested && !vacant;
 }
 
-sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
+static sluice_status open_in_directory(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
 {
     char path[PATH_ROOM];
     find_path(incarnation, path);
     if (pf_create(volume, path, &queue->file, NULL) != SLUICE_OK)
         PF_TRY(pf_open(volume, path, PF_WRITE, &queue->file, err));
+    return pf_file_futex_open(volume, path, &queue->futex, err);
+}
+
+static sluice_status open_in_cache(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
+{
+    PF_TRY(st_shared_file_open(volume, incarnation, &queue->shared, err));
+    queue->file = queue->shared.file;
+    queue->first_lock = ST_SHARED_FIRST_LOCK;
+    return pf_file_futex_open(queue->shared.cache, queue->shared.path, &queue->futex, err);
+}
+
+sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
+{
+    const sluice_status status = st_is_bucket(volume) ? open_in_cache(volume, incarnation, queue, err)
+                                                      : open_in_directory(volume, incarnation, queue, err);
+    if (status != SLUICE_OK) {
+        co_queue_close(queue);
+        return status;
+    }
     queue->next_token = pf_random_u64();
     queue->id = (uint32_t)(queue->next_token >> 32) | UINT32_C(1) << 31;
     queue->slot = 0;
     queue->crowded = false;
-    sluice_status status = pf_file_futex_open(volume, path, &queue->futex, err);
-    if (status != SLUICE_OK)
-        co_queue_close(queue);
-    return status;
+    return SLUICE_OK;
 }
 
 void co_queue_close(co_queue *queue)
 {
     pf_file_futex_close(&queue->futex);
-    (void)pf_close(queue->file, NULL); /* nothing in it has to be durable */
+    if (queue->shared.file)
+        st_shared_file_close(&queue->shared);
+    else
+        (void)pf_close(queue->file, NULL); /* nothing in it has to be durable */
     queue->file = NULL;
     queue->token = 0;
     queue->reply_count = 0;
@@ -181,7 +201,8 @@ void co_queue_withdraw(co_queue *queue)
     if (!queue->token)
         return;
     queue->token = 0;
-    if (pf_unlock(queue->file, BYTE_SLOTS, 2 * TOKEN_FIRST - BYTE_SLOTS, NULL) != SLUICE_OK) {
+    const uint64_t slots = queue->first_lock + BYTE_SLOTS;
+    if (pf_unlock(queue->file, slots, 2 * TOKEN_FIRST - slots, NULL) != SLUICE_OK) {
         co_queue_close(queue);
         return;
     }
@@ -200,7 +221,16 @@ sluice_status co_queue_try_lead(co_queue *queue, bool *ret_leads, sluice_error *
 
 sluice_status co_queue_unlead(co_queue *queue, sluice_error *err)
 {
-    return pf_unlock(queue->file, BYTE_LEADER, 1, err);
+    return pf_unlock(queue->file, queue->first_lock + BYTE_LEADER, 1, err);
+}
+
+uint64_t co_queue_newest_generation(const co_queue *queue)
+{
+    uint64_t newest = 0;
+    for (uint32_t slot = 0; slot < CO_QUEUE_SLOTS; slot++)
+        if (queue->board.replies[slot].generation > newest)
+            newest = queue->board.replies[slot].generation;
+    return newest;
 }
 
 sluice_status co_queue_read_tokens(co_queue *queue, sluice_error *err)

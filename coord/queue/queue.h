@@ -1,6 +1,7 @@
 /*
  * The commit queue of a branch, branches/<incarnation>/queue: a mailbox through which unrelated processes hand small
- * requests to a leader (coord/queue/combine.h has the protocol).
+ * requests to a leader (coord/queue/combine.h has the protocol). For a graph on an object store, each process has its own
+ * in the cache directory.
  *
  * The content is never synced, initialized or repaired. Offers and replies are checksummed and bound to a random token,
  * so any other bytes mean "no offer" and "no reply". Everything that safety depends on is a kernel lock:
@@ -17,6 +18,7 @@
 
 #include "coord/stages/run.h"
 #include "platform/linux/file_futex.h"
+#include "store/bucket/sharing.h"
 
 #define CO_QUEUE_SLOTS    128u
 #define CO_QUEUE_TEXT_MAX CO_SMALL_TEXT_MAX
@@ -54,7 +56,9 @@ typedef struct co_queue_board { /* the start of the file */
 } co_queue_board;
 
 typedef struct co_queue {
-    pf_file *file; /* NULL: closed */
+    pf_file *file;         /* NULL: closed */
+    st_shared_file shared; /* on an object store, the owner of `file` */
+    uint64_t first_lock;   /* the offset of the leader and slot bytes */
     pf_file_futex futex;
     uint32_t id;          /* random, and no slot's number, which earlier releases use in a lease */
     uint32_t slot;        /* of its offer; without one, the slot that it tries next */
@@ -95,6 +99,8 @@ void co_queue_withdraw(co_queue *queue);
 /* Tries the leader byte and, on success, reads the board. */
 sluice_status co_queue_try_lead(co_queue *queue, bool *ret_leads, sluice_error *err);
 sluice_status co_queue_unlead(co_queue *queue, sluice_error *err);
+/* The newest generation that a reply on the board reports. It is only a hint. */
+uint64_t co_queue_newest_generation(const co_queue *queue);
 /* Reads only the tokens of the board again. */
 sluice_status co_queue_read_tokens(co_queue *queue, sluice_error *err);
 bool co_queue_is_waiting(const co_queue *queue, uint32_t slot);

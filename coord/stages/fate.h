@@ -25,5 +25,7 @@ sluice_status co_peek_receipt(st_graph *graph, uint64_t incarnation, const pf_id
 /* The first parent and the clock of a receipt's commit, from which a retry computes its result again. */
 sluice_status co_commit_origin(st_graph *graph, const co_receipt *receipt, pf_id *ret_parent, int64_t *ret_clock_us,
                                sluice_error *err);
+/* Makes a committed generation visible to the handle. A member of a commit queue has not read those of its leader. */
+sluice_status co_reach_generation(st_graph *graph, uint64_t incarnation, uint64_t generation, sluice_error *err);
 
 #endif

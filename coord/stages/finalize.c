@@ -12,6 +12,7 @@
 #include "platform/failpoint.h"
 #include "platform/process/tally.h"
 #include "platform/reason.h"
+#include "platform/s3/store_failure.h"
 #include <stdio.h>
 
 static sluice_status retire(co_run *run, sluice_error *err)
@@ -123,6 +124,17 @@ static void fill_envelope(co_run *run, sluice_status status, sluice_error *err)
         pf_id_text(&run->receipt.commit, err->commit_id);
 }
 
+/* A leader's swap may commit the write, so its error must neither invite a plain retry nor say that nothing has changed. */
+static sluice_status fail_unconfirmed(const co_run *run, sluice_error *err)
+{
+    char operation[PF_ID_TEXT];
+    pf_id_text(&run->request.operation, operation);
+    pf_error_clear(err);
+    pf_fail_store(err, SLUICE_IO, "the object store did not confirm the commit");
+    pf_hint(err, "it may be committed; retry with operation id %s, which applies it at most once", operation);
+    return SLUICE_IO;
+}
+
 sluice_status co_run_fail(co_run *run, sluice_status failed, sluice_error *err)
 {
     sluice_status status = run->armed && run->committed == SLUICE_FALSE ? co_run_give_up(run, err) : SLUICE_OK;
@@ -134,6 +146,10 @@ sluice_status co_run_fail(co_run *run, sluice_status failed, sluice_error *err)
         return SLUICE_OK;
     if (status == SLUICE_IDEMPOTENCY_CONFLICT) /* the search may have read further */
         status = confirm_refusal(run, status, err);
+    if (run->offered_since && run->committed == SLUICE_UNKNOWN &&
+        (status == SLUICE_CANCELLED || status == SLUICE_TIMEOUT || status == SLUICE_LIVE_WRITER_CONTENTION ||
+         status == SLUICE_READ_SET_CHANGED))
+        status = fail_unconfirmed(run, err);
     if (status != SLUICE_FENCED && run->committed == SLUICE_FALSE && co_run_check_fence(run, err) != SLUICE_OK)
         status = SLUICE_FENCED;                               /* which caused whatever failed */
     PF_ASSERT(run->committed != SLUICE_FALSE || !run->armed); /* invariant 3 */

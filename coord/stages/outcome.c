@@ -16,11 +16,12 @@
 
 sluice_status co_outcome_accept(co_run *run, const co_found *found, bool repeated, sluice_error *err)
 {
+    const bool is_own_offer = run->offered_since && pf_id_equal(&found->epoch, &run->write.executor->epoch);
     run->committed = run->acknowledged = SLUICE_UNKNOWN; /* if this fails */
     PF_TRY(co_log_rely(run->write.graph, run->log, run->locks, found->generation, co_run_deadline(run), err));
     run->committed = run->acknowledged = SLUICE_TRUE;
     run->receipt = (co_receipt){.committed = true,
-                                .repeated = repeated,
+                                .repeated = repeated && !is_own_offer,
                                 .commit = found->commit,
                                 .operation = run->request.operation,
                                 .incarnation = run->incarnation,
@@ -116,11 +117,11 @@ sluice_status co_outcome_in_log(co_run *run, sluice_error *err)
 {
     if (run->looked_up)
         return search_new_generations(run, err);
-    if (run->request.operation_given || !run->first_known)
+    if (run->request.operation_given || !(run->first_known || run->offered_since))
         return search_receipts(run, err);
-    run->looked_up = true; /* only an earlier leader of the job can have used a generated id */
-    run->claim.seen = run->first_base;
-    return run->write.attempt ? search_new_generations(run, err) : SLUICE_OK;
+    run->looked_up = true; /* only an earlier leader of the job or of its queue can have used a generated id */
+    run->claim.seen = run->offered_since ? run->offered_since : run->first_base;
+    return run->write.attempt || run->offered_since ? search_new_generations(run, err) : SLUICE_OK;
 }
 
 sluice_status co_write_set_request(co_write *write, const pf_sha256 *request, bool *ret_done, sluice_error *err)
@@ -256,7 +257,12 @@ sluice_status co_outcome_of_offer(co_run *run, uint64_t since, sluice_error *err
     co_finding finding;
     co_found found;
     run->committed = run->acknowledged = SLUICE_UNKNOWN;
-    PF_TRY(await_leader(run, co_run_deadline(run), err));
+    if (st_is_bucket(run->volume)) {
+        run->offered_since = since;
+        PF_TRY(st_bucket_refresh(run->volume, err)); /* queue invariant 9 */
+    } else {
+        PF_TRY(await_leader(run, co_run_deadline(run), err));
+    }
     PF_TRY(co_run_repair_log(run, err)); /* may restore a record whose flush failed */
     PF_TRY(scan_log(run, since, true, &finding, &found, err));
     if (finding == CO_REPEATED && !PF_SABOTAGE(queue_outcome_ignored)) {
@@ -330,11 +336,23 @@ sluice_status co_outcome_rule_out_in_control(co_run *run, sluice_status failed, 
     return SLUICE_OK;
 }
 
+/* Queue invariant 10. */
+static bool may_have_swap_in_flight(const co_run *run, sluice_status failed)
+{
+    static const sluice_status violations[] = {
+        SLUICE_KEY_CONFLICT,     SLUICE_WRITE_CONFLICT,    SLUICE_CONSTRAINT_TYPE,     SLUICE_CONSTRAINT_NULL,
+        SLUICE_CONSTRAINT_CHECK, SLUICE_CONSTRAINT_UNIQUE, SLUICE_CONSTRAINT_ENDPOINT, SLUICE_CONSTRAINT_CARDINALITY};
+    for (size_t i = 0; i < sizeof violations / sizeof *violations; i++)
+        if (failed == violations[i] && run->phase == SLUICE_PHASE_PREPARE)
+            return false;
+    return run->offered_since != 0 && !PF_SABOTAGE(swap_not_fenced);
+}
+
 sluice_status co_outcome_after_failure(co_run *run, sluice_status failed, sluice_error *err)
 {
     PF_ERROR(cause);
     bool none = false;
-    if (!run->request.operation_given || run->committed != SLUICE_FALSE)
+    if (!(run->request.operation_given || may_have_swap_in_flight(run, failed)) || run->committed != SLUICE_FALSE)
         return failed;
     PF_ASSERT(!run->armed && !run->group);
     pf_deadline deadline = failed == SLUICE_LIVE_WRITER_CONTENTION ? PF_AT_ONCE : co_run_deadline(run);
@@ -433,6 +451,18 @@ sluice_status co_peek_receipt(st_graph *graph, uint64_t incarnation, const pf_id
     PF_TRY(st_graph_log(graph, incarnation, ret_log, err));
     PF_TRY(st_log_refresh(*ret_log, err));
     return st_receipt_find(graph, *ret_log, operation, ret_found, ret_receipt, err);
+}
+
+sluice_status co_reach_generation(st_graph *graph, uint64_t incarnation, uint64_t generation, sluice_error *err)
+{
+    st_log *log = NULL;
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
+    if (st_log_end(log).number < generation)
+        PF_TRY(st_log_refresh(log, err));
+    if (st_log_end(log).number >= generation)
+        return SLUICE_OK;
+    PF_TRY(st_bucket_refresh(st_graph_volume(graph), err));
+    return st_log_refresh(log, err);
 }
 
 sluice_status co_commit_origin(st_graph *graph, const co_receipt *receipt, pf_id *ret_parent, int64_t *ret_clock_us,

@@ -9,7 +9,7 @@
  *   D and G                       the log after the last search (co_arbitrate)           co_outcome_accept
  *   a queued offer is withdrawn   the log after the offer's watermark                    co_outcome_of_offer
  *   a write with a caller's id    intents, then as in B                                  co_outcome_after_failure
- *     fails
+ *     fails, or one that was offered on an object store
  *   the writer's process is gone  recovery, then the receipts of a durable log           co_find_fate (fate.h)
  *
  *   finding                                                     result                   committed

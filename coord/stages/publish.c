@@ -100,7 +100,8 @@ static void append_group(co_run *run, candidates *group, bool *ret_block)
                             .settled = true,
                             .row_block = run->row_block,
                             .deadline = co_run_deadline(run)};
-        if (group->members[0]->run == run && co_run_is_small(run) && st_records_published(run->write.graph) > 0)
+        if (group->members[0]->run == run && co_run_is_small_and_local(run) &&
+            st_records_published(run->write.graph) > 0)
             append.base = &run->write.base;
         for (uint32_t i = 0; i < group->count; i++)
             append.guests += group->members[i]->run->is_guest;
@@ -241,11 +242,12 @@ static sluice_status publish(co_run *run, sluice_error *err)
             run->group->hold(run);
         PF_TRY(lock_publishing(run, err));
         sluice_status status = publish_once(run, &block, err);
-        if (run->done && run->gates && co_run_is_small(run) && !run->armed && !run->group)
+        if (run->done && run->gates && co_run_is_small_and_local(run) && !run->armed && !run->group)
             co_run_release_locks(run);
         else
             lk_release(run->locks, LK_BYTE_PUBLISH);
-        co_run_resign(run);
+        if (run->group && !run->group->is_provisional)
+            co_run_resign(run);
         PF_TRY(status);
         if (block)
             PF_TRY(st_control_take_row_block(run->write.graph, co_run_deadline(run), &run->row_block, err));
@@ -268,6 +270,11 @@ sluice_status co_run_append(co_run *run, sluice_error *err)
             return SLUICE_OK;
         if (run->speculative || run->yields) {
             run->restart = CO_RESTART_FREE;
+            return SLUICE_OK;
+        }
+        if (run->group && run->finding == CO_FAR && run->group->guest_count > 0) {
+            run->restart =
+                CO_RESTART_FREE; /* no verdict may rest on a record of its guests, which a lost swap undoes */
             return SLUICE_OK;
         }
         if (run->finding != CO_FAR)

@@ -121,8 +121,12 @@ sluice_status co_run_repair_log(co_run *run, sluice_error *err)
 
 bool co_run_is_small(const co_run *run)
 {
-    return run->request.text && run->request.text_length <= CO_SMALL_TEXT_MAX && !run->request.dry_run &&
-           !st_is_bucket(run->volume);
+    return run->request.text && run->request.text_length <= CO_SMALL_TEXT_MAX && !run->request.dry_run;
+}
+
+bool co_run_is_small_and_local(const co_run *run)
+{
+    return co_run_is_small(run) && !st_is_bucket(run->volume);
 }
 
 sluice_status co_write_need_attempt(co_write *write, sluice_error *err)

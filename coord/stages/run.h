@@ -55,6 +55,13 @@ typedef struct co_ripening {
 /* Frees it and removes its files. Safe on a zeroed one. */
 void co_ripening_drop(co_ripening *ripening);
 
+typedef enum co_swap_outcome {
+    CO_SWAP_WON,
+    CO_SWAP_UNDONE, /* it lost or was not sent: the guests wait for another try, or for the next leader */
+    CO_SWAP_FAILED, /* the store is out of reach: their owners find that out in parallel */
+    CO_SWAP_UNKNOWN /* the same, but it may have won */
+} co_swap_outcome;
+
 /* Other writes that the run publishes along with its own while it leads a commit queue (coord/queue/combine.h). */
 struct co_member;
 typedef struct co_group {
@@ -65,6 +72,9 @@ typedef struct co_group {
     void (*hold)(co_run *run);
     /* G, under it: co_publish_members for `own` and the guests. */
     sluice_status (*publish)(co_run *run, struct co_member *own, bool *ret_block, sluice_error *err);
+    /* G, on an object store: confirms or retracts the answers of `publish`. */
+    void (*settle)(co_run *run, co_swap_outcome outcome);
+    bool is_provisional; /* those answers await a swap, so the leader must not resign */
     void (*resign)(co_run *run);
 } co_group;
 
@@ -135,11 +145,12 @@ struct co_run {
     bool looked_up;      /* the operation was searched for up to claim.seen */
     bool has_payload;
     pf_sha256 payload_schema;
-    co_attempt own;        /* made for a plan that needed one */
-    co_read_set left;      /* the terminal reads of the last plan, still to be checked up to the next base */
-    uint64_t left_from;    /* the generation of that plan's base */
-    bool speculated;       /* an earlier pass was speculative */
-    uint64_t queued_since; /* the generation at which it joined a commit queue; 0: it has not */
+    co_attempt own;         /* made for a plan that needed one */
+    co_read_set left;       /* the terminal reads of the last plan, still to be checked up to the next base */
+    uint64_t left_from;     /* the generation of that plan's base */
+    bool speculated;        /* an earlier pass was speculative */
+    uint64_t queued_since;  /* the generation at which it joined a commit queue; 0: it has not */
+    uint64_t offered_since; /* on an object store, a leader may have committed it after this generation; 0: none can */
     unsigned free_restarts, restarts;
     pf_deadline retry_until; /* set at the first conflict */
     co_reservation reservation;
@@ -227,8 +238,10 @@ bool co_run_branch_is_gone(const co_run *run);
 co_stage_fn co_run_repair_log;
 /* Makes all that the handle has seen of the log durable, before an answer without a commit (invariant 7). */
 co_stage_fn co_run_rely_on_log;
-/* A request that fits the commit queue, on a local graph. */
+/* A request that fits the commit queue. */
 bool co_run_is_small(const co_run *run);
+/* Such a request in a directory, where an append is final. */
+bool co_run_is_small_and_local(const co_run *run);
 /* Is its next plan as good as a request that begins only now? Then no conflict is terminal. That also holds after
  * a conflict that is only presumed, which may be none. */
 bool co_run_starts_over(const co_run *run, const co_found *found);

@@ -8,7 +8,7 @@
 
 void co_speculation_begin(co_run *run)
 {
-    run->speculative = !run->speculated && !run->pinned && co_run_is_small(run) &&
+    run->speculative = !run->speculated && !run->pinned && co_run_is_small_and_local(run) &&
                        st_records_streak(run->write.graph, run->log) >= STREAK &&
                        st_snapshot_open_kept(run->write.graph, run->log, &run->write.base);
 }

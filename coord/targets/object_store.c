@@ -4,6 +4,8 @@
  * Stage G runs unchanged on the handle's copy of the metadata, and the swap of ROOT commits it. After a lost race it
  * runs again: the winner's generations are arbitrated and the record is rebuilt, while the plan and uploads stay.
  *
+ * The leader of a commit queue does so for its whole group, and answers its guests after the swap (coord/queue/combine.h).
+ *
  * Nothing can check that objects exist at the instant of a swap. Instead the ROOT being replaced must still hold the
  * attempt's lease, which covers its uploads, and retain each generation that the write has pinned, which covers the rest.
  */
@@ -11,6 +13,7 @@
 #include "coord/targets/summary.h"
 #include "coord/targets/targets.h"
 #include "platform/process/tally.h"
+#include "platform/s3/store_failure.h"
 #include "platform/sabotage.h"
 #include "store/bucket/heartbeat.h"
 #include "store/state/page.h"
@@ -21,7 +24,8 @@
 typedef struct publishing {
     co_run *run;
     const co_run before;
-    bool appended, expired, blocked;
+    bool appended; /* the run's own commit */
+    bool expired, blocked;
 } publishing;
 
 static sluice_status begin(co_run *run, sluice_error *err)
@@ -109,6 +113,13 @@ static void restore(const publishing *state)
     run->applied = state->before.applied;
     run->receipt = state->before.receipt;
     run->row_block = state->before.row_block;
+    run->yields = state->before.yields;
+}
+
+static void settle_guests(co_run *run, co_swap_outcome outcome)
+{
+    if (run->group)
+        run->group->settle(run, outcome);
 }
 
 static sluice_status fail_expired(sluice_error *err)
@@ -133,6 +144,7 @@ static sluice_status explain(co_run *run, sluice_status failed, sluice_error *er
         (void)co_pins_expired(run->write.graph, run->lock_count, &expired, NULL); /* else the failure stands */
     if (!expired || !can_plan_again(run))
         return expired && failed == SLUICE_NOT_FOUND ? fail_expired(err) : failed;
+    co_run_resign(run);
     if (run->phase == SLUICE_PHASE_PREPARE)
         co_run_drop_plan(run); /* an unfinished plan relies on nothing */
     pf_error_clear(err);
@@ -155,6 +167,7 @@ static sluice_status publish_once(void *context, sluice_error *err)
     bool hold = true;
 
     restore(state);
+    settle_guests(run, CO_SWAP_UNDONE);
     state->appended = state->expired = false;
     PF_TRY(co_reservation_blocks(run, &run->write, &state->blocked, err));
     if (state->blocked)
@@ -163,17 +176,20 @@ static sluice_status publish_once(void *context, sluice_error *err)
     if (!hold)
         return co_run_judge(run, err);
     drop_contested_merges(run);
+    if (run->group)
+        run->group->is_provisional = true;
     sluice_status status = run->target.inner->publish(run, err);
     state->appended = st_bucket_has_changes(run->volume) && (status != SLUICE_OK || run->done);
-    if (status != SLUICE_OK || !state->appended)
+    if (status != SLUICE_OK || !(state->appended || (run->group && st_bucket_has_changes(run->volume))))
         return status;
-    if (run->write.attempt && !PF_SABOTAGE(lease_not_checked))
+    if (state->appended && run->write.attempt && !PF_SABOTAGE(lease_not_checked))
         PF_TRY(co_lease_redeem(run->write.graph, &run->write.attempt->id, err));
     PF_TRY(co_pins_expired(run->write.graph, run->lock_count, &state->expired, err));
     if (state->expired)
         return fail_expired(err);
-    co_run_follow_up(run);
-    if (!lists_first(run))
+    if (state->appended)
+        co_run_follow_up(run);
+    if (state->appended && !lists_first(run))
         PF_TRY(co_reservations_sweep(run, err));
     return pf_remove_if_there(run->volume, CO_BACKUP_LEASE, err);
 }
@@ -190,12 +206,58 @@ static sluice_status transact(publishing *state, sluice_error *err)
     }
 }
 
+static bool deletes_from(const st_delta *delta, uint64_t table)
+{
+    for (uint32_t i = 0; i < delta->edit_count; i++)
+        if (delta->edits[i].edit.table == table && delta->edits[i].edit.delete_count > 0)
+            return true;
+    return false;
+}
+
+/* Does the guest update or delete rows of a table for which no earlier write of the group renews the summary? */
+static bool outdates_another_summary(const co_run *run, uint32_t guest)
+{
+    const st_delta *delta = &run->group->guests[guest]->write.delta;
+    for (uint32_t i = 0; i < delta->edit_count; i++) {
+        const st_edit *edit = &delta->edits[i].edit;
+        bool is_covered = edit->delete_count == 0 || (run->done && deletes_from(&run->write.delta, edit->table));
+        for (uint32_t k = 0; k < guest && !is_covered; k++)
+            is_covered = deletes_from(&run->group->guests[k]->write.delta, edit->table);
+        if (!is_covered)
+            return true;
+    }
+    return false;
+}
+
+/* A leader does this before it resigns, or the swaps of the summaries would compete with those of the next groups. */
+static void update_group_summaries(co_run *run)
+{
+    if (run->done && run->write.delta.fold_count > 0)
+        co_summaries_follow(&run->write, run->incarnation, false);
+    for (uint32_t i = 0; i < run->group->guest_count; i++)
+        if (outdates_another_summary(run, i))
+            co_summaries_follow(&run->group->guests[i]->write, run->incarnation, false);
+}
+
+static co_swap_outcome outcome_of(sluice_status status, const sluice_error *failure)
+{
+    if (status == SLUICE_OK)
+        return CO_SWAP_WON;
+    if (failure->committed == SLUICE_UNKNOWN)
+        return CO_SWAP_UNKNOWN;
+    return pf_is_store_failure(failure) ? CO_SWAP_FAILED : CO_SWAP_UNDONE;
+}
+
 static sluice_status publish(co_run *run, sluice_error *err)
 {
     publishing state = {.run = run, .before = *run};
     sluice_error failure = {0};
     sluice_status status = transact(&state, &failure);
 
+    settle_guests(run, outcome_of(status, &failure));
+    if (status == SLUICE_OK && run->group && run->group->guest_count > 0)
+        update_group_summaries(run);
+    co_run_resign(run);
     if (status == SLUICE_OK) {
         pf_tally_add(PF_TALLY_COMMITS, state.appended);
         if (state.appended && lists_first(run))
@@ -205,6 +267,7 @@ static sluice_status publish(co_run *run, sluice_error *err)
     const co_receipt tried = run->receipt;
     if (state.appended)
         restore(&state);
+    run->yields = false;
     if (state.expired && status == SLUICE_READ_SET_CHANGED && run->free_restarts < EXPIRIES_MAX) {
         run->restart = CO_RESTART_FREE;
         return SLUICE_OK;

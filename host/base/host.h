@@ -354,10 +354,13 @@ struct host_graph {
     uint32_t committing;                    /* running jobs of HOST_SMALL that commit */
     double recent_cpu_ns;                   /* host/scheduler/share.c, as are these: */
     bool outranked, throttled;
-    host_job *slow;         /* copies of its last slow statements, newest first, through `next` */
-    host_job *queue;        /* waiting, first in first out */
-    host_job *carrier;      /* the running job that others of its group wait for; or NULL */
-    host_runner *last_idle; /* a hint: its caches are warm */
+    host_job *slow;    /* copies of its last slow statements, newest first, through `next` */
+    host_job *queue;   /* waiting, first in first out */
+    host_job *carrier; /* the running job that others of its group wait for; or NULL */
+    int64_t carrier_began_ns;
+    int64_t gather_until_ns; /* on an object store, the next group waits until then, */
+    uint32_t gather_count;   /* or until so many jobs wait */
+    host_runner *last_idle;  /* a hint: its caches are warm */
     uint32_t queued, running;
     uint32_t writing; /* of those that run, the ones that may change something */
     host_mode mode;   /* of its jobs: the configuration's, else the graph's own */

@@ -2,12 +2,15 @@
  * See host/runner/companions.h. Each companion is an ordinary task, which stops where it would commit (co_carrier). From there
  * the next one runs, and last the carrier, whose write takes all their requests along. They then return in reverse order, and
  * print their results. One that meets anything unusual reports that when it runs alone.
+ *
+ * On an object store, one read of ROOT serves them all, since every request had arrived before it.
  */
 #include "host/runner/companions.h"
 #include "host/runner/work.h"
 #include "ops/operation.h"
 #include "platform/check.h"
 #include "store/bucket/bucket.h"
+#include "store/bucket/sharing.h"
 #include <errno.h>
 
 #define OUTPUT_MAX (HOST_REPLIES_MAX / 2) /* of all together */
@@ -23,6 +26,7 @@ typedef struct companion {
 
 typedef struct group {
     co_host_task *task; /* of the carrier; NULL once that has run */
+    pf_volume *volume;  /* of its graph; NULL if that is unusable, which the carrier reports */
     int exit;
     const char *next, *end; /* of the orders */
     size_t printed;
@@ -49,6 +53,8 @@ static sluice_status carry(co_carrier *carrier, const co_request *request, co_re
     own->commit = brought->receipt.commit;
     if (brought->receipt.committed || brought->in_doubt)
         own->outcome = HOST_IN_DOUBT; /* until its result is complete */
+    else if (!brought->declined)
+        own->outcome = HOST_DEFERRED;
     return brought->receipt.committed ? SLUICE_OK
                                       : pf_fail(err, SLUICE_CANCELLED, "its group did not commit the write");
 }
@@ -80,6 +86,18 @@ static void serve_companion(companion *own, const char *line)
     st_tree_free(tree);
 }
 
+static int serve_carrier(group *all, co_host_task *task)
+{
+    task->hosting.carries = all->brought_count > 0;
+    co_combine_bring(task->graph, all->brought, all->brought_count);
+    st_bucket_hold_root(all->volume, false); /* its write may wait for other writers */
+    st_bucket_set_fresh(all->volume, true);
+    const int exit = host_task_serve(task);
+    st_bucket_hold_root(all->volume, true);
+    co_combine_bring(task->graph, NULL, 0);
+    return exit;
+}
+
 static void serve_rest(group *all)
 {
     while (all->next < all->end) {
@@ -88,19 +106,14 @@ static void serve_rest(group *all)
         *own = (companion){.carrier = {carry}, .group = all, .outcome = HOST_RETURNED};
         memcpy(&own->order, all->next, sizeof own->order);
         all->next += sizeof own->order + own->order.length;
-        if (all->task->graph && !st_is_bucket(st_graph_volume(all->task->graph))) /* which has no commit queue */
+        if (all->volume)
             serve_companion(own, all->next - own->order.length);
     }
     co_host_task *task = all->task;
     if (!task)
         return;
     all->task = NULL;
-    task->hosting.carries = all->brought_count > 0;
-    if (task->hosting.carries)
-        co_combine_bring(task->graph, all->brought, all->brought_count);
-    all->exit = host_task_serve(task);
-    if (task->hosting.carries)
-        co_combine_bring(task->graph, NULL, 0);
+    all->exit = all->volume ? serve_carrier(all, task) : host_task_serve(task);
 }
 
 static sluice_status put_reply(const companion *own, pf_buffer *replies)
@@ -118,7 +131,13 @@ int host_companions_serve(co_host_task *task, const char *orders, size_t length,
 {
     group all = {.task = task, .next = orders, .end = orders + length};
     sluice_status status = SLUICE_OK;
+    if (task->graph && st_bucket_refresh(st_graph_volume(task->graph), NULL) == SLUICE_OK) {
+        all.volume = st_graph_volume(task->graph);
+        st_bucket_hold_root(all.volume, true);
+    }
     serve_rest(&all);
+    if (all.volume)
+        st_bucket_hold_root(all.volume, false);
     for (companion *own = all.items; own < all.items + all.count; own++) {
         status = status == SLUICE_OK ? put_reply(own, replies) : status; /* those without a complete one are in doubt */
         pf_buffer_free(&own->output[0]);

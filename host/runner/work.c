@@ -26,6 +26,7 @@
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
 #include "shm/gate_table.h"
+#include "store/bucket/sharing.h"
 #include "store/graph/calls.h"
 #include "store/graph/internal.h"
 #include "store/index/analyzer.h"
@@ -261,6 +262,8 @@ static int run(work_state *worker, const st_node *params)
     /* A created graph only borrows its reserve during gc, which must not make a concurrent write fail with QUOTA. */
     pf_usage_exclude(worker->place->graph->created ? ST_RESERVE_FILE : NULL);
     pf_usage_omit_transient(worker->order.memory);
+    if (worker->graph)
+        st_bucket_accept_root_since(st_graph_volume(worker->graph), worker->order.arrived_ns);
     worker->executor.impatient = worker->order.impatient;
     if (!worker->order.reads_all)
         st_place_limit_names(host_patterns_allow, worker->line + worker->order.length + worker->order.companions);

@@ -19,6 +19,7 @@ typedef struct host_order {
     pf_id operation;
     pf_id transaction;     /* the operation id of the one that it belongs to */
     pf_deadline deadline;  /* of a statement */
+    int64_t arrived_ns;    /* it may run on any state that was current since then; INT64_MAX: only on the newest */
     const op_def *command; /* a runner is a fork, so the address holds */
     uint32_t descriptors;
     uint32_t attempt, workers;
@@ -29,7 +30,7 @@ typedef struct host_order {
     bool looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 184, "no padding is sent");
+_Static_assert(sizeof(host_order) == 192, "no padding is sent");
 
 typedef struct host_companion_order { /* before its request */
     uint64_t length;
@@ -37,7 +38,12 @@ typedef struct host_companion_order { /* before its request */
     char actor[HOST_ACTOR_BYTES];
 } host_companion_order;
 
-typedef enum host_companion_outcome { HOST_RETURNED, HOST_IN_DOUBT, HOST_COMMITTED } host_companion_outcome;
+typedef enum host_companion_outcome {
+    HOST_RETURNED, /* it must run alone */
+    HOST_DEFERRED, /* it lost a conflict, or its carrier did not commit; another group may take it */
+    HOST_IN_DOUBT,
+    HOST_COMMITTED
+} host_companion_outcome;
 typedef struct host_companion_reply { /* before its standard output and error */
     uint32_t outcome, lengths[2];
     pf_id commit;

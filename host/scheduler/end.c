@@ -120,7 +120,7 @@ static host_companion_outcome take_reply(host_server *host, host_job *job, const
     *at += length;
     *left -= length;
     if (reply.outcome != HOST_COMMITTED)
-        return reply.outcome == HOST_RETURNED ? HOST_RETURNED : HOST_IN_DOUBT;
+        return reply.outcome == HOST_RETURNED || reply.outcome == HOST_DEFERRED ? reply.outcome : HOST_IN_DOUBT;
     job->hold.committed = SLUICE_TRUE;
     job->commit = reply.commit;
     host_job_output(host, job, 0, output, reply.lengths[0]);
@@ -131,20 +131,19 @@ static host_companion_outcome take_reply(host_server *host, host_job *job, const
 void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies, size_t length)
 {
     host_job *returned = NULL; /* in reverse */
-    if (carrier->graph->carrier == carrier)
-        carrier->graph->carrier = NULL;
-    carrier->group = 0;
+    host_group_release(carrier);
     while (carrier->companions) {
         host_job *job = carrier->companions;
         carrier->companions = job->queued_next;
-        job->group = 0;
         host_companion_outcome outcome = take_reply(host, job, &replies, &length);
         if (outcome == HOST_COMMITTED) {
             host_job_end(host, job, 0, NULL);
             continue;
         }
-        job->in_doubt = outcome == HOST_IN_DOUBT;
-        job->attempts -= !job->in_doubt;
+        if (outcome == HOST_RETURNED || !host_group_may_rejoin(job))
+            job->group = 0;
+        job->in_doubt |= outcome == HOST_IN_DOUBT;
+        job->attempts -= outcome != HOST_IN_DOUBT;
         job->queued_next = returned;
         returned = job;
     }

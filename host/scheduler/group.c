@@ -7,15 +7,23 @@
  *
  * A companion's only result is an acknowledged commit. Otherwise, and when the runner dies, it returns to the queue and runs
  * alone, so errors, retries and the outcome of a lost attempt have one path. Its operation id makes that safe.
+ *
+ * On an object store, writes that run concurrently compete for one swap, whatever their branches. So all groups of the graph
+ * take turns, and a companion that lost a conflict or its carrier joins the next one. That group waits a moment for the
+ * clients that have just been answered, or each swap would serve only half of them.
  */
 #include "host/runner/work.h"
 #include "host/scheduler/scheduler.h"
 #include "ops/table.h"
+#include "platform/s3/s3.h"
 #include <string.h>
 
-#define HOLD_NS     INT64_C(20000000) /* outlasts a commit that compacts or starts a segment */
-#define REQUEST_MAX 8192u             /* bytes */
-#define GROUP_BYTES ((size_t)128 << 10)
+#define HOLD_NS       INT64_C(20000000)   /* outlasts a commit that compacts or starts a segment */
+#define SWAP_HOLD_NS  INT64_C(1000000000) /* the same on an object store */
+#define GATHER_PART   2                   /* of the last group's duration */
+#define GATHER_MAX_NS INT64_C(50000000)
+#define REQUEST_MAX   8192u /* bytes */
+#define GROUP_BYTES   ((size_t)128 << 10)
 
 uint64_t host_group_key(const host_job *job, const st_node *params)
 {
@@ -28,14 +36,30 @@ uint64_t host_group_key(const host_job *job, const st_node *params)
     return job->branch << 2 | (job->command == &op_mutate_def ? 1 : 2); /* a generation has one adapter */
 }
 
+static bool shares_swaps(const host_graph *graph)
+{
+    return pf_is_s3_url(graph->config.path);
+}
+
+static int64_t held_for_swap_until(const host_graph *graph)
+{
+    if (graph->queued >= graph->config.queue)
+        return 0;
+    if (graph->carrier)
+        return graph->carrier_began_ns + SWAP_HOLD_NS;
+    return graph->queued < graph->gather_count ? graph->gather_until_ns : 0;
+}
+
 /* Waiting here must not fill the queue. */
 int64_t host_group_held_until(const host_job *job)
 {
     const host_graph *graph = job->graph;
     const host_job *carrier = graph->carrier;
+    if (job->group && shares_swaps(graph))
+        return held_for_swap_until(graph);
     bool held = job->group && carrier && carrier->group == job->group && graph->queued <= graph->config.queue / 2 &&
                 graph->queued < HOST_COMPANIONS_MAX;
-    return held ? carrier->started_ns + HOLD_NS : job->postponed_until_ns;
+    return held ? graph->carrier_began_ns + HOLD_NS : job->postponed_until_ns;
 }
 
 void host_group_gather(host_server *host, host_job *carrier, const host_runner *runner)
@@ -47,6 +71,7 @@ void host_group_gather(host_server *host, host_job *carrier, const host_runner *
     if (!carrier->group || graph->mode != HOST_OPTIMISTIC)
         return;
     graph->carrier = carrier;
+    graph->carrier_began_ns = pf_monotonic_ns();
     for (host_job *job = graph->queue, *next; job && count < HOST_COMPANIONS_MAX && bytes < GROUP_BYTES; job = next) {
         next = job->queued_next;
         const host_runner *home = host_step_home(job);
@@ -60,6 +85,27 @@ void host_group_gather(host_server *host, host_job *carrier, const host_runner *
         bytes += job->length;
         count++;
     }
+}
+
+void host_group_release(host_job *carrier)
+{
+    host_graph *graph = carrier->graph;
+    carrier->group = 0;
+    if (graph->carrier != carrier)
+        return;
+    const int64_t now = pf_monotonic_ns(), pause_ns = (now - graph->carrier_began_ns) / GATHER_PART;
+    uint32_t clients = graph->queued + 1;
+    for (const host_job *job = carrier->companions; job; job = job->queued_next)
+        clients++;
+    graph->carrier = NULL;
+    graph->gather_count = clients <= graph->config.queue && clients <= HOST_COMPANIONS_MAX + 1 ? clients : 0;
+    graph->gather_until_ns = now + (pause_ns < GATHER_MAX_NS ? pause_ns : GATHER_MAX_NS);
+}
+
+/* One that was in doubt before may be what kills its runners. */
+bool host_group_may_rejoin(const host_job *job)
+{
+    return shares_swaps(job->graph) && !job->in_doubt;
 }
 
 sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err)

@@ -242,6 +242,13 @@ void host_runner_send_orders(host_server *host, host_runner *runner)
                                HOST_TAG(HOST_TAG_CHANNEL, host_runner_number(host, runner)), true, runner->sends);
 }
 
+/* On an object store, jobs that have waited together share a read of ROOT. But a commit on an older state would lose its
+ * swap, and a job that has a turn or has run before must see what was committed while it waited. */
+static bool may_share_read(const host_job *job)
+{
+    return job->lane == HOST_SMALL && !job->commits && job->attempts == 1 && !job->in_doubt && !host_has_turn(job);
+}
+
 sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *err)
 {
     bool stays = job->lane == HOST_SMALL && job->fates == 0;
@@ -253,6 +260,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .operation = job->operation,
                         .transaction = job->step.transaction,
                         .deadline = {job->statement.deadline_ns},
+                        .arrived_ns = may_share_read(job) ? job->submitted_ns : INT64_MAX,
                         .has_turn = host_has_turn(job),
                         .impatient = stays && job->repeatable,
                         .command = job->command,

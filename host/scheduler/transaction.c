@@ -3,6 +3,8 @@
  * a transaction in any runner, and arbitration alone decides its commit.
  *
  * Homes. A request waits for the runner that keeps its transaction (ops/query/kept.h), about as long as a replay would take.
+ * Only transactions with one home can commit as a group. So on an object store, a new one that writes waits briefly for the
+ * home of the last.
  *
  * Turns. Drivers pause for seconds after a conflict, and their retry is a new transaction. It is recognized by its first statement:
  * one with the text and parameters of a recent loser's, or with a text whose transactions mostly lose. Such a transaction
@@ -13,12 +15,15 @@
  * loser took, up to a maximum. So a slow transaction gets its time, and a client that has vanished is not waited for as long.
  */
 #include "host/scheduler/scheduler.h"
+#include "platform/s3/s3.h"
 
 #define MILLISECOND_NS INT64_C(1000000)
 #define OPEN_MAX       256u
 #define LOSERS_MAX     128u
 #define HOME_NS        (50 * MILLISECOND_NS)  /* outlasts a commit */
 #define GROUP_NS       (100 * MILLISECOND_NS) /* a commit may run its statements again, which would delay its group */
+#define STORE_NS       (500 * MILLISECOND_NS) /* more for both on an object store, for its requests */
+#define SHARE_NS       (200 * MILLISECOND_NS) /* outlasts the swap of a group */
 #define TURN_MS        2000
 #define TURN_MAX       15                      /* times TURN_MS: half the longest timeout of the statements that wait */
 #define PAUSE_MAX      5                       /* times TURN_MS */
@@ -52,6 +57,8 @@ typedef struct loser {
 struct host_transactions {
     open_transaction open[OPEN_MAX];
     loser losers[LOSERS_MAX];
+    host_runner *last_home; /* of a step that wrote */
+    int64_t last_home_pid;
     pf_id holder; /* of the turn */
     uint64_t branch;
     int64_t until_ns;         /* 0: the turn is free */
@@ -148,11 +155,17 @@ void host_step_admit(host_job *job)
                            (losses_of(graph->transactions, step->keys[BY_PARAMETERS]) > 0 ||
                             losses_of(graph->transactions, step->keys[BY_TEXT]) > 1);
     }
+    const int64_t store_ns = pf_is_s3_url(graph->config.path) ? STORE_NS : 0;
     step->home = step->resumes ? own->home : NULL;
     step->home_pid = own->home_pid;
-    step->home_until_ns = job->submitted_ns + host_stretch(HOME_NS) + 2 * own->spent_ns;
-    if (own->spent_ns > host_stretch(GROUP_NS))
+    step->home_until_ns = job->submitted_ns + host_stretch(HOME_NS + store_ns) + 2 * own->spent_ns;
+    if (own->spent_ns > host_stretch(GROUP_NS + store_ns))
         job->group = 0;
+    if (store_ns > 0 && step->kind < HOST_COMMIT && !step->resumes && !job->reads) {
+        step->home = graph->transactions->last_home;
+        step->home_pid = graph->transactions->last_home_pid;
+        step->home_until_ns = job->submitted_ns + host_stretch(SHARE_NS);
+    }
 }
 
 host_runner *host_step_home(const host_job *job)
@@ -182,6 +195,10 @@ void host_step_ended(const host_job *job)
         own->home = job->runner;
         own->home_pid = job->runner->child.pid;
         own->spent_ns += job->ended_ns - job->runner->began_ns;
+        if (!job->reads) {
+            all->last_home = own->home;
+            all->last_home_pid = own->home_pid;
+        }
         return;
     }
     if (step->kind == HOST_COMMIT && job->code == SLUICE_WRITE_CONFLICT && own->keys[BY_TEXT]) {

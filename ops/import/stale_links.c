@@ -7,6 +7,7 @@
  * side may be consistent and their combination not.
  */
 #include "ops/import/stale_links.h"
+#include "coord/stages/fate.h"
 #include "ops/import/link_audit.h"
 #include "platform/reason.h"
 #include "store/labels/source.h"
@@ -145,8 +146,8 @@ static sluice_status load_links_state(const co_receipt *receipt, st_graph *graph
     st_log *log = NULL;
 
     PF_TRY(st_graph_log(graph, receipt->incarnation, &log, err));
-    if (receipt->committed && st_log_end(log).number < receipt->generation)
-        PF_TRY(st_log_refresh(log, err));
+    if (receipt->committed)
+        PF_TRY(co_reach_generation(graph, receipt->incarnation, receipt->generation, err));
     if (is_load && receipt->committed) {
         const sluice_status status = st_view_load_at(graph, log, receipt->generation - 1, ST_INDEX_LAST, ret_view, err);
         if (status != SLUICE_NOT_FOUND)

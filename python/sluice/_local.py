@@ -2,6 +2,7 @@
 
 A graph has two C handles. Writes queue for one and reads for the other, so a long load blocks no read, and its
 source and progress callback may read the graph. Operations that read everything open the graph for themselves.
+On S3, concurrent small mutations get further handles (_writers.py).
 
 In the single and queued modes, an open transaction holds up other threads and worker processes. So its thread must
 depend on neither: it writes on a handle of its own, and without workers.
@@ -28,12 +29,14 @@ from ._paths import search
 from ._sources import Input, frame, json_lines
 from ._statements import has_uncommitted_writes
 from ._values import Path, to_json
+from ._writers import Writers
 from .errors import SluiceError, advise, refusal
 
 if TYPE_CHECKING:
     import pyarrow
 
 POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
+_SMALL_BYTES = 14336  # of a mutation that fits the commit queue
 _SHORT_READS = ("branch_list", "checkpoint_list", "imports_show", "log", "search")
 _LONG_READS = ("describe", "diff", "export", "scan", "snapshot_diff", "status", "verify")
 _TRAVERSALS = ("neighbors", "path")
@@ -48,6 +51,12 @@ def _are_large(inputs: Iterable[Input]) -> bool:
         return any(total >= POOL_BYTES for total in itertools.accumulate(sizes))
     except OSError:  # the library reports it
         return False
+
+
+def _may_share_swap(operation: Operation) -> bool:
+    request = operation.request
+    return (operation.name == "mutate" and not request.get("if_head")
+            and 0 < len(request.get("text") or "") <= _SMALL_BYTES)
 
 
 def has_one_writer(path: str) -> bool:
@@ -73,9 +82,12 @@ class Local:
         self._identity = None if on_s3 else os.stat(path)
         self._pid = os.getpid()
         self._for_sql: Pool[Handle] = Pool()  # each keeps its DuckDB
+        self._writers = Writers(self._writer) if on_s3 else None
 
     def close(self) -> None:
         self._for_sql.close()
+        if self._writers:
+            self._writers.close()
         self._writer.close()
         self.reader.close()
 
@@ -164,8 +176,23 @@ class Local:
             raise
         self._for_sql.put(handle)
 
+    def _alone(self) -> contextlib.AbstractContextManager[None]:
+        return self._writers.alone() if self._writers and self._is_at_path() else contextlib.nullcontext()
+
+    def _open_spare(self) -> Handle:
+        """The writer's own handle if the address no longer leads to this graph, as under other AWS settings."""
+        try:
+            handle, text = self.open_another(), ffi.new("char[37]")
+        except SluiceError:
+            return self._writer
+        lib.sluice_graph_id(handle.pointer(), text)
+        return handle if string(text) == self.id() else self._writer
+
     def run_in_pool(self, operation: Operation) -> None:
-        with self._writer.lock.mutex if operation.writes else contextlib.nullcontext():
+        with contextlib.ExitStack() as held:
+            if operation.writes:
+                held.enter_context(self._alone())
+                held.enter_context(self._writer.lock.mutex)
             _command.run(operation, self._path)
 
     def run(self, operation: Operation) -> Operation:
@@ -177,8 +204,11 @@ class Local:
                 self.run_in_pool(operation)
             elif operation.name in _LONG_READS and self._is_at_path():
                 call_library(operation, path=self._path)
+            elif self._writers and _may_share_swap(operation) and self._is_at_path():
+                self._writers.mutate(functools.partial(call_library, operation), self._open_spare)
             else:
-                call_library(operation, self.writer)
+                with self._alone():
+                    call_library(operation, self.writer)
         return operation
 
 

@@ -108,8 +108,10 @@ typedef struct bk_volume {
     uint64_t next_inode;
     bk_file *files;
     uint64_t lock_count;
-    int64_t read_ns; /* when `root` was last known to be current */
-    bool fresh;
+    int64_t read_ns;    /* when `root` was last known to be current */
+    int64_t latency_ns; /* of the last read of ROOT */
+    int64_t pulled_ns;  /* when the last successful bk_pull began */
+    bool fresh, holds_root;
     bool is_backup; /* store/bucket/owner.h */
     st_term term;
     uint64_t min_term;

@@ -44,7 +44,9 @@ static sluice_status fetch(bk_volume *bucket, bk_root *ret_root, sluice_error *e
     const bk_header *known = &bucket->root.header;
 
     *ret_root = (bk_root){0};
+    const int64_t began_ns = pf_monotonic_ns();
     sluice_status status = pf_objects_run(bucket->objects, &get, 1, err);
+    bucket->latency_ns = pf_monotonic_ns() - began_ns;
     if (status == SLUICE_OK && get.outcome == PF_OBJECT_DONE)
         status = bk_root_decode(&bytes, ret_root, err);
     pf_buffer_free(&bytes);
@@ -102,8 +104,11 @@ sluice_status bk_pull(bk_volume *bucket, sluice_error *err)
 {
     bk_root root;
     PF_TRY(check_clean(bucket, err));
+    const int64_t began_ns = pf_monotonic_ns();
     PF_TRY(fetch(bucket, &root, err));
-    return adopt(bucket, &root, err);
+    PF_TRY(adopt(bucket, &root, err));
+    bucket->pulled_ns = began_ns;
+    return SLUICE_OK;
 }
 
 sluice_status st_bucket_refresh(pf_volume *volume, sluice_error *err)
@@ -112,7 +117,7 @@ sluice_status st_bucket_refresh(pf_volume *volume, sluice_error *err)
         return SLUICE_OK;
     st_bucket_release_copies(volume);
     PF_TRY(bk_cache_restore(bk_of(volume), err));
-    bool fresh = bk_of(volume)->fresh;
+    bool fresh = bk_of(volume)->fresh || bk_of(volume)->holds_root;
     bk_of(volume)->fresh = false;
     return fresh ? SLUICE_OK : bk_pull(bk_of(volume), err);
 }
@@ -312,7 +317,7 @@ static sluice_status commit(bk_volume *bucket, swap_result *ret_result, bk_root 
 static sluice_status fail_contended(sluice_error *err)
 {
     pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "other writers kept committing first");
-    pf_hint(err, "try again; a graph on an object store takes one commit at a time, so combine small writes");
+    pf_hint(err, "try again; on an object store, send small writes through one host or process, which groups them");
     return SLUICE_LIVE_WRITER_CONTENTION;
 }
 

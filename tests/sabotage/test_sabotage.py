@@ -98,6 +98,9 @@ OUTSIDE["fold_not_ripened"] = "its writers do not use the commit queue"
 for name in ("lease_not_checked", "leases_ignored"):
     DEFECTS[name] = ("bucket", "every_answer_is_true_and_nothing_is_lost")
     OUTSIDE[name] = "its graph is not on an object store"
+for name in ("swap_replies_kept", "swap_not_fenced"):
+    DEFECTS[name] = ("bucket", "each_write_of_a_shared_swap_gets_a_true_answer")
+    OUTSIDE[name] = "its graph is not on an object store"
 DEFECTS["stale_topology"] = ("topology", "it_follows_every_snapshot")
 DEFECTS["expansion_not_recorded"] = ("statement_reads", "each_probe_meets_the_writes_that_change_it")
 OUTSIDE.update(dict.fromkeys(("stale_topology", "expansion_not_recorded"), "its writers run no statements"))
@@ -137,8 +140,8 @@ class Defects(unittest.TestCase):
     def test_every_defect_is_seen(self):
         for defect, (test, name) in DEFECTS.items():
             with self.subTest(defect=defect):
-                # The queue's simulation stops at the first history that shows the defect, which any change of the code may move.
-                passed, said = run(test, name, defect, **({"SLUICE_SIM_HISTORIES": "1000"} if test == "queue" else {}))
+                # These simulations stop at the first history that shows the defect, which any change of the code may move.
+                passed, said = run(test, name, defect, **({"SLUICE_SIM_HISTORIES": "1000"} if test in ("queue", "bucket") else {}))
                 self.assertIsNotNone(passed, "no such test: %s %s" % (test, name))
                 self.assertFalse(passed, "nobody saw it: %s" % said[-2000:].decode("utf-8", "replace"))
 

@@ -30,6 +30,8 @@ void site_open(sim_site *site, uint64_t seed, const char *schema_text);
 void site_close(sim_site *site);
 /* On a new machine. `fate` NULL: without faults. */
 st_graph *site_graph(sim_site *site, sim_fate_fn *fate);
+/* For another thread of the process that created the graph. All such handles share a commit queue. */
+st_graph *site_thread_graph(sim_site *site, sim_fate_fn *fate);
 /* Runs the fibers to their end, and then delivers the late requests. */
 void site_run(sim_site *site);
 void site_sleep(void *site, int64_t until_ns); /* in a fiber */

@@ -5,6 +5,8 @@
  * expire nearly all history and sometimes evict every lease. The graph must verify whenever it is looked at, its log
  * must agree with every answer given, and a last collection must leave no object that nothing names.
  *
+ * In some histories the writers but one are threads of one process, whose small writes share swaps and may be cancelled.
+ *
  * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
  */
 #include "adapters/maintain/maintain.h"
@@ -27,6 +29,7 @@
 
 #define WRITERS     3u
 #define WRITES      12u
+#define THREADS     6u /* writers instead, with as many writes in all */
 #define KEYS        4u
 #define STAGED_TEXT 70000u /* too much for a log record */
 
@@ -40,12 +43,13 @@ typedef struct outcome {
 typedef struct history {
     sim_site site;
     uint32_t fault_one_in; /* 0: no faults */
-    unsigned writing;
+    bool has_threads;
+    unsigned writers, writing;
     outcome outcomes[WRITERS * WRITES];
 } history;
 
 static struct {
-    unsigned committed, unknown, fenced, images, segments, shards, sweeps, thin_states;
+    unsigned committed, unknown, fenced, images, segments, shards, sweeps, thin_states, guests, cancelled;
 } seen; /* over all histories */
 
 static sim_request_fate on_request(void *context, const pf_object_request *request)
@@ -54,10 +58,22 @@ static sim_request_fate on_request(void *context, const pf_object_request *reque
     bool swaps = request && request->if_match;
     seen.images += request && request->verb == PF_OBJECT_PUT && strncmp(request->key, ST_BUCKET_IMAGES, 4) == 0;
     seen.shards += request && request->verb == PF_OBJECT_GET && strstr(request->key, ST_SHARD_SUFFIX);
-    site_sleep(run, pf_sim_world_now() + (below(swaps ? 8 : 40) == 0 ? below(1500) : below(10)) * MS);
+    const uint32_t slow_one_in = !swaps ? 40 : run->has_threads ? 3 : 8; /* members withdraw during a slow swap */
+    site_sleep(run, pf_sim_world_now() + (below(slow_one_in) == 0 ? below(1500) : below(10)) * MS);
     if (run->fault_one_in == 0 || below(swaps ? run->fault_one_in : 4 * run->fault_one_in) > 0)
         return SIM_DELIVERED;
     return (sim_request_fate)(SIM_REQUEST_LOST + below(SIM_DEATH));
+}
+
+static st_graph *open_for_actor(history *run)
+{
+    const bool is_thread = run->has_threads && fibers_current(run->site.fibers) < THREADS - 1;
+    return is_thread ? site_thread_graph(&run->site, on_request) : site_graph(&run->site, on_request);
+}
+
+static bool is_cancelled(void *deadline)
+{
+    return pf_deadline_passed(*(const pf_deadline *)deadline);
 }
 
 /* Judges a failure, and replaces a process that has died. True if it had. */
@@ -65,9 +81,10 @@ static bool after_call(history *run, st_graph **graph, sluice_status status, con
 {
     if (sim_store_client_is_dead(st_bucket_objects(st_graph_volume(*graph)))) {
         st_graph_close(*graph);
-        *graph = site_graph(&run->site, on_request);
+        *graph = open_for_actor(run);
         return true;
     }
+    seen.cancelled += status == SLUICE_CANCELLED;
     seen.fenced += status == SLUICE_FENCED;
     if (status == SLUICE_CORRUPT || status == SLUICE_INTERNAL || status == SLUICE_SUSPECT ||
         status == SLUICE_RECOVERY_REQUIRED ||
@@ -76,12 +93,14 @@ static bool after_call(history *run, st_graph **graph, sluice_status status, con
     return false;
 }
 
-static void append_record(pf_buffer *text, uint32_t number, int key, uint32_t filler)
+static void append_record(pf_buffer *text, uint32_t number, int key, bool is_small)
 {
+    const uint32_t filler = is_small ? 1 + below(4000) : below(3) == 0 ? STAGED_TEXT : 1 + below(24000);
+    const bool is_staged = filler == STAGED_TEXT || (!is_small && number % 2);
     sluice_error err = {0};
     ASSERT_OK(pf_buffer_append_format(text, &err,
                                       "{\"op\":\"upsert\",\"node\":\"K\",\"set\":{\"n\":%u,\"text\":\"%0*u\"}}\n",
-                                      number, filler == STAGED_TEXT || number % 2 ? (int)STAGED_TEXT : 1, number));
+                                      number, is_staged ? (int)STAGED_TEXT : 1, number));
     ASSERT_OK(pf_buffer_append_format(text, &err, "{\"op\":\"insert\",\"node\":\"Q\",\"set\":{\"n\":%u,", number));
     if (key >= 0)
         ASSERT_OK(pf_buffer_append_format(text, &err, "\"u\":%d,", key));
@@ -95,18 +114,21 @@ static void run_writer(void *context)
 {
     history *run = context;
     uint32_t me = fibers_current(run->site.fibers);
-    st_graph *graph = site_graph(&run->site, on_request);
+    const uint32_t writes = WRITERS * WRITES / run->writers;
+    st_graph *graph = open_for_actor(run);
 
-    for (uint32_t number = me * WRITES; number < (me + 1) * WRITES; number++) {
+    for (uint32_t number = me * writes; number < (me + 1) * writes; number++) {
         outcome *write = &run->outcomes[number];
         char message[16];
         pf_buffer text = {0};
         const co_mutate_options options = {.operation = below(2) ? pf_id_new() : (pf_id){{0}}, .message = message};
         (void)snprintf(message, sizeof message, "%u", number);
         write->key = below(4) == 0 ? (int)below(KEYS) : -1;
-        append_record(&text, number, write->key, below(3) == 0 ? STAGED_TEXT : 1 + below(24000));
+        append_record(&text, number, write->key, run->has_threads && below(12) > 0);
         for (unsigned tries = pf_id_is_nil(&options.operation) ? 1 : 3; tries > 0; tries--) {
-            wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+            pf_deadline patience = run->has_threads && below(2) == 0 ? pf_deadline_in_ms(50 + below(400)) : PF_FOREVER;
+            wk_executor executor = {
+                .context = &patience, .workers = 1, .epoch = pf_id_new(), .own_epoch = true, .cancelled = is_cancelled};
             co_mutate_result result = {0};
             sluice_error err = {0};
             sluice_status status =
@@ -301,10 +323,11 @@ static void check_log(history *run, st_graph *graph)
         ASSERT_OK(st_log_read_lineage(log, number, &record, &err));
         ASSERT_OK(st_generation_decode(&record, &generation, &err));
         const st_commit *commit = &generation.commits[0];
-        if (strcmp(commit->kind, "mutate") == 0) {
-            check_commit(run, commit);
+        for (uint32_t i = 0; i < generation.commit_count && strcmp(commit->kind, "mutate") == 0; i++) {
+            check_commit(run, &generation.commits[i]);
             keys++;
         }
+        seen.guests += generation.commit_count - 1;
         REQUIRE(strcmp(commit->kind, "query") != 0 || commit->updated == keys);
         st_generation_free(&generation);
         st_record_free(&record);
@@ -346,21 +369,23 @@ static void check_no_garbage(history *run, st_graph *graph)
     co_objects_free(&objects);
 }
 
-static void run_history(uint64_t seed)
+static void run_history(uint64_t seed, bool has_threads)
 {
     static const char schema[] =
         "{\"nodes\":{\"Q\":{\"properties\":{\"n\":\"int64\",\"u\":\"int64?\",\"text\":\"string\"},"
         "\"unique\":[[\"u\"]]},\"K\":{\"key\":\"n\",\"properties\":{\"n\":\"int64\",\"text\":\"string\",\"round\":"
         "\"int64?\"}}}}";
-    history *run = &(history){.fault_one_in = (uint32_t)(seed % 4 * 3), .writing = WRITERS};
+    const unsigned writers = has_threads ? THREADS : WRITERS;
+    history *run = &(history){
+        .fault_one_in = (uint32_t)(seed % 4 * 3), .has_threads = has_threads, .writers = writers, .writing = writers};
 
     site_open(&run->site, seed, schema);
-    for (uint32_t i = 0; i < WRITERS + 3; i++)
-        (void)fibers_add(run->site.fibers,
-                         i < WRITERS    ? run_writer
-                         : i == WRITERS ? run_maintainer
-                                        : run_collector,
-                         run);
+    for (uint32_t i = 0; i < writers; i++)
+        (void)fibers_add(run->site.fibers, run_writer, run);
+    if (!has_threads || seed % 2 == 0) /* the threads leave only two fibers */
+        (void)fibers_add(run->site.fibers, run_maintainer, run);
+    for (uint32_t i = 0; i < (has_threads ? 1 : 2); i++)
+        (void)fibers_add(run->site.fibers, run_collector, run);
     if (seed % 2)
         (void)fibers_add(run->site.fibers, run_sweeper, run);
     site_run(&run->site);
@@ -380,7 +405,7 @@ static void every_answer_is_true_and_nothing_is_lost(void **state)
     uint64_t count = site_setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 2000 : usual);
     (void)state;
     for (uint64_t seed = first; seed < first + count; seed++)
-        run_history(seed);
+        run_history(seed, false);
     print_message("%u committed, %u unknown, %u fenced, %u images, %u segments collected, %u shards read\n",
                   seen.committed, seen.unknown, seen.fenced, seen.images, seen.segments, seen.shards);
     if (first != TEST_FIXED_SEED)
@@ -388,6 +413,20 @@ static void every_answer_is_true_and_nothing_is_lost(void **state)
     assert_true(count < 16 || (seen.committed > count * WRITES && seen.unknown && seen.fenced && seen.images &&
                                seen.shards && seen.sweeps));
     assert_true(count < 200 || seen.segments > 0);
+}
+
+static void each_write_of_a_shared_swap_gets_a_true_answer(void **state)
+{
+    const uint64_t usual = test_is_sampled() ? 4 : 24;
+    const uint64_t first = site_setting("SLUICE_SIM_FIRST", 1);
+    const uint64_t count = site_setting("SLUICE_SIM_HISTORIES", getenv("SLUICE_LONG") ? 2000 : usual);
+    (void)state;
+    memset(&seen, 0, sizeof seen);
+    for (uint64_t seed = first; seed < first + count; seed++)
+        run_history(seed, true);
+    print_message("%u committed, %u as guests, %u unknown, %u cancelled\n", seen.committed, seen.guests, seen.unknown,
+                  seen.cancelled);
+    assert_true(first != TEST_FIXED_SEED || count < 16 || (seen.guests > count && seen.unknown && seen.cancelled));
 }
 
 /* The statement over all rows then borrows from files that optimize replaces and gc wants to remove. */
@@ -400,7 +439,7 @@ static void lenders_are_kept_while_they_are_needed(void **state)
     assert_int_equal(setenv("SLUICE_TEST_SPOOL", "1", 1), 0);
     /* Only odd seeds have that statement, and it does not commit in all of them. */
     for (uint64_t seed = first | 1; seed < first + count + (seen.thin_states ? 0 : 100); seed += 2)
-        run_history(seed);
+        run_history(seed, false);
     print_message("%u verified states had thin fragments\n", seen.thin_states);
     assert_true(seen.thin_states > 0);
 }
@@ -408,6 +447,7 @@ static void lenders_are_kept_while_they_are_needed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(every_answer_is_true_and_nothing_is_lost),
+                                       cmocka_unit_test(each_write_of_a_shared_swap_gets_a_true_answer),
                                        cmocka_unit_test(lenders_are_kept_while_they_are_needed)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,6 +34,7 @@ from harness.parts import s3
 DELAY, LAG_SECONDS, CLIENTS, PATIENCE = 0.025, 1, 64, 180
 MANY, TAKEOVER, ONE = "tenants, of which 5% write", "takeover", f"{CLIENTS} clients of one graph"
 FOLLOWED, ALONE = f"lag_seconds {LAG_SECONDS}", "without a copy"
+UNGROUPED = "on S3, one client"
 LATER, WARM_COMMITS = "later commits", 256
 BARS = [
     Bar(f"p99 of the lag, {FOLLOWED}", "",
@@ -44,8 +45,8 @@ BARS = [
         ("failover", MANY, FOLLOWED, LATER), ("failover", MANY, ALONE, LATER), 0.8, least=True),
     Bar("host promote", "host restore",
         ("failover", TAKEOVER, "host promote", "wall"), ("failover", TAKEOVER, "host restore", "wall"), 0.2),
-    Bar(f"commits of {CLIENTS} clients, acknowledged when copied", "a hosted graph on S3",
-        ("failover", ONE, "copied", "commits"), ("failover", ONE, "on S3", "commits"), 20, least=True),
+    Bar(f"commits of {CLIENTS} clients, acknowledged when copied", "one client of a hosted graph on S3",
+        ("failover", ONE, "copied", "commits"), ("failover", ONE, UNGROUPED, "commits"), 20, least=True),
 ]
 KEYS = itertools.count()
 
@@ -222,9 +223,9 @@ class Part:
         backup = {**self.backup, "destination": self.url + "one"}
         with Host(self, "one", backup=backup, graphs=[{"path": self.url + "remote"}]).running() as host:
             host.create(["local"], acknowledge="copied")
-            for subject, name in (("copied", "local"), ("on S3", "remote")):
+            for subject, name, clients in (("copied", "local", CLIENTS), (UNGROUPED, "remote", 1)):
                 host.write([name], 0)
-                self.add(ONE, subject, "commits", "/s", host.write([name] * CLIENTS, self.seconds)[0])
+                self.add(ONE, subject, "commits", "/s", host.write([name] * clients, self.seconds)[0])
                 if host.count(name) != len(host.acknowledged[name]):
                     raise measure.Failed(f"the rows of {name} are not those that were acknowledged")
 

@@ -1,0 +1,76 @@
+"""Lets the small mutations of a Graph on S3 run concurrently, so that the library commits them with one swap.
+
+The writes of one Graph never conflict with each other. So all other operations run alone, and a mutation that loses a
+conflict while another one is running is repeated alone.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+from typing import Callable, Iterator
+
+from ._call import Handle, Pool
+from .errors import SluiceError
+
+_LOST = ("WRITE_CONFLICT", "READ_SET_CHANGED", "LIVE_WRITER_CONTENTION")
+
+
+class Writers:
+    """`main` is the Graph's handle for writes. Further ones are opened only when mutations overlap."""
+
+    def __init__(self, main: Handle) -> None:
+        self._main = main
+        self._spares: Pool[Handle] = Pool()
+        self._entrance = threading.RLock()  # held by the operation that runs alone, or waits to
+        self._changed = threading.Condition()
+        self._running: set[int] = set()  # the threads that are in a mutation
+        self._started = 0
+
+    def close(self) -> None:
+        self._spares.close()
+
+    @contextlib.contextmanager
+    def alone(self) -> Iterator[None]:
+        if threading.get_ident() in self._running:  # a signal handler, which must not wait for its own thread
+            yield
+            return
+        with self._entrance:
+            with self._changed:
+                self._changed.wait_for(lambda: not self._running)
+            yield
+
+    def mutate(self, run: Callable[[Handle], None], open_handle: Callable[[], Handle]) -> None:
+        if threading.get_ident() in self._running or not self._try_beside_others(run, open_handle):
+            with self.alone():
+                run(self._main)
+
+    def _try_beside_others(self, run: Callable[[Handle], None], open_handle: Callable[[], Handle]) -> bool:
+        try:
+            with self._entrance, self._changed:
+                is_first = not self._running
+                self._running.add(threading.get_ident())
+                number = self._started = self._started + 1
+            if is_first:
+                run(self._main)
+            else:
+                self._run_on_spare(run, open_handle)
+            return True
+        except SluiceError as error:
+            if error.code not in _LOST or error.committed is not False or (is_first and number == self._started):
+                raise
+            return False
+        finally:
+            with self._changed:
+                self._running.discard(threading.get_ident())
+                self._changed.notify_all()
+
+    def _run_on_spare(self, run: Callable[[Handle], None], open_handle: Callable[[], Handle]) -> None:
+        try:
+            handle = self._spares.idle.pop()
+        except IndexError:
+            handle = open_handle()
+        try:
+            run(handle)
+        finally:
+            self._spares.put(handle)
