@@ -13,7 +13,16 @@
 
 #define BOLT_PORT 7687
 
-enum { SERVE_CONFIG, SERVE_CHECK, SERVE_STANDBY, SERVE_PROMOTE_AFTER, SERVE_PORT, SERVE_AS_NEO4J, SERVE_OPTIONS };
+enum {
+    SERVE_CONFIG,
+    SERVE_CHECK,
+    SERVE_STANDBY,
+    SERVE_PROMOTE_AFTER,
+    SERVE_PORT,
+    SERVE_AS_NEO4J,
+    SERVE_NEO4J_IDS,
+    SERVE_OPTIONS
+};
 static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_CONFIG] = {"config", 'c', OP_TEXT, "FILE", "the configuration file (see docs/reference/configuration.md)",
                       0},
@@ -26,6 +35,8 @@ static const op_field serve_options[SERVE_OPTIONS] = {
     [SERVE_PORT] = {"port", 0, OP_NUMBER, "N", "serve GRAPH on this port of 127.0.0.1 (default 7687; 0: any free one)",
                     0},
     [SERVE_AS_NEO4J] = {"as-neo4j", 0, OP_FLAG, NULL, "give Neo4j's name to drivers that refuse other servers", 0},
+    [SERVE_NEO4J_IDS] = {"neo4j-ids", 0, OP_FLAG, NULL,
+                         "show element ids in Neo4j's form, and ids that fit a JavaScript number", 0},
 };
 
 static void warn(const char *what, const char *path)
@@ -100,6 +111,7 @@ static sluice_status serve_graph(cli_run *run, sluice_error *err)
                                         .token = token,
                                         .port = port->given ? (uint16_t)port->number : BOLT_PORT,
                                         .as_neo4j = cli_option_value(run, SERVE_AS_NEO4J)->given,
+                                        .neo4j_ids = cli_option_value(run, SERVE_NEO4J_IDS)->given,
                                         .run_words = cli_run_words,
                                         .ready = announce,
                                         .context = &served};
@@ -113,9 +125,11 @@ static sluice_status run_serve(cli_run *run, sluice_error *err)
     const char *promote_after = cli_text_or(run, SERVE_PROMOTE_AFTER, NULL);
     co_serve_role role = {.standby = cli_option_value(run, SERVE_STANDBY)->given};
     if (has_graph ? file || role.standby || promote_after || cli_option_value(run, SERVE_CHECK)->given
-                  : !file || cli_option_value(run, SERVE_PORT)->given || cli_option_value(run, SERVE_AS_NEO4J)->given) {
+                  : !file || cli_option_value(run, SERVE_PORT)->given || cli_option_value(run, SERVE_AS_NEO4J)->given ||
+                        cli_option_value(run, SERVE_NEO4J_IDS)->given) {
         (void)pf_fail(err, SLUICE_USAGE, "serve takes either a graph or --config, each with its own flags");
-        pf_hint(err, "usage: sluice serve GRAPH [--port N] [--as-neo4j], or: sluice serve --config FILE [--check]");
+        pf_hint(err, "usage: sluice serve GRAPH [--port N] [--as-neo4j] [--neo4j-ids], "
+                     "or: sluice serve --config FILE [--check]");
         return SLUICE_USAGE;
     }
     if (has_graph)

@@ -27,7 +27,7 @@
 /* Drivers pool up to 100 connections each, and nothing else would compact the graph or build its index files. */
 #define BOLT_SETTINGS                                                                                                  \
     "\"queue\": 1024, \"maintenance\": {\"every_seconds\": 60, \"optimize\": {\"fragments\": 64, \"edits\": 48}}, "
-#define BOLT_MEMBERS ", \"connections\": 1024"
+#define BOLT_MEMBERS ", \"connections\": 1024, \"as_neo4j\": %s, \"neo4j_ids\": %s"
 
 typedef struct ui_guest {
     const ui_options *options;
@@ -139,11 +139,12 @@ sluice_status bolt_serve_guest(const bolt_guest_options *options, bool *ret_crea
 {
     const pf_sha256 hash = pf_sha256_of(options->token, strlen(options->token));
     host_config config = {0};
-    char digest[PF_SHA256_TEXT], text[512];
+    char digest[PF_SHA256_TEXT], members[96], text[640];
     PF_TRY(open_or_create(options->graph, ret_created, err));
     pf_sha256_text(&hash, digest);
-    (void)snprintf(text, sizeof text, CONFIG("bolt", BOLT_SETTINGS), options->port,
-                   options->as_neo4j ? BOLT_MEMBERS ", \"as_neo4j\": true" : BOLT_MEMBERS, "bolt",
+    (void)snprintf(members, sizeof members, BOLT_MEMBERS, options->as_neo4j ? "true" : "false",
+                   options->neo4j_ids ? "true" : "false");
+    (void)snprintf(text, sizeof text, CONFIG("bolt", BOLT_SETTINGS), options->port, members, "bolt",
                    host_role_names[HOST_ADMIN], digest);
     sluice_status status = configure(text, options->graph, &config, err);
     if (status == SLUICE_OK)

@@ -48,7 +48,7 @@ sluice_status ui_serve(const ui_options *options, sluice_error *err);
 typedef struct bolt_guest_options {
     const char *graph, *token; /* the token gets the role admin */
     uint16_t port;             /* 0: any */
-    bool as_neo4j;
+    bool as_neo4j, neo4j_ids;
     co_host_words_fn *run_words;
     co_ready_fn *ready;
     void *context;

@@ -7,6 +7,7 @@
 #include "platform/reason.h"
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_statistics.h"
+#include "query/graph/id_form.h"
 #include "query/run/memory_report.h"
 #include "query/vector/pipeline.h"
 #include "store/format/utf8.h"
@@ -319,6 +320,7 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
     *ret_run = NULL;
     qy_pacer planning = {.options = options};
     qy_graph_begin(graph, (st_watch){qy_pace, &planning});
+    qy_choose_id_form(graph, options->parameters);
     /* A run with a limit on its steps is meant to be small, so it neither makes files nor evicts the caches of others. */
     qy_graph_limit_memory(graph, options->max_steps ? 0 : options->memory_bytes);
     sluice_status status = refresh_plan(statement, graph, options, err);

@@ -150,9 +150,9 @@ static sluice_status read_api(const config_parser *parser, const st_node *object
 static sluice_status read_bolt(const config_parser *parser, const st_node *object, const host_api_config *api,
                                host_api_config *bolt)
 {
-    static const char *const names[] = {"listen",      "tls",         "proxy",        "server_agent",
-                                        "max_results", "connections", "idle_seconds", "access_log",
-                                        "advertise",   "peers",       "as_neo4j",     NULL};
+    static const char *const names[] = {"listen",      "tls",          "proxy",      "server_agent", "max_results",
+                                        "connections", "idle_seconds", "access_log", "advertise",    "peers",
+                                        "as_neo4j",    "neo4j_ids",    NULL};
     const st_node *agent;
     if (!object)
         return SLUICE_OK;
@@ -166,6 +166,7 @@ static sluice_status read_bolt(const config_parser *parser, const st_node *objec
     PF_TRY(read_gateway(parser, object, api, bolt));
     PF_TRY(read_peers(parser, object, bolt));
     PF_TRY(config_read_flag(parser, object, "as_neo4j", &bolt->as_neo4j));
+    PF_TRY(config_read_flag(parser, object, "neo4j_ids", &bolt->neo4j_ids));
     if (bolt->as_neo4j)
         memcpy(bolt->server_agent, NEO4J_AGENT, sizeof NEO4J_AGENT);
     if (st_node_member(object, "server_agent")) {

@@ -107,6 +107,7 @@ typedef struct host_api_config {
     char *origins;           /* of pages that may call it, each ending with a newline; "*": any; NULL: none */
     bool proxy, access_log;
     bool as_neo4j;          /* of Bolt: dbms.components() gives Neo4j's name */
+    bool neo4j_ids;         /* of Bolt: query/graph/id_form.h */
     char server_agent[64];  /* of Bolt */
     char advertise[256];    /* of Bolt: this host's address in routing tables; or empty */
     char peers[2048];       /* and those of the other hosts, each ending with a newline */

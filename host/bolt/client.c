@@ -5,6 +5,7 @@
  * The description holds only names that the client has given or that its token has selected.
  */
 #include "host/bolt/session.h"
+#include "query/graph/id_form.h"
 #include "query/inspect.h"
 
 void bolt_resolve_system(bolt_session *session)
@@ -57,18 +58,26 @@ static sluice_status make_description(bolt_session *session, qy_value *ret)
     return qy_copy(NULL, &session->arena, map, ret, &session->error);
 }
 
-sluice_status bolt_describe_client(bolt_session *session, const char *text, qy_value *parameters)
+static sluice_status set_parameter(bolt_session *session, const char *name, qy_value value, qy_value *parameters)
 {
     const size_t count = parameters->length;
-    bool is_read = false;
     qy_entry *entries;
-    PF_TRY(qy_describes_client(text, &is_read, &session->error));
-    if (!is_read)
-        return SLUICE_OK;
     PF_TRY(PF_ARENA_NEW(&session->arena, entries, count + 1, &session->error));
     for (size_t i = 0; i < count; i++)
         entries[i] = parameters->entries[i];
-    entries[count].key = qy_cstring(QY_CLIENT_PARAMETER);
-    PF_TRY(make_description(session, &entries[count].value));
+    entries[count] = (qy_entry){qy_cstring(name), value};
     return qy_map(&session->cx, entries, count + 1, parameters);
+}
+
+sluice_status bolt_describe_client(bolt_session *session, const char *text, qy_value *parameters)
+{
+    bool is_read = false;
+    qy_value description;
+    if (session->config->neo4j_ids)
+        PF_TRY(set_parameter(session, QY_NEO4J_IDS_PARAMETER, qy_boolean(true), parameters));
+    PF_TRY(qy_describes_client(text, &is_read, &session->error));
+    if (!is_read)
+        return SLUICE_OK;
+    PF_TRY(make_description(session, &description));
+    return set_parameter(session, QY_CLIENT_PARAMETER, description, parameters);
 }

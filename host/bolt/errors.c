@@ -106,17 +106,43 @@ static const char *preface_of(const sluice_error *error)
     return error->code == SLUICE_ALREADY_EXISTS ? "There already exists an index or constraint: " : "";
 }
 
-void bolt_put_failure(st_json *json, const sluice_error *error, const char *code)
+/* Programs find the text that they gave to apoc.util.validate by these words, and take all that follows for it. So the
+ * excerpt of the statement, which qy_locate has appended, is left out. */
+static void format_validation(const sluice_error *error, char *text, size_t size)
+{
+    size_t class_length = 0, line_length = 0, column_length = 0;
+    const char *line = pf_detail(error, "line", &line_length), *column = pf_detail(error, "column", &column_length);
+    const bool has_class = pf_detail(error, "class", &class_length) != NULL;
+    const char *given = error->text + (has_class ? strnlen(error->text, class_length + strlen(": ")) : 0);
+    char position[64] = "";
+    if (line && column)
+        (void)snprintf(position, sizeof position, " (line %.*s, column %.*s)", (int)line_length, line,
+                       (int)column_length, column);
+    const char *end = position[0] ? strstr(given, position) : NULL;
+    (void)snprintf(text, size, "%s: %.*sa check failed%s. Caused by: java.lang.RuntimeException: %.*s",
+                   sluice_status_name(error->code), (int)(given - error->text), error->text, position,
+                   (int)(end ? (size_t)(end - given) : strlen(given)), given);
+}
+
+static void format_error(const sluice_error *error, char *text, size_t size)
 {
     const char *hint = hint_of(error);
     const char *outcome = error->committed == SLUICE_FALSE ? ""
                           : error->committed == SLUICE_TRUE
                               ? "\nthe write was committed; its operation id is "
                               : "\nthe write may have been committed; its operation id is ";
-    char text[sizeof error->text + sizeof error->hint + 256];
-    (void)snprintf(text, sizeof text, "%s: %s%s%s%s%s%s", sluice_status_name(error->code), preface_of(error),
+    (void)snprintf(text, size, "%s: %s%s%s%s%s%s", sluice_status_name(error->code), preface_of(error),
                    error->text[0] ? error->text : error->message, outcome, *outcome ? error->operation_id : "",
                    *hint ? "\nhint: " : "", hint);
+}
+
+void bolt_put_failure(st_json *json, const sluice_error *error, const char *code)
+{
+    char text[sizeof error->text + sizeof error->hint + 256];
+    if (pf_error_is(error, PF_REASON_VALIDATION) && error->committed == SLUICE_FALSE)
+        format_validation(error, text, sizeof text);
+    else
+        format_error(error, text, sizeof text);
     op_put_text(json, "code", code);
     op_put_text(json, "message", text);
 }

@@ -13,7 +13,7 @@ sluice_status bolt_send(bolt_session *session, uint8_t tag, const char *json, si
     packed->length = 0;
     PF_TRY(pf_buffer_append(packed, (const uint8_t[]){json ? BOLT_STRUCTURE + 1 : BOLT_STRUCTURE, tag}, 2,
                             &session->error));
-    PF_TRY(json ? bolt_pack(&session->cx, json, length, packed) : SLUICE_OK);
+    PF_TRY(json ? bolt_pack(&session->cx, session->dialect, json, length, packed) : SLUICE_OK);
     PF_TRY(pf_buffer_reserve(out, packed->length + 2 * (packed->length / CHUNK_MAX + 2), &session->error));
     for (size_t at = 0, size = 1; size > 0; at += size) { /* an empty chunk ends it */
         size = packed->length - at < CHUNK_MAX ? packed->length - at : CHUNK_MAX;
@@ -38,6 +38,14 @@ qy_value bolt_member(qy_value map, const char *name, qy_kind kind)
 {
     const qy_value *found = map.kind == QY_MAP ? qy_map_find(map, qy_cstring(name)) : NULL;
     return found && found->kind == kind ? *found : qy_null();
+}
+
+bool bolt_list_has(qy_value list, const char *text)
+{
+    for (uint32_t i = 0; i < list.length; i++)
+        if (list.items[i].kind == QY_STRING && qy_compare_text(list.items[i], qy_cstring(text)) == 0)
+            return true;
+    return false;
 }
 
 bool bolt_parse_database(qy_value name, bolt_database *database)
@@ -87,13 +95,9 @@ bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults)
 {
     const qy_value severity = bolt_member(extra, "notifications_minimum_severity", QY_STRING);
     const qy_value categories = bolt_member(extra, "notifications_disabled_categories", QY_LIST);
-    bolt_mute mute = {severity.kind == QY_STRING ? qy_compare_text(severity, qy_cstring("OFF")) == 0
-                                                 : defaults.severity,
-                      categories.kind != QY_LIST && defaults.category};
-    for (uint32_t i = 0; i < categories.length; i++)
-        mute.category |= categories.items[i].kind == QY_STRING &&
-                         qy_compare_text(categories.items[i], qy_cstring("UNRECOGNIZED")) == 0;
-    return mute;
+    return (bolt_mute){severity.kind == QY_STRING ? qy_compare_text(severity, qy_cstring("OFF")) == 0
+                                                  : defaults.severity,
+                       categories.kind == QY_LIST ? bolt_list_has(categories, "UNRECOGNIZED") : defaults.category};
 }
 
 void bolt_release_message(bolt_session *session)

@@ -5,7 +5,7 @@
  * store/format would refuse U+0000 and deep nesting, which results may have.
  */
 #include "host/bolt/packstream.h"
-#include "platform/digest.h"
+#include "query/graph/id_form.h"
 #include "query/value/temporal.h"
 #include "store/value/point.h"
 #include "store/value/scalar.h"
@@ -19,6 +19,7 @@ typedef struct span {
 
 typedef struct packer {
     qy_context *cx;
+    bolt_dialect dialect;
     pf_buffer *out;
     unsigned depth;
 } packer;
@@ -208,9 +209,13 @@ static sluice_status put_temporal(const packer *p, qy_kind kind, char tag, unsig
         return put_seconds(p, duration.nanos);
     }
     const qy_moment moment = qy_moment_of(value);
-    PF_TRY(put_structure(p, moment.zone ? 'i' : tag, fields));
+    const bool is_local = kind == QY_DATETIME && p->dialect.counts_local_seconds;
+    if (is_local)
+        PF_TRY(put_structure(p, moment.zone ? 'f' : 'F', fields));
+    else
+        PF_TRY(put_structure(p, moment.zone ? 'i' : tag, fields));
     if (kind == QY_DATETIME || kind == QY_LOCAL_DATETIME)
-        PF_TRY(put_seconds(p, qy_moment_nanos(moment)));
+        PF_TRY(put_seconds(p, qy_moment_nanos(moment) + (is_local ? (qy_nanos)moment.offset * QY_SECOND : 0)));
     else
         PF_TRY(put_integer(p, kind == QY_DATE ? moment.day : moment.time));
     if (moment.zone)
@@ -266,23 +271,24 @@ static entity entity_of(span content, bool is_node)
 static sluice_status put_id(const packer *p, span element_id)
 {
     PF_TRY(unquote(p, element_id, &element_id));
-    return put_integer(p, (int64_t)(pf_xxh64_of(element_id.at, element_id.length) >> 1));
+    return put_integer(p, qy_integer_id(qy_string(element_id.at, element_id.length), p->dialect.has_neo4j_ids));
 }
 
 /* N is a node, R a relationship, and r a relationship without its endpoints. */
 static sluice_status put_entity(packer *p, char tag, span content)
 {
     const entity e = entity_of(content, tag == 'N');
+    const unsigned ids = tag == 'R' ? 3 : 1, others = 2 + (p->dialect.lacks_element_ids ? 0 : ids);
     if (++p->depth > DEPTH_MAX)
         return malformed(p);
-    PF_TRY(put_structure(p, tag, tag == 'R' ? 8 : 4));
+    PF_TRY(put_structure(p, tag, ids + others));
     PF_TRY(put_id(p, e.id));
     if (tag == 'R') {
         PF_TRY(put_id(p, e.start));
         PF_TRY(put_id(p, e.end));
     }
     const span rest[] = {e.names, e.properties, e.id, e.start, e.end};
-    for (size_t i = 0; i < (tag == 'R' ? 5 : 3); i++)
+    for (size_t i = 0; i < others; i++)
         PF_TRY(put_value(p, rest[i]));
     p->depth--;
     return SLUICE_OK;
@@ -373,7 +379,7 @@ static sluice_status put_value(packer *p, span value)
     return st_parse_i64(value.at, value.length, &integer) == ST_PARSE_OK ? put_integer(p, integer) : malformed(p);
 }
 
-sluice_status bolt_pack(qy_context *cx, const char *json, size_t length, pf_buffer *out)
+sluice_status bolt_pack(qy_context *cx, bolt_dialect dialect, const char *json, size_t length, pf_buffer *out)
 {
-    return put_value(&(packer){.cx = cx, .out = out}, (span){json, length});
+    return put_value(&(packer){.cx = cx, .dialect = dialect, .out = out}, (span){json, length});
 }

@@ -1,5 +1,5 @@
 /*
- * PackStream, the encoding of Bolt's messages, with the structures of Bolt 5. The rest of the host speaks tagged JSON
+ * PackStream, the encoding of Bolt's messages, with the structures of Bolt 4 and 5. The rest of the host speaks tagged JSON
  * (query/value/convert.h), so messages are read into values, which convert to it, and are written from it.
  *
  * Both directions take any bytes. Errors go to cx->err.
@@ -30,7 +30,13 @@ enum {
  * INPUT_SYNTAX if they are malformed. Without `temporal` that includes temporal values, whose zones are read from files. */
 sluice_status bolt_unpack(qy_context *cx, const uint8_t *bytes, size_t length, bool temporal, qy_value *ret_fields);
 
+typedef struct bolt_dialect {  /* zeroed for Bolt 5 with native ids */
+    bool lacks_element_ids;    /* nodes and relationships have only integer ids */
+    bool counts_local_seconds; /* a datetime counts from 1970 on its own clock, not in UTC */
+    bool has_neo4j_ids;        /* the element ids in the JSON have that form (query/graph/id_form.h) */
+} bolt_dialect;
+
 /* Appends one value of tagged JSON, as compact as qy_to_json writes it. After a failure `out` has a part of it. */
-sluice_status bolt_pack(qy_context *cx, const char *json, size_t length, pf_buffer *out);
+sluice_status bolt_pack(qy_context *cx, bolt_dialect dialect, const char *json, size_t length, pf_buffer *out);
 
 #endif

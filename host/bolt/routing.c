@@ -37,10 +37,14 @@ static void put_servers(bolt_session *session, const char *role, bool has_self, 
 
 sluice_status bolt_route(bolt_session *session)
 {
-    const qy_value name = bolt_member(session->fields[2], "db", QY_STRING);
+    qy_value extra = session->fields[2];
+    qy_entry only_name = {qy_cstring("db"), extra};
+    if (extra.kind == QY_STRING) /* Bolt 4.3 */
+        PF_TRY(qy_map(&session->cx, &only_name, 1, &extra));
+    const qy_value name = bolt_member(extra, "db", QY_STRING);
     st_json *json = &session->reply;
     bolt_database database;
-    PF_TRY(bolt_choose_database(session, session->fields[2], &database));
+    PF_TRY(bolt_choose_database(session, extra, &database));
     op_put_object(json, "rt");
     op_put_number(json, "ttl", ROUTE_SECONDS);
     if (name.length > 0) { /* a driver looks the table up by the name that it gave */

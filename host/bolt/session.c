@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #define HANDSHAKE_BYTES 20u /* a magic number and four offers */
-#define MINOR_MAX       4u
+#define MINOR_MAX       4u  /* of both major versions */
 
 enum {
     GOODBYE = 0x02,
@@ -77,12 +77,23 @@ static sluice_status log_on(bolt_session *session)
     return SLUICE_OK;
 }
 
+/* A driver for Bolt 4 may ask for the datetimes of Bolt 5, which are not ambiguous when clocks are set back. */
+static void accept_utc_patch(bolt_session *session)
+{
+    if (!session->dialect.counts_local_seconds ||
+        !bolt_list_has(bolt_member(session->fields[0], "patch_bolt", QY_LIST), "utc"))
+        return;
+    session->dialect.counts_local_seconds = false;
+    op_put_json(&session->reply, "patch_bolt", "[\"utc\"]");
+}
+
 static sluice_status hello(bolt_session *session)
 {
     char id[32];
     (void)snprintf(id, sizeof id, "bolt-%" PRIu64, session->number);
     op_put_text(&session->reply, "server", session->config->server_agent);
     op_put_text(&session->reply, "connection_id", id);
+    accept_utc_patch(session);
     session->mute = bolt_read_mute(session->fields[0], (bolt_mute){0});
     session->routes = bolt_member(session->fields[0], "routing", QY_MAP).kind == QY_MAP;
     session->expects_heartbeats = session->routes && session->may_fail_over;
@@ -92,7 +103,7 @@ static sluice_status hello(bolt_session *session)
         st_json_object_end(&session->reply);
     }
     session->state = BOLT_LOGON;
-    return session->minor == 0 ? log_on(session) : SLUICE_OK;
+    return session->version <= BOLT_VERSION(5, 0) ? log_on(session) : SLUICE_OK;
 }
 
 static sluice_status log_off(bolt_session *session)
@@ -247,7 +258,8 @@ static void refuse_http(bolt_session *session)
             session->reply_text.length, (int)session->reply_text.length, (const char *)session->reply_text.data);
 }
 
-/* An offer is a reserved byte, a count of earlier minor versions, a minor and a major version. */
+/* An offer is a reserved byte, a count of earlier minor versions, a minor and a major version. The first usable offer
+ * of the highest major version wins. */
 static void shake_hands(bolt_session *session)
 {
     const uint8_t *bytes = session->in.data;
@@ -258,12 +270,16 @@ static void shake_hands(bolt_session *session)
         refuse_http(session);
     if (memcmp(bytes, "\x60\x60\xB0\x17", 4) != 0)
         return;
-    for (const uint8_t *offer = bytes + 4; offer < bytes + HANDSHAKE_BYTES && !chosen[3]; offer += 4) {
-        if (offer[3] == 5 && offer[2] <= MINOR_MAX + offer[1]) {
-            session->minor = chosen[2] = offer[2] < MINOR_MAX ? offer[2] : MINOR_MAX;
-            chosen[3] = 5;
+    for (const uint8_t *offer = bytes + 4; offer < bytes + HANDSHAKE_BYTES; offer += 4) {
+        if ((offer[3] == 4 || offer[3] == 5) && offer[3] > chosen[3] && offer[2] <= MINOR_MAX + offer[1]) {
+            chosen[2] = offer[2] < MINOR_MAX ? offer[2] : MINOR_MAX;
+            chosen[3] = offer[3];
         }
     }
+    session->version = BOLT_VERSION(chosen[3], chosen[2]);
+    session->dialect = (bolt_dialect){.lacks_element_ids = chosen[3] == 4,
+                                      .counts_local_seconds = chosen[3] == 4,
+                                      .has_neo4j_ids = session->config->neo4j_ids};
     if (pf_buffer_append(&session->out, chosen, sizeof chosen, NULL) == SLUICE_OK && chosen[3])
         session->state = BOLT_HELLO;
 }

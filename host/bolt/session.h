@@ -1,5 +1,5 @@
 /*
- * One connection's state in the protocol Bolt 5.0 to 5.4 (docs/clients/bolt.md). It does no I/O but through its port.
+ * One connection's state in the protocol Bolt 4.0 to 4.4 and 5.0 to 5.4 (docs/clients/bolt.md). It does no I/O but through its port.
  *
  *   session.c      framing, the states, and the messages that concern the connection
  *   transaction.c  the messages that run statements and fetch their rows
@@ -32,6 +32,8 @@
 #define BOLT_RESULTS_MAX    32u               /* with unfetched rows */
 #define BOLT_ANY_GRAPH      "neo4j"           /* what clients name by default */
 #define BOLT_SYSTEM         "system"          /* where clients ask about the server */
+
+#define BOLT_VERSION(major, minor) ((unsigned)(major) << 8 | (unsigned)(minor))
 
 #define BOLT_UNAUTHORIZED "Neo.ClientError.Security.Unauthorized"
 #define BOLT_INVALID      "Neo.ClientError.Request.Invalid"
@@ -111,7 +113,8 @@ struct bolt_session { /* zero it, then set the first three fields */
     bool expects_heartbeats; /* it gives up after `idle_seconds` of silence */
     bool must_reconnect;     /* the connection ends at the next RESET */
     bolt_state state;
-    unsigned minor;
+    unsigned version; /* BOLT_VERSION */
+    bolt_dialect dialect;
     pf_buffer in, out;  /* plain bytes of the connection */
     size_t taken;       /* of `in` */
     size_t chunk;       /* bytes that the current chunk still has */
@@ -158,6 +161,7 @@ sluice_status bolt_refuse(bolt_session *session, sluice_status status, const cha
 sluice_status bolt_send(bolt_session *session, uint8_t tag, const char *json, size_t length);
 /* A member of a map. Null if it is absent or has another kind. */
 qy_value bolt_member(qy_value map, const char *name, qy_kind kind);
+bool bolt_list_has(qy_value list, const char *text);              /* the list may be null */
 bool bolt_parse_database(qy_value name, bolt_database *database); /* parts that the name lacks stay as they are */
 /* By the members "db" and "imp_user"; the default is `home`. */
 sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_database *ret_database);
@@ -165,7 +169,7 @@ void bolt_format_database(const bolt_database *database, char ret_name[sizeof *d
 /* If the transaction's database is BOLT_SYSTEM, and no graph of that name has the token, sets `on_system`. */
 void bolt_resolve_system(bolt_session *session);
 sluice_status bolt_check_system(bolt_session *session, const char *text); /* may the statement run there? */
-/* Adds QY_CLIENT_PARAMETER, if the statement reads it. */
+/* Adds QY_CLIENT_PARAMETER, if the statement reads it, and QY_NEO4J_IDS_PARAMETER, if it is configured. */
 sluice_status bolt_describe_client(bolt_session *session, const char *text, qy_value *parameters);
 void bolt_put_database(bolt_session *session, const bolt_database *database);
 bolt_mute bolt_read_mute(qy_value extra, bolt_mute defaults);

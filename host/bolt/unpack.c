@@ -67,7 +67,20 @@ static sluice_status read_container(reader *r, qy_kind kind, uint64_t length, un
     return kind == QY_MAP ? qy_map(r->cx, (qy_entry *)parts, length, ret) : qy_list(r->cx, parts, count, ret);
 }
 
-static sluice_status make_temporal(const reader *r, qy_kind kind, const qy_value *fields, size_t count, qy_value *ret)
+static sluice_status set_local_time(qy_context *cx, qy_moment *moment, qy_nanos since_1970)
+{
+    const qy_moment local = qy_moment_at(QY_LOCAL_DATETIME, since_1970);
+    moment->day = local.day;
+    moment->time = local.time;
+    if (!moment->zone)
+        return SLUICE_OK;
+    moment->offset = QY_NO_OFFSET;
+    return qy_moment_resolve(cx, moment);
+}
+
+/* `is_local`: the seconds of a datetime are those of its own clock, as in Bolt 4. */
+static sluice_status make_temporal(const reader *r, qy_kind kind, bool is_local, const qy_value *fields, size_t count,
+                                   qy_value *ret)
 {
     const qy_nanos first = fields[0].integer;
     const qy_value zone = QY_IS(kind) & QY_WITH_ZONE ? fields[count - 1] : qy_integer(0);
@@ -84,7 +97,9 @@ static sluice_status make_temporal(const reader *r, qy_kind kind, const qy_value
         PF_TRY(qy_zone_parse(r->cx, zone, &moment));
     else
         moment.offset = (int32_t)zone.integer;
-    if (kind == QY_DATETIME || kind == QY_LOCAL_DATETIME)
+    if (is_local)
+        PF_TRY(set_local_time(r->cx, &moment, first * QY_SECOND + fields[1].integer));
+    else if (kind == QY_DATETIME || kind == QY_LOCAL_DATETIME)
         PF_TRY(qy_moment_move(r->cx, &moment, first * QY_SECOND + fields[1].integer));
     return qy_instant(r->cx, moment, ret);
 }
@@ -109,9 +124,9 @@ static sluice_status read_structure(reader *r, size_t count, unsigned depth, qy_
         char tag;
         qy_kind kind;
         const char *fields; /* integers and strings */
-    } temporals[] = {{'D', QY_DATE, "i"},       {'T', QY_TIME, "ii"},      {'t', QY_LOCAL_TIME, "i"},
-                     {'I', QY_DATETIME, "iii"}, {'i', QY_DATETIME, "iis"}, {'d', QY_LOCAL_DATETIME, "ii"},
-                     {'E', QY_DURATION, "iiii"}};
+    } temporals[] = {{'D', QY_DATE, "i"},        {'T', QY_TIME, "ii"},      {'t', QY_LOCAL_TIME, "i"},
+                     {'I', QY_DATETIME, "iii"},  {'i', QY_DATETIME, "iis"}, {'d', QY_LOCAL_DATETIME, "ii"},
+                     {'E', QY_DURATION, "iiii"}, {'F', QY_DATETIME, "iii"}, {'f', QY_DATETIME, "iis"}};
     uint64_t tag = 0;
     qy_value fields;
     if (!r->temporal)
@@ -126,7 +141,7 @@ static sluice_status read_structure(reader *r, size_t count, unsigned depth, qy_
         bool fits = count == strlen(temporals[i].fields);
         for (size_t j = 0; fits && j < count; j++)
             fits = fields.items[j].kind == (temporals[i].fields[j] == 's' ? QY_STRING : QY_INTEGER);
-        return fits ? make_temporal(r, temporals[i].kind, fields.items, count, ret)
+        return fits ? make_temporal(r, temporals[i].kind, tag == 'F' || tag == 'f', fields.items, count, ret)
                     : malformed(r, "a temporal value has the wrong fields");
     }
     qy_fail(r->cx->err, QY_TYPE_ERROR, "InvalidArgumentType", "a parameter cannot be a node, a relationship or a path");

@@ -2,6 +2,7 @@
  * apoc.util apart from its hashes, apoc.math, apoc.scoring, apoc.bitwise and apoc.version.
  */
 #include "platform/clock.h"
+#include "platform/reason.h"
 #include "query/apoc/apoc.h"
 #include "query/run/procedure_server.h"
 #include "store/format/utf8.h"
@@ -46,7 +47,9 @@ static sluice_status validate(const qy_procedure *self, qy_graph *graph, const q
         return SLUICE_OK;
     PF_TRY(qy_call_body(self, graph, arguments, arena, rows, err));
     const qy_value message = rows->items[0].items[0];
-    return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%.*s", (int)message.length, message.text);
+    return pf_with_reason(
+        qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "%.*s", (int)message.length, message.text),
+        PF_REASON_VALIDATION, err);
 }
 
 static sluice_status wait_for(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,

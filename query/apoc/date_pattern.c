@@ -8,7 +8,7 @@
 
 #define WIDTH_MAX  19
 #define DIGITS_MAX 9 /* of a field, so that no sum of fields overflows */
-#define FIELD_TEXT (QY_ZONE_NAME_MAX + 1)
+#define FIELD_TEXT (QY_ZONE_NAME_MAX + 3)
 
 static const char *const months[] = {"January", "February",  "March",   "April",    "May",      "June", "July",
                                      "August",  "September", "October", "November", "December", NULL};
@@ -16,7 +16,8 @@ static const char *const weekdays[] = {"Monday", "Tuesday",  "Wednesday", "Thurs
                                        "Friday", "Saturday", "Sunday",    NULL};
 static const char *const halves[] = {"AM", "PM", NULL};
 
-/* The letter f, which Java lacks, is a point and the digits of a fraction, or nothing for zero. */
+/* Java lacks two of these letters. f is a point and the digits of a fraction, or nothing for zero. r is the name of the
+ * zone in brackets, or nothing for a mere offset. */
 static const struct {
     const char *name, *pattern;
 } named[] = {{"date", "yyyy-MM-dd"},
@@ -33,10 +34,14 @@ static const struct {
              {"basic_iso_date", "yyyyMMdd[XX]"},
              {"iso_date", "yyyy-MM-dd[XXXXX]"},
              {"iso_local_date", "yyyy-MM-dd"},
-             {"iso_time", "HH:mm:ssf[XXXXX]"},
-             {"iso_local_time", "HH:mm:ssf"},
-             {"iso_local_date_time", "yyyy-MM-dd'T'HH:mm:ssf"},
-             {"iso_offset_date_time", "yyyy-MM-dd'T'HH:mm:ssfXXXXX"}};
+             {"iso_time", "HH:mm[:ssf][XXXXX]"},
+             {"iso_local_time", "HH:mm[:ssf]"},
+             {"iso_local_date_time", "yyyy-MM-dd'T'HH:mm[:ssf]"},
+             {"iso_offset_date_time", "yyyy-MM-dd'T'HH:mm[:ssf]XXXXX"},
+             {"iso_zoned_date_time", "yyyy-MM-dd'T'HH:mm[:ssf]XXXXXr"},
+             {"iso_date_time", "yyyy-MM-dd'T'HH:mm[:ssf][XXXXXr]"},
+             {"iso_offset_date", "yyyy-MM-ddXXXXX"},
+             {"iso_offset_time", "HH:mm[:ssf]XXXXX"}};
 
 /* ---- fields ---- */
 
@@ -135,7 +140,7 @@ static sluice_status refuse_token(const scanner *s)
 
 static sluice_status next_token(scanner *s)
 {
-    static const char *const letters[] = {"yYMLdDEuwaHkKhmsSzZX", "yuYQMLdDEwaHkKhmsSnfzZXx"};
+    static const char *const letters[] = {"yYMLdDEuwaHkKhmsSzZX", "yuYQMLdDEwaHkKhmsSnfrzZXx"};
     if (s->at < s->end && *s->at == '\'' && !(s->at + 1 < s->end && s->at[1] == '\'')) {
         s->quoted = !s->quoted;
         s->at++;
@@ -178,7 +183,7 @@ static int field_of(const scanner *s)
     case 'f':
         return 'n';
     default:
-        return strchr("zZx", *s->byte) ? 'X' : *s->byte;
+        return strchr("rzZx", *s->byte) ? 'X' : *s->byte;
     }
 }
 
@@ -204,6 +209,8 @@ static int format_zone(const scanner *s, const qy_date_fields *fields, char text
     const int minutes = (int)(llabs(fields->of['X']) / 60);
     const char sign = fields->of['X'] < 0 ? '-' : '+';
     const bool is_simple = s->dialect == QY_SIMPLE_DATE_FORMAT;
+    if (*s->byte == 'r')
+        return fields->zone ? snprintf(text, FIELD_TEXT, "[%s]", fields->zone) : 0;
     if (*s->byte == 'z' && fields->zone)
         return strcmp(fields->zone, "UTC") == 0 || strcmp(fields->zone, "GMT") == 0
                    ? snprintf(text, FIELD_TEXT, "%s", fields->zone)
@@ -366,6 +373,19 @@ static bool read_token(const scanner *s, input *in, qy_date_fields *fields)
     return digits > 0;
 }
 
+/* The letter r, which fits any text. An unknown zone is an error. */
+static sluice_status read_region(qy_context *cx, input *in, qy_date_fields *fields)
+{
+    const char *close = in->at < in->end && *in->at == '[' ? memchr(in->at, ']', (size_t)(in->end - in->at)) : NULL;
+    qy_moment moment = qy_date_fields_moment(fields);
+    if (!close)
+        return SLUICE_OK;
+    PF_TRY(qy_zone_parse(cx, qy_string(in->at + 1, (size_t)(close - in->at) - 1), &moment));
+    in->at = close + 1;
+    fields->zone = moment.zone;
+    return qy_moment_resolve(cx, &moment);
+}
+
 /* Adds the fields that follow from the given ones. False if a given one is out of range, or contradicts the others. */
 static bool complete_fields(qy_date_fields *fields)
 {
@@ -399,7 +419,9 @@ sluice_status qy_date_parse(qy_context *cx, qy_date_dialect dialect, qy_value pa
         PF_TRY(next_token(&s));
         if (s.kind == LETTER && strchr("Yw", *s.byte))
             return APOC_FAIL(cx, "%c counts by weeks, and cannot be read; the year is yyyy", *s.byte);
-        if (s.kind == LETTER || s.kind == LITERAL) {
+        if (s.kind == LETTER && *s.byte == 'r') {
+            PF_TRY(fits ? read_region(cx, &in, ret) : SLUICE_OK);
+        } else if (s.kind == LETTER || s.kind == LITERAL) {
             fits = fits && read_token(&s, &in, ret);
         } else if (s.kind == OPEN) {
             section_start = in;

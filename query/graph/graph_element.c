@@ -3,6 +3,7 @@
  */
 #include "query/graph/graph_identity.h"
 #include "query/graph/graph_impl.h"
+#include "query/graph/id_form.h"
 #include "store/format/mix.h"
 #include "store/read/key_text.h"
 
@@ -152,7 +153,8 @@ static sluice_status format_id(qy_graph *graph, qy_ref element, pf_buffer *text,
     PF_TRY(qy_key_add_row(graph, &key, element, err));
     PF_TRY(pf_buffer_append_text(text, table->type->name, err));
     PF_TRY(pf_buffer_append(text, ":", 1, err));
-    return st_key_to_json(key.columns, key.count, 0, text, err);
+    PF_TRY(st_key_to_json(key.columns, key.count, 0, text, err));
+    return qy_convert_id(graph, table->type->edge, text, err);
 }
 
 sluice_status qy_graph_element_id(qy_graph *graph, qy_ref element, pf_arena *arena, qy_value *ret_id, sluice_error *err)
@@ -166,7 +168,7 @@ sluice_status qy_graph_id(qy_graph *graph, qy_ref element, int64_t *ret_id, slui
 {
     graph->text.length = 0;
     PF_TRY(format_id(graph, element, &graph->text, err));
-    *ret_id = (int64_t)(pf_xxh64_of(graph->text.data, graph->text.length) >> 1);
+    *ret_id = qy_integer_id(qy_string((const char *)graph->text.data, graph->text.length), graph->shows_neo4j_ids);
     return SLUICE_OK;
 }
 

@@ -8,6 +8,7 @@
  */
 #include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
+#include "query/graph/id_form.h"
 #include "store/read/key_text.h"
 #include "store/schema/extra.h"
 
@@ -522,6 +523,7 @@ static sluice_status find_key(qy_graph *graph, qy_table *table, const st_key_val
 /* NULL unless the id starts with the name of such a type. *ret_key is the JSON that follows. */
 static qy_table *table_of_id(qy_graph *graph, qy_value id, bool edges, st_datum *ret_key)
 {
+    id = qy_native_id(graph, edges, id);
     const char *colon = memchr(id.text, ':', id.length);
     const size_t prefix = colon ? (size_t)(colon - id.text) : 0;
     char name[256] = "";

@@ -101,6 +101,7 @@ struct qy_graph {
     uint64_t stamp; /* for qy_step; unique in the process, and new whenever the schema grows */
     qy_catalog *catalog, grown_catalog;
     bool writable;
+    bool shows_neo4j_ids; /* id_form.h */
     st_watch watch;
     qy_caller caller;           /* valid while a procedure runs */
     uint32_t supplied_depth;    /* calls of qy_run_supplied in progress */

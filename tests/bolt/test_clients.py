@@ -23,7 +23,7 @@ class Clients(BoltTest):
         self.end()
         return ran.stdout
 
-    def check(self, *program: str, **bolt: str) -> None:
+    def check(self, *program: str, **bolt: object) -> None:
         self.host("G", **bolt)
         self.assertEqual(self.output_of(*program, f"neo4j://127.0.0.1:{self.port}", "G-admin").split()[-1], "done")
 
@@ -33,6 +33,14 @@ class Clients(BoltTest):
     @long
     def test_long_java_driver(self) -> None:
         self.check(*JAVA, HERE + "/Client.java", server_agent="Neo4j/5.26.0")
+
+    @long
+    def test_long_spring_data(self) -> None:
+        classes = self.path("classes")
+        path = ("-cp", f"{CLIENTS}/spring/*:{classes}")
+        subprocess.run(["javac", "-proc:none", "-parameters", *path, "-d", classes, HERE + "/Spring.java"],
+                       check=True, timeout=TIMEOUT)
+        self.check("java", "-XX:TieredStopAtLevel=1", *path, "library.Spring", as_neo4j=True, neo4j_ids=True)
 
     @long
     def test_long_neomodel(self) -> None:

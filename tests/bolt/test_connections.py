@@ -39,7 +39,9 @@ class Connections(BoltTest):
             ("000001ff00080805", "0405"),
             ("00000205", "0205"),
             ("00020805", "0000"),
-            ("00000404", "0000"),
+            ("00000404", "0404"),
+            ("0000040400000105", "0105"),
+            ("00000003", "0000"),
         ):
             client = Bare(self.port, bytes.fromhex(offer))
             self.assertEqual(client.version.hex(), "0000" + version)

@@ -3,11 +3,13 @@
 import json
 import os
 import re
+import subprocess
 from pathlib import Path
 from typing import Any
 
 import neo4j
-from support.program import ProgramTest, main
+from bolting import CLIENTS
+from support.program import TIMEOUT, ProgramTest, main
 
 MANUAL = Path(__file__).resolve().parents[2] / "docs/start/neo4j.md"
 INDEX = "CREATE INDEX %s FOR (n:A) ON (n.%s)"
@@ -52,6 +54,15 @@ class SingleGraph(ProgramTest):
         before, after = example.split("bolt://127.0.0.1:7687")
         exec(before + self.served["url"] + after, {})
         self.assertEqual(session.run("MATCH (p:Person) RETURN p.name").value(), ["Ann"])
+        self.stop()
+
+    def test_the_javascript_example_of_the_manual(self) -> None:
+        session = self.serve("--neo4j-ids", token="PASSWORD")
+        (example,) = re.findall(r"```js\n(.*?)```", MANUAL.read_text(encoding="utf-8"), re.S)
+        before, after = example.split("bolt://127.0.0.1:7687")
+        subprocess.run(["node", "--input-type=module", "--eval", before + self.served["url"] + after],
+                       cwd=CLIENTS, check=True, timeout=TIMEOUT)
+        self.assertEqual(session.run("MATCH (p:Person) RETURN p.name, left(elementId(p), 2)").values(), [["Ann", "4:"]])
         self.stop()
 
     def test_bad_usage_creates_nothing(self) -> None:

@@ -96,7 +96,7 @@ static void round_trip(const uint8_t *data, size_t size)
     if (bolt_unpack(&cx, data, size, true, &first) == SLUICE_OK && first.depth < QY_DEPTH_MAX - 2) {
         fuzz_demand(qy_to_json(&cx, first, QY_JSON_TAGGED, &json) == SLUICE_OK);
         fuzz_demand(pf_buffer_append_text(&packed, "\xB1\x71", NULL) == SLUICE_OK);
-        fuzz_demand(bolt_pack(&cx, (const char *)json.data, json.length, &packed) == SLUICE_OK);
+        fuzz_demand(bolt_pack(&cx, (bolt_dialect){0}, (const char *)json.data, json.length, &packed) == SLUICE_OK);
         fuzz_demand(bolt_unpack(&cx, packed.data, packed.length, true, &second) == SLUICE_OK);
         fuzz_demand(qy_order(first, second.items[0]) == 0);
     }
