@@ -6,6 +6,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/edges/links.h"
+#include "store/fragment/cells.h"
 #include "store/labels/element_text.h"
 #include "store/value/scalar.h"
 #include <stdlib.h>
@@ -153,7 +154,7 @@ static sluice_status read_value(sluice_rows *rows, uint32_t fragment, st_fragmen
     if (*place == ABSENT)
         PF_TRY(st_table_reader_column(rows->reader, opened, batch, rows->columns[i], &column, err));
     else
-        PF_TRY(st_fragment_column(opened, batch, (uint32_t)*place, &column, err));
+        PF_TRY(st_fragment_cell(opened, batch, (uint32_t)*place, row, &column, err));
     if ((st_type_kind(column.type) != ST_DECIMAL && st_type_kind(column.type) != ST_LIST) ||
         st_column_is_null(&column, row)) {
         *ret_value = lib_value_at(&column, row);

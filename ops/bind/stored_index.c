@@ -213,10 +213,10 @@ static sluice_status list_edge_batch(void *context, uint32_t fragment, uint64_t 
 
     for (unsigned i = 0; i < EDGE_COLUMNS; i++)
         if (walk->at[i] >= 0)
-            PF_TRY(st_element_column(start, (uint32_t)walk->at[i], &walk->columns[i], &(uint64_t){0}, err));
+            PF_TRY(st_element_column(start, (uint32_t)walk->at[i], &walk->columns[i], NULL, err));
     for (uint32_t i = 0; i < walk->filter.count; i++)
         if (walk->filter.needed[i])
-            PF_TRY(st_element_column(start, i, &walk->filter.columns[i], &(uint64_t){0}, err));
+            PF_TRY(st_element_column(start, i, &walk->filter.columns[i], NULL, err));
     for (uint32_t i = 0; i < batch->count; i++)
         PF_TRY(list_edge(walk, start.place + batch->rows[i], batch->rows[i], err));
     return imp_check_in(walk->binder->job, err);
@@ -258,8 +258,8 @@ static sluice_status note_ids(void *context, uint32_t fragment, uint64_t first, 
     const node_walk *walk = context;
     st_column ids;
 
-    PF_TRY(st_element_column((st_element){walk->reader, ST_PLACE(fragment, first)}, walk->type->key[0], &ids,
-                             &(uint64_t){0}, err));
+    PF_TRY(
+        st_element_column((st_element){walk->reader, ST_PLACE(fragment, first)}, walk->type->key[0], &ids, NULL, err));
     for (uint32_t i = 0; i < batch->count; i++)
         bind_note_id(&walk->binder->task->summary.ids, (int64_t)read_id(&ids, batch->rows[i]));
     return imp_check_in(walk->binder->job, err);

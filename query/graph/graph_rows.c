@@ -6,6 +6,7 @@
 #include "platform/check.h"
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_vectors.h"
+#include "store/read/cell.h"
 #include "store/schema/points.h"
 
 #define LISTED_MAX ((size_t)1 << 18) /* hashes of one probe */
@@ -105,25 +106,32 @@ static sluice_status open_fragment(qy_graph *graph, qy_table *table, uint32_t nu
     return SLUICE_OK;
 }
 
-static sluice_status open_column(qy_graph *graph, qy_table *table, qy_fragment *fragment, uint32_t batch,
-                                 uint32_t column, const st_column **ret_column, sluice_error *err)
+/* Reads into *room, and sets *cached to a copy unless the column is sparse. The values of a sparse one are mapped, so they
+ * need no hold. */
+static sluice_status open_column(qy_graph *graph, qy_table *table, st_row_at at, uint32_t column, st_column *room,
+                                 const st_column **cached, sluice_error *err)
 {
+    const uint64_t before = st_fragment_unpacked(at.fragment); /* others may share the snapshot */
+    bool is_sparse = false;
     st_column *opened;
-    PF_TRY(PF_ARENA_NEW(&graph->cache, opened, 1, err));
-    const uint64_t before = st_fragment_unpacked(fragment->file); /* others may share the snapshot */
-    PF_TRY(st_table_reader_column(table->reader, fragment->file, batch, column, opened, err));
-    graph->unpacked += st_fragment_unpacked(fragment->file) - before;
-    if (st_fragment_unpacked(fragment->file) > 0) {
-        PF_TRY(PF_ARRAY_PUSH(&graph->held, err, fragment->file));
-        st_fragment_hold(fragment->file);
+    PF_TRY(st_reader_cell(table->reader, at, column, room, &is_sparse, err));
+    graph->unpacked += st_fragment_unpacked(at.fragment) - before;
+    if (is_sparse)
+        return SLUICE_OK;
+    if (st_fragment_unpacked(at.fragment) > 0) {
+        PF_TRY(PF_ARRAY_PUSH(&graph->held, err, at.fragment));
+        st_fragment_hold(at.fragment);
     }
-    *ret_column = opened;
+    PF_TRY(PF_ARENA_NEW(&graph->cache, opened, 1, err));
+    *opened = *room;
+    *cached = opened;
     return SLUICE_OK;
 }
 
-/* `column`: in the stored type's layout. */
+/* `column`: in the stored type's layout. The result is `room` if only this row of it may be read. */
 static inline sluice_status stored_column(qy_graph *graph, qy_table *table, uint64_t place, uint32_t column,
-                                          const st_column **ret_column, uint64_t *ret_row, sluice_error *err)
+                                          st_column *room, const st_column **ret_column, uint64_t *ret_row,
+                                          sluice_error *err)
 {
     const size_t width = qy_first_property(table) + table->stored->property_count;
     uint32_t number = (uint32_t)(place >> 32), batch = 0;
@@ -136,8 +144,8 @@ static inline sluice_status stored_column(qy_graph *graph, qy_table *table, uint
                        (unsigned long long)table->id);
     const st_column **cached = &fragment->columns[batch * width + column];
     if (!*cached)
-        PF_TRY(open_column(graph, table, fragment, batch, column, cached, err));
-    *ret_column = *cached;
+        PF_TRY(open_column(graph, table, (st_row_at){fragment->file, batch, *ret_row}, column, room, cached, err));
+    *ret_column = *cached ? *cached : room;
     return SLUICE_OK;
 }
 
@@ -161,7 +169,8 @@ static sluice_status stored_cell(qy_graph *graph, qy_table *table, qy_ref row, u
     const st_column *column = NULL;
     uint64_t at = 0;
     PF_TRY(note_cell(graph, table, row, property, err));
-    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &column, &at, err));
+    st_column room;
+    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &room, &column, &at, err));
     if (st_column_is_null(column, at))
         return SLUICE_OK;
     const st_datum datum = st_column_datum(column, at);
@@ -216,7 +225,8 @@ sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pe
     if (*ret_pending || row.id & QY_NEW_ROW || property >= table->stored->property_count)
         return SLUICE_OK;
     PF_TRY(note_cell(graph, table, row, property, err));
-    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &column, &at, err));
+    st_column room;
+    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &room, &column, &at, err));
     if (!st_column_is_null(column, at))
         *ret_stored = st_column_datum(column, at);
     return SLUICE_OK;
@@ -240,7 +250,7 @@ static bool is_float_list(st_type type)
     return st_vector_length(type) > 0 || type == ST_LIST_OF(ST_FLOAT32) || type == ST_LIST_OF(ST_FLOAT64);
 }
 
-/* Without rows unless the property has a stored column of a common type. */
+/* Without rows unless the property has a complete stored column of a common type. */
 static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, bool only_presence, window *ret,
                                  sluice_error *err)
 {
@@ -255,7 +265,12 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, boo
     if (type != ST_INT64 && type != ST_INT32 && type != ST_FLOAT64 && type != ST_STRING &&
         !(only_presence && is_float_list(type)))
         return SLUICE_OK;
-    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &ret->column, &at, err));
+    st_column room;
+    PF_TRY(stored_column(graph, table, row.id, qy_first_property(table) + property, &room, &ret->column, &at, err));
+    if (ret->column == &room) {
+        ret->column = NULL;
+        return SLUICE_OK;
+    }
     ret->first = row.id - at;
     ret->rows = ret->column->length;
     ret->plain = table->pending.stored_count == 0 &&
@@ -428,7 +443,8 @@ static sluice_status add_stored(qy_graph *graph, qy_key *key, qy_ref row, uint32
 {
     const st_column *column = NULL;
     uint64_t at = 0;
-    PF_TRY(stored_column(graph, qy_table_of(graph, row), row.id, layout_column, &column, &at, err));
+    st_column room;
+    PF_TRY(stored_column(graph, qy_table_of(graph, row), row.id, layout_column, &room, &column, &at, err));
     const bool composite = column->type == ST_STRUCT;
     for (uint32_t i = 0; i < (composite ? column->child_count : 1); i++) {
         const st_column *member = composite ? &column->children[i] : column;

@@ -80,9 +80,6 @@ typedef struct st_ipc_body {
     const uint8_t *bytes; /* aligned to 8 */
     uint64_t length;
     const st_arrow_batch *batch;
-    void *context;
-    /* Called before the bytes of buffer `i` are used: the place for checksums. NULL allowed. */
-    sluice_status (*touch)(void *context, uint32_t i, const uint8_t *bytes, uint64_t length, sluice_error *err);
 } st_ipc_body;
 
 /* How many nodes and buffers the columns of a spec have. */

@@ -2,7 +2,7 @@
  * Reading Arrow IPC that may be anything: from nodes and buffers to columns.
  *
  * Two steps. st_ipc_check_batch looks at numbers only (it touches no body), so that a file can be opened without
- * reading it. st_ipc_column reads the buffers of one column: each is handed to `touch` first, then decompressed if need
+ * reading it. st_ipc_column reads the buffers of one column: each is decompressed if need
  * be, then what a reader relies on is checked: null counts are those of the bits, offsets ascend and end within the
  * data.
  */
@@ -171,7 +171,7 @@ static sluice_status decompress(reader *in, plain *buffer, uint64_t maximum, uin
     return SLUICE_OK;
 }
 
-/* The next buffer, checked, decompressed, of at least `minimum` bytes and (compressed ones) at most `maximum`. */
+/* The next buffer, decompressed, of at least `minimum` bytes and (compressed ones) at most `maximum`. */
 static sluice_status next_buffer(reader *in, uint64_t minimum, uint64_t maximum, plain *ret_buffer, sluice_error *err)
 {
     const st_ipc_body *body = in->body;
@@ -179,8 +179,6 @@ static sluice_status next_buffer(reader *in, uint64_t minimum, uint64_t maximum,
     const st_arrow_buffer *at = &body->batch->buffers[number];
 
     *ret_buffer = (plain){at->length ? body->bytes + at->offset : NULL, at->length};
-    if (body->touch)
-        PF_TRY(body->touch(body->context, number, ret_buffer->bytes, ret_buffer->length, err));
     if (body->batch->codec == ST_ARROW_ZSTD && ret_buffer->length)
         PF_TRY(decompress(in, ret_buffer, maximum, number, err));
     if (ret_buffer->length < minimum)

@@ -133,7 +133,8 @@ static bool remove_partial(bk_volume *bucket, const char *key)
 {
     char path[2 * BK_NAME_BYTES];
     bk_cache_partial_path(bucket, key, path);
-    return pf_remove(bucket->base.local, path, NULL) == SLUICE_OK;
+    const bool was_open = bk_partial_forget(bucket, path);
+    return pf_remove(bucket->base.local, path, NULL) == SLUICE_OK || was_open;
 }
 
 /* ---- the index ---- */
@@ -274,6 +275,7 @@ sluice_status st_bucket_evict_graph_at(const char *url, sluice_error *err)
 typedef struct fetched {
     char path[sizeof "objects/" + HASH_DIGITS]; /* first, so that a path is a key of the tree */
     unsigned times;
+    bool is_abandoned;                          /* a partial copy that has failed a check */
     char kept[BK_NAME_BYTES + 1 + HASH_DIGITS]; /* or empty */
     pf_volume *local;
 } fetched;
@@ -332,6 +334,7 @@ void st_bucket_release_copies(pf_volume *volume)
 {
     if (!st_is_bucket(volume))
         return;
+    bk_partials_release(bk_of(volume));
     tdestroy(bk_of(volume)->fetched, forget_fetched);
     bk_of(volume)->fetched = NULL;
     bk_cache_end(bk_of(volume), &bk_of(volume)->keeper);
@@ -375,9 +378,22 @@ static bool fetch_in_place(pf_volume *volume, const char *path, unsigned fetches
     return repaired;
 }
 
+/* Removes a partial copy, and makes the rest of the call open the file whole. True at most once. */
+static bool abandon_partial(bk_volume *bucket, const char *key)
+{
+    char path[2 * BK_NAME_BYTES];
+    fetched *object;
+
+    bk_cache_partial_path(bucket, key, path);
+    if (!remove_partial(bucket, key) || count_fetch(bucket, path, &object, NULL) != SLUICE_OK || object->is_abandoned)
+        return false;
+    object->is_abandoned = true;
+    return true;
+}
+
 bool st_bucket_repair_copy(pf_volume *volume, const char *path)
 {
-    return fetch_in_place(volume, path, 2);
+    return fetch_in_place(volume, path, 2) || (volume && st_is_bucket(volume) && abandon_partial(bk_of(volume), path));
 }
 
 void st_bucket_renew_copy(pf_volume *volume, const char *path)
@@ -649,16 +665,22 @@ bool bk_cache_has(bk_volume *bucket, const char *key)
     return (object && object->kept[0]) || pf_stat_path(bucket->base.local, path, &stat, NULL) == SLUICE_OK;
 }
 
-sluice_status bk_cache_open_partial(bk_volume *bucket, const char *path, pf_file **ret_file, sluice_error *err)
+sluice_status bk_cache_open_partial(bk_volume *bucket, const char *path, bool creates, pf_file **ret_file,
+                                    sluice_error *err)
 {
-    fetched *object;
+    fetched *object = find_fetched(bucket, path);
 
     *ret_file = NULL;
+    if (object && object->is_abandoned)
+        return SLUICE_OK;
     note_use(bucket, path);
-    if (pf_open(bucket->base.local, path, PF_WRITE, ret_file, NULL) == SLUICE_OK)
+    if (pf_open(bucket->base.local, path, PF_WRITE, ret_file, NULL) == SLUICE_OK || !creates)
         return SLUICE_OK;
     PF_TRY(count_fetch(bucket, path, &object, err));
     if (object->times >= FETCHES_MAX)
         return SLUICE_OK;
-    return bk_cache_failure(unless_exists(pf_create(bucket->base.local, path, ret_file, err), err), err);
+    PF_TRY(bk_cache_failure(unless_exists(pf_create(bucket->base.local, path, ret_file, err), err), err));
+    if (!*ret_file) /* another process was first; if its copy is gone again, there is none */
+        (void)pf_open(bucket->base.local, path, PF_WRITE, ret_file, NULL);
+    return SLUICE_OK;
 }

@@ -121,8 +121,9 @@ typedef struct bk_volume {
 
     uint64_t cache_bytes;
     pf_file *cache_index;
-    void *fetched;      /* tsearch tree of the objects that this call has fetched */
-    bk_incoming keeper; /* an empty file whose lock protects the copies that this call keeps */
+    void *fetched;                /* tsearch tree of the objects that this call has fetched */
+    bk_incoming keeper;           /* an empty file whose lock protects the copies that this call keeps */
+    struct bk_partials *partials; /* what this call has done with partial copies, or NULL */
     bool distrusts_cache;
     uint64_t object_opens;
     bk_listed *listed; /* all of tables/, by key, while `is_listed` */
@@ -221,9 +222,16 @@ void bk_cache_unlock(bk_volume *bucket, const char *path);
 
 bool bk_cache_has(bk_volume *bucket, const char *key); /* a complete copy */
 void bk_cache_partial_path(const bk_volume *bucket, const char *key, char ret_path[2 * BK_NAME_BYTES]);
-/* Opens or creates it. *ret_file is NULL if this call keeps losing it to eviction, or another process is creating it. */
-sluice_status bk_cache_open_partial(bk_volume *bucket, const char *path, pf_file **ret_file, sluice_error *err);
+/* *ret_file is NULL if there is none. None is created if this call keeps losing it to eviction, or found it damaged. */
+sluice_status bk_cache_open_partial(bk_volume *bucket, const char *path, bool creates, pf_file **ret_file,
+                                    sluice_error *err);
 /* Counts `size` more bytes against the bound, evicting copies for them. */
 sluice_status bk_cache_reserve(bk_volume *bucket, uint64_t size, bool *ret_reserved, sluice_error *err);
+
+/* ---- partial.c ---- */
+
+/* Closes this call's descriptor of a partial copy. False if it had none. */
+bool bk_partial_forget(bk_volume *bucket, const char *path);
+void bk_partials_release(bk_volume *bucket);
 
 #endif

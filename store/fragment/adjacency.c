@@ -9,14 +9,16 @@
 #include "store/fragment/adjacency_format.h"
 #include "store/fragment/blocks.h"
 #include "store/fragment/packed.h"
+#include "store/fragment/ranged.h"
 #include "store/fragment/search.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define FOOTER_GUESS(bytes) (4096u + (bytes) / 2048u)
+
 struct st_adjacency {
-    pf_volume *volume;
-    pf_map map;
+    st_ranged map;
     st_adjacency_footer footer;
     uint64_t marks_offset;
     const uint8_t *digests; /* of the blocks, in the map */
@@ -75,7 +77,8 @@ static sluice_status read_footer(st_adjacency *adjacency, uint64_t table, const 
     uint64_t length = pf_get_u64(map + size - ST_ADJACENCY_TAIL);
     if (length < sizeof expected + ST_ADJACENCY_TAIL || length > size - ST_ADJACENCY_HEADER)
         return st_sealed_damaged(err, adjacency->path, "its footer has an impossible length");
-    const uint8_t *bytes = map + size - length;
+    PF_TRY(st_ranged_fetch(&adjacency->map, (st_byte_range){size - length, length}, err));
+    const uint8_t *bytes = adjacency->map.data + size - length;
     pf_sha256 digest = pf_sha256_of(bytes, length);
     if (!pf_sha256_equal(&digest, &info->footer))
         return st_sealed_damaged(err, adjacency->path, "its footer is not the one that was written");
@@ -113,16 +116,17 @@ static bool has_entries(const st_adjacency *adjacency, const uint32_t *ordinal, 
 }
 
 static sluice_status open_once(pf_volume *volume, uint64_t table, const st_run_info *info,
-                               st_adjacency_direction direction, const uint32_t *ordinal, st_adjacency **ret_adjacency,
-                               sluice_error *err)
+                               st_adjacency_direction direction, const uint32_t *ordinal, st_fetch mode,
+                               st_adjacency **ret_adjacency, sluice_error *err)
 {
     sluice_status status;
     st_adjacency *adjacency = calloc(1, sizeof *adjacency);
     if (!adjacency)
         return pf_fail_memory(err);
-    adjacency->volume = volume;
     PF_GOTO(status, failed, st_sealed_path(table, "indexes", info->name, adjacency->path, err));
-    PF_GOTO(status, failed, st_sealed_map(volume, adjacency->path, info->bytes, &adjacency->map, err));
+    PF_GOTO(
+        status, failed,
+        st_ranged_open(volume, adjacency->path, info->bytes, mode, FOOTER_GUESS(info->bytes), &adjacency->map, err));
     PF_GOTO(status, failed, read_footer(adjacency, table, info, direction, err));
     if (!has_entries(adjacency, ordinal, info->entries)) {
         status = contradicts(adjacency, err);
@@ -136,14 +140,14 @@ failed:
 }
 
 static sluice_status open_file(pf_volume *volume, uint64_t table, const st_run_info *info,
-                               st_adjacency_direction direction, const uint32_t *ordinal, st_adjacency **ret_adjacency,
-                               sluice_error *err)
+                               st_adjacency_direction direction, const uint32_t *ordinal, st_fetch mode,
+                               st_adjacency **ret_adjacency, sluice_error *err)
 {
     char path[ST_PATH_MAX];
     sluice_status status;
 
     do
-        status = open_once(volume, table, info, direction, ordinal, ret_adjacency, err);
+        status = open_once(volume, table, info, direction, ordinal, mode, ret_adjacency, err);
     while (status != SLUICE_OK && st_sealed_path(table, "indexes", info->name, path, NULL) == SLUICE_OK &&
            st_sealed_retry(volume, path, status, err));
     return status;
@@ -152,14 +156,14 @@ static sluice_status open_file(pf_volume *volume, uint64_t table, const st_run_i
 sluice_status st_adjacency_open(pf_volume *volume, uint64_t table, const st_run_info *info,
                                 st_adjacency_direction direction, st_adjacency **ret_adjacency, sluice_error *err)
 {
-    return open_file(volume, table, info, direction, NULL, ret_adjacency, err);
+    return open_file(volume, table, info, direction, NULL, ST_FETCH_ON_DEMAND, ret_adjacency, err);
 }
 
 void st_adjacency_close(st_adjacency *adjacency)
 {
     if (!adjacency)
         return;
-    pf_unmap(&adjacency->map);
+    st_ranged_close(&adjacency->map);
     free(adjacency->covers);
     free(adjacency->fences);
     free(adjacency->checked);
@@ -179,14 +183,10 @@ uint64_t st_adjacency_edges(const st_adjacency *adjacency)
 
 /* ---- reading ---- */
 
-static sluice_status check_block(st_adjacency *adjacency, uint64_t block, sluice_error *err)
+static sluice_status check_blocks(st_adjacency *adjacency, uint64_t offset, uint64_t length, sluice_error *err)
 {
-    while (!st_block_is_whole(adjacency->map.data, adjacency->footer.end, block, adjacency->digests))
-        if (!st_sealed_retry(adjacency->volume, adjacency->path, SLUICE_CORRUPT, NULL))
-            return st_sealed_damaged(err, adjacency->path, "block %llu is not what was written",
-                                     (unsigned long long)block);
-    adjacency->checked[block] = 1;
-    return SLUICE_OK;
+    const st_blocks blocks = {{0, adjacency->footer.end}, adjacency->digests, adjacency->checked};
+    return st_ranged_check_blocks(&adjacency->map, &blocks, (st_byte_range){offset, length}, err);
 }
 
 /* `length` bytes at an offset below E, which may lie over two blocks. */
@@ -194,7 +194,7 @@ static inline sluice_status touch(st_adjacency *adjacency, uint64_t offset, uint
 {
     for (uint64_t block = offset / ST_BLOCK; block <= (offset + length - 1) / ST_BLOCK; block++)
         if (!adjacency->checked[block])
-            PF_TRY(check_block(adjacency, block, err));
+            return check_blocks(adjacency, offset, length, err);
     return SLUICE_OK;
 }
 
@@ -316,6 +316,8 @@ sluice_status st_adjacency_range(st_adjacency *adjacency, uint64_t low, uint64_t
     bool same = false;
 
     *ret_first = *ret_end = 0;
+    if (low < high) /* a pass over one range of hashes goes on to the others */
+        PF_TRY(st_ranged_fetch(&adjacency->map, (st_byte_range){0, adjacency->map.length}, err));
     PF_TRY(find_node(adjacency, low, ret_node, &same, err));
     if (low > high || (low == high && !same))
         return SLUICE_OK;
@@ -371,11 +373,11 @@ sluice_status st_adjacency_far_words(st_adjacency *adjacency, uint64_t first, ui
                                      sluice_error *err)
 {
     const st_adjacency_packing packing = adjacency->footer.packing;
-    const uint8_t *entries = adjacency->map.data + ST_ADJACENCY_HEADER;
     uint64_t step = st_adjacency_entry_bits(&packing), bit = first * step;
 
     PF_ASSERT(first < end && end <= adjacency->footer.edges);
     PF_TRY(touch_entries(adjacency, first, end, err));
+    const uint8_t *entries = adjacency->map.data + ST_ADJACENCY_HEADER;
     if (packing.far_bits <= ST_SHORT_BITS) {
         uint64_t mask = (UINT64_C(1) << packing.far_bits) - 1;
         for (uint64_t i = 0; i < end - first; i++, bit += step)
@@ -451,14 +453,14 @@ bool st_adjacency_as_run(const st_adjacency *adjacency, const st_run_info *file,
            st_adjacency_name_run(file, ordinal, adjacency->covers[ordinal].rows, ret_run);
 }
 
-sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run,
+sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run, st_fetch mode,
                                     st_adjacency **ret_adjacency, uint32_t *ret_ordinal, sluice_error *err)
 {
     st_run_info file;
     st_adjacency_direction direction;
 
     PF_ALWAYS(parse_run(run, &file, &direction, ret_ordinal));
-    return open_file(volume, table, &file, direction, ret_ordinal, ret_adjacency, err);
+    return open_file(volume, table, &file, direction, ret_ordinal, mode, ret_adjacency, err);
 }
 
 /* Of the entries up to `end`, until the cursor is full; nodes stand in for their hashes. Without a branch: an entry of
@@ -577,12 +579,12 @@ static sluice_status verify_entries(st_adjacency *adjacency, sluice_error *err)
 sluice_status st_adjacency_verify(st_adjacency *adjacency, sluice_error *err)
 {
     const st_adjacency_footer *layout = &adjacency->footer;
-    const uint8_t *map = adjacency->map.data;
     uint64_t entries_end = st_adjacency_entries_end(&layout->packing, layout->edges),
              nodes_end = st_adjacency_nodes_end(layout);
     uint64_t firsts_end = st_adjacency_firsts_end(layout), marks_end = st_adjacency_marks_end(layout);
-    for (uint64_t block = 0; block < layout->blocks; block++)
-        PF_TRY(check_block(adjacency, block, err));
+    memset(adjacency->checked, 0, layout->blocks);
+    PF_TRY(check_blocks(adjacency, 0, layout->end, err));
+    const uint8_t *map = adjacency->map.data;
     PF_TRY(verify_header(adjacency, err));
     PF_TRY(verify_nodes(adjacency, err));
     PF_TRY(verify_entries(adjacency, err));

@@ -12,6 +12,7 @@
 #ifndef STORE_FRAGMENT_ADJACENCY_H
 #define STORE_FRAGMENT_ADJACENCY_H
 
+#include "store/bucket/partial.h"
 #include "store/fragment/run.h"
 #include "store/fragment/sealed.h"
 
@@ -103,7 +104,7 @@ sluice_status st_run_next_nodes(st_run_cursor *cursor, const st_run_entry **ret_
 
 #define ST_ADJACENCY_NODES UINT32_MAX /* as an ordinal below: what st_run_next_nodes gives */
 /* For run.c. Opens the file of such a run. */
-sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run,
+sluice_status st_adjacency_open_run(pf_volume *volume, uint64_t table, const st_run_info *run, st_fetch mode,
                                     st_adjacency **ret_adjacency, uint32_t *ret_ordinal, sluice_error *err);
 /* The entries [*ret_first, *ret_end) have the near hashes in [low, high]; *ret_node nodes come before them. */
 sluice_status st_adjacency_range(st_adjacency *adjacency, uint64_t low, uint64_t high, uint64_t *ret_node,

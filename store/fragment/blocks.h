@@ -24,13 +24,4 @@ static inline uint64_t st_blocks_digest(const uint8_t *bytes, size_t length, uin
     return blocks;
 }
 
-/* Is a block of the first `end` bytes what was written? */
-static inline bool st_block_is_whole(const uint8_t *bytes, uint64_t end, uint64_t block, const uint8_t *digests)
-{
-    uint64_t at = block * ST_BLOCK;
-    const uint8_t *listed = digests + ST_BLOCK_DIGEST * block;
-    pf_xxh128 expected = {.low = pf_get_u64(listed), .high = pf_get_u64(listed + 8)};
-    return pf_xxh128_equal(pf_xxh128_of(bytes + at, end - at < ST_BLOCK ? end - at : ST_BLOCK), expected);
-}
-
 #endif

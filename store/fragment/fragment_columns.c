@@ -2,10 +2,6 @@
  * Fetching columns (fragment_columns.h) in rounds, each for all fragments at once: the footer locates the batches'
  * messages, and these locate the columns' buffers.
  *
- * A request costs a server more than its bytes do. The message of an uncompressed batch without nulls and without values
- * of varying length follows from its row count, so it is computed, and fetched only if that fails the footer's checksum.
- * Small compressed batches are fetched with all their columns, so that neighbours share one request.
- *
  * The lenders of thin fragments (borrows.h) follow in the same rounds, once the thin fragments' footers are known.
  */
 #include "store/fragment/fragment_columns.h"
@@ -17,91 +13,36 @@
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/fragment_impl.h"
 
-#define TAIL         (4u + ST_IPC_MAGIC_LENGTH) /* after the footer: its length and the magic */
-#define FOOTER_GUESS (8u << 10)
+#define TAIL (4u + ST_IPC_MAGIC_LENGTH) /* after the footer: its length and the magic */
 
 typedef struct fetch {
     uint64_t table;
     const st_column_choice *choice;
     const st_fragment_info *info;
     char path[ST_PATH_MAX];
-    st_partial *partial; /* NULL: the file is to be opened whole */
-    pf_map map;          /* until the fragment has it */
-    st_fragment *fragment;
+    st_partial *partial;   /* NULL: the file is to be opened whole */
+    st_fragment *fragment; /* owns `partial` */
 } fetch;
 
 static sluice_status want_tail(fetch *one, sluice_error *err)
 {
-    st_partial_want(one->partial, one->info->bytes - FOOTER_GUESS, FOOTER_GUESS);
-    return st_partial_map(one->partial, &one->map, err);
+    const uint64_t length = ST_FRAGMENT_FOOTER_GUESS(one->info->bytes);
+
+    (void)err;
+    st_partial_want(one->partial, one->info->bytes - length, length);
+    return SLUICE_OK;
 }
 
 /* With the marker before it. A wrong length is found out when the fragment is opened. */
 static sluice_status want_footer(fetch *one, sluice_error *err)
 {
     const uint64_t bytes = one->info->bytes;
-    const uint64_t length = (uint64_t)pf_get_u32(one->map.data + bytes - TAIL) + TAIL + ST_IPC_PREFIX;
+    const uint64_t length = (uint64_t)pf_get_u32(st_partial_data(one->partial) + bytes - TAIL) + TAIL + ST_IPC_PREFIX;
 
     (void)err;
     if (length <= bytes)
         st_partial_want(one->partial, bytes - length, length);
     return SLUICE_OK;
-}
-
-/* Appends the nodes and buffers of a column without nulls. Strings get no data buffer, and so fail the checksum. */
-static sluice_status lay_out(const st_column_spec *spec, uint64_t rows, pf_buffer *nodes, pf_buffer *buffers,
-                             uint64_t *body_length, sluice_error *err)
-{
-    const uint64_t length = spec->type == ST_BOOL ? (rows + 7) / 8 : rows * st_type_width(spec->type);
-    const st_arrow_buffer both[2] = {{*body_length, 0}, {*body_length, length}}; /* validity and values */
-
-    PF_TRY(pf_buffer_append(nodes, &(st_arrow_node){rows, 0}, sizeof(st_arrow_node), err));
-    PF_TRY(pf_buffer_append(buffers, both, spec->type == ST_STRUCT ? sizeof *both : sizeof both, err));
-    *body_length += (length + ST_IPC_ALIGNMENT - 1) & ~(uint64_t)(ST_IPC_ALIGNMENT - 1);
-    for (uint32_t i = 0; i < spec->child_count; i++)
-        PF_TRY(lay_out(&spec->children[i], rows, nodes, buffers, body_length, err));
-    return SLUICE_OK;
-}
-
-/* With its prefix, and padded to `length` if it fits. */
-static sluice_status guess_message(const st_fragment *fragment, uint32_t batch, uint64_t length, pf_buffer *message,
-                                   sluice_error *err)
-{
-    const uint32_t prefix[2] = {UINT32_MAX, (uint32_t)(length - ST_IPC_PREFIX)};
-    st_arrow_batch layout = {.length = st_fragment_batch_rows(fragment, batch)};
-    pf_buffer nodes = {0}, buffers = {0};
-    uint64_t body_length = 0;
-    sluice_status status;
-
-    for (uint32_t column = 0; column < fragment->own_columns; column++)
-        PF_GOTO(status, done,
-                lay_out(st_fragment_spec(fragment, column), layout.length, &nodes, &buffers, &body_length, err));
-    layout.nodes = (void *)nodes.data;
-    layout.node_count = (uint32_t)(nodes.length / sizeof *layout.nodes);
-    layout.buffers = (void *)buffers.data;
-    layout.buffer_count = (uint32_t)(buffers.length / sizeof *layout.buffers);
-    PF_GOTO(status, done, pf_buffer_append(message, prefix, sizeof prefix, err));
-    PF_GOTO(status, done, st_arrow_encode_batch(&layout, body_length, message, err));
-    while (status == SLUICE_OK && message->length < length && length - message->length < ST_IPC_ALIGNMENT)
-        status = pf_buffer_append(message, "", 1, err);
-done:
-    pf_buffer_free(&nodes);
-    pf_buffer_free(&buffers);
-    return status;
-}
-
-static sluice_status want_message(fetch *one, uint32_t batch, sluice_error *err)
-{
-    const st_byte_range range = st_fragment_message_range(one->fragment, batch);
-    pf_buffer guess = {0};
-
-    sluice_status status = guess_message(one->fragment, batch, range.length, &guess, err);
-    if (status == SLUICE_OK && guess.length == range.length && st_fragment_is_message(one->fragment, batch, guess.data))
-        status = st_partial_put(one->partial, range.offset, guess.data, guess.length, err);
-    else
-        st_partial_want(one->partial, range.offset, range.length);
-    pf_buffer_free(&guess);
-    return status;
 }
 
 static bool wants_batch(const fetch *one, uint32_t batch)
@@ -112,24 +53,25 @@ static bool wants_batch(const fetch *one, uint32_t batch)
 static sluice_status want_messages(fetch *one, sluice_error *err)
 {
     bool wants_any = false;
-    uint64_t last = 0; /* the offset of a message, which batches may share */
 
-    PF_TRY(st_fragment_open_partial(&one->map, one->path, one->table, one->info, &one->fragment, err));
+    const sluice_status status =
+        st_fragment_open_partial(one->partial, one->path, one->table, one->info, &one->fragment, err);
+    if (status != SLUICE_OK) {
+        one->partial = NULL;
+        return status;
+    }
     for (uint32_t column = 0; column < one->fragment->own_columns; column++)
         wants_any |= one->choice->wants(one->choice->context, one->fragment, column);
     const st_compression recorded = st_fragment_recorded_compression(one->fragment);
     if (one->choice->wants_form && recorded == ST_COMPRESSION_UNSET && st_fragment_batches(one->fragment) > 0)
-        PF_TRY(want_message(one, 0, err));
+        PF_TRY(fg_want_message(one->fragment, 0, err));
     for (uint32_t batch = 0; (wants_any || one->choice->wants_sizes) && batch < st_fragment_batches(one->fragment);
          batch++) {
-        const st_byte_range whole = st_fragment_batch_range(one->fragment, batch);
-        if (wants_any && recorded == ST_COMPRESSION_ON && whole.length < ST_PARTIAL_FROM_BYTES &&
-            wants_batch(one, batch))
-            st_partial_want(one->partial, whole.offset, whole.length);
-        if (!wants_batch(one, batch) || st_fragment_message_range(one->fragment, batch).offset == last)
+        if (!wants_batch(one, batch))
             continue;
-        last = st_fragment_message_range(one->fragment, batch).offset;
-        PF_TRY(want_message(one, batch, err));
+        if (wants_any)
+            fg_want_small_batch(one->fragment, batch);
+        PF_TRY(fg_want_message(one->fragment, batch, err));
     }
     return SLUICE_OK;
 }
@@ -151,25 +93,25 @@ static sluice_status want_buffers(fetch *one, sluice_error *err)
 
 static void end_fetch(fetch *one)
 {
-    st_partial_close(one->partial);
-    pf_unmap(&one->map);
+    if (!one->fragment)
+        st_partial_close(one->partial);
     st_fragment_close(one->fragment);
     one->partial = NULL;
     one->fragment = NULL;
 }
 
 /* The caller ends each fetch, also after an error. */
-static sluice_status run_rounds(pf_volume *volume, fetch *all, size_t count, bool waits, sluice_error *err)
+static sluice_status run_rounds(pf_volume *volume, fetch *all, size_t count, st_fetch mode, sluice_error *err)
 {
     static sluice_status (*const rounds[])(fetch *, sluice_error *) = {want_tail, want_footer, want_messages,
                                                                        want_buffers};
     st_partial *partials[ST_PREFETCH_MAX];
 
     for (fetch *one = all; one < all + count; one++) {
-        if (one->info->attached || one->info->bytes < ST_PARTIAL_FROM_BYTES)
+        if (one->info->attached)
             continue;
         PF_TRY(st_sealed_path(one->table, ST_FRAGMENT_FOLDER, one->info->name, one->path, err));
-        PF_TRY(st_partial_open(volume, one->path, one->info->bytes, waits, &one->partial, err));
+        PF_TRY(st_partial_open(volume, one->path, one->info->bytes, mode, &one->partial, err));
     }
     for (size_t round = 0; round < sizeof rounds / sizeof *rounds; round++) {
         for (size_t i = 0; i < count; i++) {
@@ -182,7 +124,7 @@ static sluice_status run_rounds(pf_volume *volume, fetch *all, size_t count, boo
             }
             partials[i] = all[i].partial;
         }
-        PF_TRY(st_partials_fetch(partials, count, err));
+        PF_TRY(st_partials_fetch(volume, partials, count, mode, err));
     }
     return SLUICE_OK;
 }
@@ -192,12 +134,13 @@ static sluice_status open_file(pf_volume *volume, uint64_t table, const st_fragm
                                const st_column_choice *choice, st_fragment **ret_fragment, sluice_error *err)
 {
     fetch one = {.table = table, .choice = choice, .info = info};
-    sluice_status status = choice && st_is_bucket(volume) ? run_rounds(volume, &one, 1, true, err) : SLUICE_OK;
+    sluice_status status =
+        choice && st_is_bucket(volume) ? run_rounds(volume, &one, 1, ST_FETCH_PLANNED, err) : SLUICE_OK;
 
     *ret_fragment = status == SLUICE_OK ? one.fragment : NULL;
     if (*ret_fragment) {
         st_fragment_set_volume(one.fragment, volume);
-        one.fragment = NULL;
+        one = (fetch){0};
     }
     end_fetch(&one);
     return status != SLUICE_OK || *ret_fragment ? status : st_fragment_open(volume, table, info, ret_fragment, err);
@@ -211,7 +154,7 @@ sluice_status st_fragments_prefetch(pf_volume *volume, uint64_t table, const st_
     PF_ASSERT(count <= ST_PREFETCH_MAX);
     for (size_t i = 0; i < count; i++)
         all[i] = (fetch){.table = table, .choice = choice, .info = infos[i]};
-    sluice_status status = run_rounds(volume, all, count, false, err);
+    sluice_status status = run_rounds(volume, all, count, ST_FETCH_AHEAD, err);
     for (size_t i = 0; i < count; i++)
         end_fetch(&all[i]);
     return status;
@@ -269,7 +212,7 @@ static bool wants_lent_batch(const void *context, const st_fragment *lender, uin
 static bool find_loan(st_fragment *borrower, uint32_t lender, const st_column_choice *asked, loan *ret_loan)
 {
     if (lender >= fg_lender_count(borrower) ||
-        (borrower->thin->lenders[lender] && !borrower->thin->lenders[lender]->is_partial))
+        (borrower->thin->lenders[lender] && !borrower->thin->lenders[lender]->map.is_partial))
         return false;
     *ret_loan = (loan){borrower,
                        lender,
@@ -300,7 +243,7 @@ static sluice_status prefetch_loans(pf_volume *volume, const loan *loans, size_t
     }
     if (whole_count > 1) /* opening a file will fetch it */
         PF_TRY(st_bucket_prefetch(volume, whole, whole_count, &taken, err));
-    const sluice_status status = run_rounds(volume, partial, partial_count, false, err);
+    const sluice_status status = run_rounds(volume, partial, partial_count, ST_FETCH_AHEAD, err);
     for (size_t i = 0; i < partial_count; i++)
         end_fetch(&partial[i]);
     return status;
@@ -339,7 +282,7 @@ sluice_status st_fragment_open_columns(pf_volume *volume, uint64_t table, const 
     PF_TRY(open_file(volume, table, info, choice, ret_fragment, err));
     if (!(*ret_fragment)->thin || !st_is_bucket(volume))
         return SLUICE_OK;
-    (*ret_fragment)->thin->is_selective = true;
+    (*ret_fragment)->mode = ST_FETCH_ON_DEMAND;
     const sluice_status status = st_fragment_open_lenders(volume, *ret_fragment, choice, err);
     if (status != SLUICE_OK) {
         st_fragment_close(*ret_fragment);

@@ -2,15 +2,13 @@
  * Reading some columns of fragments on an object store without downloading the others.
  *
  * Such a fragment lies in a partial copy (store/bucket/partial.h). It behaves like any other: a column that was not
- * asked for, or a damaged one, makes it download the whole file. In a directory nothing differs from st_fragment_open.
+ * asked for is fetched when it is read. In a directory nothing differs from st_fragment_open.
  */
 #ifndef STORE_FRAGMENT_FRAGMENT_COLUMNS_H
 #define STORE_FRAGMENT_FRAGMENT_COLUMNS_H
 
 #include "store/fragment/fragment.h"
-
-/* Smaller files are downloaded whole: one request then costs less than three rounds of them. */
-#define ST_PARTIAL_FROM_BYTES (256u << 10)
+#include "store/fragment/ranged.h"
 
 typedef struct st_column_choice {
     /* Which columns will be read? It may ask the fragment only for its columns' names and properties. */
@@ -29,7 +27,7 @@ sluice_status st_fragments_prefetch(pf_volume *volume, uint64_t table, const st_
                                     size_t count, const st_column_choice *choice, sluice_error *err);
 bool st_fragment_is_partial(const st_fragment *fragment);
 /* Opens those lenders of a thin fragment (borrows.h) that have a chosen column; `choice` NULL: any column. Otherwise a
- * lender is opened, and downloaded whole, when its first column is read. */
+ * lender is opened when its first column is read. */
 sluice_status st_fragment_open_lenders(pf_volume *volume, st_fragment *fragment, const st_column_choice *choice,
                                        sluice_error *err);
 /* Downloads in parallel what that would for each of at most ST_PREFETCH_MAX thin fragments. */
@@ -41,18 +39,12 @@ sluice_status st_fragment_column_bytes(st_fragment *fragment, uint32_t column, u
 
 /* ---- from fragment_read.c, for fragment_columns.c ---- */
 
-typedef struct st_byte_range {
-    uint64_t offset, length;
-} st_byte_range;
-
-/* Takes over the mapping of a partial copy that has the footer, also on failure. The fragment has no volume. */
-sluice_status st_fragment_open_partial(pf_map *map, const char *path, uint64_t table, const st_fragment_info *info,
-                                       st_fragment **ret_fragment, sluice_error *err);
+/* Takes over a partial copy that has the footer, also on failure. The fragment has no volume. */
+sluice_status st_fragment_open_partial(st_partial *partial, const char *path, uint64_t table,
+                                       const st_fragment_info *info, st_fragment **ret_fragment, sluice_error *err);
 st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch);
 st_byte_range st_fragment_batch_range(const st_fragment *fragment, uint32_t batch); /* its message and body */
 st_compression st_fragment_recorded_compression(const st_fragment *fragment);       /* by the footer alone */
-/* Do these bytes, as many as that range has, have the message's checksum? */
-bool st_fragment_is_message(const st_fragment *fragment, uint32_t batch, const void *bytes);
 /* Reads the batch's message. */
 sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, uint32_t column, st_byte_range *ret_range,
                                        sluice_error *err);

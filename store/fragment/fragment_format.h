@@ -6,6 +6,7 @@
  * the schema's and of every batch's message, prefix and padding included) and sluice.checksums (of every buffer as it
  * is stored, empty ones too); where it is known sluice.schema, the accepted schema of its type: for salvage alone.
  * sluice.compression is "off", "declined", or "on," and the decimal size without compression; it may be missing.
+ * sluice.blocks has the XXH3-64 of each block (blocks.h) up to the end of the last batch; it may be missing too.
  * Messages and batches follow each other without gaps.
  */
 #ifndef STORE_FRAGMENT_FRAGMENT_FORMAT_H
@@ -23,6 +24,10 @@
 #define ST_FRAGMENT_KEY_HEADS "sluice.messages"
 #define ST_FRAGMENT_KEY_TYPE  "sluice.schema"
 #define ST_FRAGMENT_HEX       32u /* digits per checksum */
+
+#define ST_FRAGMENT_KEY_BLOCKS          "sluice.blocks"
+#define ST_FRAGMENT_BLOCK_HEX           16u
+#define ST_FRAGMENT_FOOTER_GUESS(bytes) (8192u + (bytes) / 2048u)
 
 #define ST_FRAGMENT_KEY_COMPRESSION "sluice.compression"
 #define ST_FRAGMENT_ON              "on,"

@@ -16,6 +16,7 @@
 
 typedef struct column_state {
     bool ready;
+    bool is_sparse;    /* not ready, but cached without its values (cells.h) */
     bool is_owned;     /* it needs memory of `owned` */
     uint8_t evictions; /* EVICTIONS_MAX: it is read into `spilled` */
 } column_state;
@@ -25,6 +26,7 @@ typedef struct stored_batch {
     uint64_t first_row, rows;
     st_arrow_batch layout; /* once it is `decoded` */
     bool decoded;
+    uint32_t missed_columns; /* by readers of single rows of a partial copy */
 } stored_batch;
 
 typedef struct fg_origin {
@@ -39,16 +41,20 @@ typedef struct fg_thin {
     st_bounds *bounds;                    /* of each borrowed column of each batch; NULL: the footer has none */
     st_fragment *lenders[ST_LENDERS_MAX]; /* NULL: not open yet */
     uint32_t reserved;                    /* of so many lenders, those that are not open count as mappings */
-    bool is_selective;                    /* it was opened from an object store for some of its columns */
 } fg_thin;
 
+typedef struct fg_demand { /* how one column of a partial copy has been read */
+    uint64_t cost;         /* of its misses, in bytes */
+    uint64_t position;     /* of the last row that was read alone */
+    uint32_t streak;       /* of such rows that followed each other closely */
+    uint32_t next_batch;   /* after the last one that was missed as a whole */
+} fg_demand;
+
 struct st_fragment {
-    unsigned holds;    /* besides the first */
-    pf_volume *volume; /* to replace a damaged cached copy; NULL: that is not tried */
-    pf_map map;
-    pf_map partial;  /* the copy that it was opened from, if any; columns may lie in it until the end */
-    bool is_partial; /* `map` shows that copy */
-    uint8_t *copy;   /* of one that is attached: what `map` shows, aligned */
+    unsigned holds; /* besides the first */
+    st_fetch mode;  /* also of its lenders */
+    st_ranged map;
+    uint8_t *copy; /* of one that is attached: what `map` shows, aligned */
     uint64_t footer_at, rows;
     st_fragment *like; /* not NULL: held, and owns `specs`, `nodes` and `buffers` */
     st_column_spec *specs;
@@ -62,6 +68,9 @@ struct st_fragment {
     st_column *cache;     /* of each column of each batch, where it is ready */
     st_bounds *bounds;    /* of each own column of each batch; NULL: the footer has none */
     column_state *states;
+    char *block_sums;     /* as in the footer; NULL: it has none */
+    bool *checked_blocks; /* these two only if it was opened from a partial copy */
+    fg_demand *demands;   /* of each own column */
     st_ipc_owned owned, spilled;
     uint32_t owned_first, owned_end; /* the batches that may have columns in `owned` */
     bool is_streamed;                /* its reader frees decompressed columns as it goes */
@@ -74,6 +83,19 @@ static inline bool is_row_block(const st_fragment *fragment)
     return fragment->copy && fragment->map.length > 0 && fragment->copy[0] == ST_ROW_BLOCK_TAG;
 }
 
+static inline uint32_t fg_last_buffer(const st_fragment *file, uint32_t column)
+{
+    return (column + 1 < file->own_columns ? file->buffers[column + 1] : file->buffers_per_batch) - 1;
+}
+
+/* Of a decoded batch. */
+static inline st_byte_range fg_buffer_range(const st_fragment *file, uint32_t batch, uint32_t buffer)
+{
+    const stored_batch *in = &file->batches[batch];
+    const st_arrow_buffer *at = &in->layout.buffers[buffer];
+    return (st_byte_range){in->block.offset + in->block.metadata_length + at->offset, at->length};
+}
+
 static inline uint32_t fg_lender_count(const st_fragment *fragment)
 {
     return fragment->thin ? fragment->thin->footer.borrows.count : 0;
@@ -81,14 +103,32 @@ static inline uint32_t fg_lender_count(const st_fragment *fragment)
 
 /* ---- fragment_read.c ---- */
 
-sluice_status fg_check_message(const st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length,
-                               sluice_error *err);
+sluice_status fg_check_message(st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length, sluice_error *err);
 sluice_status fg_decode_batch(st_fragment *fragment, uint32_t number, sluice_error *err);
 /* Reads and checks a column of a batch, without keeping it. */
 sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t column, st_ipc_owned *owned,
                              st_column *ret_column, sluice_error *err);
-/* Opens the whole file of a lender, unless the lender is open. */
+/* Replaces a borrowed column by its lender and its number there. Decodes that file's message of the batch. */
+sluice_status fg_resolve_column(st_fragment **file, uint32_t batch, uint32_t *column, sluice_error *err);
+/* Reads a column into the cache. If `is_sparse`, its last buffer must be plain, and is neither fetched nor checked. */
+sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, bool is_sparse,
+                              sluice_error *err);
+/* Does nothing if the lender is open. */
 sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_error *err);
+
+/* ---- fragment_ranges.c ---- */
+
+/* After the batches are known. */
+sluice_status fg_ranges_prepare(st_fragment *file, const st_arrow_pairs *metadata, sluice_error *err);
+/* Fills an empty buffer with the batch's message if that follows from its rows. Else nothing is allocated. */
+sluice_status fg_compute_message(const st_fragment *file, uint32_t batch, pf_buffer *message, sluice_error *err);
+/* Adds a batch's message to the next fetch, unless it is known. */
+sluice_status fg_want_message(st_fragment *file, uint32_t batch, sluice_error *err);
+/* Adds a small compressed batch with all its columns, so that neighbours share one request. */
+void fg_want_small_batch(st_fragment *file, uint32_t batch);
+/* Makes an own column of a batch present. */
+sluice_status fg_fetch_column(st_fragment *file, uint32_t batch, uint32_t column, sluice_error *err);
+sluice_status fg_verify_blocks(st_fragment *file, sluice_error *err);
 
 /* ---- fragment_lenders.c ---- */
 

@@ -105,7 +105,7 @@ sluice_status fg_lender_bind(st_fragment *fragment, uint32_t lender, st_fragment
         return st_sealed_damaged(err, fragment->path, "its lender %s has other batches or columns",
                                  thin->footer.borrows.lenders[lender].file.name);
     pf_mappings_unreserve(thin->footer.borrows.lenders[lender].file.bytes);
-    file->volume = fragment->volume;
+    file->map.volume = fragment->map.volume;
     thin->lenders[lender] = file;
     return SLUICE_OK;
 }
@@ -113,12 +113,12 @@ sluice_status fg_lender_bind(st_fragment *fragment, uint32_t lender, st_fragment
 bool st_fragment_is_partial(const st_fragment *fragment)
 {
     const fg_thin *thin = fragment->thin;
-    bool is_partial = fragment->is_partial;
+    bool is_partial = fragment->map.is_partial;
 
     for (uint32_t i = 0; i < fg_lender_count(fragment); i++)
-        is_partial |= thin->lenders[i]
-                          ? thin->lenders[i]->is_partial
-                          : thin->is_selective && thin->footer.borrows.lenders[i].file.bytes >= ST_PARTIAL_FROM_BYTES;
+        is_partial |= thin->lenders[i] ? thin->lenders[i]->map.is_partial
+                                       : fragment->mode != ST_FETCH_WHOLE &&
+                                             thin->footer.borrows.lenders[i].file.bytes >= ST_PARTIAL_FROM_BYTES;
     return is_partial;
 }
 

@@ -3,11 +3,12 @@
  *
  * Opening touches the end of the file only: size, the footer against the digest that the edit holds, and that all parts
  * which the footer names follow each other without gaps. A batch's message is checked and decoded when its first column
- * is asked for, a buffer when its own column is, in touch(), which every way to its bytes goes through; the column is
+ * is asked for, a buffer when its own column is, in check_buffers(), which every way to its bytes goes through; the column is
  * then kept. Bytes behind a right digest may still be anything: all that is relied on is checked once more as
  * structure. A lender (borrows.h) is opened when the first of its columns is read.
  */
 #include "platform/bytes.h"
+#include "store/bucket/bucket.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/fragment_impl.h"
@@ -48,7 +49,9 @@ static sluice_status find_footer(st_fragment *fragment, const pf_sha256 *expecte
     if (*ret_length > size - TAIL - ST_IPC_FILE_START)
         return st_sealed_damaged(err, fragment->path, "its footer has no valid length");
     fragment->footer_at = size - TAIL - *ret_length;
-    *ret_footer = data + fragment->footer_at;
+    const uint64_t marker_at = fragment->footer_at - ST_IPC_PREFIX;
+    PF_TRY(st_ranged_fetch(&fragment->map, (st_byte_range){marker_at, size - marker_at}, err));
+    *ret_footer = fragment->map.data + fragment->footer_at;
     pf_sha256 digest = pf_sha256_of(*ret_footer, *ret_length);
     if (!pf_sha256_equal(&digest, expected))
         return st_sealed_damaged(err, fragment->path, "its footer is not the one that was written");
@@ -263,7 +266,8 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
                             &fragment->thin->bounds, err));
     }
     take_form(fragment, &footer.metadata);
-    status = take_batches(fragment, &footer, err);
+    PF_GOTO(status, done, take_batches(fragment, &footer, err));
+    status = fg_ranges_prepare(fragment, &footer.metadata, err);
 done:
     st_arrow_footer_free(&footer);
     return status;
@@ -311,7 +315,7 @@ static sluice_status map_content(st_fragment *fragment, const st_fragment_info *
     if (!fragment->copy)
         return pf_fail_memory(err);
     memcpy(fragment->copy, info->content, (size_t)info->bytes);
-    fragment->map = (pf_map){.data = fragment->copy, .length = (size_t)info->bytes};
+    fragment->map = (st_ranged){.data = fragment->copy, .length = info->bytes, .path = fragment->path};
     return SLUICE_OK;
 }
 
@@ -321,14 +325,15 @@ static sluice_status map_and_open(pf_volume *volume, uint64_t table, const st_fr
     if (info->attached)
         PF_TRY(map_content(fragment, info, err));
     else
-        PF_TRY(st_sealed_map(volume, fragment->path, info->bytes, &fragment->map, err));
+        PF_TRY(st_ranged_open(volume, fragment->path, info->bytes, fragment->mode,
+                              ST_FRAGMENT_FOOTER_GUESS(info->bytes), &fragment->map, err));
     PF_TRY(is_row_block(fragment) ? decode_row_block(fragment, info->rows, like, err)
                                   : open_mapped(fragment, table, info, like, err));
     return finish_opening(fragment, info, err);
 }
 
 static sluice_status open_at(pf_volume *volume, const char *path, uint64_t table, const st_fragment_info *info,
-                             st_fragment *like, st_fragment **ret_fragment, sluice_error *err)
+                             st_fragment *like, st_fetch mode, st_fragment **ret_fragment, sluice_error *err)
 {
     sluice_status status;
     st_fragment *fragment = calloc(1, sizeof *fragment);
@@ -337,7 +342,7 @@ static sluice_status open_at(pf_volume *volume, const char *path, uint64_t table
     if (!fragment)
         return pf_fail_memory(err);
     memcpy(fragment->path, path, strnlen(path, sizeof fragment->path - 1));
-    fragment->volume = info->attached ? NULL : volume;
+    fragment->mode = !info->attached && st_is_bucket(volume) ? mode : ST_FETCH_WHOLE;
     status = map_and_open(volume, table, info, like, fragment, err);
     if (status == SLUICE_OK)
         *ret_fragment = fragment;
@@ -346,21 +351,19 @@ static sluice_status open_at(pf_volume *volume, const char *path, uint64_t table
     return status;
 }
 
-sluice_status st_fragment_open_partial(pf_map *map, const char *path, uint64_t table, const st_fragment_info *info,
-                                       st_fragment **ret_fragment, sluice_error *err)
+sluice_status st_fragment_open_partial(st_partial *partial, const char *path, uint64_t table,
+                                       const st_fragment_info *info, st_fragment **ret_fragment, sluice_error *err)
 {
     st_fragment *fragment = calloc(1, sizeof *fragment);
 
     *ret_fragment = NULL;
     if (!fragment) {
-        pf_unmap(map);
+        st_partial_close(partial);
         return pf_fail_memory(err);
     }
     memcpy(fragment->path, path, strnlen(path, sizeof fragment->path - 1));
-    fragment->partial = *map;
-    fragment->is_partial = true;
-    fragment->map = (pf_map){.data = map->data, .length = (size_t)info->bytes};
-    *map = (pf_map){0};
+    fragment->mode = ST_FETCH_ON_DEMAND;
+    fragment->map = st_ranged_adopt(partial, fragment->path, info->bytes);
     sluice_status status = open_mapped(fragment, table, info, NULL, err);
     if (status == SLUICE_OK)
         status = finish_opening(fragment, info, err);
@@ -371,43 +374,22 @@ sluice_status st_fragment_open_partial(pf_map *map, const char *path, uint64_t t
     return status;
 }
 
-/* Does this status call for the whole file? A partial copy fails a check wherever it was not fetched. */
-static bool needs_whole_file(const st_fragment *fragment, sluice_status status)
-{
-    return status == SLUICE_CORRUPT && fragment->is_partial && fragment->volume;
-}
-
-static sluice_status map_whole_file(st_fragment *fragment, sluice_error *err)
-{
-    sluice_status status;
-    pf_map whole;
-
-    pf_error_clear(err);
-    do
-        status = st_sealed_map(fragment->volume, fragment->path, fragment->map.length, &whole, err);
-    while (st_sealed_retry(fragment->volume, fragment->path, status, err));
-    PF_TRY(status);
-    fragment->map = whole;
-    fragment->is_partial = false;
-    return SLUICE_OK;
-}
-
 void st_fragment_set_volume(st_fragment *fragment, pf_volume *volume)
 {
-    fragment->volume = fragment->copy ? NULL : volume;
+    fragment->map.volume = fragment->copy ? NULL : volume;
     for (uint32_t i = 0; i < fg_lender_count(fragment); i++)
         if (fragment->thin->lenders[i])
-            fragment->thin->lenders[i]->volume = volume;
+            fragment->thin->lenders[i]->map.volume = volume;
 }
 
 sluice_status st_fragment_open_at(pf_volume *volume, const char *path, uint64_t table, const st_fragment_info *info,
                                   st_fragment **ret_fragment, sluice_error *err)
 {
-    return open_at(volume, path, table, info, NULL, ret_fragment, err);
+    return open_at(volume, path, table, info, NULL, ST_FETCH_WHOLE, ret_fragment, err);
 }
 
 sluice_status st_fragment_open_like(pf_volume *volume, uint64_t table, const st_fragment_info *info, st_fragment *like,
-                                    st_fragment **ret_fragment, sluice_error *err)
+                                    st_fetch mode, st_fragment **ret_fragment, sluice_error *err)
 {
     char path[ST_PATH_MAX];
 
@@ -415,7 +397,7 @@ sluice_status st_fragment_open_like(pf_volume *volume, uint64_t table, const st_
     PF_TRY(st_sealed_path(table, info->attached ? ST_FRAGMENT_ATTACHED : ST_FRAGMENT_FOLDER, info->name, path, err));
     sluice_status status;
     do
-        status = open_at(volume, path, table, info, like, ret_fragment, err);
+        status = open_at(volume, path, table, info, like, mode, ret_fragment, err);
     while (st_sealed_retry(volume, path, status, err));
     return status;
 }
@@ -423,7 +405,7 @@ sluice_status st_fragment_open_like(pf_volume *volume, uint64_t table, const st_
 sluice_status st_fragment_open(pf_volume *volume, uint64_t table, const st_fragment_info *info,
                                st_fragment **ret_fragment, sluice_error *err)
 {
-    return st_fragment_open_like(volume, table, info, NULL, ret_fragment, err);
+    return st_fragment_open_like(volume, table, info, NULL, ST_FETCH_WHOLE, ret_fragment, err);
 }
 
 sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_error *err)
@@ -432,10 +414,10 @@ sluice_status fg_lender_open(st_fragment *fragment, uint32_t lender, sluice_erro
 
     if (fragment->thin->lenders[lender])
         return SLUICE_OK;
-    if (!fragment->volume) /* as for a column that a partial copy lacks */
+    if (!fragment->map.volume) /* as for a column that a partial copy lacks */
         return pf_fail(err, SLUICE_CORRUPT, "a lender of %s cannot be opened on this thread", fragment->path);
     const st_fragment_info info = fg_lender_info(fragment, lender);
-    PF_TRY(st_fragment_open(fragment->volume, fragment->thin->table, &info, &file, err));
+    PF_TRY(st_fragment_open_like(fragment->map.volume, fragment->thin->table, &info, NULL, fragment->mode, &file, err));
     const sluice_status status = fg_lender_bind(fragment, lender, file, err);
     if (status != SLUICE_OK)
         st_fragment_close(file);
@@ -474,7 +456,7 @@ static void drop_unpacked(st_fragment *fragment, bool evicts, bool is_in_use)
     for (size_t i = fragment->owned_first * columns; i < fragment->owned_end * columns; i++) {
         column_state *state = &fragment->states[i];
         if (state->is_owned)
-            *state = (column_state){.evictions = (uint8_t)(state->evictions + evicts)};
+            *state = (column_state){.evictions = (uint8_t)(state->evictions + (evicts && state->ready))};
     }
     fragment->owned_first = fragment->owned_end = 0;
 }
@@ -521,11 +503,11 @@ void st_fragment_close(st_fragment *fragment)
     st_unpacked_remove(fragment->owned.unpacked);
     st_ipc_owned_free(&fragment->owned);
     st_ipc_owned_free(&fragment->spilled);
-    if (fragment->copy)
-        free(fragment->copy);
-    else if (!fragment->is_partial)
-        pf_unmap(&fragment->map);
-    pf_unmap(&fragment->partial);
+    free(fragment->block_sums);
+    free(fragment->checked_blocks);
+    free(fragment->demands);
+    free(fragment->copy);
+    st_ranged_close(&fragment->map);
     free(fragment);
 }
 
@@ -600,36 +582,24 @@ void st_fragment_locate(const st_fragment *fragment, uint64_t position, uint32_t
 
 /* ---- batches ---- */
 
-static bool has_checksum(const st_fragment *fragment, const uint8_t *bytes, uint64_t length, pf_xxh128 expected)
-{
-    while (!pf_xxh128_equal(pf_xxh128_of(bytes, length), expected))
-        if (fragment->is_partial || !st_sealed_retry(fragment->volume, fragment->path, SLUICE_CORRUPT, NULL))
-            return false;
-    return true;
-}
-
 /* Full batches of fixed-width columns have equal messages, so a partial copy needs only the first. */
 st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t batch)
 {
     PF_ASSERT(batch < fragment->batch_count);
     const st_arrow_block *own = &fragment->batches[batch].block, *first = &fragment->batches[0].block;
-    bool repeats = fragment->is_partial && own->metadata_length == first->metadata_length &&
+    bool repeats = fragment->map.is_partial && own->metadata_length == first->metadata_length &&
                    pf_xxh128_equal(fragment->messages[batch + 1], fragment->messages[1]);
 
     return (st_byte_range){repeats ? first->offset : own->offset, own->metadata_length};
 }
 
-bool st_fragment_is_message(const st_fragment *fragment, uint32_t batch, const void *bytes)
+sluice_status fg_check_message(st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length, sluice_error *err)
 {
-    PF_ASSERT(batch < fragment->batch_count);
-    return pf_xxh128_equal(pf_xxh128_of(bytes, fragment->batches[batch].block.metadata_length),
-                           fragment->messages[batch + 1]);
-}
+    bool intact = false;
 
-sluice_status fg_check_message(const st_fragment *fragment, uint32_t number, uint64_t at, uint64_t length,
-                               sluice_error *err)
-{
-    if (!has_checksum(fragment, fragment->map.data + at, length, fragment->messages[number]))
+    PF_TRY(st_ranged_check(&fragment->map, (st_byte_range){at, length},
+                           (st_checksum){.digest = fragment->messages[number]}, &intact, err));
+    if (!intact)
         return st_sealed_damaged(err, fragment->path, "message %u is not what was written", number);
     return SLUICE_OK;
 }
@@ -648,10 +618,9 @@ static bool layout_is_dense(const st_arrow_batch *layout, uint64_t body_length)
     return expected == body_length;
 }
 
-static sluice_status decode_layout(const st_fragment *fragment, const stored_batch *in, uint64_t at,
+static sluice_status decode_layout(const st_fragment *fragment, const stored_batch *in, const uint8_t *bytes,
                                    st_arrow_message *message, sluice_error *err)
 {
-    const uint8_t *bytes = fragment->map.data + at;
     uint32_t length;
 
     PF_TRY(st_ipc_parse_prefix(bytes, &length, err));
@@ -677,11 +646,14 @@ sluice_status fg_decode_batch(st_fragment *fragment, uint32_t number, sluice_err
     if (in->decoded)
         return SLUICE_OK;
     const st_byte_range range = st_fragment_message_range(fragment, number);
-    sluice_status status = fg_check_message(fragment, number + 1, range.offset, range.length, err);
-    if (needs_whole_file(fragment, status) && (status = map_whole_file(fragment, err)) == SLUICE_OK)
-        status = fg_check_message(fragment, number + 1, range.offset, range.length, err);
-    PF_TRY(status);
-    status = decode_layout(fragment, in, range.offset, &message, &inner);
+    pf_buffer computed = {0};
+    if (!st_ranged_has(&fragment->map, range))
+        PF_TRY(fg_compute_message(fragment, number, &computed, err));
+    if (!computed.data)
+        PF_TRY(fg_check_message(fragment, number + 1, range.offset, range.length, err));
+    const sluice_status status = decode_layout(
+        fragment, in, computed.data ? computed.data : fragment->map.data + range.offset, &message, &inner);
+    pf_buffer_free(&computed);
     if (status == SLUICE_OK) {
         in->layout = message.batch;
         in->decoded = true;
@@ -696,16 +668,9 @@ sluice_status st_fragment_column_range(st_fragment *fragment, uint32_t batch, ui
 {
     PF_ASSERT(batch < fragment->batch_count && column < fragment->own_columns);
     PF_TRY(fg_decode_batch(fragment, batch, err));
-    const stored_batch *in = &fragment->batches[batch];
-    uint32_t first = fragment->buffers[column];
-    uint32_t end = column + 1 < fragment->own_columns ? fragment->buffers[column + 1] : fragment->buffers_per_batch;
-
-    *ret_range = (st_byte_range){0};
-    if (first == end)
-        return SLUICE_OK;
-    const st_arrow_buffer *buffers = in->layout.buffers;
-    ret_range->offset = in->block.offset + in->block.metadata_length + buffers[first].offset;
-    ret_range->length = buffers[end - 1].offset + buffers[end - 1].length - buffers[first].offset;
+    const st_byte_range last = fg_buffer_range(fragment, batch, fg_last_buffer(fragment, column));
+    ret_range->offset = fg_buffer_range(fragment, batch, fragment->buffers[column]).offset;
+    ret_range->length = last.offset + last.length - ret_range->offset;
     return SLUICE_OK;
 }
 
@@ -752,24 +717,19 @@ uint64_t st_fragment_memory(const st_fragment *fragment)
 
 /* ---- columns ---- */
 
-typedef struct touching {
-    const st_fragment *fragment;
-    uint32_t batch;
-} touching;
-
-static sluice_status touch(void *context, uint32_t i, const uint8_t *bytes, uint64_t length, sluice_error *err)
+static sluice_status check_buffers(st_fragment *file, uint32_t batch, uint32_t first, uint32_t end, sluice_error *err)
 {
-    const touching *at = context;
-    const st_fragment *fragment = at->fragment;
-    pf_xxh128 expected = fragment->checksums[(size_t)at->batch * fragment->buffers_per_batch + i];
-
-    if (!has_checksum(fragment, bytes, length, expected))
-        return pf_fail(err, SLUICE_CORRUPT, "buffer %u of batch %u is not what was written", i, at->batch);
+    for (uint32_t i = first; i < end; i++) {
+        const st_checksum expected = {.digest = file->checksums[(size_t)batch * file->buffers_per_batch + i]};
+        bool intact = false;
+        PF_TRY(st_ranged_check(&file->map, fg_buffer_range(file, batch, i), expected, &intact, err));
+        if (!intact)
+            return st_sealed_damaged(err, file->path, "buffer %u of batch %u is not what was written", i, batch);
+    }
     return SLUICE_OK;
 }
 
-/* Replaces a borrowed column by its lender and its number there. Decodes that file's message of the batch. */
-static sluice_status resolve_column(st_fragment **file, uint32_t batch, uint32_t *column, sluice_error *err)
+sluice_status fg_resolve_column(st_fragment **file, uint32_t batch, uint32_t *column, sluice_error *err)
 {
     if (*column >= (*file)->own_columns) {
         const fg_origin *origin = &(*file)->thin->origins[*column - (*file)->own_columns];
@@ -780,38 +740,39 @@ static sluice_status resolve_column(st_fragment **file, uint32_t batch, uint32_t
     return fg_decode_batch(*file, batch, err);
 }
 
-sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t column, st_ipc_owned *owned,
-                             st_column *ret_column, sluice_error *err)
+static sluice_status read_column(st_fragment *fragment, uint32_t number, uint32_t column, bool is_sparse,
+                                 st_ipc_owned *owned, st_column *ret_column, sluice_error *err)
 {
-    PF_TRY(resolve_column(&fragment, number, &column, err));
+    PF_TRY(fg_resolve_column(&fragment, number, &column, err));
+    if (!is_row_block(fragment))
+        PF_TRY(check_buffers(fragment, number, fragment->buffers[column], fg_last_buffer(fragment, column) + !is_sparse,
+                             err));
     const stored_batch *from = &fragment->batches[number];
-    touching context = {fragment, number};
-    st_ipc_body body = {.bytes = fragment->map.data + from->block.offset + from->block.metadata_length,
-                        .length = from->block.body_length,
-                        .batch = &from->layout,
-                        .context = &context,
-                        .touch = is_row_block(fragment) ? NULL : touch};
+    const st_ipc_body body = {.bytes = fragment->map.data + from->block.offset + from->block.metadata_length,
+                              .length = from->block.body_length,
+                              .batch = &from->layout};
     PF_ERROR(inner);
     sluice_status status = st_ipc_column(&body, &fragment->specs[column], fragment->nodes[column],
                                          fragment->buffers[column], owned, ret_column, &inner);
-    if (needs_whole_file(fragment, status)) {
-        PF_TRY(map_whole_file(fragment, err));
-        body.bytes = fragment->map.data + from->block.offset + from->block.metadata_length;
-        status = st_ipc_column(&body, &fragment->specs[column], fragment->nodes[column], fragment->buffers[column],
-                               owned, ret_column, &inner);
-    }
     return blame(fragment, status, &inner, err);
 }
 
-static sluice_status read_into_memory(st_fragment *fragment, uint32_t batch, uint32_t column, sluice_error *err)
+sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t column, st_ipc_owned *owned,
+                             st_column *ret_column, sluice_error *err)
+{
+    return read_column(fragment, number, column, false, owned, ret_column, err);
+}
+
+sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, bool is_sparse, sluice_error *err)
 {
     const size_t at = (size_t)batch * fragment->columns + column;
     const st_ipc_owned before = fragment->owned;
 
-    sluice_status status = fg_read_column(fragment, batch, column, &fragment->owned, &fragment->cache[at], err);
+    sluice_status status = read_column(fragment, batch, column, is_sparse, &fragment->owned, &fragment->cache[at], err);
     st_unpacked_add(fragment->owned.unpacked - before.unpacked);
     PF_TRY(status);
-    fragment->states[at].ready = true;
+    fragment->states[at].ready = !is_sparse;
+    fragment->states[at].is_sparse = is_sparse;
     fragment->states[at].is_owned = fragment->owned.count > before.count;
     if (fragment->owned_end == 0 || batch < fragment->owned_first)
         fragment->owned_first = batch;
@@ -838,8 +799,13 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
     size_t at = (size_t)batch * fragment->columns + column;
     column_state *state = &fragment->states[at];
     st_fragment *file = fragment;
-    if (!state->ready)
-        PF_TRY(resolve_column(&file, batch, &(uint32_t){column}, err));
+    if (!state->ready) {
+        uint32_t stored = column;
+        PF_TRY(fg_resolve_column(&file, batch, &stored, err));
+        if (file->map.is_partial)
+            PF_TRY(fg_fetch_column(file, batch, stored, err));
+        state->is_sparse = state->is_owned = false;
+    }
     if (!state->ready && (state->evictions == EVICTIONS_MAX || must_spill(fragment, file, batch))) {
         const uint64_t before = fragment->spilled.unpacked;
         fragment->spilled.spills = true;
@@ -850,7 +816,7 @@ sluice_status st_fragment_column(st_fragment *fragment, uint32_t batch, uint32_t
             state->evictions = 0;
     }
     if (!state->ready)
-        PF_TRY(read_into_memory(fragment, batch, column, err));
+        PF_TRY(fg_cache_column(fragment, batch, column, false, err));
     *ret_column = fragment->cache[at];
     return SLUICE_OK;
 }

@@ -3,7 +3,7 @@
  */
 #include "store/fragment/fragment_impl.h"
 
-static sluice_status verify_start(const st_fragment *fragment, sluice_error *err)
+static sluice_status verify_start(st_fragment *fragment, sluice_error *err)
 {
     static const uint8_t start[ST_IPC_FILE_START] = ST_IPC_MAGIC;
     uint64_t end = fragment->batch_count ? fragment->batches[0].block.offset : fragment->footer_at - ST_IPC_PREFIX;
@@ -41,12 +41,12 @@ static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice
 
 sluice_status st_fragment_verify(st_fragment *fragment, sluice_error *err)
 {
-    PF_ASSERT(!fragment->is_partial);
+    PF_ASSERT(!fragment->map.is_partial);
     if (!is_row_block(fragment))
         PF_TRY(verify_start(fragment, err));
     for (uint32_t i = 0; i < fragment->batch_count; i++)
         PF_TRY(verify_batch(fragment, i, err));
-    return SLUICE_OK;
+    return fg_verify_blocks(fragment, err);
 }
 
 sluice_status st_fragment_check_lenders(st_fragment *fragment, sluice_error *err)

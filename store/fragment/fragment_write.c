@@ -6,6 +6,7 @@
  */
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
+#include "store/fragment/blocks.h"
 #include "store/fragment/bounds.h"
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
@@ -22,9 +23,9 @@ struct st_fragment_writer {
     st_output output;
     pf_buffer memory; /* instead, for one that is attached */
     st_ipc_writer *ipc;
-    pf_buffer checksums, messages; /* hexadecimal */
-    pf_buffer rows;                /* of the batches */
-    pf_buffer type;                /* as st_fragment_describe said */
+    pf_buffer checksums, messages, blocks; /* hexadecimal */
+    pf_buffer rows;                        /* of the batches */
+    pf_buffer type;                        /* as st_fragment_describe said */
     pf_buffer bounds;
     pf_buffer bounded;        /* for each column of a file: is it a property? */
     const st_thin_file *thin; /* NULL: it borrows nothing */
@@ -41,11 +42,32 @@ st_fragment_totals st_fragments_written(void)
     return (st_fragment_totals){written_rows, written_bytes};
 }
 
+/* `bytes` begin a block, and put() has reserved the room. */
+static void hash_blocks(void *context, const uint8_t *bytes, size_t length)
+{
+    pf_buffer *text = &((st_fragment_writer *)context)->blocks;
+
+    for (size_t at = 0; at < length; at += ST_BLOCK, text->length += ST_FRAGMENT_BLOCK_HEX)
+        (void)snprintf((char *)text->data + text->length, ST_FRAGMENT_BLOCK_HEX + 1, "%016" PRIx64,
+                       pf_xxh64_of(bytes + at, length - at < ST_BLOCK ? length - at : ST_BLOCK));
+}
+
+/* A small file is always read whole, and gets no checksums of blocks. */
+static void finish_blocks(st_fragment_writer *writer)
+{
+    if (writer->output.see && st_output_offset(&writer->output) >= ST_PARTIAL_FROM_BYTES)
+        hash_blocks(writer, writer->output.staging, writer->output.staged);
+    writer->output.see = NULL;
+}
+
 static sluice_status put(void *context, const void *bytes, size_t length, sluice_error *err)
 {
     st_fragment_writer *writer = context;
     if (writer->info.attached)
         return pf_buffer_append(&writer->memory, bytes, length, err);
+    if (writer->output.see) /* afterwards the footer borrows the text, which must not move */
+        PF_TRY(pf_buffer_reserve(&writer->blocks,
+                                 ((writer->output.staged + length) / ST_BLOCK + 2) * ST_FRAGMENT_BLOCK_HEX, err));
     return st_output_append(&writer->output, bytes, length, err);
 }
 
@@ -70,6 +92,7 @@ static void writer_free(st_fragment_writer *writer)
     st_ipc_writer_free(writer->ipc);
     pf_buffer_free(&writer->checksums);
     pf_buffer_free(&writer->messages);
+    pf_buffer_free(&writer->blocks);
     pf_buffer_free(&writer->rows);
     pf_buffer_free(&writer->type);
     pf_buffer_free(&writer->bounds);
@@ -140,6 +163,8 @@ static sluice_status create(pf_volume *volume, const char *path, uint64_t table,
         PF_GOTO(status, failed, pf_buffer_append(&writer->bounded, &(uint8_t){specs[i].property != 0}, 1, err));
     if (volume)
         PF_GOTO(status, failed, st_output_create(volume, path, &writer->output, err));
+    writer->output.see = volume && name[0] ? hash_blocks : NULL;
+    writer->output.context = writer;
     PF_GOTO(status, failed, begin(writer, table, specs, count, err));
     *ret_writer = writer;
     return SLUICE_OK;
@@ -225,15 +250,18 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
 {
     static char rows[] = ST_FRAGMENT_KEY_ROWS, heads[] = ST_FRAGMENT_KEY_HEADS, sums[] = ST_FRAGMENT_KEY_SUMS,
                 type[] = ST_FRAGMENT_KEY_TYPE, bounds[] = ST_BOUNDS_KEY, compression[] = ST_FRAGMENT_KEY_COMPRESSION;
-    static char thin[] = ST_THIN_KEY, thin_bounds[] = ST_THIN_KEY_BOUNDS;
+    static char thin[] = ST_THIN_KEY, thin_bounds[] = ST_THIN_KEY_BOUNDS, blocks[] = ST_FRAGMENT_KEY_BLOCKS;
     char setting[32];
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
     if (writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length >= UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
-    st_arrow_pair pairs[8] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
+    st_arrow_pair pairs[9] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
                               pair_of(sums, &writer->checksums)};
     uint32_t count = 3;
+    finish_blocks(writer);
+    if (writer->blocks.length > 0)
+        pairs[count++] = pair_of(blocks, &writer->blocks);
     if (writer->type.length > 0)
         pairs[count++] = pair_of(type, &writer->type);
     if (writer->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)

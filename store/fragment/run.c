@@ -23,6 +23,7 @@
 #include "platform/check.h"
 #include "platform/volume/mappings.h"
 #include "store/fragment/adjacency.h"
+#include "store/fragment/ranged.h"
 #include "store/fragment/run_impl.h"
 #include "store/fragment/run_packet.h"
 #include "store/fragment/search.h"
@@ -30,9 +31,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define FOOTER_SHARE 80u /* the footer is rarely a larger part of the file */
+
 struct st_run {
     pf_volume *volume;
-    pf_map map;
+    st_fetch mode;
+    st_ranged map;
     uint64_t table;
     st_run_info info;
     bool shared; /* it is adjacency: no map, footer or fences */
@@ -141,7 +145,8 @@ static sluice_status read_footer(st_run *run, uint64_t table, const st_run_info 
     uint64_t length = pf_get_u64(data + size - RUN_TAIL);
     if (length < RUN_FOOTER_PLAIN + RUN_TAIL || length > size)
         return st_sealed_damaged(err, run->path, "its footer has no valid length");
-    const uint8_t *bytes = data + size - length;
+    PF_TRY(st_ranged_fetch(&run->map, (st_byte_range){size - length, length}, err));
+    const uint8_t *bytes = run->map.data + size - length;
     pf_sha256 digest = pf_sha256_of(bytes, length);
     if (!pf_sha256_equal(&digest, &info->footer))
         return st_sealed_damaged(err, run->path, "its footer is not the one that was written");
@@ -161,21 +166,42 @@ static sluice_status read_footer(st_run *run, uint64_t table, const st_run_info 
     return run->footer.entries == info->entries ? SLUICE_OK : contradicts(run, err);
 }
 
+/* What was checked in one copy says nothing about another, unless both are complete. */
+static void forget_checks(st_run *run)
+{
+    if (run->map.partial && run->checked)
+        memset(run->checked, 0, run->footer.blocks);
+}
+
+static sluice_status map_file(st_run *run, sluice_error *err)
+{
+    const uint64_t bytes = run->info.bytes;
+    const uint64_t tail = run->checked ? bytes - run->footer.end : bytes / FOOTER_SHARE;
+    const sluice_status status = st_ranged_open(run->volume, run->path, bytes, run->mode, tail, &run->map, err);
+
+    forget_checks(run);
+    if (status != SLUICE_OK)
+        st_ranged_close(&run->map);
+    return status;
+}
+
 static inline sluice_status map_run(st_run *run, sluice_error *err)
 {
     if (run->map.data || run->adjacency)
         return SLUICE_OK;
     run->transient = true;
     if (run->shared)
-        return st_adjacency_open_run(run->volume, run->table, &run->info, &run->adjacency, &run->ordinal, err);
-    return st_sealed_map(run->volume, run->path, run->info.bytes, &run->map, err);
+        return st_adjacency_open_run(run->volume, run->table, &run->info, run->mode, &run->adjacency, &run->ordinal,
+                                     err);
+    return map_file(run, err);
 }
 
 /* Ends a call that began with map_run, and returns its status. */
 static inline sluice_status release_run(st_run *run, sluice_status status)
 {
     if (run->transient && pf_mappings_over_budget()) {
-        pf_unmap(&run->map);
+        forget_checks(run);
+        st_ranged_close(&run->map);
         st_adjacency_close(run->adjacency);
         run->adjacency = NULL;
     }
@@ -183,8 +209,8 @@ static inline sluice_status release_run(st_run *run, sluice_status status)
     return status;
 }
 
-static sluice_status open_once(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
-                               sluice_error *err)
+static sluice_status open_once(pf_volume *volume, uint64_t table, const st_run_info *info, st_fetch mode,
+                               st_run **ret_run, sluice_error *err)
 {
     sluice_status status;
     st_run *run = calloc(1, sizeof *run);
@@ -194,6 +220,7 @@ static sluice_status open_once(pf_volume *volume, uint64_t table, const st_run_i
         return pf_fail_memory(err);
     PF_GOTO(status, failed, st_sealed_path(table, "keys", info->name, run->path, err));
     run->volume = volume;
+    run->mode = mode;
     run->table = table;
     run->info = *info;
     run->shared = st_run_is_adjacency(info, NULL);
@@ -207,24 +234,36 @@ failed:
     return status;
 }
 
-sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
-                          sluice_error *err)
+static sluice_status open_run(pf_volume *volume, uint64_t table, const st_run_info *info, st_fetch mode,
+                              st_run **ret_run, sluice_error *err)
 {
     char path[ST_PATH_MAX];
     sluice_status status;
 
     do
-        status = open_once(volume, table, info, ret_run, err);
+        status = open_once(volume, table, info, mode, ret_run, err);
     while (status != SLUICE_OK && st_sealed_path(table, "keys", info->name, path, NULL) == SLUICE_OK &&
            st_sealed_retry(volume, path, status, err));
     return status;
+}
+
+sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
+                          sluice_error *err)
+{
+    return open_run(volume, table, info, ST_FETCH_WHOLE, ret_run, err);
+}
+
+sluice_status st_run_open_on_demand(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
+                                    sluice_error *err)
+{
+    return open_run(volume, table, info, ST_FETCH_ON_DEMAND, ret_run, err);
 }
 
 void st_run_close(st_run *run)
 {
     if (!run)
         return;
-    pf_unmap(&run->map);
+    st_ranged_close(&run->map);
     st_adjacency_close(run->adjacency);
     free(run->fences);
     free(run->offsets);
@@ -246,12 +285,10 @@ uint64_t st_run_entries(const st_run *run)
 
 static sluice_status check_block(st_run *run, uint64_t block, sluice_error *err)
 {
-    while (
-        !st_block_is_whole(run->map.data, run->footer.end, block, run->map.data + run->footer.end + run->footer_size))
-        if (!st_sealed_retry(run->volume, run->path, SLUICE_CORRUPT, NULL))
-            return st_sealed_damaged(err, run->path, "block %llu is not what was written", (unsigned long long)block);
-    run->checked[block] = 1;
-    return SLUICE_OK;
+    const st_blocks blocks = {{0, run->footer.end}, run->map.data + run->footer.end + run->footer_size, run->checked};
+
+    run->checked[block] = 0;
+    return st_ranged_check_blocks(&run->map, &blocks, (st_byte_range){block * ST_BLOCK, 1}, err);
 }
 
 /* The one accessor: every byte of [0, E) is reached through it. */
@@ -365,6 +402,8 @@ static sluice_status find_range(st_run *run, uint64_t low, uint64_t high, st_run
     if (run->shared)
         return st_adjacency_range(run->adjacency, low, high, &cursor->node, &cursor->next, &cursor->end, err);
     bool found = false;
+    if (low < high) /* a pass over one range of hashes goes on to the others */
+        PF_TRY(st_ranged_fetch(&run->map, (st_byte_range){0, run->map.length}, err));
     if (low == high && run->offsets)
         PF_TRY(find_in_packet(run, low, cursor, &found, err));
     if (found)
@@ -477,24 +516,25 @@ const pf_sha256 *st_run_file(const st_run *run)
     return &run->info.footer;
 }
 
-static const uint32_t *filter_at(const st_run *run, uint64_t hash, uint64_t *ret_block)
+static uint64_t locate_filter(const st_run *run, uint64_t hash)
 {
-    uint64_t at = run->footer.filter_offset + run_filter_block_of(hash, run->footer.filter_blocks) * RUN_FILTER_BLOCK;
-    *ret_block = at / ST_BLOCK;
-    return (const uint32_t *)(const void *)(run->map.data + at);
+    return run->footer.filter_offset + run_filter_block_of(hash, run->footer.filter_blocks) * RUN_FILTER_BLOCK;
+}
+
+static bool filter_has(const st_run *run, uint64_t at, uint64_t hash)
+{
+    return run_filter_has((const uint32_t *)(const void *)(run->map.data + at), hash);
 }
 
 sluice_status st_run_may_contain(st_run *run, uint64_t hash, bool *ret_may, sluice_error *err)
 {
-    uint64_t block;
-
     *ret_may = run->shared; /* it has no filter */
     if (run->shared || !run->footer.entries || hash < run->fences[0] || hash > run->footer.last_hash)
         return SLUICE_OK;
     PF_TRY(map_run(run, err));
-    const uint32_t *filter = filter_at(run, hash, &block);
-    sluice_status status = touch(run, block, err);
-    *ret_may = status == SLUICE_OK && run_filter_has(filter, hash);
+    const uint64_t at = locate_filter(run, hash);
+    sluice_status status = touch(run, at / ST_BLOCK, err);
+    *ret_may = status == SLUICE_OK && filter_has(run, at, hash);
     return release_run(run, status);
 }
 
@@ -534,7 +574,7 @@ static sluice_status verify_entries(st_run *run, sluice_error *err)
     st_run_cursor cursor = {.run = run, .end = run->footer.entries};
     const st_run_entry *entries;
     st_run_entry before = {0};
-    uint64_t count, block, index = 0;
+    uint64_t count, index = 0;
 
     for (;;) {
         PF_TRY(st_run_next_many(&cursor, &entries, &count, err));
@@ -545,7 +585,7 @@ static sluice_status verify_entries(st_run *run, sluice_error *err)
             if (index &&
                 (before.hash > entry->hash || (before.hash == entry->hash && before.position >= entry->position)))
                 return st_sealed_damaged(err, run->path, "entry %llu is out of order", (unsigned long long)index);
-            if (!run_filter_has(filter_at(run, entry->hash, &block), entry->hash))
+            if (!filter_has(run, locate_filter(run, entry->hash), entry->hash))
                 return st_sealed_damaged(err, run->path, "its filter lacks entry %llu", (unsigned long long)index);
             uint64_t part = part_of(run, index);
             if (index == first_entry_of(run, part) && run->fences[part] != entry->hash)

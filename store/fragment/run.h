@@ -51,6 +51,9 @@ typedef struct st_run st_run;
 /* The volume must outlive the run, which may map its file again. */
 sluice_status st_run_open(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
                           sluice_error *err);
+/* The same for lookups: from an object store it fetches only the blocks that they read. */
+sluice_status st_run_open_on_demand(pf_volume *volume, uint64_t table, const st_run_info *info, st_run **ret_run,
+                                    sluice_error *err);
 void st_run_close(st_run *run);           /* NULL allowed */
 bool st_run_is_shared(const st_run *run); /* it is a share of an adjacency file (adjacency.h) */
 uint64_t st_run_entries(const st_run *run);

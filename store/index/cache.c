@@ -68,9 +68,9 @@ static uint64_t *total_of(cache *all, const st_index_file *file)
 
 static void forget(cache *all, kept_file *kept)
 {
-    *total_of(all, kept->file) -= kept->file->length;
+    *total_of(all, kept->file) -= kept->file->map.length;
     if (kept->file->built)
-        pf_budget_release(all->budget, kept->file->length);
+        pf_budget_release(all->budget, kept->file->map.length);
     st_index_close(kept->file);
     memmove(kept, kept + 1, (size_t)(all->files.items + --all->files.count - kept) * sizeof *kept);
 }
@@ -87,8 +87,8 @@ static void evict_built(void *context)
 static bool is_full(const cache *all, const st_index_file *more)
 {
     return all->files.count >= FILES_MAX ||
-           (more->built ? all->built + more->length > all->built_max
-                        : all->mapped + more->length > MAPPED_MAX || pf_mappings_over_budget());
+           (more->built ? all->built + more->map.length > all->built_max
+                        : all->mapped + more->map.length > MAPPED_MAX || pf_mappings_over_budget());
 }
 
 /* False if the file cannot be kept. */
@@ -101,7 +101,7 @@ static bool make_room(cache *all, const st_index_file *more, int64_t now)
         const uint64_t share = pf_memory_available() / BUILT_SHARE;
         all->built_max = share < BUILT_MAX ? share : BUILT_MAX;
     }
-    if (more->built && more->length > all->built_max)
+    if (more->built && more->map.length > all->built_max)
         return false;
     while (is_full(all, more)) {
         kept_file *oldest = NULL;
@@ -140,9 +140,9 @@ static sluice_status keep(cache *all, pf_xxh128 key, st_index_file **file, sluic
     const size_t at = PF_ARRAY_LOWER_BOUND(&all->files, &key, by_key);
     memmove(all->files.items + at + 1, all->files.items + at, (all->files.count++ - at) * sizeof(kept_file));
     all->files.items[at] = (kept_file){key, *file, now};
-    *total_of(all, *file) += (*file)->length;
+    *total_of(all, *file) += (*file)->map.length;
     if ((*file)->built) {
-        pf_budget_reserve(all->budget, (*file)->length);
+        pf_budget_reserve(all->budget, (*file)->map.length);
         pf_cache_register(&all->evictable, all->budget, evict_built, all);
     }
     (*file)->shares++;
@@ -162,7 +162,7 @@ static pf_xxh128 key_of(const st_index *index, const st_fragment_info *fragment)
 }
 
 /* On an object store, one listing answers for all files: asking for each missing one would cost a request. */
-static bool is_listed(cache *all, st_graph *graph, const char *path)
+static const st_index_entry *find_listed(cache *all, st_graph *graph, const char *path)
 {
     const uint64_t sequence = st_bucket_sequence(st_graph_volume(graph));
     if (!st_index_listed(&all->listing, path) &&
@@ -186,15 +186,16 @@ static st_index_file *open_stored(cache *all, const st_index *index, const st_fr
     if (!st_index_wants_file(index, fragment))
         return NULL;
     st_index_path(index, fragment->name, path);
-    if (st_is_bucket(volume)) {
-        if (damaged)
-            (void)st_bucket_evict(volume, path); /* perhaps only the copy is */
-        if (damaged || !is_listed(all, index->graph, path))
-            return NULL;
-    } else if (damaged && (pf_stat_path(volume, path, &stat, NULL) != SLUICE_OK || stat.inode == damaged->inode)) {
-        return NULL;
+    if (!st_is_bucket(volume)) {
+        if (!damaged || (pf_stat_path(volume, path, &stat, NULL) == SLUICE_OK && stat.inode != damaged->inode))
+            (void)ix_file_map(index, fragment, &file, NULL);
+        return file;
     }
-    if (ix_file_map(index, fragment, &file, NULL) == SLUICE_CORRUPT && st_bucket_repair_copy(volume, path))
+    if (damaged)
+        (void)st_bucket_evict(volume, path); /* perhaps only the copy is */
+    const st_index_entry *listed = damaged ? NULL : find_listed(all, index->graph, path);
+    if (listed && ix_file_open_listed(index, fragment, listed->bytes, &file, NULL) == SLUICE_CORRUPT &&
+        st_bucket_repair_copy(volume, path))
         (void)ix_file_map(index, fragment, &file, NULL);
     return file;
 }

@@ -261,7 +261,8 @@ static sluice_status compare_bytes(void *context, const void *bytes, size_t leng
 {
     comparison *c = context;
     (void)err;
-    c->differs = c->differs || length > c->file->length - c->at || memcmp(c->file->bytes + c->at, bytes, length) != 0;
+    c->differs =
+        c->differs || length > c->file->map.length - c->at || memcmp(c->file->map.data + c->at, bytes, length) != 0;
     c->at += length;
     return SLUICE_OK;
 }
@@ -297,7 +298,7 @@ sluice_status st_index_check(const st_index *index, const st_fragment_info *frag
         *ret_problem = "the index file fails its checksums";
     } else if (depth == ST_INDEX_CONTENT && ix_kinds[index->def->kind]->reproducible) {
         status = ix_build(index, fragment, compare_bytes, &c, err);
-        if (status == SLUICE_OK && (c.differs || c.at != file->length))
+        if (status == SLUICE_OK && (c.differs || c.at != file->map.length))
             *ret_problem = "the index file does not match its fragment";
     }
     st_index_close(file);

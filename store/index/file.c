@@ -5,6 +5,8 @@
 #include "store/fragment/blocks.h"
 #include "store/index/internal.h"
 
+#define FOOTER_GUESS(bytes) (2048u + (bytes) / ST_BLOCK * ST_BLOCK_DIGEST)
+
 static sluice_status fail_damaged(sluice_error *err)
 {
     pf_fail(err, SLUICE_CORRUPT, "an index file is damaged");
@@ -17,7 +19,7 @@ static bool read_parts(st_index_file *file, uint64_t end, uint64_t rows, uint64_
 {
     st_index_part next = {.file = file};
     for (uint32_t i = 0; i < file->part_count; i++) {
-        const uint8_t *entry = file->bytes + end + (size_t)i * IX_PART_ENTRY;
+        const uint8_t *entry = file->map.data + end + (size_t)i * IX_PART_ENTRY;
         const uint64_t part_rows = pf_get_u64(entry);
         next.length = pf_get_u64(entry + 8);
         if (part_rows == 0 || part_rows > ST_INDEX_PART_ROWS_MAX || next.offset > end ||
@@ -36,17 +38,18 @@ static sluice_status read_footer(st_index_file *file, const st_index *index, con
                                  sluice_error *err)
 {
     ix_trailer trailer;
-    if (file->length < sizeof trailer)
+    if (file->map.length < sizeof trailer)
         return fail_damaged(err);
-    const uint64_t room = file->length - sizeof trailer;
-    memcpy(&trailer, file->bytes + room, sizeof trailer);
+    const uint64_t room = file->map.length - sizeof trailer;
+    memcpy(&trailer, file->map.data + room, sizeof trailer);
     if (memcmp(trailer.magic, IX_MAGIC, sizeof trailer.magic) != 0 || trailer.parts > UINT32_MAX ||
         trailer.blocks > room || trailer.parts * IX_PART_ENTRY + trailer.blocks * ST_BLOCK_DIGEST > room)
         return fail_damaged(err);
-    file->checksums = file->bytes + room - trailer.blocks * ST_BLOCK_DIGEST;
     const uint64_t end = room - trailer.blocks * ST_BLOCK_DIGEST - trailer.parts * IX_PART_ENTRY;
+    PF_TRY(st_ranged_fetch(&file->map, (st_byte_range){end, file->map.length - end}, err));
+    file->checksums = file->map.data + room - trailer.blocks * ST_BLOCK_DIGEST;
     if (!pf_xxh128_equal(trailer.checksum,
-                         pf_xxh128_of(file->bytes + end, file->length - end - sizeof trailer.checksum)) ||
+                         pf_xxh128_of(file->map.data + end, file->map.length - end - sizeof trailer.checksum)) ||
         !pf_xxh128_equal(trailer.definition, index->digest) ||
         !pf_sha256_equal(&trailer.fragment, ix_footer_of(index, fragment)))
         return fail_damaged(err);
@@ -63,17 +66,18 @@ static sluice_status map_bytes(st_index_file *file, pf_volume *volume, const cha
     PF_TRY(pf_open(volume, path, PF_READ, &handle, err));
     sluice_status status = pf_file_stat(handle, &stat, err);
     if (status == SLUICE_OK)
-        status = pf_map_file(handle, &file->map, err);
+        status = pf_map_file(handle, &file->map.whole, err);
     (void)pf_close(handle, NULL); /* it was only read; the mapping stays */
     file->inode = stat.inode;
-    file->bytes = file->map.data;
-    file->length = file->map.length;
+    file->map.data = file->map.whole.data;
+    file->map.length = file->map.whole.length;
     return status;
 }
 
 static sluice_status finish_opening(sluice_status status, const st_index *index, const st_fragment_info *fragment,
                                     st_index_file **file, sluice_error *err)
 {
+    (*file)->map.path = (*file)->path;
     if (status == SLUICE_OK)
         status = read_footer(*file, index, fragment, err);
     if (status != SLUICE_OK) {
@@ -93,13 +97,24 @@ sluice_status ix_file_map(const st_index *index, const st_fragment_info *fragmen
                           err);
 }
 
+sluice_status ix_file_open_listed(const st_index *index, const st_fragment_info *fragment, uint64_t bytes,
+                                  st_index_file **ret_file, sluice_error *err)
+{
+    PF_TRY(PF_NEW(*ret_file, 1, err));
+    st_index_file *file = *ret_file;
+    st_index_path(index, fragment->name, file->path);
+    const sluice_status status = st_ranged_open(st_graph_volume(index->graph), file->path, bytes, ST_FETCH_ON_DEMAND,
+                                                FOOTER_GUESS(bytes), &file->map, err);
+    return finish_opening(status, index, fragment, ret_file, err);
+}
+
 sluice_status ix_file_copy(const st_index *index, const st_fragment_info *fragment, const void *bytes, size_t length,
                            st_index_file **ret_file, sluice_error *err)
 {
     PF_TRY(PF_NEW(*ret_file, 1, err));
     st_index_file *file = *ret_file;
-    file->length = length;
-    file->bytes = file->built =
+    file->map.length = length;
+    file->map.data = file->built =
         aligned_alloc(ST_INDEX_PART_ALIGNMENT, (length / ST_INDEX_PART_ALIGNMENT + 1) * ST_INDEX_PART_ALIGNMENT);
     if (file->built && length > 0)
         memcpy(file->built, bytes, length);
@@ -110,7 +125,7 @@ void st_index_close(st_index_file *file)
 {
     if (!file || file->shares-- > 0)
         return;
-    pf_unmap(&file->map);
+    st_ranged_close(&file->map);
     free(file->built);
     free(file->parts);
     free(file->checked);
@@ -123,23 +138,42 @@ const st_index_part *st_index_parts(const st_index_file *file, uint32_t *ret_cou
     return file->parts;
 }
 
+/* An object that gc has removed counts as damaged, since the fragment still has the answer. */
+static sluice_status check_blocks(const st_index_part *part, st_byte_range range, sluice_error *err)
+{
+    st_index_file *file = part->file;
+    const st_blocks blocks = {
+        {part->offset, part->length}, file->checksums + part->block * ST_BLOCK_DIGEST, file->checked + part->block};
+    const sluice_status status = st_ranged_check_blocks(&file->map, &blocks, range, err);
+
+    if (status != SLUICE_CORRUPT && status != SLUICE_READ_SET_CHANGED)
+        return status;
+    pf_error_clear(err);
+    return st_index_fail(part, err);
+}
+
 sluice_status st_index_read(const st_index_part *part, uint64_t offset, uint64_t length, const uint8_t **ret_bytes,
                             sluice_error *err)
 {
-    const st_index_file *file = part->file;
-    const uint8_t *bytes = file->bytes + part->offset;
-    bool *checked = file->checked + part->block;
+    const uint8_t *checked = part->file->checked + part->block;
 
     if (offset > part->length || length > part->length - offset)
         return st_index_fail(part, err);
-    for (uint64_t block = offset / ST_BLOCK; length > 0 && block * ST_BLOCK < offset + length; block++) {
-        if (!checked[block] &&
-            !st_block_is_whole(bytes, part->length, block, file->checksums + part->block * ST_BLOCK_DIGEST))
-            return st_index_fail(part, err);
-        checked[block] = true;
-    }
-    *ret_bytes = bytes + offset;
+    for (uint64_t block = offset / ST_BLOCK; length > 0 && block * ST_BLOCK < offset + length; block++)
+        if (!checked[block])
+            PF_TRY(check_blocks(part, (st_byte_range){offset, length}, err));
+    *ret_bytes = part->file->map.data + part->offset + offset;
     return SLUICE_OK;
+}
+
+bool st_index_want(const st_index_part *part, uint64_t offset, uint64_t length)
+{
+    if (!part->file->map.is_partial || offset > part->length || length > part->length - offset)
+        return false;
+    const st_byte_range blocks =
+        st_blocks_around((st_byte_range){part->offset, part->length}, (st_byte_range){offset, length});
+    st_ranged_want(&part->file->map, blocks);
+    return !st_ranged_has(&part->file->map, blocks);
 }
 
 sluice_status st_index_fail(const st_index_part *part, sluice_error *err)

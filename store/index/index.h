@@ -79,9 +79,11 @@ const st_index_part *st_index_parts(const st_index_file *file, uint32_t *ret_cou
 /* Bytes [offset, offset + length) of a part, whose byte 0 is aligned. Checks the bounds, and each block on first use. */
 sluice_status st_index_read(const st_index_part *part, uint64_t offset, uint64_t length, const uint8_t **ret_bytes,
                             sluice_error *err);
+/* Announces a read, so that on an object store it shares the next round of requests. False if it needs no request. */
+bool st_index_want(const st_index_part *part, uint64_t offset, uint64_t length);
 /* Returns CORRUPT, for bytes that make no sense: valid checksums do not prove a valid structure. */
 sluice_status st_index_fail(const st_index_part *part, sluice_error *err);
-/* Has one of those two failed on this file? Then discard what was read from it, close it and open it again: it now counts
+/* Has a read or st_index_fail given CORRUPT? Then discard what was read from it, close it and open it again: it now counts
  * as missing. False for a file that was built in memory, whose failure is final, and for NULL. */
 bool st_index_is_damaged(const st_index_file *file);
 

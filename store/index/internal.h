@@ -16,6 +16,7 @@
 #ifndef STORE_INDEX_INTERNAL_H
 #define STORE_INDEX_INTERNAL_H
 
+#include "store/fragment/ranged.h"
 #include "store/index/files.h"
 
 #define IX_MAGIC      "SLUICEI1"
@@ -31,17 +32,16 @@ typedef struct ix_trailer {
 _Static_assert(sizeof(ix_trailer) == 88, "the trailer is stored as it is");
 
 struct st_index_file {
-    pf_map map;
+    st_ranged map;
     uint8_t *built; /* the bytes, if they were built in memory and not mapped */
-    const uint8_t *bytes;
-    uint64_t length;
     st_index_part *parts;
     uint32_t part_count;
     const uint8_t *checksums;
-    bool *checked; /* per block */
+    uint8_t *checked; /* per block */
     bool damaged;
     uint32_t shares; /* owners beyond the first one */
     uint64_t inode;
+    char path[ST_INDEX_PATH];
 };
 
 extern const st_index_methods *const ix_kinds[ST_INDEX_KINDS];
@@ -57,7 +57,10 @@ typedef sluice_status ix_sink(void *context, const void *bytes, size_t length, s
 sluice_status ix_build(const st_index *index, const st_fragment_info *fragment, ix_sink *sink, void *context,
                        sluice_error *err);
 
-/* Both check the footer: CORRUPT if it is damaged or belongs to another file. NOT_FOUND if there is no file. */
+/* These check the footer: CORRUPT if it is damaged or belongs to another file. The first fetches a listed object on demand.
+ * The second maps all of a file, and gives NOT_FOUND if there is none. */
+sluice_status ix_file_open_listed(const st_index *index, const st_fragment_info *fragment, uint64_t bytes,
+                                  st_index_file **ret_file, sluice_error *err);
 sluice_status ix_file_map(const st_index *index, const st_fragment_info *fragment, st_index_file **ret_file,
                           sluice_error *err);
 sluice_status ix_file_copy(const st_index *index, const st_fragment_info *fragment, const void *bytes, size_t length,

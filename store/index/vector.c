@@ -559,32 +559,67 @@ static uint64_t screen_block(st_vector_query *query, const uint8_t *block, doubl
     return in->kernels->screen(sums, block + (size_t)in->rotation.padded / 8 * ST_BLOCK_ROWS, &query->screen);
 }
 
+typedef struct probed_part {
+    const st_index_part *part;
+    const uint64_t *allowed;
+    const uint8_t *present;
+    uint64_t blocks, blocks_at, codes_at;
+} probed_part;
+
+/* The rows of a block whose codes must be read. */
+static inline sluice_status screen_rows(st_vector_query *query, const probed_part *of, uint64_t block, double limit,
+                                        uint64_t *ret_rows, sluice_error *err)
+{
+    const uint8_t *bytes = NULL;
+    *ret_rows = pf_get_u64(of->present + block * sizeof *ret_rows);
+    if (of->allowed)
+        *ret_rows &= of->allowed[of->part->first / ST_BLOCK_ROWS + block];
+    const uint64_t rest = *ret_rows & (*ret_rows - 1);
+    if (query->moderate && (rest & (rest - 1))) { /* the codes of two rows are less to read than the signs */
+        PF_TRY(
+            st_index_read(of->part, of->blocks_at + block * query->in.block_bytes, query->in.block_bytes, &bytes, err));
+        *ret_rows &= screen_block(query, bytes, limit);
+    }
+    return SLUICE_OK;
+}
+
+/* The limit only falls, so this announces all codes that the rest of the part can need. */
+static sluice_status want_codes(st_vector_query *query, const probed_part *of, uint64_t block, double limit,
+                                sluice_error *err)
+{
+    for (uint64_t rows = 0; block < of->blocks; block++) {
+        PF_TRY(screen_rows(query, of, block, limit, &rows, err));
+        for (; rows; rows &= rows - 1) {
+            const uint64_t row = block * ST_BLOCK_ROWS + (uint64_t)__builtin_ctzll(rows);
+            (void)st_index_want(of->part, of->codes_at + row * query->in.code_bytes, query->in.code_bytes);
+        }
+    }
+    return SLUICE_OK;
+}
+
 /* `length`: the bytes of the part up to the end of its codes. */
 static sluice_status probe_codes(st_vector_query *query, const st_index_part *part, uint64_t length,
                                  const uint64_t *allowed, st_vector_sink *sink, sluice_error *err)
 {
     const space *in = &query->in;
-    const uint64_t count = ((uint64_t)part->rows + ST_BLOCK_ROWS - 1) / ST_BLOCK_ROWS;
-    const uint64_t blocks_at = in->rotation.padded * sizeof(float), present_at = blocks_at + count * in->block_bytes;
-    const uint64_t codes_at = present_at + count * sizeof(uint64_t);
-    const uint8_t *bytes = NULL, *present = NULL;
-    if (length != codes_at + part->rows * in->code_bytes)
+    probed_part of = {part, allowed, .blocks = ((uint64_t)part->rows + ST_BLOCK_ROWS - 1) / ST_BLOCK_ROWS,
+                      .blocks_at = in->rotation.padded * sizeof(float)};
+    const uint64_t present_at = of.blocks_at + of.blocks * in->block_bytes;
+    const uint8_t *bytes = NULL;
+    of.codes_at = present_at + of.blocks * sizeof(uint64_t);
+    if (length != of.codes_at + part->rows * in->code_bytes)
         return st_index_fail(part, err);
-    PF_TRY(st_index_read(part, present_at, count * sizeof(uint64_t), &present, err));
-    PF_TRY(st_index_read(part, 0, blocks_at, &bytes, err));
+    (void)st_index_want(part, 0, of.codes_at);
+    PF_TRY(st_index_read(part, present_at, of.blocks * sizeof(uint64_t), &of.present, err));
+    PF_TRY(st_index_read(part, 0, of.blocks_at, &bytes, err));
     prepare(query, bytes);
-    for (uint64_t block = 0; block < count; block++) {
-        uint64_t rows = pf_get_u64(present + block * sizeof rows);
-        if (allowed)
-            rows &= allowed[part->first / ST_BLOCK_ROWS + block];
-        const uint64_t rest = rows & (rows - 1);
-        if (query->moderate && (rest & (rest - 1))) { /* the codes of two rows are less to read than the signs */
-            PF_TRY(st_index_read(part, blocks_at + block * in->block_bytes, in->block_bytes, &bytes, err));
-            rows &= screen_block(query, bytes, sink->limit);
-        }
+    for (uint64_t block = 0, rows = 0; block < of.blocks; block++) {
+        PF_TRY(screen_rows(query, &of, block, sink->limit, &rows, err));
         for (; rows; rows &= rows - 1) { /* a row beyond the last one fails to be read */
             const uint64_t row = block * ST_BLOCK_ROWS + (uint64_t)__builtin_ctzll(rows);
-            PF_TRY(st_index_read(part, codes_at + row * in->code_bytes, in->code_bytes, &bytes, err));
+            if (st_index_want(part, of.codes_at + row * in->code_bytes, in->code_bytes))
+                PF_TRY(want_codes(query, &of, block, sink->limit, err));
+            PF_TRY(st_index_read(part, of.codes_at + row * in->code_bytes, in->code_bytes, &bytes, err));
             PF_TRY(refine(query, bytes, part->first + row, sink, err));
         }
     }

@@ -4,6 +4,7 @@
 #include "store/fragment/key.h"
 #include "store/fragment/unpacked.h"
 #include "store/labels/source_impl.h"
+#include "store/read/cell.h"
 #include "store/read/key_text.h"
 #include "store/read/reader.h"
 #include "store/value/value.h"
@@ -54,8 +55,9 @@ sluice_status st_element_column(st_element element, uint32_t column, st_column *
     st_fragment *fragment = NULL;
     uint32_t batch = 0;
     PF_TRY(st_table_reader_fragment(element.reader, (uint32_t)(element.place >> 32), &fragment, err));
-    st_fragment_locate(fragment, (uint32_t)element.place, &batch, ret_row);
-    return st_table_reader_column(element.reader, fragment, batch, column, ret_column, err);
+    st_fragment_locate(fragment, (uint32_t)element.place, &batch, ret_row ? ret_row : &(uint64_t){0});
+    return st_reader_cell(element.reader, (st_row_at){fragment, batch, ret_row ? *ret_row : ST_EVERY_ROW}, column,
+                          ret_column, NULL, err);
 }
 
 sluice_status st_element_cell(st_element element, int column, st_datum *ret_cell, sluice_error *err)

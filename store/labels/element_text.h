@@ -11,7 +11,8 @@
 #include "store/labels/rule_values.h"
 #include "store/labels/source.h"
 
-/* The batch of a column, by its position in the layout, that holds the element. */
+/* The batch of a column, by its position in the layout, that holds the element. Only the element's own value may be read
+ * (store/read/cell.h), unless `ret_row` is NULL. */
 sluice_status st_element_column(st_element element, uint32_t column, st_column *ret_column, uint64_t *ret_row,
                                 sluice_error *err);
 /* Its value in a column that is no struct and never widens, such as a hidden one. Null if `column` is -1. */

@@ -3,6 +3,7 @@
  */
 #include "store/labels/rule_values.h"
 #include "store/labels/element_text.h"
+#include "store/read/cell.h"
 #include "store/read/memos.h"
 #include "store/read/schema_search.h"
 #include "store/schema/extra.h"
@@ -138,17 +139,17 @@ static sluice_status append_value(const binding *bound, uint64_t row, pf_buffer 
     return status;
 }
 
-/* The columns of the batch that has this row. */
+/* The columns of the batch that has this row, as st_element_column gives them. */
 static sluice_status load(binding *bound, st_element element, uint64_t *ret_row, sluice_error *err)
 {
     st_fragment *fragment = NULL;
     uint32_t batch = 0;
     PF_TRY(st_table_reader_fragment(element.reader, (uint32_t)(element.place >> 32), &fragment, err));
-    st_fragment_locate(fragment, (uint32_t)element.place, &batch, ret_row);
+    st_fragment_locate(fragment, (uint32_t)element.place, &batch, ret_row ? ret_row : &(uint64_t){0});
+    const st_row_at at = {fragment, batch, ret_row ? *ret_row : ST_EVERY_ROW};
     for (uint32_t i = 0; i < MEMBERS + bound->rule->count; i++)
         if (bound->at[i] >= 0)
-            PF_TRY(st_table_reader_column(element.reader, fragment, batch, (uint32_t)bound->at[i], &bound->columns[i],
-                                          err));
+            PF_TRY(st_reader_cell(element.reader, at, (uint32_t)bound->at[i], &bound->columns[i], NULL, err));
     return SLUICE_OK;
 }
 
@@ -207,7 +208,7 @@ static sluice_status scan_batch(void *context, uint32_t fragment, uint64_t first
     size_t starts[ST_ROW_WINDOW + 1];
     for (uint32_t done = 0, count; done < batch->count; done += count) {
         starts[0] = scan->values.length = 0;
-        PF_TRY(load(scan->bound, (st_element){scan->reader, ST_PLACE(fragment, first)}, &(uint64_t){0}, err));
+        PF_TRY(load(scan->bound, (st_element){scan->reader, ST_PLACE(fragment, first)}, NULL, err));
         for (count = 0; count < ST_ROW_WINDOW && done + count < batch->count && starts[count] < WINDOW_BYTES; count++) {
             PF_TRY(append_value(scan->bound, batch->rows[done + count], &scan->values, err));
             starts[count + 1] = scan->values.length;

@@ -1,15 +1,16 @@
 /* See endpoint_key.h. */
 #include "store/read/endpoint_key.h"
 #include "platform/check.h"
+#include "store/read/cell.h"
 
-sluice_status st_endpoint_keys(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint32_t end,
-                               st_endpoint_key *ret_key, sluice_error *err)
+static sluice_status read_keys(st_table_reader *reader, st_row_at at, uint32_t end, st_endpoint_key *ret_key,
+                               sluice_error *err)
 {
-    const uint64_t before = st_fragment_unpacked(fragment);
+    const uint64_t before = st_fragment_unpacked(at.fragment);
     ret_key->count = reader->type->edge ? 1 : reader->type->key_count;
-    PF_TRY(st_run_key(reader, fragment, batch, reader->type->edge ? &end : reader->type->key, ret_key->count,
-                      ret_key->members, ret_key->list, err));
-    ret_key->unpacked = st_fragment_unpacked(fragment) - before;
+    PF_TRY(st_reader_key_cells(reader, at, reader->type->edge ? &end : reader->type->key, ret_key->count,
+                               ret_key->members, ret_key->list, err));
+    ret_key->unpacked = st_fragment_unpacked(at.fragment) - before;
     if (ret_key->count == 1 && ret_key->members[0].type == ST_STRUCT) {
         ret_key->count = ret_key->members[0].child_count;
         PF_ALWAYS(ret_key->count <= ST_KEY_MEMBERS_MAX);
@@ -24,6 +25,12 @@ static void use_word(st_endpoint_key *key)
     key->count = 1;
     key->list[0] = key->members;
     key->row = key->unpacked = 0;
+}
+
+sluice_status st_endpoint_keys(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint32_t end,
+                               st_endpoint_key *ret_key, sluice_error *err)
+{
+    return read_keys(reader, (st_row_at){fragment, batch, ST_EVERY_ROW}, end, ret_key, err);
 }
 
 sluice_status st_endpoint_key_at(st_table_reader *reader, st_fragment *fragment, uint64_t place, uint32_t end,
@@ -41,7 +48,7 @@ sluice_status st_endpoint_key_at(st_table_reader *reader, st_fragment *fragment,
     if (batch == UINT32_MAX)
         return pf_fail(err, SLUICE_CORRUPT, "an index of table %llu names a row that its fragment does not have",
                        (unsigned long long)reader->table);
-    return st_endpoint_keys(reader, fragment, batch, end, ret_key, err);
+    return read_keys(reader, (st_row_at){fragment, batch, ret_key->row}, end, ret_key, err);
 }
 
 static st_type first_member(const st_type_def *nodes)

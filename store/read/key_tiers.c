@@ -3,6 +3,7 @@
  * its keys over the new ones. A merge rewrites about that many keys for each new one, on average.
  */
 #include "store/read/key_tiers.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/bucket/bucket.h"
 #include "store/fragment/sealed.h"
@@ -14,9 +15,17 @@
 #define SHARD_ENTRIES (UINT64_C(1) << 19) /* about 4 MB */
 #define GONE          UINT32_MAX
 
+/* A run of a fragment. Thin fragments share runs, so several may have one name. */
+typedef struct listed_run {
+    st_run_ref ref;
+    uint32_t fragment;
+    uint8_t tier; /* plus one; 0: none */
+    bool repeats; /* it has the name of the one before it in `by_name` */
+} listed_run;
+
 typedef struct bound_tier {
-    uint32_t *fragments; /* for each merged run, its place in the list or GONE */
-    st_run **shards;     /* opened as they are needed */
+    uint32_t *runs;  /* for each merged run, its first place in `by_name` or GONE */
+    st_run **shards; /* opened as they are needed */
     uint64_t entries, listed_entries;
     bool dropped;
 } bound_tier;
@@ -27,15 +36,20 @@ struct st_key_tiers {
     const st_table_list *list;
     st_tiers stored;
     bound_tier bound[ST_TIERS_MAX];
-    uint32_t count;   /* of the list's fragments when it was bound */
-    uint8_t *tier_of; /* for each of those: its tier plus one, or 0 */
-    bool *superseded; /* likewise: a later, thin fragment shares its run, and tiers stand for that one */
+    uint32_t count;              /* of the list's fragments when it was bound */
+    PF_ARRAY(listed_run) listed; /* by fragment */
+    uint32_t *starts;            /* in `listed`, of each fragment and of the end */
+    listed_run **by_name;
 };
 
-static const st_run_info *key_run(const st_key_tiers *tiers, uint32_t fragment)
+static bool is_covered(const st_key_tiers *tiers, const listed_run *run)
 {
-    const st_run_ref *run = st_named_run(&tiers->list->fragments[fragment], ST_RUN_KEY, 0);
-    return run ? &run->info : NULL;
+    return run->tier && !tiers->bound[run->tier - 1].dropped;
+}
+
+static bool has_use(const listed_run *run, st_run_use use, uint32_t unique)
+{
+    return run->ref.use == use && (use != ST_RUN_UNIQUE || run->ref.unique == unique);
 }
 
 static uint32_t shard_of(uint64_t hash, uint32_t shard_count)
@@ -51,75 +65,82 @@ static uint64_t first_hash(uint32_t shard, uint32_t shard_count)
 
 /* ---- binding ---- */
 
-typedef struct listed_run {
-    const char *name;
-    uint32_t fragment;
-} listed_run;
-
-static int by_name(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
-    return strcmp(((const listed_run *)a)->name, ((const listed_run *)b)->name);
+    return strcmp((*(listed_run *const *)a)->ref.info.name, (*(listed_run *const *)b)->ref.info.name);
 }
 
-static sluice_status bind_tier(st_key_tiers *tiers, uint32_t t, const listed_run *listed, size_t count,
-                               sluice_error *err)
+static uint32_t find_name(const st_key_tiers *tiers, const char *name)
+{
+    size_t low = 0;
+    for (size_t high = tiers->listed.count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (strcmp(tiers->by_name[middle]->ref.info.name, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < tiers->listed.count && strcmp(tiers->by_name[low]->ref.info.name, name) == 0 ? (uint32_t)low : GONE;
+}
+
+/* The next place in `by_name` with the same name, or GONE. */
+static uint32_t find_repeat(const st_key_tiers *tiers, uint32_t at)
+{
+    return at + 1 < tiers->listed.count && tiers->by_name[at + 1]->repeats ? at + 1 : GONE;
+}
+
+static sluice_status bind_tier(st_key_tiers *tiers, uint32_t t, sluice_error *err)
 {
     const st_tier *tier = &tiers->stored.items[t];
     bound_tier *bound = &tiers->bound[t];
 
-    bound->fragments = calloc((size_t)tier->run_count + 1, sizeof *bound->fragments);
+    bound->runs = calloc((size_t)tier->run_count + 1, sizeof *bound->runs);
     bound->shards = calloc(tier->shard_count, sizeof(st_run *));
-    if (!bound->fragments || !bound->shards)
+    if (!bound->runs || !bound->shards)
         return pf_fail_memory(err);
     for (uint32_t i = 0; i < tier->shard_count; i++)
         bound->entries += tier->shards[i].entries;
     for (uint32_t i = 0; i < tier->run_count; i++) {
-        const listed_run *found =
-            bsearch(&(listed_run){.name = tier->runs[i].text}, listed, count, sizeof *listed, by_name);
-        bound->fragments[i] = found && !tiers->tier_of[found->fragment] ? found->fragment : GONE;
-        if (bound->fragments[i] == GONE)
+        const uint32_t found = find_name(tiers, tier->runs[i].text);
+        bound->runs[i] = found != GONE && !tiers->by_name[found]->tier ? found : GONE;
+        if (bound->runs[i] == GONE)
             continue;
-        tiers->tier_of[found->fragment] = (uint8_t)(t + 1);
-        bound->listed_entries += key_run(tiers, found->fragment)->entries;
+        bound->listed_entries += tiers->by_name[found]->ref.info.entries;
+        for (uint32_t at = found; at != GONE; at = find_repeat(tiers, at))
+            tiers->by_name[at]->tier = (uint8_t)(t + 1);
     }
     bound->dropped = bound->listed_entries == 0;
     return SLUICE_OK;
 }
 
-/* Keeps the last fragment of each name in a sorted array, and returns the new count. */
-static size_t drop_superseded(st_key_tiers *tiers, listed_run *listed, size_t count)
+/* An empty run of a unique tuple is left out, because it may be incomplete (st_run_may_omit_rows). */
+static sluice_status list_runs(st_key_tiers *tiers, sluice_error *err)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (kept == 0 || by_name(&listed[kept - 1], &listed[i]) != 0) {
-            listed[kept++] = listed[i];
-        } else if (listed[i].fragment < listed[kept - 1].fragment) {
-            tiers->superseded[listed[i].fragment] = true;
-        } else {
-            tiers->superseded[listed[kept - 1].fragment] = true;
-            listed[kept - 1] = listed[i];
-        }
+    PF_TRY(PF_NEW(tiers->starts, (size_t)tiers->count + 1, err));
+    for (uint32_t i = 0; i < tiers->count; i++) {
+        const st_edit_add *add = &tiers->list->fragments[i];
+        for (uint32_t k = 0; k < add->run_count; k++)
+            if (add->runs[k].use == ST_RUN_KEY || (add->runs[k].use == ST_RUN_UNIQUE && add->runs[k].info.entries > 0))
+                PF_TRY(PF_ARRAY_PUSH(&tiers->listed, err, (listed_run){.ref = add->runs[k], .fragment = i}));
+        tiers->starts[i + 1] = (uint32_t)tiers->listed.count;
     }
-    return kept;
+    return SLUICE_OK;
 }
 
 static sluice_status bind_all(st_key_tiers *tiers, sluice_error *err)
 {
-    listed_run *listed = calloc((size_t)tiers->count + 1, sizeof *listed);
-    sluice_status status = SLUICE_OK;
-    size_t count = 0;
-
-    if (!listed)
+    PF_TRY(list_runs(tiers, err));
+    tiers->by_name = calloc(tiers->listed.count + 1, sizeof(listed_run *));
+    if (!tiers->by_name)
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < tiers->count; i++)
-        if (key_run(tiers, i))
-            listed[count++] = (listed_run){key_run(tiers, i)->name, i};
-    qsort(listed, count, sizeof *listed, by_name);
-    count = drop_superseded(tiers, listed, count);
-    for (uint32_t t = 0; t < tiers->stored.count && status == SLUICE_OK; t++)
-        status = bind_tier(tiers, t, listed, count, err);
-    free(listed);
-    return status;
+    for (size_t i = 0; i < tiers->listed.count; i++)
+        tiers->by_name[i] = &tiers->listed.items[i];
+    qsort(tiers->by_name, tiers->listed.count, sizeof(listed_run *), compare_names);
+    for (size_t i = 1; i < tiers->listed.count; i++)
+        tiers->by_name[i]->repeats = compare_names(&tiers->by_name[i - 1], &tiers->by_name[i]) == 0;
+    for (uint32_t t = 0; t < tiers->stored.count; t++)
+        PF_TRY(bind_tier(tiers, t, err));
+    return SLUICE_OK;
 }
 
 static void unbind(st_key_tiers *tiers)
@@ -129,7 +150,7 @@ static void unbind(st_key_tiers *tiers)
         for (uint32_t i = 0; bound->shards && i < tiers->stored.items[t].shard_count; i++)
             st_run_close(bound->shards[i]);
         free(bound->shards);
-        free(bound->fragments);
+        free(bound->runs);
         *bound = (bound_tier){.dropped = bound->dropped};
     }
 }
@@ -140,8 +161,9 @@ void st_key_tiers_close(st_key_tiers *tiers)
         return;
     unbind(tiers);
     st_tiers_free(&tiers->stored);
-    free(tiers->tier_of);
-    free(tiers->superseded);
+    PF_ARRAY_FREE(&tiers->listed);
+    free(tiers->starts);
+    free(tiers->by_name);
     free(tiers);
 }
 
@@ -153,13 +175,7 @@ sluice_status st_key_tiers_open(st_graph *graph, uint64_t incarnation, uint64_t 
 
     if (!tiers)
         return pf_fail_memory(err);
-    *tiers = (st_key_tiers){.volume = st_graph_volume(graph),
-                            .table = table,
-                            .list = list,
-                            .count = list->count,
-                            .tier_of = calloc((size_t)list->count + 1, 1),
-                            .superseded = calloc((size_t)list->count + 1, sizeof(bool))};
-    PF_GOTO(status, failed, tiers->tier_of && tiers->superseded ? SLUICE_OK : pf_fail_memory(err));
+    *tiers = (st_key_tiers){.volume = st_graph_volume(graph), .table = table, .list = list, .count = list->count};
     PF_GOTO(status, failed, st_summary_read_tiers(graph, incarnation, table, &tiers->stored, err));
     PF_GOTO(status, failed, bind_all(tiers, err));
     *ret_tiers = tiers;
@@ -169,9 +185,26 @@ failed:
     return status;
 }
 
-bool st_key_tiers_cover(const st_key_tiers *tiers, uint32_t fragment)
+sluice_status st_reader_tiers(st_table_reader *reader, st_run_use use, st_key_tiers **ret_tiers, sluice_error *err)
 {
-    return fragment < tiers->count && tiers->tier_of[fragment] && !tiers->bound[tiers->tier_of[fragment] - 1].dropped;
+    *ret_tiers = NULL;
+    if (reader->type->edge || (use != ST_RUN_KEY && use != ST_RUN_UNIQUE))
+        return SLUICE_OK;
+    if (!reader->tiers && st_summary_version(reader->graph, reader->incarnation, reader->table))
+        PF_TRY(
+            st_key_tiers_open(reader->graph, reader->incarnation, reader->table, &reader->list, &reader->tiers, err));
+    *ret_tiers = reader->tiers;
+    return SLUICE_OK;
+}
+
+bool st_key_tiers_cover(const st_key_tiers *tiers, uint32_t fragment, st_run_use use, uint32_t unique)
+{
+    if (!tiers || fragment >= tiers->count)
+        return false;
+    for (uint32_t i = tiers->starts[fragment]; i < tiers->starts[fragment + 1]; i++)
+        if (has_use(&tiers->listed.items[i], use, unique))
+            return is_covered(tiers, &tiers->listed.items[i]);
+    return false;
 }
 
 /* ---- probing ---- */
@@ -187,7 +220,7 @@ static sluice_status read_positions(st_key_tiers *tiers, uint32_t t, uint64_t ha
     st_run_cursor cursor;
 
     if (!*run)
-        PF_TRY(st_run_open(tiers->volume, tiers->table, &tier->shards[shard], run, err));
+        PF_TRY(st_run_open_on_demand(tiers->volume, tiers->table, &tier->shards[shard], run, err));
     PF_TRY(st_run_seek(*run, hash, hash, &cursor, err));
     for (;;) {
         PF_TRY(st_run_next(&cursor, &entry, err));
@@ -199,8 +232,8 @@ static sluice_status read_positions(st_key_tiers *tiers, uint32_t t, uint64_t ha
     }
 }
 
-static sluice_status probe_tier(st_key_tiers *tiers, uint32_t t, uint64_t hash, st_match_fn *each, void *context,
-                                bool *stop, sluice_error *err)
+static sluice_status probe_tier(st_key_tiers *tiers, uint32_t t, st_run_use use, uint32_t unique, uint64_t hash,
+                                st_match_fn *each, void *context, bool *stop, sluice_error *err)
 {
     const uint32_t bits = tiers->stored.items[t].position_bits;
     pf_buffer found = {0};
@@ -214,29 +247,32 @@ static sluice_status probe_tier(st_key_tiers *tiers, uint32_t t, uint64_t hash, 
         status = SLUICE_OK;
     }
     for (size_t i = 0; i < found.length / sizeof *positions && status == SLUICE_OK && !*stop; i++) {
-        const uint32_t fragment = tiers->bound[t].fragments[positions[i] >> bits];
-        if (fragment != GONE)
-            status = each(context, fragment, positions[i] & ((UINT64_C(1) << bits) - 1), stop, err);
+        const uint64_t position = positions[i] & ((UINT64_C(1) << bits) - 1);
+        for (uint32_t at = tiers->bound[t].runs[positions[i] >> bits]; at != GONE && status == SLUICE_OK && !*stop;
+             at = find_repeat(tiers, at))
+            if (has_use(tiers->by_name[at], use, unique))
+                status = each(context, tiers->by_name[at]->fragment, position, stop, err);
     }
     pf_buffer_free(&found);
     return status;
 }
 
-sluice_status st_key_tiers_probe(st_key_tiers *tiers, uint64_t hash, st_match_fn *each, void *context,
-                                 sluice_error *err)
+sluice_status st_key_tiers_probe(st_key_tiers *tiers, st_run_use use, uint32_t unique, uint64_t hash, st_match_fn *each,
+                                 void *context, sluice_error *err)
 {
     bool stop = false;
     for (uint32_t t = 0; t < tiers->stored.count && !stop; t++)
         if (!tiers->bound[t].dropped)
-            PF_TRY(probe_tier(tiers, t, hash, each, context, &stop, err));
+            PF_TRY(probe_tier(tiers, t, use, unique, hash, each, context, &stop, err));
     return SLUICE_OK;
 }
 
 /* ---- choosing what to merge ---- */
 
-static bool is_uncovered(const st_key_tiers *tiers, uint32_t fragment)
+/* True for only one of the listed runs of a name. */
+static bool is_uncovered(const st_key_tiers *tiers, size_t i)
 {
-    return key_run(tiers, fragment) && !tiers->superseded[fragment] && !st_key_tiers_cover(tiers, fragment);
+    return !tiers->listed.items[i].repeats && !is_covered(tiers, &tiers->listed.items[i]);
 }
 
 static bool is_wasteful(const bound_tier *bound)
@@ -258,8 +294,12 @@ uint32_t st_key_tiers_sources(const st_key_tiers *tiers)
     uint32_t sources = 0;
     for (uint32_t t = 0; t < tiers->stored.count; t++)
         sources += !tiers->bound[t].dropped;
-    for (uint32_t i = 0; i < tiers->count; i++)
-        sources += is_uncovered(tiers, i);
+    for (uint32_t i = 0, counted = GONE; i < tiers->listed.count; i++) {
+        if (is_uncovered(tiers, i) && tiers->listed.items[i].fragment != counted) {
+            counted = tiers->listed.items[i].fragment;
+            sources++;
+        }
+    }
     return sources;
 }
 
@@ -274,8 +314,8 @@ bool st_key_tiers_need_shards(const st_key_tiers *tiers)
 static uint64_t uncovered_entries(const st_key_tiers *tiers)
 {
     uint64_t entries = 0;
-    for (uint32_t i = 0; i < tiers->count; i++)
-        entries += is_uncovered(tiers, i) ? key_run(tiers, i)->entries : 0;
+    for (uint32_t i = 0; i < tiers->listed.count; i++)
+        entries += is_uncovered(tiers, i) ? tiers->listed.items[i].ref.info.entries : 0;
     return entries;
 }
 
@@ -323,18 +363,18 @@ static sluice_status choose_runs(merge *job, sluice_error *err)
 
     made->shard_count = (uint32_t)(uncovered_entries(tiers) / SHARD_ENTRIES + 1);
     made->shards = calloc(made->shard_count, sizeof *made->shards);
-    made->runs = calloc(tiers->count, sizeof *made->runs);
-    job->infos = calloc(tiers->count, sizeof(st_run_info *));
-    job->runs = calloc(tiers->count, sizeof(st_run *));
+    made->runs = calloc(tiers->listed.count, sizeof *made->runs);
+    job->infos = calloc(tiers->listed.count, sizeof(st_run_info *));
+    job->runs = calloc(tiers->listed.count, sizeof(st_run *));
     if (!made->shards || !made->runs || !job->infos || !job->runs)
         return pf_fail_memory(err);
-    for (uint32_t i = 0; i < tiers->count; i++) {
+    for (uint32_t i = 0; i < tiers->listed.count; i++) {
         if (!is_uncovered(tiers, i))
             continue;
-        while ((tiers->list->fragments[i].fragment.rows - 1) >> made->position_bits)
+        while ((tiers->list->fragments[tiers->listed.items[i].fragment].fragment.rows - 1) >> made->position_bits)
             made->position_bits++;
-        job->infos[made->run_count] = key_run(tiers, i);
-        memcpy(made->runs[made->run_count++].text, key_run(tiers, i)->name, sizeof made->runs->text);
+        job->infos[made->run_count] = &tiers->listed.items[i].ref.info;
+        memcpy(made->runs[made->run_count++].text, tiers->listed.items[i].ref.info.name, sizeof made->runs->text);
     }
     return SLUICE_OK;
 }
@@ -390,7 +430,7 @@ static sluice_status write_shard(merge *job, const char *stem, uint32_t shard, s
                         job->entries.length / sizeof(st_run_entry), &job->made.shards[shard], err);
 }
 
-/* Of all uncovered fragments. */
+/* Of all uncovered runs. */
 static sluice_status write_tier(const st_key_tiers *tiers, const char *stem, st_tier *ret_tier, sluice_error *err)
 {
     merge job = {.tiers = tiers};

@@ -1,7 +1,8 @@
 /*
  * The tiers of a summary (store/state/summary.h), bound to one list of the table: probing them, and merging them.
  *
- * A **source** is a tier, or the key run of a fragment that no tier covers. A cold probe downloads one file of each.
+ * A tier merges the runs of keys and of unique tuples. A **source** is a tier, or a fragment with such a run that no tier
+ * covers. A cold probe reads from one file of each.
  */
 #ifndef STORE_READ_KEY_TIERS_H
 #define STORE_READ_KEY_TIERS_H
@@ -16,11 +17,14 @@ sluice_status st_key_tiers_open(st_graph *graph, uint64_t incarnation, uint64_t 
                                 st_key_tiers **ret_tiers, sluice_error *err);
 void st_key_tiers_close(st_key_tiers *tiers); /* NULL allowed */
 
-/* Reports the rows with this hash in the covered fragments, dead or alive, in no order. A tier with a missing or damaged
- * shard stops covering its fragments, so ask st_key_tiers_cover afterwards. */
-sluice_status st_key_tiers_probe(st_key_tiers *tiers, uint64_t hash, st_match_fn *each, void *context,
-                                 sluice_error *err);
-bool st_key_tiers_cover(const st_key_tiers *tiers, uint32_t fragment);
+/* Reports the rows with this hash in the covered runs of this use, dead or alive, in no order. A tier with a missing or damaged
+ * shard stops covering its runs, so ask st_key_tiers_cover afterwards. */
+sluice_status st_key_tiers_probe(st_key_tiers *tiers, st_run_use use, uint32_t unique, uint64_t hash, st_match_fn *each,
+                                 void *context, sluice_error *err);
+bool st_key_tiers_cover(const st_key_tiers *tiers, uint32_t fragment, st_run_use use,
+                        uint32_t unique); /* NULL covers nothing */
+/* The reader's own tiers, or NULL if none can serve this use. */
+sluice_status st_reader_tiers(st_table_reader *reader, st_run_use use, st_key_tiers **ret_tiers, sluice_error *err);
 
 /* Drops the tiers that have keys of a fragment that has left the list. True if there was one. */
 bool st_key_tiers_drop_stale(st_key_tiers *tiers);

@@ -7,8 +7,11 @@
  */
 #include "platform/check.h"
 #include "store/read/attached_index.h"
+#include "store/read/cell.h"
 #include "store/read/key_tiers.h"
 #include <string.h>
+
+#define ANY_FRAGMENT UINT32_MAX
 
 typedef struct probe {
     st_table_reader *reader;
@@ -17,6 +20,7 @@ typedef struct probe {
     const st_column *const *columns; /* what is sought */
     uint32_t count;
     uint64_t row, hash;
+    uint32_t only; /* the fragment, or ANY_FRAGMENT */
     bool exact, stop;
     bool in_callback; /* an error is not the run's */
     uint64_t unseen;  /* positions below it were considered in the current fragment */
@@ -38,7 +42,7 @@ static sluice_status confirm(const probe *probe_, uint32_t i, uint64_t position,
     PF_ASSERT(count == probe_->count);
     PF_TRY(st_table_reader_fragment(probe_->reader, i, &fragment, err));
     st_fragment_locate(fragment, position, &batch, &row);
-    PF_TRY(st_run_key(probe_->reader, fragment, batch, columns, count, storage, key, err));
+    PF_TRY(st_reader_key_cells(probe_->reader, (st_row_at){fragment, batch, row}, columns, count, storage, key, err));
     *ret_equal = st_key_equal(key, row, probe_->columns, probe_->row, count);
     return SLUICE_OK;
 }
@@ -103,6 +107,7 @@ static probe probe_of(st_table_reader *reader, st_run_use use, uint32_t unique, 
                    .columns = columns,
                    .count = count,
                    .row = row,
+                   .only = ANY_FRAGMENT,
                    .hash = st_key_hash_row(columns, count, row),
                    .exact = st_key_hash_is_exact(columns, count),
                    .each = each,
@@ -125,6 +130,16 @@ static sluice_status look_in(probe *probe_, uint32_t i, sluice_error *err)
     return look_in_entries(probe_, i, entries, entry_count, err);
 }
 
+static sluice_status consider_from_tier(void *context, uint32_t fragment, uint64_t position, bool *stop,
+                                        sluice_error *err)
+{
+    probe *probe_ = context;
+    if (probe_->only == ANY_FRAGMENT || probe_->only == fragment)
+        PF_TRY(consider(probe_, fragment, position, err));
+    *stop = probe_->stop;
+    return SLUICE_OK;
+}
+
 sluice_status st_table_match_in(st_table_reader *reader, uint32_t i, st_run_use use, uint32_t unique,
                                 const st_column *const *columns, uint32_t count, uint64_t row, st_match_fn *each,
                                 void *context, bool *stop, sluice_error *err)
@@ -132,29 +147,14 @@ sluice_status st_table_match_in(st_table_reader *reader, uint32_t i, st_run_use 
     if (st_key_has_null(columns, count, row))
         return SLUICE_OK;
     probe probe_ = probe_of(reader, use, unique, columns, count, row, each, context);
-    sluice_status status = look_in(&probe_, i, err);
+    st_key_tiers *tiers = NULL;
+    probe_.only = i;
+    PF_TRY(st_reader_tiers(reader, use, &tiers, err));
+    if (st_key_tiers_cover(tiers, i, use, unique))
+        PF_TRY(st_key_tiers_probe(tiers, use, unique, probe_.hash, consider_from_tier, &probe_, err));
+    sluice_status status = st_key_tiers_cover(tiers, i, use, unique) ? SLUICE_OK : look_in(&probe_, i, err);
     *stop = probe_.stop;
     return status;
-}
-
-static sluice_status consider_from_tier(void *context, uint32_t fragment, uint64_t position, bool *stop,
-                                        sluice_error *err)
-{
-    probe *probe_ = context;
-    PF_TRY(consider(probe_, fragment, position, err));
-    *stop = probe_->stop;
-    return SLUICE_OK;
-}
-
-/* *ret_tiers stays NULL if the table has no summary. At most one live row has a key, so the order does not matter. */
-static sluice_status look_in_tiers(probe *probe_, st_key_tiers **ret_tiers, sluice_error *err)
-{
-    st_table_reader *reader = probe_->reader;
-    if (!reader->tiers && st_summary_version(reader->graph, reader->incarnation, reader->table))
-        PF_TRY(
-            st_key_tiers_open(reader->graph, reader->incarnation, reader->table, &reader->list, &reader->tiers, err));
-    *ret_tiers = reader->tiers;
-    return reader->tiers ? st_key_tiers_probe(reader->tiers, probe_->hash, consider_from_tier, probe_, err) : SLUICE_OK;
 }
 
 sluice_status st_table_each_match(st_table_reader *reader, st_run_use use, uint32_t unique,
@@ -166,12 +166,13 @@ sluice_status st_table_each_match(st_table_reader *reader, st_run_use use, uint3
     probe probe_ = probe_of(reader, use, unique, columns, count, row, each, context);
     st_candidates candidates = {0};
     st_key_tiers *tiers = NULL;
-    if (use == ST_RUN_KEY && !reader->type->edge)
-        PF_TRY(look_in_tiers(&probe_, &tiers, err));
+    PF_TRY(st_reader_tiers(reader, use, &tiers, err));
+    if (tiers) /* at most one live row has a key or a unique tuple, so the order does not matter */
+        PF_TRY(st_key_tiers_probe(tiers, use, unique, probe_.hash, consider_from_tier, &probe_, err));
     PF_TRY(st_candidates_open(reader, use, unique, probe_.hash, &candidates, err));
     for (uint32_t i = 0; !probe_.stop && st_candidates_next(&candidates, &i);)
         if (reader->list.dead_count[i] < reader->list.fragments[i].fragment.rows && /* not an old version of a row */
-            (!tiers || !st_key_tiers_cover(tiers, i)))
+            (!tiers || !st_key_tiers_cover(tiers, i, use, unique)))
             PF_TRY(look_in(&probe_, i, err));
     return SLUICE_OK;
 }

@@ -7,6 +7,7 @@
 #include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/sealed.h"
+#include "store/read/key_tiers.h"
 #include "store/read/reader.h"
 
 #define GROWTH 4u
@@ -22,7 +23,7 @@ static sluice_status file_of(const st_pass *pass, uint32_t i, st_wanted_file *re
         return SLUICE_OK;
     if (!pass->runs)
         return st_sealed_path(pass->table, ST_FRAGMENT_FOLDER, add->fragment.name, ret_file->path, err);
-    return run && !st_run_is_adjacency(&run->info, NULL)
+    return run && !st_key_tiers_cover(pass->tiers, i, pass->use, pass->unique) && !st_run_is_adjacency(&run->info, NULL)
                ? st_sealed_path(pass->table, "keys", run->info.name, ret_file->path, err)
                : SLUICE_OK;
 }

@@ -21,6 +21,7 @@ typedef struct st_pass {
     st_run_use use;
     uint32_t unique;
     const struct st_column_choice *columns; /* NULL: it reads whole fragments */
+    const struct st_key_tiers *tiers;       /* it reads no run that these cover; may be NULL */
 } st_pass;
 
 /* Call before reading fragment i. Skips fragments without a live row. */

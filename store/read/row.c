@@ -3,18 +3,19 @@
  */
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/read/cell.h"
 #include "store/read/reader.h"
 #include "store/state/list.h"
 #include <stdlib.h>
 
-static sluice_status id_column(st_table_reader *reader, st_fragment *fragment, uint32_t batch, st_column *ret_column,
-                               sluice_error *err)
+static sluice_status id_column(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint64_t row,
+                               st_column *ret_column, sluice_error *err)
 {
     int at = st_fragment_find_name(fragment, "_row_id");
     if (at < 0)
         return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks its row ids",
                        (unsigned long long)reader->table);
-    return st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
+    return st_fragment_cell(fragment, batch, (uint32_t)at, row, ret_column, err);
 }
 
 sluice_status st_reader_row_id(st_table_reader *reader, uint32_t fragment, uint64_t position, uint64_t *ret_row,
@@ -29,9 +30,14 @@ sluice_status st_reader_row_id(st_table_reader *reader, uint32_t fragment, uint6
         *ret_row = add->first_row + position;
         return SLUICE_OK;
     }
+    if (!add->fragment.attached && add->high > 0 && add->high - add->low == add->fragment.rows - 1 &&
+        position < add->fragment.rows) {
+        *ret_row = add->low + position; /* they ascend without gaps */
+        return SLUICE_OK;
+    }
     PF_TRY(st_table_reader_fragment(reader, fragment, &opened, err));
     st_fragment_locate(opened, position, &batch, &row);
-    PF_TRY(id_column(reader, opened, batch, &ids, err));
+    PF_TRY(id_column(reader, opened, batch, row, &ids, err));
     *ret_row = ((const uint64_t *)ids.values)[row];
     return SLUICE_OK;
 }

@@ -2,6 +2,7 @@
 #include "store/read/row_cursor.h"
 #include "platform/check.h"
 #include "store/fragment/unpacked.h"
+#include "store/read/cell.h"
 #include <stdlib.h>
 
 sluice_status st_row_cursor_load(st_row_cursor *cursor, uint64_t place, sluice_error *err)
@@ -9,15 +10,17 @@ sluice_status st_row_cursor_load(st_row_cursor *cursor, uint64_t place, sluice_e
     const st_type_def *type = cursor->reader->type;
     uint32_t count = type->property_count + (type->edge ? 2 : 0), batch = 0;
     st_fragment *fragment = NULL;
+    bool is_sparse = false;
     cursor->end = 0;
     if (!cursor->columns && !(cursor->columns = calloc((size_t)count + 1, sizeof *cursor->columns)))
         return pf_fail_memory(err);
     PF_TRY(st_table_reader_fragment(cursor->reader, (uint32_t)(place >> 32), &fragment, err));
     st_fragment_locate(fragment, (uint32_t)place, &batch, &cursor->row);
     for (uint32_t i = 0; i < count; i++)
-        PF_TRY(st_table_reader_column(cursor->reader, fragment, batch, i, &cursor->columns[i], err));
+        PF_TRY(st_reader_cell(cursor->reader, (st_row_at){fragment, batch, cursor->row}, i, &cursor->columns[i],
+                              &is_sparse, err));
     cursor->first = place - cursor->row;
-    cursor->end = cursor->first + st_fragment_batch_rows(fragment, batch);
+    cursor->end = is_sparse ? 0 : cursor->first + st_fragment_batch_rows(fragment, batch);
     return SLUICE_OK;
 }
 

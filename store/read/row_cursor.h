@@ -30,8 +30,8 @@ static inline bool st_row_next(st_row_iterator *rows, uint64_t *ret_row)
 typedef struct st_row_cursor { /* zeroed, except for `reader` */
     st_table_reader *reader;
     st_column *columns;  /* in the type's layout */
-    uint64_t row;        /* in them */
-    uint64_t first, end; /* the places of the batch */
+    uint64_t row;        /* in them; no other may be read (cell.h) */
+    uint64_t first, end; /* the places of the batch; `end` is 0 if a column is sparse */
 } st_row_cursor;
 
 sluice_status st_row_cursor_load(st_row_cursor *cursor, uint64_t place, sluice_error *err);

@@ -15,10 +15,14 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/volume/mappings.h"
+#include "store/bucket/bucket.h"
+#include "store/fragment/attached.h"
+#include "store/fragment/cells.h"
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/unpacked.h"
+#include "store/read/key_tiers.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
 #include "store/read/skipping.h"
@@ -66,6 +70,8 @@ struct st_scan {
     bool with_commits;
     const st_filter *filter; /* NULL: every live row is read */
     st_selector *selector;
+    st_key_tiers *tiers; /* that stand in for the filter's runs, or NULL */
+    bool reads_few_rows; /* of the last fragment, or before the first, probably; they are fetched one by one */
     st_watch watch;
 };
 
@@ -234,7 +240,11 @@ sluice_status st_scan_narrow(st_scan *scan, const st_filter *filter, sluice_erro
     PF_ASSERT(scan->list->count == reader->list.count);
     scan->list = &reader->list;
     scan->filter = filter;
-    if (st_filter_can_skip(filter, scan->type) && st_filter_access(filter, scan->type).by != ST_BY_RUN)
+    const st_access access = st_filter_access(filter, scan->type);
+    scan->reads_few_rows = access.by != ST_BY_SCAN;
+    if (access.by == ST_BY_RUN)
+        PF_TRY(st_reader_tiers(reader, access.use, &scan->tiers, err));
+    if (st_filter_can_skip(filter, scan->type) && access.by != ST_BY_RUN)
         scan->choice.wants_batch = reads_batch;
     st_filter_mark(filter, scan->needed);
     return st_selector_open(reader, filter, &scan->selector, err);
@@ -272,7 +282,9 @@ static sluice_status open_fragment(st_scan *scan, uint32_t i, sluice_error *err)
     }
     pf_volume *volume = st_graph_volume(scan->snapshot->graph);
     const st_fragment_info *info = &scan->list->fragments[i].fragment;
-    PF_TRY(choice_of(scan)
+    PF_TRY(scan->reads_few_rows
+               ? st_fragment_open_like(volume, scan->type->table, info, NULL, ST_FETCH_ON_DEMAND, &scan->fragment, err)
+           : choice_of(scan)
                ? st_fragment_open_columns(volume, scan->type->table, info, &scan->choice, &scan->fragment, err)
                : st_fragment_open(volume, scan->type->table, info, &scan->fragment, err));
     if (!kept || kept->fragment || pf_mappings_over_budget() || st_fragment_is_partial(scan->fragment))
@@ -313,6 +325,7 @@ static st_pass pass_of(const st_scan *scan)
     if (scan->filter) {
         const st_access access = st_filter_access(scan->filter, scan->type);
         pass.runs = access.by == ST_BY_RUN;
+        pass.tiers = scan->tiers;
         pass.use = access.use;
         pass.unique = access.unique;
     }
@@ -339,7 +352,8 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
     leave_fragment(scan);
     *ret_any = false;
     for (const st_pass pass = pass_of(scan); scan->next_fragment < scan->end; scan->next_fragment++) {
-        PF_TRY(st_read_ahead_at(&scan->ahead, &pass, scan->next_fragment, err));
+        if (pass.runs || !scan->reads_few_rows)
+            PF_TRY(st_read_ahead_at(&scan->ahead, &pass, scan->next_fragment, err));
         const uint32_t i = scan->next_fragment;
         bool wanted = scan->list->dead_count[i] < scan->list->fragments[i].fragment.rows;
         if (wanted && scan->selector)
@@ -350,6 +364,8 @@ static sluice_status next_fragment(st_scan *scan, bool *ret_any, sluice_error *e
     if (scan->next_fragment == scan->end)
         return SLUICE_OK;
     scan->fragment_number = scan->next_fragment++;
+    scan->reads_few_rows = scan->selector && st_is_bucket(st_graph_volume(scan->snapshot->graph)) &&
+                           st_selector_few_rows(scan->selector, &(size_t){0});
     PF_TRY((scan->supplier ? borrow_fragment : open_fragment)(scan, scan->fragment_number, err));
     scan->next_batch = 0;
     scan->first = 0;
@@ -387,7 +403,8 @@ static sluice_status fill_column(st_scan *scan, uint32_t i, uint32_t batch, cons
         st_builder_view(column->builder, &scan->views[i]);
         return SLUICE_OK;
     }
-    PF_TRY(st_fragment_column(scan->fragment, batch, (uint32_t)column->at, &scan->views[i], err));
+    PF_TRY(
+        st_fragment_cells(scan->fragment, batch, (uint32_t)column->at, rows->picks, rows->live, &scan->views[i], err));
     bool widens = scan->views[i].type != scan->specs[i].type; /* the property's type was made wider */
     if (!st_type_reads_as(scan->views[i].type, scan->specs[i].type))
         return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
@@ -420,7 +437,7 @@ static sluice_status fill_row_ids(st_scan *scan, uint32_t batch, const living *r
         if (at < 0)
             return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks its row ids",
                            (unsigned long long)scan->type->table);
-        PF_TRY(st_fragment_column(scan->fragment, batch, (uint32_t)at, &column, err));
+        PF_TRY(st_fragment_cells(scan->fragment, batch, (uint32_t)at, rows->picks, rows->live, &column, err));
         ids = column.values;
     }
     const living local = *rows; /* which no store can change, so the loop is vectorized */
@@ -444,7 +461,7 @@ static sluice_status fill_commits(st_scan *scan, uint32_t batch, const living *r
         st_column column = {0};
         int at = st_fragment_find_name(scan->fragment, ST_FRAGMENT_COMMIT);
         if (at >= 0)
-            PF_TRY(st_fragment_column(scan->fragment, batch, (uint32_t)at, &column, err));
+            PF_TRY(st_fragment_cells(scan->fragment, batch, (uint32_t)at, rows->picks, rows->live, &column, err));
         if (at < 0 || column.type != ST_COMMIT_ID || column.nulls > 0)
             return pf_fail(err, SLUICE_CORRUPT, "a fragment of table %llu lacks the commits of its rows",
                            (unsigned long long)scan->type->table);
@@ -487,7 +504,8 @@ static sluice_status measure_piece(st_scan *scan, const living *rows, uint64_t *
     for (uint32_t i = 0; i < scan->count; i++) {
         st_column column = {0};
         if (scan->columns[i].at >= 0 && st_type_has_offsets(scan->specs[i].type))
-            PF_TRY(st_fragment_column(scan->fragment, scan->next_batch, (uint32_t)scan->columns[i].at, &column, err));
+            PF_TRY(st_fragment_cells(scan->fragment, scan->next_batch, (uint32_t)scan->columns[i].at, scan->picks.rows,
+                                     scan->picks.count, &column, err));
         if (column.offsets)
             *ret_bytes += (uint64_t)(column.offsets[rows->start + rows->rows] - column.offsets[rows->start]);
     }
@@ -566,6 +584,26 @@ static sluice_status next_piece(st_scan *scan, bool *ret_any, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Does now what the thread of a detached scan cannot: it opens lenders, and fetches single rows. */
+static sluice_status fetch_for_detached(st_scan *scan, sluice_error *err)
+{
+    if (!scan->reads_few_rows)
+        return st_fragment_open_lenders(st_graph_volume(scan->snapshot->graph), scan->fragment, choice_of(scan), err);
+    size_t count = 0;
+    const uint64_t *positions = st_selector_few_rows(scan->selector, &count);
+    st_fragment_set_volume(scan->fragment, st_graph_volume(scan->snapshot->graph));
+    for (uint32_t column = 0; column < st_fragment_columns(scan->fragment); column++) {
+        const bool is_read = scan->with_commits || reads_column(scan, scan->fragment, column);
+        for (size_t i = 0; is_read && i < count; i++) {
+            uint32_t batch = 0;
+            uint64_t row = 0;
+            st_fragment_locate(scan->fragment, positions[i], &batch, &row);
+            PF_TRY(st_fragment_cell(scan->fragment, batch, column, row, &(st_column){0}, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
 sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *type, const uint32_t *columns,
                                     uint32_t count, uint32_t fragment, bool row_ids, const st_filter *filter,
                                     st_scan **ret_scan, sluice_error *err)
@@ -587,8 +625,8 @@ sluice_status st_scan_open_detached(st_snapshot *snapshot, const st_type_def *ty
     if (status == SLUICE_OK)
         status = next_fragment(scan, &any, err);
     scan->supplier = NULL;
-    if (status == SLUICE_OK && scan->fragment) /* the other thread cannot open files */
-        status = st_fragment_open_lenders(st_graph_volume(snapshot->graph), scan->fragment, choice_of(scan), err);
+    if (status == SLUICE_OK && scan->fragment)
+        status = fetch_for_detached(scan, err);
     if (scan->fragment)
         st_fragment_set_volume(scan->fragment, NULL);
     if (status == SLUICE_OK)

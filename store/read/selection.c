@@ -7,7 +7,9 @@
 #include "store/read/selection.h"
 #include "platform/array.h"
 #include "store/index/sorted.h"
+#include "store/read/cell.h"
 #include "store/read/filter_impl.h"
+#include "store/read/key_tiers.h"
 #include "store/read/reader.h"
 #include "store/read/skipping.h"
 
@@ -133,6 +135,16 @@ static sluice_status add_candidate(void *found, uint32_t fragment, uint64_t posi
     return PF_ARRAY_PUSH((st_candidates *)found, err, position);
 }
 
+static bool has_run(st_table_reader *reader, uint32_t i, const run_lookup *lookup)
+{
+    st_key_tiers *tiers = NULL;
+    st_run *run = NULL;
+    if (st_reader_tiers(reader, lookup->use, &tiers, NULL) == SLUICE_OK &&
+        st_key_tiers_cover(tiers, i, lookup->use, lookup->unique))
+        return true;
+    return st_table_reader_run(reader, i, lookup->use, lookup->unique, &run, NULL) == SLUICE_OK && run;
+}
+
 static void probe_run(const st_selector *selector, const run_lookup *lookup, st_candidates *found)
 {
     st_table_reader *reader = selector->reader;
@@ -140,10 +152,9 @@ static void probe_run(const st_selector *selector, const run_lookup *lookup, st_
     st_column cells[ST_RUN_COLUMNS_MAX];
     const st_column *key[ST_RUN_COLUMNS_MAX];
     int32_t offsets[ST_RUN_COLUMNS_MAX][2] = {0};
-    st_run *run = NULL;
     bool stop = false;
     found->narrowed = (lookup->probes - 1) * PROBE_ROWS <= (double)reader->list.fragments[i].fragment.rows &&
-                      st_table_reader_run(reader, i, lookup->use, lookup->unique, &run, NULL) == SLUICE_OK && run;
+                      has_run(reader, i, lookup);
     for (size_t probe = 0; found->narrowed && probe < (size_t)lookup->probes; probe++) {
         for (size_t k = 0, rest = probe; k < lookup->count; rest /= lookup->terms[k++]->count) {
             const filter_node *term = lookup->terms[k];
@@ -373,7 +384,7 @@ static sluice_status read_column(const st_type_def *type, st_fragment *fragment,
     if (at < 0) {
         PF_TRY(st_layout_append_absent(type, column->layout, picks.count, builder, err));
     } else {
-        PF_TRY(st_fragment_column(fragment, batch, (uint32_t)at, &column->view, err));
+        PF_TRY(st_fragment_cells(fragment, batch, (uint32_t)at, picks.rows, picks.count, &column->view, err));
         if (!st_type_reads_as(column->view.type, builder->type))
             return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
                            (unsigned long long)type->table);
@@ -451,6 +462,12 @@ sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uin
     return SLUICE_OK;
 }
 
+const uint64_t *st_selector_few_rows(const st_selector *selector, size_t *ret_count)
+{
+    *ret_count = selector->candidates.count;
+    return selector->candidates.narrowed && *ret_count <= ST_FEW_ROWS ? selector->candidates.items : NULL;
+}
+
 sluice_status st_selector_enter(st_selector *selector, uint32_t i, sluice_error *err)
 {
     const uint64_t rows = selector->reader->list.fragments[i].fragment.rows;
@@ -459,7 +476,9 @@ sluice_status st_selector_enter(st_selector *selector, uint32_t i, sluice_error 
         PF_TRY(seek(selector, i, &selector->ahead, &any, err));
     selector->first = selector->batch = 0;
     selector->end = any ? rows : 0;
-    return any && selector->skips ? st_fetch_reach(selector->reader, selector->filter, i, err) : SLUICE_OK;
+    return any && selector->skips && !st_selector_few_rows(selector, &(size_t){0})
+               ? st_fetch_reach(selector->reader, selector->filter, i, err)
+               : SLUICE_OK;
 }
 
 sluice_status st_selector_next(st_selector *selector, st_effort *effort, uint64_t *ret_first, st_picks *ret_picks,

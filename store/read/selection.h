@@ -48,6 +48,8 @@ sluice_status st_selector_open(st_table_reader *reader, const st_filter *filter,
 void st_selector_close(st_selector *selector); /* NULL allowed */
 /* Turns to fragment i of the reader's list. *ret_any false: none of its rows passes. */
 sluice_status st_selector_seek(st_selector *selector, uint32_t i, bool *ret_any, sluice_error *err);
+/* After a seek: the positions of all rows that may pass, ascending. NULL unless they are known and at most ST_FEW_ROWS. */
+const uint64_t *st_selector_few_rows(const st_selector *selector, size_t *ret_count);
 /* The rows that pass in the batch of that fragment that starts at position `first`; valid until the next call. It changes
  * nothing in the reader, so it may run on another thread. */
 sluice_status st_selector_pick(st_selector *selector, st_fragment *fragment, uint32_t batch, uint64_t first,

@@ -1,7 +1,6 @@
 /* See skipping.h. Different values may have one rank, so every comparison of ranks includes equality. */
 #include "store/read/skipping.h"
 #include "platform/test_switch.h"
-#include "store/bucket/bucket.h"
 #include "store/fragment/bounds.h"
 #include "store/fragment/fragment_columns.h"
 #include "store/read/filter_impl.h"
@@ -83,18 +82,11 @@ static bool wants_batch(const void *context, const st_fragment *fragment, uint32
     return st_batch_may_pass(of->filter, of->type, fragment, batch);
 }
 
-static sluice_status fetch_footer(st_table_reader *reader, uint32_t i, st_read_ahead *ahead, sluice_error *err)
+static sluice_status fetch_footers(st_table_reader *reader, uint32_t i, st_read_ahead *ahead, sluice_error *err)
 {
     static const st_column_choice none = {.wants = wants_column};
     const st_pass pass = {reader->graph, reader->table, &reader->list, reader->list.count, .columns = &none};
-    st_fragment *fragment = NULL;
-    if (ahead)
-        PF_TRY(st_read_ahead_at(ahead, &pass, i, err));
-    PF_TRY(st_fragment_open_columns(st_graph_volume(reader->graph), reader->table, &reader->list.fragments[i].fragment,
-                                    &none, &fragment, err));
-    st_table_reader_replace(reader, i, fragment);
-    reader->opened[i].stands_in = st_fragment_is_partial(fragment);
-    return SLUICE_OK;
+    return st_read_ahead_at(ahead, &pass, i, err);
 }
 
 sluice_status st_fragment_reach(st_table_reader *reader, const st_filter *filter, uint32_t i, st_read_ahead *ahead,
@@ -105,8 +97,8 @@ sluice_status st_fragment_reach(st_table_reader *reader, const st_filter *filter
     *ret_rows = reader->list.dead_count[i] < info->rows ? info->rows : 0;
     if (info->attached || *ret_rows < ST_BOUNDS_ROWS)
         return SLUICE_OK;
-    if (!reader->opened[i].fragment && st_is_bucket(st_graph_volume(reader->graph)))
-        PF_TRY(fetch_footer(reader, i, ahead, err));
+    if (!reader->opened[i].fragment && ahead)
+        PF_TRY(fetch_footers(reader, i, ahead, err));
     PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
     for (uint32_t batch = 0; batch < st_fragment_batches(fragment); batch++)
         if (!st_batch_may_pass(filter, reader->type, fragment, batch))

@@ -1,8 +1,7 @@
 /*
  * Skipping the batches whose bounds (store/fragment/bounds.h) show that none of their rows passes a filter.
  *
- * Only footers are read for that. On an object store, the reader then holds a partial copy of the fragment
- * (store/fragment/fragment_columns.h) until its snapshot ends.
+ * Only footers are read for that.
  */
 #ifndef STORE_READ_SKIPPING_H
 #define STORE_READ_SKIPPING_H

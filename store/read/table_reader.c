@@ -12,6 +12,7 @@
 #include "store/fragment/adjacency.h"
 #include "store/fragment/attached.h"
 #include "store/read/attached_index.h"
+#include "store/read/cell.h"
 #include "store/read/key_tiers.h"
 #include "store/read/memos.h"
 #include "store/read/nearby.h"
@@ -51,22 +52,39 @@ sluice_status st_reader_absent(st_table_reader *reader, uint32_t column, st_colu
     return SLUICE_OK;
 }
 
+sluice_status st_reader_cell(st_table_reader *reader, st_row_at at, uint32_t column, st_column *ret_column,
+                             bool *is_sparse, sluice_error *err)
+{
+    const int stored = st_layout_find(reader->type, at.fragment, column);
+    if (stored < 0)
+        return st_reader_absent(reader, column, ret_column, err);
+    PF_TRY(st_fragment_cell(at.fragment, at.batch, (uint32_t)stored, at.row, ret_column, err));
+    if (is_sparse && st_fragment_is_sparse(at.fragment, at.batch, (uint32_t)stored))
+        *is_sparse = true;
+    return SLUICE_OK;
+}
+
 sluice_status st_table_reader_column(st_table_reader *reader, st_fragment *fragment, uint32_t batch, uint32_t column,
                                      st_column *ret_column, sluice_error *err)
 {
-    int at = st_layout_find(reader->type, fragment, column);
-    return at < 0 ? st_reader_absent(reader, column, ret_column, err)
-                  : st_fragment_column(fragment, batch, (uint32_t)at, ret_column, err);
+    return st_reader_cell(reader, (st_row_at){fragment, batch, ST_EVERY_ROW}, column, ret_column, NULL, err);
+}
+
+sluice_status st_reader_key_cells(st_table_reader *reader, st_row_at at, const uint32_t *columns, uint32_t count,
+                                  st_column *ret_columns, const st_column **ret_key, sluice_error *err)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        PF_TRY(st_reader_cell(reader, at, columns[i], &ret_columns[i], NULL, err));
+        ret_key[i] = &ret_columns[i];
+    }
+    return SLUICE_OK;
 }
 
 sluice_status st_run_key(st_table_reader *reader, st_fragment *fragment, uint32_t batch, const uint32_t *columns,
                          uint32_t count, st_column *ret_columns, const st_column **ret_key, sluice_error *err)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        PF_TRY(st_table_reader_column(reader, fragment, batch, columns[i], &ret_columns[i], err));
-        ret_key[i] = &ret_columns[i];
-    }
-    return SLUICE_OK;
+    return st_reader_key_cells(reader, (st_row_at){fragment, batch, ST_EVERY_ROW}, columns, count, ret_columns, ret_key,
+                               err);
 }
 
 /* ---- the reader ---- */
@@ -216,7 +234,7 @@ sluice_status st_table_reader_fragment(st_table_reader *reader, uint32_t i, st_f
     if (!opened->fragment) {
         const st_fragment_info *info = &reader->list.fragments[i].fragment;
         PF_TRY(st_fragment_open_like(st_graph_volume(reader->graph), reader->table, info,
-                                     i > 0 ? opened[-1].fragment : NULL, &opened->fragment, err));
+                                     i > 0 ? opened[-1].fragment : NULL, ST_FETCH_ON_DEMAND, &opened->fragment, err));
         if (!info->attached && pf_mappings_over_budget())
             add_transient(reader, i);
     }
@@ -323,13 +341,14 @@ static sluice_status open_run(st_table_reader *reader, uint32_t i, st_run_use us
         return pf_fail_memory(err);
     opened->use = use;
     opened->unique = unique;
-    bool is_adjacency = named && st_run_is_adjacency(&named->info, NULL);
-    if (!bypassed && (is_adjacency || !is_missing(volume, reader->table, named->info.name))) {
-        sluice_status status = st_run_open(volume, reader->table, &named->info, &opened->run, err);
-        if (status != SLUICE_OK && (status != SLUICE_CORRUPT || !is_adjacency)) {
-            free(opened);
-            return status;
-        }
+    const sluice_status status =
+        bypassed ? SLUICE_OK : st_run_open_on_demand(volume, reader->table, &named->info, &opened->run, err);
+    if (status == SLUICE_CORRUPT &&
+        (st_run_is_adjacency(&named->info, NULL) || is_missing(volume, reader->table, named->info.name))) {
+        pf_error_clear(err);
+    } else if (status != SLUICE_OK) {
+        free(opened);
+        return status;
     }
     opened->next = reader->opened[i].runs;
     reader->opened[i].runs = opened;

@@ -2,7 +2,9 @@
  * What text and vector search share (see store/search/ranking.h).
  */
 #include "store/search/ranking.h"
+#include "store/fragment/attached.h"
 #include "store/fragment/unpacked.h"
+#include "store/read/cell.h"
 #include "store/read/reader.h"
 #include "store/read/selection.h"
 
@@ -40,12 +42,23 @@ sluice_status st_ranking_add(st_ranking *ranking, st_hit hit, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Row ids ascend within a fragment, so most rows lose a tie without theirs being read. */
+static bool loses_with_least_id(const st_searcher *searcher, const st_ranking *ranking, st_hit hit)
+{
+    const st_edit_add *add = &searcher->list->fragments[hit.fragment];
+    hit.row_id = add->low + hit.position;
+    return add->fragment.explicit_ids && !add->fragment.attached && add->high > 0 &&
+           ranking->hits.count == ranking->limit && st_compare_hits(&hit, &ranking->hits.items[0]) > 0;
+}
+
 sluice_status st_searcher_rank(st_searcher *searcher, st_ranking *ranking, uint32_t fragment, uint64_t position,
                                double score, sluice_error *err)
 {
     st_hit hit = {
         .score = score, .row_id = UINT64_MAX, .position = position, .fragment = fragment, .part = searcher->number};
     if (!(score >= st_ranking_threshold(ranking))) /* NaN never enters */
+        return SLUICE_OK;
+    if (fragment != ST_UNSTORED && loses_with_least_id(searcher, ranking, hit))
         return SLUICE_OK;
     if (fragment != ST_UNSTORED)
         PF_TRY(st_reader_row_id(searcher->reader, fragment, position, &hit.row_id, err));
@@ -95,7 +108,7 @@ sluice_status st_searcher_collect(st_searcher *searcher, uint32_t property, st_c
         for (uint64_t at = 0; at < searcher->list->fragments[fragment].fragment.rows; at++) {
             if (at >= stored.end) {
                 PF_TRY(st_searcher_read(searcher, fragment, at, property, &stored, err));
-                PF_TRY(st_watch_step(searcher->request->watch, stored.end - stored.first, err));
+                PF_TRY(st_watch_step(searcher->request->watch, stored.end - at, err));
             }
             const uint64_t row = at - stored.first;
             if (test(searcher,
@@ -139,13 +152,15 @@ static sluice_status open_fragment(st_searcher *searcher, uint32_t fragment, st_
         return SLUICE_OK;
     }
     PF_TRY(st_table_reader_fragment(searcher->reader, fragment, ret_fragment, err));
-    PF_TRY(st_fragment_is_compressed(*ret_fragment, &compressed, err));
-    if (!compressed || !st_unpacked_is_over_budget())
+    if (st_unpacked_is_over_budget())
+        PF_TRY(st_fragment_is_compressed(*ret_fragment, &compressed, err));
+    if (!compressed)
         return SLUICE_OK;
     st_fragment_close(searcher->unpacked);
     searcher->unpacked = NULL;
-    PF_TRY(st_fragment_open(st_graph_volume(searcher->snapshot->graph), searcher->type->table,
-                            &searcher->list->fragments[fragment].fragment, &searcher->unpacked, err));
+    PF_TRY(st_fragment_open_like(st_graph_volume(searcher->snapshot->graph), searcher->type->table,
+                                 &searcher->list->fragments[fragment].fragment, NULL, ST_FETCH_ON_DEMAND,
+                                 &searcher->unpacked, err));
     searcher->unpacked_fragment = fragment;
     *ret_fragment = searcher->unpacked;
     return SLUICE_OK;
@@ -164,10 +179,11 @@ sluice_status st_searcher_read(st_searcher *searcher, uint32_t fragment, uint64_
         st_fragment_drop_unpacked(opened);
         searcher->unpacked_batch = batch;
     }
-    PF_TRY(st_table_reader_column(searcher->reader, opened, batch, property + (searcher->type->edge ? 2 : 0),
-                                  &ret_stored->column, err));
+    bool is_sparse = false;
+    PF_TRY(st_reader_cell(searcher->reader, (st_row_at){opened, batch, row}, property + (searcher->type->edge ? 2 : 0),
+                          &ret_stored->column, &is_sparse, err));
     ret_stored->first = position - row;
-    ret_stored->end = ret_stored->first + st_fragment_batch_rows(opened, batch);
+    ret_stored->end = is_sparse ? position + 1 : ret_stored->first + st_fragment_batch_rows(opened, batch);
     return SLUICE_OK;
 }
 

@@ -110,7 +110,7 @@ static inline bool st_is_allowed(const uint64_t *bits, uint64_t position)
 
 typedef struct st_stored { /* one property of the batch that holds a position */
     st_column column;
-    uint64_t first, end; /* positions */
+    uint64_t first, end; /* positions: of its row 0, and up to which values may be read from the given one on */
 } st_stored;
 /* Valid until the next call. */
 sluice_status st_searcher_read(st_searcher *searcher, uint32_t fragment, uint64_t position, uint32_t property,

@@ -346,6 +346,16 @@ static sluice_status score_loose(void *context, st_hit row, st_datum strings, sl
                             credited_score(search, words), err);
 }
 
+/* Each part begins with its lengths and terms. On an object store, one round of requests fetches most of those. */
+static void want_dictionaries(const st_index_file *file)
+{
+    enum { HEAD_BYTES = 192 << 10 };
+    uint32_t count = 0;
+    const st_index_part *parts = st_index_parts(file, &count);
+    for (uint32_t i = 0; i < count; i++)
+        (void)st_index_want(&parts[i], 0, parts[i].length / 4 < HEAD_BYTES ? parts[i].length / 4 : HEAD_BYTES);
+}
+
 /* ---- the two passes ---- */
 
 typedef sluice_status part_fn(text_search *search, const st_index_part *part, const st_text_part *text,
@@ -359,6 +369,7 @@ static sluice_status each_part(text_search *search, part_fn *each, sluice_error 
     const st_edit_add *add = &search->searcher->list->fragments[search->fragment];
     const st_index index = st_index_for(&search->searcher->index, &add->borrows);
     PF_TRY(st_index_open_or_build(&index, &add->fragment, &file, err));
+    want_dictionaries(file);
     const st_index_part *parts = st_index_parts(file, &count);
     for (uint32_t i = 0; i < count && status == SLUICE_OK; i++) {
         st_text_part text;

@@ -137,9 +137,10 @@ static sluice_status spills_much(vector_search *search, bool *ret_spills, sluice
     uint64_t count = 0;
     PF_TRY(st_searcher_read(search->searcher, search->fragment, 0, search->searcher->def.properties[0], &lists, err));
     PF_TRY(st_searcher_read(search->searcher, search->fragment, 0, (uint32_t)search->extras, &extras, err));
-    for (uint64_t row = 0; row < lists.end; row++)
+    const uint64_t rows = lists.column.length < extras.column.length ? lists.column.length : extras.column.length;
+    for (uint64_t row = 0; row < rows; row++)
         count += st_column_is_null(&lists.column, row) && !st_column_is_null(&extras.column, row);
-    *ret_spills = count * PARSE_COST > lists.end;
+    *ret_spills = count * PARSE_COST > rows;
     return SLUICE_OK;
 }
 

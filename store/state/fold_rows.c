@@ -188,7 +188,7 @@ static sluice_status open_source(st_row_mover *mover, sluice_error *err)
     source *from = &out->sources.items[out->opened++];
     const st_fragment_info *info = &from->item->add.fragment;
     mover->repeats = out->opened < out->sources.count;
-    PF_TRY(st_fragment_open_like(mover->volume, mover->list->table, info, out->like[info->explicit_ids],
+    PF_TRY(st_fragment_open_like(mover->volume, mover->list->table, info, out->like[info->explicit_ids], ST_FETCH_WHOLE,
                                  &from->fragment, err));
     out->like[info->explicit_ids] = from->fragment;
     st_fragment_form form = {0};

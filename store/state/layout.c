@@ -3,6 +3,7 @@
  */
 #include "store/state/layout.h"
 #include "platform/check.h"
+#include "store/fragment/cells.h"
 
 uint32_t st_run_columns(const st_type_def *type, st_run_use use, uint32_t unique,
                         uint32_t ret_columns[ST_RUN_COLUMNS_MAX])
@@ -63,7 +64,7 @@ sluice_status st_layout_append(const st_type_def *type, uint32_t column, st_frag
     if (at < 0)
         return st_layout_append_absent(type, column, 1, builder, err);
     st_fragment_locate(fragment, position, &batch, &row);
-    PF_TRY(st_fragment_column(fragment, batch, (uint32_t)at, &values, err));
+    PF_TRY(st_fragment_cell(fragment, batch, (uint32_t)at, row, &values, err));
     if (!st_type_reads_as(values.type, builder->type))
         return pf_fail(err, SLUICE_CORRUPT, "a column of table %llu does not match its property type",
                        (unsigned long long)type->table);

@@ -124,6 +124,36 @@ static void match_batch(const uint64_t *ids, uint64_t count, uint64_t first_posi
     }
 }
 
+/* The first batch that does not end before the id. On an object store each batch costs requests, so a step guesses
+ * that the ids are as dense as in the last batch that was read. Every third step bisects, which bounds their number. */
+static sluice_status find_batch(st_fragment *fragment, uint32_t column, uint64_t id, uint32_t *ret_batch,
+                                sluice_error *err)
+{
+    uint32_t low = 0, high = st_fragment_batches(fragment);
+
+    for (uint32_t step = 0, next = high / 2; low < high; step++) {
+        const uint64_t *ids = NULL;
+        uint64_t count = 0;
+        PF_TRY(batch_ids(fragment, next, column, &ids, &count, err));
+        if (count == 0)
+            return pf_fail(err, SLUICE_CORRUPT, "a fragment lacks some of its row ids");
+        const uint64_t first = ids[0], last = ids[count - 1], span = (last - first) | 1;
+        if (id > last) {
+            low = next + 1;
+            next = (id - last) / span < high - low ? low + (uint32_t)((id - last) / span) : high - 1;
+        } else if (id < first) {
+            high = next;
+            next = (first - id) / span < high - low ? high - 1 - (uint32_t)((first - id) / span) : low;
+        } else {
+            low = high = next;
+        }
+        if (step % 3 == 2)
+            next = low + (high - low) / 2;
+    }
+    *ret_batch = low;
+    return SLUICE_OK;
+}
+
 sluice_status st_row_ids_find(st_fragment *fragment, const uint64_t *wanted, uint64_t wanted_count, uint64_t *positions,
                               uint64_t *ret_count, sluice_error *err)
 {
@@ -136,14 +166,7 @@ sluice_status st_row_ids_find(st_fragment *fragment, const uint64_t *wanted, uin
     *ret_count = 0;
     if (column < 0)
         return pf_fail(err, SLUICE_CORRUPT, "a fragment lacks its row ids");
-    for (uint32_t high = batches; batch < high;) { /* batches that end before the first are not read */
-        uint32_t middle = batch + (high - batch) / 2;
-        PF_TRY(batch_ids(fragment, middle, (uint32_t)column, &ids, &count, err));
-        if (count > 0 && ids[count - 1] < wanted[0])
-            batch = middle + 1;
-        else
-            high = middle;
-    }
+    PF_TRY(find_batch(fragment, (uint32_t)column, wanted[0], &batch, err));
     for (uint32_t i = 0; i < batch; i++)
         first += st_fragment_batch_rows(fragment, i);
     for (uint64_t done = 0; batch < batches && done < wanted_count; batch++, first += count) {

@@ -40,7 +40,7 @@ static st_fragment *open_like(st_fragment_info info, st_fragment *like)
 {
     sluice_error err = {0};
     st_fragment *fragment = NULL;
-    ASSERT_OK(st_fragment_open_like(NULL, TABLE, &info, like, &fragment, &err));
+    ASSERT_OK(st_fragment_open_like(NULL, TABLE, &info, like, ST_FETCH_WHOLE, &fragment, &err));
     st_fragment_drop_content(&info);
     return fragment;
 }
@@ -81,7 +81,7 @@ static void shared_columns_hide_no_damage(void **state)
     st_fragment_info info = sample_write(NULL, TABLE, NAME, 2, 1, 1, false);
     for (uint64_t at = 0; at < info.bytes; at++) {
         info.content[at] ^= 0x10;
-        sluice_status status = st_fragment_open_like(NULL, TABLE, &info, like, &fragment, &err);
+        sluice_status status = st_fragment_open_like(NULL, TABLE, &info, like, ST_FETCH_WHOLE, &fragment, &err);
         assert_int_equal(status == SLUICE_OK ? st_fragment_verify(fragment, &err) : status, SLUICE_CORRUPT);
         st_fragment_close(fragment);
         info.content[at] ^= 0x10;

@@ -31,6 +31,7 @@ class Summaries(GraphTest):
         self.names[key] = name
 
     def cold_requests(self, key, *words, graph=None):
+        """All ranges of one object count as one."""
         self.proxy.requests.clear()
         result = self.run_program(
             "get", graph or self.graph, "P", str(key), "--json", *words, env=self.elsewhere(**self.proxy.environment)
@@ -39,7 +40,8 @@ class Summaries(GraphTest):
             self.assertEqual(result.document["name"], self.names[key])
         else:
             self.assertEqual(result.error["code"], "NOT_FOUND")
-        return len(self.proxy.requests)
+        objects = {request.key for request in self.proxy.requests if "range" in request.headers}
+        return len(objects) + sum("range" not in request.headers for request in self.proxy.requests)
 
     def check(self, *words, graph=None, bound=10):
         """The newest key and a missing one are the dearest to find."""

@@ -6,6 +6,7 @@
     "drop-request"       close the connection; the server sees nothing
     "drop-reply"         forward it, then close the connection
     "cut-reply"          forward it, and close the connection in the middle of the reply's body
+    "flip-reply"         forward it, and invert every byte of the reply's body
     "late"               close the connection, and keep the request until deliver_late()
     "repeat"             forward it twice, and return the second reply
     "ignore-conditions"  forward it without If-Match and If-None-Match
@@ -77,6 +78,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             status, reply_headers = fault[0], [("Content-Length", str(len(body))), *dict(*fault[2:]).items()]
         else:
             status, reply_headers, body = proxy.forward(request)
+        if fault == "flip-reply":
+            body = body.translate(bytes(range(255, -1, -1)))
         proxy.reply_sizes.append(len(body))
         if fault != "drop-reply":
             self.reply(status, reply_headers, body, cut=fault == "cut-reply")

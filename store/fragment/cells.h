@@ -1,0 +1,29 @@
+/*
+ * Reading a few rows of a fragment. On an object store this fetches only the blocks that hold their values; in a directory
+ * it is st_fragment_column.
+ *
+ * The result is a column of the whole batch, so rows keep their numbers. But it may be **sparse**: its validity and offsets
+ * are complete, and of its values only those of the given rows may be read.
+ */
+#ifndef STORE_FRAGMENT_CELLS_H
+#define STORE_FRAGMENT_CELLS_H
+
+#include "store/fragment/fragment.h"
+
+#define ST_EVERY_ROW UINT64_MAX
+#define ST_FEW_ROWS  32u /* more rows of one batch are read as a column */
+
+/* `rows` are rows of the batch; NULL: all. The column is valid as long as that of st_fragment_column. */
+sluice_status st_fragment_cells(st_fragment *fragment, uint32_t batch, uint32_t column, const uint32_t *rows,
+                                uint64_t count, st_column *ret_column, sluice_error *err);
+/* The same for one row, or for ST_EVERY_ROW. */
+static inline sluice_status st_fragment_cell(st_fragment *fragment, uint32_t batch, uint32_t column, uint64_t row,
+                                             st_column *ret_column, sluice_error *err)
+{
+    const uint32_t only = (uint32_t)row;
+    return st_fragment_cells(fragment, batch, column, row == ST_EVERY_ROW ? NULL : &only, 1, ret_column, err);
+}
+/* Was the last result for this column sparse? */
+bool st_fragment_is_sparse(const st_fragment *fragment, uint32_t batch, uint32_t column);
+
+#endif

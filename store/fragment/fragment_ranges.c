@@ -1,0 +1,362 @@
+/*
+ * Decides which ranges a fragment in a partial copy fetches when its reader misses: the blocks of a few values (cells.h),
+ * a column of one batch, or that column of all batches. The last is for a reader that goes through the rows in order, or
+ * whose misses have cost as much. store/bucket/partial.c decides in the same way about the whole file.
+ *
+ * A buffer's checksum can only be verified on all of it. Single values are verified by the checksums of the file's blocks
+ * instead. So a compressed buffer, or one in a file without those checksums, is always fetched whole.
+ *
+ * A request costs a server more than its bytes do. The message of an uncompressed batch without nulls and without values
+ * of varying length follows from its row count, so it is computed, and fetched only if that fails the footer's checksum.
+ */
+#include "platform/array.h"
+#include "store/fragment/blocks.h"
+#include "store/fragment/cells.h"
+#include "store/fragment/fragment_format.h"
+#include "store/fragment/fragment_impl.h"
+
+#define MISS_BYTES  (1u << 20)   /* a miss counts as a download of this size, */
+#define RANGE_BYTES (256u << 10) /* and each batch of a column that is fetched in parallel as this */
+#define ROW_COLUMNS 4u           /* a reader that misses so many columns of a row probably reads all */
+#define STREAK_GAP  4u           /* rows that are no further apart follow each other */
+
+/* ---- blocks ---- */
+
+static st_byte_range locate_batches(const st_fragment *file)
+{
+    return (st_byte_range){0, file->footer_at - ST_IPC_PREFIX};
+}
+
+static uint64_t count_blocks(const st_fragment *file)
+{
+    return (locate_batches(file).length + ST_BLOCK - 1) / ST_BLOCK;
+}
+
+sluice_status fg_ranges_prepare(st_fragment *file, const st_arrow_pairs *metadata, sluice_error *err)
+{
+    uint32_t length = 0;
+    const char *text = st_arrow_pairs_find(metadata, ST_FRAGMENT_KEY_BLOCKS, &length);
+
+    if (text) {
+        if (length != count_blocks(file) * ST_FRAGMENT_BLOCK_HEX)
+            return st_sealed_damaged(err, file->path, "it has the wrong number of checksums");
+        PF_TRY(PF_NEW(file->block_sums, length, err));
+        memcpy(file->block_sums, text, length);
+    }
+    if (!file->map.is_partial)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(file->checked_blocks, count_blocks(file), err));
+    return PF_NEW(file->demands, file->own_columns, err);
+}
+
+/* A malformed checksum fails like a wrong one. */
+static sluice_status check_block(st_fragment *file, uint64_t block, sluice_error *err)
+{
+    const st_byte_range range = st_blocks_around(locate_batches(file), (st_byte_range){block * ST_BLOCK, 1});
+    char digits[ST_FRAGMENT_BLOCK_HEX + 1] = {0};
+    bool intact = false;
+
+    memcpy(digits, file->block_sums + block * ST_FRAGMENT_BLOCK_HEX, ST_FRAGMENT_BLOCK_HEX);
+    const st_checksum expected = {.digest.low = strtoull(digits, NULL, 16), .is_short = true};
+    PF_TRY(st_ranged_check(&file->map, range, expected, &intact, err));
+    return intact ? SLUICE_OK
+                  : st_sealed_damaged(err, file->path, "block %llu is not what was written", (unsigned long long)block);
+}
+
+sluice_status fg_verify_blocks(st_fragment *file, sluice_error *err)
+{
+    for (uint64_t block = 0; file->block_sums && block < count_blocks(file); block++)
+        PF_TRY(check_block(file, block, err));
+    return SLUICE_OK;
+}
+
+static sluice_status check_blocks(st_fragment *file, st_byte_range range, sluice_error *err)
+{
+    for (uint64_t block = range.offset / ST_BLOCK; range.length > 0 && block * ST_BLOCK < range.offset + range.length;
+         block++) {
+        if (!file->checked_blocks[block])
+            PF_TRY(check_block(file, block, err));
+        file->checked_blocks[block] = true;
+    }
+    return SLUICE_OK;
+}
+
+/* ---- messages ---- */
+
+/* Appends the nodes and buffers of a column without nulls. Strings get no data buffer, and so fail the checksum. */
+static sluice_status lay_out(const st_column_spec *spec, uint64_t rows, pf_buffer *nodes, pf_buffer *buffers,
+                             uint64_t *body_length, sluice_error *err)
+{
+    const uint64_t length = spec->type == ST_BOOL ? (rows + 7) / 8 : rows * st_type_width(spec->type);
+    const st_arrow_buffer both[2] = {{*body_length, 0}, {*body_length, length}}; /* validity and values */
+
+    PF_TRY(pf_buffer_append(nodes, &(st_arrow_node){rows, 0}, sizeof(st_arrow_node), err));
+    PF_TRY(pf_buffer_append(buffers, both, spec->type == ST_STRUCT ? sizeof *both : sizeof both, err));
+    *body_length += (length + ST_IPC_ALIGNMENT - 1) & ~(uint64_t)(ST_IPC_ALIGNMENT - 1);
+    for (uint32_t i = 0; i < spec->child_count; i++)
+        PF_TRY(lay_out(&spec->children[i], rows, nodes, buffers, body_length, err));
+    return SLUICE_OK;
+}
+
+/* With its prefix, and padded to `length` if it fits. */
+static sluice_status guess_message(const st_fragment *fragment, uint32_t batch, uint64_t length, pf_buffer *message,
+                                   sluice_error *err)
+{
+    const uint32_t prefix[2] = {UINT32_MAX, (uint32_t)(length - ST_IPC_PREFIX)};
+    st_arrow_batch layout = {.length = st_fragment_batch_rows(fragment, batch)};
+    pf_buffer nodes = {0}, buffers = {0};
+    uint64_t body_length = 0;
+    sluice_status status;
+
+    for (uint32_t column = 0; column < fragment->own_columns; column++)
+        PF_GOTO(status, done,
+                lay_out(st_fragment_spec(fragment, column), layout.length, &nodes, &buffers, &body_length, err));
+    layout.nodes = (void *)nodes.data;
+    layout.node_count = (uint32_t)(nodes.length / sizeof *layout.nodes);
+    layout.buffers = (void *)buffers.data;
+    layout.buffer_count = (uint32_t)(buffers.length / sizeof *layout.buffers);
+    PF_GOTO(status, done, pf_buffer_append(message, prefix, sizeof prefix, err));
+    PF_GOTO(status, done, st_arrow_encode_batch(&layout, body_length, message, err));
+    while (status == SLUICE_OK && message->length < length && length - message->length < ST_IPC_ALIGNMENT)
+        status = pf_buffer_append(message, "", 1, err);
+done:
+    pf_buffer_free(&nodes);
+    pf_buffer_free(&buffers);
+    return status;
+}
+
+sluice_status fg_compute_message(const st_fragment *file, uint32_t batch, pf_buffer *message, sluice_error *err)
+{
+    const uint64_t length = file->batches[batch].block.metadata_length;
+    const sluice_status status = guess_message(file, batch, length, message, err);
+
+    if (status != SLUICE_OK || message->length != length ||
+        !pf_xxh128_equal(pf_xxh128_of(message->data, length), file->messages[batch + 1]))
+        pf_buffer_free(message);
+    return status;
+}
+
+sluice_status fg_want_message(st_fragment *file, uint32_t batch, sluice_error *err)
+{
+    const st_byte_range range = st_fragment_message_range(file, batch);
+    pf_buffer computed = {0};
+
+    if (st_ranged_has(&file->map, range))
+        return SLUICE_OK;
+    PF_TRY(fg_compute_message(file, batch, &computed, err));
+    if (!computed.data)
+        st_ranged_want(&file->map, range);
+    pf_buffer_free(&computed);
+    return SLUICE_OK;
+}
+
+/* ---- columns ---- */
+
+void fg_want_small_batch(st_fragment *file, uint32_t batch)
+{
+    const st_byte_range range = st_fragment_batch_range(file, batch);
+
+    if (file->form.compression == ST_COMPRESSION_ON && range.length < ST_PARTIAL_FROM_BYTES)
+        st_ranged_want(&file->map, range);
+}
+
+/* Fetches the messages, and adds the column of every batch to the next fetch. */
+static sluice_status want_all_batches(st_fragment *file, uint32_t column, sluice_error *err)
+{
+    for (uint32_t batch = 0; batch < file->batch_count; batch++) {
+        fg_want_small_batch(file, batch);
+        PF_TRY(fg_want_message(file, batch, err));
+    }
+    for (uint32_t batch = 0; batch < file->batch_count; batch++) {
+        st_byte_range range;
+        PF_TRY(st_fragment_column_range(file, batch, column, &range, err));
+        st_ranged_want(&file->map, range);
+    }
+    return SLUICE_OK;
+}
+
+/* `bytes` is the column's size in one batch. */
+static bool is_column_cheaper(const st_fragment *file, uint32_t column, uint64_t bytes)
+{
+    const fg_demand *demand = &file->demands[column];
+    return demand->streak >= ST_FEW_ROWS || demand->cost / file->batch_count >= bytes + RANGE_BYTES;
+}
+
+sluice_status fg_fetch_column(st_fragment *file, uint32_t batch, uint32_t column, sluice_error *err)
+{
+    fg_demand *demand = &file->demands[column];
+    st_byte_range range;
+
+    PF_TRY(st_fragment_column_range(file, batch, column, &range, err));
+    if (st_ranged_has(&file->map, range))
+        return SLUICE_OK;
+    /* A binary search for a row id also ends in neighbouring batches. */
+    const bool is_in_order =
+        batch > 0 && batch == demand->next_batch && strcmp(file->specs[column].name, ST_FRAGMENT_ROW_ID) != 0;
+    if (file->map.volume && (is_in_order || is_column_cheaper(file, column, range.length)))
+        PF_TRY(want_all_batches(file, column, err));
+    PF_TRY(st_ranged_fetch(&file->map, range, err));
+    demand->cost += MISS_BYTES + range.length;
+    demand->next_batch = batch + 1;
+    return SLUICE_OK;
+}
+
+/* ---- cells ---- */
+
+typedef struct cells {
+    st_fragment *file; /* that stores the column */
+    uint32_t batch, column;
+    const uint32_t *rows;
+    uint64_t count;
+} cells;
+
+static void note_rows(const cells *wanted)
+{
+    fg_demand *demand = &wanted->file->demands[wanted->column];
+
+    for (uint64_t i = 0; i < wanted->count && demand->streak < ST_FEW_ROWS; i++) {
+        const uint64_t position = wanted->file->batches[wanted->batch].first_row + wanted->rows[i];
+        if (position != demand->position)
+            demand->streak = position - demand->position <= STREAK_GAP ? demand->streak + 1 : 0;
+        demand->position = position;
+    }
+}
+
+static st_byte_range locate_values(const cells *wanted)
+{
+    return fg_buffer_range(wanted->file, wanted->batch, fg_last_buffer(wanted->file, wanted->column));
+}
+
+/* May single values of this buffer be fetched, unless it turns out to be compressed? */
+static bool has_blocks(const st_fragment *file, uint32_t column, st_byte_range values)
+{
+    const st_type type = file->specs[column].type;
+    return file->block_sums && type != ST_STRUCT && type != ST_BOOL && values.length / 2 > ST_BLOCK;
+}
+
+static bool are_blocks_cheaper(const cells *wanted)
+{
+    const st_fragment *file = wanted->file;
+    const st_byte_range values = locate_values(wanted);
+
+    /* Without a volume, only what was fetched for these rows can be read. */
+    return has_blocks(file, wanted->column, values) &&
+           (!file->map.volume || !is_column_cheaper(file, wanted->column, values.length));
+}
+
+/* Fetches the buffers before the values, and finds out whether these are stored plain. */
+static sluice_status fetch_head(const cells *wanted, bool *ret_is_plain, sluice_error *err)
+{
+    st_fragment *file = wanted->file;
+    const bool has_codec = file->batches[wanted->batch].layout.codec != ST_ARROW_PLAIN;
+    const st_byte_range mark = {locate_values(wanted).offset, has_codec ? ST_CODEC_MARK : 0};
+    const uint64_t start = fg_buffer_range(file, wanted->batch, file->buffers[wanted->column]).offset;
+
+    st_ranged_want(&file->map, st_blocks_around(locate_batches(file), mark));
+    PF_TRY(st_ranged_fetch(&file->map, (st_byte_range){start, mark.offset - start}, err));
+    PF_TRY(check_blocks(file, mark, err));
+    *ret_is_plain = !has_codec || pf_get_u64(file->map.data + mark.offset) == ST_CODEC_PLAIN;
+    return SLUICE_OK;
+}
+
+/* Adds the other columns of the first row to the next fetch, as far as their places are known. So a row of many columns
+ * takes few rounds. */
+static void want_row(const cells *wanted)
+{
+    st_fragment *file = wanted->file;
+    const uint64_t mark = file->batches[wanted->batch].layout.codec == ST_ARROW_PLAIN ? 0 : ST_CODEC_MARK;
+
+    for (uint32_t column = 0; column < file->own_columns; column++) {
+        const st_byte_range values = fg_buffer_range(file, wanted->batch, fg_last_buffer(file, column));
+        const uint64_t start = fg_buffer_range(file, wanted->batch, file->buffers[column]).offset;
+        const uint64_t width = st_type_width(file->specs[column].type);
+        if (file->specs[column].type == ST_COMMIT_ID) /* few readers need it */
+            continue;
+        st_ranged_want(&file->map, (st_byte_range){start, values.offset - start});
+        if (!has_blocks(file, column, values)) {
+            st_ranged_want(&file->map, values);
+            continue;
+        }
+        st_ranged_want(&file->map, st_blocks_around(locate_batches(file), (st_byte_range){values.offset, mark}));
+        const st_byte_range value = {values.offset + mark + wanted->rows[0] * width, width};
+        if (values.length == mark + file->batches[wanted->batch].rows * width)
+            st_ranged_want(&file->map, st_blocks_around(locate_batches(file), value));
+    }
+}
+
+/* The sparse column lies in the partial copy. A null has a slot too, which callers may copy. */
+static st_byte_range locate_value(const cells *wanted, const st_column *sparse, uint64_t i)
+{
+    PF_ASSERT(wanted->rows[i] < sparse->length);
+    const st_datum value = st_column_datum(sparse, wanted->rows[i]);
+    return (st_byte_range){(uint64_t)((const uint8_t *)value.bytes - st_partial_data(wanted->file->map.partial)),
+                           value.length};
+}
+
+static sluice_status fetch_values(const cells *wanted, const st_column *sparse, sluice_error *err)
+{
+    st_fragment *file = wanted->file;
+    bool misses = false;
+
+    for (uint64_t i = 0; i < wanted->count; i++) {
+        const st_byte_range blocks = st_blocks_around(locate_batches(file), locate_value(wanted, sparse, i));
+        if (!st_ranged_has(&file->map, blocks)) {
+            st_ranged_want(&file->map, blocks);
+            misses = true;
+        }
+    }
+    for (uint64_t i = 0; i < wanted->count; i++)
+        PF_TRY(check_blocks(file, locate_value(wanted, sparse, i), err));
+    file->demands[wanted->column].cost += misses ? MISS_BYTES : 0;
+    return SLUICE_OK;
+}
+
+/* *ret_done is false if the column must be read whole. Any fetch may end the partial copy, and with it the sparse column. */
+static sluice_status read_sparse(st_fragment *fragment, cells wanted, bool *ret_done, sluice_error *err)
+{
+    const uint32_t column = wanted.column;
+    const size_t at = (size_t)wanted.batch * fragment->columns + column;
+
+    *ret_done = false;
+    PF_TRY(fg_resolve_column(&wanted.file, wanted.batch, &wanted.column, err));
+    if (st_ranged_has(&wanted.file->map, locate_values(&wanted)))
+        return SLUICE_OK;
+    note_rows(&wanted);
+    if (!fragment->states[at].is_sparse && wanted.count > 0 &&
+        ++wanted.file->batches[wanted.batch].missed_columns == ROW_COLUMNS)
+        want_row(&wanted);
+    if (!are_blocks_cheaper(&wanted))
+        return SLUICE_OK;
+    if (!fragment->states[at].is_sparse) {
+        bool is_plain = false;
+        PF_TRY(fetch_head(&wanted, &is_plain, err));
+        if (!is_plain)
+            return SLUICE_OK;
+        PF_TRY(fg_cache_column(fragment, wanted.batch, column, true, err));
+    }
+    if (wanted.file->map.is_partial)
+        PF_TRY(fetch_values(&wanted, &fragment->cache[at], err));
+    *ret_done = wanted.file->map.is_partial;
+    return SLUICE_OK;
+}
+
+sluice_status st_fragment_cells(st_fragment *fragment, uint32_t batch, uint32_t column, const uint32_t *rows,
+                                uint64_t count, st_column *ret_column, sluice_error *err)
+{
+    const size_t at = (size_t)batch * fragment->columns + column;
+
+    PF_ASSERT(column < fragment->columns);
+    bool done = batch < fragment->batch_count && fragment->states[at].ready;
+    if (!done && fragment->mode != ST_FETCH_WHOLE && rows && count <= ST_FEW_ROWS && batch < fragment->batch_count)
+        PF_TRY(read_sparse(fragment, (cells){fragment, batch, column, rows, count}, &done, err));
+    if (!done)
+        return st_fragment_column(fragment, batch, column, ret_column, err);
+    *ret_column = fragment->cache[at];
+    return SLUICE_OK;
+}
+
+bool st_fragment_is_sparse(const st_fragment *fragment, uint32_t batch, uint32_t column)
+{
+    PF_ASSERT(batch < fragment->batch_count && column < fragment->columns);
+    return fragment->states[(size_t)batch * fragment->columns + column].is_sparse;
+}
