@@ -1,7 +1,7 @@
 """bench_cluster_upkeep.py run FOLDER GRAPH VERB ENDPOINT SPARED: optimize or index on two Dask workers.
 bench_cluster_upkeep.py digest GRAPH: a checksum of all rows in their order.
 
-One worker is killed when it has finished more than SPARED tasks. The driver is a process of its own, which reaches S3 at
+One worker is killed after more than SPARED tasks. The driver is a process of its own, which reaches S3 at
 ENDPOINT. Its CPU time is that of the call, with Dask's client. That of the workers counts only while they run tasks.
 """
 

@@ -293,6 +293,7 @@ class OnS3(Workers, S3Test):
     def test_the_driver_transfers_no_whole_fragment_and_no_run_shard_or_index(self):
         def unrecorded(function, tasks):
             known = len(self.proxy.requests)
+            graph.query("MATCH (n:N {id: $id}) DETACH DELETE n", {"id": next(doomed)})
             results = self.machines(function, tasks)
             del self.proxy.requests[known:]
             return results
@@ -301,7 +302,7 @@ class OnS3(Workers, S3Test):
             with sluice.Graph.open(graph.path) as driver:
                 self.assertTrue(getattr(driver, verb)(map=unrecorded, **flags)["commit"])
 
-        properties = {"id": "int64", "data": "bytes"}
+        properties, doomed = {"id": "int64", "data": "bytes"}, itertools.count(10, 100)
         nodes = {"key": "id", "properties": properties, "indexes": {"by_id": {"kind": "sorted", "on": "id"}}}
         schema = {"nodes": {"N": nodes}, "edges": {"E": {"from": "N", "to": "N", "properties": properties}}}
         graph, r = self.enterContext(sluice.Graph.create(self.url("large"), schema)), random.Random(1)
