@@ -52,7 +52,7 @@ def measure_verb(bench: Any, server: Any, graph: str, verb: str) -> None:
         return contextlib.closing(s3_proxy.FaultProxy(server, lambda request: time.sleep(DELAY)))
 
     case = case_of(verb, bench.sizes)
-    spared = 1 + count_edges(bench.sizes) // 4000000  # so that the kill comes after the survey
+    spared = 1 + (count_edges(bench.sizes) // 4000000 if verb == "index" else 0)  # the kill follows the survey
     with open_proxy() as driver, open_proxy() as workers:
         ran = run_script(bench, workers.environment, "run", bench.path(PART), graph, verb, driver.endpoint, spared)
     own = sum(driver.reply_sizes) / 1e6 + ran.measures()["results received"][1]
