@@ -8,6 +8,7 @@
 #include "query/run/op_algorithm.h"
 #include "query/run/procedure_cursor.h"
 #include "query/run/procedures.h"
+#include "query/value/integral.h"
 
 const qy_op_type qy_op_filter = {.name = "Filter"};
 
@@ -132,6 +133,8 @@ sluice_status qy_call_procedure(qy_run *run, const qy_op *op, qy_state *s, qy_va
     const qy_procedure *procedure = op->clause->procedure;
     for (size_t i = 0; i < procedure->input_count; i++) {
         const qy_procedure_field *input = &procedure->inputs[i];
+        if (arguments[i].kind == QY_FLOAT && qy_field_kinds(input) == QY_IS(QY_INTEGER))
+            arguments[i] = qy_narrow_float(arguments[i]);
         if (!qy_has_kind(arguments[i], qy_field_kinds(input) | QY_IS(QY_NULL)))
             return qy_fail_kind(run, input->type, arguments[i]);
         if (arguments[i].kind == QY_INTEGER && strcmp(input->type, "FLOAT") == 0)

@@ -9,6 +9,7 @@
 #include "query/graph/subgraph.h"
 #include "query/run/algorithm_filter.h"
 #include "query/run/procedure_cursor.h"
+#include "query/value/integral.h"
 #include "store/schema/nearest.h"
 #include <float.h>
 #include <math.h>
@@ -207,7 +208,8 @@ static sluice_status read_options(const qy_procedure *self, qy_graph *graph, qy_
             i++;
         if (i == OPTIONS)
             return fail_unknown(call, map.entries[k].key);
-        const qy_value value = call->given[i] = map.entries[k].value;
+        const qy_value given = map.entries[k].value;
+        const qy_value value = call->given[i] = options[i].kinds == QY_IS(QY_INTEGER) ? qy_narrow_float(given) : given;
         if (!qy_has_kind(value, options[i].kinds | QY_IS(QY_NULL)) ||
             (qy_has_kind(value, QY_NUMBERS) &&
              !(qy_real(value) >= options[i].least && qy_real(value) <= options[i].most)))

@@ -7,6 +7,7 @@
 #include "query/run/procedure_search.h"
 #include "query/error.h"
 #include "query/graph/graph_impl.h"
+#include "query/value/integral.h"
 #include "store/read/filter.h"
 #include "store/schema/analyzers.h"
 #include "store/search/search.h"
@@ -250,6 +251,7 @@ static sluice_status take_parameters(call_state *call)
 
 static sluice_status take_limit(call_state *call, qy_value value)
 {
+    value = qy_narrow_float(value);
     if (value.kind != QY_INTEGER || value.integer < 0)
         return BAD_ARGUMENT(call->cx.err, "the number of rows to find must be an Integer of at least 0");
     call->request.limit = (uint64_t)value.integer;
@@ -319,7 +321,7 @@ static sluice_status take_text_options(call_state *call, qy_value options)
 {
     call->request.limit = INT64_MAX;
     for (uint32_t i = 0; options.kind == QY_MAP && i < options.length; i++) {
-        const qy_value value = options.entries[i].value;
+        const qy_value value = qy_narrow_float(options.entries[i].value);
         const char *name = "";
         PF_TRY(take_string(call, "an option's name", options.entries[i].key, &name));
         if (value.kind == QY_NULL)

@@ -2,6 +2,7 @@
  * Finding and calling functions (functions.h).
  */
 #include "query/apoc/apoc.h"
+#include "query/value/integral.h"
 #include "store/format/mix.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
@@ -89,12 +90,25 @@ sluice_status qy_check_argument(qy_context *cx, const qy_function *function, siz
                    function->name, expected, qy_kind_name(argument.kind));
 }
 
+/* Replaces the arguments by a copy, in which the one at `index` is narrowed. */
+static sluice_status narrow_argument(qy_context *cx, const qy_value **arguments, size_t count, size_t index)
+{
+    qy_value *copy;
+    PF_TRY(PF_ARENA_NEW(cx->arena, copy, count, cx->err));
+    memcpy(copy, *arguments, count * sizeof *copy);
+    copy[index] = qy_narrow_float(copy[index]);
+    *arguments = copy;
+    return SLUICE_OK;
+}
+
 sluice_status qy_function_call(qy_context *cx, const qy_function *function, const qy_value *arguments, size_t count,
                                qy_value *ret)
 {
     qy_value result = qy_null(); /* `ret` may be among the arguments */
     bool has_null = false;
     for (size_t i = 0; i < count; i++) {
+        if (arguments[i].kind == QY_FLOAT && qy_argument_kinds(function, i) == T(INTEGER))
+            PF_TRY(narrow_argument(cx, &arguments, count, i));
         PF_TRY(qy_check_argument(cx, function, i, arguments[i]));
         has_null |= arguments[i].kind == QY_NULL;
     }

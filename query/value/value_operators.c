@@ -3,6 +3,7 @@
  */
 #include "query/graph/graph.h"
 #include "query/value/convert.h"
+#include "query/value/integral.h"
 #include "query/value/point.h"
 #include "query/value/regex.h"
 #include "query/value/temporal.h"
@@ -278,6 +279,8 @@ sluice_status qy_slice(qy_context *cx, qy_value list, qy_value from, qy_value to
     *ret = qy_null();
     if (list.kind == QY_NULL || from.kind == QY_NULL || to.kind == QY_NULL)
         return SLUICE_OK;
+    from = qy_narrow_float(from);
+    to = qy_narrow_float(to);
     if (list.kind != QY_LIST || from.kind != QY_INTEGER || to.kind != QY_INTEGER)
         return qy_fail(cx->err, QY_TYPE_ERROR, "InvalidArgumentType",
                        "a slice takes List[Integer..Integer], not %s[%s..%s]", qy_kind_name(list.kind),
