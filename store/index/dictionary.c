@@ -1,18 +1,13 @@
 /* See dictionary.h. */
 #include "store/index/dictionary.h"
-#include "platform/bytes.h"
+#include "platform/test_switch.h"
+#include "store/index/internal.h"
 
 #define GROUP_TERMS 16u
 #define HEADER      8u
 #define GROUP_ENTRY 12u
 #define ENTRY_MAX   (4 * 5 + ST_TERM_MAX)
-
-static int compare_terms(const void *a, size_t a_length, const void *b, size_t b_length)
-{
-    const size_t shorter = a_length < b_length ? a_length : b_length;
-    const int order = shorter > 0 ? memcmp(a, b, shorter) : 0;
-    return order ? order : (a_length > b_length) - (a_length < b_length);
-}
+#define NEAR_GROUPS 4u
 
 /* ---- writing ---- */
 
@@ -119,7 +114,10 @@ static sluice_status read_entry(st_term *term, sluice_error *err)
         shared > term->length || more > ST_TERM_MAX - shared || more > (size_t)(end - term->next) || term->rows == 0 ||
         term->rows > part->rows)
         return st_index_fail(part, err);
-    memcpy(term->text + shared, term->next, more);
+    if (more == 1) /* as for most numbers, where a call would double the cost */
+        term->text[shared] = *term->next;
+    else
+        memcpy(term->text + shared, term->next, more);
     term->next += more;
     term->length = shared + more;
     return SLUICE_OK;
@@ -157,6 +155,31 @@ sluice_status st_term_next(st_term *term, sluice_error *err)
     return read_entry(term, err);
 }
 
+static uint32_t *last_group(const st_dictionary *dictionary)
+{
+    const st_index_file *file = dictionary->part->file;
+    return &file->last_groups[dictionary->part - file->parts];
+}
+
+/* The group at which a binary search splits [low, high). The bounds of a short range are close together, and so are
+ * consecutive pages. So it first tries both sides of the last seek, and then costs the same in a part of any size. */
+static uint32_t choose_pivot(const st_dictionary *dictionary, uint32_t low, uint32_t high)
+{
+    const uint32_t last = *last_group(dictionary);
+    if (last + NEAR_GROUPS > low && last + NEAR_GROUPS < high)
+        return last + NEAR_GROUPS;
+    if (last > low + NEAR_GROUPS && last < high + NEAR_GROUPS)
+        return last - NEAR_GROUPS;
+    return low + (high - low) / 2;
+}
+
+static sluice_status enter_sought_group(st_term *term, uint32_t group, sluice_error *err)
+{
+    if (group != *last_group(term->dictionary) && !pf_test_without("near_seeks"))
+        *last_group(term->dictionary) = group;
+    return enter_group(term, group, err);
+}
+
 sluice_status st_dictionary_seek(const st_dictionary *dictionary, const void *text, size_t length, st_term *ret_term,
                                  bool *ret_equal, sluice_error *err)
 {
@@ -165,13 +188,13 @@ sluice_status st_dictionary_seek(const st_dictionary *dictionary, const void *te
 
     ret_term->dictionary = dictionary;
     while (high - low > 1) {
-        const uint32_t middle = low + (high - low) / 2;
+        const uint32_t middle = choose_pivot(dictionary, low, high);
         PF_TRY(enter_group(ret_term, middle, err));
-        *(compare_terms(ret_term->text, ret_term->length, text, length) <= 0 ? &low : &high) = middle;
+        *(st_compare_terms(ret_term->text, ret_term->length, text, length) <= 0 ? &low : &high) = middle;
     }
-    PF_TRY(enter_group(ret_term, low, err));
+    PF_TRY(enter_sought_group(ret_term, low, err));
     while (ret_term->number < dictionary->terms &&
-           (order = compare_terms(ret_term->text, ret_term->length, text, length)) < 0)
+           (order = st_compare_terms(ret_term->text, ret_term->length, text, length)) < 0)
         PF_TRY(st_term_next(ret_term, err));
     if (ret_equal)
         *ret_equal = order == 0;
@@ -198,13 +221,13 @@ sluice_status st_dictionary_seek_posting(const st_dictionary *dictionary, uint64
 {
     uint32_t low = 0;
     for (uint32_t high = count_groups(dictionary); high - low > 1;) {
-        const uint32_t middle = low + (high - low) / 2;
+        const uint32_t middle = choose_pivot(dictionary, low, high);
         uint64_t before = 0;
         PF_TRY(count_before(dictionary, middle, &before, err));
         *(before <= posting ? &low : &high) = middle;
     }
     ret_term->dictionary = dictionary;
-    PF_TRY(enter_group(ret_term, low, err));
+    PF_TRY(enter_sought_group(ret_term, low, err));
     while (ret_term->number < dictionary->terms && ret_term->rows_before + ret_term->rows <= posting)
         PF_TRY(st_term_next(ret_term, err));
     return ret_term->number < dictionary->terms ? SLUICE_OK : st_index_fail(dictionary->part, err);

@@ -15,6 +15,7 @@
 #ifndef STORE_INDEX_DICTIONARY_H
 #define STORE_INDEX_DICTIONARY_H
 
+#include "platform/bytes.h"
 #include "store/fragment/sorted_term.h"
 #include "store/index/index.h"
 
@@ -41,6 +42,16 @@ static inline bool st_varint_get(const uint8_t **at, const uint8_t *end, uint32_
         }
     }
     return false;
+}
+
+/* The order of terms: by memcmp, then by length. The first eight bytes decide for numbers, and for most strings. */
+static inline int st_compare_terms(const void *a, size_t a_length, const void *b, size_t b_length)
+{
+    const size_t shorter = a_length < b_length ? a_length : b_length;
+    if (shorter >= 8 && pf_get_u64(a) != pf_get_u64(b))
+        return __builtin_bswap64(pf_get_u64(a)) < __builtin_bswap64(pf_get_u64(b)) ? -1 : 1;
+    const int order = shorter > 0 ? memcmp(a, b, shorter) : 0;
+    return order ? order : (a_length > b_length) - (a_length < b_length);
 }
 
 /* ---- writing ---- */

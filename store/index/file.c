@@ -55,6 +55,7 @@ static sluice_status read_footer(st_index_file *file, const st_index *index, con
         return fail_damaged(err);
     file->part_count = (uint32_t)trailer.parts;
     PF_TRY(PF_NEW(file->parts, trailer.parts, err));
+    PF_TRY(PF_NEW(file->last_groups, trailer.parts, err));
     PF_TRY(PF_NEW(file->checked, trailer.blocks, err));
     return read_parts(file, end, fragment->rows, trailer.blocks) ? SLUICE_OK : fail_damaged(err);
 }
@@ -128,6 +129,7 @@ void st_index_close(st_index_file *file)
     st_ranged_close(&file->map);
     free(file->built);
     free(file->parts);
+    free(file->last_groups);
     free(file->checked);
     free(file);
 }

@@ -37,7 +37,8 @@ struct st_index_file {
     st_index_part *parts;
     uint32_t part_count;
     const uint8_t *checksums;
-    uint8_t *checked; /* per block */
+    uint8_t *checked;      /* per block */
+    uint32_t *last_groups; /* by part: where the last seek in its dictionary ended, as a hint for the next */
     bool damaged;
     uint32_t shares; /* owners beyond the first one */
     uint64_t inode;

@@ -20,26 +20,31 @@ void st_walk_begin(st_sorted_walk *walk, st_type type, bool descending, st_datum
     walk->stride = (rows - 1) / ST_WALK_SAMPLES + 1;
     walk->wanted = (uint32_t)((rows - 1) / walk->stride + 1);
     walk->count = 0;
+    for (uint32_t i = 0; i < ST_WALK_SAMPLES; i++)
+        walk->order[i] = (uint8_t)i;
     if (walk->has_start)
         set_sample(&walk->start, start.bytes, start.length);
 }
 
 static bool precedes(const st_sorted_walk *walk, st_datum term, const st_walk_sample *sample)
 {
-    return st_datum_compare(ST_BYTES, term, (st_datum){sample->term, sample->length}) == (walk->descending ? 1 : -1);
+    const int order = st_compare_terms(term.bytes, term.length, sample->term, sample->length);
+    return walk->descending ? order > 0 : order < 0;
 }
 
 /* False if the walk has enough earlier samples. */
 static bool add_sample(st_sorted_walk *walk, st_datum term)
 {
     uint32_t at = walk->count;
-    while (at > 0 && precedes(walk, term, &walk->samples[at - 1]))
+    while (at > 0 && precedes(walk, term, &walk->samples[walk->order[at - 1]]))
         at--;
     if (at == walk->wanted)
         return false;
     walk->count += walk->count < walk->wanted;
-    memmove(&walk->samples[at + 1], &walk->samples[at], (walk->count - 1 - at) * sizeof *walk->samples);
-    set_sample(&walk->samples[at], term.bytes, term.length);
+    const uint8_t spare = walk->order[walk->count - 1];
+    memmove(&walk->order[at + 1], &walk->order[at], walk->count - 1 - at);
+    walk->order[at] = spare;
+    set_sample(&walk->samples[spare], term.bytes, term.length);
     return true;
 }
 
@@ -125,7 +130,7 @@ sluice_status st_walk_fragment(st_sorted_walk *walk, const st_index *index, cons
 /* The inverse of st_sorted_term. */
 st_datum st_walk_end(const st_sorted_walk *walk, uint8_t room[16])
 {
-    const st_walk_sample *last = &walk->samples[walk->wanted - 1];
+    const st_walk_sample *last = &walk->samples[walk->order[walk->wanted - 1]];
     const st_type type = walk->type;
     if (walk->count < walk->wanted)
         return (st_datum){0};

@@ -25,6 +25,7 @@ typedef struct st_sorted_walk { /* it owns nothing */
     uint32_t wanted, count; /* samples */
     uint64_t stride;        /* rows */
     st_walk_sample start, samples[ST_WALK_SAMPLES];
+    uint8_t order[ST_WALK_SAMPLES]; /* indexes of the samples, the earliest first */
 } st_sorted_walk;
 
 static inline bool st_is_countable(st_type type)
