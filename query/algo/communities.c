@@ -10,16 +10,18 @@
  *      modularity never falls.
  *   3. Weights are positive. A loop is part of a degree, and is otherwise ignored.
  */
+#include "platform/test_switch.h"
 #include "query/algo/kernels_impl.h"
 
 #include <math.h>
 #include <string.h>
 
-#define AHEAD      2u         /* nodes */
-#define WINDOW     2048u      /* nodes are shuffled within so many, whose links fit the cache */
-#define ROUNDING   1e-9       /* a smaller gain, as a share of the degree, could move a node forever */
-#define STABLE     1e-5       /* a round that gains less modularity ends an attempt */
-#define EFFORT     (1u << 23) /* nodes and links, over all rounds: a small graph gets several attempts */
+#define AHEAD      2u            /* nodes */
+#define WINDOW     2048u         /* nodes are shuffled within so many, whose links fit the cache */
+#define CACHED     (16 * WINDOW) /* up to so many nodes, prefetching only costs time */
+#define ROUNDING   1e-9          /* a smaller gain, as a share of the degree, could move a node forever */
+#define STABLE     1e-5          /* a round that gains less modularity ends an attempt */
+#define EFFORT     (1u << 23)    /* nodes and links, over all rounds: a small graph gets several attempts */
 #define ROUNDS_MIN 2u
 #define ROUNDS_MAX 64u
 
@@ -56,11 +58,12 @@ static void shuffle(leiden *l, uint32_t nodes)
 }
 
 /* Adds the links of the node order[at] to the groups in `labels`; with `within`, only those inside its community. */
-static inline sluice_status link_groups(leiden *l, const level *g, uint32_t at, const uint32_t *labels, bool within)
+static inline __attribute__((always_inline)) sluice_status link_groups(leiden *l, const level *g, uint32_t at,
+                                                                       const uint32_t *labels, bool within)
 {
     const uint32_t *starts = g->links.starts, *far = g->links.far, v = l->order[at];
     const double *weights = g->links.weights;
-    if (g->nodes > 16 * WINDOW && at + 3 * AHEAD < g->nodes) {
+    if (g->nodes > CACHED && at + 3 * AHEAD < g->nodes) {
         const uint32_t next = l->order[at + AHEAD], later = starts[l->order[at + 2 * AHEAD]];
         __builtin_prefetch(&starts[l->order[at + 3 * AHEAD]]);
         __builtin_prefetch(&far[later]);
@@ -68,15 +71,18 @@ static inline sluice_status link_groups(leiden *l, const level *g, uint32_t at, 
         for (uint32_t i = starts[next]; i < starts[next + 1]; i++)
             __builtin_prefetch(&(within ? l->communities : labels)[far[i]]);
     }
-    uint32_t count = l->neighbour_count;
-    for (uint32_t i = starts[v]; !within && i < starts[v + 1]; i++)
+    for (uint32_t i = starts[v]; g->nodes > CACHED && !within && i < starts[v + 1]; i++)
         __builtin_prefetch(&l->groups[labels[far[i]]]);
+    group *const groups = l->groups;
+    const uint32_t *const communities = l->communities, community = communities[v];
+    uint32_t *const neighbours = l->neighbours, count = l->neighbour_count;
     for (uint32_t i = starts[v], end = starts[v + 1]; i < end; i++) {
-        if (far[i] == v || (within && l->communities[far[i]] != l->communities[v]))
+        const uint32_t w = far[i];
+        if (w == v || (within && communities[w] != community))
             continue;
-        const uint32_t label = l->neighbours[count] = labels[far[i]];
-        count += !(l->groups[label].linked > 0);
-        l->groups[label].linked += weights ? weights[i] : 1;
+        const uint32_t label = neighbours[count] = labels[w];
+        count += !(groups[label].linked > 0);
+        groups[label].linked += weights ? weights[i] : 1;
     }
     l->neighbour_count = count;
     return qy_kernel_step(&l->k, starts[v + 1] - starts[v]);
@@ -225,6 +231,31 @@ static sluice_status run_round(leiden *l, bool afresh, double *ret_modularity)
     return SLUICE_OK;
 }
 
+/* With room for the input. */
+static sluice_status allocate_level(leiden *l, level *g)
+{
+    const uint32_t nodes = l->levels->nodes, links = l->levels->links.starts[nodes];
+    PF_TRY(QY_KERNEL_NEW(&l->k, g->degrees, nodes));
+    PF_TRY(QY_KERNEL_NEW(&l->k, g->links.starts, nodes + 1));
+    PF_TRY(QY_KERNEL_NEW(&l->k, g->links.far, links));
+    return QY_KERNEL_NEW(&l->k, g->links.weights, links);
+}
+
+/* Of an input without weights. Many graphs have each relationship in both directions, so this halves their links. No
+ * result changes, because sums of integers are exact and a node's neighbours keep their order. */
+static sluice_status merge_parallel_links(leiden *l)
+{
+    level *input = l->levels, *merged = input + 1;
+    const uint32_t nodes = merged->nodes = input->nodes;
+    for (uint32_t v = 0; v < nodes; v++)
+        l->parts[v] = v;
+    PF_TRY(aggregate(l, input, merged));
+    if (merged->links.starts[nodes] > input->links.starts[nodes] / 4 * 3)
+        return SLUICE_OK;
+    *input = *merged;
+    return allocate_level(l, merged);
+}
+
 static sluice_status prepare(leiden *l)
 {
     level *input = l->levels;
@@ -237,12 +268,8 @@ static sluice_status prepare(leiden *l)
     PF_TRY(QY_KERNEL_NEW(&l->k, input->degrees, nodes));
     PF_TRY(qy_kernel_links(&l->k, true, 0, &input->links));
     const uint32_t *starts = input->links.starts;
-    for (level *g = input + 1; g <= input + 2; g++) {
-        PF_TRY(QY_KERNEL_NEW(&l->k, g->degrees, nodes));
-        PF_TRY(QY_KERNEL_NEW(&l->k, g->links.starts, nodes + 1));
-        PF_TRY(QY_KERNEL_NEW(&l->k, g->links.far, starts[nodes]));
-        PF_TRY(QY_KERNEL_NEW(&l->k, g->links.weights, starts[nodes]));
-    }
+    PF_TRY(allocate_level(l, input + 1));
+    PF_TRY(allocate_level(l, input + 2));
     for (uint32_t v = 0; v < nodes; v++) {
         PF_TRY(qy_kernel_step(&l->k, starts[v + 1] - starts[v]));
         for (uint32_t i = starts[v]; i < starts[v + 1]; i++)
@@ -262,6 +289,9 @@ sluice_status qy_communities(const qy_network *net, double resolution, uint64_t 
         return SLUICE_OK;
     l.penalty = resolution / l.total;
     const uint32_t affordable = EFFORT / (net->nodes + l.levels->links.starts[net->nodes]);
+    if (affordable >= ROUNDS_MAX / 8 && rounds > ROUNDS_MIN && !l.levels->links.weights &&
+        !pf_test_without("merged_links"))
+        PF_TRY(merge_parallel_links(&l));
     double best = -INFINITY, previous = -INFINITY;
     for (uint32_t round = 0; round < ROUNDS_MIN + affordable && round < ROUNDS_MAX && round < rounds; round++) {
         double modularity;

@@ -7,6 +7,7 @@ import random
 import tempfile
 import unittest
 from typing import Any
+from unittest import mock
 
 import igraph
 import networkx as nx
@@ -200,6 +201,14 @@ class Algorithms(unittest.TestCase):
         self.load(len(ring), ring.edges(data="weight", default=1))
         first, last = (nx.community.modularity(ring, self.communities(ring, maxIterations=most)) for most in (1, None))
         self.assertLess(first, last)
+
+    def test_merging_parallel_relationships_changes_no_community(self) -> None:
+        chance = random.Random(SEED)
+        pairs = [(chance.randrange(200), chance.randrange(200)) for _ in range(600)] + [(0, 0)]
+        self.load(200, [(*chance.sample(pair, 2), 1) for pair in chance.choices(pairs, k=2000)])
+        with mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT="merged_links"):
+            expected = self.call("communities")
+        self.assertEqual(self.call("communities"), expected)
 
     def test_a_weight_that_is_lost_in_rounding(self) -> None:
         self.load(4, [(0, 1, 1e30), (1, 2, 1), (2, 3, 1)])
