@@ -142,6 +142,7 @@ sluice_status qy_graph_effect_without_writes(qy_graph *graph, qy_effect *ret_eff
     *ret_effect = (qy_effect){0};
     qy_graph_make_room_for_commit(graph);
     PF_ARRAY_SORT(&graph->tables, compare_tables);
+    PF_TRY(qy_record_read_rows(graph, err));
     PF_TRY(qy_links_record(graph, err));
     PF_TRY(qy_use_written_rows(graph, err));
     PF_TRY(PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));

@@ -295,6 +295,8 @@ static inline bool qy_row_is_deleted(const qy_table *table, uint64_t id)
 
 /* ---- graph_rows.c ---- */
 
+/* Adds the rows whose recording was deferred to graph->probes. */
+sluice_status qy_record_read_rows(qy_graph *graph, sluice_error *err);
 /* Only for a table with stored rows. */
 sluice_status qy_table_open(qy_graph *graph, qy_table *table, sluice_error *err);
 /* `column` may be -1, whose cells are null. `_extra` reads as a map. `shown`: by qy_show_datum. */

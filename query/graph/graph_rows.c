@@ -4,17 +4,22 @@
  * Values borrow the bytes of columns, so a fragment that was read stays open as long as the graph.
  */
 #include "platform/check.h"
+#include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_vectors.h"
+#include "query/value/stored_instants.h"
 #include "store/read/cell.h"
 #include "store/schema/points.h"
 
-#define LISTED_MAX ((size_t)1 << 18) /* hashes of one probe */
-#define VALUES_MAX ((size_t)1 << 14)
+#define LISTED_MAX  ((size_t)1 << 18) /* hashes of one probe */
+#define VALUES_MAX  ((size_t)1 << 14)
+#define EAGER_READS 16u   /* of a fragment, which are recorded at once; */
+#define EAGER_SHARE 4096u /* and one more for so many of its rows, to pay for a bitmap */
 
 typedef struct qy_fragment {
     st_fragment *file;
-    uint8_t *noted;             /* bits for rows that are recorded as read; NULL until many are gathered */
+    uint64_t recorded;    /* reads of its rows */
+    uint64_t *unrecorded; /* bits for rows that were read, until the read set is needed; NULL while reads are few */
     const st_column *columns[]; /* by batch and layout column; NULL until it is read */
 } qy_fragment;
 
@@ -151,14 +156,66 @@ static inline sluice_status stored_column(qy_graph *graph, qy_table *table, uint
 
 /* ---- cells ---- */
 
+static inline void mark_read(uint64_t *unrecorded, uint64_t place)
+{
+    unrecorded[(uint32_t)place / 64] |= UINT64_C(1) << place % 64;
+}
+
+static uint64_t fragment_rows(const qy_table *table, uint64_t number)
+{
+    return st_table_reader_list(table->reader)->fragments[number].fragment.rows;
+}
+
+static inline bool needs_recording(const qy_graph *graph, const qy_table *table, uint32_t property)
+{
+    return graph->writable && !table->scanned && !st_type_key_has(table->type, property);
+}
+
+/* Hashing a row's key costs much more than reading a value, and a transaction that only reads never needs it. Without
+ * memory for a bitmap, each read is still recorded at once. */
+static sluice_status record_read(qy_graph *graph, qy_table *table, qy_ref row, sluice_error *err)
+{
+    qy_fragment *fragment = table->fragments[row.id >> 32];
+    const uint64_t rows = fragment_rows(table, row.id >> 32);
+    if (fragment && fragment->unrecorded && (uint32_t)row.id < rows) { /* a damaged index can name any row */
+        mark_read(fragment->unrecorded, row.id);
+        return SLUICE_OK;
+    }
+    if (fragment && ++fragment->recorded == EAGER_READS + rows / EAGER_SHARE && qy_may_cache(graph, rows / 8) &&
+        !pf_test_without("deferred_reads"))
+        fragment->unrecorded = pf_arena_alloc(&graph->cache, rows / 64 + 1, sizeof *fragment->unrecorded);
+    return qy_note_row(graph, row, QY_PROBE_ROW, err);
+}
+
+static sluice_status record_fragment(qy_graph *graph, const qy_table *table, uint32_t number, sluice_error *err)
+{
+    const uint64_t *unrecorded = table->fragments[number]->unrecorded, words = fragment_rows(table, number) / 64 + 1;
+    for (uint64_t word = 0; word < words && qy_probe_needs_keys(graph, table, QY_PROBE_ROW); word++)
+        for (uint64_t rest = unrecorded[word]; rest; rest &= rest - 1) {
+            const uint64_t position = 64 * word + (unsigned)__builtin_ctzll(rest);
+            PF_TRY(qy_note_row(graph, qy_row(table, ST_PLACE(number, position)), QY_PROBE_ROW, err));
+            PF_TRY(qy_graph_step(graph, err));
+        }
+    return SLUICE_OK;
+}
+
+sluice_status qy_record_read_rows(qy_graph *graph, sluice_error *err)
+{
+    for (size_t i = 0; i < graph->tables.count; i++) {
+        const qy_table *table = graph->tables.items[i];
+        for (uint32_t number = 0; table->fragments && number < st_table_reader_fragments(table->reader); number++)
+            if (table->fragments[number] && table->fragments[number]->unrecorded)
+                PF_TRY(record_fragment(graph, table, number, err));
+    }
+    return SLUICE_OK;
+}
+
 static inline sluice_status note_cell(qy_graph *graph, qy_table *table, qy_ref row, uint32_t property,
                                       sluice_error *err)
 {
-    if (graph->writable && table->noted != row.id && !st_type_key_has(table->type, property)) {
-        PF_TRY(qy_note_row(graph, row, QY_PROBE_ROW, err));
+    if (table->noted != row.id && needs_recording(graph, table, property)) {
+        PF_TRY(record_read(graph, table, row, err));
         table->noted = row.id;
-        if (table->fragments[row.id >> 32] && table->fragments[row.id >> 32]->noted)
-            table->fragments[row.id >> 32]->noted[(uint32_t)row.id / 8] |= (uint8_t)(1 << row.id % 8);
     }
     return SLUICE_OK;
 }
@@ -240,10 +297,16 @@ sluice_status qy_label_cell(qy_graph *graph, qy_ref row, const qy_value **ret_pe
 typedef struct window {   /* one batch of a column */
     uint64_t first, rows; /* places */
     const st_column *column;
+    const qy_row_map *pending;   /* NULL if no stored row of the table is */
+    const qy_fragment *recorder; /* NULL if reads need no recording */
     uint16_t table;
-    bool plain; /* no row of it is pending or needs recording */
     bool has_extra;
 } window;
+
+static bool is_converted(st_type type)
+{
+    return (type == ST_BOOL || type == ST_DATE || type == ST_TIMESTAMP) && !pf_test_without("converted_columns");
+}
 
 static bool is_float_list(st_type type)
 {
@@ -262,7 +325,7 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, boo
     if (row.id & QY_NEW_ROW || property >= table->stored->property_count)
         return SLUICE_OK;
     const st_type type = table->stored->properties[property].type;
-    if (type != ST_INT64 && type != ST_INT32 && type != ST_FLOAT64 && type != ST_STRING &&
+    if (type != ST_INT64 && type != ST_INT32 && type != ST_FLOAT64 && type != ST_STRING && !is_converted(type) &&
         !(only_presence && is_float_list(type)))
         return SLUICE_OK;
     st_column room;
@@ -273,28 +336,13 @@ static sluice_status open_window(qy_graph *graph, qy_ref row, qy_name *name, boo
     }
     ret->first = row.id - at;
     ret->rows = ret->column->length;
-    ret->plain = table->pending.stored_count == 0 &&
-                 (!graph->writable || table->scanned || st_type_key_has(table->type, property));
+    ret->pending = table->pending.stored_count > 0 ? &table->pending.by_place : NULL;
+    ret->recorder = needs_recording(graph, table, property) ? table->fragments[row.id >> 32] : NULL;
     return SLUICE_OK;
 }
 
-/* False if the row must be read by qy_read_cell, which records it. */
-static bool is_plain_row(qy_graph *graph, qy_ref row, size_t gathered)
-{
-    const qy_table *table = qy_table_of(graph, row);
-    qy_fragment *fragment = table->fragments[row.id >> 32];
-    const uint32_t at = (uint32_t)row.id;
-    if (qy_pending_of(table, row.id))
-        return false;
-    if (!table->scanned && !fragment->noted && gathered > FILTER_ROWS) { /* else each read is recorded */
-        const size_t bytes = st_table_reader_list(table->reader)->fragments[row.id >> 32].fragment.rows / 8 + 1;
-        fragment->noted = qy_may_cache(graph, bytes) ? pf_arena_alloc(&graph->cache, bytes, 1) : NULL;
-    }
-    return table->scanned || (fragment->noted && fragment->noted[at / 8] >> at % 8 & 1);
-}
-
-/* Reads rows for as long as they are in the window, and returns the first other one. That includes a null where `_extra`
- * may have a value. */
+/* Reads rows for as long as they are in the window, and returns the first other one. That includes a pending row, and a
+ * null where `_extra` may have a value. */
 static inline __attribute__((always_inline)) const uint16_t *read_typed(const window *w, st_type type,
                                                                         qy_vector subjects, const uint16_t *row,
                                                                         const uint16_t *end, qy_value *values)
@@ -302,11 +350,17 @@ static inline __attribute__((always_inline)) const uint16_t *read_typed(const wi
     const window local = *w; /* copies, which no store to `values` can change */
     const st_column column = *w->column;
     const uint8_t kind = qy_at(subjects, *row)->kind;
+    uint64_t *const unrecorded = w->recorder ? w->recorder->unrecorded : NULL;
     for (; row < end; row++) {
         const qy_value *subject = qy_at(subjects, *row);
         const uint64_t at = subject->id - local.first;
         if (subject->kind != kind || subject->table != local.table || at >= local.rows)
             break;
+        if (local.pending && qy_row_map_may_have(local.pending, subject->id) &&
+            qy_row_map_get(local.pending, subject->id))
+            break;
+        if (unrecorded)
+            mark_read(unrecorded, subject->id);
         if (st_column_is_null(&column, at)) {
             if (local.has_extra)
                 break;
@@ -316,6 +370,12 @@ static inline __attribute__((always_inline)) const uint16_t *read_typed(const wi
         } else if (type == ST_STRING) {
             values[*row] = qy_string((const char *)column.data + column.offsets[at],
                                      (size_t)(column.offsets[at + 1] - column.offsets[at]));
+        } else if (type == ST_BOOL) {
+            values[*row] = qy_boolean(((const uint8_t *)column.values)[at / 8] >> at % 8 & 1);
+        } else if (type == ST_DATE) {
+            values[*row] = qy_stored_date(((const int32_t *)column.values)[at]);
+        } else if (type == ST_TIMESTAMP) {
+            values[*row] = qy_stored_timestamp(((const int64_t *)column.values)[at]);
         } else if (type == ST_FLOAT64) {
             values[*row] = qy_float(((const double *)column.values)[at]);
         } else {
@@ -334,6 +394,9 @@ static const uint16_t *read_window(const window *w, qy_vector subjects, const ui
            : type == ST_FLOAT64                   ? read_typed(w, ST_FLOAT64, subjects, row, end, values)
            : type == ST_INT32                     ? read_typed(w, ST_INT32, subjects, row, end, values)
            : type == ST_STRING && w->column->data ? read_typed(w, ST_STRING, subjects, row, end, values)
+           : type == ST_BOOL                      ? read_typed(w, ST_BOOL, subjects, row, end, values)
+           : type == ST_DATE                      ? read_typed(w, ST_DATE, subjects, row, end, values)
+           : type == ST_TIMESTAMP                 ? read_typed(w, ST_TIMESTAMP, subjects, row, end, values)
            : is_float_list(type)                  ? read_typed(w, ST_VECTOR, subjects, row, end, values)
                                                   : row;
 }
@@ -356,9 +419,8 @@ static sluice_status gather(qy_context *cx, qy_vector subjects, qy_rows rows, qy
             PF_TRY(open_window(cx->graph, ref, name, only_presence, w, cx->err));
             opened |= UINT64_C(1) << slot;
         }
-        const bool stored = ref.id - w->first < w->rows && (w->plain || is_plain_row(cx->graph, ref, rows.count));
-        const uint16_t *next =
-            stored ? read_window(w, subjects, row, w->plain ? rows.at + rows.count : row + 1, values) : row;
+        const bool stored = ref.id - w->first < w->rows && (!w->recorder || w->recorder->unrecorded);
+        const uint16_t *next = stored ? read_window(w, subjects, row, rows.at + rows.count, values) : row;
         if (next > row)
             row = next - 1;
         else

@@ -50,6 +50,18 @@ sluice_status qy_graph_scan_step(qy_graph *graph, const qy_names *labels, const 
     return qy_keep_matching(graph, table, &step->types, relationships, first, err);
 }
 
+static bool implies_labels(const qy_table *nodes, const qy_names *labels)
+{
+    return !nodes->has_deleted && !(labels->count && qy_table_stores_labels(nodes)) &&
+           qy_table_may_match(nodes, labels);
+}
+
+bool qy_graph_implies_endpoints(qy_graph *graph, qy_ref relationship, const qy_names *start, const qy_names *end)
+{
+    const qy_table *edges = qy_table_of(graph, relationship);
+    return implies_labels(edges->ends[0].nodes, start) && implies_labels(edges->ends[1].nodes, end);
+}
+
 sluice_status qy_graph_follows(qy_graph *graph, qy_ref node, const qy_step *step, qy_hop hop, bool oriented,
                                bool *ret_follows, sluice_error *err)
 {

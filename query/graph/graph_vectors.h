@@ -18,6 +18,8 @@ bool qy_graph_can_scan_step(qy_graph *graph, const qy_names *labels, const qy_st
 /* If so, this appends at most `limit` of them, like qy_graph_scan. With `unlisted`, it may count them there instead. */
 sluice_status qy_graph_scan_step(qy_graph *graph, const qy_names *labels, const qy_step *step, qy_scan *scan,
                                  size_t limit, qy_refs *relationships, uint64_t *unlisted, sluice_error *err);
+/* Do the types alone show that the relationship's start node and end node exist, and have these labels? */
+bool qy_graph_implies_endpoints(qy_graph *graph, qy_ref relationship, const qy_names *start, const qy_names *end);
 /* Would qy_graph_expand list this live hop of the node? `oriented`: its direction is known to fit. */
 sluice_status qy_graph_follows(qy_graph *graph, qy_ref node, const qy_step *step, qy_hop hop, bool oriented,
                                bool *ret_follows, sluice_error *err);

@@ -72,6 +72,7 @@ sluice_status qy_row_map_enter(qy_row_map *map, pf_arena *arena, uint64_t id, ui
     uint32_t **page = &directory[id / PAGE_ROWS % DIRECTORY_PAGES];
     if (!*page)
         PF_TRY(PF_ARENA_NEW(arena, *page, PAGE_ROWS, err));
+    map->filter[qy_row_map_bit(id) / 64] |= UINT64_C(1) << qy_row_map_bit(id) % 64;
     *ret_number = &(*page)[id % PAGE_ROWS];
     return SLUICE_OK;
 }

@@ -23,7 +23,19 @@ sluice_status qy_lookup_put(qy_lookup *lookup, pf_arena *arena, uint64_t key, vo
 
 typedef struct qy_row_map {
     qy_lookup directories;
+    uint64_t filter[4]; /* a bit for each row that was entered, which it shares with many others */
 } qy_row_map;
+
+static inline unsigned qy_row_map_bit(uint64_t id)
+{
+    return (unsigned)(id ^ id >> 8) % 256;
+}
+
+/* False if the row has no number. It rules out most rows of a map with few. */
+static inline bool qy_row_map_may_have(const qy_row_map *map, uint64_t id)
+{
+    return map->filter[qy_row_map_bit(id) / 64] >> qy_row_map_bit(id) % 64 & 1;
+}
 
 /* 0 if the row has no number. */
 uint32_t qy_row_map_get(const qy_row_map *map, uint64_t id);

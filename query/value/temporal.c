@@ -5,6 +5,7 @@
  * One with a zone's name, or with seconds in its offset, points to a `zoned` instead. A duration always points.
  */
 #include "query/value/temporal.h"
+#include "query/value/stored_instants.h"
 #include <math.h>
 
 #define BOXED      INT16_MIN
@@ -126,6 +127,20 @@ sluice_status qy_instant(qy_context *cx, qy_moment moment, qy_value *ret)
     return SLUICE_OK;
 }
 
+qy_value qy_stored_date(int32_t days)
+{
+    return (qy_value){.kind = QY_DATE, .integer = (int64_t)days * 86400};
+}
+
+qy_value qy_stored_timestamp(int64_t microseconds)
+{
+    const int64_t rest = microseconds % 1000000;
+    return (qy_value){.kind = QY_DATETIME,
+                      .offset = ZONELESS,
+                      .length = (uint32_t)(rest < 0 ? rest + 1000000 : rest) * 1000,
+                      .integer = microseconds / 1000000 - (rest < 0)};
+}
+
 qy_duration qy_duration_of(qy_value duration)
 {
     qy_duration parts;
@@ -153,7 +168,7 @@ size_t qy_boxed_size(qy_value value)
 int qy_temporal_order(qy_value a, qy_value b)
 {
     qy_nanos left = qy_temporal_nanos(a), right = qy_temporal_nanos(b);
-    if (left != right)
+    if (left != right || a.kind == QY_DATE)
         return SIGN(left, right);
     if (a.kind == QY_DURATION) {
         qy_duration x = qy_duration_of(a), y = qy_duration_of(b);

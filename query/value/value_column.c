@@ -3,6 +3,7 @@
  */
 #include "platform/reason.h"
 #include "query/value/convert.h"
+#include "query/value/stored_instants.h"
 #include "query/value/temporal.h"
 #include "store/arrow/list.h"
 #include "store/value/scalar.h"
@@ -110,12 +111,11 @@ static sluice_status from_datum(qy_context *cx, st_type type, st_datum datum, bo
         *ret = qy_float(type == ST_FLOAT64 ? n.f64 : widen(n.f32));
         break;
     case ST_DATE:
-        return qy_instant(cx, qy_moment_at(QY_DATE, (qy_nanos)n.i32 * QY_DAY), ret);
-    case ST_TIMESTAMP: {
-        qy_moment moment = qy_moment_at(QY_DATETIME, (qy_nanos)n.i64 * 1000);
-        moment.zoneless = true;
-        return qy_instant(cx, moment, ret);
-    }
+        *ret = qy_stored_date(n.i32);
+        break;
+    case ST_TIMESTAMP:
+        *ret = qy_stored_timestamp(n.i64);
+        break;
     case ST_DECIMAL:
         return from_decimal(cx, type, n.i128, shown, ret);
     case ST_JSON:

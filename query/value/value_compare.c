@@ -219,6 +219,9 @@ sluice_status qy_compare_vectors(qy_context *cx, qy_operator op, qy_vector left,
             outcome = (qy_real(*a) <= qy_real(*b)) + 2 * (qy_real(*a) >= qy_real(*b));
         } else if (a->kind == QY_STRING && b->kind == QY_STRING && op <= QY_NOT_EQUAL && b->length < QY_STEP_BYTES) {
             outcome = 3 * (a->length == b->length && memcmp(a->text, b->text, a->length) == 0);
+        } else if (a->kind == b->kind && (a->kind == QY_BOOLEAN || qy_has_kind(*a, QY_INSTANTS))) {
+            const int order = compare_simple(*a, *b);
+            outcome = (order <= 0) + 2 * (order >= 0);
         } else {
             PF_TRY(qy_apply(cx, op, *a, *b, &out[row]));
             continue;

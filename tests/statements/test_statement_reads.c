@@ -131,6 +131,38 @@ static void each_probe_meets_the_writes_that_change_it(void **state)
     pf_sim_disk_free(origin);
 }
 
+/* After the first few, such reads are only bits until the commit. Node 200 is not read. */
+static void each_of_many_read_rows_is_recorded(void **state)
+{
+    static const char *const texts[] = {
+        /* on vectors, and row by row */
+        "MATCH (:S {k: 's'})<-[:R]-(n) WITH sum(n.a) AS x MERGE (l:Log {id: x}) RETURN x",
+        "MATCH (:S {k: 's'})<-[:R]-(n) WITH n LIMIT 999 WITH sum(n.a) AS x MERGE (l:Log {id: x}) RETURN x",
+    };
+    static const int changed[] = {0, 63, 64, 199, 200};
+    (void)state;
+    pf_sim_disk *origin =
+        statement_disk(schema, "CREATE (s:S {k: 's'}) WITH s UNWIND range(0, 200) AS id "
+                               "CREATE (n:P {id: id, a: 0}) WITH s, n WHERE id < 200 CREATE (n)-[:R]->(s)");
+    for (size_t text = 0; text < sizeof texts / sizeof *texts; text++)
+        for (size_t i = 0; i < sizeof changed / sizeof *changed; i++) {
+            sluice_error err = {0};
+            pf_sim_disk *disk = NULL;
+            char rival[64];
+            ASSERT_OK(pf_sim_disk_clone(origin, 1, &disk, &err));
+            st_graph *graph = statement_open(disk);
+            race.graph = statement_open(disk);
+            (void)snprintf(rival, sizeof rival, "MATCH (n:P {id: %d}) SET n.a = 1", changed[i]);
+            assert_true(run_against(graph, texts[text], rival, false).receipt.committed);
+            if (race.runs != (changed[i] == 200 ? 1u : 2u))
+                fail_msg("%s\nran %u times beside %s", texts[text], race.runs, rival);
+            st_graph_close(race.graph);
+            st_graph_close(graph);
+            pf_sim_disk_free(disk);
+        }
+    pf_sim_disk_free(origin);
+}
+
 static void no_conflict_ends_a_statement(void **state)
 {
     static const struct {
@@ -194,6 +226,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_probe_meets_the_writes_that_change_it),
+        cmocka_unit_test(each_of_many_read_rows_is_recorded),
         cmocka_unit_test(no_conflict_ends_a_statement),
         cmocka_unit_test(a_second_run_has_the_same_random_numbers_and_keys),
     };
