@@ -87,7 +87,8 @@ typedef struct edge {
     const qy_pattern *pattern;
     const qy_element *syntax; /* under a path selector, the pattern is one edge: its span */
     element self, *ends[2];
-    double degree[2]; /* rows for each node at that end */
+    double degree[2];         /* rows for each node at that end */
+    const qy_op *provisional; /* once it is bound: its operator, if its trail must be rechecked (match_reach.c) */
 } edge;
 
 struct matcher {
@@ -247,8 +248,10 @@ void qy_match_order_scan(matcher *m, const move *step, qy_op *op);
 
 /* Sets m->spans, before the elements are made. */
 sluice_status qy_match_find_spans(matcher *m);
-/* Gives this copy of an edge a quota of one path, if that is enough. No later move can use the same relationships. */
-sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, edge *e);
+/* The parts of the clause that are matched after an edge, and can use the same relationships. */
+typedef enum later_sharers { NO_SHARERS, SINGLE_SHARERS, VARIABLE_SHARERS } later_sharers;
+/* Gives this copy of an edge a quota of one path, if that is enough. With sharers, that path is provisional. */
+sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, later_sharers sharers, edge *e);
 /* Of a pattern that has got its quota in one of those two ways: does the length of the selected path matter? */
 bool qy_match_needs_shortest(const matcher *m, const qy_pattern *part);
 

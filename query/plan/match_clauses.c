@@ -11,6 +11,7 @@
 #include "platform/test_switch.h"
 #include "query/plan/match.h"
 #include "query/plan/match_points.h"
+#include "query/plan/repeats.h"
 
 #define LOOKAHEAD 16 /* clauses from which comparisons are copied */
 
@@ -167,21 +168,6 @@ static sluice_status look_ahead(matcher *m)
 
 /* ---- what the later clauses need ---- */
 
-static qy_clause *const *find_consumer(const matcher *m)
-{
-    qy_clause *const *each = m->clauses;
-    while (each < m->end &&
-           ((*each)->kind == QY_C_MATCH ? !qy_match_is_random(*each) : qy_match_is_plain_projection(*each)))
-        each++;
-    if (each == m->end)
-        return m->p->existence || m->joined ? each : NULL;
-    QY_EACH (aggregate, (*each)->aggregates)
-        if (!aggregate->expr->variant && !qy_expr_calls(aggregate->expr, "min") &&
-            !qy_expr_calls(aggregate->expr, "max"))
-            return NULL;
-    return ((*each)->distinct || (*each)->aggregates.count) && !qy_match_is_random(*each) ? each : NULL;
-}
-
 static bool is_length_of(const qy_expr *e, uint32_t slot)
 {
     if (!qy_expr_calls(e, "length") && !qy_expr_calls(e, "size"))
@@ -190,30 +176,49 @@ static bool is_length_of(const qy_expr *e, uint32_t slot)
     return is_variable(qy_expr_calls(e, "nodes") || qy_expr_calls(e, "relationships") ? e->args.items[0] : e, slot);
 }
 
+/* Raises *use to what the expression needs of the slot. A shortest path shows as well as any that there is one. */
+static void add_use(const qy_expr *e, uint32_t slot, path_use *use)
+{
+    const bool tests_presence = e->kind == QY_X_IS_NULL || (qy_expr_calls(e, "count") && !e->variant && e->args.count);
+    if (is_variable(e, slot) || *use == PATH_USED)
+        *use = PATH_USED;
+    else if (tests_presence && is_variable(e->args.items[0], slot))
+        *use = PATH_LEAST_LENGTH;
+    else
+        QY_EACH (arg, e->args)
+            add_use(*arg, slot, use);
+}
+
 /* `is_length`: the slot holds the length of the path. */
 static path_use later_use(const matcher *m, uint32_t slot, bool is_length)
 {
-    bool least = false, used = qy_plan_tick(m->p) != SLUICE_OK;
-    for (qy_clause *const *each = m->rest; !used && each < m->end && each <= m->consumer; each++) {
-        used = (*each)->where && qy_expr_reads((*each)->where, slot, slot + 1);
+    path_use use = qy_plan_tick(m->p) == SLUICE_OK ? PATH_UNUSED : PATH_USED;
+    bool least = false;
+    for (qy_clause *const *each = m->rest; use != PATH_USED && each < m->end && each <= m->consumer; each++) {
+        if ((*each)->where)
+            add_use((*each)->where, slot, &use);
+        if ((*each)->kind == QY_C_UNWIND)
+            add_use((*each)->items.items[0].expr, slot, &use);
         QY_EACH (e, (*each)->conditions)
-            used |= qy_expr_reads(*e, slot, slot + 1);
+            add_use(*e, slot, &use);
+        QY_EACH (key, (*each)->order)
+            add_use(key->expr, slot, &use);
         QY_EACH (key, (*each)->keys) {
             if (each < m->consumer && !is_length && is_length_of(key->expr, slot) &&
                 later_use(m, key->slot, true) != PATH_USED)
                 least = true;
-            else if (each == m->consumer || key->expr->kind != QY_X_VARIABLE)
-                used |= qy_expr_reads(key->expr, slot, slot + 1);
+            else if (each == m->consumer || key->expr->kind != QY_X_VARIABLE || (*each)->order.count)
+                add_use(key->expr, slot, &use);
         }
         QY_EACH (aggregate, (*each)->aggregates) {
             const qy_expr *e = aggregate->expr;
             if (qy_expr_calls(e, "min") && (is_length ? is_variable : is_length_of)(e->args.items[0], slot))
                 least = true;
             else
-                used |= qy_expr_reads(e, slot, slot + 1);
+                add_use(e, slot, &use);
         }
     }
-    return used ? PATH_USED : least ? PATH_LEAST_LENGTH : PATH_UNUSED;
+    return least && use == PATH_UNUSED ? PATH_LEAST_LENGTH : use;
 }
 
 path_use qy_match_later_use(const matcher *m, uint32_t slot)
@@ -243,7 +248,7 @@ sluice_status qy_match_gather(matcher *m)
     for (m->rest = m->clauses + 1; merges && m->rest < m->end && !has_shortest_path(m->rest[-1]); m->rest++)
         if ((size += 1 + size_of(*m->rest)) > MAX_SEARCHED || !may_merge(m->p->ast, *m->rest))
             break;
-    m->consumer = find_consumer(m);
+    m->consumer = qy_find_consumer(m->clauses, m->end, m->joined ? QY_USES_EXISTENCE : m->p->use);
     m->first_slot = m->joined ? m->joined->slot : (*m->clauses)->first_slot;
     m->end_slot = m->rest[-1]->end_slot;
     PF_TRY(PF_ARENA_NEW(m->arena, m->bits, m->end_slot - m->first_slot, m->err));

@@ -6,17 +6,19 @@
  *   - repeated rows do not change the result, and no later clause reads what lies between the ends;
  *   - each condition on those parts can be tested at a step;
  *   - no part of the clause that is matched later can use the same relationships.
- * For the last rule, consecutive relationship patterns that can use the same ones are joined into a *span*.
+ * For the last rule, consecutive relationship patterns that can use the same ones are joined into a *span*. If that is not
+ * possible, but the later parts are single relationships, the trail is *provisional*. Those parts then ignore it, and the
+ * pattern's last operator looks for another trail wherever they have used one of its relationships.
  *
- * Such a pattern has a quota but no selector, so it is ordered like any expansion. The search starts from one end. Between
- * two bound nodes the listing is kept, because it is pruned from the other end, and it stops at the first trail.
+ * Such a pattern has a quota but no selector, so it is ordered like any expansion.
  */
 #include "platform/test_switch.h"
+#include "query/graph/graph_intervals.h"
 #include "query/plan/match.h"
 
 #define SHORT_TRAILS 2 /* up to these lengths, listing the trails costs no more */
 #define SHORT_SPAN   3
-#define MAX_LEAST    16 /* a search visits a node once for each length up to the least one */
+#define MAX_LEAST    64 /* a search visits a node once for each length up to the least one */
 
 static bool is_enabled(const matcher *m)
 {
@@ -97,11 +99,14 @@ static sluice_status can_search(matcher *m, const slot_set *bound, const qy_patt
     return qy_plan_tick(m->p);
 }
 
-sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, edge *e)
+sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, later_sharers sharers, edge *e)
 {
     const qy_element *x = e->syntax;
-    bool can =
-        is_enabled(m) && !is_shortest(e) && !e->pattern->quota && (x->body || x->least > 1) && x->most > SHORT_TRAILS;
+    bool can = is_enabled(m) && !is_shortest(e) && !e->pattern->quota && x->most > SHORT_TRAILS;
+    if (sharers == NO_SHARERS)
+        can = can && (x->body || x->least > 1); /* else a plain breadth-first search serves it */
+    else
+        can = can && sharers == SINGLE_SHARERS && !pf_test_without("provisional_trails");
     for (uint32_t i = 0; can && i <= (x->body ? x->body->elements.count : 0); i++)
         can = qy_match_later_use(m, x->slot + i) != PATH_USED;
     if (!can)
@@ -110,7 +115,7 @@ sluice_status qy_match_select_ends(matcher *m, const slot_set *bound, edge *e)
     qy_pattern *part;
     PF_TRY(make_part(m, e->pattern, at - 1, at + 1, &part));
     PF_TRY(can_search(m, bound, e->pattern, part, &can));
-    if (can) {
+    if (can && (sharers == NO_SHARERS || !qy_match_needs_shortest(m, part))) {
         e->pattern = part;
         e->syntax = part->span;
     }
@@ -148,13 +153,22 @@ static bool enclose_sharers(const qy_clause *clause, const qy_pattern *pattern, 
     return true;
 }
 
-/* With an equality, the match might better start there. */
-static bool may_be_sought(const matcher *m, uint32_t slot)
+static bool is_unindexed_property(const matcher *m, const qy_element *node, qy_expr *e)
+{
+    const char *index = NULL;
+    return e->kind == QY_X_PROPERTY && is_variable(e->args.items[0], node->slot) &&
+           !qy_graph_is_indexed(m->p->graph, &node->names, &(qy_names){&e->name, 1}) &&
+           !qy_graph_has_order(m->p->graph, &(qy_selection){.names = &node->names}, &e->name, &index);
+}
+
+/* With an equality, the match might better start there. But a scan is no better start than a fixed end. */
+static bool may_be_sought(const matcher *m, const qy_element *node, bool has_fixed_end)
 {
     QY_EACH (c, m->conditions) {
         const qy_expr *e = c->expr;
         if (e->kind == QY_X_BINARY && (e->variant == QY_EQUAL || e->variant == QY_IN) &&
-            qy_expr_reads(e, slot, slot + 1))
+            qy_expr_reads(e, node->slot, node->slot + 1) &&
+            !(has_fixed_end && is_unindexed_property(m, node, e->args.items[0])))
             return true;
     }
     return false;
@@ -176,7 +190,7 @@ static bool is_fixed(const matcher *m, const qy_element *node)
     return !node->declares;
 }
 
-static bool is_only_passed(const matcher *m, const qy_clause *clause, const qy_element *x, bool is_node)
+static bool is_only_passed(const matcher *m, const qy_clause *clause, const qy_element *x)
 {
     for (uint32_t i = 0; i <= (x->body ? x->body->elements.count : 0); i++)
         if (m->p->ast->variables.items[x->slot + i].last_read > clause->time)
@@ -185,7 +199,7 @@ static bool is_only_passed(const matcher *m, const qy_clause *clause, const qy_e
         QY_EACH (other, pattern->elements)
             if (other != x && other->slot == x->slot)
                 return false;
-    return !is_node || (x->declares && !may_be_sought(m, x->slot));
+    return true;
 }
 
 /* Of the relationship pattern at index `at`. */
@@ -194,9 +208,11 @@ static sluice_status find_span(matcher *m, const qy_clause *clause, const qy_pat
     size_t first = at - 1, last = at + 1;
     bool can = enclose_sharers(clause, pattern, &first, &last) && last - first > 2 && first >= *done;
     const qy_element *left = &pattern->elements.items[first], *right = &pattern->elements.items[last];
-    can = can && left->slot != right->slot && !(is_fixed(m, left) && is_fixed(m, right));
-    for (size_t i = first + 1; can && i < last; i++)
-        can = is_only_passed(m, clause, &pattern->elements.items[i], i % 2 == 0);
+    const bool has_fixed_end = can && (is_fixed(m, left) || is_fixed(m, right));
+    for (const qy_element *x = left + 1; can && x < right; x++)
+        can = is_only_passed(m, clause, x);
+    for (const qy_element *node = left + 2; can && node < right; node += 2)
+        can = node->declares && !may_be_sought(m, node, has_fixed_end);
     if (!can)
         return SLUICE_OK;
     qy_pattern *part;

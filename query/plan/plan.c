@@ -7,6 +7,7 @@
 #include "query/plan/plan.h"
 
 #include "platform/test_switch.h"
+#include "query/plan/repeats.h"
 #include "query/run/op_algorithm.h"
 #include "query/run/procedure_algo.h"
 
@@ -262,6 +263,8 @@ static sluice_status plan_call(qy_planner *p, qy_planner *inner, qy_clause *cons
 {
     const qy_clause *clause = *each;
     const qy_items *columns = &clause->query->columns;
+    if (!clause->writes && qy_find_consumer(each + 1, end, p->use))
+        inner->use = QY_USES_DISTINCT_ROWS;
     PF_TRY(plan_query(inner, clause->query));
     const join best = clause->independent ? choose_join(p, each, end) : (join){0};
     if (best.output && !pf_test_without("hash_join")) {
@@ -289,7 +292,7 @@ static sluice_status plan_clause(qy_planner *p, qy_clause *const **each, qy_clau
     const qy_clause *clause = **each;
     qy_planner inner = *p;
     inner.last = NULL;
-    inner.existence &= clause->kind == QY_C_MATCH;
+    inner.use = clause->kind == QY_C_MATCH ? p->use : QY_USES_EACH_ROW;
     inner.writing |= clause->writes;
     switch (clause->kind) {
     case QY_C_MATCH:
@@ -388,6 +391,8 @@ static sluice_status plan_query(qy_planner *p, const qy_query *query)
         qy_planner inner = *p;
         qy_items copies = {0};
         inner.last = NULL;
+        if (query->distinct && p->use == QY_USES_EACH_ROW)
+            inner.use = QY_USES_DISTINCT_ROWS;
         PF_TRY(plan_branch(&inner, branch));
         for (size_t i = 0; i < query->columns.count; i++) {
             qy_item copy = query->columns.items[i];
@@ -421,14 +426,16 @@ static sluice_status plan_statement(qy_planner start)
     PF_TRY(qy_vectorize(&p, &p.last, true, 1));
     plan->root = p.last;
     PF_TRY(PF_ARENA_NEW(p.arena, plan->subqueries, ast->subqueries.count, err));
+    qy_row_use *uses;
+    PF_TRY(qy_find_subquery_uses(&p, &uses));
     for (size_t i = 0; i < ast->subqueries.count; i++) {
+        const uint8_t variant = ast->subqueries.items[i]->variant;
         p = start;
         p.rows = SUBQUERY_RUNS;
         p.writing = ast->query->writes;
-        p.existence = ast->subqueries.items[i]->variant <= QY_S_PATTERN;
+        p.use = uses[i];
         PF_TRY(plan_query(&p, ast->subqueries.items[i]->query));
-        PF_TRY(
-            qy_vectorize(&p, &p.last, !p.existence && ast->subqueries.items[i]->variant != QY_S_FIRST, SUBQUERY_RUNS));
+        PF_TRY(qy_vectorize(&p, &p.last, variant == QY_S_COUNT || variant == QY_S_COLLECT, SUBQUERY_RUNS));
         plan->subqueries[i] = p.last;
     }
     return SLUICE_OK;

@@ -89,6 +89,7 @@ struct qy_op {
     bool in_list;                /* the last of its values is a list of values to seek */
     bool strict;                 /* nothing can guard its values, so their errors are not deferred */
     bool may_hash;               /* the graph does not change between its first row and its last */
+    bool skips_endpoints;        /* nothing reads those of its relationships */
 
     /* Expansions. */
     const qy_pattern *pattern;
@@ -103,8 +104,9 @@ struct qy_op {
     bool binds_path;                       /* something reads the path or its relationships */
     PF_ARRAY(struct qy_section) route;     /* of a group or a path selector (query/run/route.h) */
     bool takes_any_trail;                  /* to each end node along its route, not only a shortest one */
-    bool lists_first; /* trails along that route, before it searches; cleared only by a test switch */
-    bool prunes;      /* trails, by their distance from the bound end */
+    bool lists_first;         /* trails along that route, before it searches; cleared only by a test switch */
+    bool prunes;              /* trails, by their distance from the bound end */
+    const qy_op *provisional; /* of a RecheckTrail: the operator whose trail it checks */
 };
 
 typedef struct qy_plan {
@@ -123,6 +125,8 @@ typedef struct qy_plan {
     bool stale;       /* a run has taken so long that the next one samples again */
 } qy_plan;
 
+typedef enum qy_row_use { QY_USES_EACH_ROW, QY_USES_DISTINCT_ROWS, QY_USES_EXISTENCE } qy_row_use;
+
 typedef struct qy_planner {
     const qy_ast *ast;
     qy_plan *plan;
@@ -136,7 +140,7 @@ typedef struct qy_planner {
     qy_op *last;           /* of the chain being built */
     double rows;           /* that it is estimated to return */
     qy_ordering *ordering; /* the last one that a scan of the chain has */
-    bool existence;        /* only whether the query has a row matters */
+    qy_row_use use;        /* of the query's rows, by its reader */
     bool writing;          /* writes may happen between the rows of the clause */
     sluice_status stopped; /* the first failure of qy_plan_tick */
 } qy_planner;

@@ -12,8 +12,13 @@ static sluice_status add_moves(matcher *m, slot_set bound, const move *first, si
 
 /* ---- relationships ---- */
 
-/* Sets *ret_alone if no later part of the clause can use the same relationships. */
-static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, int side, bool *ret_alone)
+static bool must_differ(const edge *e, const edge *other)
+{
+    return !is_shortest(e) && other != e && other->clause == e->clause &&
+           may_share_type(&e->self.names, &other->self.names);
+}
+
+static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, int side, later_sharers *ret_sharers)
 {
     qy_op *op = m->p->last;
     op->pattern = e->pattern;
@@ -27,18 +32,31 @@ static sluice_status set_edge(matcher *m, const slot_set *bound, const edge *e, 
     if (!has_slot(m, bound, op->from))
         op->from_labels = e->ends[side]->names;
     op->step = (qy_step){.types = e->self.names, .direction = direction_from(e->syntax, side)};
-    *ret_alone = true;
+    *ret_sharers = NO_SHARERS;
     QY_EACH (other, m->edges) {
         PF_TRY(qy_plan_tick(m->p));
-        if (is_shortest(e) || other == e || other->clause != e->clause ||
-            !may_share_type(&e->self.names, &other->self.names))
+        if (!must_differ(e, other))
             continue;
         if (has_slot(m, bound, other->self.slot))
-            PF_TRY(QY_PUSH(m, &op->used, other->syntax));
-        else
-            *ret_alone = false;
+            PF_TRY(other->provisional ? SLUICE_OK : QY_PUSH(m, &op->used, other->syntax));
+        else if (*ret_sharers != VARIABLE_SHARERS)
+            *ret_sharers = other->syntax->variable_length ? VARIABLE_SHARERS : SINGLE_SHARERS;
     }
     return SLUICE_OK;
+}
+
+/* Gives the last operator an inner chain that is a copy of `original`. */
+static sluice_status add_inner_copy(matcher *m, const qy_op *original)
+{
+    qy_op *outer = m->p->last;
+    PF_TRY(qy_add_op(m->p, original->type));
+    qy_op *inner = m->p->last;
+    const uint32_t id = inner->id;
+    *inner = *original;
+    inner->id = id;
+    inner->input = NULL;
+    m->p->last = outer;
+    return QY_PUSH(m, &outer->inner, inner);
 }
 
 /* A plain breadth-first search finds one shortest cycle, but not all. So for ALL SHORTEST it serves only different ends. */
@@ -48,16 +66,8 @@ static sluice_status choose_selection(matcher *m, const slot_set *bound, const e
     op->type = &qy_op_shortest;
     if (stepwise && (e->pattern->selector == QY_SHORTEST_PATH || e->syntax->least == 0))
         return SLUICE_OK;
-    if (stepwise && op->into) {
-        PF_TRY(qy_add_op(m->p, op->type));
-        qy_op *inner = m->p->last;
-        const uint32_t id = inner->id;
-        *inner = *op;
-        inner->id = id;
-        inner->input = NULL;
-        m->p->last = op;
-        PF_TRY(QY_PUSH(m, &op->inner, inner));
-    }
+    if (stepwise && op->into)
+        PF_TRY(add_inner_copy(m, op));
     op->type = &qy_op_select_paths;
     op->lists_first = !pf_test_without("listing_first");
     return qy_match_route(m, bound, e);
@@ -85,7 +95,7 @@ static sluice_status choose_search(matcher *m, const slot_set *bound, const edge
     op->prunes = op->into && searches;
     op->binds_path = true;
     if (e->pattern->quota)
-        return choose_selection(m, bound, e, stepwise && searches);
+        return choose_selection(m, bound, e, stepwise && searches && is_shortest(e));
     if (is_shortest(e)) {
         op->type = stepwise ? &qy_op_shortest : &qy_op_shortest_trails;
     } else if (searches && stepwise && alone && list != PATH_USED && path != PATH_USED) {
@@ -100,26 +110,47 @@ static sluice_status choose_search(matcher *m, const slot_set *bound, const edge
 
 static sluice_status add_expansion(matcher *m, const slot_set *bound, const move *step)
 {
-    const edge *e = step->edge;
-    bool into = has_slot(m, bound, step->to->slot), alone = false;
+    edge *e = step->edge;
+    const bool into = has_slot(m, bound, step->to->slot);
+    later_sharers sharers = NO_SHARERS;
     int side = step->side;
     if (into && !e->syntax->variable_length) /* the end that was bound first changes least, so its edges are at hand */
         side = e->ends[1]->bound_by < e->ends[0]->bound_by;
     PF_TRY(qy_add_op(m->p, into ? &qy_op_expand_into : &qy_op_expand));
-    PF_TRY(set_edge(m, bound, e, side, &alone));
+    PF_TRY(set_edge(m, bound, e, side, &sharers));
     qy_op *op = m->p->last;
     if (!e->syntax->variable_length) {
         op->step.far_labels = op->labels;
         return SLUICE_OK;
     }
     edge searched = *e;
-    PF_TRY(alone ? qy_match_select_ends(m, bound, &searched) : SLUICE_OK);
-    op->takes_any_trail = searched.pattern->quota && !is_shortest(e) && !qy_match_needs_shortest(m, searched.pattern);
-    if (into && !e->pattern->quota)
-        searched = *e;
+    PF_TRY(qy_match_select_ends(m, bound, sharers, &searched));
+    const bool selects_ends = searched.pattern->quota && !is_shortest(e), alone = sharers == NO_SHARERS;
+    e->provisional = searched.pattern != e->pattern && !alone ? op : NULL;
+    op->takes_any_trail = selects_ends && !e->provisional && !qy_match_needs_shortest(m, searched.pattern);
     op->pattern = searched.pattern;
     op->relationship = searched.syntax;
     return choose_search(m, bound, &searched, alone);
+}
+
+/* Of a provisional trail, once the pattern is complete. The inner search has the same conditions on its steps. */
+static sluice_status add_recheck(matcher *m, const edge *e)
+{
+    qy_op search = *e->provisional;
+    search.into = search.prunes = search.takes_any_trail = true;
+    search.binds_path = false;
+    search.labels.count = search.filters.count = search.pattern_filters = 0;
+    memset(&search.used, 0, sizeof search.used);
+    QY_EACH (other, m->edges)
+        if (must_differ(e, other))
+            PF_TRY(QY_PUSH(m, &search.used, other->syntax));
+    if (!e->syntax->body && e->syntax->least <= 1) {
+        search.type = &qy_op_reach;
+        search.route.count = 0;
+    }
+    PF_TRY(qy_add_op(m->p, &qy_op_recheck_trail));
+    m->p->last->provisional = e->provisional;
+    return add_inner_copy(m, &search);
 }
 
 /* ---- anchors ---- */
@@ -210,7 +241,7 @@ static void choose_names(const move *step, qy_op *op)
 
 static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *step)
 {
-    bool alone = false;
+    later_sharers sharers = NO_SHARERS;
     PF_TRY(qy_add_op(m->p, anchor_type(step)));
     qy_op *op = m->p->last;
     op->slot = step->to->slot;
@@ -237,7 +268,7 @@ static sluice_status add_anchor(matcher *m, const slot_set *bound, const move *s
     choose_names(step, op);
     qy_match_order_scan(m, step, op);
     if (step->edge)
-        PF_TRY(set_edge(m, bound, step->edge, 0, &alone));
+        PF_TRY(set_edge(m, bound, step->edge, 0, &sharers));
     return step->kind == SCAN || step->edge || op->hashed ? narrow_scan(m, bound, step->to, op) : SLUICE_OK;
 }
 
@@ -384,10 +415,16 @@ static sluice_status add_moves(matcher *m, slot_set bound, const move *first, si
         PF_TRY(qy_plan_tick(m->p));
         if (step.kind && count == 0 && !m->joined)
             PF_TRY(try_choice(m, &bound, &step, &is_complete));
-        if (!step.kind || is_complete)
+        if (is_complete)
             return SLUICE_OK;
+        if (!step.kind)
+            break;
         PF_TRY(add_move(m, &bound, &step));
     }
+    QY_EACH (e, m->edges)
+        if (e->provisional)
+            PF_TRY(add_recheck(m, e));
+    return SLUICE_OK;
 }
 
 sluice_status qy_plan_match(qy_planner *p, qy_clause *const **clause, qy_clause *const *end)

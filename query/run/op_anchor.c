@@ -8,6 +8,7 @@
 #include "platform/check.h"
 #include "query/graph/graph_intervals.h"
 #include "query/graph/graph_statistics.h"
+#include "query/graph/graph_vectors.h"
 #include "query/run/labels.h"
 #include "query/value/convert.h"
 
@@ -397,10 +398,14 @@ static sluice_status next_relationship(qy_run *run, const qy_op *op, anchor_stat
     if (op->step.direction == (near == 0 ? ST_IN : ST_OUT) || qy_is_used(run, op, relationship))
         return SLUICE_OK;
     PF_TRY(qy_tick(run, 1));
+    run->frame[op->relationship->slot] = qy_relationship(relationship);
+    const qy_names *labels[] = {&op->from_labels, &op->labels};
+    *found = op->skips_endpoints && qy_graph_implies_endpoints(run->graph, relationship, labels[near], labels[!near]);
+    if (*found)
+        return SLUICE_OK;
     PF_TRY(qy_graph_endpoints(run->graph, relationship, &ends[0], &ends[1], run->cx.err));
     if (near == 1 && op->step.direction == ST_BOTH && qy_is_element(qy_node(ends[0]), ends[1]))
         return SLUICE_OK; /* a loop matches once */
-    run->frame[op->relationship->slot] = qy_relationship(relationship);
     run->frame[op->from] = qy_node(ends[near]);
     run->frame[op->slot] = qy_node(ends[!near]);
     PF_TRY(accept_element(run, &op->from_labels, ends[near], found));

@@ -6,12 +6,12 @@
  * memory allows.
  */
 #include "platform/check.h"
+#include "query/run/end_distances.h"
 #include "query/run/route.h"
 #include "store/format/mix.h"
 
 #define NONE        UINT32_MAX
 #define LEAST_SLOTS 64
-#define HEAD_START  32 /* hops that trails take before the search from their far end begins */
 
 typedef struct visit {
     uint64_t id;
@@ -61,7 +61,7 @@ typedef struct path_state {
     uint64_t least, most;     /* lengths to return */
     bool arrived;             /* the last node of the trail is new */
     bool truncated;           /* a greater length may find more */
-    int64_t credit;           /* hops tried, less those of the second side */
+    qy_end_distances distances;
 } path_state;
 
 #define BYTES(array) ((array).capacity * sizeof *(array).items)
@@ -292,10 +292,8 @@ static sluice_status start_paths(qy_run *run, const qy_op *op, qy_state *s, bool
     if (*keep && op->pattern->selector != QY_EVERY_PATH && !op->pattern->quota && op->relationship->least > 0)
         PF_TRY(refuse_same_ends(run, op, s));
     PF_TRY(qy_satisfies(run, s, &op->each_node, run->frame[op->from], keep));
-    if (*keep && op->into) {
+    if (*keep && op->into)
         PF_TRY(qy_satisfies(run, s, &op->each_node, run->frame[op->slot], keep));
-        PF_TRY(start_search(run, op, x, 1));
-    }
     return PF_ARRAY_PUSH(&x->path, run->cx.err, run->frame[op->from]);
 }
 
@@ -324,6 +322,8 @@ static sluice_status search_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     if (!*keep)
         return SLUICE_OK;
     PF_TRY(start_search(run, op, x, 0));
+    if (op->into)
+        PF_TRY(start_search(run, op, x, 1));
     x->all = op->pattern->selector == QY_ALL_SHORTEST_PATHS;
     x->met = op->into && qy_is_element(run->frame[op->slot], node_of(&x->sides[0], 0));
     x->two_sided = op->into && !(x->met && op->relationship->least > 0);
@@ -414,7 +414,10 @@ static sluice_status trails_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     PF_TRY(start_paths(run, op, s, keep));
     x->least = op->relationship->least;
     x->most = op->type == &qy_op_trails ? op->relationship->most : x->least;
-    x->credit = -HEAD_START;
+    if (op->prunes) {
+        pf_arena_reset(&s->kept);
+        x->distances = (qy_end_distances){0};
+    }
     restart_trails(x);
     return SLUICE_OK;
 }
@@ -446,27 +449,21 @@ static sluice_status arrive(qy_run *run, qy_op *op, qy_state *s, bool *found)
     return *found && (op->binds_path || s->unchecked) ? bind_path(run, op, x) : SLUICE_OK;
 }
 
-/* Can a trail through this node still reach the bound end? The search from there works only as much as the trails have. */
+/* Can a trail through this node still reach the bound end? */
 static sluice_status is_near_end(qy_run *run, const qy_op *op, qy_state *s, qy_ref node, bool *passes)
 {
     path_state *x = s->own;
-    const search *side = &x->sides[1];
-    if (++x->credit > 0 && radius(side) + 1 < x->most) {
-        PF_TRY(expand_visit(run, op, s, 1));
-        x->credit -= (int64_t)x->hops.count;
-    }
-    const uint32_t index = *slot_of(side, node);
-    const uint64_t distance = index != NONE ? side->visits.items[index].depth : radius(side) + 1;
+    uint64_t distance = 0;
+    PF_TRY(qy_bound_distance(run, op, s, &x->distances, x->most, node, &distance));
     *passes = x->heights.count + distance <= x->most;
-    x->truncated |= !*passes && distance < NONE;
+    x->truncated |= !*passes && distance != QY_UNREACHABLE;
     return SLUICE_OK;
 }
 
 static sluice_status trails_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
 {
     path_state *x = s->own;
-    const bool has_enough = op->takes_any_trail && op->into && s->returned;
-    for (*found = false; !*found && !has_enough && (x->arrived || x->heights.count);) {
+    for (*found = false; !*found && (x->arrived || x->heights.count);) {
         PF_TRY(qy_tick(run, 1 + x->heights.count / 8));
         if (x->arrived) {
             PF_TRY(arrive(run, op, s, found));

@@ -11,13 +11,15 @@
  *
  * Without a selector, one trail to each end node is enough, and more do no harm (match_reach.c). Where trails are few,
  * listing them all (route_listing.h) costs less than this search. So the listing goes first, until it has passed its nodes
- * many times. From then on both get equal work, and the first to finish ends the operator's rows.
+ * many times. From then on they take turns, and the first to finish ends the operator's rows. If the end node is bound,
+ * both skip the nodes that are too far from it (end_distances.h).
  */
 #include "platform/check.h"
 #include "query/run/route_listing.h"
 
-#define NONE       UINT32_MAX
-#define HEAD_START 8 /* the listing's work for each node that it has reached */
+#define NONE         UINT32_MAX
+#define HEAD_START   16 /* the listing's work for each node that it has reached */
+#define SEARCH_SHARE 4  /* after that, the relationships that searches follow for each step of the listing */
 
 typedef struct visit {
     uint32_t section,
@@ -42,7 +44,7 @@ typedef struct frame {
 } frame;
 
 typedef struct selection { /* its arrays are in the state's `kept` */
-    qy_set keys;           /* node and position, numbered as the visits */
+    qy_node_numbers nodes; /* of the visits */
     PF_ARRAY(visit) visits;
     PF_ARRAY(link) links;
     uint32_t expanded, examined; /* so many visits; the last one examined is the current target */
@@ -58,8 +60,10 @@ typedef struct selection { /* its arrays are in the state's `kept` */
     qy_values bindings;
 
     /* Without a selector. */
-    bool is_settled; /* the target has had its row */
-    uint64_t work;   /* of listing backwards */
+    bool is_settled;        /* the target has had its row */
+    uint64_t work;          /* of listing backwards */
+    uint64_t recheck_steps; /* that its provisional trails have caused */
+    bool was_listed;        /* the current row comes from the listing */
     qy_listing listing;
 } selection;
 
@@ -77,7 +81,7 @@ static uint32_t least_of(uint32_t a, uint32_t b)
 
 static qy_value node_of(const selection *x, uint32_t index)
 {
-    return x->keys.tuples[2 * (size_t)index];
+    return qy_node(qy_numbered_node(&x->nodes, index));
 }
 
 static bool has_selector(const qy_op *op)
@@ -121,8 +125,8 @@ static sluice_status reach(qy_run *run, const qy_op *op, qy_state *s, qy_value n
     selection *x = s->own;
     for (bool passes = true; passes; at.section++, at.hops = 0) {
         uint32_t index = 0;
-        PF_TRY(qy_set_add(&x->keys, (qy_value[]){node, qy_integer((int64_t)at.section << 32 | at.hops)}, &index,
-                          run->cx.err));
+        const qy_node_key key = {node.id, node.table, (uint16_t)at.section, at.hops};
+        PF_TRY(qy_number_node(&x->nodes, &s->kept, key, &index, run->cx.err));
         const bool is_new = index == x->visits.count;
         if (is_new && from.parent != NONE && !has_selector(op))
             PF_TRY(study_first_walk(run, x, &from, &at));
@@ -147,7 +151,7 @@ static sluice_status expand_visit(qy_run *run, const qy_op *op, qy_state *s)
     PF_TRY(qy_tick(run, 1));
     if (at.section == op->route.count || at.hops >= section->syntax->most)
         return SLUICE_OK;
-    const uint32_t leg = at.hops % section->leg_count;
+    const uint32_t leg = qy_next_leg(section, at.hops);
     visit next = {at.section, at.hops + 1, at.depth + 1, .first = NONE};
     if (!section->counted && next.hops == (uint64_t)section->syntax->least + section->leg_count)
         next.hops = section->syntax->least;
@@ -155,12 +159,16 @@ static sluice_status expand_visit(qy_run *run, const qy_op *op, qy_state *s)
     PF_TRY(qy_graph_expand(run->graph, qy_ref_of(node_of(x, index)), &section->legs[leg].step, NULL, &s->hops,
                            run->cx.err));
     *run->reads += s->hops.count;
-    QY_EACH (hop, s->hops) {
-        const qy_value path[] = {node_of(x, index), qy_relationship(hop->relationship), qy_node(hop->node)};
+    for (size_t i = 0; i < s->hops.count; i++) {
+        const qy_hop hop = s->hops.items[i];
+        const qy_value path[] = {node_of(x, index), qy_relationship(hop.relationship), qy_node(hop.node)};
         bool passes = false;
         PF_TRY(qy_tick(run, 1));
-        PF_TRY(qy_may_take(run, op, s, hop, &passes));
-        PF_TRY(qy_test_leg(run, op, s, section, leg, leg, path, &passes));
+        PF_TRY(qy_may_take(run, op, s, &hop, &passes));
+        if (passes && op->prunes && !has_selector(op))
+            PF_TRY(qy_test_distance(run, op, s, &x->listing, hop.node, next.depth, &passes));
+        if (passes && qy_leg_has_tests(&section->legs[leg]))
+            PF_TRY(qy_test_leg(run, op, s, section, leg, leg, path, &passes));
         if (passes)
             PF_TRY(reach(run, op, s, path[2], next, (link){path[1], index, NONE}));
     }
@@ -350,7 +358,8 @@ static sluice_status select_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
     if (s->chosen)
         return qy_start_inner(run, op, s, keep);
     pf_arena_reset(&s->kept);
-    *(selection *)s->own = (selection){.keys = {.arena = &s->kept, .width = 2, .graph = run->graph}};
+    *(selection *)s->own = (selection){0};
+    s->returned = 0;
     PF_TRY(qy_bound_ends(run, op, keep));
     return qy_satisfies(run, s, &op->each_node, start, keep);
 }
@@ -361,8 +370,8 @@ static bool is_turn_of_listing(const qy_op *op, const qy_state *s)
     const selection *x = s->own;
     if (has_selector(op))
         return false;
-    return s->unchecked ||
-           (op->lists_first && x->listing.work < HEAD_START * qy_listing_nodes(&x->listing) + x->links.count + x->work);
+    const uint64_t searched = (x->links.count + x->recheck_steps) / SEARCH_SHARE + x->work;
+    return s->unchecked || (op->lists_first && x->listing.work < HEAD_START * qy_listing_nodes(&x->listing) + searched);
 }
 
 static sluice_status select_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
@@ -370,8 +379,12 @@ static sluice_status select_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
     selection *x = s->own;
     if (s->chosen)
         return qy_pull(run, s->chosen, found);
-    for (*found = false; !*found;) {
-        if (is_turn_of_listing(op, s)) {
+    *found = false;
+    if (op->takes_any_trail && op->into && s->returned)
+        return SLUICE_OK;
+    while (!*found) {
+        x->was_listed = is_turn_of_listing(op, s);
+        if (x->was_listed) {
             PF_TRY(qy_listing_step(run, op, s, &x->listing, &x->bindings, found));
             if (*found || !x->listing.stack.count)
                 return SLUICE_OK;
@@ -394,3 +407,38 @@ static sluice_status select_step(qy_run *run, qy_op *op, qy_state *s, bool *foun
 
 const qy_op_type qy_op_select_paths = {"SelectPaths", .keeps_for = PF_FOR_ALGORITHMS, .row = select_row,
                                        .step = select_step, sizeof(selection)};
+
+/* ---- provisional trails (match_reach.c) ----
+ * A trail from the search stands for all trails to its end node, so a conflict calls for another search. One from the listing
+ * stands only for itself: either the listing returns all the others too, or the search returns that end node again. */
+
+static sluice_status recheck_row(qy_run *run, qy_op *op, qy_state *s, bool *keep)
+{
+    const selection *x = run->states[op->provisional->id].own;
+    qy_op *search = op->inner.items[0];
+    bool conflicts = false;
+    s->value = run->frame[search->relationship->slot];
+    PF_ASSERT(op->provisional->type == &qy_op_select_paths && s->value.kind == QY_LIST);
+    for (size_t i = s->value.length; i > 0 && !conflicts; i--)
+        conflicts = qy_is_used(run, search, qy_ref_of(s->value.items[i - 1]));
+    *keep = !conflicts || !x->was_listed;
+    s->next = 0;
+    s->chosen = conflicts ? search : NULL;
+    qy_rewind(run, s->chosen);
+    return qy_tick(run, s->value.length / 8);
+}
+
+static sluice_status recheck_step(qy_run *run, qy_op *op, qy_state *s, bool *found)
+{
+    selection *x = run->states[op->provisional->id].own;
+    const uint64_t steps = run->steps;
+    *found = s->next++ == 0;
+    if (*found && s->chosen)
+        PF_TRY(qy_pull(run, s->chosen, found));
+    x->recheck_steps += run->steps - steps;
+    if (!*found) /* the inner search may have bound its own trail, but the next row has this one again */
+        run->frame[op->provisional->relationship->slot] = s->value;
+    return SLUICE_OK;
+}
+
+const qy_op_type qy_op_recheck_trail = {"RecheckTrail", .row = recheck_row, .step = recheck_step};

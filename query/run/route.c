@@ -99,9 +99,11 @@ sluice_status qy_may_leave(qy_run *run, const qy_op *op, qy_state *s, uint32_t n
                            bool *ret_passes)
 {
     const qy_section *section = &op->route.items[number];
-    *ret_passes = hops >= section->syntax->least && hops <= section->syntax->most && hops % section->leg_count == 0;
+    *ret_passes = hops >= section->syntax->least && hops <= section->syntax->most && qy_next_leg(section, hops) == 0;
     if (*ret_passes && number + 1 == op->route.count)
         PF_TRY(qy_accept_end(run, op, qy_ref_of(node), ret_passes));
+    if (!section->end_tests.count)
+        return SLUICE_OK;
     return qy_test_with(run, op, s, &section->end_tests, &section->end, &node, 1, ret_passes);
 }
 

@@ -36,6 +36,8 @@ typedef struct qy_binder { /* binds the variables of a route to a trail, which i
 
 /* op_select.c. Its inner chain, if any, finds the same paths faster between two different bound nodes. */
 extern const qy_op_type qy_op_select_paths;
+/* Keeps a row if its provisional trail, or else one that the inner chain finds, shares no relationship with the rest of the match. */
+extern const qy_op_type qy_op_recheck_trail;
 
 /* ---- route.c; a test can only clear *passes ---- */
 
@@ -65,6 +67,17 @@ static inline void qy_binder_add_hop(const qy_op *op, qy_binder *binder, qy_valu
 {
     binder->path[2 * (op->reversed ? --binder->at : binder->at++) + 1] = relationship;
     binder->path[2 * binder->at] = node;
+}
+
+/* After so many relationships of the section. Most sections have one leg, and need no division. */
+static inline uint32_t qy_next_leg(const qy_section *section, uint32_t hops)
+{
+    return section->leg_count > 1 ? hops % section->leg_count : 0;
+}
+
+static inline bool qy_leg_has_tests(const qy_leg *leg)
+{
+    return leg->tests.count || leg->each[0].count || leg->each[1].count || leg->each[2].count;
 }
 
 /* Either may be null. */

@@ -33,7 +33,7 @@ static sluice_status push_frame(qy_run *run, const qy_op *op, qy_state *s, qy_li
     if (at.hops >= section->syntax->most)
         return SLUICE_OK;
     s->hops.count = 0;
-    PF_TRY(qy_graph_expand(run->graph, qy_ref_of(at.node), &section->legs[at.hops % section->leg_count].step, NULL,
+    PF_TRY(qy_graph_expand(run->graph, qy_ref_of(at.node), &section->legs[qy_next_leg(section, at.hops)].step, NULL,
                            &s->hops, run->cx.err));
     *run->reads += s->hops.count;
     listing->work += listing->stack.count > 1 ? s->hops.count / 8 : 0; /* so those that wait are bounded too */
@@ -47,9 +47,6 @@ static sluice_status push_frame(qy_run *run, const qy_op *op, qy_state *s, qy_li
 static sluice_status arrive(qy_run *run, const qy_op *op, qy_state *s, qy_listing *listing, listing_frame at,
                             bool *found)
 {
-    uint32_t number = 0;
-    if (st_mix(at.node.id ^ at.node.table) % QY_LISTING_SAMPLE == 0)
-        PF_TRY(qy_set_add(&listing->sample, &at.node, &number, run->cx.err));
     for (*found = true; *found && at.section < op->route.count; at.section++) {
         PF_TRY(push_frame(run, op, s, listing, at));
         PF_TRY(qy_may_leave(run, op, s, at.section, at.hops, at.node, found));
@@ -59,13 +56,22 @@ static sluice_status arrive(qy_run *run, const qy_op *op, qy_state *s, qy_listin
     return SLUICE_OK;
 }
 
+sluice_status qy_test_distance(qy_run *run, const qy_op *op, qy_state *s, qy_listing *listing, qy_ref node,
+                               uint64_t length, bool *passes)
+{
+    uint64_t distance = 0;
+    PF_TRY(qy_bound_distance(run, op, s, &listing->distances, op->relationship->most, node, &distance));
+    *passes &= length + distance <= op->relationship->most;
+    return SLUICE_OK;
+}
+
 static sluice_status try_hop(qy_run *run, const qy_op *op, qy_state *s, qy_listing *listing, bool *found)
 {
     const listing_frame *top = &listing->stack.items[listing->stack.count - 1], *f = top;
     const qy_section *section = &op->route.items[top->section];
     const qy_hop hop = listing->untried.items[--listing->untried.count];
     const qy_value path[] = {top->node, qy_relationship(hop.relationship), qy_node(hop.node)};
-    const uint32_t leg = top->hops % section->leg_count;
+    const uint32_t leg = qy_next_leg(section, top->hops);
     while (f > listing->stack.items && !qy_is_same_relationship(f->relationship, path[1]))
         f--;
     bool passes = f == listing->stack.items;
@@ -73,7 +79,13 @@ static sluice_status try_hop(qy_run *run, const qy_op *op, qy_state *s, qy_listi
     PF_TRY(qy_tick(run, 1 + (size_t)(top - f) / 8));
     if (passes)
         PF_TRY(qy_may_take(run, op, s, &hop, &passes));
-    PF_TRY(qy_test_leg(run, op, s, section, leg, leg, path, &passes));
+    uint32_t number = 0;
+    if (passes && st_mix(hop.node.id ^ hop.node.table) % QY_LISTING_SAMPLE == 0)
+        PF_TRY(qy_number_node(&listing->sample, &s->kept, qy_key_of_node(hop.node), &number, run->cx.err));
+    if (passes && op->prunes)
+        PF_TRY(qy_test_distance(run, op, s, listing, hop.node, listing->stack.count - top->section, &passes));
+    if (passes && qy_leg_has_tests(&section->legs[leg]))
+        PF_TRY(qy_test_leg(run, op, s, section, leg, leg, path, &passes));
     const listing_frame next = {path[1], path[2], top->section, .hops = top->hops + 1};
     return passes ? arrive(run, op, s, listing, next, found) : SLUICE_OK;
 }
@@ -83,7 +95,6 @@ sluice_status qy_listing_step(qy_run *run, const qy_op *op, qy_state *s, qy_list
 {
     *found = false;
     if (!listing->stack.count) {
-        listing->sample = (qy_set){.arena = &s->kept, .width = 1, .graph = run->graph};
         PF_TRY(arrive(run, op, s, listing, (listing_frame){qy_null(), .node = run->frame[op->from]}, found));
     } else {
         while (listing->stack.count && listing->stack.items[listing->stack.count - 1].height == listing->untried.count)

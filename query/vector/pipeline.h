@@ -53,6 +53,9 @@ typedef struct qy_stage {
     qy_columns tested;       /* its conditions read them */
     uint8_t branch, sibling; /* the numbers of its first branch, and of its parent's next one; 0: none */
     bool revisits;           /* it may start at a node more than once */
+    /* Of an Optional whose expansion has the filters. A row of nulls, the *placeholder*, follows the rows for each input
+     * row. It skips the filters, and remains only if none of those rows does. */
+    bool has_placeholders;
 } qy_stage;
 
 typedef struct qy_pipeline {
@@ -82,7 +85,8 @@ typedef struct qy_stage_state {
         const qy_batch *input;
         size_t row, hop; /* indexes into its rows, and into `hops` */
         qy_expansion cursor;
-        bool matched; /* that row has had a match */
+        bool matched;    /* that row has had a match */
+        bool has_passed; /* a row has passed the filters since the last placeholder */
     } at;
     struct qy_weight_cache {
         struct qy_cached_weight *entries;

@@ -188,7 +188,7 @@ static bool is_only_counted(const qy_stage *plan, size_t value)
     return false;
 }
 
-sluice_status qy_stage_compute(qy_flow *flow, qy_stage_state *stage, bool by_rows)
+static sluice_status compute_and_filter(qy_flow *flow, qy_stage_state *stage, bool by_rows)
 {
     const qy_stage *plan = stage->plan;
     qy_run *run = flow->run;
@@ -207,7 +207,8 @@ sluice_status qy_stage_compute(qy_flow *flow, qy_stage_state *stage, bool by_row
         bool passes = true;
         PF_ASSERT(stage->batch.rows.count == 1);
         qy_load_row(flow, &stage->batch, plan->tested, stage->batch.rows.at[0]);
-        PF_TRY(qy_apply_filters(run, plan->op, &run->states[plan->op->id], &passes));
+        const qy_op *op = plan->has_placeholders ? plan->expand : plan->op;
+        PF_TRY(qy_apply_filters(run, op, &run->states[op->id], &passes));
         stage->batch.rows.count = passes;
         return SLUICE_OK;
     }
@@ -228,4 +229,40 @@ sluice_status qy_stage_compute(qy_flow *flow, qy_stage_state *stage, bool by_row
         stage->batch.rows = (qy_rows){kept, count};
     }
     return SLUICE_OK;
+}
+
+/* It changes `has_passed` only after all that can fail, since a batch that fails is repeated. */
+static sluice_status filter_optional(qy_flow *flow, qy_stage_state *stage, bool by_rows)
+{
+    const qy_op *expand = stage->plan->expand;
+    const qy_vector relationships = qy_slot_vector(flow, &stage->batch, expand->relationship->slot);
+    const qy_rows all = stage->batch.rows;
+    uint16_t *matches, *kept;
+    size_t match_count = 0, kept_count = 0, next = 0;
+    PF_TRY(QY_NEW_VECTOR(flow, stage, matches));
+    PF_TRY(QY_NEW_VECTOR(flow, stage, kept));
+    QY_EACH_ROW (row, all) {
+        matches[match_count] = (uint16_t)row;
+        match_count += qy_at(relationships, row)->kind != QY_NULL;
+    }
+    stage->batch.rows = (qy_rows){matches, match_count};
+    if (match_count > 0)
+        PF_TRY(compute_and_filter(flow, stage, by_rows));
+    const qy_rows passed = stage->batch.rows;
+    QY_EACH_ROW (row, all) {
+        const bool is_placeholder = qy_at(relationships, row)->kind == QY_NULL;
+        const bool passes = next < passed.count && passed.at[next] == row;
+        kept[kept_count] = (uint16_t)row;
+        kept_count += is_placeholder ? !stage->at.has_passed : passes;
+        stage->at.has_passed = !is_placeholder && (stage->at.has_passed || passes);
+        next += passes;
+    }
+    stage->batch.rows = (qy_rows){kept, kept_count};
+    flow->run->states[expand->id].profile.returned += passed.count;
+    return SLUICE_OK;
+}
+
+sluice_status qy_stage_compute(qy_flow *flow, qy_stage_state *stage, bool by_rows)
+{
+    return (stage->plan->has_placeholders ? filter_optional : compute_and_filter)(flow, stage, by_rows);
 }

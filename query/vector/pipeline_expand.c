@@ -224,7 +224,7 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
     while (stage->at.row < rows.count && out.count < width) {
         const uint16_t row = rows.at[stage->at.row];
         size_t hop = stage->at.hop;
-        if (hop == hops->count) {
+        if (hop == hops->count && !stage->at.cursor.done) {
             prefetch_rows(x, rows, stage->at.row);
             PF_TRY(list_row(x, row, &stage->at.cursor, width, hops));
             for (size_t i = 0; hops->count && i < x->op->used.count; i++)
@@ -238,13 +238,16 @@ static sluice_status list_rows(const lister *x, qy_stage_state *stage, listed ou
         stage->at.hop = hop;
         if (hop < hops->count || !stage->at.cursor.done)
             continue;
-        if (optional && !stage->at.matched)
+        if (stage->plan->has_placeholders && out.count == width)
+            break;
+        if (stage->plan->has_placeholders || (optional && !stage->at.matched))
             append(&out, row, qy_null(), qy_null()), unmatched++;
         stage->at.row++;
         stage->at.cursor = (qy_expansion){0};
         stage->at.matched = false;
     }
-    x->flow->run->states[x->op->id].profile.returned += optional ? out.count - unmatched : 0;
+    if (optional && !stage->plan->has_placeholders)
+        x->flow->run->states[x->op->id].profile.returned += out.count - unmatched;
     return copy_parents(x->flow, stage, out.parents, out.count);
 }
 
@@ -400,27 +403,75 @@ static sluice_status subtract_hop(qy_flow *flow, const qy_stage *stage, qy_ref n
     return SLUICE_OK;
 }
 
+/* For the stage's hops from `first` on, so that the processor's misses overlap. */
+static inline __attribute__((always_inline)) void prefetch_weights(const qy_flow *flow, const qy_stage_state *stage,
+                                                                   size_t first)
+{
+    for (size_t i = stage->plan->branch; i; i = flow->plan->stages[i].sibling) {
+        const struct qy_weight_cache cache = flow->stages[i].cache;
+        for (size_t k = first; cache.size && k < stage->hops.count; k++)
+            __builtin_prefetch(entry_of(&cache, stage->hops.items[k].node));
+    }
+}
+
+/* Adds the weights of the stage's hops in [first, end), which start at the node. */
+static sluice_status add_weights(qy_flow *flow, const qy_stage_state *stage, qy_ref node, size_t first, size_t end,
+                                 uint64_t *total)
+{
+    uint64_t sum = *total, weight;
+    for (size_t i = first; i < end; i++) {
+        PF_TRY(weigh_branches(flow, stage->plan, node, &stage->hops.items[i], &weight));
+        sum = weight > UINT64_MAX - sum ? UINT64_MAX : sum + weight;
+    }
+    *total = sum;
+    return SLUICE_OK;
+}
+
 static sluice_status compute_weight(qy_flow *flow, qy_stage_state *stage, qy_ref node, uint64_t *ret_weight)
 {
     qy_op *op = stage->plan->expand;
-    uint64_t sum = 0, weight;
+    uint64_t sum = 0;
     if (!stage->plan->branch)
         PF_TRY(qy_graph_degree(flow->run->graph, node, &op->step, &sum, flow->run->cx.err));
     for (qy_expansion cursor = {0}; stage->plan->branch && !cursor.done;) {
         PF_TRY(list_next(flow, op, &op->step, node, &cursor, flow->width, &stage->hops));
-        for (size_t i = stage->plan->branch; i; i = flow->plan->stages[i].sibling) {
-            const struct qy_weight_cache cache = flow->stages[i].cache;
-            for (size_t k = 0; cache.size && k < stage->hops.count; k++) /* so that the processor's misses overlap */
-                __builtin_prefetch(entry_of(&cache, stage->hops.items[k].node));
-        }
-        QY_EACH (hop, stage->hops) {
-            PF_TRY(weigh_branches(flow, stage->plan, node, hop, &weight));
-            sum = weight > UINT64_MAX - sum ? UINT64_MAX : sum + weight;
-        }
+        prefetch_weights(flow, stage, 0);
+        PF_TRY(add_weights(flow, stage, node, 0, stage->hops.count, &sum));
     }
     if (stage->plan->revisits)
         cache_weight(flow, &stage->cache, node, sum);
     *ret_weight = sum;
+    return SLUICE_OK;
+}
+
+/* As compute_weight, for the distinct nodes of a scan. It lists the hops of several nodes before it weighs any, which
+ * gives their prefetches time to finish. */
+static sluice_status add_scanned_weights(qy_flow *flow, qy_stage_state *stage, qy_vector nodes, uint64_t *weights)
+{
+    enum { GROUP = 8 };
+    qy_op *op = stage->plan->expand;
+    const qy_rows rows = stage->batch.rows;
+    qy_expansion cursor = {0};
+    for (size_t next = 0; next < rows.count;) {
+        size_t count = 0, starts[GROUP + 1] = {0};
+        uint16_t owners[GROUP];
+        for (stage->hops.count = 0; count < GROUP && next < rows.count && stage->hops.count < flow->width; count++) {
+            owners[count] = rows.at[next];
+            const qy_value *node = qy_at(nodes, owners[count]);
+            PF_ASSERT(node->kind == QY_NODE);
+            PF_TRY(qy_graph_expand_next(flow->run->graph, qy_ref_of(*node), &op->step, &cursor, flow->width,
+                                        &stage->hops, flow->run->cx.err));
+            prefetch_weights(flow, stage, starts[count]);
+            starts[count + 1] = stage->hops.count;
+            next += cursor.done;
+            if (cursor.done)
+                cursor = (qy_expansion){0};
+        }
+        PF_TRY(count_reads(flow->run, op, stage->hops.count));
+        for (size_t i = 0; i < count; i++)
+            PF_TRY(add_weights(flow, stage, qy_ref_of(*qy_at(nodes, owners[i])), starts[i], starts[i + 1],
+                               &weights[owners[i]]));
+    }
     return SLUICE_OK;
 }
 
@@ -455,6 +506,8 @@ sluice_status qy_stage_count(qy_flow *flow, qy_stage_state *stage)
     uint64_t *weights;
     uint16_t *kept;
     size_t count = 0;
+    const bool weighs_groups =
+        stage->plan->branch && !stage->plan->revisits && flow->plan->stages[0].kind == QY_STAGE_SOURCE;
     PF_ASSERT(!op->into && (op == stage->plan->op || !stage->plan->branch));
     PF_TRY(QY_NEW_VECTOR(flow, stage, weights));
     PF_TRY(QY_NEW_VECTOR(flow, stage, kept));
@@ -462,9 +515,11 @@ sluice_status qy_stage_count(qy_flow *flow, qy_stage_state *stage)
         bool bound;
         weights[*row] = 0;
         PF_TRY(check_node(flow->run, qy_at(from, *row), &bound));
-        if (bound)
+        if (bound && !weighs_groups)
             PF_TRY(weigh(flow, stage, qy_ref_of(*qy_at(from, *row)), &weights[*row]));
     }
+    if (weighs_groups)
+        PF_TRY(add_scanned_weights(flow, stage, from, weights));
     QY_EACH (used, op->used)
         PF_TRY(subtract_used(flow, stage, *used, weights));
     QY_EACH_COLUMN (column, stage->plan->binds & stage->plan->live) { /* count() only asks whether it is null */

@@ -112,12 +112,24 @@ static sluice_status add_arguments(builder *b, qy_stage *stage)
     return SLUICE_OK;
 }
 
+static bool is_filtered_optional(const qy_op *op)
+{
+    const qy_op *chain = op->type == &qy_op_optional && !op->filters.count ? op->inner.items[0] : NULL;
+    return chain && is_expansion(chain) && !chain->input && chain->filters.count &&
+           !pf_test_without("optional_filters");
+}
+
 /* Appends a stage for the operator, if it can have one. */
 static sluice_status add_stage(builder *b, qy_op *op)
 {
     qy_pipeline *line = &b->line;
     qy_stage stage = {.op = op, .filters = op->filters};
     qy_op *match = op->type == &qy_op_optional && qy_is_single_expansion(op->inner.items[0]) ? op->inner.items[0] : op;
+    if (is_filtered_optional(op)) {
+        match = op->inner.items[0];
+        stage.filters = match->filters;
+        stage.has_placeholders = true;
+    }
     if (line->stage_count == QY_MAX_STAGES || line->column_count + op->items.count + 3 > QY_MAX_COLUMNS)
         return SLUICE_OK;
     if (is_expansion(match) && can_start_at(b, match->from) && can_start_at(b, match->slot)) {
@@ -153,7 +165,8 @@ static sluice_status add_stage(builder *b, qy_op *op)
     }
     QY_EACH (item, op->items)
         add_column(b, &stage, item->slot);
-    line->vector_count += 4 + 2 * terms + (stage.kind <= QY_STAGE_EXPAND ? line->column_count : 0);
+    line->vector_count +=
+        4 + 2 * (terms + stage.has_placeholders) + (stage.kind <= QY_STAGE_EXPAND ? line->column_count : 0);
     line->stages[line->stage_count++] = stage;
     return SLUICE_OK;
 }
@@ -235,6 +248,8 @@ static void choose_counts(builder *b)
         qy_stage *stage = &line->stages[i];
         stage->tested = read_by(line, &stage->filters) | read_by(line, &stage->op->comparisons) |
                         read_by(line, &stage->op->enforced);
+        if (stage->has_placeholders)
+            stage->tested |= qy_column_of(line, stage->expand->relationship->slot);
         read |= stage->tested | (stage->kind == QY_STAGE_SINK ? 0 : read_by(line, &stage->values));
         const bool unread = weights && !stage->filters.count && !(stage->binds & read);
         const bool is_leaf = !(stage->binds & starts);
@@ -274,6 +289,15 @@ static bool can_scan_relationships(const builder *b)
            qy_graph_can_scan_step(b->graph, &scan->op->labels, &next->op->step) && !pf_test_without("edges_alone");
 }
 
+/* Is its source a scan of relationships in one direction, of whose endpoints nothing is read? */
+static bool can_skip_endpoints(const qy_pipeline *line)
+{
+    const qy_op *op = line->stages[0].op;
+    return line->stages[0].kind == QY_STAGE_SOURCE && op->relationship && op->step.direction != ST_BOTH &&
+           !(line->stages[0].live & (qy_column_of(line, op->from) | qy_column_of(line, op->slot))) &&
+           !pf_test_without("unread_endpoints");
+}
+
 /* ---- chains ---- */
 
 static bool only_counts(const qy_stage *stage)
@@ -302,6 +326,7 @@ static sluice_status install(builder *b, qy_op **link)
     PF_TRY(QY_NEW(b, op));
     *line = b->line;
     line->scans_relationships = can_scan_relationships(b);
+    line->stages[0].op->skips_endpoints = can_skip_endpoints(line);
     for (const qy_stage *stage = line->stages; stage < line->stages + line->stage_count; stage++) {
         stage->op->method = "vectors";
         (stage->expand ? stage->expand : stage->op)->counts = only_counts(stage);

@@ -38,7 +38,7 @@ class Statement:
         self.hops = 4  # that it may still add
         forms = (self.clauses, self.chain, self.scan, self.join, self.paths, self.hub,
                  self.first_rows, self.by_id, self.ends)
-        self.text = chance.choices(forms, (8, 4, 4, 2, 4, 1, 2, 1, 1))[0]()
+        self.text = chance.choices(forms, (8, 4, 4, 2, 4, 1, 2, 1, 2))[0]()
 
     def pick(self, *choices: str) -> str:
         return self.chance.choice(choices)
@@ -251,7 +251,11 @@ class Statement:
         self.nodes = {"x": "A", "y": "A"}
         step = self.pick(*ARROWS).format("[:T]")
         trails = self.pick(f" ((x){step}(y) WHERE {self.condition()}){{1,4}} ", f"-[:T*1..3]-(){step}", "-[:T*2..4]-")
-        return f"MATCH (a:A) WHERE a.k IN $ks MATCH (a){trails}(b) RETURN DISTINCT a.k, b.k"
+        return "MATCH (a:A) WHERE a.k IN $ks " + self.pick(
+            f"MATCH (a){trails}(b) RETURN DISTINCT a.k, b.k",
+            f"MATCH (a)-[:T*1..3]->(b){step}(c) RETURN DISTINCT a.k, b.k, c.k",
+            f"MATCH (b:A {{k: a.k + 1}}) RETURN a.k, COUNT {{ (a){trails}(b) }} > 0",
+        )
 
     def hub(self) -> str:
         """Only these statements follow H, of which one node has more edges than a vector."""

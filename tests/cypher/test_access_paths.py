@@ -459,8 +459,36 @@ class DistinctEnds(Case):
             "p = (a)-[:T*2..7]->(b) WHERE all(n IN nodes(p) WHERE n.ok)",
             "(a)-[:T*1..3]-(:N)-[:T]-(b {ok: true})",
             "(a)-[:T]->()-[:T*1..3]->()-[:T*1..2]->(b)",
+            "(a)-[:T*1..3]->({ok: true})-[:T*1..4]->(b)",
         ]
         self.check_reads(2000, [f"MATCH (a:N {{k: 0}}) MATCH {each} RETURN count(DISTINCT b)" for each in patterns])
+
+    def test_other_wordings_list_no_trails(self) -> None:
+        """Node 30 has one relationship, so no trail passes through it, although it is near every node."""
+        self.create_graph(31, [*((a, (a * 7 + step * step) % 30) for a in range(30) for step in range(6)), (0, 30)])
+        for text, answer in (
+            ("RETURN EXISTS { (z)-[*2..]-(z) }", False),
+            ("RETURN EXISTS { (z)-[*]-()--(z) }", False),
+            ("RETURN EXISTS { (a) (()--(n WHERE n.k <> 0))+ (z) }", False),
+            ("RETURN EXISTS { (a)-[*]-(m WHERE m.k > 0)--(z) }", False),
+            ("WHERE (a)-[*20..]-(z) RETURN true", True),
+            ("MATCH p = (a)-[*2..]-(z) RETURN min(length(p)) < 5", True),
+            ("MATCH p = (a)-[*]-(z) RETURN count(p) > 0", True),
+            ("OPTIONAL MATCH p = (a)-[*]-(z) RETURN DISTINCT p IS NULL", False),
+            ("RETURN COUNT { (a)-[*]-(z) } = 0", False),
+            ("RETURN size([(a)-[*]-(b) | b]) >= 1", True),
+            ("WHERE z IN [(a)-[*]-(b) | b] RETURN true", True),
+            ("MATCH (a)-[*]-(b)--(c) RETURN count(DISTINCT b)", 30),
+            ("MATCH (a)-[*]-(b), (b)--(c) RETURN count(DISTINCT c)", 31),
+            ("MATCH (a)-[*]-(b) UNWIND [b.k, -1] AS k RETURN count(DISTINCT k)", 32),
+            ("MATCH (a)-[*]-(b) WITH b ORDER BY b.k DESC RETURN collect(DISTINCT b.k)[0]", 30),
+            ("CALL (a) { MATCH (a)-[*]-(b) RETURN b } RETURN count(DISTINCT b)", 31),
+            ("MATCH (a)-[*]-(b) RETURN b.k < 0 AS x UNION RETURN false AS x", False),
+        ):
+            with self.subTest(text):
+                text = f"MATCH (a:N {{k: 1}}), (z:N {{k: 30}}) WITH * SKIP 0 {text}"
+                self.assertEqual(self.graph.query(text, timeout=20).single()[0], answer)
+                self.assertLess(self.reads(self.graph, text), 30000)
 
     def test_a_long_chain_costs_its_length(self) -> None:
         self.create_graph(1000, [(a, a + 1) for a in range(999)])
@@ -517,19 +545,47 @@ class DistinctEnds(Case):
         where = pick(("", "", "", " WHERE all(n IN nodes(p) WHERE n.ok)", " WHERE length(p) % 2 = 0", " WHERE a = b"))
         results = ["DISTINCT a.k, b.k"] * 4 + ["a.k, b.k, min(length(p))", "a.k, max(length(p))", "a.k, count(*)"]
         results += ["a.k, count(DISTINCT r0)", *["DISTINCT a.k, m.k, b.k"] * inner]
+        results += ["a.k, b.k, count(p) > 0", f"a.k, count(*) {self.comparison()}"]
         rest = f"{where} RETURN {pick(results)}"
         start = pick(("(a:N)", "(b:N)", "(a:N), (b:N) WHERE a.k < 3"))
         return f"MATCH {start} WITH * SKIP 0 MATCH {'p = ' * ('(p)' in rest)}{text}{rest}"
+
+    def comparison(self) -> str:
+        return f"{self.chance.choice(('=', '<>', '<', '<=', '>', '>='))} {self.chance.randrange(3)}"
+
+    def random_use(self) -> str:
+        """Of trails. Repeated rows matter to some of these, which differ little from the others."""
+        pick = self.chance.choice
+        trails = "(a)" + pick(ARROWS).format(f"[r*{pick(('', '0..3', '2..4'))}]")
+        hop, number = pick(ARROWS).format("[s]"), pick(("b.k", "b.k", "size(r)"))
+        count = f"count({pick(('DISTINCT ', 'DISTINCT ', ''))}x)"
+        return "MATCH (a:N) WITH a SKIP 0 " + pick(
+            (
+                f"MATCH {trails}(b){hop}(c) RETURN DISTINCT a.k, {number}, s.w, c.k",
+                f"MATCH {trails}(b){hop}(){pick(ARROWS).format('')}({pick('ac')}) RETURN DISTINCT a.k, b.k",
+                f"MATCH {trails}(b){hop}(c) WHERE all(x IN r WHERE x.w > 0) RETURN DISTINCT a.k, b.k, c.k",
+                f"MATCH {trails}(b){hop}(c) RETURN a.k, b.k, min(size(r))",
+                f"MATCH {trails}(){hop}(a) RETURN DISTINCT a.k",
+                f"MATCH (b:N) RETURN a.k, b.k, COUNT {{ {trails}(b) }} {self.comparison()}",
+                f"MATCH (b:N) WHERE 1 {pick(('<', '<=', '>', '>='))} size([{trails}(b) | r]) RETURN a.k, b.k",
+                f"RETURN a.k, {pick(('any', 'all', 'single'))}(x IN [{trails}(b) | {number}] WHERE x = 3)",
+                f"MATCH {trails}(b) UNWIND [{number}, 1] AS x RETURN a.k, {count}",
+                f"MATCH {trails}(b) WITH a, b.k AS x ORDER BY {number} DESC, x RETURN a.k, collect(DISTINCT x)",
+                f"MATCH {trails}(b) RETURN a.k, count(*) > 0, {pick(('count(*)', 'count(r) = 0'))}",
+                f"CALL (a) {{ MATCH {trails}(b) RETURN {pick(('b', 'r'))} AS x }} RETURN a.k, {count}",
+                f"MATCH {trails}(b) RETURN [a.k, {number}] AS x UNION {pick(('', 'ALL'))} RETURN 1 AS x",
+            )
+        )
 
     def test_relationships_are_not_repeated(self) -> None:
         for round_ in range(2 * ROUNDS):
             self.create_graph(7, random_edges(random.Random(SEED + round_), 0)[:9])
             self.chance.seed(SEED + round_)
             self.switch = "breadth_first"
-            self.compare([self.random_pattern() for _ in range(150)])
+            self.compare([self.random_pattern() for _ in range(150)] + [self.random_use() for _ in range(80)])
             with mock.patch.dict(os.environ, SLUICE_TEST_WITHOUT="listing_first"):  # so the search finds every end
                 self.graph = self.enterContext(sluice.Graph.open(self.path))
-                self.compare([self.random_pattern() for _ in range(150)])
+                self.compare([self.random_pattern() for _ in range(150)] + [self.random_use() for _ in range(80)])
 
 
 if __name__ == "__main__":

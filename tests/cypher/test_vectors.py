@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Vectors give the rows of the row interpreter, in its order, and its errors, on random graphs."""
 
+import datetime
 import math
 import os
 import random
@@ -20,6 +21,9 @@ VALUES: dict[str, list[Any]] = {
     "i": [0, 1, 2, 3, -1, 2**53 + 1, None] * 3 + [2**63 - 1],
     "f": [0.0, -0.0, 0.1, 2.0, 2.0**53, math.nan, math.inf, None],
     "s": ["", "a", "ab", "é", None],
+    "b": [True, False, None],
+    "d": [datetime.date(1969, 12, 31), datetime.date(1970, 1, 1), datetime.date(2024, 2, 29), None],
+    "t": [*(datetime.datetime.fromtimestamp(at, datetime.UTC) for at in (-1, -0.25, 0, 0.25, 1e9)), None],
     "m": [1, 1.0, 2, 2.5, None] * 4 + ["a", True, [1]],  # partly in _extra
 }
 CHANGES = (
@@ -120,14 +124,30 @@ class Vectors(unittest.TestCase):
                 text = f"MATCH {pattern} RETURN {result}"
                 self.assertCountEqual(outcome(target, text, "", 3), outcome(target, text, "vectors"), text)
 
+    def compare_relationship_filters(self, target: Any) -> None:
+        conditions = ("e.b", "e.s = 'a'", "e.i < a.i", "e.d >= date('1970-01-01')", "e.t <= a.t", "e.d <> b.d")
+        forms = (
+            "MATCH (a:A)<-[e:T]-(b) WHERE {} RETURN e.b, e.d, e.t, count(*)",
+            "MATCH (a:X)-[e]->(b:A) WHERE {} AND e.i = 1 RETURN count(*)",
+            "MATCH (a:B)<-[e]-(b:A) WHERE {} AND e.i = 7 RETURN count(*)",
+            "MATCH (a) OPTIONAL MATCH (a)-[e]-(b) WHERE {} RETURN a.k, e.k, b.k",
+            "MATCH (a)-[:T]->(b) OPTIONAL MATCH (a)-[e]-(b) WHERE {} RETURN count(e), count(*)",
+        )
+        for text in (form.format(condition) for form in forms for condition in conditions):
+            width = self.chance.choice((1, 2, 5, 1023))
+            self.assertCountEqual(outcome(target, text, "", width), outcome(target, text, "all"), text)
+        self.assertRegex(str(outcome(target, "EXPLAIN " + forms[3].format("e.b"), "", 5)), r"Optional \[vectors\]")
+
     def test_random_statements(self) -> None:
         for part in range(2):
             self.write(self.graph, part)
         self.compare_relationship_scans(self.graph)
+        self.compare_relationship_filters(self.graph)
         self.graph.query("MATCH (n:A) WHERE n.k % 2 = 0 SET n:X")
         tx = self.graph.transaction()
         self.write(tx, 2)
         self.compare_relationship_scans(tx)
+        self.compare_relationship_filters(tx)
         for number in range(STATEMENTS):
             text, width = f"{Statement(self.chance).text} // {number}", self.chance.choice((1, 3, 16, 1023))
             may_fail = re.search(r" [-+*/%] |sum|avg", text)  # which would end the transaction
