@@ -26,10 +26,32 @@ static bool is_empty(const ad_keys *keys)
     return keys->fragment_count == 0 && ad_keys_count(keys) == 0;
 }
 
+/* A radix sort, a byte at a time. Each pass moves the words between the two arrays, so the eighth ends in the first. */
+static void sort_words(uint64_t *words, uint64_t *spare, size_t count)
+{
+    for (unsigned pass = 0; pass < 8; pass++) {
+        const uint64_t *from = pass % 2 ? spare : words;
+        uint64_t *to = pass % 2 ? words : spare;
+        size_t starts[257] = {0};
+        for (size_t i = 0; i < count; i++)
+            starts[(from[i] >> 8 * pass & 0xFF) + 1]++;
+        for (size_t byte = 1; byte < 256; byte++)
+            starts[byte] += starts[byte - 1];
+        for (size_t i = 0; i < count; i++)
+            to[starts[from[i] >> 8 * pass & 0xFF]++] = from[i];
+    }
+}
+
 void ad_sort_hashes(st_change *set)
 {
     uint64_t distinct = 0;
-    pf_items_sort(set->hashes, set->hash_count, sizeof *set->hashes, pf_compare_u64);
+    enum { FEW_HASHES = 128 };
+    uint64_t *spare = set->hash_count > FEW_HASHES ? calloc(set->hash_count, sizeof *spare) : NULL;
+    if (spare)
+        sort_words(set->hashes, spare, set->hash_count);
+    else
+        pf_items_sort(set->hashes, set->hash_count, sizeof *set->hashes, pf_compare_u64);
+    free(spare);
     for (uint64_t i = 0; i < set->hash_count; i++)
         if (i == 0 || set->hashes[i] != set->hashes[distinct - 1])
             set->hashes[distinct++] = set->hashes[i];
