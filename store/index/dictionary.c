@@ -161,38 +161,56 @@ static uint32_t *last_group(const st_dictionary *dictionary)
     return &file->last_groups[dictionary->part - file->parts];
 }
 
-/* The group at which a binary search splits [low, high). The bounds of a short range are close together, and so are
- * consecutive pages. So it first tries both sides of the last seek, and then costs the same in a part of any size. */
-static uint32_t choose_pivot(const st_dictionary *dictionary, uint32_t low, uint32_t high)
+typedef struct bisection {
+    uint32_t low, high;             /* the sought group is in [low, high) */
+    uint32_t outer_low, outer_high; /* a range around that, which results from halving all groups */
+    uint32_t last;                  /* the group of the last seek; 0: none */
+} bisection;
+
+static bisection start_bisection(const st_dictionary *dictionary)
 {
-    const uint32_t last = *last_group(dictionary);
-    if (last + NEAR_GROUPS > low && last + NEAR_GROUPS < high)
-        return last + NEAR_GROUPS;
-    if (last > low + NEAR_GROUPS && last < high + NEAR_GROUPS)
-        return last - NEAR_GROUPS;
-    return low + (high - low) / 2;
+    const uint32_t groups = count_groups(dictionary);
+    return (bisection){.high = groups, .outer_high = groups, .last = *last_group(dictionary)};
 }
 
-static sluice_status enter_sought_group(st_term *term, uint32_t group, sluice_error *err)
+/* The bounds of a short range are close together, and so are consecutive pages. So a search first tries both sides of the
+ * last seek, and then costs the same in a part of any size. Other searches share their first pivots, which stay cached. */
+static uint32_t choose_pivot(bisection *b)
 {
-    if (group != *last_group(term->dictionary) && !pf_test_without("near_seeks"))
-        *last_group(term->dictionary) = group;
-    return enter_group(term, group, err);
+    PF_ASSERT(b->high - b->low > 1);
+    if (b->high - b->low <= 2 * NEAR_GROUPS)
+        return b->low + (b->high - b->low) / 2;
+    if (b->last > 0 && b->last >= b->low && b->last < b->high)
+        return b->last + NEAR_GROUPS < b->high ? b->last + NEAR_GROUPS : b->last - NEAR_GROUPS;
+    for (;;) {
+        const uint32_t middle = b->outer_low + (b->outer_high - b->outer_low) / 2;
+        if (middle > b->low && middle < b->high)
+            return middle;
+        *(middle <= b->low ? &b->outer_low : &b->outer_high) = middle;
+    }
+}
+
+static sluice_status enter_sought_group(st_term *term, const bisection *b, sluice_error *err)
+{
+    const uint32_t hint = b->low > 0 ? b->low : 1;
+    if (b->last > 0 || !pf_test_without("near_seeks"))
+        *last_group(term->dictionary) = hint;
+    return enter_group(term, b->low, err);
 }
 
 sluice_status st_dictionary_seek(const st_dictionary *dictionary, const void *text, size_t length, st_term *ret_term,
                                  bool *ret_equal, sluice_error *err)
 {
-    uint32_t low = 0, high = count_groups(dictionary); /* the last group that does not begin after `text` is in here */
+    bisection b = start_bisection(dictionary); /* for the last group that does not begin after `text` */
     int order = 1;
 
     ret_term->dictionary = dictionary;
-    while (high - low > 1) {
-        const uint32_t middle = choose_pivot(dictionary, low, high);
+    while (b.high - b.low > 1) {
+        const uint32_t middle = choose_pivot(&b);
         PF_TRY(enter_group(ret_term, middle, err));
-        *(st_compare_terms(ret_term->text, ret_term->length, text, length) <= 0 ? &low : &high) = middle;
+        *(st_compare_terms(ret_term->text, ret_term->length, text, length) <= 0 ? &b.low : &b.high) = middle;
     }
-    PF_TRY(enter_sought_group(ret_term, low, err));
+    PF_TRY(enter_sought_group(ret_term, &b, err));
     while (ret_term->number < dictionary->terms &&
            (order = st_compare_terms(ret_term->text, ret_term->length, text, length)) < 0)
         PF_TRY(st_term_next(ret_term, err));
@@ -219,15 +237,15 @@ sluice_status st_dictionary_postings(const st_dictionary *dictionary, uint64_t *
 sluice_status st_dictionary_seek_posting(const st_dictionary *dictionary, uint64_t posting, st_term *ret_term,
                                          sluice_error *err)
 {
-    uint32_t low = 0;
-    for (uint32_t high = count_groups(dictionary); high - low > 1;) {
-        const uint32_t middle = choose_pivot(dictionary, low, high);
+    bisection b = start_bisection(dictionary);
+    while (b.high - b.low > 1) {
+        const uint32_t middle = choose_pivot(&b);
         uint64_t before = 0;
         PF_TRY(count_before(dictionary, middle, &before, err));
-        *(before <= posting ? &low : &high) = middle;
+        *(before <= posting ? &b.low : &b.high) = middle;
     }
     ret_term->dictionary = dictionary;
-    PF_TRY(enter_sought_group(ret_term, low, err));
+    PF_TRY(enter_sought_group(ret_term, &b, err));
     while (ret_term->number < dictionary->terms && ret_term->rows_before + ret_term->rows <= posting)
         PF_TRY(st_term_next(ret_term, err));
     return ret_term->number < dictionary->terms ? SLUICE_OK : st_index_fail(dictionary->part, err);
