@@ -35,6 +35,11 @@
     X(neighbors)                                                                                                       \
     X(operations)                                                                                                      \
     X(optimize)                                                                                                        \
+    X(parts_begin)                                                                                                     \
+    X(parts_commit)                                                                                                    \
+    X(parts_end)                                                                                                       \
+    X(parts_renew)                                                                                                     \
+    X(parts_stage)                                                                                                     \
     X(path)                                                                                                            \
     X(query)                                                                                                           \
     X(recover)                                                                                                         \
@@ -49,6 +54,7 @@
     X(show)                                                                                                            \
     X(snapshot)                                                                                                        \
     X(snapshot_diff)                                                                                                   \
+    X(splits)                                                                                                          \
     X(sql)                                                                                                             \
     X(status)                                                                                                          \
     X(undo)                                                                                                            \

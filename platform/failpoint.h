@@ -173,6 +173,9 @@
     X(PARTS_AFTER_BEGIN, "parts.after_begin")                                                                          \
     X(PARTS_WHILE_STORING, "parts.while_storing")                                                                      \
     X(PARTS_AFTER_STAGE, "parts.after_stage")                                                                          \
+    X(PARTS_AFTER_RESULT, "parts.after_result")                                                                        \
+    X(HOLD_AFTER_CREATE, "hold.after_create")                                                                          \
+    X(HOLD_AFTER_REVOKE, "hold.after_revoke")                                                                          \
     X(PARTS_BEFORE_COMMIT, "parts.before_commit")                                                                      \
     X(PARTS_AFTER_GATHER, "parts.after_gather")                                                                        \
     X(PARTS_AFTER_COMMIT, "parts.after_commit")                                                                        \

@@ -30,7 +30,8 @@ sluice_status co_parts_begin(st_graph *graph, const char *branch, const pf_id *o
 sluice_status co_parts_read_ticket(st_graph *graph, const char *ticket, pf_buffer *branch, bool *ret_takes_unbound,
                                    sluice_error *err);
 
-typedef enum co_part_kind { CO_PART_STAGED, CO_PART_UNBOUND } co_part_kind;
+/* A repeated part is unbound and stores nothing. Its digests let the commit recognize a load that has committed already. */
+typedef enum co_part_kind { CO_PART_STAGED, CO_PART_UNBOUND, CO_PART_REPEATED } co_part_kind;
 /* Uses the inputs, dialect, mode, skipping, compress and callbacks of `options`. Appends the result. The inputs of an unbound
  * part are no pipes. */
 sluice_status co_parts_stage(st_graph *graph, const char *ticket, uint64_t part, co_part_kind kind,

@@ -128,25 +128,53 @@ static sluice_status prepare_staging(st_graph *graph, load_spec *spec, sluice_er
 
 /* ---- an unbound part ---- */
 
-static sluice_status lead_store(void *context, void *answer, sluice_error *err)
+/* In place of load_stored_put. */
+static sluice_status put_input_names(load_job *job, st_json *json, sluice_error *err)
 {
-    load_job *job = context;
+    (void)err;
+    load_put_u64(json, "stored", 0);
+    st_json_name(json, "inputs");
+    st_json_array(json);
+    for (uint32_t i = 0; i < job->spec->input_count; i++) {
+        st_json_object(json);
+        st_json_named_text(json, "type", job->spec->inputs[i].type);
+        st_json_named_text(json, "name", job->spec->inputs[i].path);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+    return SLUICE_OK;
+}
+
+static sluice_status encode_unbound(load_job *job, sluice_status (*put_inputs)(load_job *, st_json *, sluice_error *),
+                                    sluice_error *err)
+{
     st_json json;
 
-    (void)answer;
     PF_TRY(load_boundaries_run(job, err));
     begin_result(job->spec->parts, LOAD_UNBOUND_FORMAT, &json);
     PF_TRY(load_digests_put(job, true, &json, err));
     st_json_named_text(&json, "mode", load_parts_staged_for(job->spec));
     st_json_name(&json, "ignore_unknown");
     st_json_bool(&json, job->spec->options->ignore_unknown);
-    PF_TRY(load_stored_put(job, &json, err));
+    PF_TRY(put_inputs(job, &json, err));
     PF_TRY(load_inputs_check(job, err));
     st_json_name(&json, "chunks");
     st_json_array(&json);
     st_json_array_end(&json);
     st_json_object_end(&json);
     return st_json_end(&json, false, err);
+}
+
+static sluice_status lead_store(void *context, void *answer, sluice_error *err)
+{
+    (void)answer;
+    return encode_unbound(context, load_stored_put, err);
+}
+
+static sluice_status lead_repeat(void *context, void *answer, sluice_error *err)
+{
+    (void)answer;
+    return encode_unbound(context, put_input_names, err);
 }
 
 /* ---- either ---- */
@@ -162,9 +190,9 @@ static sluice_status stage_part(st_graph *graph, const load_parts *parts, co_par
     options.branch = parts->branch;
     PF_TRY(load_spec_open(&options, spec, err));
     spec->parts = parts;
-    PF_TRY(kind == CO_PART_UNBOUND ? load_ticket_check_branch(graph, parts, err) : prepare_staging(graph, spec, err));
+    PF_TRY(kind == CO_PART_STAGED ? prepare_staging(graph, spec, err) : load_ticket_check_branch(graph, parts, err));
     spec->job.graph = graph;
-    type.lead = kind == CO_PART_UNBOUND ? lead_store : lead_stage;
+    type.lead = kind == CO_PART_STAGED ? lead_stage : kind == CO_PART_UNBOUND ? lead_store : lead_repeat;
     spec->job.type = &type;
     sluice_status status = co_job_run(&spec->job, &answer.job, err);
     (void)co_attempt_finish(graph, &spec->job.attempt, NULL); /* gc removes what this leaves */

@@ -3,7 +3,7 @@
  *
  * Everybody who stages under an attempt shares byte 0 of its lock file, so the attempt is over exactly when that byte
  * can be taken alone; nothing else (age, pid, heartbeat) proves it. It stands outside the lock order: it is shared by
- * its own people and taken alone only by a try.
+ * its own people and taken alone only by a try. An attempt with a hold (hold.h) also lasts until that is revoked.
  *
  * The folder and the lock file are made under the reclaim lock, shared: collection, which holds it alone when it
  * judges, never meets a folder whose maker is between the two. Crash rules: a folder without a lock file is a dead
@@ -11,6 +11,7 @@
  */
 #include "coord/files/attempt.h"
 #include "coord/base/request.h"
+#include "coord/files/hold.h"
 #include "coord/files/lease.h"
 #include "coord/files/objects.h"
 #include "coord/files/roots.h"
@@ -120,6 +121,14 @@ static sluice_status take_alone(pf_volume *volume, const char *path, pf_file **r
     if (err)
         *err = lock_error;
     return status;
+}
+
+sluice_status co_attempt_take(st_graph *graph, const pf_id *id, co_attempt *ret_attempt, sluice_error *err)
+{
+    char lock[80];
+    *ret_attempt = (co_attempt){.id = *id};
+    attempt_paths(id, ret_attempt->folder, lock);
+    return take_alone(st_graph_volume(graph), lock, &ret_attempt->lock, err);
 }
 
 typedef struct folder_sweep {
@@ -330,9 +339,12 @@ static sluice_status remove_if_dead(void *context, const char *name, pf_kind kin
 {
     co_attempt attempt = {0};
     folder_sweep sweep;
+    int64_t expires_us = 0;
     (void)err;
     if (kind == PF_KIND_FOLDER && pf_id_parse(name, &attempt.id) &&
-        pf_id_time_ms(&attempt.id) < pf_wall_us() / 1000 - MADE_MS)
+        pf_id_time_ms(&attempt.id) < pf_wall_us() / 1000 - MADE_MS &&
+        co_hold_read_expiry(st_graph_volume(context), &attempt.id, &expires_us, NULL) == SLUICE_OK &&
+        expires_us == CO_NO_HOLD)
         (void)end_attempt(context, &attempt, false, MEASURE_NONE, &sweep, NULL); /* else the next attempt does */
     return SLUICE_OK;
 }

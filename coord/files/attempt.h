@@ -22,6 +22,8 @@ sluice_status co_attempt_make(st_graph *graph, co_attempt *ret_attempt, sluice_e
 /* Another process of the job joins: opens the lock on a descriptor of its own and takes it shared. NOT_FOUND once the
  * attempt is over. */
 sluice_status co_attempt_join(st_graph *graph, const pf_id *id, co_attempt *ret_attempt, sluice_error *err);
+/* Takes the lock alone. ret_attempt->lock is NULL if another process has it, or the attempt is over. */
+sluice_status co_attempt_take(st_graph *graph, const pf_id *id, co_attempt *ret_attempt, sluice_error *err);
 void co_attempt_leave(co_attempt *attempt); /* closes; safe on a zeroed one */
 /* The job's owner, after a known outcome: leaves, and removes the folder, and (when there may be litter) every object
  * that the attempt staged and that no generation names. Best effort: what it cannot remove is co_gc's. Does nothing,

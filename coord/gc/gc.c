@@ -6,6 +6,7 @@
  *      unreachable branches (gc_branch.c), and publish the boundaries of history (gc_history.c).
  *   2. List the candidates: the files in tables/, and then the directories in attempts/. Later files are not candidates.
  *   3. Try the lock of each attempt, and keep it. The files of a live attempt stay. An attempt without a directory is over.
+ *      One with a hold is live until that expires, and the hold is then revoked.
  *   4. Read the intents, and only then the refs and logs. An intent that was retired in between is found in a log.
  *   5. In batches, under the exclusive reclaim lock, mark what was published since, move the unmarked files to trash/, and
  *      sync both directories. A publisher holds that lock shared from the check of its files until its append.
@@ -17,6 +18,7 @@
  */
 #include "coord/gc/gc.h"
 #include "coord/base/events.h"
+#include "coord/files/hold.h"
 #include "coord/gc/gc_job.h"
 #include "locks/held.h"
 #include "platform/check.h"
@@ -167,6 +169,19 @@ static sluice_status try_attempt(gc_job *gc, const pf_id *id, bool *ret_dead, pf
     return status;
 }
 
+/* Releases the lock of an attempt that has no process, if its hold has not expired. */
+static sluice_status spare_if_held(gc_job *gc, const pf_id *id, bool *is_dead, pf_file **lock, sluice_error *err)
+{
+    bool is_held = false;
+    const sluice_status status = co_hold_evict(gc->volume, id, gc->options->dry_run, &is_held, err);
+    if (status != SLUICE_OK || is_held) {
+        (void)pf_close(*lock, NULL); /* only locked */
+        *lock = NULL;
+        *is_dead = false;
+    }
+    return status;
+}
+
 static sluice_status find_the_dead(gc_job *gc, sluice_error *err)
 {
     for (uint32_t i = 0; i < gc->folder_count; i++) {
@@ -176,6 +191,10 @@ static sluice_status find_the_dead(gc_job *gc, sluice_error *err)
             gc->more = true;
             return SLUICE_OK;
         }
+        int64_t held_until_us = 0;
+        PF_TRY(co_hold_read_expiry(gc->volume, &gc->folders[i], &held_until_us, err));
+        if (held_until_us > pf_wall_us()) /* a process that joins the attempt would take our lock for its end */
+            continue;
         bool alone = !PF_SABOTAGE(attempts_judged_without_lock);
         if (alone)
             PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_RECLAIM, PF_LOCK_EXCLUSIVE, gc->deadline, err));
@@ -183,6 +202,8 @@ static sluice_status find_the_dead(gc_job *gc, sluice_error *err)
         if (alone)
             lk_release(gc->graph_locks, LK_GRAPH_RECLAIM);
         PF_TRY(status);
+        if (dead->lock)
+            PF_TRY(spare_if_held(gc, &gc->folders[i], &is_dead, &dead->lock, err));
         if (is_dead) {
             dead->id = gc->folders[i];
             dead->named = false;

@@ -10,6 +10,11 @@ host_role host_role_of(const op_def *op)
 {
     /* Any other write can discard history or change the schema, so a new one needs admin until it is listed. */
     static const op_def *const of_writers[] = {&op_load_def,
+                                               &op_parts_begin_def,
+                                               &op_parts_stage_def,
+                                               &op_parts_renew_def,
+                                               &op_parts_commit_def,
+                                               &op_parts_end_def,
                                                &op_mutate_def,
                                                &op_query_write_def,
                                                &op_merge_def,

@@ -60,6 +60,7 @@ bool api_route_at(uint32_t position, api_route *ret_route); /* false beyond the 
 const char *api_route_path(const api_route *route, char name[OP_NAME_BYTES]);
 bool api_is_parameter(const op_field *field);         /* may a request set it? */
 const char *api_default_type(const api_route *route); /* of its result */
+bool api_takes_rows(const op_def *op);                /* as a JSON array */
 bool api_returns_list(const api_route *route);        /* as JSON Lines, or as a document with "rows" */
 const op_field *api_format_field(const op_def *op);   /* that chooses the format of its output; or NULL */
 

@@ -125,10 +125,10 @@ static sluice_status convert_tail(api_request *request, const pf_buffer *buffer,
                              &request->error);
 }
 
-/* Ends the previous input. Only `load` needs lines: `import` and `infer` read JSON documents themselves. */
+/* Ends the previous input. Only a load needs lines: `import` and `infer` read JSON documents themselves. */
 static sluice_status expect_array(api_request *request, const char *type, const char *content_type)
 {
-    const bool is_json = request->call.op == &op_load_def && api_type_is(content_type, API_JSON) &&
+    const bool is_json = api_takes_rows(request->call.op) && api_type_is(content_type, API_JSON) &&
                          strcmp(type, OP_PART_PLAN) != 0 && strcmp(type, OP_PART_UNTYPED) != 0;
     PF_TRY(api_array_end(&request->array, &request->error));
     request->array = (api_array){.state = is_json ? API_ARRAY_POSSIBLE : API_ARRAY_NONE};

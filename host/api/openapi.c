@@ -142,7 +142,7 @@ static void put_fields_content(st_json *json, const op_def *op)
 /* Only one of JSON and multipart has a schema: with both, the code of openapi-python-client fails at every call. */
 static void put_inputs(st_json *json, const api_route *route)
 {
-    const bool takes_rows = strcmp(route->op->name, "load") == 0;
+    const bool takes_rows = api_takes_rows(route->op);
     if (takes_rows)
         put_json_content(json, "[Row]");
     else

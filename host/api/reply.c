@@ -36,6 +36,8 @@ static unsigned status_of(const api_request *request)
         pf_error_is(&request->error, PF_REASON_NO_GRAPH) || /* the host has lost it */
         (request->error.code == SLUICE_FENCED && pf_has_detail(&request->error, "role", NULL)))
         return MHD_HTTP_SERVICE_UNAVAILABLE;
+    if (pf_has_detail(&request->error, "load_open", "false"))
+        return MHD_HTTP_CONFLICT;
     for (size_t i = 0; i < sizeof by_code / sizeof *by_code; i++)
         if (by_code[i].code == request->error.code)
             return by_code[i].status;

@@ -291,7 +291,8 @@ static sluice_status choose_document(api_request *request, const op_field *forma
         return SLUICE_USAGE;
     }
     document->typed = strcmp(name, "typed") == 0;
-    document->reports = document->wanted && (request->call.op == &op_load_def || request->call.op == &op_import_def);
+    document->reports = document->wanted && (request->call.op == &op_load_def || request->call.op == &op_import_def ||
+                                             request->call.op == &op_parts_commit_def);
     document->wanted |= !follows && accepts_only_json(format, accept);
     document->wanted &= api_returns_list(&request->route) && (document->typed || strcmp(name, "jsonl") == 0);
     if (document->wanted) {

@@ -19,8 +19,9 @@ static const api_route of_host[] = {
 
 static bool has_one_document(const op_def *op)
 {
-    static const op_def *const reads[] = {&op_count_def,  &op_infer_def,       &op_show_def,        &op_status_def,
-                                          &op_verify_def, &op_schema_show_def, &op_schema_plan_def, &op_snapshot_def};
+    static const op_def *const reads[] = {&op_count_def,       &op_infer_def,    &op_show_def,
+                                          &op_status_def,      &op_verify_def,   &op_schema_show_def,
+                                          &op_schema_plan_def, &op_snapshot_def, &op_splits_def};
     for (size_t i = 0; i < sizeof reads / sizeof(const op_def *); i++)
         if (op == reads[i])
             return true;
@@ -73,6 +74,11 @@ bool api_route_at(uint32_t position, api_route *ret_route)
 const char *api_route_path(const api_route *route, char name[OP_NAME_BYTES])
 {
     return route->management ? route->management->path : route->op == &all_jobs ? "/v1/jobs" : op_name(route->op, name);
+}
+
+bool api_takes_rows(const op_def *op)
+{
+    return op == &op_load_def || op == &op_parts_stage_def;
 }
 
 bool api_is_parameter(const op_field *field)

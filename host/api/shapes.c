@@ -76,6 +76,7 @@ static const struct {
      "`type` and `columns`, or with by=label the other members"},
     {"Snapshot", "snapshot ", "{commit:id," POSITION ",time:time,if_same?:bool,branch?:text,types?:[text]}",
      "`if_same` shows that a load takes that field; `branch` is the one that a place such as draft~1 names"},
+    {"Splits", "splits ", "{commit:id,splits:[text]}", "Pass each to scan as split, with the same type and branch"},
     {"Schema", "schema_show infer ", "{open?:bool,points?:bool,merge_rules?:{*:text},nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
     {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text}", NULL},
 
@@ -103,7 +104,10 @@ static const struct {
 
     /* Writes */
     {"MutateResult", "mutate ", "{commit:?CommitRef," CHANGES ",skipped:int,dry_run:bool," OPERATION "}", NULL},
-    {"LoadResult", "load ", "{" LOAD "}", NULL},
+    {"LoadResult", "load parts_commit ", "{" LOAD "}", NULL},
+    {"OpenLoad", "parts_begin parts_renew ", "{load:id,branch:text,operation_id:id}", NULL},
+    {"StagedPart", "parts_stage ", "{result:id}", "Pass one result for each part to parts_commit"},
+    {"EndedLoad", "parts_end ", "{load:id}", NULL},
     {"ImportResult", "import ", "{" LOAD ",nodes:int,edges:int,unconnected:?int}", NULL},
     {"Imports", "imports_show ", LIST("{name:text,kind:text,flags:text}", ""), NULL},
     {"ForgetResult", "imports_forget ", "{commit:?CommitRef,dry_run:bool," OPERATION "}", NULL},

@@ -281,6 +281,12 @@ typedef struct host_maintenance {
     int64_t last_us;
 } host_maintenance;
 
+typedef struct host_held_loads { /* host/scheduler/expire.c */
+    int64_t expires_us;          /* of the first, as last measured; 0: there is none */
+    int64_t not_before_ns;       /* of the next job; INT64_MAX while there is one */
+    unsigned doublings;
+} host_held_loads;
+
 typedef struct host_account { /* shared by a graph's runners; zero at first */
     uint64_t used;            /* measured, plus what they wrote since (platform/volume/allowance.h) */
     uint64_t exempt;          /* the duplicates that the measurement omitted */
@@ -379,6 +385,7 @@ struct host_graph {
     host_histogram waited, took;
     host_copy copy;
     host_maintenance maintenance;
+    host_held_loads loads;
     host_lineage lineage;
     host_sample *samples; /* HOST_SAMPLES of them; NULL: the graph is not active */
     host_sample_base sample_base;

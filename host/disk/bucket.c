@@ -49,6 +49,22 @@ done:
     return status;
 }
 
+sluice_status host_attempts_open(const char *path, pf_volume **ret_volume, sluice_error *err)
+{
+    char *home = NULL, *cache = NULL;
+
+    if (!pf_is_s3_url(path))
+        return pf_volume_open(path, PF_READ, ret_volume, err);
+    PF_TRY(host_home_of(path, &home, err));
+    const int length = asprintf(&cache, "%s/" PF_CACHE_LAYOUT, home);
+    free(home);
+    if (length < 0)
+        return pf_fail_memory(err);
+    const sluice_status status = pf_volume_open(cache, PF_READ, ret_volume, err);
+    free(cache);
+    return status;
+}
+
 sluice_status host_bucket_check(const char *path, const char *aws_profile, sluice_error *err)
 {
     if (!pf_is_s3_url(path))

@@ -1,9 +1,11 @@
 /*
  * The disk use that metrics, `status` and the page show (see host/base/host.h). The supervisor measures one graph at a
  * time, a few directory entries at each tick: soon after a write, and otherwise rarely, for writers that bypass it.
- * Quotas do not depend on it (host/runner/quota.c).
+ * Quotas do not depend on it (host/runner/quota.c). Each measurement also finds when the graph's first held load expires.
  */
 #include "host/disk/usage.h"
+#include "coord/files/hold.h"
+#include "host/disk/bucket.h"
 #include "store/graph/internal.h"
 
 #define AFTER_WRITE_NS INT64_C(1000000000)   /* at least, between two measurements */
@@ -40,6 +42,27 @@ bool host_grows_without_retention(const host_graph *graph)
     return growth >= GROWTH_BYTES || commits >= GROWTH_COMMITS || (commits > 0 && graph->disk_bytes >= LARGE_BYTES);
 }
 
+static sluice_status note_expiry(void *context, const pf_id *attempt, int64_t expires_us, sluice_error *err)
+{
+    int64_t *first_us = context;
+    (void)attempt, (void)err;
+    if (*first_us == 0 || expires_us < *first_us)
+        *first_us = expires_us > 0 ? expires_us : 1;
+    return SLUICE_OK;
+}
+
+/* After a failure, the next measurement tries again. */
+static void find_held_loads(host_graph *graph)
+{
+    pf_volume *volume = NULL;
+    graph->loads.expires_us = 0;
+    if (host_attempts_open(graph->config.path, &volume, NULL) == SLUICE_OK)
+        (void)co_holds_list(volume, note_expiry, &graph->loads.expires_us, NULL);
+    if (graph->loads.expires_us == 0 || graph->loads.expires_us > pf_wall_us())
+        graph->loads.doublings = 0;
+    pf_volume_close(volume);
+}
+
 static host_graph *most_overdue(const host_server *host, int64_t now)
 {
     host_graph *found = NULL;
@@ -61,6 +84,7 @@ void host_usage_tick(host_server *host, int64_t now)
                 return;
             host->walked->disk_measured_ns = now;
             host->walked->disk_due_ns = now + QUIET_NS;
+            find_held_loads(host->walked);
             pf_usage_exclude(host->walked->created ? ST_RESERVE_FILE : NULL);
             host->walk = pf_usage_open(host->walked->config.path);
             pf_usage_omit_duplicates(host->walk, host->walked->config.quota);

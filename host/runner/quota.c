@@ -81,16 +81,21 @@ static bool only_deletes(const op_value *text)
     return true;
 }
 
+static bool is_load(const op_def *op)
+{
+    return op == &op_load_def || op == &op_import_def || op == &op_parts_stage_def || op == &op_parts_commit_def;
+}
+
 static bool frees_space(const op_call *call)
 {
     if (call->op == &op_mutate_def)
         return op_given(call, "text") && only_deletes(op_arg(call, "text"));
-    return call->op == &op_optimize_def || (call->op == &op_load_def && op_number(call, "mode") == CO_LOAD_DELETE);
+    return call->op == &op_optimize_def || (is_load(call->op) && op_load_mode(call) == CO_LOAD_DELETE);
 }
 
 static bool may_replace_by_less(const op_call *call)
 {
-    if (call->op != &op_load_def && call->op != &op_import_def)
+    if (!is_load(call->op))
         return call->op == &op_schema_apply_def || call->op == &op_revert_def || call->op == &op_undo_def;
     return op_load_mode(call) == CO_LOAD_OVERWRITE || op_load_mode(call) == CO_LOAD_SYNC;
 }
@@ -99,7 +104,8 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
                                sluice_error *err)
 {
     const op_def *op = call->op;
-    if (quota == 0 || !(op->traits & OP_COMMITS || op == &op_branch_create_def || op == &op_checkpoint_create_def))
+    if (quota == 0 ||
+        !(op->traits & OP_COMMITS || is_load(op) || op == &op_branch_create_def || op == &op_checkpoint_create_def))
         return SLUICE_OK;
     uint64_t used = measure(account, quota, call);
     pf_allowance allowance = {.used = &account->used,
@@ -115,7 +121,8 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
         allowance.limit = account->ceiling;
     else if (may_replace_by_less(call) && used + SMALL_BYTES > quota && used < account->replace_ceiling)
         allowance.limit = used + SMALL_BYTES;
-    bool admitted = used < allowance.limit;
+    /* A part fails at its first file instead. Only its load knows whether the operation id has committed before. */
+    bool admitted = used < allowance.limit || op == &op_parts_stage_def;
     if (op == &op_optimize_def) /* it holds the old files, the new ones and its sorted runs at once */
         allowance.limit *= 2;
     if (!PF_SABOTAGE(quota_checked_only_at_start))

@@ -305,6 +305,8 @@ static void doubt_graph(work_state *worker, int exit)
 
 static bool may_need_duckdb(const work_state *worker)
 {
+    if (worker->order.command == &op_parts_commit_def) /* a part may have stored Parquet */
+        return true;
     return pf_given_input_begins_with("PAR1") || memmem(worker->line, worker->order.length, "\"sql\"", 5) ||
            memmem(worker->line, worker->order.length, "parquet", 7);
 }

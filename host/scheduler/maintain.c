@@ -405,6 +405,7 @@ void host_maintenance_tick(host_server *host, int64_t now)
 {
     for (host_graph *graph = host->graphs; graph && !host->draining && host->role == HOST_PRIMARY;
          graph = graph->next) {
+        host_expire_loads(host, graph, now);
         if (!open_if_due(host, graph, now))
             return;
     }

@@ -244,4 +244,8 @@ const char *host_maintenance_state(const host_graph *graph, int64_t now);
 extern const char *const host_task_names[HOST_TASKS];
 extern const char *const host_outcome_names[HOST_OUTCOMES];
 
+/* ---- expire.c ---- */
+
+void host_expire_loads(host_server *host, host_graph *graph, int64_t now);
+
 #endif

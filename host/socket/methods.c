@@ -159,6 +159,16 @@ static bool statement_asks_for_pool(const st_node *params)
     return op_member_number(request, "workers") > 1 && !op_member(request, "transaction");
 }
 
+/* Any other job takes its graph's whole share of the workers, so the tasks of a cluster would run one at a time. */
+static bool needs_one_place(const op_def *op, const st_node *params)
+{
+    if (op == &op_query_schema_def)
+        return !statement_asks_for_pool(params);
+    if (op == &op_scan_def)
+        return op_member_text(op_member(params, "request"), "split") != NULL;
+    return op == &op_splits_def || op == &op_parts_begin_def || op == &op_parts_stage_def || op == &op_parts_end_def;
+}
+
 static host_lane lane_of(const op_def *op, const st_node *params)
 {
     if (op == &op_query_write_def && statement_asks_for_pool(params))
@@ -200,7 +210,7 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     job->attached = request->id.length > 0 && host_rpc_is_true(request, "wait", true);
     job->once = host_rpc_is_true(request, "once", false) || host_rpc_is_true(request, "output", false);
     uint64_t workers = host_rpc_number_of(request, "workers");
-    if (job->command == &op_query_schema_def && !statement_asks_for_pool(request->params))
+    if (needs_one_place(job->command, request->params))
         workers = 1;
     else if (workers == 0)
         workers = op_member_number(op_member(request->params, "request"), "workers");

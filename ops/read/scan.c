@@ -7,6 +7,7 @@
 #include "ops/query/statement.h"
 #include "ops/read/label_warning.h"
 #include "ops/summary.h"
+#include "store/labels/split.h"
 #include "store/read/row_sort.h"
 #include "store/read/selection.h"
 #include <stdio.h>
@@ -29,6 +30,7 @@ static const op_field fields[] = {
     OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     OP_SNAPSHOT_FIELDS,
+    {"split", 0, OP_TEXT, "SPLIT", "read only this split of a distributed read, at its own commit", 0},
     {0},
 };
 
@@ -48,6 +50,7 @@ typedef struct scan_plan {
     st_where *where;
     const char *parameters; /* of the filter; may point into `storage` */
     pf_buffer storage;
+    st_split split; /* if the request has one */
     op_rows rows;
     uint64_t skip;  /* rows of the offset that are still to come */
     uint64_t left;  /* rows to skip or print */
@@ -65,7 +68,8 @@ static void unbind(scan_plan *scan)
     free(scan->printed_columns);
     op_rows_free(&scan->rows);
     st_source_close(scan->source);
-    *scan = (scan_plan){.as_text = scan->as_text, .parameters = scan->parameters, .storage = scan->storage};
+    *scan = (scan_plan){
+        .as_text = scan->as_text, .parameters = scan->parameters, .storage = scan->storage, .split = scan->split};
 }
 
 /* "a,b" into scan->printed; _row_id may stand first or anywhere, and is printed first. */
@@ -144,10 +148,20 @@ static sluice_status bind_name(void *context, const char *name, sluice_error *er
     return choose_columns(scan, op_text(call, "columns"), err);
 }
 
+/* A host has checked the caller's rights to the request's branch, so the split must not lead to another. */
+static sluice_status pin_split(op_call *call, st_split *ret_split, sluice_error *err)
+{
+    if (op_given(call, "order-by") || op_given(call, "at") || call->snapshot)
+        return pf_fail(err, SLUICE_USAGE, "--split cannot be combined with --order-by, --at or an open snapshot");
+    PF_TRY(op_open(call, PF_READ, err));
+    PF_TRY(st_split_read(st_graph_id(call->graph), op_text(call, "split"), ret_split, err));
+    return st_split_open_on(call->graph, op_branch(call), ret_split, &call->snapshot, err);
+}
+
 static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
 {
     const op_value *limit = op_arg(call, "limit");
-    PF_TRY(op_pin(call, err));
+    PF_TRY(op_given(call, "split") ? pin_split(call, &scan->split, err) : op_pin(call, err));
     PF_TRY(op_query_parameters(call, &scan->storage, &scan->parameters, err));
     PF_TRY(st_use_name(st_snapshot_view(call->snapshot)->schema, op_text(call, "type"), bind_name,
                        &(scan_request){call, scan}, err));
@@ -165,6 +179,8 @@ static sluice_status prepare(op_call *call, scan_plan *scan, sluice_error *err)
     scan->watch = op_watch_rows(call);
     scan->skip = op_number(call, "offset");
     scan->left = limit->given ? scan->skip + limit->number : UINT64_MAX; /* both are below 2^63 */
+    if (op_given(call, "split"))                                         /* `splits` has warned once for all */
+        return st_split_check(&scan->split, scan->source, err);
     return op_warn_of_source(call, scan->source, err);
 }
 
@@ -213,13 +229,14 @@ static sluice_status check_cancelled(void *call, uint64_t rows, sluice_error *er
 static sluice_status walk(op_call *call, scan_plan *scan, uint32_t fragment, row_fn *each, void *context,
                           sluice_error *err)
 {
+    const bool is_split = op_given(call, "split");
     const st_reading reading = {scan->scanned,
                                 scan->scanned_count,
                                 each || scan->row_id,
                                 scan->where,
-                                .ranged = fragment != ALL_FRAGMENTS,
-                                .first = fragment,
-                                .end = fragment + 1,
+                                .ranged = is_split || fragment != ALL_FRAGMENTS,
+                                .first = is_split ? scan->split.first : fragment,
+                                .end = is_split ? scan->split.end : fragment + 1,
                                 .watch = each ? scan->watch : (st_watch){check_cancelled, call}};
     st_source_scan *source = NULL;
     const st_batch *batch;
@@ -398,7 +415,7 @@ static sluice_status run_scan(op_call *call, sluice_error *err)
             op_given(call, "order-by") ? scan_sorted(call, &scan, err)
                                        : walk(call, &scan, ALL_FRAGMENTS, NULL, NULL, err));
     PF_GOTO(status, done, op_rows_end(&scan.rows, err));
-    if (format == OP_FORMAT_JSONL && op_given(call, "limit"))
+    if (format == OP_FORMAT_JSONL && op_given(call, "limit") && !op_given(call, "split"))
         status = report_next_page(call, &scan, err);
     if (csv.has_formula)
         op_note(call, OP_FORMULA_WARNING);

@@ -97,7 +97,7 @@ sluice_status op_part_open(imp_job *job, const char *ticket, op_part *part, slui
 
     PF_TRY(co_parts_read_ticket(job->call->graph, ticket, &part->branch, &takes_unbound, err));
     job->options.branch = (const char *)part->branch.data;
-    PF_TRY(imp_list_inputs(job, true, false, err));
+    PF_TRY(imp_list_inputs(job, !job->call->hosted, false, err));
     if (takes_unbound)
         PF_TRY(choose_kind(job, &part->kind, err));
     if (part->kind == CO_PART_STAGED)

@@ -1,8 +1,8 @@
 #include "ops/write/parts.h"
 #include "adapters/cluster_worker.h"
 #include "ops/import/stale_links.h"
-#include "ops/write/inputs.h"
 #include "ops/write/part_inputs.h"
+#include "ops/write/part_steps.h"
 
 static const op_field begin_fields[] = {
     OP_WRITE_BRANCH_FIELD,
@@ -26,19 +26,6 @@ void op_parts_end(st_graph *graph, co_attempt *attempt, bool maybe_committed)
     co_parts_end(graph, attempt, maybe_committed);
 }
 
-/* The modes are in the order of co_load_mode. */
-#define MODE_FIELDS                                                                                                    \
-    {"mode",                                                                                                           \
-     0,                                                                                                                \
-     OP_CHOICE,                                                                                                        \
-     "insert|upsert|overwrite|delete|sync",                                                                            \
-     "the mode of the load, the same for each part and the commit",                                                    \
-     0},                                                                                                               \
-        {"on-error", 0, OP_CHOICE, "fail|skip", "a bad row fails the load (default), or is skipped and reported", 0},  \
-    {                                                                                                                  \
-        "max-errors", 0, OP_NUMBER, "N", "fail if more than N rows are skipped", 0                                     \
-    }
-
 static sluice_status read_mode(const op_call *call, co_load_options *options, sluice_error *err)
 {
     options->mode = (co_load_mode)op_number(call, "mode");
@@ -58,36 +45,34 @@ static sluice_status read_mode(const op_call *call, co_load_options *options, sl
 
 static const op_field stage_fields[] = {
     {"ticket", 0, OP_TEXT, "TICKET", "the ticket of the load", OP_REQUIRED},
-    {"part", 0, OP_NUMBER, "N", "the number of this part, from 0", 0},
-    {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0},
-    OP_NO_COMPRESS_FIELD,
-    MODE_FIELDS,
-    OP_INPUT_FIELDS,
+    OP_PARTS_STAGE_FIELDS,
     {0},
 };
 
-static sluice_status run_stage(op_call *call, sluice_error *err)
+sluice_status op_parts_stage(op_call *call, const char *ticket, bool is_repeated, pf_buffer *result, sluice_error *err)
 {
     imp_job job = {.call = call, .options = {.graph_path = call->path}};
-    const char *ticket = op_text(call, "ticket");
     op_part part = {0};
     sluice_status status;
     PF_TRY(read_mode(call, &job.options, err));
     if (job.options.mode == CO_LOAD_OVERWRITE)
         job.options.mode = CO_LOAD_INSERT;
     status = op_part_open(&job, ticket, &part, err);
-    if (status != SLUICE_OK) {
+    if (is_repeated && !job.options.skip_bad_rows) /* only stored rows can be reported as skipped again */
+        part.kind = CO_PART_REPEATED;
+    if (status == SLUICE_OK)
+        status = co_parts_stage(call->graph, ticket, op_number(call, "part"), part.kind, &job.options, result, err);
+    else
         co_parts_not_staged(call->graph, ticket, status, err);
-        goto done;
-    }
-    PF_GOTO(
-        status, done,
-        co_parts_stage(call->graph, ticket, op_number(call, "part"), part.kind, &job.options, &call->document, err));
-    status = pf_output_write(call->out, call->document.data, call->document.length, err);
-done:
     imp_close(&job);
     op_part_close(&part);
     return status;
+}
+
+static sluice_status run_stage(op_call *call, sluice_error *err)
+{
+    PF_TRY(op_parts_stage(call, op_text(call, "ticket"), false, &call->document, err));
+    return pf_output_write(call->out, call->document.data, call->document.length, err);
 }
 
 const op_def op_load_stage_def = {
@@ -95,20 +80,7 @@ const op_def op_load_stage_def = {
 
 static const op_field commit_fields[] = {
     {"ticket", 0, OP_TEXT, "TICKET", "the ticket of the load", OP_REQUIRED},
-    OP_WRITE_BRANCH_FIELD,
-    {"results", 0, OP_LIST, "RESULT", "the result of each part", 0},
-    {"parts", 0, OP_NUMBER, "N", "the number of parts, if the load began without one", 0},
-    MODE_FIELDS,
-    OP_SYNC_FIELDS,
-    {"detach", 0, OP_FLAG, NULL, "also delete the edges of the deleted nodes", 0},
-    {"compress", 0, OP_FLAG, NULL, "compress the rows that an upsert completes (zstd)", 0},
-    OP_NO_COMPRESS_FIELD,
-    {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit", 0},
-    OP_NO_INDEX_FIELD,
-    OP_WORKERS_FIELD,
-    OP_MEMORY_FIELD,
-    {"if-head", 0, OP_ID, "COMMIT", "only if this is the head of the branch", 0},
-    {"message", 0, OP_TEXT, "TEXT", "the commit message", 0},
+    OP_PARTS_COMMIT_FIELDS,
     {0},
 };
 
@@ -118,7 +90,6 @@ static sluice_status load_by_name(void *context, const co_load_options *options,
 {
     imp_job *job = context;
 
-    ((op_parts_call *)job->call)->is_unbound = true;
     PF_TRY(pf_buffer_append(&job->inputs, options->inputs, options->input_count * sizeof *options->inputs, err));
     job->options = *options;
     job->options.inputs = (const void *)job->inputs.data;
@@ -126,12 +97,12 @@ static sluice_status load_by_name(void *context, const co_load_options *options,
     return op_load_listed(job, ret_result, err);
 }
 
-static sluice_status run_commit(op_call *call, sluice_error *err)
+sluice_status op_parts_commit(op_call *call, const op_staged_parts *parts, bool *ret_is_unbound, sluice_error *err)
 {
-    const op_value *results = op_arg(call, "results");
     co_load_options options = {.graph_path = call->path,
                                .branch = op_branch(call),
                                .actor = call->actor,
+                               .stopped_seconds = call->stopped_seconds,
                                .detach = op_given(call, "detach"),
                                .workers = (unsigned)op_number(call, "workers"),
                                .memory = op_number(call, "memory"),
@@ -148,10 +119,11 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
     PF_TRY(read_mode(call, &options, err));
     PF_TRY(op_load_sync_options(call, &options, err));
     PF_TRY(op_open(call, PF_WRITE, err));
-    const uint64_t parts = op_given(call, "parts") ? op_number(call, "parts") : CO_PARTS_UNKNOWN;
-    sluice_status status = co_parts_commit(call->graph, op_text(call, "ticket"), parts, results->items, results->number,
-                                           &options, &((op_parts_call *)call)->scheduler,
-                                           &(co_parts_loader){load_by_name, &job}, &names, &result, err);
+    const uint64_t count = op_given(call, "parts") ? op_number(call, "parts") : CO_PARTS_UNKNOWN;
+    sluice_status status =
+        co_parts_commit(call->graph, parts->ticket, count, parts->results, parts->count, &options, &parts->scheduler,
+                        &(co_parts_loader){load_by_name, &job}, &names, &result, err);
+    *ret_is_unbound = job.options.inputs_are_parts;
     if (status == SLUICE_OK) {
         call->receipt = result.receipt;
         imp_warn_of_stale_links(call, call->graph, &result);
@@ -161,6 +133,15 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
     imp_close(&job);
     pf_buffer_free(&names);
     return status;
+}
+
+static sluice_status run_commit(op_call *call, sluice_error *err)
+{
+    op_parts_call *own = (op_parts_call *)call;
+    const op_value *results = op_arg(call, "results");
+    const op_staged_parts parts = {op_text(call, "ticket"), results->items, results->number, own->scheduler};
+
+    return op_parts_commit(call, &parts, &own->is_unbound, err);
 }
 
 const op_def op_load_commit_def = {.name = "load",

@@ -1,6 +1,7 @@
 /*
  * The steps of a load in parts (adapters/load/load_parts.h). These operations are not in ops/table.h: only the
  * library offers them, because the load lives as long as a handle. Its program may delegate a commit (cli/delegate.h).
+ * held_parts.c has the same steps for a driver without a handle.
  */
 #ifndef OPS_WRITE_PARTS_H
 #define OPS_WRITE_PARTS_H
@@ -9,6 +10,7 @@
 #include "ops/op.h"
 
 extern const op_def op_load_begin_def, op_load_stage_def, op_load_commit_def, op_load_task_def;
+extern const op_def op_parts_expire_def; /* co_held_expire, for a host's own job */
 
 typedef struct op_parts_begun { /* the context of a call of op_load_begin_def, which fills it */
     co_attempt attempt;

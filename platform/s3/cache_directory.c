@@ -14,8 +14,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LAYOUT "sluice-cache-1"
-
 static const char *setting(const char *name)
 {
     const char *value = getenv(name);
@@ -50,9 +48,9 @@ static sluice_status find(char path[PATH_MAX], sluice_error *err)
 
     if (!own && !shared && !home)
         return unusable("~/.cache/sluice", ENOENT, err);
-    int length = own      ? snprintf(path, PATH_MAX, "%s/" LAYOUT "/", own)
-                 : shared ? snprintf(path, PATH_MAX, "%s/sluice/" LAYOUT "/", shared)
-                          : snprintf(path, PATH_MAX, "%s/.cache/sluice/" LAYOUT "/", home);
+    int length = own      ? snprintf(path, PATH_MAX, "%s/" PF_CACHE_LAYOUT "/", own)
+                 : shared ? snprintf(path, PATH_MAX, "%s/sluice/" PF_CACHE_LAYOUT "/", shared)
+                          : snprintf(path, PATH_MAX, "%s/.cache/sluice/" PF_CACHE_LAYOUT "/", home);
     return length < 0 || length >= PATH_MAX ? unusable(path, ENAMETOOLONG, err) : SLUICE_OK;
 }
 

@@ -6,6 +6,8 @@
 
 #include "platform/volume/volume.h"
 
+#define PF_CACHE_LAYOUT "sluice-cache-1" /* the subdirectory that has the files */
+
 /* Creates it if need be, for this user only, and returns its absolute path without links. The caller frees it. */
 sluice_status pf_cache_directory(char **ret_path, sluice_error *err);
 /* USAGE if this user could not create or write it. Creates nothing, because root may be checking for another user. */

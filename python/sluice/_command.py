@@ -78,7 +78,8 @@ def _follow(process: subprocess.Popen[bytes], operation: Operation) -> None:
             failure = from_document(event)
         else:
             operation.on_event(event)
-    needs_receipt = operation.writes and operation.name != "query"  # a statement's is in its output
+    # A statement's receipt is in its output, and a part has none.
+    needs_receipt = operation.writes and operation.name not in ("query", "parts_stage")
     if process.wait() != 0 or failure or (needs_receipt and not hasattr(operation, "receipt")):
         message = f"the sluice command exited with status {process.returncode} and no result"
         raise failure or SluiceError({"code": "INTERNAL", "message": message,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING, Any, Mapping, Sequence
 
+from ._location import Location, locate
 from ._values import Place
 from .graph import Graph
 from .parts import check_graph
@@ -15,7 +16,8 @@ if TYPE_CHECKING:
 
 @dataclasses.dataclass(frozen=True)
 class _Scan:
-    path: str
+    location: Location
+    branch: str | None
     type: str
     where: str | None
     parameters: Mapping[str, Any] | None
@@ -26,9 +28,9 @@ def _read_split(split: str, *, scan: _Scan, columns: Sequence[str] | None = None
     """Dask passes `columns` if the computation needs only some."""
     names = scan.names if columns is None else list(columns)
     scanned = sorted(names or scan.names[:1], key=lambda name: name != "_row_id")  # which must come first
-    with Graph.open(scan.path, write=False) as graph:
-        return graph.to_pandas(scan.type, split=split, columns=scanned, where=scan.where,
-                               parameters=scan.parameters)[names]
+    with scan.location.open() as graph, scan.location.scanner(graph, scan.branch) as snapshot:
+        return snapshot.to_pandas(scan.type, split=split, columns=scanned, where=scan.where,
+                                  parameters=scan.parameters)[names]
 
 
 def read(graph: Graph, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
@@ -36,7 +38,7 @@ def read(graph: Graph, type: str, *, columns: Sequence[str] | None = None, where
          at: Place | None = None) -> Any:
     """The rows of a type at one commit, as a lazy Dask frame with at most `partitions` (default: one for each 64 MiB).
 
-    Workers need this package and access to the graph. The other arguments are those of Graph.scan.
+    Workers need this package and access to the graph or its host. The other arguments are those of Graph.scan.
     Computing the frame raises READ_SET_CHANGED if gc has expired the commit.
     """
     import dask
@@ -47,7 +49,7 @@ def read(graph: Graph, type: str, *, columns: Sequence[str] | None = None, where
         type = snapshot._name_read(type, columns=columns, where=where, parameters=parameters)
         splits = snapshot.splits(type, partitions)
         empty = snapshot.to_pandas(type, split=splits[0], columns=columns, where=where, parameters=parameters, limit=0)
-    scan = _Scan(graph._local._path, type, where, parameters and dict(parameters), list(empty.columns))
+    scan = _Scan(locate(graph), snapshot._branch, type, where, parameters and dict(parameters), list(empty.columns))
     frames: Any = dask.dataframe  # its functions are not typed
     with dask.config.set({"dataframe.convert-string": False}):  # it would replace bytes, lists and dates with text
         return frames.from_map(_read_split, splits, scan=scan, meta=empty, label="sluice-read", enforce_metadata=False)

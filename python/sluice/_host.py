@@ -9,7 +9,7 @@ import os
 import shutil
 import stat
 import tempfile
-from typing import IO, Generator
+from typing import IO, Callable, Generator, NamedTuple
 
 from . import _command, _paths
 from ._local import rows_in_files
@@ -19,12 +19,22 @@ from ._values import Document
 from .errors import SluiceError, advise, from_document, refusal
 
 
+class Spooled(NamedTuple):
+    """The rows of an input that is open already, and can be sent repeatedly."""
+
+    name: str
+    file: IO[bytes]
+    schema: None = None  # by which rows_in_files knows that these are no dicts
+
+
 def scratch_file(files: contextlib.ExitStack) -> IO[bytes]:
     return files.enter_context(tempfile.TemporaryFile(dir=_command.scratch_directory()))
 
 
 def open_input(given: Input, files: contextlib.ExitStack) -> tuple[str, IO[bytes]]:
     """A name that gives the format, and a regular file."""
+    if isinstance(given.rows, Spooled):
+        return given.rows.name, given.rows.file
     if not isinstance(given.rows, str):
         file = scratch_file(files)
         _command._spool(given, file)
@@ -64,7 +74,8 @@ def _list_files(operation: Operation) -> list[Input]:
 
 
 class Host(abc.ABC):
-    def __init__(self, environment: dict[str, str]) -> None:
+    def __init__(self, environment: dict[str, str], make_another: Callable[[], Host]) -> None:
+        self.make_another = make_another  # can be pickled; its repr shows the token
         self.environment = environment  # with which the command reaches the same host
         self.closed = False
 

@@ -34,7 +34,7 @@ def _encode(operation: Operation, files: contextlib.ExitStack) -> tuple[Document
     fields = operation.fields
     if "text" in fields and operation.name != "search":
         return fields, "application/octet-stream", [fields.pop("text").encode()]
-    if operation.name not in ("load", "import"):
+    if operation.name not in ("load", "import", "parts_stage"):
         return {}, "application/json", [to_json(fields).encode()]
     plan = fields.pop("plan", None)
     inputs = operation.inputs or (inputs_of_plan(plan) if plan else ())
@@ -136,7 +136,9 @@ class HttpHost(Host):
                                      for url, path in self._paths.items()], failover_seconds)
         self._headers = {**authorization(token), "Accept": _EVENTS + "; progress=true; spelling=python; bookmark=true"}
         self._bookmarks: set[str] = set()  # of the latest writes, which are several if threads have made them
-        super().__init__({"SLUICE_TOKEN": token, **({"SSL_CERT_FILE": os.fspath(ca_file)} if ca_file else {})})
+        super().__init__({"SLUICE_TOKEN": token, **({"SSL_CERT_FILE": os.fspath(ca_file)} if ca_file else {})},
+                         functools.partial(HttpHost, urls, token, ca_file and os.path.abspath(ca_file),
+                                           failover_seconds))
 
     def close(self) -> None:
         super().close()

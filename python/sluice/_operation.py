@@ -99,7 +99,7 @@ class Operation:
     def writes(self) -> bool:
         if self.name == "query":  # the host decides; this errs only towards caution
             return bool(_MAY_WRITE.search(self.request["query"]))
-        return self.name in (*WITH_ID, "load_commit", "gc", "recover")
+        return self.name in (*WITH_ID, "load_commit", "gc", "recover") or self.name.startswith("parts_")
 
     @property
     def idempotent(self) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import functools
 import json
 import os
 import shutil
@@ -121,7 +122,8 @@ def socket_address(path: Path) -> str:
 
 class SocketHost(Host):
     def __init__(self, path: Path, graph: str) -> None:
-        super().__init__({"SLUICE_SOCKET": socket_address(path)})
+        super().__init__({"SLUICE_SOCKET": socket_address(path)},
+                         functools.partial(SocketHost, socket_address(path), graph))
         self._graph = graph
 
     def _exchange(self, operation: Operation, files: contextlib.ExitStack) -> Generator[bytes, None, Document]:

@@ -16,10 +16,12 @@ import dask
 
 from . import _paths
 from ._dask_read import read as read
+from ._location import Location
 from ._values import Document
 from .errors import SluiceError, refusal
 from .graph import Graph
 from .parts import DistributedLoad, check_flags, check_graph, mode_fields, stage
+from .remote import RemoteGraph
 from .results import Receipt, Reject
 
 _dask: Any = dask  # its functions are not typed
@@ -112,7 +114,7 @@ def _loosely(name: Any) -> str:
     return re.sub(r"[ _-]|:.*", "", str(name)).lower()
 
 
-def _stage(path: str, ticket: str, number: int, type: str, rows: Any, flags: dict[str, Any]) -> str:
+def _stage(path: Location, ticket: str, number: int, type: str, rows: Any, flags: dict[str, Any]) -> str:
     if isinstance(rows, list) and not rows:  # a bag's partition that a filter emptied
         return stage(path, ticket, number, {type: os.devnull}, format="jsonl", mode=flags["mode"])
     return stage(path, ticket, number, {type: rows}, **flags)
@@ -167,6 +169,7 @@ def load(
     Every partition and list item is one task. Tasks run on `client`, by default on Dask's current scheduler; workers
     need this package, and access to the graph and the files. `flags` are those of `stage`. The other arguments are as
     for Graph.load, except that the schema cannot evolve. `workers` and `memory` are those of DistributedLoad.commit.
+    With a graph from `connect`, workers upload their rows to its host, and get its token with their tasks.
     """
     check_graph(graph)
     check_flags(flags)
@@ -190,7 +193,7 @@ def load(
              for rows in _without_repeats(type, _partitions(graph, branch, type, source))]
     with DistributedLoad(graph, len(parts), branch=branch, operation=operation) as job:
         tasks = [
-            _dask.delayed(_stage, pure=False)(graph._local._path, job.ticket, number, type, rows, flags)
+            _dask.delayed(_stage, pure=False)(job.location, job.ticket, number, type, rows, flags)
             for number, (type, rows) in enumerate(parts)
         ]
         results = _dask.compute(*tasks, scheduler=client)
@@ -214,7 +217,7 @@ def load(
         try:
             return commit(map=None if _shares_threads(client) else on_workers)
         except Exception as error:
-            if not _blames_workers(error, failures):
+            if isinstance(graph, RemoteGraph) or not _blames_workers(error, failures):
                 raise
             logging.getLogger("sluice.dask").warning("committing without the workers, which failed: %r", error)
         return commit()

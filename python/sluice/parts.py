@@ -1,7 +1,7 @@
 """One load from many processes or machines, for any scheduler that can map a function and collect its results.
 
 with sluice.DistributedLoad(graph, len(files)) as load:                       # on the driver
-    results = pool.starmap(sluice.stage, [(graph.path, load.ticket, number, {"KNOWS": file})
+    results = pool.starmap(sluice.stage, [(load.location, load.ticket, number, {"KNOWS": file})
                                           for number, file in enumerate(files)])
     load.commit(results, map=pool.map)
 """
@@ -13,15 +13,17 @@ import functools
 import json
 from typing import Any, Callable, Iterable, Sequence
 
+from . import _hosted_parts
 from ._call import Call, Handle, c_text
 from ._library import ffi, lib, string
 from ._local import call_library, rows_in_files
+from ._location import HostedLocation, Location, is_hosted, locate
 from ._operation import Operation
-from ._sources import Sources, resolve
+from ._sources import Input, Sources, resolve
 from ._values import Document, Path, choice, to_json
 from .errors import SluiceError, refusal
 from .graph import Graph, _dialect, _report_emptied, schema_at
-from .remote import RemoteGraph
+from .remote import RemoteGraph, connect
 from .results import Receipt, Reject
 
 MODES = ("insert", "upsert", "overwrite", "delete", "sync")
@@ -38,14 +40,9 @@ def mode_fields(mode: str, on_error: str, max_errors: int | None) -> dict[str, A
 
 
 def check_graph(graph: Any) -> None:
-    """Workers write to the graph's storage themselves, which neither an address nor a connection to a host allows."""
     if not isinstance(graph, Graph):
-        raise TypeError(f"graph is an open Graph, not a {type(graph).__name__}; pass sluice.Graph.open(PATH_OR_S3_URL)")
-    if isinstance(graph, RemoteGraph):
-        raise TypeError(
-            "a distributed load cannot go through a host; open the graph's directory or s3:// address with "
-            "sluice.Graph.open, or use Graph.load"
-        )
+        raise TypeError(f"graph is an open Graph, not a {type(graph).__name__}; pass sluice.Graph.open(PATH_OR_S3_URL) "
+                        "or sluice.connect(URL)")
 
 
 def _run_task(path: str, task: str) -> str:
@@ -88,22 +85,63 @@ def _stored_bytes(results: Sequence[str]) -> int | None:
         return None
 
 
+class _DirectDriver:
+    """The driver's side of a load whose workers write to the graph's storage themselves."""
+
+    def __init__(self, graph: Graph, parts: int | None, branch: str | None, operation: str | None) -> None:
+        writer = graph._local.writer
+        self._handle = Handle("parts", writer.lock).open(
+            lib.sluice_parts_begin, writer, c_text(branch), c_text(operation), _UNKNOWN if parts is None else parts
+        )
+        self._local, self._branch = graph._local, branch
+        self.ticket = string(lib.sluice_parts_ticket(self._handle.pointer()))
+
+    def check_open(self) -> None:
+        self._handle.pointer()
+
+    def commit(self, operation: Operation, results: Sequence[str], map: Map | None) -> None:
+        stored = _stored_bytes(results)
+        if stored is None:
+            operation.request.update(workers=None, memory=None)
+        if stored is not None and self._local.uses_pool(operation, stored):
+            operation.request.update(ticket=self.ticket, branch=self._branch, results=results)
+            self._local.run_in_pool(operation)
+        else:
+            self._commit_in_library(operation, results, map)
+
+    def _commit_in_library(self, operation: Operation, results: Sequence[str], map: Map | None) -> None:
+        texts, rounds = [c_text(result) for result in results], Call()
+        callback = ffi.NULL if map is None else _map_callback(rounds, map, self._local._path)
+        try:
+            call_library(operation, instead=(lib.sluice_parts_commit_with, self._handle, ffi.new("char *[]", texts),
+                                             len(texts), callback, ffi.NULL))
+        except SluiceError as error:
+            if error.code == "CANCELLED":
+                rounds.raise_failure()
+            raise
+        with contextlib.suppress(Exception):  # of the tasks after the commit, which this process then did itself
+            rounds.raise_failure()
+
+    def close(self) -> None:
+        self._handle.close()
+
+
 class DistributedLoad:
     """A load of `parts` parts that others stage with its `ticket`. Closing it discards what it has not committed.
 
-    If `parts` is None, pass it to `commit` instead.
+    If `parts` is None, pass it to `commit` instead. Workers can pass `location` to `stage` as its `path`. For a graph
+    on a host, that object carries the token.
     """
 
     def __init__(
         self, graph: Graph, parts: int | None, *, branch: str | None = None, operation: str | None = None
     ) -> None:
         check_graph(graph)
-        writer = graph._local.writer
-        self._handle = Handle("parts", writer.lock).open(
-            lib.sluice_parts_begin, writer, c_text(branch), c_text(operation), _UNKNOWN if parts is None else parts
-        )
-        self._local, self._branch, self._committed = graph._local, branch, False
-        self.ticket = string(lib.sluice_parts_ticket(self._handle.pointer()))
+        self._driver = (_hosted_parts.HostedDriver(graph, parts, branch, operation) if isinstance(graph, RemoteGraph)
+                        else _DirectDriver(graph, parts, branch, operation))
+        self._committed = False
+        self.ticket: str = self._driver.ticket
+        self.location = locate(graph)
 
     def commit(
         self,
@@ -140,7 +178,7 @@ class DistributedLoad:
         results in any order. Tasks without a result are passed again. It must not write through this load's graph.
 
         If a part writes by label, this machine loads the rows of all parts, and `map` is not called. `workers` and
-        `memory` apply only then.
+        `memory` apply only then. A host commits any load by itself, without `map`.
         """
         results = list(results)
         request = {
@@ -156,39 +194,19 @@ class DistributedLoad:
                        where=where, max_deleted=max_deleted,
                        keep=keep if keep is None or isinstance(keep, str) else list(keep) or None)
         operation = Operation("load_commit", request, actor=actor, rejects=rejects)
-        self._handle.pointer()  # raises if it is closed
+        self._driver.check_open()
         if self._committed:
             raise refusal("USAGE", "the load is already committed")
-        stored = _stored_bytes(results)
-        if stored is None:
-            request.update(workers=None, memory=None)
-        if stored is not None and self._local.uses_pool(operation, stored):
-            request.update(ticket=self.ticket, branch=self._branch, results=results)
-            self._local.run_in_pool(operation)
-        else:
-            self._commit_in_library(operation, results, map)
+        self._driver.commit(operation, results, map)
         self._committed = True
         operation.log_warnings("sluice.load")
         if mode == "sync":
             _report_emptied(operation.document, emptied)
         return operation.receipt
 
-    def _commit_in_library(self, operation: Operation, results: Sequence[str], map: Map | None) -> None:
-        texts, rounds = [c_text(result) for result in results], Call()
-        callback = ffi.NULL if map is None else _map_callback(rounds, map, self._local._path)
-        try:
-            call_library(operation, instead=(lib.sluice_parts_commit_with, self._handle, ffi.new("char *[]", texts),
-                                             len(texts), callback, ffi.NULL))
-        except SluiceError as error:
-            if error.code == "CANCELLED":
-                rounds.raise_failure()
-            raise
-        with contextlib.suppress(Exception):  # of the tasks after the commit, which this process then did itself
-            rounds.raise_failure()
-
     def close(self) -> None:
         """Ends the load, and discards its parts unless it has committed them."""
-        self._handle.close()
+        self._driver.close()
 
     def __enter__(self) -> DistributedLoad:
         return self
@@ -211,7 +229,7 @@ def check_flags(flags: dict[str, Any]) -> None:
 
 
 def stage(
-    path: Path,
+    path: Path | Location,
     ticket: str,
     part: int,
     data: Sources,
@@ -224,11 +242,19 @@ def stage(
     """Stores `data` in the graph at `path` as one part of a load, and returns the result for its commit.
 
     Takes the sources of Graph.load, its arguments for reading files, `compress` and `no_compress`.
-    It is safe to repeat.
+    It is safe to repeat. `path` may also be the load's `location`, or a URL on a host whose token is in SLUICE_TOKEN.
     """
     check_flags(flags)
     request = {**_dialect(**flags), **mode_fields(mode, on_error, max_errors)}
-    operation = Operation("load_stage", request, resolve(data), read_schema=lambda: schema_at(path, _parse(ticket)))
+    if is_hosted(path) or isinstance(path, HostedLocation):
+        with path.open() if isinstance(path, HostedLocation) else connect(str(path)) as graph:
+            assert isinstance(graph, RemoteGraph)
+            return _hosted_parts.stage(graph, ticket, part, request, resolve(data))
+    return _stage_directly(path.path if isinstance(path, Location) else path, ticket, part, request, resolve(data))
+
+
+def _stage_directly(path: Path, ticket: str, part: int, request: Document, inputs: Sequence[Input]) -> str:
+    operation = Operation("load_stage", request, inputs, read_schema=lambda: schema_at(path, _parse(ticket)))
     graph = Handle("graph").open(lib.sluice_open, c_text(path), lib.SLUICE_WRITE)
     try:
         with rows_in_files(operation) as renamed:

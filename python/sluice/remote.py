@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import dataclasses
+import functools
 import json
 import os
 import tempfile
@@ -16,6 +17,7 @@ from ._call import Lock
 from ._local import rows_in_files
 from ._operation import Operation, Progress, new_operation_id
 from ._paths import needs_search
+from ._patience import repeat
 from ._retries import RowGuard
 from ._sources import OPEN_INPUTS, Sources, resolve
 from ._statements import Transaction
@@ -107,6 +109,9 @@ class RemoteGraph(Graph):
             del fields["workers"]
         if name in ("export", "backup"):
             return self._run_on_copy(operation, fields.pop("directory" if name == "export" else "destination"))
+        return self._send(operation)
+
+    def _send(self, operation: Operation) -> Operation:
         if not self._needs_command(operation):
             return self._open_host().run(operation)
         with rows_in_files(operation):
@@ -229,7 +234,8 @@ class RemoteSnapshot(Snapshot):
     def _operation(self, name: str, **request: Any) -> Operation:
         if self._closed:
             raise ValueError("the snapshot is closed")
-        return Operation(name, {**request, "branch": self._branch, "at": self._at})
+        at = self._at if request.get("split") is None else None  # a split names its own commit
+        return Operation(name, {**request, "branch": self._branch, "at": at})
 
     def _run(self, name: str, /, **request: Any) -> Operation:
         return self._host.run(self._operation(name, **request))
@@ -272,16 +278,15 @@ class RemoteSnapshot(Snapshot):
     def table(self, type: str, **choice: Any) -> Table:
         return Table(copy.copy(self), type, choice)
 
-    def splits(self, type: str, count: int | None = None) -> list[str]:
-        raise refusal("USAGE", "a graph on a host has no splits", "open its directory or s3:// address with Graph.open")
+    def _splits(self, type: str, count: int | None) -> list[str]:
+        return list(self._run("splits", type=type, count=count).warn().document["splits"])
 
     def scan(self, type: str, *, columns: Sequence[str] | None = None, where: str | None = None,
              parameters: Mapping[str, Any] | None = None, limit: int | None = None,
              split: str | None = None) -> pyarrow.RecordBatchReader:
-        if split is not None:
-            self.splits(type)  # which refuses
-        return self._read_arrow("scan", type=type, columns=joined(columns), where=where,
-                                params=filter_parameters(parameters), limit=limit)
+        read = functools.partial(self._read_arrow, "scan", type=type, columns=joined(columns), where=where,
+                                 params=filter_parameters(parameters), limit=limit, split=split)
+        return read() if split is None else repeat(read)
 
     def diff(self, to: Snapshot) -> list[Change]:
         return list(map(change_from_json, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))

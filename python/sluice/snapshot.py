@@ -303,7 +303,10 @@ class Snapshot:
         """
         if count is not None and count < 1:
             raise ValueError("count is at least 1; None chooses it by the size of the type")
-        lines = self._read_text(lib.sluice_splits, c_text(type), min(count or 0, 2**32 - 1))
+        return self._splits(type, count and min(count, 2**32 - 1))
+
+    def _splits(self, type: str, count: int | None) -> list[str]:
+        lines = self._read_text(lib.sluice_splits, c_text(type), count or 0)
         self._warn_of_omissions(type, self._properties(type), unlimited=True)
         return lines.splitlines()
 

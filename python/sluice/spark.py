@@ -25,10 +25,12 @@ from pyspark import TaskContext
 from pyspark.sql import DataFrame, SparkSession, datasource, types
 from pyspark.sql.pandas.types import from_arrow_schema, to_arrow_schema
 
+from ._location import Location, is_hosted, locate
 from ._values import Document
 from .errors import batches, refusal
 from .graph import Graph
 from .parts import DistributedLoad, check_graph, mode_fields, stage
+from .remote import connect
 from .results import Receipt
 
 # ---- options ----
@@ -45,7 +47,7 @@ def _names(text: str) -> list[str]:
 
 
 _Parsers = Mapping[str, Callable[[str], Any]]
-_COMMON: _Parsers = {"path": str, "type": str, "branch": str}
+_COMMON: _Parsers = {"path": str, "type": str, "branch": str, "token": str, "ca_file": str}
 _READ: _Parsers = {**_COMMON, "at": str, "columns": _names, "where": str, "parameters": json.loads, "partitions": int}
 _WRITE: _Parsers = {**_COMMON, **dict.fromkeys(("mode", "operation", "message", "actor", "if_head", "on_error"), str),
                     **dict.fromkeys(("index", "detach", "compress", "no_compress", "ignore_unknown"), _boolean),
@@ -65,6 +67,16 @@ def _parse(options: Mapping[str, str], parsers: _Parsers) -> dict[str, Any]:
         except ValueError as error:
             raise ValueError(f"option {name} cannot be {text!r}: {error}") from None
     return parsed
+
+
+def _open_graph(options: dict[str, Any], *, write: bool) -> Graph:
+    """Removes the options that it uses."""
+    path, token, ca_file = options.pop("path"), options.pop("token", None), options.pop("ca_file", None)
+    if is_hosted(path):
+        return connect(path, token=token, ca_file=ca_file)
+    if token is not None or ca_file is not None:
+        raise ValueError("the options token and ca_file need the URL of a graph on a host")
+    return Graph.open(path, write=write)
 
 
 # ---- reading ----
@@ -92,12 +104,13 @@ class _Reader(datasource.DataSourceReader):  # type: ignore[misc]
         columns = given.get("columns") if schema is None else _scan_order(schema.names)
         self._type = given["type"]
         self._filter = {"where": given.get("where"), "parameters": given.get("parameters")}
-        with Graph.open(given["path"], write=False) as graph:
-            self._path = graph._local._path
+        with _open_graph(given, write=False) as graph:
+            self._location = locate(graph)
             with graph.snapshot(given.get("branch"), given.get("at")) as snapshot:
+                self._branch = snapshot._branch
                 self._type = snapshot._name_read(self._type, columns=columns, **self._filter)
                 self._splits = snapshot.splits(self._type, given.get("partitions"))
-                with snapshot.scan(self._type, split=self._splits[0], columns=columns, **self._filter) as rows:
+                with snapshot.scan(self._type, split=self._splits[0], columns=columns, limit=0, **self._filter) as rows:
                     fields = [(field.name, _for_spark(field.type)) for field in rows.schema]
         stored = from_arrow_schema(pyarrow.schema(fields))
         self.schema: types.StructType = stored if schema is None else schema
@@ -112,7 +125,7 @@ class _Reader(datasource.DataSourceReader):  # type: ignore[misc]
     def read(self, partition: datasource.InputPartition) -> Iterator[pyarrow.RecordBatch]:
         wanted = to_arrow_schema(self.schema, timezone="UTC")
         columns = _scan_order(wanted.names)
-        with Graph.open(self._path, write=False) as graph, graph.snapshot() as snapshot:
+        with self._location.open() as graph, self._location.scanner(graph, self._branch) as snapshot:
             with snapshot.scan(self._type, split=partition.value, columns=columns, **self._filter) as rows:
                 for batch in batches(rows):
                     yield batch.select(wanted.names).cast(wanted)
@@ -130,7 +143,7 @@ def _holds_variant(kind: types.DataType) -> bool:
 class _Stager:
     """Stages the tasks of one frame, as the parts from `first` on."""
 
-    path: str
+    location: Location
     ticket: str
     flags: dict[str, Any]
     type: str
@@ -140,7 +153,7 @@ class _Stager:
     def stage(self, rows: Iterable[pyarrow.RecordBatch], task: int) -> str:
         same = (batch.cast(self.schema) for batch in rows)  # they have the session's time zone
         stream = pyarrow.RecordBatchReader.from_batches(self.schema, same)
-        return stage(self.path, self.ticket, self.first + task, {self.type: stream}, **self.flags)
+        return stage(self.location, self.ticket, self.first + task, {self.type: stream}, **self.flags)
 
     def run_task(self, rows: Iterable[pyarrow.RecordBatch]) -> Iterator[pyarrow.RecordBatch]:
         yield pyarrow.record_batch({"result": [self.stage(rows, _task_number())]})
@@ -181,7 +194,6 @@ class _Load:
         shared = {**mode_fields(mode, on_error, max_errors), "compress": compress, "no_compress": no_compress}
         self._stage_flags = {**shared, "ignore_unknown": ignore_unknown}
         self._commit_flags = {**shared, **of_commit}
-        self._path = graph._local._path
         self.job = DistributedLoad(graph, None, branch=branch, operation=operation)
 
     def stager(self, type: str, schema: types.StructType, first: int = 0) -> _Stager:
@@ -189,7 +201,7 @@ class _Load:
             if _holds_variant(field):  # in Arrow it is a struct of bytes, which a json property would accept
                 raise refusal("CONSTRAINT_TYPE", "a variant column cannot be loaded", "convert it with to_json first",
                               f"column {field.name}: a variant cannot be loaded")
-        return _Stager(self._path, self.job.ticket, self._stage_flags, type,
+        return _Stager(self.job.location, self.job.ticket, self._stage_flags, type,
                        to_arrow_schema(schema.toNullable(), timezone="UTC"), first)
 
     def commit(self, spark: SparkSession, results: Sequence[str]) -> Receipt:
@@ -203,6 +215,7 @@ def load(graph: Graph, data: Mapping[str, DataFrame], **options: Any) -> Receipt
     The options are these arguments of Graph.load: `mode`, `branch`, `operation`, `message`, `actor`, `if_head`,
     `index`, `on_error`, `max_errors`, `rejects`, `detach`, `compress`, `no_compress`, `ignore_unknown`, `where`,
     `max_deleted`, `keep` and `emptied`. `workers` and `memory` are those of DistributedLoad.commit.
+    With a graph from `connect`, executors upload their rows to its host, and get its token with their tasks.
     """
     if not data or not all(isinstance(frame, DataFrame) for frame in data.values()):
         raise TypeError("data has a Spark frame for each type, and at least one")
@@ -248,7 +261,8 @@ class _Driver:
     def begin(self, options: dict[str, Any], schema: types.StructType) -> _Stager:
         type = options.pop("type")
         with contextlib.ExitStack() as opened:
-            pending = _Load(opened.enter_context(Graph.open(options.pop("path"))), **options)
+            graph = opened.enter_context(_open_graph(options, write=True))
+            pending = _Load(graph, **options)
             opened.enter_context(pending.job)
             stager = pending.stager(type, schema)
             self._loads[stager.ticket] = pending, opened.pop_all()

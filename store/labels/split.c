@@ -117,10 +117,19 @@ static bool is_deleted(st_graph *graph, uint64_t incarnation)
     return incarnation != ST_MAIN_INCARNATION && st_ref_list(graph, stop_at_branch, &incarnation, NULL) == SLUICE_OK;
 }
 
+static sluice_status fail_expired(const st_split *split, const char *scope, sluice_error *err)
+{
+    char commit[PF_ID_TEXT];
+    pf_id_text(&split->commit, commit);
+    pf_error_clear(err);
+    pf_fail(err, SLUICE_READ_SET_CHANGED, "the split's commit %s has expired, or is not in this %s", commit, scope);
+    pf_hint(err, "make new splits, and keep their snapshot open or name it in a checkpoint until they are read");
+    return SLUICE_READ_SET_CHANGED;
+}
+
 sluice_status st_split_open(st_graph *graph, const st_split *split, st_snapshot **ret_snapshot, sluice_error *err)
 {
     const st_reach place = {.incarnation = split->incarnation, .generation = split->generation, .index = split->index};
-    char commit[PF_ID_TEXT];
     PF_TRY(st_bucket_refresh(st_graph_volume(graph), err));
     sluice_status status = st_snapshot_open_commit(graph, &place, ret_snapshot, err);
     if (status == SLUICE_OK && pf_id_equal(&(*ret_snapshot)->view->head, &split->commit))
@@ -131,11 +140,26 @@ sluice_status st_split_open(st_graph *graph, const st_split *split, st_snapshot 
     } else if (status != SLUICE_NOT_FOUND && (status != SLUICE_CORRUPT || !is_deleted(graph, split->incarnation))) {
         return status;
     }
+    return fail_expired(split, "graph", err);
+}
+
+sluice_status st_split_open_on(st_graph *graph, const char *branch, const st_split *split, st_snapshot **ret_snapshot,
+                               sluice_error *err)
+{
+    uint64_t incarnation = 0;
+    PF_TRY(st_bucket_refresh(st_graph_volume(graph), err));
+    PF_TRY(st_ref_read(graph, branch, &incarnation, err));
+    char commit[PF_ID_TEXT];
     pf_id_text(&split->commit, commit);
-    pf_error_clear(err);
-    pf_fail(err, SLUICE_READ_SET_CHANGED, "the split's commit %s has expired, or is not in this graph", commit);
-    pf_hint(err, "make new splits, and keep their snapshot open or name it in a checkpoint until they are read");
-    return SLUICE_READ_SET_CHANGED;
+    const sluice_status status = incarnation == split->incarnation
+                                     ? st_split_open(graph, split, ret_snapshot, err)
+                                     : st_snapshot_open(graph, branch, commit, ret_snapshot, err); /* if inherited */
+    if (status == SLUICE_OK ? st_split_is_at(split, *ret_snapshot) : status != SLUICE_NOT_FOUND)
+        return status;
+    if (status == SLUICE_OK)
+        st_snapshot_close(*ret_snapshot);
+    *ret_snapshot = NULL;
+    return fail_expired(split, "branch", err);
 }
 
 sluice_status st_split_check(const st_split *split, st_source *source, sluice_error *err)

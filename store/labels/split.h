@@ -28,6 +28,9 @@ sluice_status st_split_read(const pf_id *graph, const char *text, st_split *ret_
 bool st_split_is_at(const st_split *split, const st_snapshot *snapshot);
 /* Pins the split's commit. READ_SET_CHANGED: gc has expired it. */
 sluice_status st_split_open(st_graph *graph, const st_split *split, st_snapshot **ret_snapshot, sluice_error *err);
+/* The same for a reader whose rights cover only `branch`, which must have the commit in its history. */
+sluice_status st_split_open_on(st_graph *graph, const char *branch, const st_split *split, st_snapshot **ret_snapshot,
+                               sluice_error *err);
 /* USAGE unless the split, whose commit the snapshot is at, is one of this source. */
 sluice_status st_split_check(const st_split *split, st_source *source, sluice_error *err);
 

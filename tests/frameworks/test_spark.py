@@ -12,7 +12,7 @@ import tempfile
 from multiprocessing import AuthenticationError
 from pathlib import Path
 
-from support.program import SANITIZED, ProgramTest, main
+from support.program import SANITIZED, main
 from support.s3 import shared_server, without_aws
 
 if not os.environ.get("SLUICE_LONG") or SANITIZED:
@@ -20,9 +20,11 @@ if not os.environ.get("SLUICE_LONG") or SANITIZED:
     sys.exit(77)
 ROOT = Path(os.environ["SLUICE_SOURCE_DIR"])
 sys.path.insert(0, str(ROOT / "build/spark"))  # from scripts/setup --long
+sys.path.append(str(ROOT / "tests/serve"))
 import support.package  # noqa: E402, I001
 import sluice  # noqa: E402
 import sluice.spark  # noqa: E402
+from gateway import ApiTest  # noqa: E402
 from pyspark import TaskContext  # noqa: E402
 from pyspark.sql import SparkSession  # noqa: E402
 
@@ -73,7 +75,7 @@ def start_spark(folder):
     return spark
 
 
-class Spark(ProgramTest):
+class Spark(ApiTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -85,6 +87,12 @@ class Spark(ProgramTest):
     def setUp(self):
         super().setUp()
         self.graph = self.create(self.path("g"))
+
+    def leave_nobody(self):
+        """Spark's processes outlive each test."""
+        if self.server:
+            self.server.terminate()
+            self.server.wait()
 
     def create(self, path):
         return self.enterContext(sluice.Graph.create(path, SCHEMA))
@@ -288,6 +296,29 @@ class Spark(ProgramTest):
         size = again["tables"]["K"]["after"]
         self.assertEqual((marker.exists(), again["commit"], size["fragments"], size["indexed"]), (True, None, 1, 1))
         self.assertEqual((graph.to_arrow("K"), graph.verify()["problems"]), (before, []))
+
+    def test_through_a_host(self):
+        self.configure_api("g")
+        self.serve()
+        hosted = self.enterContext(sluice.connect(self.url("g"), token="g-write"))
+
+        def dying(batches):
+            yield from batches
+            if TaskContext.get().attemptNumber() == 0:
+                os.kill(os.getpid(), signal.SIGKILL)
+
+        for frame in (self.people(0, 100).mapInArrow(dying, "id long, n long"), self.people(0, 100, tasks=3)):
+            self.save(frame, "P", graph=hosted, token="g-write", operation="once")
+        people = self.frame("P", hosted, token="g-read", partitions=2, where="id >= 10")
+        edges = self.spark.range(99).selectExpr("id as `from`", "id + 1 as to")
+        done = sluice.spark.load(hosted, {":P": self.people(100, 110), "K": edges}, index=True)
+        self.assertEqual((done.inserted, self.stored()), (109, {key: key % 7 for key in range(110)}))
+        self.assertEqual((people.rdd.getNumPartitions(), people.count()), (2, 90))
+        self.graph.load({"Wide": [{"id": 1, **{NAMES[kind]: value for kind, (_, value) in VALUES.items()}}]})
+        self.assertEqual(self.frame("Wide", hosted, token="g-read").collect(), self.frame("Wide").collect())
+        with self.assertRaisesRegex(Exception, "PERMISSION") as caught:
+            self.save(self.people(0, 1), "P", graph=hosted, token="g-read")
+        self.assertNotIn("g-read", str(caught.exception) + people._jdf.queryExecution().toString())
 
     def test_the_manual(self):
         graph = self.enterContext(sluice.Graph.create(self.path("social"), ROOT / "examples/social/schema.json"))

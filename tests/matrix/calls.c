@@ -223,11 +223,67 @@ static sluice_status call_parts_with(arguments *a, sluice_error *err)
     return status;
 }
 
+/* Runs a step of a held load, and copies the ids with these names from its result. */
+static sluice_status call_step(arguments *a, const char *step, const char *request, const sluice_input *input,
+                               const char *const *names, char ret_ids[][PF_ID_TEXT], sluice_error *err)
+{
+    const sluice_call_options options = {.size = sizeof options,
+                                         .context = a->receipt,
+                                         .event = take_receipt,
+                                         .inputs = input,
+                                         .input_count = input != NULL};
+    char *result = NULL;
+    st_tree *tree = NULL;
+    sluice_status status = sluice_call(a->graph, step, request, &options, &result, NULL, err);
+    if (status == SLUICE_OK)
+        status = st_tree_parse(result, strlen(result), 256, &tree, &(const char *){NULL}, &(uint64_t){0}, err);
+    for (size_t i = 0; status == SLUICE_OK && names && names[i]; i++)
+        lib_copy_id(st_node_member(st_tree_root(tree), names[i]), ret_ids[i]);
+    st_tree_free(tree);
+    sluice_free(result);
+    return status;
+}
+
+static sluice_status stage_and_commit(arguments *a, const char *load, const char *operation, sluice_error *err)
+{
+    char results[2][PF_ID_TEXT], request[2 * TEXT_MAX];
+    for (uint32_t i = 0; i < 2; i++) {
+        const sluice_input input = {.type = a->operands[2 * i + 1], .path = a->operands[2 * i + 2]};
+        (void)snprintf(request, sizeof request, "{\"part\":%u,%s", i,
+                       REQUEST("load", load, "mode", a->operands[0]) + 1);
+        PF_TRY(call_step(a, "parts_stage", request, &input, (const char *[]){"result", NULL}, &results[i], err));
+    }
+    PF_TRY(call_step(a, "parts_renew", REQUEST("load", load), NULL, NULL, NULL, err));
+    (void)snprintf(request, sizeof request, "{\"load\":\"%s\",\"op_id\":\"%s\",\"results\":[\"%s\",\"%s\"],%s", load,
+                   operation, results[0], results[1],
+                   REQUEST("mode", a->operands[0], "if_head", a->write.if_head, "message", a->write.message) + 1);
+    return call_step(a, "parts_commit", request, NULL, NULL, NULL, err);
+}
+
+/* MODE TYPE FILE TYPE FILE. The hold expires at once, so that gc cleans up after a kill. Until then a lock keeps the load. */
+static sluice_status call_held_parts(arguments *a, sluice_error *err)
+{
+    char ids[2][PF_ID_TEXT], request[2 * TEXT_MAX];
+    co_attempt attempt = {0};
+    pf_id load;
+    (void)snprintf(request, sizeof request, "{\"parts\":2,\"idle_seconds\":0,%s",
+                   REQUEST("branch", "main", "op_id", a->write.operation) + 1);
+    PF_TRY(call_step(a, "parts_begin", request, NULL, (const char *[]){"load", "operation_id", NULL}, ids, err));
+    PF_ALWAYS(pf_id_parse(ids[0], &load));
+    sluice_status status = co_attempt_join(a->graph->graph, &load, &attempt, err);
+    if (status == SLUICE_OK)
+        status = stage_and_commit(a, ids[0], ids[1], err);
+    co_attempt_leave(&attempt);
+    (void)call_step(a, "parts_end", REQUEST("load", ids[0]), NULL, NULL, NULL, NULL); /* or else the load expires */
+    return status;
+}
+
 static const struct {
     const char *name;
     sluice_status (*call)(arguments *a, sluice_error *err);
 } functions[] = {
     {"sluice_call", call_by_name},
+    {"sluice_call_parts", call_held_parts},
     {"sluice_commit", call_commit},
     {"sluice_load", call_load},
     {"sluice_load_with", call_load_with},

@@ -19,6 +19,7 @@ ROOT = Path(os.environ["SLUICE_SOURCE_DIR"])
 NO_COMMIT = {
     "init": "tests/matrix/test_matrix.py",
     "backup": "tests/matrix/acts.c",
+    "parts expire": "tests/serve/test_hosted_parts.py",
     "salvage": "tests/cli/test_salvage.py",
     "upgrade": "tests/compat/test_upgrade.py",
 }
@@ -44,7 +45,7 @@ def functions() -> set[str]:
 
 def required() -> set[str]:
     modes = re.findall(r'X\(\w+, "(\w+)"', source("adapters/load/load.h"))
-    (modes_of_parts,) = re.findall(r'"mode", 0, OP_CHOICE, "([\w|]+)"', source("ops/write/parts.c"))
+    (modes_of_parts,) = re.findall(r'"mode", 0, OP_CHOICE, "([\w|]+)"', source("ops/write/part_steps.h"))
     return {
         *operations("OP_WRITES") - set(NO_COMMIT),
         *("sluice_" + name for name in functions() - set(NO_COMMIT_FUNCTIONS)),
@@ -58,6 +59,8 @@ def entry_points(writer: Writer) -> set[str]:
     name = " ".join(words[: words.index("G")])
     if name == "sluice_parts_commit":
         return {name, "load begin", "load stage", "load commit", "load commit --mode " + words[2]}
+    if name == "sluice_call_parts":
+        return {"parts " + step for step in ("begin", "stage", "renew", "commit", "end")}
     if name == "sluice_query":  # it only calls the other
         return {name, "sluice_query_importing"}
     if name == "sluice_parts_commit_with":

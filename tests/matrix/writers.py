@@ -278,6 +278,7 @@ WRITERS = [
     Writer("parts-upsert", ("sluice_parts_commit", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
     Writer("parts-by-label", ("sluice_parts_commit", "G", "upsert", ":P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
     Writer("parts-workers", ("sluice_parts_commit_with", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
+    Writer("parts-held", ("sluice_call_parts", "G", "upsert", "P", "up.csv", "K", "upk.csv"), upsert, **loading("up.csv")),
     Writer("parts-overwrite", ("sluice_parts_commit", "G", "overwrite", "P", "over.csv"), overwrite, other={"overwrite": "insert"}),
     Writer("parts-sync", ("sluice_parts_commit", "G", "sync", "P", "over.csv"), overwrite, other={"sync": "upsert"}),
     Writer("parts-delete", ("sluice_parts_commit", "G", "delete", "P", "six.csv"), delete, **loading("six.csv", "five.csv", "five.csv")),

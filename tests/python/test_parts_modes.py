@@ -172,8 +172,6 @@ class Local(Modes, ProgramTest):
             self.assertEqual((done.updated, len(rejects)), (1, 1))
             self.assertEqual(sluice.dask.load(self.graph, {"P": [{"id": 0}]}, mode="delete", detach=True).deleted, 2)
         self.assertRaisesRegex(TypeError, "Graph.open", sluice.dask.load, self.location, {"P": rows})
-        remote = sluice.remote.RemoteGraph.__new__(sluice.remote.RemoteGraph)
-        self.assertRaisesRegex(TypeError, "through a host", sluice.dask.load, remote, {"P": rows})
 
 
 class OnS3(Modes, S3Test):

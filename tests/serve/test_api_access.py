@@ -16,6 +16,7 @@ from support.program import TIMEOUT
 
 WRITERS = {
     "load",
+    *("parts_" + step for step in ("begin", "stage", "renew", "commit", "end")),
     "mutate",
     "merge",
     "revert",

@@ -53,6 +53,7 @@ REQUESTS = [
     ("scan", "type=P&limit=1"),
     ("scan", "type=Absent", None, 400),
     ("scan_post", "", {"type": "P", "where": "id in $ids", "params": {"ids": [1]}, "limit": 5}),
+    ("splits", "type=P&count=2"),
     ("get", "type=P&keys=1&keys=9"),
     ("search", "type=P&text=side"),
     ("search_post", "", {"type": "P", "text": "side", "keys": [1]}),
@@ -161,6 +162,12 @@ class Described(ApiTest):
         (row,) = self.check("query", "query=MATCH+(a)-[e]->()+RETURN+a,e")["rows"]
         self.validate({"$ref": "#/components/schemas/Node"}, row["a"], "a node")
         self.validate({"$ref": "#/components/schemas/Relationship"}, row["e"], "a relationship")
+        begun = self.check("parts_begin", "parts=1")
+        load = "load=" + begun["load"]
+        result = self.check("parts_stage", load + "&type=P&part=0", [{"id": 77}])["result"]
+        self.check("parts_renew", load)
+        self.check("parts_commit", f"{load}&op_id={begun['operation_id']}&results={result}")
+        self.check("parts_end", load)
         feed = self.send("GET", "changes", follow="true").getresponse()
         (job,) = [job for job in self.check("jobs", "")["jobs"]
                   if job["command"] == "changes" and job["state"] == "running"]

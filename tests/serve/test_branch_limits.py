@@ -14,6 +14,7 @@ from serving import SCHEMA, insert
 from support.program import main
 
 OWN = {"branch": "job/1"}
+LOAD = {**OWN, "load": "0190a000-0000-7000-8000-000000000001"}
 SCHEMA_TEXT = json.dumps(SCHEMA)
 # Parameters and body of a request that the job's token may make.
 VALID = {
@@ -23,6 +24,11 @@ VALID = {
     ),
     **dict.fromkeys(("load", "import", "infer"), ({**OWN, "type": "P"}, "id\n")),
     **dict.fromkeys(("schema_plan", "schema_apply"), (OWN, SCHEMA_TEXT)),
+    "parts_begin": (OWN, None),
+    "parts_stage": ({**LOAD, "type": "P"}, "id\n"),
+    "parts_commit": ({**LOAD, "op_id": "o"}, None),
+    **dict.fromkeys(("parts_renew", "parts_end"), (LOAD, None)),
+    "splits": ({**OWN, "type": "P"}, None),
     "scan": ({**OWN, "type": "P"}, None),
     "get": ({**OWN, "type": "P", "keys": 1}, None),
     "neighbors": ({**OWN, "type": "P", "key": 1}, None),
@@ -64,6 +70,7 @@ USES = {
 # They name no other branch, or test_flags_and_indirect_names covers them.
 HARMLESS = {"if_head", "message", "create_branch", "merge.delete_source", "merge.on_conflict", "query.transaction"}
 HARMLESS |= {"gc.keep", "undo.on_conflict"}
+HARMLESS |= {"parts_begin.op_id", "parts_begin.parts", "scan.split"}  # test_hosted_parts.py covers the last
 SUSPECT = re.compile(r"branch|commit|checkpoint|\bplace|generation|cursor|transaction|snapshot")
 
 
