@@ -219,11 +219,11 @@ static sluice_status reduce(qy_run *run, const qy_expr *e, qy_value list, qy_val
     return status;
 }
 
-/* As in UNWIND, a value that is no list counts as one item. */
+/* As in UNWIND, a value that is not a list counts as one item. A byte array is refused: Neo4j would visit each byte. */
 static sluice_status eval_iteration(qy_run *run, const qy_expr *e, qy_value *ret)
 {
     qy_value given;
-    PF_TRY(qy_eval(run, e->args.items[1], &given));
+    PF_TRY(qy_eval_as(run, e->args.items[1], QY_ANY & ~QY_IS(QY_BYTES), "a list", &given));
     *ret = qy_null();
     if (given.kind == QY_NULL)
         return SLUICE_OK;

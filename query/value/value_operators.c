@@ -14,7 +14,8 @@
 #define ARITHMETIC (OP(ADD) | OP(SUBTRACT) | OP(MULTIPLY) | OP(DIVIDE) | OP(MODULO))
 #define PREDICATES ((OP(ADD) - 1) | OP(STARTS_WITH) | OP(ENDS_WITH) | OP(CONTAINS) | OP(MATCHES))
 #define IS(name)   QY_IS(QY_##name)
-#define PRINTABLE  (QY_NUMBERS | IS(BOOLEAN) | IS(STRING) | QY_INSTANTS) /* text + duration lacks a date() */
+/* What + joins with a string. Durations are left out, because '2020-01-31' + duration is usually a forgotten date(). */
+#define PRINTABLE (QY_NUMBERS | IS(BOOLEAN) | IS(STRING) | QY_INSTANTS)
 
 static const struct rule {
     uint32_t operators;

@@ -33,6 +33,11 @@ class Values(unittest.TestCase):
     def value(self, expression: str, **parameters: Any) -> Any:
         return self.graph.query(f"RETURN {expression}", parameters).single()[0]
 
+    def test_a_byte_array_is_not_iterated_as_one_item(self) -> None:
+        for expression in ("[x IN $b | x]", "any(x IN $b WHERE x = 97)", "reduce(n = 0, x IN $b | n + 1)"):
+            with self.assertRaisesRegex(sluice.SluiceError, "expected a list, but found ByteArray"):
+                self.value(expression, b=b"abc")
+
     def test_floats_survive_as_text(self) -> None:
         generator = random.Random(SEED)
         floats = [struct.unpack("d", generator.randbytes(8))[0] for _ in range(500)]
