@@ -82,6 +82,7 @@ static sluice_status add_sequence(traversal *t, qy_value text, bool of_labels, b
     const char *at = text.text, *end = at + text.length;
     do {
         const char *comma = memchr(at, ',', (size_t)(end - at));
+        PF_TRY(qy_spend(t->cx->graph, 1, t->cx->err));
         PF_TRY(add_filter(t, qy_string(at, (size_t)((comma ? comma : end) - at)), of_labels));
         of_labels ^= alternates;
         at = comma ? comma + 1 : end;
@@ -91,12 +92,14 @@ static sluice_status add_sequence(traversal *t, qy_value text, bool of_labels, b
 
 static sluice_status read_filters(traversal *t)
 {
-    qy_value at_start, sequence, types, labels;
-    PF_TRY(read_option(t, "beginSequenceAtStart", qy_boolean(true), &at_start));
+    qy_value at_start = entry_of(t, "beginSequenceAtStart"), sequence, types, labels;
     PF_TRY(read_option(t, "sequence", qy_cstring(""), &sequence));
     PF_TRY(read_option(t, "relationshipFilter", qy_cstring(""), &types));
     PF_TRY(read_option(t, "labelFilter", qy_cstring(""), &labels));
-    t->has_lead_in = !at_start.boolean;
+    /* Without a sequence, that option may have any type. */
+    if (sequence.length || memchr(types.text, ',', types.length) || memchr(labels.text, ',', labels.length))
+        PF_TRY(read_option(t, "beginSequenceAtStart", qy_boolean(true), &at_start));
+    t->has_lead_in = at_start.kind == QY_BOOLEAN && !at_start.boolean;
     if (sequence.length) {
         PF_TRY(add_sequence(t, sequence, !t->has_lead_in, true));
         if (t->labels.count == 0 || t->types.count <= t->has_lead_in)

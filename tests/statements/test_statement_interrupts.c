@@ -58,6 +58,7 @@ static void long_steps_poll(void **state)
         SHARED "RETURN size(apoc.coll.flatten(l, true))",
         SHARED "RETURN apoc.hashing.fingerprint(l)",
         LONG_TEXT "RETURN size(apoc.text.indexesOf(s + s + s, 'a'))",
+        "CALL apoc.path.expandConfig([], {labelFilter: " REPEAT(",", 17) "})",
         "RETURN apoc.number.exact.div('1', apoc.text.repeat('7', 2000), 2000)",
         SHARED "RETURN size(apoc.convert.toJson(l))",
         SHARED "RETURN l = l",
