@@ -168,10 +168,8 @@ static sluice_status add_rows(audit *of, st_snapshot *snapshot, uint64_t table, 
 /* NOT_FOUND if gc has removed the entire log of a deleted branch. */
 static sluice_status check_log_exists(st_graph *graph, const st_reach *commit, sluice_error *err)
 {
-    char directory[64];
     bool exists = false;
-    st_branch_folder(commit->incarnation, directory);
-    PF_TRY(pf_is_there(st_graph_volume(graph), directory, &exists, err));
+    PF_TRY(mrg_log_exists(graph, commit->incarnation, &exists, err));
     return exists ? SLUICE_OK : pf_fail(err, SLUICE_NOT_FOUND, "the history of a deleted branch has expired");
 }
 

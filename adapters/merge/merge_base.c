@@ -12,6 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+sluice_status mrg_log_exists(st_graph *graph, uint64_t incarnation, bool *ret_exists, sluice_error *err)
+{
+    char directory[64];
+    st_branch_folder(incarnation, directory);
+    return pf_is_there(st_graph_volume(graph), directory, ret_exists, err);
+}
+
 static sluice_status open_ancestors(mrg_job *job, const st_reach *commits, uint32_t count, sluice_error *err)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -32,11 +39,9 @@ static sluice_status open_if_retained(mrg_job *job, const st_reach *commits, uin
     *ret_open = status == SLUICE_OK;
     if (status == SLUICE_OK || status == SLUICE_NOT_FOUND)
         return SLUICE_OK;
-    for (uint32_t i = 0; i < count; i++) { /* gc removes the entire log of a deleted branch */
-        char directory[64];
+    for (uint32_t i = 0; i < count; i++) {
         bool exists = false;
-        st_branch_folder(commits[i].incarnation, directory);
-        PF_TRY(pf_is_there(st_graph_volume(job->graph), directory, &exists, err));
+        PF_TRY(mrg_log_exists(job->graph, commits[i].incarnation, &exists, err));
         if (!exists)
             return SLUICE_OK;
     }

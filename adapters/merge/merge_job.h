@@ -242,6 +242,8 @@ static inline uint64_t mrg_key_place(const mrg_change *change)
 
 /* merge_base.c: opens and pins the ancestors, and sets job->base. The job owns them, also on failure. */
 sluice_status mrg_open_base(mrg_job *job, const st_history *target, sluice_error *err);
+/* Whether a branch of some history still has its log. gc removes the entire log of a deleted branch. */
+sluice_status mrg_log_exists(st_graph *graph, uint64_t incarnation, bool *ret_exists, sluice_error *err);
 
 /* merge_dropped.c: lists the conflicts of a step that drops a type or property of `side`. */
 sluice_status mrg_check_dropped(mrg_job *job, st_snapshot *side, const st_step *step, sluice_error *err);

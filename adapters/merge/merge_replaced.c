@@ -137,7 +137,6 @@ static sluice_status search_log(search *s, const st_reach *reach, const st_histo
 {
     st_graph *graph = s->job->graph;
     st_log *log = NULL;
-    char directory[64];
     bool exists = false;
     sluice_error cause = {0};
     sluice_status status;
@@ -151,8 +150,7 @@ static sluice_status search_log(search *s, const st_reach *reach, const st_histo
     }
     return SLUICE_OK;
 failed:
-    st_branch_folder(reach->incarnation, directory);
-    PF_TRY(pf_is_there(st_graph_volume(graph), directory, &exists, err));
+    PF_TRY(mrg_log_exists(graph, reach->incarnation, &exists, err));
     if (exists && err)
         *err = cause;
     if (s->found == NONE)

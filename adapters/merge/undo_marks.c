@@ -77,11 +77,9 @@ done:
 
 sluice_status mrg_open_log_if_kept(st_graph *graph, uint64_t incarnation, st_log **ret_log, sluice_error *err)
 {
-    char directory[64];
     bool exists = false;
     *ret_log = NULL;
-    st_branch_folder(incarnation, directory);
-    PF_TRY(pf_is_there(st_graph_volume(graph), directory, &exists, err));
+    PF_TRY(mrg_log_exists(graph, incarnation, &exists, err));
     if (!exists)
         return SLUICE_OK;
     PF_TRY(st_graph_log(graph, incarnation, ret_log, err));
