@@ -29,4 +29,5 @@ const co_adapter ad_query = {
     .reruns = true,
     .plan = ad_query_plan,
     .plan_text = ad_query_plan_text,
+    .rehearse = ad_query_rehearse,
 };

@@ -5,12 +5,14 @@
  * note with the counts. An owner that needs more, or whose leader died after the commit, reproduces the outcome as a retry
  * does (repeat.c). It pins the history for that before it posts its offer.
  *
+ * On an object store, gc may expire that history at any time. So the owner *rehearses*: it runs the statement before it posts,
+ * and keeps the outcome. Its offer begins with that outcome's digest and REHEARSED, and the leader commits no other outcome.
+ *
  * A small transaction is offered as its branch's incarnation, TRANSACTION, a part with the clock and digest of each statement,
  * and their texts and parameters. The leader declines it unless each has that digest again. Its owner needs no note.
  * The leader defers no unique check, so it declines a transaction that needs that, and the owner commits it.
  */
 #include "adapters/query/statement.h"
-#include "coord/stages/fate.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
 #include "platform/test_switch.h"
@@ -18,6 +20,7 @@
 
 #define CLOCK_BYTES    8u
 #define TRANSACTION    UINT64_MAX /* no text has this length, so leaders of older releases decline it */
+#define REHEARSED      (UINT64_MAX - 1)
 #define PAIR_BYTES     16u
 #define GUEST_STEPS    4096u /* bounds of a statement that a leader runs for a member */
 #define GUEST_MS       20
@@ -42,10 +45,16 @@ static sluice_status run_statement(ad_writer *writer, qy_graph *graph, const pf_
     return SLUICE_OK;
 }
 
-static void take_request(ad_writer *writer, const co_request *request)
+static void take_request(ad_writer *writer, const uint8_t *text, size_t length)
 {
-    writer->clock_us = (int64_t)pf_get_u64((const uint8_t *)request->text);
-    writer->content = pf_xxh64_of(request->text + CLOCK_BYTES, request->text_length - CLOCK_BYTES);
+    writer->clock_us = (int64_t)pf_get_u64(text);
+    writer->content = pf_xxh64_of(text + CLOCK_BYTES, length - CLOCK_BYTES);
+}
+
+static pf_deadline guest_deadline(st_graph *handle)
+{
+    const int64_t limit_ms = GUEST_MS + (st_graph_in_bucket(handle) ? GUEST_FETCH_MS : 0);
+    return pf_deadline_in_ms(limit_ms * pf_test_switch("SLUICE_TEST_SLOWNESS", 1));
 }
 
 bool ad_effect_scans(const qy_effect *effect)
@@ -76,6 +85,7 @@ typedef struct offered {
     st_datum rest;
     uint64_t first;                 /* ad_hash_first */
     PF_ARRAY(ad_statement) earlier; /* pending writes may borrow their values */
+    const uint8_t *rehearsed;       /* the digest that its owner expects, or NULL */
 } offered;
 
 static bool take_part(st_datum *rest, st_datum *ret_part)
@@ -138,7 +148,7 @@ static sluice_status run_transaction(ad_writer *writer, qy_graph *graph, const p
 static sluice_status read_offer(const co_write *write, offered *offer, ad_writer *writer, sluice_error *err)
 {
     const uint8_t *bytes = (const uint8_t *)write->request->text;
-    const size_t length = write->request->text_length;
+    size_t length = write->request->text_length;
     st_datum text = {0};
     if (length < PAIR_BYTES)
         return fail_truncated(err);
@@ -149,9 +159,14 @@ static sluice_status read_offer(const co_write *write, offered *offer, ad_writer
                    ? SLUICE_OK
                    : pf_fail(err, SLUICE_WRITE_CONFLICT, "an offered transaction has lost its branch");
     }
+    if (pf_get_u64(bytes + 8) == REHEARSED && length >= PAIR_BYTES + CLOCK_BYTES) {
+        offer->rehearsed = bytes;
+        bytes += PAIR_BYTES;
+        length -= PAIR_BYTES;
+    }
     offer->rest = (st_datum){bytes + CLOCK_BYTES, length - CLOCK_BYTES};
     writer->run = run_statement;
-    take_request(writer, write->request);
+    take_request(writer, bytes, length);
     PF_TRY(take_statement(offer, &text, err));
     return forget_plan(&offer->guest.statement, text, err);
 }
@@ -166,6 +181,8 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
     PF_TRY(ad_stamp_commit(writer, write, err));
     if (writer->effect.schema || ad_effect_scans(&writer->effect))
         return pf_fail(err, SLUICE_USAGE, "a queued statement may neither scan nor grow the schema");
+    if (offer->rehearsed && pf_get_u64(offer->rehearsed) != writer->digest)
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "an offered statement has another result than its owner's");
     const note reply = {st_snapshot_view(write->base)->generation,
                         summary->column_count == 0 && summary->warning_count == 0 && !summary->analysis.length,
                         summary->changes};
@@ -177,10 +194,7 @@ static sluice_status plan_offer(co_write *write, offered *offer, ad_writer *writ
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err)
 {
     PF_ERROR(unreported); /* the interpreter needs an error to fill */
-    const int64_t limit_ms = GUEST_MS + (st_graph_in_bucket(write->graph) ? GUEST_FETCH_MS : 0);
-    offered offer = {
-        .guest = {.handle = write->graph,
-                  .limits.deadline = pf_deadline_in_ms(limit_ms * pf_test_switch("SLUICE_TEST_SLOWNESS", 1))}};
+    offered offer = {.guest = {.handle = write->graph, .limits.deadline = guest_deadline(write->graph)}};
     ad_writer writer = {.context = &offer, .limits = &offer.guest.limits};
     sluice_status status = plan_offer(write, &offer, &writer, err ? err : &unreported);
     ad_replay_free(&writer.replay);
@@ -194,6 +208,13 @@ sluice_status ad_query_plan_text(co_write *write, sluice_error *err)
 }
 
 /* ---- the owner ---- */
+
+typedef struct owner { /* of a lone statement */
+    ad_writer writer;  /* first */
+    st_datum text;
+    ad_outcome rehearsed;
+    pf_buffer rehearsed_offer; /* empty: there was no rehearsal */
+} owner;
 
 static sluice_status put_word(pf_buffer *offer, uint64_t word, sluice_error *err)
 {
@@ -215,6 +236,62 @@ sluice_status ad_offer_transaction(uint64_t incarnation, co_query_result *const 
     return pf_buffer_append(offer, statements.bytes, statements.length, err);
 }
 
+/* Runs the statement on the head that the handle knows, within a leader's bounds. */
+static sluice_status rehearse(owner *own, const co_request *request, sluice_error *err)
+{
+    co_query_result *result = own->writer.lone;
+    st_snapshot *head = NULL;
+    qy_graph *graph = NULL;
+    PF_TRY(forget_plan(&result->statement, own->text, err));
+    PF_TRY(st_snapshot_open_base(result->handle, request->branch, &head, err));
+    co_query_result trial = {.statement = result->statement, .limits.deadline = guest_deadline(result->handle)};
+    ad_writer writer = {.context = &trial, .clock_us = own->writer.clock_us};
+    const pf_id seed =
+        ad_seed_of(result->handle, st_snapshot_view(head)->incarnation, &request->operation, own->writer.content);
+    trial.statement.options.max_steps = GUEST_STEPS;
+    sluice_status status = qy_graph_open(head, &seed, &graph, err);
+    if (status == SLUICE_OK)
+        status = run_statement(&writer, graph, &seed, err);
+    ad_outcome_free(&own->rehearsed);
+    own->rehearsed = trial.outcome;
+    qy_graph_close(graph);
+    st_snapshot_close(head);
+    return status;
+}
+
+/* A transaction has its outcomes already. A statement keeps its first, since an earlier offer may still be committed. */
+sluice_status ad_query_rehearse(void *context, const co_write *write, const char **text, size_t *length,
+                                sluice_error *err)
+{
+    PF_ERROR(unreported); /* the interpreter needs an error to fill */
+    if (!((const ad_writer *)context)->lone)
+        return SLUICE_OK;
+    owner *own = context;
+    pf_buffer *offer = &own->rehearsed_offer;
+    if (offer->length == 0) {
+        PF_TRY(rehearse(own, write->request, err ? err : &unreported));
+        PF_TRY(pf_buffer_reserve(offer, PAIR_BYTES + *length, err)); /* so that it is complete or empty */
+        PF_TRY(put_word(offer, own->rehearsed.digest, err));
+        PF_TRY(put_word(offer, REHEARSED, err));
+        PF_TRY(pf_buffer_append(offer, *text, *length, err));
+    }
+    *text = (const char *)offer->data;
+    *length = offer->length;
+    return SLUICE_OK;
+}
+
+/* False unless a leader has committed the rehearsed outcome. */
+static bool adopt_rehearsal(owner *own, const co_receipt *receipt)
+{
+    if (own->rehearsed_offer.length == 0 || receipt->repeated ||
+        !ad_checksum_matches(&receipt->commit, own->rehearsed.digest))
+        return false;
+    ad_outcome_free(&own->writer.lone->outcome);
+    own->writer.lone->outcome = own->rehearsed;
+    own->rehearsed = (ad_outcome){0};
+    return true;
+}
+
 /* The state that the commit names as read, unless gc has expired it; otherwise the one at `place`. */
 static sluice_status open_read_state(ad_writer *writer, const co_receipt *receipt, const st_reach *place,
                                      st_snapshot **ret_snapshot, sluice_error *err)
@@ -230,7 +307,6 @@ static sluice_status open_read_state(ad_writer *writer, const co_receipt *receip
             return status;
         pf_error_clear(err);
     }
-    PF_TRY(co_reach_generation(handle, place->incarnation, place->generation, err));
     return st_snapshot_open_commit(handle, place, ret_snapshot, err);
 }
 
@@ -295,9 +371,10 @@ static sluice_status recover_outcome(ad_writer *writer, st_datum text, const co_
     return status;
 }
 
-static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_request *request, st_datum text,
-                                 sluice_error *err)
+static sluice_status commit_text(co_query_result *result, owner *own, co_request *request, sluice_error *err)
 {
+    ad_writer *writer = &own->writer;
+    const st_datum text = own->text;
     const uint64_t text_hash = pf_xxh64_of(text.bytes, text.length);
     ad_session *session = NULL;
     co_receipt receipt = {0};
@@ -310,7 +387,7 @@ static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_
         *slow = text_hash;
     else if (*slow == text_hash)
         *slow = 0;
-    if (receipt.committed && !pf_id_equal(&receipt.commit, &writer->planned))
+    if (receipt.committed && !pf_id_equal(&receipt.commit, &writer->planned) && !adopt_rehearsal(own, &receipt))
         PF_TRY(recover_outcome(writer, text, &receipt, err));
     result->outcome.summary.receipt = receipt;
     return SLUICE_OK;
@@ -319,11 +396,12 @@ static sluice_status commit_text(co_query_result *result, ad_writer *writer, co_
 sluice_status ad_commit_statement(co_query_result *result, const char *text, size_t length,
                                   const co_query_options *options, sluice_error *err)
 {
-    ad_writer writer = {.run = run_statement,
-                        .context = result,
-                        .lone = result,
-                        .limits = &result->limits,
-                        .options = &options->commit};
+    owner own = {.writer = {.run = run_statement,
+                            .context = result,
+                            .lone = result,
+                            .limits = &result->limits,
+                            .options = &options->commit},
+                 .text = {text, length}};
     const bool given = !pf_id_is_nil(&options->commit.operation);
     st_snapshot *history = NULL;
     co_request request = {.branch = options->commit.branch,
@@ -338,13 +416,15 @@ sluice_status ad_commit_statement(co_query_result *result, const char *text, siz
     PF_GOTO(status, done, ad_request_add(&offer, text, length, options, err));
     request.text = (const char *)offer.data;
     request.text_length = offer.length;
-    take_request(&writer, &request);
+    take_request(&own.writer, offer.data, offer.length);
     if (options->commit.carrier)
         PF_GOTO(status, done, st_snapshot_open(result->handle, request.branch, NULL, &history, err));
-    status = commit_text(result, &writer, &request, (st_datum){text, length}, err);
+    status = commit_text(result, &own, &request, err);
 done:
-    qy_effect_free(&writer.effect);
-    ad_replay_free(&writer.replay);
+    qy_effect_free(&own.writer.effect);
+    ad_replay_free(&own.writer.replay);
+    ad_outcome_free(&own.rehearsed);
+    pf_buffer_free(&own.rehearsed_offer);
     pf_buffer_free(&offer);
     st_snapshot_close(history);
     return status;

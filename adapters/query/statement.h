@@ -217,6 +217,8 @@ sluice_status ad_commit_statement(co_query_result *result, const char *text, siz
 sluice_status ad_offer_transaction(uint64_t incarnation, co_query_result *const *results, size_t count,
                                    st_datum statements, pf_buffer *offer, sluice_error *err);
 bool ad_effect_scans(const qy_effect *effect); /* a leader declines such a write */
+sluice_status ad_query_rehearse(void *context, const co_write *write, const char **text, size_t *length,
+                                sluice_error *err);
 sluice_status ad_query_plan_text(co_write *write, sluice_error *err);
 
 /* ---- spool.c ---- */

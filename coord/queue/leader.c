@@ -81,8 +81,9 @@ static bool is_new_operation(const co_run *run, const co_request *request)
             !found && !receipt.expired);
 }
 
-/* Adds a guest, or returns NULL if the request is to be declined. */
-static co_guest *plan_guest(const co_run *run, const co_request *request, const pf_id *epoch, uint64_t since)
+/* Adds a guest, or returns NULL if the request is to be declined. *ret_outdated: only because of its rehearsal. */
+static co_guest *plan_guest(const co_run *run, const co_request *request, const pf_id *epoch, uint64_t since,
+                            bool *ret_outdated)
 {
     co_combiner *combiner = co_combiner_of(run);
     PF_ASSERT(combiner->group.guest_count < CO_QUEUE_SLOTS);
@@ -104,8 +105,11 @@ static co_guest *plan_guest(const co_run *run, const co_request *request, const 
                                 .claim.seen = PF_SABOTAGE(queue_repeat_ignored) ? UINT64_MAX : since,
                                 .is_guest = true}};
     guest->run.request.branch = run->request.branch;
-    if (co_run_check_limits(&guest->run, NULL) != SLUICE_OK ||
-        co_run_plan_guest(&guest->run, epoch, NULL) != SLUICE_OK || guest->run.write.delta.edit_count == 0) {
+    sluice_status status = co_run_check_limits(&guest->run, NULL);
+    if (status == SLUICE_OK)
+        status = co_run_plan_guest(&guest->run, epoch, NULL);
+    *ret_outdated = status == SLUICE_READ_SET_CHANGED && st_is_bucket(run->volume);
+    if (status != SLUICE_OK || guest->run.write.delta.edit_count == 0) {
         retire_guest(combiner, guest);
         return NULL;
     }
@@ -113,6 +117,7 @@ static co_guest *plan_guest(const co_run *run, const co_request *request, const 
     return guest;
 }
 
+/* False if it is to be declined. The owner of an outdated one waits to lead, since alone it would compete for the swap. */
 static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *offer)
 {
     const co_request request = {.operation = offer->operation,
@@ -122,10 +127,12 @@ static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *o
                                 .message = offer->has_message ? offer->message : NULL,
                                 .text = offer->text,
                                 .text_length = offer->length};
-    co_guest *guest =
-        strcmp(offer->kind, run->adapter->kind) == 0 ? plan_guest(run, &request, &offer->epoch, offer->since) : NULL;
+    bool is_outdated = false;
+    co_guest *guest = strcmp(offer->kind, run->adapter->kind) == 0
+                          ? plan_guest(run, &request, &offer->epoch, offer->since, &is_outdated)
+                          : NULL;
     if (!guest)
-        return false;
+        return is_outdated;
     guest->slot = slot;
     guest->token = offer->token;
     guest->since = offer->since;
@@ -157,7 +164,7 @@ static void plan_companions(const co_run *run)
         co_companion *companion = &combiner->companions[i];
         const char *branch = companion->request.branch ? companion->request.branch : ST_MAIN_BRANCH;
         co_guest *guest = strcmp(branch, run->request.branch) == 0
-                              ? plan_guest(run, &companion->request, &run->write.executor->epoch, base)
+                              ? plan_guest(run, &companion->request, &run->write.executor->epoch, base, &(bool){false})
                               : NULL;
         companion->declined = !guest;
         if (guest)

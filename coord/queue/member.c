@@ -76,6 +76,12 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
 {
     const co_request *request = &run->request;
     co_queue_offer *offer = &combiner->offer;
+    const char *text = request->text;
+    size_t length = request->text_length;
+    if (st_is_bucket(run->volume) && run->adapter->rehearse)
+        PF_TRY(run->adapter->rehearse(run->context, &run->write, &text, &length, err));
+    if (length > sizeof offer->text)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the request does not fit the commit queue");
     memset(offer, 0, offsetof(co_queue_offer, text));
     PF_TRY(pf_volume_check_identity(run->volume, err));
     PF_TRY(find_since(run, &offer->since, err));
@@ -85,11 +91,11 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     offer->voidable = !run->write.executor->own_epoch;
     offer->request = request->request;
     offer->has_message = request->message != NULL;
-    offer->length = (uint32_t)request->text_length;
+    offer->length = (uint32_t)length;
     (void)PF_JOIN(offer->kind, sizeof offer->kind, run->adapter->kind);
     (void)PF_JOIN(offer->actor, sizeof offer->actor, request->actor ? request->actor : "cli");
     (void)PF_JOIN(offer->message, sizeof offer->message, request->message ? request->message : "");
-    memcpy(offer->text, request->text, request->text_length);
+    memcpy(offer->text, text, length);
     PF_TRY(co_queue_post(&combiner->queue, offer, err));
     return combiner->queue.token ? PF_FAILPOINT(PUBLISH_AFTER_LINE, err) : SLUICE_OK;
 }

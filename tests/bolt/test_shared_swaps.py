@@ -185,6 +185,20 @@ class Cases:
                 self.assertEqual(insert(self.graph, n, operation=outcome.operation_id).repeated, n in stored)
         self.assertEqual(self.stored(), list(range(64)))
 
+    def test_a_statement_keeps_its_rows_when_gc_follows_its_swap(self):
+        def collect_before_reads(request):
+            if request.method == "GET" and request.key.endswith("/ROOT"):
+                self.rival.gc(keep=1)
+            return self.judge(request)
+
+        def create(n):
+            return [row["n"] for row in self.graph.query("CREATE (q:Q {n: $n}) RETURN q.n AS n", {"n": n})]
+
+        in_parallel(create, range(8), 4)
+        self.proxy.rule = collect_before_reads
+        self.assertEqual(in_parallel(create, range(8, 24), 4), [[n] for n in range(8, 24)])
+        self.assertEqual(self.stored(), list(range(24)))
+
     def test_beside_other_writers_gc_and_compaction(self):
         def write(n):
             changes = [{"op": "insert", "node": "Q", "set": {"n": n}}]
