@@ -10,7 +10,7 @@
  * current call has used last, so these can be filled even if the cache has no room for them.
  *
  * A miss takes as long as downloading a few megabytes. So a file is completed once its misses have cost about as much as
- * its download, and a reader never pays much more than twice what it would have with foresight.
+ * its download. The first few are free, so that one lookup never downloads a large file.
  */
 #include "store/bucket/partial.h"
 #include "platform/array.h"
@@ -24,11 +24,22 @@
 
 #define GAP_PAGES 2u /* a request also covers a gap of this size, or of a quarter of what follows it */
 
-#define FREE_MISSES     16u          /* of a file: enough for one row */
-#define MISS_BYTES      (4u << 20)   /* each further miss counts as a download of this size */
-#define BULK_MISSES     64u          /* a call with so many is no lookup, and gets no free ones */
-#define BULK_MISS_BYTES (512u << 10) /* each of its misses counts as this */
-#define BULK_FILES      2u /* a call that has completed so many files of a table's directory opens the others whole */
+#define MISS_BYTES (4u << 20) /* beyond the free ones, a miss counts as a download of this size */
+
+typedef struct miss_rule {
+    const char *directory;    /* a part of the key */
+    uint32_t free_misses;     /* of a file: enough for one lookup */
+    uint32_t bulk_misses;     /* a call with so many in one directory gets no free ones there, */
+    uint32_t bulk_miss_bytes; /* and each counts as this */
+    uint32_t bulk_files;      /* a call that has completed so many files of a directory opens the others whole */
+} miss_rule;
+
+/* A search visits all index files, and reads less of each than of the one before. */
+static const miss_rule rules[] = {
+    {"/fragments/", 16, 48, 2u << 20, 2},
+    {"derived/", 16, 64, 512u << 10, UINT32_MAX},
+    {"", 8, 32, 2u << 20, 2},
+};
 
 #define DESCRIPTORS     (2 * (size_t)ST_PREFETCH_MAX)
 #define HELD_BYTES_MIN  (UINT64_C(16) << 20) /* that descriptors may keep alive, or a quarter of the cache's bound */
@@ -50,10 +61,14 @@ typedef struct descriptor {
     uint64_t inode, used, fetched_bytes;
 } descriptor;
 
+typedef struct directory_use {
+    uint32_t misses, completed_files;
+} directory_use;
+
 typedef struct bk_partials { /* of the current call */
     descriptor descriptors[DESCRIPTORS];
-    uint64_t clock, misses;
-    uint8_t completed[DIRECTORY_SLOTS]; /* files, by a hash of their directory */
+    uint64_t clock;
+    directory_use directories[DIRECTORY_SLOTS]; /* by a hash of the path; a collision only makes downloads earlier */
 } bk_partials;
 
 /* ---- descriptors ---- */
@@ -139,15 +154,22 @@ static sluice_status prepare_call(bk_volume *bucket, sluice_error *err)
     return bucket->partials ? SLUICE_OK : PF_NEW(bucket->partials, 1, err);
 }
 
-static uint8_t *find_completed(bk_volume *bucket, const char *key)
+static directory_use *find_use(bk_volume *bucket, const char *key)
 {
-    return &bucket->partials->completed[pf_xxh64_of(key, (size_t)(strrchr(key, '/') - key)) % DIRECTORY_SLOTS];
+    return &bucket->partials->directories[pf_xxh64_of(key, (size_t)(strrchr(key, '/') - key)) % DIRECTORY_SLOTS];
 }
 
-/* A search reads less of each index file than of the one before, so those prove nothing about each other. */
+static const miss_rule *find_rule(const char *key)
+{
+    const miss_rule *rule = rules;
+    while (!strstr(key, rule->directory))
+        rule++;
+    return rule;
+}
+
 static bool is_read_in_bulk(bk_volume *bucket, const char *key)
 {
-    return strncmp(key, "tables/", strlen("tables/")) == 0 && *find_completed(bucket, key) == BULK_FILES;
+    return find_use(bucket, key)->completed_files >= find_rule(key)->bulk_files;
 }
 
 void st_partial_close(st_partial *partial)
@@ -258,9 +280,11 @@ static void want_nothing(st_partial *partial)
 
 static bool is_whole_cheaper(bk_volume *bucket, const st_partial *partial, uint8_t misses)
 {
-    if (misses == UINT8_MAX || misses >= FREE_MISSES + partial->bytes / MISS_BYTES)
+    const miss_rule *rule = find_rule(partial->key);
+
+    if (misses == UINT8_MAX || misses >= rule->free_misses + partial->bytes / MISS_BYTES)
         return true;
-    if (bucket->partials->misses >= BULK_MISSES && misses >= partial->bytes / BULK_MISS_BYTES)
+    if (find_use(bucket, partial->key)->misses >= rule->bulk_misses && misses >= partial->bytes / rule->bulk_miss_bytes)
         return true;
     return partial->wanted_pages > partial->pages / 3 * 2 || is_read_in_bulk(bucket, partial->key);
 }
@@ -273,12 +297,10 @@ static sluice_status weigh_miss(bk_volume *bucket, st_partial *partial, pf_file 
     const uint64_t at = partial->bytes + partial->pages;
     const uint8_t misses = partial->map.data[at];
 
-    bucket->partials->misses++;
+    find_use(bucket, partial->key)->misses++;
     if (!is_whole_cheaper(bucket, partial, misses))
         return bk_cache_failure(pf_write(file, at, &(uint8_t){(uint8_t)(misses + 1)}, 1, err), err);
-    uint8_t *completed = find_completed(bucket, partial->key);
-    if (*completed < BULK_FILES)
-        ++*completed;
+    find_use(bucket, partial->key)->completed_files++;
     if (present > partial->pages / 8)
         st_partial_want(partial, 0, partial->bytes);
     else

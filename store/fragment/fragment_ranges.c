@@ -20,6 +20,11 @@
 #define ROW_COLUMNS 4u           /* a reader that misses so many columns of a row probably reads all */
 #define STREAK_GAP  4u           /* rows that are no further apart follow each other */
 
+/* A file of at most this size is downloaded in about the time of the rounds for one column. It is fetched whole for a
+ * column that is at least this part of it. */
+#define SMALL_FILE_BYTES  (16u << 20)
+#define LARGE_COLUMN_PART 16u
+
 /* ---- blocks ---- */
 
 static st_byte_range locate_batches(const st_fragment *file)
@@ -193,8 +198,13 @@ sluice_status fg_fetch_column(st_fragment *file, uint32_t batch, uint32_t column
     /* A binary search for a row id also ends in neighbouring batches. */
     const bool is_in_order =
         batch > 0 && batch == demand->next_batch && strcmp(file->specs[column].name, ST_FRAGMENT_ROW_ID) != 0;
-    if (file->map.volume && (is_in_order || is_column_cheaper(file, column, range.length)))
-        PF_TRY(want_all_batches(file, column, err));
+    if (file->map.volume && (is_in_order || is_column_cheaper(file, column, range.length))) {
+        if (file->map.length <= SMALL_FILE_BYTES &&
+            range.length >= file->batches[batch].block.body_length / LARGE_COLUMN_PART)
+            st_ranged_want(&file->map, (st_byte_range){0, file->map.length});
+        else
+            PF_TRY(want_all_batches(file, column, err));
+    }
     PF_TRY(st_ranged_fetch(&file->map, range, err));
     demand->cost += MISS_BYTES + range.length;
     demand->next_batch = batch + 1;
@@ -352,6 +362,25 @@ sluice_status st_fragment_cells(st_fragment *fragment, uint32_t batch, uint32_t 
     if (!done)
         return st_fragment_column(fragment, batch, column, ret_column, err);
     *ret_column = fragment->cache[at];
+    return SLUICE_OK;
+}
+
+sluice_status st_fragment_is_null(st_fragment *fragment, uint64_t position, uint32_t column, bool *ret_is_null,
+                                  sluice_error *err)
+{
+    st_fragment *file = fragment;
+    uint32_t batch = 0, stored = column;
+    uint64_t row = 0;
+    st_column values;
+
+    PF_ASSERT(position < fragment->rows && column < fragment->columns);
+    st_fragment_locate(fragment, position, &batch, &row);
+    PF_TRY(fg_resolve_column(&file, batch, &stored, err));
+    *ret_is_null = false;
+    if (file->batches[batch].layout.nodes[file->nodes[stored]].nulls == 0)
+        return SLUICE_OK;
+    PF_TRY(st_fragment_cell(fragment, batch, column, row, &values, err));
+    *ret_is_null = st_column_is_null(&values, row);
     return SLUICE_OK;
 }
 

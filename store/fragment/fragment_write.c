@@ -4,6 +4,7 @@
  * Each buffer is hashed once, while it is put, so the file need not be read back. A writer that failed stays failed,
  * since half a batch may have been put; its file is litter that nothing names.
  */
+#include "platform/test_switch.h"
 #include "store/arrow/ipc.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/blocks.h"
@@ -163,7 +164,7 @@ static sluice_status create(pf_volume *volume, const char *path, uint64_t table,
         PF_GOTO(status, failed, pf_buffer_append(&writer->bounded, &(uint8_t){specs[i].property != 0}, 1, err));
     if (volume)
         PF_GOTO(status, failed, st_output_create(volume, path, &writer->output, err));
-    writer->output.see = volume && name[0] ? hash_blocks : NULL;
+    writer->output.see = volume && name[0] && !pf_test_without("block-sums") ? hash_blocks : NULL;
     writer->output.context = writer;
     PF_GOTO(status, failed, begin(writer, table, specs, count, err));
     *ret_writer = writer;

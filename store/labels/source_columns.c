@@ -9,6 +9,7 @@
  * An inferred column of an open graph may be empty, as after CREATE INDEX. So for a label it is doubtful too, unless a first
  * batch has a value. An empty one comes last and is not shown, unless the label has no rows. Queries that name it stay valid.
  */
+#include "store/fragment/cells.h"
 #include "store/labels/element_text.h"
 #include "store/labels/source_impl.h"
 #include "store/schema/grow.h"
@@ -283,6 +284,49 @@ static sluice_status read_part(survey *s, const st_part *part, bool extras, slui
     return status;
 }
 
+static bool find_first_row(const st_table_reader *reader, uint32_t *ret_fragment, uint64_t *ret_position)
+{
+    const st_table_list *list = st_table_reader_list(reader);
+    uint32_t i = 0;
+    while (i < list->count && list->dead_count[i] >= list->fragments[i].fragment.rows)
+        i++;
+    *ret_fragment = i;
+    *ret_position = 0;
+    while (i < list->count && st_table_reader_row_is_dead(reader, i, *ret_position))
+        ++*ret_position;
+    return i < list->count;
+}
+
+/* Declares the columns that have a value in the table's first row, if that is the source's, and leaves the others in the
+ * array. On an object store, a scan would download them from all batches of a fragment. */
+static sluice_status probe_first_row(survey *s, const st_type_def *type, uint32_t *columns, uint32_t *count,
+                                     bool *has_rows, sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+    st_fragment *fragment = NULL;
+    uint32_t number = 0, left = 0;
+    uint64_t position = 0;
+    bool belongs = false;
+    PF_TRY(st_table_reader_get(s->source->snapshot, type->table, &reader, err));
+    if (find_first_row(reader, &number, &position))
+        PF_TRY(st_source_has_row(s->source, type, ST_PLACE(number, position), &belongs, err));
+    if (!belongs)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_fragment(reader, number, &fragment, err));
+    for (uint32_t i = 0; i < *count; i++) {
+        const int at = st_layout_find(type, fragment, columns[i]);
+        bool is_null = true;
+        if (at >= 0)
+            PF_TRY(st_fragment_is_null(fragment, position, (uint32_t)at, &is_null, err));
+        if (is_null)
+            columns[left++] = columns[i];
+        else
+            *has_rows = find_property(s, st_stored_name(type, columns[i]))->declared = true;
+    }
+    *count = left;
+    return SLUICE_OK;
+}
+
 /* Declares the inferred properties that have a value in the part's first batch. Sets *has_rows if it finds one. */
 static sluice_status probe_part(survey *s, const st_part *part, bool *has_rows, sluice_error *err)
 {
@@ -295,6 +339,8 @@ static sluice_status probe_part(survey *s, const st_part *part, bool *has_rows, 
         if (p && !p->declared && !p->doubtful)
             columns[count++] = i;
     }
+    if (count > 0)
+        PF_TRY(probe_first_row(s, part->type, columns, &count, has_rows, err));
     if (count == 0)
         return SLUICE_OK;
     sluice_status status = st_part_scan(s->source, part, columns, count, &scan, err);

@@ -386,6 +386,23 @@ static bool same_fragment(const st_edit_add *a, const st_edit_add *b)
            (!a->fragment.attached || pf_id_equal(&a->commit, &b->commit)) && a->fragment.rows == b->fragment.rows;
 }
 
+/* gc removes a run that `index` has replaced, and an open run may still have to fetch or map its file. */
+static void close_replaced_runs(st_opened *opened, const st_edit_add *before, const st_edit_add *now)
+{
+    for (st_opened_run **link = &opened->runs, *run; (run = *link);) {
+        const st_run_ref *old = st_named_run(before, run->use, run->unique);
+        const st_run_ref *named = st_named_run(now, run->use, run->unique);
+        if (!run->run || (old && named && strcmp(old->info.name, named->info.name) == 0)) {
+            link = &run->next;
+            continue;
+        }
+        *link = run->next;
+        st_run_close(run->run);
+        free(run->rebuilt);
+        free(run);
+    }
+}
+
 void st_reader_inherit(st_snapshot *snapshot, st_table_reader *reader)
 {
     kept_readers *all = all_of(snapshot);
@@ -403,6 +420,7 @@ void st_reader_inherit(st_snapshot *snapshot, st_table_reader *reader)
         reader->opened[i] = old->opened[k];
         reader->unpacked += old->opened[k].unpacked;
         old->opened[k] = (st_opened){0};
+        close_replaced_runs(&reader->opened[i], &old->list.fragments[k], &reader->list.fragments[i]);
         for (const st_opened_run *run = reader->opened[i].runs; run; run = run->next)
             reader->entries += run->rebuilt_count;
         at = k + 1;

@@ -471,12 +471,40 @@ static void a_fragment_says_by_itself_what_it_is(void **state)
     table_dir_remove(&dir);
 }
 
+/* The sizes pass the least one that has such checksums, the end of a write, and each doubling of their text. */
+static void the_checksums_of_blocks_hold_at_every_size(void **state)
+{
+    (void)state;
+    enum { ROWS = 300000, STEP = 8189 };
+    static int64_t values[ROWS];
+    static char column_name[] = "v";
+    const st_column_spec spec = {.name = column_name, .type = ST_INT64, .property = 1};
+    sluice_error err = {0};
+    for (int64_t i = 0; i < ROWS; i++)
+        values[i] = i;
+    for (uint64_t rows = STEP; rows <= ROWS; rows += STEP) {
+        table_dir dir = table_dir_simulate();
+        st_fragment_writer *writer = NULL;
+        st_fragment *fragment = NULL;
+        st_fragment_info info;
+        ASSERT_OK(st_fragment_create(dir.volume, TABLE, NAME, &spec, 1, ST_COMPRESSION_UNSET, &writer, &err));
+        ASSERT_OK(
+            st_fragment_write(writer, &(st_column){.type = ST_INT64, .length = rows, .values = values}, rows, &err));
+        ASSERT_OK(st_fragment_finish(writer, &info, &err));
+        ASSERT_OK(st_fragment_open(dir.volume, TABLE, &info, &fragment, &err));
+        ASSERT_OK(st_fragment_verify(fragment, &err));
+        st_fragment_close(fragment);
+        table_dir_remove(&dir);
+    }
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_type_comes_back_at_every_size),
         cmocka_unit_test(its_structure_is_known_once_it_is_open),
         cmocka_unit_test(columns_that_are_evicted_again_and_again_move_to_a_file),
+        cmocka_unit_test(the_checksums_of_blocks_hold_at_every_size),
         cmocka_unit_test(equal_rows_give_equal_bytes),
         cmocka_unit_test(one_flipped_byte_anywhere_is_found),
         cmocka_unit_test(damage_in_one_column_leaves_the_others_readable),

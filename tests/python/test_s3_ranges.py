@@ -118,6 +118,16 @@ class Ranges(S3Test):
         graph = self.create(None)
         graph.query("CREATE CONSTRAINT FOR (d:Doc) REQUIRE d.name IS UNIQUE")
         self.check_each_state(graph, ":Doc")
+        self.assertEqual(self.cold("sql", "SELECT text, emb FROM Doc WHERE name = 'doc 3500'"), [expect(3500)])
+        self.cold("load", ":Doc=" + self.write("one.csv", "name,rank\ndoc 3500,1\n"), "--mode", "upsert", requests=60)
+        self.assertEqual(self.cold("query", LOOKUP % 3500), [expect(3500)])
+
+    def test_a_fragment_without_checksums_of_blocks_gives_whole_buffers(self):
+        os.environ["SLUICE_TEST_WITHOUT"] = "block-sums"
+        self.load_docs()
+        self.assertNotIn(b"sluice.blocks", self.server.get(self.bucket, *self.sizes("/fragments/")))
+        self.assertEqual(self.cold("query", "MATCH (d:Doc {id: 7}) RETURN d.name AS name"), [{"name": "doc 7"}])
+        self.look_up(777)
 
     def test_a_row_of_many_columns_takes_few_rounds(self):
         columns = {f"c{i}": numpy.arange(2000) + i for i in range(60)}
@@ -192,6 +202,18 @@ class Ranges(S3Test):
                 self.check_get(graph, row)
         self.assertLessEqual(len(self.requests("/fragments/")), 32)
         self.assertLessEqual(sum(self.proxy.reply_sizes), 1.2 * stored)
+
+    def test_a_statement_over_many_fragments_soon_takes_one_request_for_each(self):
+        graph = self.create({"nodes": {"Doc": DOC}})
+        for first in range(0, ROWS, 200):
+            graph.load({"Doc": DOCS.slice(first, 200)})
+        graph.gc(keep=1)
+        files, stored = len(self.sizes("/fragments/")), sum(self.sizes("/tables/").values())
+        self.assertGreater(files, 5)
+        lookups = f"UNWIND range(1, {ROWS}) AS i MATCH (d:Doc {{id: i * 1237 % {ROWS}}})"
+        for match, more in (("MATCH (d:Doc)", 12), (lookups, 60)):
+            found = self.cold("query", match + " RETURN sum(d.emb[0]) AS s", size=1.2 * stored, requests=files + more)
+            self.assertEqual(found, [{"s": float(VECTORS[:, 0].sum())}])
 
     # ---- faults ----
 
@@ -288,6 +310,24 @@ class Ranges(S3Test):
                 self.assertEqual(raised.exception.code, "READ_SET_CHANGED")
                 self.check_get(snapshot, 777)
             self.check_get(graph, 300)
+
+    def test_gc_of_a_run_that_an_index_has_replaced(self):
+        count = 1 << 16
+        node = {"key": "id", "properties": {"id": "int64"}}
+        writer = self.create({"nodes": {"N": node}, "edges": {"E": {"from": "N", "to": "N"}}})
+        edges = self.path(self.write("e.csv", "from,to\n" + "".join(f"{i // 4},{i % count}\n" for i in range(1 << 18))))
+        writer.load({"N": pyarrow.table({"id": range(count)}), "E": edges}, workers=0)
+        self.go_cold()
+        with sluice.Graph.open(self.graph) as graph:
+            for key in range(8):
+                found = pyarrow.table(graph.scan("E", where=f"from = {key}"))
+                self.assertEqual(found["to"].to_pylist(), list(range(4 * key, 4 * key + 4)))
+                graph.mutate([{"op": "delete", "node": "N", "key": 1000 + key, "detach": True}])
+                if key == 0:
+                    runs = {request.key for request in self.requests("/keys/") if is_range(request)}
+                    writer.index()
+                    writer.gc(keep=1)
+                    self.assertTrue(runs - set(self.sizes("/keys/")))
 
 
 if __name__ == "__main__":

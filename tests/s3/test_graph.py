@@ -219,7 +219,7 @@ class Stored(GraphTest):
 class Cache(GraphTest):
     def cached(self, folder):
         objects = os.path.join(folder, "sluice-cache-1", "objects")
-        return {entry.path: entry.stat().st_size for entry in os.scandir(objects)}
+        return {each.path: min(each.stat().st_size, each.stat().st_blocks * 512) for each in os.scandir(objects)}
 
     def test_a_graph_of_four_times_the_cache_scans_and_optimizes(self):
         for first in range(0, 24000, 2000):
