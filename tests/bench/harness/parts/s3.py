@@ -142,6 +142,7 @@ class Part:
                 proxy.requests.clear()
                 subjects[name](**proxy.environment)
                 self.bench.results.add("s3", case, name, "requests", "", 0, len(proxy.requests))
+                self.bench.results.add("s3", case, name, "objects", "", 0, len({each.key for each in proxy.requests}))
         finally:
             proxy.close()
 
@@ -156,7 +157,7 @@ class Part:
             self.bench.remove("s3 cache")
             self.bench.results.add("s3", case, work, "wall", "s", 0, wall())
             files = glob.glob(glob.escape(self.bench.path("s3 cache")) + "/**", recursive=True)
-            kept = sum(os.path.getsize(path) for path in files if os.path.isfile(path))
+            kept = sum(os.stat(path).st_blocks * 512 for path in files if os.path.isfile(path))
             self.bench.results.add("s3", case, work, "cache afterwards, of its bound", "", 0, kept / bound)
         self.sluice("verify", self.url)
 
