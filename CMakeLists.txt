@@ -32,6 +32,11 @@ include(GNUInstallDirs)
 include(cmake/install.cmake)
 include(cmake/package.cmake)
 
+# This file is xxHash's code, so it is built like the system's library: optimized, and without sanitizers.
+if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  set_source_files_properties(platform/digest_avx2.c PROPERTIES COMPILE_OPTIONS "-mavx2;-O2;-fno-sanitize=all")
+endif()
+
 if(SLUICE_TESTS)
   enable_testing()
   add_subdirectory(tests)

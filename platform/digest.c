@@ -7,6 +7,7 @@
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "platform/digest.h"
 #include "platform/check.h"
+#include "platform/digest_avx2.h"
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,13 +119,25 @@ pf_sha256 pf_sha256_end(pf_sha256_stream *stream)
     return digest;
 }
 
+static bool uses_avx2(size_t length)
+{
+#if defined(__x86_64__) && defined(__linux__)
+    return length >= 4096 && __builtin_cpu_supports("avx2");
+#else
+    (void)length;
+    return false;
+#endif
+}
+
 uint64_t pf_xxh64_of(const void *bytes, size_t length)
 {
-    return XXH3_64bits(bytes, length);
+    return uses_avx2(length) ? pf_xxh64_avx2(bytes, length) : XXH3_64bits(bytes, length);
 }
 
 pf_xxh128 pf_xxh128_of(const void *bytes, size_t length)
 {
+    if (uses_avx2(length))
+        return pf_xxh128_avx2(bytes, length);
     XXH128_hash_t hash = XXH3_128bits(bytes, length);
     return (pf_xxh128){.low = hash.low64, .high = hash.high64};
 }

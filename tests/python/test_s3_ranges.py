@@ -315,7 +315,8 @@ class Ranges(S3Test):
         count = 1 << 16
         node = {"key": "id", "properties": {"id": "int64"}}
         writer = self.create({"nodes": {"N": node}, "edges": {"E": {"from": "N", "to": "N"}}})
-        edges = self.path(self.write("e.csv", "from,to\n" + "".join(f"{i // 4},{i % count}\n" for i in range(1 << 18))))
+        lines = "".join(f"{i // 4},{i % count}\n" for i in range(1 << 18))  # enough for adjacency to serve as runs
+        edges = self.path(self.write("e.csv", "from,to\n" + lines))
         writer.load({"N": pyarrow.table({"id": range(count)}), "E": edges}, workers=0)
         self.go_cold()
         with sluice.Graph.open(self.graph) as graph:
