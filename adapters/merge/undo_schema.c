@@ -37,6 +37,8 @@ static bool is_growth(const st_schema *older, const st_schema *newer, const st_s
         return is_fresh(older, step->after->properties[step->property_after].id);
     if (step->kind == ST_STEP_ADD_UNIQUE || step->kind == ST_STEP_ADD_INDEX) /* a label's rule reaches a new column */
         return newer->open && newer->rule_count == older->rule_count;
+    if (step->kind == ST_STEP_OPEN) /* also the step of a first point */
+        return newer->open == older->open;
     return step->kind == ST_STEP_WIDEN_PROPERTY || step->kind == ST_STEP_ALLOW_NULL;
 }
 

@@ -64,6 +64,13 @@ class HostedUndo(ApiTest):
         self.assertEqual([self.admin.get("P", key) for key in (1, 3)], [{"id": 1, "n": 1}, None])
         self.admin.verify()
 
+    def test_a_writer_stores_and_undoes_the_first_point(self):
+        self.open({"open": True})
+        point = sluice.Point(1, 2)
+        commit = self.writer.query("CREATE (:P {at: $p})", {"p": point}).receipt.commit
+        self.assertEqual([row[0] for row in self.reader.query("MATCH (p) RETURN p.at")], [point])
+        self.assertEqual(self.writer.undo(commit).deleted, 1)
+
     def test_a_writer_never_changes_the_schema(self):
         self.open(SCHEMA)
         before = self.admin.schema()
