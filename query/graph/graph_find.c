@@ -8,6 +8,7 @@
  */
 #include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
+#include "query/graph/graph_points.h"
 #include "query/graph/id_form.h"
 #include "store/read/key_text.h"
 #include "store/schema/extra.h"
@@ -351,7 +352,26 @@ static sluice_status search_extra_values(search *sought, bool *ret_done, sluice_
     return SLUICE_OK;
 }
 
-/* Failing that, the rows in which a sought property has spilled are candidates, until a second search enters them into the index. */
+/* *ret_done is false without a point index for some value, or if a repeated search is better served by a hash. */
+static sluice_status search_points(search *sought, const qy_index *index, bool *ret_done, sluice_error *err)
+{
+    st_row_places *rows = &sought->graph->candidates;
+    *ret_done = false;
+    for (size_t i = 0; i < sought->properties->count && !*ret_done; i++) {
+        const qy_predicate test = {.kind = QY_PREDICATE_TEST,
+                                   .op = QY_EQUAL,
+                                   .property = &sought->properties->items[i],
+                                   .value = sought->values[i]};
+        if (!qy_test_is_spatial(sought->table, &test))
+            continue;
+        rows->count = 0;
+        PF_TRY(qy_add_point_rows(sought->graph, sought->table, &test, rows, err));
+        *ret_done = !index->was_searched || rows->count <= FEW_ROWS;
+    }
+    return SLUICE_OK;
+}
+
+/* Failing those, the rows in which a sought property has spilled are candidates, until a second search enters them into the index. */
 static sluice_status search_extra(search *sought, qy_index *index, sluice_error *err)
 {
     qy_graph *graph = sought->graph;
@@ -359,6 +379,7 @@ static sluice_status search_extra(search *sought, qy_index *index, sluice_error 
     bool is_done = false;
     PF_ASSERT(rows->count == 0);
     PF_TRY(qy_table_spills(sought->table) ? search_extra_values(sought, &is_done, err) : SLUICE_OK);
+    PF_TRY(is_done ? SLUICE_OK : search_points(sought, index, &is_done, err));
     if (is_done)
         return SLUICE_OK;
     rows->count = 0;

@@ -68,6 +68,7 @@ typedef struct translation {
     st_filter *filter;
     bool without_values; /* for the access path */
     bool of_extra;       /* the filter's columns are `members` */
+    bool finds_points;   /* the rows of spatial tests are added to the results (graph_points.h) */
     PF_ARRAY(st_datum) members;
 } translation;
 
@@ -203,12 +204,13 @@ static sluice_status translate(translation *t, const qy_predicate *predicate, un
 {
     const bool any = predicate->kind == QY_PREDICATE_ANY;
     *ret_condition = NULL;
-    if (predicate->kind == QY_PREDICATE_TEST && predicate->op == QY_WITHIN) {
-        *ret_condition = qy_table_finds_points(t->table) ? st_filter_never(t->filter) : NULL;
+    if (predicate->kind == QY_PREDICATE_TEST && t->finds_points &&
+        (t->without_values ? predicate->op == QY_WITHIN : qy_test_is_spatial(t->table, predicate))) {
+        *ret_condition = st_filter_never(t->filter);
         return SLUICE_OK;
     }
     if (predicate->kind == QY_PREDICATE_TEST)
-        return translate_test(t, predicate, ret_condition);
+        return predicate->op == QY_WITHIN ? SLUICE_OK : translate_test(t, predicate, ret_condition);
     if (depth > ST_FILTER_DEPTH_MAX)
         return SLUICE_OK;
     *ret_condition = any ? st_filter_never(t->filter) : NULL;
@@ -222,14 +224,17 @@ static sluice_status translate(translation *t, const qy_predicate *predicate, un
 
 /* *filter stays NULL if every row may match. The caller frees it, also on failure. */
 static sluice_status make_filter(qy_graph *graph, const qy_table *table, const qy_predicate *predicate,
-                                 bool without_values, st_filter **filter, sluice_error *err)
+                                 bool without_values, bool finds_points, st_filter **filter, sluice_error *err)
 {
     st_condition *root = NULL;
     if (!predicate || !table->stored || pf_test_without("selection"))
         return SLUICE_OK;
     PF_TRY(st_filter_new(filter, err));
-    translation t = {
-        {.arena = &graph->scratch, .graph = graph, .err = err}, table, *filter, .without_values = without_values};
+    translation t = {{.arena = &graph->scratch, .graph = graph, .err = err},
+                     table,
+                     *filter,
+                     .without_values = without_values,
+                     .finds_points = finds_points};
     PF_TRY(translate(&t, predicate, 0, &root));
     return st_filter_finish(filter, root, err);
 }
@@ -268,7 +273,8 @@ sluice_status qy_graph_access(qy_graph *graph, const qy_selection *selection, qy
     *ret_path = (qy_access_path){0};
     QY_EACH_TABLE (table, graph, selection->relationships, selection->names) {
         st_filter *filter = NULL;
-        const sluice_status status = make_filter(graph, table, selection->predicate, true, &filter, err);
+        const sluice_status status =
+            make_filter(graph, table, selection->predicate, true, qy_table_finds_points(table), &filter, err);
         if (status == SLUICE_OK && (!filter || !st_filter_is_never(filter) || qy_table_spills(table))) {
             const qy_access_path own = path_of(graph, table, selection->predicate, filter);
             if (first || own.by < ret_path->by)
@@ -300,10 +306,11 @@ void qy_cursor_reset(qy_cursor *cursor)
     *cursor = (qy_cursor){0};
 }
 
-static sluice_status add_extra_rows(qy_graph *graph, qy_table *table, const qy_predicate *predicate,
+static sluice_status add_extra_rows(qy_graph *graph, qy_table *table, const qy_predicate *predicate, bool finds_points,
                                     st_row_places *rows, sluice_error *err)
 {
-    translation t = {{.arena = &graph->scratch, .graph = graph, .err = err}, table, .of_extra = true};
+    translation t = {
+        {.arena = &graph->scratch, .graph = graph, .err = err}, table, .of_extra = true, .finds_points = finds_points};
     st_condition *root = NULL;
     sluice_status status;
     if (!qy_table_spills(table))
@@ -320,6 +327,18 @@ done:
     return status;
 }
 
+/* Adds the rows of the spatial tests, unless they are over half of the table. */
+static sluice_status try_point_index(qy_graph *graph, qy_table *table, const qy_predicate *predicate,
+                                     st_row_places *rows, bool *ret_added, sluice_error *err)
+{
+    const size_t before = rows->count;
+    PF_TRY(qy_add_point_rows(graph, table, predicate, rows, err));
+    *ret_added = qy_table_finds_points(table) && rows->count - before <= table->rows / 2;
+    if (!*ret_added)
+        rows->count = before;
+    return SLUICE_OK;
+}
+
 static void use_predicate(qy_graph *graph, const qy_table *table, const qy_predicate *predicate)
 {
     if (predicate->kind == QY_PREDICATE_TEST)
@@ -334,6 +353,7 @@ static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_sele
 {
     const qy_predicate *predicate = selection->predicate;
     qy_interval_predicate room;
+    bool finds_points = false;
     state->began = true;
     if (table->rows == 0)
         return SLUICE_OK;
@@ -342,15 +362,16 @@ static sluice_status begin_table(qy_graph *graph, qy_table *table, const qy_sele
         return SLUICE_OK;
     if (selection->interval)
         PF_TRY(qy_narrow_to_interval(graph, table, selection, &room, &predicate, &state->others, err));
-    PF_TRY(make_filter(graph, table, predicate, false, &state->filter, err));
+    if (predicate)
+        PF_TRY(try_point_index(graph, table, predicate, &state->others, &finds_points, err));
+    PF_TRY(make_filter(graph, table, predicate, false, finds_points, &state->filter, err));
     if (!state->filter)
         return SLUICE_OK;
     use_predicate(graph, table, predicate);
     PF_TRY(qy_note_scan(graph, table, err));
     PF_TRY(qy_table_open(graph, table, err));
     PF_TRY(st_selector_open(table->reader, state->filter, &state->selector, err));
-    PF_TRY(add_extra_rows(graph, table, predicate, &state->others, err));
-    PF_TRY(qy_add_point_rows(graph, table, predicate, &state->others, err));
+    PF_TRY(add_extra_rows(graph, table, predicate, finds_points, &state->others, err));
     for (size_t i = 0; i < table->pending.count; i++)
         PF_TRY(PF_ARRAY_PUSH(&state->others, err, qy_pending_at(&table->pending, i)->id));
     qy_order_rows(&state->others);

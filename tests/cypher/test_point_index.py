@@ -14,12 +14,18 @@ NEAR = "MATCH (n:P) WHERE point.distance(n.at, $centre) <= $radius RETURN n.id"
 BOX = "MATCH (n:P) WHERE point.withinBBox(n.at, $low, $high) RETURN n.id"
 ON_EDGES = "MATCH ()-[n:R]->() WHERE $radius >= point.distance($centre, n.at) RETURN n.id"
 NAMED = "MATCH (n:P) WITH n, point.distance(n.at, $centre) AS d WHERE d <= $radius RETURN n.id, d"
+EQUAL = [
+    "MATCH (n:P {at: $border}) RETURN n.id",
+    "MATCH ()-[n:R]->() WHERE n.at IN [$border, $centre] RETURN n.id",
+    "UNWIND [$border, $centre, 3, $border] AS p MATCH (n:P {at: p}) RETURN n.id",
+]
 COMBINED = [
     "MATCH (n:P) WHERE 0 < point.distance(n.at, $centre) < $radius OR n.id = 7 OR n.at = 3 RETURN n.id",
     "MATCH (n:P) WHERE n.id > 99 AND (point.withinBBox(n.at, $low, $high) OR point.distance(n.at, $centre) = $radius)"
     " RETURN n.id ORDER BY n.id DESC LIMIT 5",
     "MATCH (n:P) WHERE NOT point.withinBBox(n.at, $low, $high) RETURN count(*)",
     "MATCH (n:P) WHERE point.distance(n.at, $centre) <= $radius RETURN n.at ORDER BY n.at LIMIT 5",
+    "MATCH (n:P) WHERE n.at = $border OR n.at IN [$centre, 3] OR n.at = 'text' RETURN n.id",
 ]
 WRITES = (
     "MATCH (n:P) WHERE n.id % 9 = 0 SET n.at = n.other",
@@ -65,7 +71,7 @@ class PointIndex(Case):
         if centre.srid < 5000 and high[0] - low[0] > 180:
             low[0], high[0] = high[0], low[0]
         corners = {"low": Point(*low, srid=centre.srid), "high": Point(*high, srid=centre.srid)}
-        return {"centre": centre, "radius": radius, **corners}
+        return {"centre": centre, "radius": radius, "border": border, **corners}
 
     def compare_regions(self, count, draw_centre=lambda: None):
         narrowed = 0
@@ -92,23 +98,26 @@ class PointIndex(Case):
                 self.compare([NEAR, BOX, *COMBINED[:3]], {**self.draw_region(), "radius": radius})
             for self.writes in WRITES, ():
                 for _ in range(3 * ROUNDS):
-                    self.compare([NEAR, BOX, ON_EDGES, NAMED, *COMBINED], self.draw_region())
+                    self.compare([NEAR, BOX, ON_EDGES, NAMED, *EQUAL, *COMBINED], self.draw_region())
                 for text in self.writes:
                     self.graph.query(text)
 
     def test_a_small_region_reads_few_rows_and_conflicts_with_a_move_into_it(self):
         self.fill(lambda i: Point.wgs84(155 + i % 50, i // 50))
         corners = {"low": Point.wgs84(179, 9), "high": Point.wgs84(-179, 10)}
-        values = {"centre": Point.wgs84(180, 10), "radius": 120000, **corners}
+        values = {"centre": Point.wgs84(180, 10), "radius": 120000, "border": corners["low"], **corners}
         self.assertEqual(
             [row[0] for row in self.graph.query(f"{NEAR} ORDER BY n.id", values)], [475, 524, 525, 526, 575]
         )
-        self.check_reads(60, [NEAR, BOX, ON_EDGES, NAMED], values)
+        self.check_reads(60, [NEAR, BOX, ON_EDGES, NAMED, EQUAL[1]], values)
+        for text in NEAR.replace("WHERE", "WHERE n.id < 5 AND"), f"{NEAR} ORDER BY n.id LIMIT 3":
+            self.assertLess(self.reads(self.graph, text, {**values, "radius": 1e8}), COUNT / 4)
         self.assertIn("places", str(rows_of(self.graph, f"EXPLAIN {NEAR}", values)))
         join = "MATCH (a:P), (b:P) WHERE a.id < 10 AND point.distance(a.at, b.at) < $radius RETURN a.id, b.id"
         self.check_reads(600, [join], values)
         self.graph.query("CREATE (:Note {id: 0, text: ''})")
         self.check_conflict(NEAR, values, "MATCH (n:P {id: 0}) SET n.at = $centre")
+        self.check_conflict(EQUAL[0], values, "MATCH (n:P {id: 1}) SET n.at = $border")
         self.check_conflict(BOX, values, "CREATE (:P {id: -1, at: $centre})")
         self.check_conflict(ON_EDGES, values, "MATCH ()-[r:R {id: 0}]->() SET r.at = $centre")
 
