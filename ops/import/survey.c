@@ -583,6 +583,13 @@ static sluice_status refuse_column(const imp_group *group, uint32_t column, slui
                     err, "column \"%s\" %s", table->columns[column].heading, cause);
 }
 
+/* As in neo4j-admin's list of points, {x:1,y:2};{x:3,y:4}, and unlike in a JSON array. */
+static bool has_braced_values(const imp_field *field)
+{
+    const char *example = field->values.untyped.shown; /* in quotes */
+    return example && example[0] && example[1] == '{';
+}
+
 static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
 {
     const imp_source *source = group->source;
@@ -608,9 +615,9 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
         property->type = type;
     if (imp_has_word(&heading, "point") && !property->declared)
         op_note(job->call,
-                "%s.%s keeps its points as text, which point() reads; a load by label into an open graph stores them "
+                "%s.%s keeps its points as text, which point() reads%s; a load by label into an open graph stores them "
                 "as points",
-                group->type->name, property->name);
+                group->type->name, property->name, heading.options.length ? ", but without the crs of the header" : "");
     property->declared |= declared;
     property->is_id |= imp_has_word(&heading, "ID") || column == source->layout.id;
     field->suffix = "";
@@ -618,6 +625,8 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
         field->suffix = wk_heading_type(&heading, &stored) && !heading.malformed
                             ? heading.word.text - 1
                             : imp_format(job, ":%s[]", st_type_name(st_type_item(type)));
+    if (heading.array && imp_has_word(&heading, "point") && has_braced_values(field))
+        field->suffix = ":string[]";
 }
 
 /* Does a column without values set a property of the graph to null? */
