@@ -18,6 +18,7 @@
 #include "store/schema/large.h"
 #include "store/schema/merge.h"
 #include "store/schema/parse.h"
+#include "store/schema/points.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -307,11 +308,26 @@ static sluice_status use_schema(mrg_job *job, sluice_error *err)
     return cast_all(job, &identity, err);
 }
 
+/* coord/stages/features.c checks the target. The source of an undo is a past commit, which nobody could correct. */
+static sluice_status check_source_maps(const mrg_job *job, sluice_error *err)
+{
+    if (job->options->undo || !st_schema_has_points(st_snapshot_view(job->write->base)->schema) ||
+        st_schema_has_points(st_snapshot_view(job->source.snapshot)->schema))
+        return SLUICE_OK;
+    const sluice_status status = st_check_no_point_tags(job->source.snapshot, err);
+    if (status == SLUICE_CONSTRAINT_TYPE)
+        pf_hint(err,
+                "replace or remove such values on the source branch; to accept them as points, add \"points\": true "
+                "to that branch's schema with `sluice schema apply`");
+    return status;
+}
+
 sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err)
 {
     const pf_sha256 *target = &st_snapshot_view(job->write->base)->schema_identity;
     if (pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity, target))
         return cast_all(job, target, err);
+    PF_TRY(check_source_maps(job, err));
     PF_TRY(merge_by_ids(job, err));
     return job->schema ? use_schema(job, err) : SLUICE_OK;
 }

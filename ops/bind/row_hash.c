@@ -8,6 +8,7 @@
 #include "ops/bind/binder.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
+#include "store/schema/points.h"
 
 /* Equal numbers get the same hash, whatever their types. `name` is the hash of the property's. */
 static sluice_status add_typed(bind_state *binder, uint64_t name, st_typed value, uint64_t *sum, sluice_error *err)
@@ -45,7 +46,7 @@ static sluice_status add_member(bind_state *binder, uint64_t name, const st_node
     st_typed value = {0};
 
     if (member->kind != ST_NODE_OBJECT && member->kind != ST_NODE_ARRAY) {
-        PF_TRY(st_member_value(&binder->scratch, member, &value, err));
+        PF_TRY(st_member_value(&binder->scratch, member, st_schema_has_points(binder->base), &value, err));
     } else {
         binder->text.length = 0;
         PF_TRY(st_node_write(member, ST_JSON_VALUE_DEPTH, &binder->text, err));

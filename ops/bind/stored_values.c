@@ -10,6 +10,7 @@
 #include "ops/bind/binder.h"
 #include "ops/bind/float_lists.h"
 #include "store/labels/source_impl.h"
+#include "store/schema/points.h"
 
 #define LOOKALIKES 2u /* their set among job->keys */
 
@@ -52,7 +53,7 @@ static sluice_status equals_json(bind_state *binder, uint32_t column, st_typed s
         !(cell->kind == WK_CELL_STORED ? input->table->columns[column].stored == ST_JSON : input->from_scan))
         return SLUICE_OK;
     binder->text.length = binder->bytes.length = 0;
-    PF_TRY(member ? st_member_json(member, &binder->text, err)
+    PF_TRY(member ? st_member_json(member, st_schema_has_points(binder->base), &binder->text, err)
                   : st_datum_json(stored.type, stored.datum, &binder->text, err));
     if (cell->kind == WK_CELL_STRING)
         PF_TRY(st_datum_json(ST_STRING, text, &binder->bytes, err));
@@ -178,7 +179,7 @@ static sluice_status hash_value(bind_state *binder, uint32_t column, st_typed va
 
     PF_TRY(bind_set_text(&binder->text, &binder->input->fields.items[column].name_hash, sizeof(uint64_t), err));
     PF_TRY(st_family_cast(&binder->scratch, value, type, &value.datum, err));
-    PF_TRY(member && type == ST_JSON ? st_member_json(member, &binder->text, err)
+    PF_TRY(member && type == ST_JSON ? st_member_json(member, st_schema_has_points(binder->base), &binder->text, err)
                                      : st_datum_json(type, value.datum, &binder->text, err));
     *hash += st_canonical_hash(st_bytes_of(&binder->text));
     return SLUICE_OK;
@@ -206,7 +207,8 @@ static sluice_status visit_values(bind_state *binder, st_element element, const 
         if (at >= 0 && !st_column_is_null(&row.columns[at], row.row))
             stored = (st_typed){row.columns[at].type, st_column_datum(&row.columns[at], row.row)};
         else if (field->member && (member = st_extra_find(&extra, field->member, strlen(field->member))))
-            PF_GOTO(status, done, st_member_value(&binder->scratch, member, &stored, err));
+            PF_GOTO(status, done,
+                    st_member_value(&binder->scratch, member, st_schema_has_points(binder->base), &stored, err));
         if (stored.datum.bytes)
             PF_GOTO(status, done,
                     hash ? hash_value(binder, i, stored, member, hash, err)

@@ -8,6 +8,7 @@
 #include "store/labels/element_text.h"
 #include "store/labels/extra_scan.h"
 #include "store/schema/families.h"
+#include "store/schema/points.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,6 +28,7 @@ typedef struct value_list {
     const st_row_change *change;
     PF_ARRAY(row_value) values; /* none is null */
     pf_buffer whole[SIDES], shown[SIDES];
+    bool has_points[SIDES];
     op_value_change_fn *each;
     void *context;
 } value_list;
@@ -84,7 +86,7 @@ static sluice_status report_pair(value_list *list, const char *property, const r
         pf_buffer *text = &list->whole[side];
         text->length = 0;
         if (pair[side])
-            PF_TRY(pair[side]->spilled ? st_member_json(pair[side]->node, text, err)
+            PF_TRY(pair[side]->spilled ? st_member_json(pair[side]->node, list->has_points[side], text, err)
                                        : st_node_write(pair[side]->node, ST_JSON_DEPTH, text, err));
         else if (has_row(list->change, side))
             PF_TRY(pf_buffer_append_text(text, "null", err));
@@ -166,6 +168,7 @@ sluice_status op_diff_values(const op_diff *diff, const st_change_text *text, co
         const pf_buffer *json = side == BEFORE ? &text->before : &text->after;
         if (!has_row(change, side))
             continue;
+        list.has_points[side] = st_schema_has_points(st_snapshot_view(side == BEFORE ? diff->from : diff->to)->schema);
         PF_GOTO(status, done,
                 st_tree_parse((const char *)json->data, json->length - 1, UINT32_MAX, &rows[side], &(const char *){0},
                               &(uint64_t){0}, err));

@@ -179,7 +179,7 @@ static sluice_status put_copies(writer *w, const st_type_def *type, const st_bat
     w->text.length = 0;
     PF_TRY(st_row_labels_text(type, batch->columns, row, &w->text, err));
     PF_TRY(put_copy(w, type->edge ? "typeE" : "labelsV", ST_STRING, err));
-    return st_row_each_spilled(type, batch->columns, row, &w->text, put_copy, w, err);
+    return st_row_each_spilled(w->schema, type, batch->columns, row, &w->text, put_copy, w, err);
 }
 
 /* ---- rows ---- */

@@ -34,8 +34,8 @@ sluice_status st_element_spilled(st_element element, const char *name, bool json
                                  sluice_error *err);
 /* Calls `each` for all such properties of a row, with the text form in `text`. */
 typedef sluice_status st_spilled_fn(void *context, const char *name, st_type type, sluice_error *err);
-sluice_status st_row_each_spilled(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
-                                  st_spilled_fn *each, void *context, sluice_error *err);
+sluice_status st_row_each_spilled(const st_schema *schema, const st_type_def *type, const st_column *columns,
+                                  uint64_t row, pf_buffer *text, st_spilled_fn *each, void *context, sluice_error *err);
 /* Adds the names of an update's changed properties to the open array, wherever their values are stored. */
 sluice_status st_change_properties(st_snapshot *from, st_snapshot *to, const st_type_def *type,
                                    const st_row_change *change, st_json *json, sluice_error *err);

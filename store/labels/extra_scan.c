@@ -4,7 +4,7 @@
 #include "store/labels/extra_scan.h"
 #include "store/labels/element_text.h"
 #include "store/labels/source_impl.h"
-#include "store/value/point.h"
+#include "store/schema/points.h"
 #include <string.h>
 
 static const char *find_member(const st_type_def *type, const st_extra *extra, const char *name)
@@ -134,14 +134,16 @@ static sluice_status read_extra(st_element element, st_extra *extra, sluice_erro
 }
 
 /* As st_element_spilled. `member` may be NULL. */
-static sluice_status put_member(const st_node *member, bool json, pf_buffer *text, st_type *ret_type, sluice_error *err)
+static sluice_status put_member(const st_schema *schema, const st_node *member, bool json, pf_buffer *text,
+                                st_type *ret_type, sluice_error *err)
 {
+    const bool has_points = st_schema_has_points(schema);
     st_converter scratch = {0};
     st_typed value = {.type = ST_KINDS};
     sluice_status status = SLUICE_OK;
     if (member && member->kind != ST_NODE_NULL && !st_hidden_find(member->name) &&
-        (status = st_member_value(&scratch, member, &value, err)) == SLUICE_OK)
-        status = json || member->kind == ST_NODE_ARRAY ? st_member_json(member, text, err)
+        (status = st_member_value(&scratch, member, has_points, &value, err)) == SLUICE_OK)
+        status = json || member->kind == ST_NODE_ARRAY ? st_member_json(member, has_points, text, err)
                                                        : st_datum_text(value.type, value.datum, text, err);
     *ret_type = value.type;
     st_converter_free(&scratch);
@@ -153,20 +155,21 @@ sluice_status st_element_spilled(st_element element, const char *name, bool json
 {
     st_extra extra = {0};
     PF_TRY(read_extra(element, &extra, err));
-    const sluice_status status = put_member(st_extra_find(&extra, name, strlen(name)), json, text, ret_type, err);
+    const sluice_status status =
+        put_member(element.reader->schema, st_extra_find(&extra, name, strlen(name)), json, text, ret_type, err);
     st_tree_free(extra.tree);
     return status;
 }
 
-sluice_status st_row_each_spilled(const st_type_def *type, const st_column *columns, uint64_t row, pf_buffer *text,
-                                  st_spilled_fn *each, void *context, sluice_error *err)
+sluice_status st_row_each_spilled(const st_schema *schema, const st_type_def *type, const st_column *columns,
+                                  uint64_t row, pf_buffer *text, st_spilled_fn *each, void *context, sluice_error *err)
 {
     st_extra extra;
     sluice_status status = st_row_extra(type, columns, row, &extra, err);
     for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
         st_type kind;
         text->length = 0;
-        status = put_member(member, false, text, &kind, err);
+        status = put_member(schema, member, false, text, &kind, err);
         if (status == SLUICE_OK && kind != ST_KINDS && member->name[0] && strlen(member->name) == member->name_length)
             status = each(context, member->name, kind, err);
     }

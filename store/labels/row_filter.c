@@ -2,6 +2,7 @@
 #include "store/labels/extra_scan.h"
 #include "store/labels/row_filter_impl.h"
 #include "store/labels/source_impl.h"
+#include "store/schema/points.h"
 #include <string.h>
 
 typedef struct parsing {
@@ -363,6 +364,7 @@ static sluice_status attach_layout(st_filter *filter, const parsing *p, sluice_e
     PF_TRY(PF_ARENA_NEW(&filter->arena, layout, 1, err));
     layout->view = st_properties_of(p->rows->type);
     PF_TRY(mark_reads(filter, p, &layout->view, err));
+    layout->has_points = st_schema_has_points(p->rows->schema);
     layout->has_only_columns = !st_type_spills(p->rows->type) && p->operands.count == filter->width;
     PF_TRY(PF_ARENA_NEW(&filter->arena, layout->operands, p->operands.count + 1, err));
     for (size_t i = 0; i < p->operands.count; i++)

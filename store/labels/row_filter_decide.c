@@ -11,6 +11,7 @@ typedef struct row_test {
     st_properties view;
     const operand *operands;
     const st_column *const *columns;
+    bool has_points;
     st_converter scratch;
     st_datum_room room;
     const st_property *mixed; /* as in st_row_filter_decide, for the current row */
@@ -55,13 +56,14 @@ static bool cell_meets(const row_test *t, filter_node node, uint32_t column)
     return st_filter_meets(&(st_filter){.root = &node}, t->columns, t->view.row);
 }
 
-static sluice_status read_member(st_converter *scratch, const st_node *member, bool as_json, st_typed *ret_value,
+static sluice_status read_member(row_test *t, const st_node *member, bool as_json, st_typed *ret_value,
                                  sluice_error *err)
 {
+    st_converter *scratch = &t->scratch;
     if (!as_json)
-        return st_member_value(scratch, member, ret_value, err);
+        return st_member_value(scratch, member, t->has_points, ret_value, err);
     scratch->items.length = 0;
-    PF_TRY(st_member_json(member, &scratch->items, err));
+    PF_TRY(st_member_json(member, t->has_points, &scratch->items, err));
     *ret_value = (st_typed){ST_JSON, {scratch->items.data, scratch->items.length}};
     return SLUICE_OK;
 }
@@ -80,7 +82,7 @@ static sluice_status test_property(row_test *t, const filter_node *node, bool *r
         }
         value = (st_typed){t->columns[property.column]->type, st_cell(t->columns[property.column], t->view.row)};
     } else if (st_named_member(&property)) {
-        PF_TRY(read_member(&t->scratch, property.member, tested->type == ST_JSON, &value, err));
+        PF_TRY(read_member(t, property.member, tested->type == ST_JSON, &value, err));
     }
     /* The cast fails only for a value that the source has not seen, such as a staged 1.5 among integers. */
     const sluice_status status = st_family_cast(&t->scratch, value, tested->type, &cast, NULL);
@@ -140,7 +142,7 @@ static sluice_status test_column(row_test *t, const filter_node *node, bool *ret
     const bool is_text = type == ST_STRING || type == ST_LIST_OF(ST_STRING);
     st_typed value = {0};
 
-    PF_TRY(member ? st_member_value(&t->scratch, member, &value, err) : SLUICE_OK);
+    PF_TRY(member ? st_member_value(&t->scratch, member, t->has_points, &value, err) : SLUICE_OK);
     if (!member)
         *ret_meets = cell_meets(t, *node, node->column);
     else if (value.type == type && (!is_text || is_plain_text(member)))
@@ -175,7 +177,7 @@ sluice_status st_row_filter_decide(const st_filter *filter, const st_column *con
                                    uint64_t rows, uint8_t *keep, const st_property **mixed, sluice_error *err)
 {
     const row_layout *layout = filter->context;
-    row_test t = {layout->view, layout->operands, .columns = columns};
+    row_test t = {layout->view, layout->operands, .columns = columns, .has_points = layout->has_points};
     sluice_status status = SLUICE_OK;
 
     PF_ASSERT(!filter->decide && (first == 0 || rows == 1));

@@ -31,6 +31,7 @@ typedef struct row_layout { /* the context of a filter */
     filter_node *root;      /* the filter's own root is empty, since st_filter_mark knows only columns */
     operand *operands;
     bool has_only_columns; /* every tested value lies in a column of its comparison's type */
+    bool has_points;       /* the schema does */
     const char **members;
     size_t member_count;
 } row_layout;

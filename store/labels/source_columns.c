@@ -14,6 +14,7 @@
 #include "store/labels/source_impl.h"
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
+#include "store/schema/points.h"
 #include <stdio.h>
 
 #define FAMILIES    16u /* six of scalars and six of lists, json, row ids, structs, and ST_ANY_LIST */
@@ -182,7 +183,7 @@ static sluice_status observe_member(survey *s, const st_node *member, sluice_err
         return SLUICE_OK;
     if (!p && (!name || s->found.count >= COLUMNS_MAX))
         return copy_name(s->source, member->name, &s->source->omitted, err);
-    PF_TRY(st_member_value(&s->scratch, member, &value, err));
+    PF_TRY(st_member_value(&s->scratch, member, st_schema_has_points(s->source->schema), &value, err));
     if (!p)
         PF_TRY(add_property(s, name, value.type, &p, err));
     PF_TRY(copy_name(s->source, member->name, &p->member, err));

@@ -80,6 +80,7 @@ typedef struct st_projection {
     int extra;   /* the position of `_extra` if it is needed, or -1 */
     bool stored; /* the part's columns are the result */
     bool for_groups;
+    bool has_points; /* the schema does */
     st_converter scratch;
 } st_projection;
 

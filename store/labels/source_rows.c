@@ -7,6 +7,7 @@
 #include "store/labels/element_text.h"
 #include "store/labels/source_impl.h"
 #include "store/read/cell.h"
+#include "store/schema/points.h"
 #include "store/value/scalar.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,6 +22,7 @@ sluice_status st_projection_begin(const st_source *source, const st_type_def *ty
     const int extra = source->state->members ? st_extra_column(type) : -1;
     *ret_projection =
         (st_projection){.type = type, .extra = -1, .stored = true, .for_groups = source->state->for_groups};
+    ret_projection->has_points = st_schema_has_points(source->schema);
     PF_TRY(PF_NEW(ret_projection->columns, count, err));
     ret_projection->count = count;
     for (uint32_t i = 0; i < count; i++) {
@@ -100,7 +102,7 @@ static sluice_status append_value(st_projection *projection, const st_projected 
     if (own->labels || own->spec->type == ST_JSON) {
         bytes->length = 0;
         PF_TRY(column   ? st_value_json(column, row, bytes, err)
-               : member ? st_member_json(member, bytes, err)
+               : member ? st_member_json(member, projection->has_points, bytes, err)
                         : pack_labels(projection->type, bytes, err));
         if (projection->for_groups && !own->labels && !(column && st_type_kind(column->type) == ST_DECIMAL)) {
             PF_TRY(unify_numbers(bytes, &projection->scratch.text, err));
@@ -109,7 +111,7 @@ static sluice_status append_value(st_projection *projection, const st_projected 
         return st_append_bytes(own->target, bytes->data, bytes->length, err);
     }
     if (member)
-        PF_TRY(st_member_value(&projection->scratch, member, &value, err));
+        PF_TRY(st_member_value(&projection->scratch, member, projection->has_points, &value, err));
     else if (column && column->type != ST_STRUCT)
         value = (st_typed){column->type, st_column_datum(column, row)};
     PF_TRY(st_family_cast(&projection->scratch, value, own->spec->type, &value.datum, err));
@@ -242,7 +244,8 @@ static sluice_status put_column(row_writer *w, uint32_t i, sluice_error *err)
     if (null && !member && w->type->shared && !w->source->type) /* probably a property of other labels */
         return SLUICE_OK;
     if (null) {
-        PF_TRY(member ? st_member_json(member, &w->value, err) : pf_buffer_append_text(&w->value, "null", err));
+        PF_TRY(member ? st_member_json(member, st_schema_has_points(w->source->schema), &w->value, err)
+                      : pf_buffer_append_text(&w->value, "null", err));
     } else if (column->type == ST_FLOAT32 && st_stored_type(w->source->schema, w->type, i) == ST_FLOAT64) {
         const double wide = (double)((const float *)column->values)[w->row.row];
         PF_TRY(st_datum_json(ST_FLOAT64, (st_datum){&wide, sizeof wide}, &w->value, err));
@@ -278,7 +281,7 @@ static sluice_status put_row(row_writer *w, uint64_t place, sluice_error *err)
         const char *name = st_member_column(w->source, member, room);
         if (!name || st_stored_column(w->type, name) >= 0)
             continue;
-        PF_TRY(st_member_json(member, &w->value, err));
+        PF_TRY(st_member_json(member, st_schema_has_points(w->source->schema), &w->value, err));
         put_value(w, name);
     }
     return st_source_shows_labels(w->source) ? put_labels(w, err) : SLUICE_OK;

@@ -6,6 +6,7 @@
  */
 #include "store/format/mix.h"
 #include "store/labels/source_impl.h"
+#include "store/value/point.h"
 #include <float.h>
 
 #define FLOAT_TEXT_MAX 32u
@@ -39,6 +40,7 @@ static bool is_float_list(const st_node *list)
     return any && list->kind == ST_NODE_ARRAY;
 }
 
+/* A shape must hold whether or not the schema has points, so their tag counts as neither a string nor a map. */
 static sluice_status mix_members(const st_column *cells, uint64_t row, st_converter *scratch, uint64_t *shape,
                                  sluice_error *err)
 {
@@ -47,9 +49,10 @@ static sluice_status mix_members(const st_column *cells, uint64_t row, st_conver
     PF_TRY(st_extra_read(cells, row, &extra, err));
     for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
         st_typed value = {.type = ST_LIST_OF(ST_FLOAT64)};
-        status = is_float_list(member) ? SLUICE_OK : st_member_value(scratch, member, &value, err);
+        status = is_float_list(member) ? SLUICE_OK : st_member_value(scratch, member, true, &value, err);
         if (member->kind != ST_NODE_NULL && status == SLUICE_OK)
-            *shape += st_mix(pf_xxh64_of(member->name, member->name_length) + shape_of(value));
+            *shape += st_mix(pf_xxh64_of(member->name, member->name_length) + 2 * shape_of(value) +
+                             st_node_holds_point(member));
     }
     st_tree_free(extra.tree);
     return status;

@@ -137,7 +137,7 @@ sluice_status st_family_cast(st_converter *scratch, st_typed value, st_type to, 
 /* ---- members ---- */
 
 /* json if the node is no tag. */
-static st_type tagged_type(const st_node *node)
+static st_type tagged_type(const st_node *node, bool has_points)
 {
     static const struct {
         const char *name;
@@ -149,24 +149,26 @@ static st_type tagged_type(const st_node *node)
         for (size_t i = 0; i < sizeof tags / sizeof *tags; i++)
             if (strcmp(node->first->name, tags[i].name) == 0)
                 return tags[i].type;
-    return st_point_from_node(node, &(st_point){0}) ? ST_STRING : ST_JSON;
+    return has_points && st_point_from_node(node, &(st_point){0}) ? ST_STRING : ST_JSON;
 }
 
-sluice_status st_member_json(const st_node *member, pf_buffer *json, sluice_error *err)
+sluice_status st_member_json(const st_node *member, bool has_points, pf_buffer *json, sluice_error *err)
 {
     if (member->kind != ST_NODE_ARRAY || !member->first)
-        return st_node_write(tagged_type(member) == ST_JSON ? member : member->first, ST_JSON_VALUE_DEPTH, json, err);
+        return st_node_write(tagged_type(member, has_points) == ST_JSON ? member : member->first, ST_JSON_VALUE_DEPTH,
+                             json, err);
     for (const st_node *item = member->first; item; item = item->next) {
         PF_TRY(pf_buffer_append_text(json, item == member->first ? "[" : ",", err));
-        PF_TRY(st_member_json(item, json, err));
+        PF_TRY(st_member_json(item, has_points, json, err));
     }
     return pf_buffer_append_text(json, "]", err);
 }
 
 /* Without a datum if the node is null, a list or a map. */
-static sluice_status read_scalar(st_datum_room *room, const st_node *node, st_typed *ret_value, sluice_error *err)
+static sluice_status read_scalar(st_datum_room *room, const st_node *node, bool has_points, st_typed *ret_value,
+                                 sluice_error *err)
 {
-    st_type type = node->kind == ST_NODE_STRING ? ST_STRING : tagged_type(node);
+    st_type type = node->kind == ST_NODE_STRING ? ST_STRING : tagged_type(node, has_points);
     if (node->kind == ST_NODE_NUMBER)
         type = strpbrk(node->text, ".eE") ? ST_FLOAT64 : ST_INT64;
     *ret_value =
@@ -183,14 +185,15 @@ static sluice_status read_scalar(st_datum_room *room, const st_node *node, st_ty
 }
 
 /* Leaves *value alone unless one list type holds all items. */
-static sluice_status read_list(st_converter *scratch, const st_node *list, st_typed *value, sluice_error *err)
+static sluice_status read_list(st_converter *scratch, const st_node *list, bool has_points, st_typed *value,
+                               sluice_error *err)
 {
     st_tally tally = {.type = ST_JSON};
     st_typed item;
     for (const st_node *node = list->first; node; node = node->next) {
         if (node->kind == ST_NODE_NULL)
             continue;
-        PF_TRY(read_scalar(&scratch->room, node, &item, err));
+        PF_TRY(read_scalar(&scratch->room, node, has_points, &item, err));
         tally.type = tally.type == ST_JSON ? item.type : tally.type;
         if (item.type == ST_JSON || st_family_of(item.type) != st_family_of(tally.type))
             return SLUICE_OK;
@@ -199,7 +202,7 @@ static sluice_status read_list(st_converter *scratch, const st_node *list, st_ty
     if (st_tally_needs_digits(&tally))
         return SLUICE_OK;
     for (const st_node *node = list->first; node; node = node->next) {
-        PF_TRY(read_scalar(&scratch->room, node, &item, err));
+        PF_TRY(read_scalar(&scratch->room, node, has_points, &item, err));
         PF_TRY(cast_scalar(scratch, item, tally.type, &item.datum, err));
         PF_TRY(st_items_put(ST_LIST_OF(tally.type), item.datum, &scratch->items, err));
     }
@@ -207,15 +210,16 @@ static sluice_status read_list(st_converter *scratch, const st_node *list, st_ty
     return SLUICE_OK;
 }
 
-sluice_status st_member_value(st_converter *scratch, const st_node *member, st_typed *ret_value, sluice_error *err)
+sluice_status st_member_value(st_converter *scratch, const st_node *member, bool has_points, st_typed *ret_value,
+                              sluice_error *err)
 {
     scratch->items.length = 0;
-    PF_TRY(read_scalar(&scratch->room, member, ret_value, err));
+    PF_TRY(read_scalar(&scratch->room, member, has_points, ret_value, err));
     if (member->kind == ST_NODE_ARRAY)
-        PF_TRY(read_list(scratch, member, ret_value, err));
+        PF_TRY(read_list(scratch, member, has_points, ret_value, err));
     if (ret_value->datum.bytes || member->kind == ST_NODE_NULL)
         return SLUICE_OK;
-    PF_TRY(st_member_json(member, &scratch->items, err));
+    PF_TRY(st_member_json(member, has_points, &scratch->items, err));
     ret_value->datum = datum_of(&scratch->items);
     return SLUICE_OK;
 }

@@ -18,12 +18,14 @@ st_type st_family_of(st_type type); /* one type stands for each: float64 for num
 
 /* The results of these two point into their input or `scratch`. */
 
-/* A datetime is its instant. Other temporal values that no type holds are strings. */
-sluice_status st_member_value(st_converter *scratch, const st_node *member, st_typed *ret_value, sluice_error *err);
+/* A datetime is its instant. Other temporal values that no type holds are strings. So are points, if the member's
+ * schema has points (points.h); otherwise their tag is a map. */
+sluice_status st_member_value(st_converter *scratch, const st_node *member, bool has_points, st_typed *ret_value,
+                              sluice_error *err);
 /* Null unless `to` is json or of the value's family. It must then be one that a tally of the value has chosen. */
 sluice_status st_family_cast(st_converter *scratch, st_typed value, st_type to, st_datum *ret_datum, sluice_error *err);
 /* Appends the member as JSON without tags. */
-sluice_status st_member_json(const st_node *member, pf_buffer *json, sluice_error *err);
+sluice_status st_member_json(const st_node *member, bool has_points, pf_buffer *json, sluice_error *err);
 
 typedef struct st_tally { /* chooses the type for values of one family; start with the first value's `type` alone */
     st_type type;

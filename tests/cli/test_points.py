@@ -72,6 +72,11 @@ class Points(ProgramTest):
         self.done("query", "G", "MATCH (p:P) SET p.place = point(p.at)")
         self.assertEqual(self.values("G", "MATCH (p:P) RETURN p.place"), [TAG])
 
+    def test_an_import_into_a_type_splits_a_list_between_its_points(self):
+        self.write("p.csv", 'id:ID,at:point[]\n1,"{x:1,y:2};{x:3,y:4}"\n2,"{x:5,y:6}"\n')
+        self.done("import", "G", "P=p.csv")
+        self.assertEqual(self.values(), [["{x:1,y:2}", "{x:3,y:4}"], ["{x:5,y:6}"]])
+
     def test_a_map_that_resembles_the_tag_stays_a_map(self):
         self.create()
         for content in "here", {"x": 1, "y": 2}, [1, 2], "POINT(1 2)":
@@ -84,6 +89,28 @@ class Points(ProgramTest):
         schema = {**json.loads(self.done("schema", "show", "G").out), "points": True}
         self.done("schema", "apply", "G", self.write("points.json", schema))
         self.assertEqual((self.values(), self.requires_points()), ([TAG], True))
+
+    def store_map(self, *words):
+        self.load("P=" + self.write("map.jsonl", json.dumps({"id": 1, "_extra": {"at": TAG}})), *words)
+
+    def test_readers_of_a_label_show_such_a_map_as_a_map(self):
+        self.create()
+        self.done("query", "G", "CREATE (:P {id: 2, at: duration('P1D')})")
+        self.store_map()
+        self.assertEqual([row["at"] for row in self.done("scan", "G", ":P", "--json").lines], [None, "P1D", TAG])
+        self.assertEqual(self.done("scan", "G", ":P", "--where", f"at = '{TEXT}'", "--json").lines, [])
+        self.assertIn("$point", self.done("diff", "G", "head~1", "head", "--values").out)
+
+    def test_a_merge_turns_no_map_into_a_point(self):
+        self.create()
+        self.done("branch", "create", "G", "side")
+        self.store_map("--branch", "side")
+        self.done("query", "G", f"MATCH (p:P) SET p.at = {POINT}")
+        for words in ("side",), ("main", "--into", "side"):
+            self.assertIn("P.at holds a map", self.refused(4, "merge", "G", *words).err)
+        self.done("query", "G", "MATCH (p:P {id: 1}) SET p.at = 'here'", "--branch", "side")
+        self.done("merge", "G", "side")
+        self.assertEqual(self.values(), [TAG, "here"])
 
     def test_readers_without_tags_show_the_text(self):
         self.create()
@@ -107,7 +134,7 @@ class Points(ProgramTest):
         self.create()
         self.done("query", "G", f"MATCH (p:P) SET p.at = {POINT} CREATE (p)-[:R {{via: [p.at]}}]->(p)")
         self.done("init", "from-csv", "--open")
-        for kind in "csv", "jsonl", "arrow", "graphml":
+        for kind in "csv", "jsonl", "arrow", "parquet", "graphml":
             with self.subTest(kind):
                 self.done("export", "G", target := "out.graphml" if kind == "graphml" else kind, "--format", kind)
                 self.done("import", graph := f"from-{kind}", target)
