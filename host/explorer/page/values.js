@@ -3,7 +3,7 @@
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}]+/g;
 const INVISIBLE = /(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu;
-const TEXT_TAGS = /^\$(?:(?:local)?(?:date)?time|date|duration|point|float|bytes)$/;
+const TEXT_TAGS = /^\$(?:(?:local)?(?:date)?time|date|duration|float|bytes)$/;
 const OPAQUE = /^(?:\P{L}*|(?:0x)?[\da-f-]{16,})$/iu; // a number, a UUID or a digest
 
 /** A value that is shown as the server wrote it, without quotes: a number, a time or bytes. */
@@ -98,7 +98,8 @@ export function untag(value) {
   const [tag, content] = value.size === 1 ? [...value][0] : ["", null];
   if (tag === "$node" || tag === "$relationship") return new Entity(content);
   if (tag === "$path") return untag(content);
-  if (TEXT_TAGS.test(tag)) return new Literal(content, false);
+  const isPoint = tag === "$point" && typeof content === "string" && content.startsWith("SRID=");
+  if (isPoint || TEXT_TAGS.test(tag)) return new Literal(content, false);
   return untagMembers(tag === "$map" ? content : value);
 }
 
