@@ -19,6 +19,36 @@ static const qy_expr *tested_for_zero(const qy_expr *e)
     return NULL;
 }
 
+/* ---- random values, which make repeated rows differ ---- */
+
+static bool is_random(const qy_expr *e)
+{
+    if ((e->flags & QY_HAS_RANDOM) || (e->kind == QY_X_SUBQUERY && e->query->has_random))
+        return true;
+    for (size_t i = 0; (e->flags & QY_HAS_SUBQUERY) && i < e->args.count; i++)
+        if (is_random(e->args.items[i]))
+            return true;
+    return false;
+}
+
+static bool has_random_item(const qy_items *items)
+{
+    QY_EACH (item, *items)
+        if (is_random(item->expr))
+            return true;
+    return false;
+}
+
+/* Apart from its ORDER BY and the list of an UNWIND. */
+static bool has_random_value(const qy_clause *clause)
+{
+    QY_EACH (e, clause->conditions)
+        if (is_random(*e))
+            return true;
+    return (clause->where && is_random(clause->where)) || has_random_item(&clause->keys) ||
+           has_random_item(&clause->aggregates);
+}
+
 /* ---- clauses ---- */
 
 static bool reads_count(const qy_expr *e, uint32_t slot)
@@ -48,18 +78,10 @@ static bool ignores_repeats(const qy_clause *clause, const qy_item *aggregate)
     return !clause->where || !reads_count(clause->where, aggregate->slot);
 }
 
-static bool has_random_item(const qy_items *items)
-{
-    QY_EACH (item, *items)
-        if (item->expr->flags & QY_HAS_RANDOM)
-            return true;
-    return false;
-}
-
 /* Does a repeated input row only repeat rows of its output? */
 static bool passes_repeats_on(const qy_clause *clause)
 {
-    if (qy_match_is_random(clause))
+    if (has_random_value(clause))
         return false;
     if (clause->kind == QY_C_MATCH || qy_match_is_plain_projection(clause))
         return true;
@@ -83,7 +105,7 @@ qy_clause *const *qy_find_consumer(qy_clause *const *first, qy_clause *const *en
     QY_EACH (aggregate, (*each)->aggregates)
         if (!ignores_repeats(*each, aggregate))
             return NULL;
-    return ((*each)->distinct || (*each)->aggregates.count) && !qy_match_is_random(*each) ? each : NULL;
+    return ((*each)->distinct || (*each)->aggregates.count) && !has_random_value(*each) ? each : NULL;
 }
 
 /* ---- subqueries in expressions ---- */
@@ -101,7 +123,7 @@ static const qy_expr *tested_for_item(const qy_expr *e)
         return count->args.items[0];
     if (qy_expr_calls(e, "isEmpty"))
         return e->args.items[0];
-    const bool searches = e->kind == QY_X_QUANTIFIER ? e->variant != QY_ONE_OF && !(e->flags & QY_HAS_RANDOM)
+    const bool searches = e->kind == QY_X_QUANTIFIER ? e->variant != QY_ONE_OF && !is_random(e)
                                                      : e->kind == QY_X_BINARY && e->variant == QY_IN;
     return searches ? e->args.items[1] : NULL;
 }

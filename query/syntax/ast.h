@@ -185,6 +185,7 @@ typedef struct qy_branch {
 struct qy_query {
     PF_ARRAY(qy_branch) branches; /* joined by UNION */
     bool distinct, writes;
+    bool has_random;  /* bound, in an expression: QY_HAS_RANDOM of that expression does not cover these clauses */
     bool copies;      /* its columns need slots of their own, as those of a UNION do */
     qy_items columns; /* bound: symbols and slots; none without RETURN */
 };

@@ -137,6 +137,7 @@ static sluice_status bind_subquery(qy_binder *b, qy_expr *e)
 {
     uint32_t start = b->time + 1;
     PF_TRY(qy_bind_query(b, e->query, QY_IMPORT_ALL, NULL, false));
+    e->query->has_random = b->last_random >= start;
     if (e->variant == QY_S_COLLECT && e->query->columns.count != 1)
         return QY_INVALID(b, e->at, "InvalidClauseComposition", "COLLECT must return exactly one column");
     for (size_t i = b->scope.floor; i < b->bindings.count; i++) {

@@ -490,6 +490,22 @@ class DistinctEnds(Case):
                 self.assertEqual(self.graph.query(text, timeout=20).single()[0], answer)
                 self.assertLess(self.reads(self.graph, text), 30000)
 
+    def test_each_trail_has_its_own_random_values(self) -> None:
+        self.create_graph(4, [(0, 1), (1, 2), (2, 3)] * 2)
+        trails = "MATCH (:N {k: 0})-[*]->(b)"
+        for value in ("randomUUID()", "COLLECT { RETURN randomUUID() }", "[(b)-[*0]-() | randomUUID()][0]"):
+            texts = [
+                f"{trails} WITH DISTINCT {value} AS x RETURN count(x)",
+                f"{trails} UNWIND [{value}] AS x RETURN count(DISTINCT x)",
+                f"CALL () {{ {trails} RETURN b }} WITH {value} AS x RETURN count(DISTINCT x)",
+                f"CALL () {{ {trails} RETURN {value} AS x UNION RETURN null AS x }} RETURN count(x)",
+            ]
+            if value != "randomUUID()":  # which an aggregate refuses
+                texts.append(f"{trails} RETURN count(DISTINCT {value})")
+            for text in texts:
+                with self.subTest(text):
+                    self.assertEqual(self.graph.query(text).single()[0], 2 + 4 + 8)
+
     def test_a_long_chain_costs_its_length(self) -> None:
         self.create_graph(1000, [(a, a + 1) for a in range(999)])
         for pattern, ends in (("(()-->(:N))+", 999), ("(()--(:N))+", 999), ("-[*2..]-", 998), ("-[*]-()--", 998)):
