@@ -54,92 +54,6 @@ static sluice_status check_types(st_graph *graph, const maintain_spec *spec, slu
     return status;
 }
 
-/* ---- the end ---- */
-
-static sluice_status measure(st_snapshot *snapshot, uint64_t table, co_maintain_size *ret_size, sluice_error *err)
-{
-    st_table_reader *reader = NULL;
-    *ret_size = (co_maintain_size){0};
-    if (!st_schema_find_table(st_snapshot_view(snapshot)->schema, table))
-        return SLUICE_OK;
-    PF_TRY(st_table_reader_get(snapshot, table, &reader, err));
-    const st_table_list *list = st_table_reader_list(reader);
-    ret_size->fragments = list->count;
-    for (uint32_t i = 0; i < list->count; i++)
-        ret_size->indexed += list->fragments[i].index.present;
-    return st_list_stored_bytes(list, &ret_size->bytes, err);
-}
-
-sluice_status co_maintain_measure(st_graph *graph, const co_maintain_options *options, const char *before,
-                                  const char *after, co_maintain_result *result, sluice_error *err)
-{
-    st_snapshot *old = NULL, *new = NULL;
-    const char *branch = options->branch ? options->branch : ST_MAIN_BRANCH;
-    sluice_status status;
-    PF_GOTO(status, done, st_snapshot_open(graph, branch, after, &new, err));
-    PF_GOTO(status, done, st_snapshot_open(graph, branch, before, &old, err));
-    const st_schema *schema = st_snapshot_view(new)->schema;
-    uint32_t count = options->type_count > 0 ? options->type_count : schema->type_count;
-    result->tables = calloc((size_t)count + 1, sizeof *result->tables);
-    if (!result->tables) {
-        status = pf_fail_memory(err);
-        goto done;
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        const st_type_def *type =
-            options->type_count > 0 ? st_schema_find(schema, options->types[i]) : &schema->types[i];
-        if (!type)
-            continue;
-        uint32_t known = 0;
-        while (known < result->table_count && result->tables[known].table != type->table)
-            known++;
-        if (known < result->table_count)
-            continue;
-        struct co_maintain_table *into = &result->tables[result->table_count++];
-        into->table = type->table;
-        PF_GOTO(status, done, measure(old, type->table, &into->before, err));
-        PF_GOTO(status, done, measure(new, type->table, &into->after, err));
-    }
-done:
-    st_snapshot_close(old);
-    st_snapshot_close(new);
-    return status;
-}
-
-/* The commit before a commit. */
-static sluice_status parent_of(st_graph *graph, const co_receipt *receipt, pf_id *ret_parent, sluice_error *err)
-{
-    st_log *log = NULL;
-    st_record record = {0};
-    st_generation generation = {0};
-    sluice_status status;
-    PF_TRY(st_graph_log(graph, receipt->incarnation, &log, err));
-    PF_TRY(st_log_refresh(log, err));
-    PF_GOTO(status, done, st_log_read_lineage(log, receipt->generation, &record, err));
-    PF_GOTO(status, done, st_generation_decode(&record, &generation, err));
-    if (receipt->index >= generation.commit_count)
-        status = pf_fail(err, SLUICE_CORRUPT, "a receipt names a commit that its generation does not have");
-    else
-        *ret_parent = generation.commits[receipt->index].parents[0];
-done:
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
-}
-
-static sluice_status tell(st_graph *graph, const maintain_spec *spec, const co_receipt *receipt,
-                          co_maintain_result *result, sluice_error *err)
-{
-    char before[PF_ID_TEXT], after[PF_ID_TEXT];
-    pf_id parent;
-    if (!receipt->committed)
-        return co_maintain_measure(graph, spec->options, NULL, NULL, result, err);
-    PF_TRY(parent_of(graph, receipt, &parent, err));
-    pf_id_text(&parent, before);
-    pf_id_text(&receipt->commit, after);
-    return co_maintain_measure(graph, spec->options, before, after, result, err);
-}
-
 /* ---- on a cluster ---- */
 
 /* The options that tasks read. In the job's description, the name of the branch follows. */
@@ -226,10 +140,10 @@ static sluice_status run(st_graph *graph, const char *graph_path, const co_maint
     ret_result->receipt = answer.receipt;
     ret_result->seconds = spec.job.seconds;
     ret_result->memory_peak = spec.job.memory_peak;
-    status = tell(graph, &spec, &answer.receipt, ret_result, &error);
+    status = maintain_sizes_report(&spec, ret_result, &error);
     if (status != SLUICE_OK)
         co_maintain_result_free(ret_result);
-    if (status == SLUICE_NOT_FOUND) /* collected since: a first receipt, long after */
+    if (status == SLUICE_NOT_FOUND) /* the branch was deleted since */
         status = SLUICE_OK;
 done:
     co_cluster_close(&cluster);

@@ -70,8 +70,8 @@ co_serve_fn co_maintain_serve;
 
 /* What makes two requests the same: kind, types in their order, how it is written. */
 sluice_status co_maintain_digest(const co_maintain_options *options, pf_sha256 *ret_digest, sluice_error *err);
-/* Fills result->tables from two places of the branch (NULL: the head). The caller frees it, also on failure. */
-sluice_status co_maintain_measure(st_graph *graph, const co_maintain_options *options, const char *before,
-                                  const char *after, co_maintain_result *result, sluice_error *err);
+/* Replaces result->tables, with both sizes from the branch's head. The caller frees it, also on failure. */
+sluice_status co_maintain_measure(st_graph *graph, const co_maintain_options *options, co_maintain_result *result,
+                                  sluice_error *err);
 
 #endif

@@ -446,6 +446,7 @@ sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
         return SLUICE_WRITE_CONFLICT;
     }
     PF_TRY(ad_gate_branch(write, err));
+    PF_TRY(maintain_sizes_note(job, write, err));
     return PF_FAILPOINT(MAINTAIN_AFTER_EDITS, err);
 }
 

@@ -113,6 +113,12 @@ typedef sluice_status maintain_inspect_fn(const maintain_job *job, const maintai
 typedef sluice_status maintain_choose_fn(maintain_job *job, st_snapshot *base, const maintain_slice *slice,
                                          co_result *findings, sluice_error *err);
 
+/* maintain_sizes.c */
+/* The leader, at the end of a plan that changes a table. */
+sluice_status maintain_sizes_note(const maintain_job *job, const co_write *write, sluice_error *err);
+/* The owner, before the job's attempt ends: fills result->tables for result->receipt. */
+sluice_status maintain_sizes_report(const maintain_spec *spec, co_maintain_result *result, sluice_error *err);
+
 /* maintain_work.c: the list */
 extern const co_input maintain_work_input;
 /* Sets item.first. */

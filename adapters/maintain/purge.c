@@ -539,7 +539,7 @@ static sluice_status finish(purge *job, co_maintain_result *result, st_reach *re
     if (!folded)
         PF_TRY(fold_rest(job, ret_clean, err));
     if (!result->tables)
-        PF_TRY(co_maintain_measure(job->graph, job->options, NULL, NULL, result, err));
+        PF_TRY(co_maintain_measure(job->graph, job->options, result, err));
     if (!st_graph_in_bucket(job->graph))
         return SLUICE_OK;
     if (job->options->scheduler)

@@ -138,6 +138,20 @@ class Workers:
         self.assertEqual(self.answers()[1], [key for key in left[2:] if key % 3 == 1])
         self.check_intact()
 
+    def test_the_result_has_sizes_although_gc_expires_its_commits(self):
+        def collecting(function, tasks):  # on an object store, the round of the summaries follows the commit
+            self.graph.gc(keep=1)
+            return self.machines(function, tasks)
+
+        def count_fragments():
+            tables = self.graph.optimize(map=collecting, operation=operation, no_index=True)["tables"]
+            return {name: (each["before"]["fragments"], each["after"]["fragments"]) for name, each in tables.items()}
+
+        operation = str(uuid.uuid4())
+        self.assertEqual(count_fragments(), {"P": (2, 1), "K": (2, 1)})
+        self.graph.gc(keep=1)
+        self.assertEqual(count_fragments(), {"P": (1, 1), "K": (1, 1)})
+
     def test_the_driver_is_killed_after_each_phase(self):
         before, commits = self.answers(), len(self.graph.log())
         for phase, added in (1, 0), (2, 0), (3, 1):  # the survey, the fragments, the index files

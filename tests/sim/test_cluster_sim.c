@@ -224,7 +224,7 @@ static void check_layout(history *run, st_graph *graph)
     co_maintain_result result = {0};
     sluice_error err = {0};
 
-    ASSERT_OK(co_maintain_measure(graph, &edges, NULL, NULL, &result, &err));
+    ASSERT_OK(co_maintain_measure(graph, &edges, &result, &err));
     REQUIRE(result.tables[0].after.fragments == 1 && result.tables[0].after.indexed == 1);
     co_maintain_result_free(&result);
 }
