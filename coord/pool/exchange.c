@@ -332,6 +332,14 @@ static sluice_status create_marker(pf_objects *objects, const char *key, pf_buff
     return pf_fail(err, SLUICE_IO, "the object store did not answer the request for a file's name");
 }
 
+static sluice_status require_lease(void *context, sluice_error *err)
+{
+    const co_exchange *exchange = context;
+
+    PF_TRY(st_bucket_refresh(exchange->spool.volume, err));
+    return co_lease_check(exchange->graph, &exchange->spool.attempt, err);
+}
+
 /* Invariant 2. */
 static sluice_status reserve(void *context, const char *path, sluice_error *err)
 {
@@ -348,8 +356,7 @@ static sluice_status reserve(void *context, const char *path, sluice_error *err)
     pf_buffer_free(&stored);
     PF_TRY(status);
     PF_TRY(PF_FAILPOINT(CLUSTER_AFTER_RESERVE, err));
-    PF_TRY(st_bucket_refresh(exchange->spool.volume, err));
-    return co_lease_check(exchange->graph, &exchange->spool.attempt, err);
+    return require_lease(context, err);
 }
 
 void co_exchange_open(co_exchange *exchange, st_graph *graph, const wk_spool *spool, bool is_worker)
@@ -357,7 +364,11 @@ void co_exchange_open(co_exchange *exchange, st_graph *graph, const wk_spool *sp
     *exchange = (co_exchange){0};
     if (!st_graph_in_bucket(graph))
         return;
-    *exchange = (co_exchange){graph, *spool, .peers = {exchange, is_remote, open_remote, is_worker ? reserve : NULL}};
+    *exchange = (co_exchange){graph, *spool, .peers = {exchange, is_remote, open_remote}};
+    if (is_worker) {
+        exchange->peers.reserve = reserve;
+        exchange->peers.check_job = require_lease; /* invariant 3 */
+    }
     st_bucket_set_peers(spool->volume, &exchange->peers);
 }
 

@@ -11,6 +11,8 @@
  *   2. No object is written by two processes. Those above have random names. A worker takes the name of a table's file by
  *      creating a marker object, and then requires the lease: gc removes markers only after the lease has ended, so a late
  *      try cannot take the name of a committed file. Index files are exempt, since each try writes a complete and valid one.
+ *   3. A worker requires the lease again just before each upload. Otherwise a task that outlasts its job could store rows
+ *      that a purge and gc have erased since. An upload that is already under way may still arrive, and the next gc removes it.
  *
  * In a directory all processes have the same spool: the list is empty, and the co_exchange functions do nothing.
  */

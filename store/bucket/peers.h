@@ -17,6 +17,8 @@ typedef struct st_bucket_peers {
     /* Before a file is created below tables/: ALREADY_EXISTS if any process has taken its name. NULL: only this machine's
      * processes can have. */
     sluice_status (*reserve)(void *context, const char *path, sluice_error *err);
+    /* Before such files are uploaded: an error if the job has ended. May be NULL. */
+    sluice_status (*check_job)(void *context, sluice_error *err);
 } st_bucket_peers;
 
 /* Requires a bucket. `peers` is borrowed until the next call; NULL: there are none. */

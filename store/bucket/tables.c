@@ -186,6 +186,8 @@ sluice_status st_bucket_upload(pf_file *const *files, size_t count, sluice_error
     bk_volume *bucket = bk_of(files[0]->volume);
     pf_object_request requests[ST_UPLOADS_MAX];
 
+    if (bucket->peers && bucket->peers->check_job)
+        PF_TRY(bucket->peers->check_job(bucket->peers->context, err));
     for (size_t i = 0; i < count; i++) {
         bk_file *file = (bk_file *)files[i];
         pf_stat stat;

@@ -44,7 +44,7 @@ def layout(result):
 
 
 class Workers:
-    """Subclasses provide `location`, `stored`, STEPS and POINTS."""
+    """Subclasses provide `location`, `stored`, `holders`, STEPS and POINTS."""
 
     def create(self, name):
         """Each type has two fragments with a deleted row, and neither adjacency nor index files."""
@@ -173,6 +173,34 @@ class Workers:
             self.machines(*call)
         self.assertEqual((self.stored(), self.answers()), (stored, before))
 
+    def test_tasks_that_outlast_a_purge_restore_no_erased_value(self):
+        def stalling(function, tasks):
+            points = "load.after_fragment_write=stop,index.before_publish=stop"
+            environment = {**os.environ, "SLUICE_FAILPOINT": points, "SLUICE_CACHE_DIR": self.path(uuid.uuid4().hex)}
+            for task in tasks:
+                command = [PARTS, self.graph.path, task]
+                worker = self.enterContext(subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL))
+                self.addCleanup(worker.kill)
+                if os.waitid(os.P_PID, worker.pid, os.WEXITED | os.WSTOPPED | os.WNOWAIT).si_code == os.CLD_STOPPED:
+                    stalled.append(worker)
+            return self.machines(function, tasks)
+
+        stalled = []
+        self.graph.optimize("P", map=stalling, no_compress=True)
+        self.assertEqual(len(stalled), 1 + len(INDEXES))
+        self.assertTrue(self.holders(b"name30x"))
+        self.graph.query("MATCH (p:P {id: 30}) DETACH DELETE p")
+        is_held = bool(self.graph.optimize(purge=True)["holders"])  # in a directory, the tasks are readers
+        self.graph.gc(keep=1)
+        before = self.answers()
+        for worker in stalled:
+            worker.send_signal(signal.SIGCONT)
+            self.assertEqual(worker.wait(TIMEOUT), 0)
+        self.assertEqual((self.answers(), bool(self.holders(b"name30x"))), (before, is_held))
+        self.graph.gc(keep=1)
+        self.assertEqual(self.holders(b"name30x"), [])
+        self.check_intact()
+
 
 class Local(Workers, ProgramTest):
     STEPS = None
@@ -191,6 +219,9 @@ class Local(Workers, ProgramTest):
     def stored(self):
         found = self.files("tables/*/*/*") + self.files("attempts/*/*") + self.files("derived/*/*/*.new")
         return {str(path.relative_to(self.graph.path)) for path in found}
+
+    def holders(self, value):
+        return [path for path in self.files("**/*") if value in path.read_bytes()]
 
     def test_two_tries_of_each_task_run_at_once(self):
         def twice(function, tasks):
@@ -219,13 +250,10 @@ class Local(Workers, ProgramTest):
         self.check_intact()
 
     def test_a_purge_erases_deleted_values(self):
-        def holders():
-            return [path for path in self.files("**/*") if b"name29x" in path.read_bytes()]
-
-        self.assertTrue(holders())
+        self.assertTrue(self.holders(b"name29x"))
         self.graph.optimize(map=map, purge=True, no_compress=True)
         self.graph.gc(keep=1)
-        self.assertEqual(holders(), [])
+        self.assertEqual(self.holders(b"name29x"), [])
 
     def test_a_new_schema_makes_a_new_work_list(self):
         def changing(function, tasks):
@@ -282,6 +310,9 @@ class OnS3(Workers, S3Test):
 
     def stored(self):
         return {key.removeprefix("g/") for key in self.server.sizes(self.bucket, "g/tables/")}
+
+    def holders(self, value):
+        return [key for key in self.server.sizes(self.bucket, "g/") if value in self.server.get(self.bucket, key)]
 
     def test_a_run_gets_another_name_than_a_dead_worker_has_reserved(self):
         def killing(function, tasks):
