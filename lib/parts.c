@@ -118,7 +118,8 @@ sluice_status sluice_parts_commit_with(sluice_parts *parts, const char *const *r
                                        sluice_parts_map_fn *map, void *context, const char *request,
                                        const sluice_call_options *options, char **ret_result, sluice_error *err)
 {
-    op_parts_call call = {.call.op = &op_load_commit_def, .scheduler = {sluice_version(), map, context}};
+    const co_scheduler scheduler = {sluice_version(), map, context};
+    op_parts_call call = {.call = {.op = &op_load_commit_def, .scheduler = map ? &scheduler : NULL}};
     sluice_error failure = {0};
     if (lib_need(parts, "the load", err) != SLUICE_OK || lib_check(parts->graph, err) != SLUICE_OK)
         return lib_call_refused(SLUICE_USAGE, options, ret_result);
@@ -140,9 +141,10 @@ sluice_status sluice_parts_commit(sluice_parts *parts, const char *const *result
 sluice_status sluice_parts_run(sluice_graph *graph, const char *task, const char *request,
                                const sluice_call_options *options, char **ret_result, sluice_error *err)
 {
-    op_parts_call call = {.call.op = &op_load_task_def, .scheduler.release = sluice_version()};
-    op_set_text(&call.call, "task", task);
+    const co_scheduler scheduler = {.release = sluice_version()}; /* a task needs no more of it */
+    op_call call = {.op = &op_load_task_def, .scheduler = &scheduler};
+    op_set_text(&call, "task", task);
     if (graph)
-        return lib_call(graph, &call.call, NULL, request, options, ret_result, NULL, err);
+        return lib_call(graph, &call, NULL, request, options, ret_result, NULL, err);
     return lib_call_refused(lib_check(graph, err), options, ret_result);
 }

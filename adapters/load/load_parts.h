@@ -44,7 +44,7 @@ typedef struct co_parts_loader { /* runs an ordinary load, whose inputs may name
     void *context;
 } co_parts_loader;
 /* Uses the branch, mode and its options, skipping, index, commit fields and callbacks of `options`. The names in *ret_result point into `names`, an
- * empty buffer that the caller frees. Without scheduler->map, all tasks run in this process. If a part is unbound, the loader
+ * empty buffer that the caller frees. If `scheduler` is NULL, all tasks run in this process. If a part is unbound, the loader
  * gets those options instead, and the scheduler no task. */
 sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part_count, const char *const *results,
                               uint64_t count, const co_load_options *options, const co_scheduler *scheduler,

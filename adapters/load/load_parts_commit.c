@@ -86,16 +86,17 @@ sluice_status co_parts_commit(st_graph *graph, const char *ticket, uint64_t part
                               sluice_error *err)
 {
     load_commit commit = {.options = *options};
-    co_cluster cluster = {.scheduler = *scheduler, .kind = CO_CLUSTER_LOAD, .name_plan = load_commit_name_plan};
+    co_cluster cluster = {.kind = CO_CLUSTER_LOAD, .name_plan = load_commit_name_plan};
     pf_buffer description = {0};
     sluice_status status;
 
     PF_GOTO(status, done, load_commit_open(graph, ticket, part_count, results, count, names, &commit, err));
     if (strcmp(options->branch, commit.parts.branch) != 0)
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
-    if (scheduler->map && !has_unbound_part(&commit.parts)) {
+    if (scheduler && !has_unbound_part(&commit.parts)) {
         PF_GOTO(status, done, load_commit_describe(options, ticket, results, count, &description, err));
         commit.parts.description = (co_result){description.data, description.length};
+        cluster.scheduler = *scheduler;
         co_cluster_attach(&cluster, &commit.spec.job);
     }
     PF_GOTO(status, done, PF_FAILPOINT(PARTS_BEFORE_COMMIT, err));

@@ -45,7 +45,6 @@ typedef struct op_staged_parts {
     const char *ticket;
     const char *const *results;
     uint64_t count;
-    co_scheduler scheduler;
 } op_staged_parts;
 /* For a call with OP_PARTS_COMMIT_FIELDS, whose result it delivers. *ret_is_unbound is set also on failure: an ordinary load
  * ran, which names no file of the parts. */

@@ -121,7 +121,7 @@ sluice_status op_parts_commit(op_call *call, const op_staged_parts *parts, bool 
     PF_TRY(op_open(call, PF_WRITE, err));
     const uint64_t count = op_given(call, "parts") ? op_number(call, "parts") : CO_PARTS_UNKNOWN;
     sluice_status status =
-        co_parts_commit(call->graph, parts->ticket, count, parts->results, parts->count, &options, &parts->scheduler,
+        co_parts_commit(call->graph, parts->ticket, count, parts->results, parts->count, &options, call->scheduler,
                         &(co_parts_loader){load_by_name, &job}, &names, &result, err);
     *ret_is_unbound = job.options.inputs_are_parts;
     if (status == SLUICE_OK) {
@@ -139,9 +139,11 @@ static sluice_status run_commit(op_call *call, sluice_error *err)
 {
     op_parts_call *own = (op_parts_call *)call;
     const op_value *results = op_arg(call, "results");
-    const op_staged_parts parts = {op_text(call, "ticket"), results->items, results->number, own->scheduler};
+    const op_staged_parts parts = {op_text(call, "ticket"), results->items, results->number};
 
-    return op_parts_commit(call, &parts, &own->is_unbound, err);
+    const sluice_status status = op_parts_commit(call, &parts, &own->is_unbound, err);
+    call->scheduler = NULL; /* the driver builds a load's index files, so they do not depend on its workers */
+    return status;
 }
 
 const op_def op_load_commit_def = {.name = "load",
@@ -157,7 +159,7 @@ static const op_field task_fields[] = {
 
 static sluice_status run_task(op_call *call, sluice_error *err)
 {
-    const co_cluster_worker worker = {call->graph, ((op_parts_call *)call)->scheduler.release, op_on_cancelled, call};
+    const co_cluster_worker worker = {call->graph, call->scheduler->release, op_on_cancelled, call};
 
     PF_TRY(ad_cluster_serve(&worker, op_text(call, "task"), &call->document, err));
     return pf_output_write(call->out, call->document.data, call->document.length, err);

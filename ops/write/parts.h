@@ -17,10 +17,9 @@ typedef struct op_parts_begun { /* the context of a call of op_load_begin_def, w
     pf_buffer ticket; /* the caller frees it, also on failure */
 } op_parts_begun;
 
-typedef struct op_parts_call { /* a call of op_load_commit_def or op_load_task_def is one of these */
+typedef struct op_parts_call { /* a call of op_load_commit_def is one of these */
     op_call call;
-    co_scheduler scheduler; /* a task uses only its release */
-    bool is_unbound;        /* set by a commit that an ordinary load made, which names no file of the parts */
+    bool is_unbound; /* set by a commit that an ordinary load made, which names no file of the parts */
 } op_parts_call;
 
 /* co_parts_end. */
