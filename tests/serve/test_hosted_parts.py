@@ -212,6 +212,14 @@ class InDirectory(Anywhere, PartsTest):
                              [("part 0: p.csv", 3), ("part 2: dicts.jsonl", 1)])
             self.assertEqual(self.stored(), {1: "a", 3: None, 4: "x"})
 
+    def test_optimize_and_index_on_a_cluster_are_refused(self):
+        self.open()
+        for graph in self.admin, self.enterContext(sluice.connect("G", socket=self.socket_path)):
+            for name in "optimize", "index":
+                with self.assertRaisesRegex(TypeError, rf"cannot go through a host.* graph\.{name}\(\)"):
+                    getattr(graph, name)(map=self.fail)
+                self.assertIn("P", getattr(graph, name)()["tables"])
+
     def test_parts_count_towards_the_quota(self):
         self.open(quota="16M")
         room = (16 << 10) - self.admin.status()["disk_bytes"] // 1024
