@@ -3,6 +3,7 @@
  */
 #include "query/apoc/apoc.h"
 #include "platform/check.h"
+#include "query/value/integral.h"
 #include "query/value/temporal.h"
 
 static sluice_status first_value(qy_context *cx, const char *statement, qy_entry *entries, size_t count, qy_value *ret)
@@ -38,6 +39,7 @@ static sluice_status add_leaves(qy_context *cx, qy_kind kind, qy_value value, qy
         PF_TRY(add_leaves(cx, kind, value.items[i], leaves));
     if (qy_has_kind(value, T(LIST) | T(NULL)))
         return SLUICE_OK;
+    value = qy_narrow_float(value);
     if (!qy_has_kind(value, QY_IS(kind) | T(INTEGER) | T(STRING)))
         return APOC_FAIL(cx, "expected a %s or its id, not %s", qy_kind_name(kind), qy_kind_name(value.kind));
     return QY_PUSH(cx, leaves, value);

@@ -3,7 +3,7 @@
 import struct
 
 import neo4j
-from bolting import HELLO, PULL, RECORD, RUN, SUCCESS, Bare, BoltTest, pack
+from bolting import FAILURE, HELLO, PULL, RECORD, RUN, SUCCESS, Bare, BoltTest, pack
 from support.program import main
 
 ROUTE = 0x66
@@ -50,7 +50,20 @@ class Dialects(BoltTest):
             for given in local, utc:
                 self.assertEqual(self.packed_value(client, "RETURN $at", at=given), local)
                 self.assertEqual(self.packed_value(patched, "RETURN $at", at=given), utc)
+        distant = b"\xb3F" + pack(86400 * 2**32) + b"\x00\x00"
+        self.assertEqual(self.packed_value(client, "RETURN $at", at=distant), distant)
         self.assertIn(b"G/dev", self.old_client(3).ask(ROUTE, {}, b"\x90", "G/dev")[1])
+
+    def test_refusals_of_bolt_4(self):
+        self.host("G", host={"max_statement": "1M"})
+        for hello in {}, {"credentials": "wrong"}, {"credentials": "G-write", "user_agent": "x" * 100_000}:
+            client = Bare(self.port, bytes([0, 0, 4, 4]))
+            self.addCleanup(client.close)
+            self.assertEqual((client.ask(HELLO, hello)[0], client.receive()[0]), (FAILURE, None))
+        distant = [b"\xb3" + tag + pack(seconds) + b"\x00" + pack(zone)
+                   for seconds in (2**63 - 1, -2**63) for tag, zone in ((b"F", 0), (b"f", "Europe/Rome"))]
+        for value in "x" * 2**20, *distant:
+            self.assertEqual(self.old_client(4).ask(RUN, "RETURN $v", {"v": value}, {})[0], FAILURE, value[:20])
 
     def test_neo4j_ids(self):
         self.host("G", neo4j_ids=True)
@@ -70,8 +83,9 @@ class Dialects(BoltTest):
             self.assertEqual(session.run(FIND % (pattern, "elementId"), id=element.element_id).value(), [1])
             for wrong in native, f"{prefix}:{native}", f"{prefix}:{native}:1", f"6:{native}:{number}", prefix + ":", "":
                 self.assertEqual(session.run(FIND % (pattern, "elementId"), id=wrong).value(), [], wrong)
-        nested = session.run("CALL apoc.nodes.get([$id]) YIELD node RETURN node.n", id=node.element_id)
-        self.assertEqual(nested.value(), [1])
+        for given in node.element_id, float(node.element_id.rsplit(":", 1)[1]):
+            nested = session.run("CALL apoc.nodes.get([$id]) YIELD node RETURN node.n", id=given)
+            self.assertEqual(nested.value(), [1])
 
     def test_a_failed_validation_ends_with_its_message(self):
         self.host("G")
