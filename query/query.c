@@ -302,6 +302,7 @@ static sluice_status start_run(qy_statement *statement, qy_graph *graph, const q
     run->plan = plan;
     run->options = *options;
     run->printing.options = &run->options;
+    run->pitfalls = (qy_pitfalls){.parameters = options->parameters, .arena = &run->arena};
     plan->owners++;
     qy_limit_memory(run);
     sluice_status status = run->ast->explain && !run->ast->profile ? SLUICE_OK : bind_inputs(run);
@@ -360,7 +361,9 @@ sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err)
     run->cx.err = err;
     if (!found) {
         qy_graph_watch(run->graph, (st_watch){qy_watch_run, run}); /* other runs may share the graph between calls */
+        run->graph->pitfalls = &run->pitfalls;
         status = next_row(run, &found);
+        run->graph->pitfalls = NULL;
     }
     qy_graph_watch(run->graph, (st_watch){qy_pace, &run->printing});
     if (status == SLUICE_RESOURCE_LIMIT) {
@@ -408,7 +411,7 @@ const char *const *qy_warnings(qy_run *run, size_t *count)
         warnings[(*count)++] = text;
     }
     if (!run->warning)
-        run->warning = qy_growth_warning(run->graph);
+        run->warning = run->pitfalls.warning ? run->pitfalls.warning : qy_growth_warning(run->graph);
     if (run->warning && !warnings) {
         *count = 1;
         return &run->warning;

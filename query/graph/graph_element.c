@@ -4,6 +4,7 @@
 #include "query/graph/graph_identity.h"
 #include "query/graph/graph_impl.h"
 #include "query/graph/id_form.h"
+#include "query/graph/pitfalls.h"
 #include "store/format/mix.h"
 #include "store/read/key_text.h"
 
@@ -168,8 +169,9 @@ sluice_status qy_graph_id(qy_graph *graph, qy_ref element, int64_t *ret_id, slui
 {
     graph->text.length = 0;
     PF_TRY(format_id(graph, element, &graph->text, err));
-    *ret_id = qy_integer_id(qy_string((const char *)graph->text.data, graph->text.length), graph->shows_neo4j_ids);
-    return SLUICE_OK;
+    const qy_value element_id = qy_string((const char *)graph->text.data, graph->text.length);
+    *ret_id = qy_integer_id(element_id, graph->shows_neo4j_ids);
+    return qy_check_given_ids(graph, element_id, *ret_id, err);
 }
 
 sluice_status qy_graph_identity(qy_graph *graph, qy_ref element, uint64_t *ret_hash, sluice_error *err)

@@ -101,7 +101,8 @@ struct qy_graph {
     uint64_t stamp; /* for qy_step; unique in the process, and new whenever the schema grows */
     qy_catalog *catalog, grown_catalog;
     bool writable;
-    bool shows_neo4j_ids; /* id_form.h */
+    bool shows_neo4j_ids;         /* id_form.h */
+    struct qy_pitfalls *pitfalls; /* of the run that is computing a row; otherwise NULL */
     st_watch watch;
     qy_caller caller;           /* valid while a procedure runs */
     uint32_t supplied_depth;    /* calls of qy_run_supplied in progress */

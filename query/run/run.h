@@ -17,6 +17,7 @@
 #define QUERY_RUN_RUN_H
 
 #include "query/graph/graph_memory.h"
+#include "query/graph/pitfalls.h"
 #include "query/plan/plan.h"
 
 typedef PF_ARRAY(qy_value) qy_values;
@@ -65,6 +66,7 @@ struct qy_run {
     qy_options options;
     qy_pacer printing;
     const char *warning; /* the first of a procedure */
+    qy_pitfalls pitfalls;
     pf_arena arena;
     pf_ledger *ledger;    /* the graph's */
     pf_peaks *peaks;      /* of PROFILE; else NULL */

@@ -7,6 +7,7 @@
  *   order, DISTINCT   equivalent      equivalent    by kind
  */
 #include "platform/check.h"
+#include "query/graph/pitfalls.h"
 #include "query/value/point.h"
 #include "query/value/temporal.h"
 #include "query/value/vector.h"
@@ -106,6 +107,8 @@ sluice_status qy_equals(qy_context *cx, qy_value a, qy_value b, qy_value *ret)
         return a.length < QY_STEP_BYTES ? SLUICE_OK : qy_visit(cx->graph, a, cx->err);
     }
     if (a.kind != b.kind || !qy_has_kind(a, QY_CONTAINERS)) {
+        if ((QY_IS(a.kind) | QY_IS(b.kind)) == (QY_IS(QY_BYTES) | QY_IS(QY_LIST)))
+            qy_warn_of_bytes_and_list(cx->graph);
         *ret = a.kind == QY_NULL || b.kind == QY_NULL ? qy_null() : qy_boolean(compare_simple(a, b) == 0 && !is_nan(a));
         return SLUICE_OK;
     }

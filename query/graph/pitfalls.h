@@ -1,0 +1,30 @@
+/*
+ * Detects comparisons whose result is right by our rules, but not what a program written for Neo4j means:
+ *
+ *   - a parameter is an id() that the client has rounded to a float, so it finds nothing;
+ *   - a parameter is the id() of two elements, whose hashes collide;
+ *   - a byte array is compared with a list.
+ *
+ * It only warns, and never changes a result. Ids are checked as id() computes them, so the wording of the comparison
+ * does not matter.
+ */
+#ifndef QUERY_GRAPH_PITFALLS_H
+#define QUERY_GRAPH_PITFALLS_H
+
+#include "query/graph/graph.h"
+
+/* The state of one run and those nested in it. Zero it, then set the first two fields. */
+typedef struct qy_pitfalls {
+    qy_value parameters;
+    pf_arena *arena;
+    const char *warning;     /* static; NULL: none */
+    bool has_collected;      /* `ids` is filled at the first call of id() */
+    struct qy_given_id *ids; /* the numbers among the parameters that may be ids, in ascending order */
+    size_t id_count;
+} qy_pitfalls;
+
+/* Both do nothing unless the graph is running a statement. */
+sluice_status qy_check_given_ids(qy_graph *graph, qy_value element_id, int64_t id, sluice_error *err);
+void qy_warn_of_bytes_and_list(qy_graph *graph); /* the graph may be NULL */
+
+#endif

@@ -1,0 +1,60 @@
+"""Warnings about comparisons that programs for Neo4j mean otherwise (query/graph/pitfalls.h)."""
+
+import unittest
+
+import support.package  # noqa: F401
+
+from test_subgraphs import Case
+
+SCHEMA = {"open": True, "nodes": {"K": {"key": "key", "properties": {"key": "string"}}}}
+COLLIDING_KEYS = ["hedmpfokfjjica", "eiehlkohmoapib"]
+SHARED_ID = 8923026498446703  # of both, in 53 bits
+LOOKUPS = [
+    "MATCH (n) WHERE id(n) = $id RETURN count(n)",
+    "MATCH (n:K) WHERE id(n) IN [1, $id] RETURN count(n)",
+    "UNWIND $rows AS row MATCH (n) WITH row, id(n) AS own WHERE own = row.id RETURN count(own)",
+    "CALL apoc.cypher.run('MATCH (n) WHERE id(n) = $id RETURN n', {id: $id}) YIELD value RETURN count(value)",
+]
+
+
+class Pitfalls(Case):
+    def setUp(self):
+        self.graph = self.create(SCHEMA)
+        self.graph.query("UNWIND $keys AS key CREATE (:K {key: key})", {"keys": COLLIDING_KEYS})
+
+    def check(self, text, parameters, value, words=None):
+        result = self.graph.query(text, parameters)
+        self.assertEqual([row[0] for row in result], [value], text)
+        self.assertEqual(len(result.warnings), 1 if words else 0, text)
+        if words:
+            self.assertIn(words, result.warnings[0])
+
+    def check_lookups(self, given, count, words=None, neo4j_ids=False):
+        for text in LOOKUPS:
+            parameters = {"id": given} if "$id" in text else {"rows": [{"id": 2**62}, {"id": given}, {"id": 2**40}]}
+            self.check(text, {**parameters, "sluice.neo4jIds": neo4j_ids}, count, words)
+
+    def test_a_rounded_id(self):
+        [(exact,)] = self.graph.query("MATCH (n) RETURN min(id(n))")
+        self.check_lookups(float(exact), 0, "rounded")
+        self.check_lookups(int(float(exact)), 0, "rounded")
+        self.check_lookups(exact, 1)
+        self.check_lookups(1e18, 0)
+
+    def test_an_id_of_two_nodes(self):
+        self.check_lookups(float(SHARED_ID), 2, "two different elements", neo4j_ids=True)
+        self.graph.query("MATCH (n) WITH n LIMIT 1 DELETE n")
+        self.check_lookups(float(SHARED_ID), 1, neo4j_ids=True)
+
+    def test_bytes_and_a_list(self):
+        for text in "RETURN $v = [6]", "RETURN [6] IN [$v]":
+            self.check(text, {"v": bytes([6])}, False, "byte array")
+        self.check("RETURN $v = $v", {"v": bytes([6])}, True)
+        self.graph.query("CREATE (:L {v: [6]})")
+        for match in "(n) WHERE n[$name] = $v", "(n:L) WHERE n.v = $v":
+            with self.subTest(match):
+                self.check(f"MATCH {match} RETURN count(n)", {"name": "v", "v": bytes([6])}, 0, "byte array")
+
+
+if __name__ == "__main__":
+    unittest.main()
