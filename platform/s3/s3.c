@@ -346,3 +346,8 @@ const char *pf_s3_location(const pf_objects *objects)
 {
     return ((const pf_s3 *)objects)->location;
 }
+
+uint64_t pf_s3_credentials_hash(const pf_objects *objects)
+{
+    return pf_objects_is_s3(objects) ? ((const pf_s3 *)objects)->credentials.fingerprint : 0;
+}

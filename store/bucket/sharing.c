@@ -8,16 +8,18 @@
 #include "platform/digest.h"
 #include "platform/ids.h"
 #include "platform/process/process.h"
+#include "platform/s3/s3.h"
 #include "store/bucket/internal.h"
 #include <stdio.h>
 #include <string.h>
 
 #define OPENS_MAX 8u /* of a file that its last user removes meanwhile */
 
+/* The store checks only the rights of the handle that swaps, so handles with different credentials must not meet. */
 static void name_file(const bk_volume *bucket, uint64_t number, char ret_path[ST_SHARED_PATH_BYTES])
 {
     const uint64_t parts[] = {pf_xxh64_of(bucket->location, strlen(bucket->location)), bucket->root.header.origin,
-                              (uint64_t)pf_pid(), number};
+                              (uint64_t)pf_pid(), pf_s3_credentials_hash(bucket->objects), number};
     const pf_xxh128 hash = pf_xxh128_of(parts, sizeof parts);
     char name[PF_ID_TEXT];
     pf_id id;

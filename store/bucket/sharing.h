@@ -18,7 +18,8 @@ typedef struct st_shared_file {
     char path[ST_SHARED_PATH_BYTES];
 } st_shared_file;
 
-/* Opens or creates the file that this process has for the graph under `number`. Requires a bucket. */
+/* Opens or creates the file that this process has for the graph and the handle's credentials under `number`.
+ * Requires a bucket. */
 sluice_status st_shared_file_open(pf_volume *volume, uint64_t number, st_shared_file *ret_shared, sluice_error *err);
 void st_shared_file_close(st_shared_file *shared);
 
