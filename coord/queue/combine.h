@@ -28,8 +28,9 @@
  *   9. The leader tests a token after it has read the ROOT that it replaces, and a member reads ROOT after it has withdrawn.
  *      So a swap that can still commit the offer replaces the very ROOT that the member has read.
  *  10. From then on the member searches each new generation for its operation. Its own swap excludes the leader's, and it
- *      fences before it reports a failure as not committed. An empty plan or a violated constraint needs no fence, since
- *      the leader cannot have had another result on the same ROOT.
+ *      fences before it reports a failure as not committed. An empty plan or a violated constraint is exempt, because of 11.
+ *  11. A member whose leader is silent, or does not know the outcome of its swap, fences before it plans. The leader's
+ *      plan may have an older base, and so another result: LIMIT without ORDER BY can choose other rows.
  *
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.

@@ -491,6 +491,8 @@ static void retract_answer(co_queue *queue, const co_guest *guest, co_swap_outco
         companion->receipt = (co_receipt){0};
     } else if (outcome == CO_SWAP_UNDONE) {
         co_queue_set_reply(queue, guest->slot, (co_queue_reply){0});
+    } else if (outcome == CO_SWAP_UNKNOWN) {
+        co_queue_set_reply(queue, guest->slot, (co_queue_reply){.token = guest->token, .index = CO_QUEUE_IN_FLIGHT});
     } else {
         decline(queue, guest->slot, guest->token);
     }

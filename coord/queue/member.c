@@ -307,6 +307,8 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);
     if (reply && reply->generation)
         accept_reply(run, &combiner->queue, reply);
+    const bool in_flight = reply ? reply->index == CO_QUEUE_IN_FLIGHT : !leads;
+    const bool fences = in_flight && waited != SLUICE_CANCELLED; /* a cancelled write fences as it fails */
     combiner->had_company |= posted;
     if (posted)
         combiner->lone_rounds = 0;
@@ -319,7 +321,7 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
         lead(run, combiner);
     PF_ASSERT(!combiner->queue.token); /* queue invariant 2: the log is searched only after the withdrawal */
     if (posted && !run->done)
-        PF_TRY(co_outcome_of_offer(run, combiner->offer.since, err));
+        PF_TRY(co_outcome_of_offer(run, combiner->offer.since, fences, err));
     if (waited == SLUICE_CANCELLED && !run->done)
         return pf_fail(err, SLUICE_CANCELLED, "cancelled in the commit queue; nothing has changed");
     if (!posted && run->group &&

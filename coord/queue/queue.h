@@ -36,12 +36,14 @@ typedef struct co_queue_offer {
     char text[CO_QUEUE_TEXT_MAX];
 } co_queue_offer;
 
+#define CO_QUEUE_IN_FLIGHT 1u /* a swap that may hold the offer can still land */
+
 typedef struct co_queue_reply {
     pf_xxh128 check; /* of what follows */
     uint64_t token;
     uint64_t generation; /* of the acknowledged commit; 0: declined, which says nothing about the outcome */
-    uint32_t index;
-    uint32_t has_note; /* written before the reply, in a place of its own */
+    uint32_t index;      /* of the commit; if declined, 0 or CO_QUEUE_IN_FLIGHT */
+    uint32_t has_note;   /* written before the reply, in a place of its own */
     pf_id commit;
     int64_t time_us;
     uint64_t inserted, updated, deleted;

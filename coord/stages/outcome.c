@@ -252,14 +252,17 @@ static sluice_status await_leader(co_run *run, pf_deadline deadline, sluice_erro
     return status;
 }
 
-sluice_status co_outcome_of_offer(co_run *run, uint64_t since, sluice_error *err)
+sluice_status co_outcome_of_offer(co_run *run, uint64_t since, bool fences, sluice_error *err)
 {
     co_finding finding;
     co_found found;
     run->committed = run->acknowledged = SLUICE_UNKNOWN;
     if (st_is_bucket(run->volume)) {
         run->offered_since = since;
-        PF_TRY(st_bucket_refresh(run->volume, err)); /* queue invariant 9 */
+        if (fences && !PF_SABOTAGE(swap_not_fenced))
+            PF_TRY(st_bucket_fence(run->volume, err)); /* queue invariant 11 */
+        else
+            PF_TRY(st_bucket_refresh(run->volume, err)); /* queue invariant 9 */
     } else {
         PF_TRY(await_leader(run, co_run_deadline(run), err));
     }

@@ -41,8 +41,9 @@ sluice_status co_outcome_rule_out_in_log(co_run *run, sluice_status failed, bool
 co_stage_fn co_outcome_in_control;
 sluice_status co_outcome_rule_out_in_control(co_run *run, sluice_status failed, bool *ret_none, sluice_error *err);
 
-/* After the run has withdrawn the offer that it posted at watermark `since`. */
-sluice_status co_outcome_of_offer(co_run *run, uint64_t since, sluice_error *err);
+/* After the run has withdrawn the offer that it posted at watermark `since`. With `fences`, it first excludes a
+ * leader's swap on an object store. */
+sluice_status co_outcome_of_offer(co_run *run, uint64_t since, bool fences, sluice_error *err);
 /* With nothing armed any more. Returns `failed`, or what the table above says instead. */
 sluice_status co_outcome_after_failure(co_run *run, sluice_status failed, sluice_error *err);
 /* For a run that has opened nothing: is it certain that its operation has no commit? */
