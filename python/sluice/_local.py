@@ -17,7 +17,7 @@ import json
 import os
 import tempfile
 import warnings
-from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator
+from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, TypeVar
 
 from . import _command
 from ._call import Call, Handle, Pool, c_text
@@ -35,6 +35,7 @@ from .errors import SluiceError, advise, refusal
 if TYPE_CHECKING:
     import pyarrow
 
+_T = TypeVar("_T")
 POOL_BYTES = 16 << 20  # of inputs, from which starting the command pays off
 _SMALL_BYTES = 14336  # of a mutation that fits the commit queue
 _SHORT_READS = ("branch_list", "checkpoint_list", "imports_show", "log", "search")
@@ -57,6 +58,10 @@ def _may_share_swap(operation: Operation) -> bool:
     request = operation.request
     return (operation.name == "mutate" and not request.get("if_head")
             and 0 < len(request.get("text") or "") <= _SMALL_BYTES)
+
+
+def _read_store_settings() -> dict[str, str | None]:
+    return {name: os.environ.get(name) for name in os.environ if name.startswith(("AWS_", "SLUICE_S3_"))}
 
 
 def has_one_writer(path: str) -> bool:
@@ -83,6 +88,7 @@ class Local:
         self._pid = os.getpid()
         self._for_sql: Pool[Handle] = Pool()  # each keeps its DuckDB
         self._writers = Writers(self._writer) if on_s3 else None
+        self._store_settings = _read_store_settings() if on_s3 else None
 
     def close(self) -> None:
         self._for_sql.close()
@@ -176,11 +182,14 @@ class Local:
             raise
         self._for_sql.put(handle)
 
-    def _alone(self) -> contextlib.AbstractContextManager[None]:
-        return self._writers.alone() if self._writers and self._is_at_path() else contextlib.nullcontext()
+    def run_alone(self, work: Callable[[], _T]) -> _T:
+        """Runs work that uses `writer`, while no mutation runs on another handle."""
+        return self._writers.run_alone(work) if self._writers and self._pid == os.getpid() else work()
 
     def _open_spare(self) -> Handle:
-        """The writer's own handle if the address no longer leads to this graph, as under other AWS settings."""
+        """The writer's own handle if a new one could have other credentials, or lead to another graph."""
+        if _read_store_settings() != self._store_settings:
+            return self._writer
         try:
             handle, text = self.open_another(), ffi.new("char[37]")
         except SluiceError:
@@ -189,10 +198,13 @@ class Local:
         return handle if string(text) == self.id() else self._writer
 
     def run_in_pool(self, operation: Operation) -> None:
-        with contextlib.ExitStack() as held:
-            if operation.writes:
-                held.enter_context(self._alone())
-                held.enter_context(self._writer.lock.mutex)
+        def write() -> None:
+            with self._writer.lock.mutex:
+                _command.run(operation, self._path)
+
+        if operation.writes:
+            self.run_alone(write)
+        else:
             _command.run(operation, self._path)
 
     def run(self, operation: Operation) -> Operation:
@@ -207,8 +219,7 @@ class Local:
             elif self._writers and _may_share_swap(operation) and self._is_at_path():
                 self._writers.mutate(functools.partial(call_library, operation), self._open_spare)
             else:
-                with self._alone():
-                    call_library(operation, self.writer)
+                self.run_alone(lambda: call_library(operation, self.writer))
         return operation
 
 

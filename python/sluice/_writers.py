@@ -2,17 +2,20 @@
 
 The writes of one Graph never conflict with each other. So all other operations run alone, and a mutation that loses a
 conflict while another one is running is repeated alone.
+
+Locks are taken only by `with` on the lock itself. Ctrl-C can interrupt a Condition, or any other context manager
+written in Python, while it holds its lock.
 """
 
 from __future__ import annotations
 
-import contextlib
 import threading
-from typing import Callable, Iterator
+from typing import Callable, TypeVar
 
 from ._call import Handle, Pool
 from .errors import SluiceError
 
+_T = TypeVar("_T")
 _LOST = ("WRITE_CONFLICT", "READ_SET_CHANGED", "LIVE_WRITER_CONTENTION")
 
 
@@ -23,47 +26,44 @@ class Writers:
         self._main = main
         self._spares: Pool[Handle] = Pool()
         self._entrance = threading.RLock()  # held by the operation that runs alone, or waits to
-        self._changed = threading.Condition()
-        self._running: set[int] = set()  # the threads that are in a mutation
+        self._running: dict[int, threading.RLock] = {}  # by thread, a lock that it holds during its mutation
         self._started = 0
 
     def close(self) -> None:
         self._spares.close()
 
-    @contextlib.contextmanager
-    def alone(self) -> Iterator[None]:
+    def run_alone(self, work: Callable[[], _T]) -> _T:
         if threading.get_ident() in self._running:  # a signal handler, which must not wait for its own thread
-            yield
-            return
+            return work()
         with self._entrance:
-            with self._changed:
-                self._changed.wait_for(lambda: not self._running)
-            yield
+            for running in self._running.copy().values():
+                with running:
+                    pass
+            return work()
 
     def mutate(self, run: Callable[[Handle], None], open_handle: Callable[[], Handle]) -> None:
         if threading.get_ident() in self._running or not self._try_beside_others(run, open_handle):
-            with self.alone():
-                run(self._main)
+            self.run_alone(lambda: run(self._main))
 
     def _try_beside_others(self, run: Callable[[Handle], None], open_handle: Callable[[], Handle]) -> bool:
-        try:
-            with self._entrance, self._changed:
-                is_first = not self._running
-                self._running.add(threading.get_ident())
-                number = self._started = self._started + 1
-            if is_first:
-                run(self._main)
-            else:
-                self._run_on_spare(run, open_handle)
-            return True
-        except SluiceError as error:
-            if error.code not in _LOST or error.committed is not False or (is_first and number == self._started):
-                raise
-            return False
-        finally:
-            with self._changed:
-                self._running.discard(threading.get_ident())
-                self._changed.notify_all()
+        thread, running = threading.get_ident(), threading.RLock()
+        with running:
+            try:
+                with self._entrance:
+                    is_first = not self._running
+                    self._running[thread] = running
+                    number = self._started = self._started + 1
+                if is_first:
+                    run(self._main)
+                else:
+                    self._run_on_spare(run, open_handle)
+                return True
+            except SluiceError as error:
+                if error.code not in _LOST or error.committed is not False or (is_first and number == self._started):
+                    raise
+                return False
+            finally:
+                self._running.pop(thread, None)
 
     def _run_on_spare(self, run: Callable[[Handle], None], open_handle: Callable[[], Handle]) -> None:
         try:

@@ -798,7 +798,7 @@ class Graph:
                progress: Callable[[Copied], Any] | None = None) -> Copied:
         """Copies the live graph to a directory; a later backup to the same directory copies only what is new."""
         if workers == 0 or (workers is None and memory is None):
-            return copies.backup(self._local.writer, destination, progress)
+            return self._local.run_alone(lambda: copies.backup(self._local.writer, destination, progress))
         return self._backup_by_command(destination, workers, memory, progress)
 
     def _backup_by_command(self, destination: Path, workers: int | None, memory: int | str | None,

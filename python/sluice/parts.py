@@ -107,7 +107,7 @@ class _DirectDriver:
             operation.request.update(ticket=self.ticket, branch=self._branch, results=results)
             self._local.run_in_pool(operation)
         else:
-            self._commit_in_library(operation, results, map)
+            self._local.run_alone(lambda: self._commit_in_library(operation, results, map))
 
     def _commit_in_library(self, operation: Operation, results: Sequence[str], map: Map | None) -> None:
         texts, rounds = [c_text(result) for result in results], Call()

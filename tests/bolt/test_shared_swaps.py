@@ -12,7 +12,8 @@ import subprocess
 import sys
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+import unittest
+from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from unittest import mock
 
 from bolting import BoltTest
@@ -26,6 +27,8 @@ import support.package  # noqa: F401
 import neo4j  # noqa: E402
 import sluice  # noqa: E402
 from sluice._cancel import Cancellation  # noqa: E402
+from sluice._writers import Writers  # noqa: E402
+from sluice.parts import DistributedLoad, stage  # noqa: E402
 
 SCHEMA = {
     "nodes": {
@@ -257,8 +260,10 @@ class Threads(Cases, SwapTest):
         self.graph.mutate([{"op": "insert", "node": "P", "set": {"id": 0}}])
         self.assertEqual(len({receipt.commit for receipt in in_parallel(write, range(24))}), 24)
 
-    def test_a_waiting_write_can_be_cancelled(self):
-        held, released, cancellation = threading.Event(), threading.Event(), Cancellation()
+    @contextlib.contextmanager
+    def holding_a_swap(self):
+        """Yields a pool of threads, one of which inserts 0. Its swap reaches the store when the block ends."""
+        held, released = threading.Event(), threading.Event()
 
         def hold(number):
             if number == 1:
@@ -268,16 +273,73 @@ class Threads(Cases, SwapTest):
         self.watch_swaps(hold)
         with ThreadPoolExecutor(2) as pool:
             leader = pool.submit(insert, self.graph, 0)
-            self.assertTrue(held.wait(TIMEOUT))
+            try:
+                self.assertTrue(held.wait(TIMEOUT))
+                yield pool
+            finally:
+                released.set()
+        self.assertEqual((leader.result().inserted, self.stored()), (1, [0]))
+
+    def test_a_waiting_write_can_be_cancelled(self):
+        cancellation = Cancellation()
+        with self.holding_a_swap() as pool:
             queue = self.path("cache/sluice-cache-1/incoming/" + self.queues()[0])
             member = pool.submit(outcome_of, cancellation.run, lambda: insert(self.graph, 1))
             while not os.path.getsize(queue) and not member.done():  # until it has posted its offer
                 time.sleep(0.01)
             cancellation.request()
             error = member.result()
-            released.set()
         self.assertEqual((error.code, error.committed), ("CANCELLED", False))
-        self.assertEqual((leader.result().inserted, self.stored()), (1, [0]))
+
+    def test_a_write_that_leaves_a_silent_leader_fences_before_it_is_refused(self):
+        change = [{"op": "insert", "node": "P", "set": {"id": 0}}]
+        self.rival.mutate(change)
+        with self.holding_a_swap():
+            error = outcome_of(self.graph.mutate, change)
+            swaps = sum(map(is_swap, self.proxy.requests))
+        self.assertEqual((error.code, error.committed, swaps), ("KEY_CONFLICT", False, 2))
+
+    def test_each_write_needs_the_rights_of_its_own_graph(self):
+        def refuse_writes_with_token(request):
+            if "x-amz-security-token" not in request.headers:
+                return self.judge(request)
+            return "ignore-token" if request.method in ("GET", "HEAD") else (403, "AccessDenied")
+
+        def write(n):
+            return getattr(outcome_of(insert, graphs[n % len(graphs)], n), "code", "")
+
+        self.proxy.rule = refuse_writes_with_token
+        other = self.enterContext(sluice.Graph.open(self.address))
+        os.environ["AWS_SESSION_TOKEN"] = "reader"
+        graphs = [self.graph, other, self.enterContext(sluice.Graph.open(self.address))]
+        self.assertEqual(in_parallel(write, range(24)), ["", "", "PERMISSION"] * 8)
+        self.assertEqual(self.stored(), [n for n in range(24) if n % 3 < 2])
+
+    def check_excludes_mutations(self, run):
+        """`run` calls its argument while it works."""
+
+        def start_mutations(*_):
+            if not mutations:
+                mutations.extend(pool.submit(insert, self.graph, n) for n in range(3))
+                early.extend(wait(mutations, 1, FIRST_COMPLETED).done)
+
+        mutations, early = [], []
+        with ThreadPoolExecutor(3) as pool:
+            run(start_mutations)
+        self.assertEqual((early, self.stored()), ([], [0, 1, 2]))
+
+    def test_a_backup_excludes_the_mutations_of_its_graph_object(self):
+        self.rival.load({"P": [{"id": 0}]})
+        self.check_excludes_mutations(lambda meanwhile: self.graph.backup(self.path("copy"), progress=meanwhile))
+
+    def test_a_distributed_commit_excludes_the_mutations_of_its_graph_object(self):
+        def commit(meanwhile):
+            with DistributedLoad(self.graph, 1) as load:
+                result = stage(self.address, load.ticket, 0, {"P": [{"id": 0}]})
+                self.watch_swaps(meanwhile)
+                load.commit([result])
+
+        self.check_excludes_mutations(commit)
 
     def test_a_killed_process_loses_and_doubles_nothing(self):
         def run(point):
@@ -296,6 +358,24 @@ class Threads(Cases, SwapTest):
         self.assertEqual((self.proxy.deliver_late(), self.stored()), ([412], list(range(48))))
         sluice.Graph.open(self.address).close()
         self.assertEqual(self.queues(), [])
+
+
+class Interrupts(unittest.TestCase):
+    def test_an_interrupted_write_holds_up_no_other_thread(self):
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, signal.default_int_handler))
+        writers, interrupts = Writers(None), []
+        for microseconds in range(20, 220):
+            try:
+                signal.setitimer(signal.ITIMER_REAL, microseconds / 1e6)
+                for _ in range(100_000):  # not for ever, since a finalizer may swallow the interrupt
+                    writers.mutate(lambda handle: None, lambda: None)
+                    writers.run_alone(lambda: None)
+            except KeyboardInterrupt as interrupt:
+                interrupts.append(interrupt)  # a notebook keeps the traceback too
+        other = threading.Thread(target=writers.run_alone, args=(lambda: None,), daemon=True)
+        other.start()
+        other.join(TIMEOUT)
+        self.assertFalse(other.is_alive())
 
 
 class Socket(Cases, SwapTest):
