@@ -21,7 +21,7 @@ typedef struct op_hosting {
     bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */
     bool lacks_retention; /* status warns that the graph grows */
     bool keeps_merged;    /* a gc that no setting asks for must not change what `log --all` lists */
-    /* Applies the quota to a statement that writes. `frees`: it only deletes. */
+    /* Applies the quota to a statement that writes, or again to a part. `frees`: it adds no rows. */
     sluice_status (*admit)(op_call *call, bool frees, sluice_error *err);
 } op_hosting;
 

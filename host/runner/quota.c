@@ -97,6 +97,8 @@ static bool may_replace_by_less(const op_call *call)
 {
     if (!is_load(call->op))
         return call->op == &op_schema_apply_def || call->op == &op_revert_def || call->op == &op_undo_def;
+    if (call->op == &op_parts_stage_def && op_number(call, "part") > 0) /* a load gets the extra space only once */
+        return false;
     return op_load_mode(call) == CO_LOAD_OVERWRITE || op_load_mode(call) == CO_LOAD_SYNC;
 }
 

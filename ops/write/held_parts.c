@@ -7,6 +7,7 @@
  */
 #include "adapters/load/load_held.h"
 #include "coord/pool/job.h"
+#include "ops/hosting.h"
 #include "ops/operation.h"
 #include "ops/table.h"
 #include "ops/write/part_steps.h"
@@ -106,6 +107,8 @@ static sluice_status stage_part(op_call *call, co_held_load *load, sluice_error 
 
     PF_TRY(check_part_count(op_number(call, "part") + 1, err));
     PF_TRY(op_limit_memory(call, err));
+    if (load->is_repeated && call->hosting) /* it adds no rows, so a full graph must not refuse its result */
+        PF_TRY(call->hosting->admit(call, true, err));
     PF_GOTO(status, done, op_parts_stage(call, (const char *)load->ticket.data, load->is_repeated, &result, err));
     PF_GOTO(status, done, co_held_store_result(load, &result, &id, err));
     op_put_id(op_begin(call), "result", &id);

@@ -232,6 +232,16 @@ class InDirectory(Anywhere, PartsTest):
         self.assertEqual(self.table_files(), [])
         self.assertEqual([load_parts(self.graph, second, operation="o").repeated for _ in range(2)], [False, True])
 
+    def test_a_full_graph_takes_a_repeated_load_but_no_large_overwrite_in_small_parts(self):
+        self.open(quota="16M", maintenance=False)
+        load_parts(self.graph, {"P": people(1)}, operation="o")
+        Path(self.path("G/filler")).write_bytes(os.urandom(13 << 20))
+        self.fails("QUOTA", load_parts, self.graph, {"P": people(2)})
+        self.assertTrue(load_parts(self.graph, {"P": people(1)}, operation="o").repeated)
+        with sluice.DistributedLoad(self.graph, 2) as load:
+            stage(load, 0, bulky(0, 150), mode="overwrite")
+            self.fails("QUOTA", stage, load, 1, bulky(150, 150), mode="overwrite")
+
     def test_rights_of_tenants_roles_and_branches(self):
         self.open()
         self.graph.create_branch("job")
