@@ -13,6 +13,7 @@
 
 #define TICKET       "ticket"
 #define UNREFERENCED "unreferenced"
+#define COMMITTED    "committed"
 #define SETTLED      "settled"
 #define NAME_BYTES   (PF_ID_TEXT + sizeof ".result")
 #define PATH_BYTES   128
@@ -61,6 +62,7 @@ static sluice_status read_ticket(co_held_load *load, const char *branch, sluice_
     PF_GOTO(status, done, load_ticket_read(load->graph, (const char *)load->ticket.data, &parts, err));
     if (strcmp(parts.branch, branch) != 0)
         PF_GOTO(status, done, pf_fail(err, SLUICE_USAGE, "the load began on another branch"));
+    load->branch = branch;
     load->operation = parts.operation;
 done:
     st_json_free(parts.document);
@@ -130,12 +132,18 @@ static sluice_status renew_hold(const co_held_load *load, sluice_error *err)
     return explain_absence(co_hold_renew(st_graph_volume(load->graph), &load->attempt.id, err), err);
 }
 
+static sluice_status find_receipt(co_held_load *load, sluice_error *err)
+{
+    const co_load_options request = {.branch = load->branch, .operation = load->operation};
+
+    return load_find_request(load->graph, &request, &load->is_repeated, &(pf_sha256){0}, err);
+}
+
 sluice_status co_held_enter(st_graph *graph, const pf_id *id, const char *branch, co_held_load *load, sluice_error *err)
 {
     PF_TRY(explain_absence(join_load(graph, id, branch, load, err), err));
     PF_TRY(renew_hold(load, err));
-    const co_load_options request = {.branch = branch, .operation = load->operation};
-    return load_find_request(graph, &request, &load->is_repeated, &(pf_sha256){0}, err);
+    return find_receipt(load, err);
 }
 
 void co_held_leave(co_held_load *load)
@@ -203,6 +211,20 @@ static sluice_status lock_commit(const co_held_load *load, bool *ret_locked, slu
     return SLUICE_OK;
 }
 
+/* A load can stay open for longer than its receipt is kept. Without that, a repeated commit would add the same files again. */
+static sluice_status refuse_second_commit(co_held_load *load, sluice_error *err)
+{
+    PF_TRY(find_marker(load, COMMITTED, &load->has_committed, err));
+    PF_TRY(find_receipt(load, err));
+    if (!load->has_committed || load->is_repeated)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT, "the load has committed already, and its receipt is gone");
+    pf_hint(err, "end the load, and do not repeat it");
+    if (err) /* as for any receipt that has expired */
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    return SLUICE_IDEMPOTENCY_CONFLICT;
+}
+
 sluice_status co_held_prepare_commit(co_held_load *load, sluice_status (*waiting)(void *context, sluice_error *err),
                                      void *context, sluice_error *err)
 {
@@ -216,16 +238,24 @@ sluice_status co_held_prepare_commit(co_held_load *load, sluice_status (*waiting
     PF_TRY(renew_hold(load, err));      /* the load may have ended during the wait, */
     st_bucket_set_fresh(volume, false); /* and another process may have committed */
     PF_TRY(st_bucket_refresh(volume, err));
+    PF_TRY(refuse_second_commit(load, err));
     PF_TRY(find_marker(load, UNREFERENCED, &load->was_unreferenced, err));
     PF_TRY(pf_remove_if_there(volume, make_path(load, UNREFERENCED, path), err));
     return pf_sync_dir(volume, load->attempt.folder, err);
 }
 
 /* After a commit that died or stayed in doubt, only gc can tell which files are needed. It also does if this fails. */
-void co_held_record_outcome(const co_held_load *load, sluice_truth referenced)
+void co_held_record_outcome(const co_held_load *load, const co_receipt *receipt, sluice_truth referenced)
 {
-    if (load->was_unreferenced && referenced != SLUICE_UNKNOWN)
-        (void)store_text(load, referenced == SLUICE_TRUE ? SETTLED : UNREFERENCED, "", 0, NULL);
+    char commit[PF_ID_TEXT];
+
+    pf_id_text(&receipt->commit, commit);
+    if (receipt->committed && !load->has_committed)
+        (void)store_text(load, COMMITTED, "", 0, NULL);
+    if (load->was_unreferenced && referenced == SLUICE_TRUE)
+        (void)store_text(load, SETTLED, commit, strlen(commit), NULL);
+    if (load->was_unreferenced && referenced == SLUICE_FALSE)
+        (void)store_text(load, UNREFERENCED, "", 0, NULL);
 }
 
 /* ---- the end ---- */
@@ -272,6 +302,43 @@ done:
     return status;
 }
 
+/* Of a settled load. Fails if gc has expired the commit, or its branch is gone. Close the snapshot even then. */
+static sluice_status pin_commit(const co_held_load *load, st_snapshot **ret_snapshot, sluice_error *err)
+{
+    pf_buffer ticket = {0}, commit = {0};
+    load_parts parts = {0};
+    sluice_status status;
+
+    PF_GOTO(status, done, read_text(load, TICKET, &ticket, err));
+    PF_GOTO(status, done, load_ticket_read(load->graph, (const char *)ticket.data, &parts, err));
+    PF_GOTO(status, done, read_text(load, SETTLED, &commit, err));
+    if (!pf_id_parse((const char *)commit.data, &(pf_id){0}))
+        PF_GOTO(status, done, pf_fail(err, SLUICE_CORRUPT, "the load's marker names no commit"));
+    PF_GOTO(status, done, st_snapshot_open(load->graph, parts.branch, (const char *)commit.data, ret_snapshot, err));
+    status = load_ticket_check_branch(load->graph, &parts, err);
+done:
+    st_json_free(parts.document);
+    pf_buffer_free(&commit);
+    pf_buffer_free(&ticket);
+    return status;
+}
+
+/* Also removes the files that the commit does not name: those of unused tries, and the rows that it rewrote or only compared.
+ * The pin keeps gc from the records that tell which these are. Without it, the files are left to gc. */
+static void free_settled(co_held_load *load)
+{
+    st_snapshot *snapshot = NULL;
+    sluice_error ignored = {0};
+
+    if (!st_graph_in_bucket(load->graph) && pin_commit(load, &snapshot, &ignored) == SLUICE_OK) {
+        load->attempt.incarnation = st_snapshot_view(snapshot)->incarnation;
+        load->attempt.since = st_snapshot_view(snapshot)->generation - 1;
+        load->attempt.litter = true;
+    }
+    (void)co_attempt_finish(load->graph, &load->attempt, NULL);
+    st_snapshot_close(snapshot);
+}
+
 /* The caller has the attempt's lock alone. After the revocation no step can begin, so the markers are final. */
 static sluice_status free_unless_held(co_held_load *load, sluice_error *err)
 {
@@ -284,11 +351,15 @@ static sluice_status free_unless_held(co_held_load *load, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(find_marker(load, UNREFERENCED, &is_unreferenced, err));
     PF_TRY(find_marker(load, SETTLED, &is_settled, err));
-    if (!is_settled && st_is_bucket(volume))
+    if (is_settled) {
+        free_settled(load);
+        return SLUICE_OK;
+    }
+    if (st_is_bucket(volume))
         PF_TRY(discard_objects(load, err));
-    else if (!is_settled && !is_unreferenced)
+    else if (!is_unreferenced)
         return pf_remove_if_there(volume, make_path(load, CO_HOLD_FILE, path), err);
-    co_parts_end(load->graph, &load->attempt, is_settled);
+    co_parts_end(load->graph, &load->attempt, false);
     return SLUICE_OK;
 }
 

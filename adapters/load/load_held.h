@@ -7,16 +7,18 @@
  *
  *   ticket, <id>.result   as co_parts_begin and co_parts_stage made them
  *   unreferenced          no commit names a file of the load, or ever will unless this marker is removed first
- *   settled               the load has committed, and has left nothing to recovery
+ *   committed             a commit has returned a receipt, so any further one must find that receipt
+ *   settled               the id of the only commit that names files of the load, which has left nothing to recovery
  *
  * A load is freed once its hold is revoked and no step runs. Only the presence of a marker or a lease permits a removal, so it
  * is safe to lose one:
  *
- *   | the load is                                              | removed           | left to gc            |
- *   | settled                                                  | attempt           | files of unused tries |
- *   | in a directory, and unreferenced                         | attempt and files |                       |
- *   | on an object store, and no commit has redeemed its lease | attempt and files |                       |
- *   | none of these, as after a commit that died               | hold              | the rest              |
+ *   | the load is                                              | removed                  | left to gc   |
+ *   | in a directory, and settled                              | attempt and unused files |              |
+ *   | in a directory, and unreferenced                         | attempt and files        |              |
+ *   | in a directory otherwise, as after a commit that died    | hold                     | the rest     |
+ *   | on an object store, and no commit has redeemed its lease | attempt and files        |              |
+ *   | on an object store otherwise                             | attempt                  | unused files |
  *
  * Lock rules: each step shares the attempt's lock, and freeing takes it alone. Byte 1 of that file admits one commit at a time.
  */
@@ -32,9 +34,11 @@
 typedef struct co_held_load { /* zero it first, and call co_held_leave also after a failure */
     st_graph *graph;
     co_attempt attempt;
-    pf_buffer ticket; /* terminated */
+    pf_buffer ticket;   /* terminated */
+    const char *branch; /* borrowed */
     pf_id operation;
     bool is_repeated;      /* the operation id has a receipt already */
+    bool has_committed;    /* as co_held_prepare_commit found it */
     bool was_unreferenced; /* before this process began to commit */
     PF_ARRAY(char *) results;
 } co_held_load;
@@ -56,7 +60,7 @@ sluice_status co_held_read_result(co_held_load *load, const char *id, sluice_err
 sluice_status co_held_prepare_commit(co_held_load *load, sluice_status (*waiting)(void *context, sluice_error *err),
                                      void *context, sluice_error *err);
 /* `referenced`: whether this commit names files of the parts. */
-void co_held_record_outcome(const co_held_load *load, sluice_truth referenced);
+void co_held_record_outcome(const co_held_load *load, const co_receipt *receipt, sluice_truth referenced);
 
 /* Ends the load, and discards what it has not committed. It succeeds if there is no such load. */
 sluice_status co_held_end(st_graph *graph, const pf_id *id, const char *branch, sluice_error *err);

@@ -158,7 +158,8 @@ static sluice_status commit_parts(op_call *call, co_held_load *load, sluice_erro
     PF_TRY(co_held_prepare_commit(load, op_on_waiting, call, err));
     const sluice_status status = op_parts_commit(call, &parts, &is_unbound, err);
     const bool found_earlier_commit = load->is_repeated && call->receipt.repeated;
-    co_held_record_outcome(load, is_unbound || found_earlier_commit ? SLUICE_FALSE : find_committed(call, status, err));
+    co_held_record_outcome(load, &call->receipt,
+                           is_unbound || found_earlier_commit ? SLUICE_FALSE : find_committed(call, status, err));
     return status;
 }
 

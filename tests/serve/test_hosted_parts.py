@@ -242,6 +242,44 @@ class InDirectory(Anywhere, PartsTest):
             stage(load, 0, bulky(0, 150), mode="overwrite")
             self.fails("QUOTA", stage, load, 1, bulky(150, 150), mode="overwrite")
 
+    def test_a_closed_load_leaves_nothing_to_gc(self):
+        self.open(maintenance=False)
+        edge = {"from": 0, "to": 1}
+        for mode, rows in (("insert", {**bulky(0, 99), "K": [edge]}), ("sync", bulky(0, 100)),
+                           ("upsert", {"P": [{"id": 1}, {"id": 100}]}), ("delete", {"P": [{"id": 2}]})):
+            with sluice.DistributedLoad(self.graph, 1) as load:
+                tries = [stage(load, 0, rows, mode=mode) for _ in range(2)]
+                load.commit(tries[1:], mode=mode, index=mode == "insert")
+                self.graph.load({"Person": [{"id": 1, "name": mode}]}, mode="upsert")
+            self.assertEqual(self.admin.gc().files, 0, mode)
+            self.admin.verify()
+        self.assertEqual(set(self.stored()), set(range(101)) - {2})
+
+    def test_a_load_is_closed_after_its_commit_has_expired_or_its_branch_was_replaced(self):
+        self.open(maintenance=False)
+        with sluice.DistributedLoad(self.graph, 1) as load:
+            load.commit([stage(load, 0, bulky(0, 100))])
+            self.graph.load({"P": people(-1)})
+            self.admin.gc(keep=1)
+        self.graph.create_branch("job")
+        with sluice.DistributedLoad(self.graph, 1, branch="job") as load:
+            load.commit([stage(load, 0, bulky(100, 100))])
+            self.graph.merge("job")
+            self.graph.delete_branch("job")
+            self.graph.create_branch("job")
+        self.admin.verify()
+        self.assertEqual((len(self.stored()), self.holds()), (201, []))
+
+    def test_a_load_that_outlives_its_receipt_does_not_commit_again(self):
+        """A receipt lasts for 10,000 commits, so this gives the marker of one load to another."""
+        self.open()
+        with sluice.DistributedLoad(self.graph, 1) as first, sluice.DistributedLoad(self.graph, 1) as second:
+            first.commit([stage(first, 0, {"P": people(1)})])
+            os.rename(*(self.path(f"G/attempts/{json.loads(each.ticket)['load']}/committed")
+                        for each in (first, second)))
+            error = self.fails("IDEMPOTENCY_CONFLICT", second.commit, [stage(second, 0, {"P": people(2)})])
+        self.assertEqual((error.committed, self.stored()), (None, {1: "x"}))
+
     def test_rights_of_tenants_roles_and_branches(self):
         self.open()
         self.graph.create_branch("job")
