@@ -15,6 +15,7 @@
  */
 #include "host/disk/change.h"
 #include "host/scheduler/scheduler.h"
+#include "ops/table.h"
 #include "ops/waiting.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
@@ -165,10 +166,19 @@ void host_copy_answer(host_server *host)
     }
 }
 
+/* The copy holds nothing of a distributed load before its commit. */
+static bool changes_only_parts(const op_def *op)
+{
+    return op == &op_parts_begin_def || op == &op_parts_stage_def || op == &op_parts_renew_def ||
+           op == &op_parts_end_def;
+}
+
 /* Whether the reply reports a change, or a refusal that rests on the graph's content, as KEY_CONFLICT does. */
 static bool depends_on_copy(const host_job *job)
 {
     const int exit = sluice_status_exit(job->code);
+    if (job->code == SLUICE_OK && changes_only_parts(job->command))
+        return false;
     if (job->step.kind != HOST_NO_STEP && job->step.kind != HOST_COMMIT)
         return job->hold.committed == SLUICE_TRUE;
     if (job->code == SLUICE_OK || job->hold.committed != SLUICE_FALSE)

@@ -15,6 +15,7 @@ import pyarrow
 import pyarrow.parquet
 import sluice
 from gateway import CSV, ROLES, entry
+from machines import MachinesTest
 from managed import ManagedTest
 from support.program import main
 from support.s3 import shared_server, without_aws
@@ -438,6 +439,28 @@ class InDirectory(Anywhere, PartsTest):
             self.fails("CONSTRAINT_TYPE", sluice.dask.load, self.graph, {"P": people("x")})
             logs = repr([client.get_worker_logs(), client.get_scheduler_logs()])
         self.assertEqual((os.path.exists(mark), "CONSTRAINT_TYPE" in logs, SECRET in logs), (True, True, False))
+
+
+class WithStandby(MachinesTest):
+    def test_only_the_commit_waits_for_the_copy_and_a_failover_ends_a_load(self):
+        a, b = (self.machine(lag_seconds=0.1, acknowledge="copied") for _ in range(2))
+        a.environment["SLUICE_TEST_COPY_WAIT"] = "60000"
+        a.boot()
+        token = a.tenant("t", 1)
+        graph = self.enterContext(sluice.connect([a.url("t"), b.url("t")], token=token))
+        b.boot("--standby")
+        a.cut()
+        with (sluice.DistributedLoad(graph, 1) as copied, sluice.DistributedLoad(graph, 1) as lost,
+              concurrent.futures.ThreadPoolExecutor() as pool):
+            first, second = stage(copied, 0, {"P": [{"id": 2}]}), stage(lost, 0, {"P": [{"id": 3}]})
+            done = pool.submit(copied.commit, [first])
+            a.until("the commit waits", lambda: any(job["state"] == "copying" for job in a.jobs()))
+            a.proxy.rule = lambda request: None
+            done.result()
+            a.kill()
+            b.run_host("promote")
+            self.assertIs(b.fails("FENCED", lost.commit, [second]).committed, False)
+        self.assertEqual(b.ids("t", token), [1, 2])
 
 
 if __name__ == "__main__":
