@@ -19,6 +19,7 @@ from machines import MachinesTest
 from managed import ManagedTest
 from support.program import main
 from support.s3 import shared_server, without_aws
+from support.trees import extract
 
 LONG = bool(os.environ.get("SLUICE_LONG"))
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}},
@@ -52,6 +53,9 @@ class PartsTest(ManagedTest):
 
     def open(self, failpoint="", **settings):
         self.init(SCHEMA, self.place)
+        self.serve_graph(failpoint, **settings)
+
+    def serve_graph(self, failpoint="", **settings):
         tokens = [*(entry("G-" + role, role) for role in ROLES), {**entry(SECRET, "write"), "name": "etl"},
                   {**entry("limited", "write"), "branches": ["job"]}]
         api = {"listen": f"127.0.0.1:{self.port}", "tokens": [entry("operator", "operator")]}
@@ -280,6 +284,17 @@ class InDirectory(Anywhere, PartsTest):
                         for each in (first, second)))
             error = self.fails("IDEMPOTENCY_CONFLICT", second.commit, [stage(second, 0, {"P": people(2)})])
         self.assertEqual((error.committed, self.stored()), (None, {1: "x"}))
+
+    def test_stored_loads(self):
+        """The fixture has a load that has committed and one that has not. Their holds last until the year 2200."""
+        extract(Path(__file__).parent / "fixtures/held/graph.tar.xz", self.folder, "")
+        self.assertEqual(self.done("gc", "G", "--json").document["attempts"], 0)
+        self.serve_graph(maintenance=False)
+        for request in json.loads(self.read("commits.json")).values():
+            self.ok("POST", "parts_commit", json.dumps(request))
+            self.ok("POST", "parts_end", load=request["load"])
+        self.assertEqual((self.stored(), self.holds(), self.admin.gc().files), ({0: None, 1: None}, [], 0))
+        self.admin.verify()
 
     def test_rights_of_tenants_roles_and_branches(self):
         self.open()
