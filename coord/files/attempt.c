@@ -84,7 +84,10 @@ sluice_status co_attempt_join(st_graph *graph, const pf_id *id, co_attempt *ret_
         return SLUICE_OK;
     }
     co_attempt_leave(&attempt);
-    if (status == SLUICE_LIVE_WRITER_CONTENTION) /* only collection takes it alone, and only of a dead attempt */
+    /* Only collection takes it alone, and only of a dead attempt. It may have removed the file during the wait. */
+    if (status == SLUICE_LIVE_WRITER_CONTENTION ||
+        (status == SLUICE_FENCED &&
+         pf_stat_path(st_graph_volume(graph), lock, &(pf_stat){0}, NULL) == SLUICE_NOT_FOUND))
         return pf_fail(err, SLUICE_NOT_FOUND, "the attempt is over");
     if (err)
         *err = lock_error;

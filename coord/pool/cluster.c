@@ -145,7 +145,9 @@ static sluice_status decode(const text_kind *kind, const char *release, const ch
 
 static sluice_status fail_ended(sluice_error *err)
 {
-    return pf_fail(err, SLUICE_FENCED, "the load of this ticket has ended");
+    pf_fail(err, SLUICE_FENCED, "the load of this ticket has ended");
+    pf_details(err, "{\"load_open\":false}");
+    return SLUICE_FENCED;
 }
 
 static sluice_status fail_job_ended(co_cluster_kind kind, sluice_error *err)

@@ -1,11 +1,14 @@
 """Distributed loads and splits through a host, for tenants in a directory and on S3."""
 
 import concurrent.futures
+import fcntl
 import hashlib
 import json
 import os
 import pickle
+import shutil
 import signal
+import time
 import unittest
 from pathlib import Path
 from unittest import mock
@@ -195,6 +198,13 @@ class OnS3(Anywhere, PartsTest):
     def table_files(self):
         return list(self.store.sizes(self.bucket, "G/tables/"))
 
+    def test_a_part_after_the_commit_is_no_fault_of_the_host(self):
+        self.open()
+        with sluice.DistributedLoad(self.graph, 1) as load:
+            load.commit([stage(load, 0, {"P": people(1)})])
+            late = self.ask("POST", "parts_stage", "id\n1\n", CSV, load=json.loads(load.ticket)["load"], type="P")
+        self.assertEqual(late.outcome, (409, "FENCED"))
+
     def test_a_worker_fetches_an_input_with_its_own_keys(self):
         self.open()
         self.store.put(self.bucket, "p.csv", b"id\n1\n")
@@ -284,6 +294,16 @@ class InDirectory(Anywhere, PartsTest):
                         for each in (first, second)))
             error = self.fails("IDEMPOTENCY_CONFLICT", second.commit, [stage(second, 0, {"P": people(2)})])
         self.assertEqual((error.committed, self.stored()), (None, {1: "x"}))
+
+    def test_a_step_arrives_while_its_load_is_freed(self):
+        self.open(maintenance=False)
+        load = self.abandon()
+        with concurrent.futures.ThreadPoolExecutor() as pool, open(self.path(f"G/attempts/{load}/lock"), "r+") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            reply = pool.submit(self.ask, "POST", "parts_renew", load=load)
+            time.sleep(0.5)  # so that the step usually waits for the lock; a later one gets the same reply
+            shutil.rmtree(self.path(f"G/attempts/{load}"))
+        self.assertEqual(reply.result().outcome, (409, "FENCED"))
 
     def test_stored_loads(self):
         """The fixture has a load that has committed and one that has not. Their holds last until the year 2200."""
