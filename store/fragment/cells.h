@@ -3,7 +3,8 @@
  * it is st_fragment_column.
  *
  * The result is a column of the whole batch, so rows keep their numbers. But it may be **sparse**: its validity and offsets
- * are complete, and of its values only those of the given rows may be read.
+ * are complete, and of its values only those of the given rows may be read. SLUICE_TEST_SPARSE checks callers for that
+ * (fragment_masks.c).
  */
 #ifndef STORE_FRAGMENT_CELLS_H
 #define STORE_FRAGMENT_CELLS_H

@@ -71,6 +71,7 @@ struct st_fragment {
     char *block_sums;     /* as in the footer; NULL: it has none */
     bool *checked_blocks; /* these two only if it was opened from a partial copy */
     fg_demand *demands;   /* of each own column */
+    uint8_t **masked;     /* only in tests (fragment_masks.c): values of each column of each batch */
     st_ipc_owned owned, spilled;
     uint32_t owned_first, owned_end; /* the batches that may have columns in `owned` */
     bool is_streamed;                /* its reader frees decompressed columns as it goes */
@@ -138,5 +139,13 @@ void fg_thin_free(fg_thin *thin); /* but not its lenders; NULL allowed */
 st_fragment_info fg_lender_info(const st_fragment *fragment, uint32_t lender);
 /* Takes over the file only on success. */
 sluice_status fg_lender_bind(st_fragment *fragment, uint32_t lender, st_fragment *file, sluice_error *err);
+
+/* ---- fragment_masks.c ---- */
+
+sluice_status fg_masks_prepare(st_fragment *fragment, sluice_error *err);
+void fg_masks_free(st_fragment *fragment);
+/* st_fragment_cells for a fragment that has `masked`. */
+sluice_status fg_read_masked(st_fragment *fragment, uint32_t batch, uint32_t column, const uint32_t *rows,
+                             uint64_t count, st_column *ret_column, sluice_error *err);
 
 #endif

@@ -356,6 +356,8 @@ sluice_status st_fragment_cells(st_fragment *fragment, uint32_t batch, uint32_t 
     const size_t at = (size_t)batch * fragment->columns + column;
 
     PF_ASSERT(column < fragment->columns);
+    if (SLUICE_FAILPOINTS && fragment->masked)
+        return fg_read_masked(fragment, batch, column, count <= ST_FEW_ROWS ? rows : NULL, count, ret_column, err);
     bool done = batch < fragment->batch_count && fragment->states[at].ready;
     if (!done && fragment->mode != ST_FETCH_WHOLE && rows && count <= ST_FEW_ROWS && batch < fragment->batch_count)
         PF_TRY(read_sparse(fragment, (cells){fragment, batch, column, rows, count}, &done, err));

@@ -302,7 +302,7 @@ static sluice_status finish_opening(st_fragment *fragment, const st_fragment_inf
         return pf_fail_memory(err);
     fragment->cache = calloc(columns + 1, sizeof *fragment->cache);
     fragment->states = calloc(columns + 1, sizeof *fragment->states);
-    return fragment->cache && fragment->states ? SLUICE_OK : pf_fail_memory(err);
+    return fragment->cache && fragment->states ? fg_masks_prepare(fragment, err) : pf_fail_memory(err);
 }
 
 /* The bytes of an attached fragment, copied to where buffers are aligned. */
@@ -506,6 +506,7 @@ void st_fragment_close(st_fragment *fragment)
     free(fragment->block_sums);
     free(fragment->checked_blocks);
     free(fragment->demands);
+    fg_masks_free(fragment);
     free(fragment->copy);
     st_ranged_close(&fragment->map);
     free(fragment);
