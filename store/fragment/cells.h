@@ -24,6 +24,8 @@ static inline sluice_status st_fragment_cell(st_fragment *fragment, uint32_t bat
     const uint32_t only = (uint32_t)row;
     return st_fragment_cells(fragment, batch, column, row == ST_EVERY_ROW ? NULL : &only, 1, ret_column, err);
 }
+/* Announces that all columns of a row will be read, so that they share requests. */
+sluice_status st_fragment_expect_row(st_fragment *fragment, uint32_t batch, uint64_t row, sluice_error *err);
 /* Reads no buffer if the batch has no null in this column. */
 sluice_status st_fragment_is_null(st_fragment *fragment, uint64_t position, uint32_t column, bool *ret_is_null,
                                   sluice_error *err);

@@ -25,6 +25,10 @@
 #define SMALL_FILE_BYTES  (16u << 20)
 #define LARGE_COLUMN_PART 16u
 
+/* A whole row comes with its batch if either is at most this large. That is one request instead of one for each buffer. */
+#define SMALL_BATCH_BYTES (512u << 10)
+#define NARROW_ROW_BYTES  80u
+
 /* ---- blocks ---- */
 
 static st_byte_range locate_batches(const st_fragment *file)
@@ -365,6 +369,30 @@ sluice_status st_fragment_cells(st_fragment *fragment, uint32_t batch, uint32_t 
         return st_fragment_column(fragment, batch, column, ret_column, err);
     *ret_column = fragment->cache[at];
     return SLUICE_OK;
+}
+
+static sluice_status expect_row_in(st_fragment *file, uint32_t batch, uint32_t row, sluice_error *err)
+{
+    const st_byte_range range = st_fragment_batch_range(file, batch);
+
+    if (!file->map.is_partial)
+        return SLUICE_OK;
+    if (range.length <= SMALL_BATCH_BYTES || range.length / file->batches[batch].rows <= NARROW_ROW_BYTES)
+        return st_ranged_fetch(&file->map, range, err);
+    PF_TRY(fg_decode_batch(file, batch, err));
+    want_row(&(cells){.file = file, .batch = batch, .rows = &row, .count = 1});
+    return SLUICE_OK;
+}
+
+sluice_status st_fragment_expect_row(st_fragment *fragment, uint32_t batch, uint64_t row, sluice_error *err)
+{
+    if (fragment->mode == ST_FETCH_WHOLE || batch >= fragment->batch_count)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < fg_lender_count(fragment); i++) {
+        PF_TRY(fg_lender_open(fragment, i, err));
+        PF_TRY(expect_row_in(fragment->thin->lenders[i], batch, (uint32_t)row, err));
+    }
+    return expect_row_in(fragment, batch, (uint32_t)row, err);
 }
 
 sluice_status st_fragment_is_null(st_fragment *fragment, uint64_t position, uint32_t column, bool *ret_is_null,

@@ -588,7 +588,8 @@ st_byte_range st_fragment_message_range(const st_fragment *fragment, uint32_t ba
 {
     PF_ASSERT(batch < fragment->batch_count);
     const st_arrow_block *own = &fragment->batches[batch].block, *first = &fragment->batches[0].block;
-    bool repeats = fragment->map.is_partial && own->metadata_length == first->metadata_length &&
+    bool repeats = !st_ranged_has(&fragment->map, (st_byte_range){own->offset, own->metadata_length}) &&
+                   own->metadata_length == first->metadata_length &&
                    pf_xxh128_equal(fragment->messages[batch + 1], fragment->messages[1]);
 
     return (st_byte_range){repeats ? first->offset : own->offset, own->metadata_length};

@@ -533,6 +533,10 @@ sluice_status st_run_may_contain(st_run *run, uint64_t hash, bool *ret_may, slui
         return SLUICE_OK;
     PF_TRY(map_run(run, err));
     const uint64_t at = locate_filter(run, hash);
+    if (run->map.is_partial && !st_ranged_has(&run->map, (st_byte_range){at, RUN_FILTER_BLOCK})) {
+        *ret_may = true; /* the filter would cost the request that it is meant to save */
+        return release_run(run, SLUICE_OK);
+    }
     sluice_status status = touch(run, at / ST_BLOCK, err);
     *ret_may = status == SLUICE_OK && filter_has(run, at, hash);
     return release_run(run, status);

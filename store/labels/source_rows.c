@@ -184,6 +184,8 @@ sluice_status st_stored_row_read(st_snapshot *snapshot, const st_type_def *type,
     PF_TRY(st_table_reader_get(snapshot, type->table, &ret_row->reader, err));
     PF_TRY(st_table_reader_fragment(ret_row->reader, (uint32_t)(place >> 32), &fragment, err));
     st_fragment_locate(fragment, (uint32_t)place, &batch, &ret_row->row);
+    if (!needed)
+        PF_TRY(st_fragment_expect_row(fragment, batch, ret_row->row, err));
     for (uint32_t i = 0; i < width; i++) {
         if (needed && !needed[i])
             continue;

@@ -108,7 +108,7 @@ class Ranges(S3Test):
 
     def test_one_row_by_type(self):
         def read_in_other_ways(row):
-            self.assertEqual(self.cold("get", "Doc", str(row))[0]["emb"], expect(row)["emb"])
+            self.assertEqual(self.cold("get", "Doc", str(row), requests=10)[0]["emb"], expect(row)["emb"])
             self.assertEqual(self.cold("scan", "Doc", "--where", f"id = {row}", "--columns", "text,emb"), [expect(row)])
             self.assertEqual(self.cold("sql", f"SELECT text, emb FROM Doc WHERE name = 'doc {row}'"), [expect(row)])
 
@@ -136,6 +136,13 @@ class Ranges(S3Test):
         graph.load({"Doc": pyarrow.table({**dict(zip(DOCS.column_names, DOCS.slice(0, 2000).columns)), **columns})})
         (found,) = self.cold("get", "Doc", "77", size=1.5 * MB)
         self.assertEqual([found[name] for name in columns], list(range(77, 137)))
+
+    def test_a_narrow_row_comes_with_its_batch(self):
+        columns = {f"c{i}": numpy.arange(200000) + i for i in range(8)}
+        graph = self.create({"nodes": {"N": {"key": "c0", "properties": dict.fromkeys(columns, "int64")}}})
+        graph.load({"N": pyarrow.table(columns)})
+        (found,) = self.cold("get", "N", "70000", size=5 * MB, requests=10)
+        self.assertEqual([found[name] for name in columns], list(range(70000, 70008)))
 
     def test_tiers_serve_unique_values_and_shared_runs(self):
         properties = {"id": "int64", "other": "int64", "rank": "int64", "text": "string?"}

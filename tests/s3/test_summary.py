@@ -31,7 +31,6 @@ class Summaries(GraphTest):
         self.names[key] = name
 
     def cold_requests(self, key, *words, graph=None):
-        """All ranges of one object count as one."""
         self.proxy.requests.clear()
         result = self.run_program(
             "get", graph or self.graph, "P", str(key), "--json", *words, env=self.elsewhere(**self.proxy.environment)
@@ -40,8 +39,7 @@ class Summaries(GraphTest):
             self.assertEqual(result.document["name"], self.names[key])
         else:
             self.assertEqual(result.error["code"], "NOT_FOUND")
-        objects = {request.key for request in self.proxy.requests if "range" in request.headers}
-        return len(objects) + sum("range" not in request.headers for request in self.proxy.requests)
+        return len(self.proxy.requests)
 
     def check(self, *words, graph=None, bound=10):
         """The newest key and a missing one are the dearest to find."""
@@ -100,7 +98,7 @@ class Summaries(GraphTest):
         self.done("load", self.graph, *(self.people(first, 100_000) for first in range(0, 600_000, 100_000)))
         self.assertEqual(len(self.shards()), 2)
         self.names = {n: f"name {n}" for n in range(0, 600_000, 499)}
-        self.check(bound=4)
+        self.check(bound=6)  # the root, the log, and the footer and one range of a shard and of a fragment
 
     def test_branches_backups_and_earlier_commits(self):
         self.add(0, 12)

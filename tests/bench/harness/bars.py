@@ -207,7 +207,7 @@ def of_s3(graph):
     column = "cold scan of one column"
     yield Bar("%s of %s on S3: bytes" % (column, graph), "its stored bytes", key(column, "sluice", "bytes"), key(column, "stored", "bytes"), 1.5)
     yield Bar("%s of %s on S3" % (column, graph), "Lance", key(column, "sluice"), key(column, "lance"), 1)
-    yield Bar("cold get of %s on S3" % graph, "", key("cold get", "sluice", "objects"), None, 10, unit=" objects")
+    yield Bar("cold get of %s on S3" % graph, "", key("cold get", "sluice", "requests"), None, 10, unit=" requests")
     for work in ("scan", "optimize"):
         yield Bar("%s of %s on S3 with a cache of a quarter: cache afterwards" % (work, graph), "",
                   ("s3", "%s, cache of a quarter" % graph, work, "cache afterwards, of its bound"), None, 1, unit=" of its bound")

@@ -142,7 +142,6 @@ class Part:
                 proxy.requests.clear()
                 subjects[name](**proxy.environment)
                 self.bench.results.add("s3", case, name, "requests", "", 0, len(proxy.requests))
-                self.bench.results.add("s3", case, name, "objects", "", 0, len({each.key for each in proxy.requests}))
         finally:
             proxy.close()
 
