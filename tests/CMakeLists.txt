@@ -150,8 +150,9 @@ foreach(name pf_volume_open pf_folder_is_missing pf_path_exists st_folder_prepar
   target_link_options(test_promotion PRIVATE -Wl,--wrap=${name})
 endforeach()
 
-# It counts neither lazy binding nor the examination of the filesystem.
-target_link_options(test_lib_budget PRIVATE LINKER:-z,now,--wrap=pf_preflight_classify,--wrap=pf_preflight_probe)
+# It counts neither lazy binding, the examination of the filesystem, nor xxHash.
+target_link_options(test_lib_budget PRIVATE LINKER:-z,now,--wrap=pf_preflight_classify,--wrap=pf_preflight_probe
+  LINKER:--wrap=pf_xxh64_avx2,--wrap=pf_xxh128_avx2)
 
 # The recovery matrix writes by loads, too.
 target_link_libraries(sluice_test_matrix PUBLIC sluice_test_load)

@@ -5,6 +5,7 @@
  * out the examination of the filesystem, which depends on the machine's mounts and disks.
  */
 #include "meter.h"
+#include "platform/digest.h"
 #include "platform/volume/preflight.h"
 #include "tests/support/child.h"
 #include "tests/support/folder.h"
@@ -15,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #define GRAPH       "g" /* relative, so that the length of the test directory's path changes nothing */
 #define STORED_ROWS 3000u
@@ -71,6 +73,21 @@ sluice_status probe_unmetered(const char *parent, const char *evidence_folder, s
     const sluice_status status = real_probe(parent, evidence_folder, err);
     (void)meter_set_mode(mode);
     return status;
+}
+
+/* The counts must not depend on the processor, so all hashing is left to the shared library. */
+__typeof__(pf_xxh64_of) hash64_unmetered __asm__("__wrap_pf_xxh64_avx2");
+__typeof__(pf_xxh128_of) hash128_unmetered __asm__("__wrap_pf_xxh128_avx2");
+
+uint64_t hash64_unmetered(const void *bytes, size_t length)
+{
+    return XXH3_64bits(bytes, length);
+}
+
+pf_xxh128 hash128_unmetered(const void *bytes, size_t length)
+{
+    const XXH128_hash_t hash = XXH3_128bits(bytes, length);
+    return (pf_xxh128){.low = hash.low64, .high = hash.high64};
 }
 
 static void commit_rows(unsigned count)
