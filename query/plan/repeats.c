@@ -93,6 +93,19 @@ static bool passes_repeats_on(const qy_clause *clause)
            !clause->skip && !clause->limit;
 }
 
+/* As in `RETURN true LIMIT 1`. With any other column, a different search could return a different first row. */
+static bool reports_existence(const qy_clause *clause)
+{
+    const qy_expr *limit = clause->limit;
+    if (clause->kind != QY_C_RETURN || clause->skip || !limit || limit->kind != QY_X_LITERAL ||
+        limit->value.kind != QY_INTEGER || limit->value.integer != 1)
+        return false;
+    QY_EACH (key, clause->keys)
+        if (key->expr->kind != QY_X_LITERAL)
+            return false;
+    return !pf_test_without("ignored_repeats");
+}
+
 qy_clause *const *qy_find_consumer(qy_clause *const *first, qy_clause *const *end, qy_row_use use)
 {
     qy_clause *const *each = first;
@@ -105,7 +118,8 @@ qy_clause *const *qy_find_consumer(qy_clause *const *first, qy_clause *const *en
     QY_EACH (aggregate, (*each)->aggregates)
         if (!ignores_repeats(*each, aggregate))
             return NULL;
-    return ((*each)->distinct || (*each)->aggregates.count) && !has_random_value(*each) ? each : NULL;
+    const bool merges_rows = (*each)->distinct || (*each)->aggregates.count || reports_existence(*each);
+    return merges_rows && !has_random_value(*each) ? each : NULL;
 }
 
 /* ---- subqueries in expressions ---- */

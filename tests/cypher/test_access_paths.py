@@ -476,6 +476,7 @@ class DistinctEnds(Case):
             ("MATCH p = (a)-[*]-(z) RETURN count(p) > 0", True),
             ("OPTIONAL MATCH p = (a)-[*]-(z) RETURN DISTINCT p IS NULL", False),
             ("RETURN COUNT { (a)-[*]-(z) } = 0", False),
+            ("CALL (a) { MATCH (a)-[*]-(b WHERE b.k % 31 < 0) RETURN true AS x LIMIT 1 } RETURN count(x)", 0),
             ("RETURN size([(a)-[*]-(b) | b]) >= 1", True),
             ("WHERE z IN [(a)-[*]-(b) | b] RETURN true", True),
             ("MATCH (a)-[*]-(b)--(c) RETURN count(DISTINCT b)", 30),
@@ -489,6 +490,18 @@ class DistinctEnds(Case):
                 text = f"MATCH (a:N {{k: 1}}), (z:N {{k: 30}}) WITH * SKIP 0 {text}"
                 self.assertEqual(self.graph.query(text, timeout=20).single()[0], answer)
                 self.assertLess(self.reads(self.graph, text), 30000)
+
+    def test_other_limits_count_each_trail(self) -> None:
+        self.create_graph(2, [(0, 1)] * 3)
+        for end, values in (
+            ("1 LIMIT 1", [1]),
+            ("1 LIMIT 2", [1, 1]),
+            ("1 SKIP 2 LIMIT 1", [1]),
+            ("count(*) LIMIT 1", [3]),
+        ):
+            with self.subTest(end):
+                rows = self.graph.query(f"MATCH (:N {{k: 0}})-[*]->(:N {{k: 1}}) RETURN {end}")
+                self.assertEqual([row[0] for row in rows], values)
 
     def test_each_trail_has_its_own_random_values(self) -> None:
         self.create_graph(4, [(0, 1), (1, 2), (2, 3)] * 2)
