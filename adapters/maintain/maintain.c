@@ -10,13 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-void co_maintain_result_free(co_maintain_result *result)
-{
-    free(result->tables);
-    result->tables = NULL;
-    result->table_count = 0;
-}
-
 /* ---- the request ---- */
 
 sluice_status co_maintain_digest(const co_maintain_options *options, pf_sha256 *ret_digest, sluice_error *err)

@@ -54,6 +54,13 @@ done:
 
 /* ---- the owner ---- */
 
+void co_maintain_result_free(co_maintain_result *result)
+{
+    free(result->tables);
+    result->tables = NULL;
+    result->table_count = 0;
+}
+
 static bool has_table(const co_maintain_result *result, uint64_t table)
 {
     for (uint32_t i = 0; i < result->table_count; i++)
