@@ -5,6 +5,7 @@ import fcntl
 import hashlib
 import json
 import os
+import random
 import pickle
 import shutil
 import signal
@@ -250,7 +251,7 @@ class InDirectory(Anywhere, PartsTest):
     def test_a_full_graph_takes_a_repeated_load_but_no_large_overwrite_in_small_parts(self):
         self.open(quota="16M", maintenance=False)
         load_parts(self.graph, {"P": people(1)}, operation="o")
-        Path(self.path("G/filler")).write_bytes(os.urandom(13 << 20))
+        Path(self.path("G/filler")).write_bytes(random.Random(1).randbytes(13 << 20))
         self.fails("QUOTA", load_parts, self.graph, {"P": people(2)})
         self.assertTrue(load_parts(self.graph, {"P": people(1)}, operation="o").repeated)
         with sluice.DistributedLoad(self.graph, 2) as load:
