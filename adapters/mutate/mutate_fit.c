@@ -125,5 +125,8 @@ st_fit mut_fit(const st_schema *schema, const st_type_def *type, st_writer write
         return (st_fit){.kind = property >= 0 ? ST_FIT_COLUMN : ST_FIT_NO_PROPERTY};
     if (property >= 0)
         ret_offer->match = match_column(&type->properties[property], member);
+    /* A json column would make a map of a point, which only a type's name asks for. */
+    if (property >= 0 && ret_offer->has_point && ret_offer->match == ST_MATCH_EXACT)
+        ret_offer->match = ST_MATCH_CONVERTED;
     return st_fit_decide(policy, schema, type, ret_offer);
 }

@@ -16,6 +16,7 @@
 #include "store/element/identify.h"
 #include "store/element/route.h"
 #include "store/format/mix.h"
+#include "store/labels/first_value.h"
 #include "store/labels/rule_values.h"
 #include "store/labels/source.h"
 #include "store/schema/convert.h"
@@ -452,6 +453,8 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err); /* of the
 sluice_status bind_is_provisional(bind_state *binder, const bind_input *input, const st_type_def *type, int at,
                                   bool *ret_is, sluice_error *err);
 uint32_t bind_find_field(const bind_input *input, const char *property); /* IMP_NONE */
+/* Among all stored rows of the current input's name. */
+sluice_status bind_find_any_value(bind_state *binder, const char *name, st_first_value *ret_first, sluice_error *err);
 bool bind_names_extra(wk_name column);
 bool bind_options_fit(const bind_field *field,
                       st_type type); /* does the loader accept its heading for such a column? */

@@ -418,6 +418,8 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
     if (!value->present)
         return put_cell(binder, &own->pending, cell->kind == WK_CELL_ABSENT ? cell : &(wk_cell){.kind = WK_CELL_NULL},
                         err);
+    if (value->type == ST_STRING || value->type == ST_JSON)
+        PF_TRY(bind_check_near_point(binder, column, err));
     if (!bind_has_usual_kind(field))
         PF_TRY(bind_check_kind(binder, column, err));
     if (!place->is_open)

@@ -160,7 +160,7 @@ static bind_role role_of(const bind_state *binder, uint32_t column, bind_field *
     if (imp_has_word(&field->parts, "LABEL TYPE") || (input->only && column == input->label_column) ||
         strcmp(name, st_label_property(input->edge)) == 0)
         return input->source->type ? BIND_PASSED : BIND_LABELS;
-    if (name[0] && name[0] != '_' && bind_has_point_heading(field) && bind_takes_points(binder))
+    if (name[0] && name[0] != '_' && bind_has_point_heading(field) && bind_takes_points(binder, field))
         return BIND_PROPERTY;
     if (!name[0] ||
         (field->parts.typed && !imp_has_word(&field->parts, "ID") && !wk_heading_type(&field->parts, &(st_type){0})))
@@ -281,8 +281,7 @@ static sluice_status has_other_than_text(bind_state *binder, const char *name, b
     return SLUICE_OK;
 }
 
-/* Among all rows of the current input's name. */
-static sluice_status find_any_value(bind_state *binder, const char *name, st_first_value *ret_first, sluice_error *err)
+sluice_status bind_find_any_value(bind_state *binder, const char *name, st_first_value *ret_first, sluice_error *err)
 {
     const st_source *source = binder->input->source;
 
@@ -302,7 +301,7 @@ static sluice_status find_usual_type(bind_state *binder, bind_field *field, slui
     field->usual_type = WK_UNTYPED;
     if (!field->loose || input->table->format != WK_FORMAT_CSV || wk_heading_type(&field->parts, &(st_type){0}))
         return SLUICE_OK;
-    PF_TRY(find_any_value(binder, field->name, &first, err));
+    PF_TRY(bind_find_any_value(binder, field->name, &first, err));
     if (!first.found)
         return SLUICE_OK;
     PF_TRY(bind_find_scanned(input, field, field->name, err));
@@ -339,7 +338,7 @@ static sluice_status consult_graph(bind_state *binder, bind_field *field, bool *
     field->literal = field->loose && is_literal(input);
     if (input->edge && bind_replaces(binder)) {
         st_first_value first;
-        PF_TRY(find_any_value(binder, field->name, &first, err));
+        PF_TRY(bind_find_any_value(binder, field->name, &first, err));
         field->is_new = !first.found;
     }
     PF_TRY(find_usual_type(binder, field, err));
@@ -445,8 +444,8 @@ static sluice_status open_members(bind_state *binder, sluice_error *err)
         const st_datum name = bind_texts_get(&input->members, i + 1);
         st_first_value first = {.found = true};
         if (i < BIND_EXAMINED_MEMBERS && !memchr(name.bytes, 0, name.length))
-            PF_TRY(find_any_value(binder, imp_format(binder->job, "%.*s", (int)name.length, (const char *)name.bytes),
-                                  &first, err));
+            PF_TRY(bind_find_any_value(
+                binder, imp_format(binder->job, "%.*s", (int)name.length, (const char *)name.bytes), &first, err));
         if (!first.found)
             input->new_members |= UINT64_C(1) << i;
         input->columns_hash += st_mix(pf_xxh64_of(name.bytes, name.length) + 1 + first.found);
@@ -493,6 +492,8 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
             continue;
         if (bind_has_options(field) && !bind_has_point_heading(field))
             PF_TRY(read_options(binder, field, err));
+        if (bind_has_point_maps(input, field))
+            imp_warn_of_point_maps(binder->job, input->name, field->name);
         field->name_hash = pf_xxh64_of(field->name, strlen(field->name));
         input->columns_hash += pf_xxh64_of(field->heading, strlen(field->heading));
     }

@@ -3,6 +3,7 @@
  * first fault and the warnings do not depend on which task finishes first.
  */
 #include "ops/bind/leader.h"
+#include "ops/bind/points.h"
 #include "ops/bind/verdicts.h"
 
 void bind_leader_free(bind_leader *leader)
@@ -156,6 +157,18 @@ static bool has_unknown_column(const bind_state *binder)
     return false;
 }
 
+/* The loader would store them alike, but without the warning. An import has its own. */
+static bool warns_of_point_maps(const bind_state *binder)
+{
+    if (binder->request->binder.declines)
+        return false;
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        for (size_t i = 0; i < input->fields.count; i++)
+            if (bind_has_point_maps(input, &input->fields.items[i]))
+                return true;
+    return false;
+}
+
 static sluice_status add_binding(const bind_state *binder, const st_view *base, const pf_buffer *as_labels,
                                  uint32_t *ret_number, sluice_error *err)
 {
@@ -187,8 +200,8 @@ static sluice_status open_binding(bind_state *binder, const st_view *base, const
     if (last != CO_NO_INPUT)
         PF_TRY(bind_files_remove(&runner->spool, last, err));
     PF_TRY(PF_NEW(binder->leader, 1, err));
-    binder->leader->total.needed =
-        !binder->request->binder.is_optional || binder->names_labels || as_labels->length > 0;
+    binder->leader->total.needed = !binder->request->binder.is_optional || binder->names_labels ||
+                                   as_labels->length > 0 || warns_of_point_maps(binder);
     PF_TRY(PF_NEW(binder->leader->remaining, binder->input_count, err));
     return take_own_notes(binder, err);
 }

@@ -1,12 +1,40 @@
 /* See points.h. */
 #include "ops/bind/points.h"
+#include "store/schema/points.h"
 #include "store/value/point.h"
 
-bool bind_takes_points(const bind_state *binder)
+/* Would an import's own route refuse the column? Where it keeps or skips the text, programs rely on that. */
+static bool import_refuses_text(const bind_state *binder, const st_type_def *type, bool has_column)
+{
+    if (!has_column && !imp_evolves(binder->job) && !binder->job->options.ignore_unknown)
+        return true;
+    return (binder->mode == CO_LOAD_UPSERT || binder->mode == CO_LOAD_SYNC) && st_has_generated_key(type) &&
+           imp_column_find(binder->input->table, ST_PROPERTY_ID, 0) == IMP_NONE;
+}
+
+bool bind_takes_points(const bind_state *binder, const bind_field *field)
 {
     const bind_input *input = binder->input;
+    const st_type_def *type = input->source->type;
 
-    return binder->base->open && !input->only && (binder->job->as_loaded || imp_is_label_name(input->name));
+    if (!binder->base->open || input->only)
+        return false;
+    if (binder->job->as_loaded || !type)
+        return true;
+    const int at = st_type_find_property(type, field->name);
+    return st_fit_keeps_kinds(&input->policy, binder->base, type, at) &&
+           (st_schema_has_points(binder->base) || import_refuses_text(binder, type, at >= 0));
+}
+
+bool bind_keeps_point_maps(const bind_input *input, const bind_field *field)
+{
+    return !field->loose || (input->source->type && (field->stored_type == ST_JSON || field->parts.typed));
+}
+
+bool bind_has_point_maps(const bind_input *input, const bind_field *field)
+{
+    return field->role == BIND_PROPERTY && field->values.has_point && field->type == ST_JSON &&
+           bind_keeps_point_maps(input, field);
 }
 
 /* The options of the heading, such as {crs:WGS-84}, are the defaults of each cell. */
@@ -27,9 +55,10 @@ sluice_status bind_open_points(const bind_state *binder, bind_field *field, slui
         return imp_fail(table, 1, SLUICE_INPUT_SYNTAX, "write NAME:point, NAME:point[] or NAME:point{crs:WGS-84}", err,
                         "column \"%s\" has an invalid header", field->heading);
     if (!field->loose)
-        return imp_fail(table, 1, SLUICE_CONSTRAINT_TYPE,
-                        "load the points into another property, or name the column NAME:string to keep their text", err,
-                        "column \"%s\": the type of this property cannot hold points", field->heading);
+        return imp_fail(
+            table, 1, SLUICE_CONSTRAINT_TYPE,
+            "load the points into a new property by naming the column NEW:point, or keep their text with NAME:string",
+            err, "column \"%s\": the type of this property cannot hold points", field->heading);
     field->type = ST_JSON;
     field->heading = field->name;
     return SLUICE_OK;

@@ -9,6 +9,7 @@
  */
 #include "ops/bind/binder.h"
 #include "ops/bind/float_lists.h"
+#include "ops/bind/points.h"
 #include "store/labels/source_impl.h"
 #include "store/schema/points.h"
 
@@ -111,6 +112,9 @@ static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed st
     PF_TRY(equals_json(binder, column, stored, member, &equal, err));
     if (!equal)
         PF_TRY(equals_typed(binder, column, stored, &equal, err));
+    if (!equal && member && field->value.type == ST_STRING && binder->input->from_scan && !field->warned &&
+        st_point_from_node(member, &(st_point){0}))
+        bind_warn_of_point_text(binder, field);
     if (!equal && member && member->kind == ST_NODE_OBJECT && field->value.type == ST_STRING &&
         binder->input->from_scan && !field->warned) {
         BIND_WARN(

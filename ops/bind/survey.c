@@ -174,7 +174,9 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
         PF_TRY(PF_ARRAY_PUSH(&own->values, err, (imp_values){0}));
     own->rows++;
     for (uint32_t i = 0; i < table->count; i++)
-        if (!survey->unread.items[i])
+        if (survey->unread.items[i])
+            imp_values_detect_point(&own->values.items[i], &table->cells[i]);
+        else
             imp_values_add(survey->binder->job, &own->values.items[i], table, &table->cells[i]);
     return imp_has_value(table, survey->extra) ? list_members(&table->cells[survey->extra], &own->members, err)
                                                : SLUICE_OK;

@@ -4,6 +4,7 @@
 #include "ops/bind/binder.h"
 #include "ops/bind/float_lists.h"
 #include "ops/bind/points.h"
+#include "store/value/point.h"
 #include <inttypes.h>
 
 static bool is_time(st_type type)
@@ -320,13 +321,19 @@ static sluice_status read_tagged(bind_state *binder, uint32_t column, sluice_err
     const st_datum json = field->value.datum;
     st_tree *tree = NULL;
 
-    if (binder->input->source->type || field->value.type != ST_JSON || (field->type == ST_JSON && !field->loose) ||
-        !json.bytes || !memchr(json.bytes, '$', json.length))
+    if (binder->input->source->type && bind_keeps_point_maps(binder->input, field))
+        return SLUICE_OK;
+    if (field->value.type != ST_JSON || (field->type == ST_JSON && !field->loose) || !json.bytes ||
+        !memchr(json.bytes, '$', json.length))
         return SLUICE_OK;
     PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err));
-    const bool tagged = is_tagged(st_tree_root(tree));
+    const st_node *root = st_tree_root(tree);
+    const bool by_type = binder->input->source->type != NULL; /* then the only tag is that of a point */
+    const bool tagged = is_tagged(root) && (!by_type || st_node_holds_point(root));
     st_tree_free(tree);
     field->value.tagged |= tagged && field->loose;
+    if (by_type)
+        return SLUICE_OK;
     binder->value.length = 0;
     PF_TRY(st_canonical_json(json.bytes, json.length, &binder->value, err));
     for (size_t i = 0; tagged && i < sizeof types / sizeof *types && field->value.type == ST_JSON; i++) {

@@ -590,6 +590,22 @@ static bool has_braced_values(const imp_field *field)
     return example && example[0] && example[1] == '{';
 }
 
+/* The property is declared as a string, so the points need another property or another graph. */
+static void note_point_text(imp_job *job, const char *type, const char *name, const wk_heading *heading)
+{
+    const char *points =
+        heading->array ? imp_format(job, "[p IN n.%s | point(p)]", name) : imp_format(job, "point(n.%s)", name);
+
+    op_note(job->call,
+            "%s.%s keeps its points as text%s; to store points instead, run `sluice init NEW --open` and "
+            "`sluice load NEW :%s=FILE`",
+            type, name,
+            heading->options.length
+                ? ", without the crs of the header"
+                : imp_format(job, ", which `SET n.%s_point = %s` converts in an open graph", name, points),
+            type);
+}
+
 static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
 {
     const imp_source *source = group->source;
@@ -613,11 +629,8 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
     if (declared && (!property->declared || widened || st_type_widens(property->type, type) ||
                      (property->type == ST_DATE && type == ST_TIMESTAMP)))
         property->type = type;
-    if (imp_has_word(&heading, "point") && !property->declared)
-        op_note(job->call,
-                "%s.%s keeps its points as text, which point() reads%s; a load by label into an open graph stores them "
-                "as points",
-                group->type->name, property->name, heading.options.length ? ", but without the crs of the header" : "");
+    if (imp_has_word(&heading, "point") && !property->declared && !imp_is_label_name(group->type->name))
+        note_point_text(job, group->type->name, property->name, &heading);
     property->declared |= declared;
     property->is_id |= imp_has_word(&heading, "ID") || column == source->layout.id;
     field->suffix = "";

@@ -22,6 +22,7 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     unsigned kinds;                 /* bits by wk_cell_kind */
     uint64_t count, empty, null_words, typed;
     bool outlier;        /* of one Arrow column: a value exceeds int64, or has a null item */
+    bool has_point;      /* some value begins with the tag of a point */
     imp_example untyped; /* the first plain text */
     imp_example misfit;  /* the first value that left no type possible */
     uint64_t useless;    /* the remedies (worker/ingest/remedies.h) that some plain text with digits rules out */
@@ -177,6 +178,8 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err);
 bool imp_is_null_word(const wk_cell *cell);
 imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *cell);
 void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell);
+void imp_values_detect_point(imp_values *values, const wk_cell *cell); /* only that part of imp_values_add */
+void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property); /* which has the type json */
 void imp_values_declare(imp_values *values, st_type stored);
 void imp_values_merge(imp_values *values, const imp_values *more);
 st_type imp_values_type(const imp_values *values); /* WK_UNTYPED: only as text */

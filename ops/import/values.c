@@ -4,6 +4,7 @@
  */
 #include "ops/import/links.h"
 #include "ops/import/survey.h"
+#include "store/value/point.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/remedies.h"
 #include <inttypes.h>
@@ -12,6 +13,7 @@
 #define INTEGERS     (BIT(ST_INT64) | BIT(ST_UINT64))
 #define NUMBERS      (INTEGERS | BIT(ST_FLOAT64))
 #define OTHERS_SHOWN 160 /* bytes of names after which a note lists no more */
+#define TAG_REACH    32  /* bytes of a JSON value that hold its first tag */
 #define TIMES        (BIT(ST_DATE) | BIT(ST_TIMESTAMP))
 
 bool imp_is_null_word(const wk_cell *cell)
@@ -58,10 +60,20 @@ static void add_nature(imp_job *job, imp_values *values, const imp_table *table,
         values->untyped = imp_example_of(job, table, cell);
 }
 
+void imp_values_detect_point(imp_values *values, const wk_cell *cell)
+{
+    static const char tag[] = "\"" ST_POINT_TAG "\"";
+
+    if (cell->kind >= WK_CELL_STORED && cell->length > 0 && (cell->text[0] == '{' || cell->text[0] == '['))
+        values->has_point |=
+            memmem(cell->text, cell->length < TAG_REACH ? cell->length : TAG_REACH, tag, strlen(tag)) != NULL;
+}
+
 void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
 {
     if (cell->kind <= WK_CELL_NULL)
         return;
+    imp_values_detect_point(values, cell);
     values->count++;
     values->empty += cell->length == 0;
     values->kinds |= BIT(cell->kind);
@@ -90,6 +102,7 @@ void imp_values_merge(imp_values *values, const imp_values *more)
     values->unnatural |= more->unnatural;
     values->impossible |= more->impossible;
     values->kinds |= more->kinds;
+    values->has_point |= more->has_point;
     values->useless |= more->useless;
     values->count += more->count;
     values->empty += more->empty;
@@ -218,6 +231,15 @@ static void report_change(imp_job *job, wk_change change, const shared_note *not
             p->values.kinds < BIT(WK_CELL_STORED) ? imp_format(job, "name the column %s:string", p->name)
             : st_type_has_items(p->type)          ? "make it json in a plan (import --plan-out)"
                                          : "make it a string in a plan (import --plan-out), with \"as_text\": true");
+}
+
+void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property)
+{
+    op_note(job->call,
+            "warning: %s.%s has the type json, so each " ST_POINT_TAG " in it is stored as a map; for points, load the "
+            "rows as :LABEL=FILE into an open graph that does not declare this property, such as a new one from "
+            "`sluice init GRAPH --open`",
+            type, property);
 }
 
 void imp_report_values(imp_job *job, const imp_type *type, const imp_property *p)

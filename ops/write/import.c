@@ -472,14 +472,20 @@ static sluice_status open_tables(imp_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+static bool names_label(const imp_job *job)
+{
+    for (uint32_t i = 0; i < job->table_count; i++)
+        if (imp_is_label_name(job->tables[i].given.type))
+            return true;
+    return false;
+}
+
 /* The receipt's digest tells how the first attempt was loaded (ops/import/retry.c). */
 static sluice_status repeat_load(imp_job *job, const pf_sha256 *first, load_fn *by_type, co_load_result *result,
                                  sluice_error *err)
 {
-    bool by_label = false;
+    const bool by_label = names_label(job);
 
-    for (uint32_t i = 0; i < job->table_count; i++)
-        by_label |= imp_is_label_name(job->tables[i].given.type);
     if (!job->as_loaded && !by_label)
         return by_type(job, result, err);
     PF_TRY(open_tables(job, err));
@@ -577,6 +583,10 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
         pf_hint(err, "%s",
                 imp_format(job, "%s%sif the value is right, change the property's type with `schema apply`", err->hint,
                            err->hint[0] ? "; " : ""));
+    if (status == SLUICE_INVALID_NAME && names_label(job))
+        pf_hint(err, "%srun `sluice load GRAPH :LABEL=FILE`; or remove the colon to declare a type",
+                job->base ? "to load under a label, "
+                          : "a label needs an existing graph: create it with `sluice init GRAPH --open`, then ");
     imp_hint_at_links(job, status, err);
     if (job->rdf && imp_exceeds_max_deleted(job, status, err))
         rdf_hint_at_blank_nodes(job, err);

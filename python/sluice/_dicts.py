@@ -124,6 +124,7 @@ class Encoder:
         self._read_schema, self._infers = read_schema, infers
         self._columns: dict[str, dict[str, Target]] = {}
         self._converted: dict[str, set[str] | None] = {}
+        self._point_columns: set[tuple[str, str]] = set()  # that check_points has accepted
 
     @functools.cached_property
     def _schema(self) -> Document:
@@ -154,16 +155,44 @@ class Encoder:
             return None
         return {each: _TAGGED for each in values if str(each).partition(".")[0] not in converted}
 
+    def _list_types(self, labels: set[str]) -> list[Document]:
+        return [each for part in ("nodes", "edges") for own, each in self._schema.get(part, {}).items()
+                if labels.intersection(each.get("labels", [each.get("label", own)]))]
+
     def _find_converted(self, name: str) -> set[str] | None:
         schema, labels = self._schema, set(name.strip("[:]").split(":"))
-        types = [each for part in ("nodes", "edges") for own, each in schema.get(part, {}).items()
-                 if labels.intersection(each.get("labels", [each.get("label", own)]))]
+        types = self._list_types(labels)
         edge = any("from" in each for each in types) or labels.intersection(schema.get("shared_labels", ()))
         if not schema.get("open") or self._definition(name) or not (edge or name.startswith((":", "["))):
             return None
         return {column for each in types for column, type in each.get("properties", {}).items()
                 if column not in each.get("inferred", ()) or not str(type).endswith("?")
                 }.union(_ENDPOINTS if edge or not types else ())
+
+    def check_points(self, name: str, column: str) -> None:
+        """Refuses points that would be stored as maps or text. The library cannot tell them from such values."""
+        if (name, column) in self._point_columns:
+            return
+        own = self._definition(name)
+        types = [own] if own else self._list_types(set(name.strip("[:]").split(":")))
+        label = ":" + ":".join((own or {}).get("labels", [(own or {}).get("label", name.strip("[:]"))]))
+        if not self._schema.get("open"):
+            hint = (f"create an open graph with Graph.create(path), or run `sluice schema open GRAPH`, "
+                    f"and then load the rows under the label {label!r}")
+        elif any(column in _properties(each) and column not in each.get("inferred", ()) for each in types):
+            hint = "the schema declares another type for this property, so put the points into a new one"
+        elif self._columns_of(name).get(column) == "json" or (self._infers and not name.startswith((":", "["))):
+            hint = f"name the label {label!r} instead of the type"
+        else:
+            self._point_columns.add((name, column))
+            return
+        raise refusal("CONSTRAINT_TYPE", "a property cannot hold points", f"{hint}; str(point) gives a point's text",
+                      text=f"column {column}: {name} cannot hold points in this property")
+
+    def _check_values(self, name: str, values: Any) -> None:
+        for column, value in values.items() if isinstance(values, Mapping) else ():
+            if type(value) not in _PLAIN and _frames.holds_point(column, value):
+                self.check_points(name, column)
 
     def _is_new(self, type: str) -> bool:
         return self._infers and self._definition(type) is None
@@ -198,8 +227,11 @@ class Encoder:
         return _text(value, target(), "") if isinstance(value, Mapping) else text
 
     def row(self, type: str, row: Any) -> str:
-        return self._line(row, lambda: self._under_label(type, row) or (
+        line = self._line(row, lambda: self._under_label(type, row) or (
             dict.fromkeys(row, _NEW) if self._is_new(type) else self._columns_of(type)))
+        if "$point" in line:
+            self._check_values(type, row)
+        return line
 
     def _change_target(self, change: Mapping[str, Any]) -> Target:
         type = str(change.get("node") or change.get("edge"))
@@ -213,7 +245,10 @@ class Encoder:
     def changes(self, changes: Iterable[Any]) -> Iterator[str]:
         for number, change in enumerate(changes, 1):
             try:
-                yield self._line(change, functools.partial(self._change_target, change))
+                line = self._line(change, functools.partial(self._change_target, change))
+                if "$point" in line and isinstance(change, Mapping):
+                    self._check_values(str(change.get("node") or change.get("edge")), change.get("set"))
+                yield line
             except SluiceError as error:
                 raise located(error, f"batch:{number}") from None
 

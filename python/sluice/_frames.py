@@ -17,11 +17,13 @@ from typing import TYPE_CHECKING, Any, Iterable, Mapping
 
 from ._values import to_json
 from .errors import refusal
+from .point import Point
 
 if TYPE_CHECKING:
     import pyarrow
 
 _JSON = {"ARROW:extension:name": "arrow.json", "ARROW:extension:metadata": ""}
+_POINTS = "sluice:points"  # in the metadata of a JSON column that was made from points
 _ENDPOINTS = ("from", "to")  # their dicts are composite keys
 
 
@@ -126,6 +128,30 @@ def _items(lists: list[Any]) -> list[Any]:
     )
 
 
+def _contains_point(value: Any) -> bool:
+    if isinstance(value, Mapping):
+        return any(map(_contains_point, value.values()))
+    return isinstance(value, Point) or (_families([value]) == {"list"} and any(map(_contains_point, value)))
+
+
+def holds_point(column: str, value: Any) -> bool:
+    """Whether a value is a point or a list with one. Refuses a point in a nested value, which is stored as JSON."""
+    if isinstance(value, Point):
+        return True
+    if not _contains_point(value):
+        return False
+    if isinstance(value, Mapping) or _families(value) & {"dict", "list"}:
+        problem = "a map or a nested list cannot hold a point"
+        hint = "give the point a property of its own, or pass str(point)"
+        raise refusal("CONSTRAINT_TYPE", problem, hint, text=f"column {column}: {problem}")
+    return True
+
+
+def list_point_columns(schema: pyarrow.Schema) -> list[str]:
+    """The columns in which to_table found points."""
+    return [field.name for field in schema if _POINTS.encode() in (field.metadata or ())]
+
+
 def _from_objects(name: str, values: list[Any], from_pandas: bool) -> tuple[Any, dict[str, str] | None]:
     import pyarrow
 
@@ -142,9 +168,9 @@ def _from_objects(name: str, values: list[Any], from_pandas: bool) -> tuple[Any,
     )
     # A struct would give every row the keys of all.
     if kinds & {"dict", "list", "Point"} or (mixed and families == {"list"}):
-        return pyarrow.array(
-            [None if each is None else _json(each, from_pandas) for each in values], pyarrow.string()
-        ), _JSON
+        texts = [None if each is None else _json(each, from_pandas) for each in values]
+        points = [holds_point(name, each) for each, text in zip(values, texts) if text and "$point" in text]
+        return pyarrow.array(texts, pyarrow.string()), {**_JSON, _POINTS: ""} if any(points) else _JSON
     if mixed:
         first = next(each for each in values if _families([each]))
         other = next(each for each in values if _families([each]) - _families([first]))

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, Callable, Iterable, Iterator, TypeVar
 from . import _command
 from ._call import Call, Handle, Pool, c_text
 from ._dicts import Encoder
+from ._frames import list_point_columns
 from ._cancel import requested
 from ._library import ffi, lib, missing, string
 from ._operation import Operation
@@ -258,6 +259,9 @@ def rows_in_files(operation: Operation) -> Iterator[Callable[[str], str]]:
     known = len(operation.rejects or ())
     with contextlib.ExitStack() as files:
         operation.inputs = [in_file(given) for given in operation.inputs]
+        for given in operation.inputs:
+            for column in list_point_columns(given.rows.schema) if hasattr(given.rows, "schema") else ():
+                encoder.check_points(given.type, column)
         try:
             yield renamed
         except SluiceError as error:

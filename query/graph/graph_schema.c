@@ -292,9 +292,11 @@ static sluice_status fail_type(qy_graph *graph, const st_type_def *type, const s
     if (property->type == ST_TIMESTAMP && value.kind == QY_DATETIME)
         pf_hint(err, "a timestamp has 64 bits of microseconds; datetime.truncate('microsecond', x) drops nanoseconds");
     if (holds_point(value))
-        pf_hint(err,
-                "only an optional property without checks in an open graph holds points; a string property can hold "
-                "toString(p), which point() reads back");
+        pf_hint(
+            err,
+            "only an optional property without checks in an open graph holds points: set a new property, or add ? to "
+            "this one's type with `sluice schema apply`; a string property can hold toString(p), which point() reads "
+            "back");
     return status;
 }
 

@@ -5,6 +5,7 @@
 
 #include "query/apoc/apoc.h"
 #include "query/value/value_type.h"
+#include "store/format/utf8.h"
 #include "store/schema/nearest.h"
 
 typedef enum precedence { OR = 1, XOR, AND, NOT, COMPARISON, PREDICATE, SUM, PRODUCT, POWER, SIGN } precedence;
@@ -382,6 +383,8 @@ static sluice_status unknown_function(qy_parser *p, uint32_t at, const char *nam
     for (size_t i = 0; qy_function_at(i); i++)
         st_nearest_offer(&nearest, qy_function_at(i)->name);
     (void)QY_INVALID(p, at, "UnknownFunction", "unknown or unsupported function %s()", name);
+    if (st_ascii_is(name, strlen(name), "distance")) /* its name before Neo4j 5 */
+        nearest.best = "point.distance";
     if (nearest.best)
         pf_hint(p->err, "did you mean %s()?", nearest.best);
     return SLUICE_INPUT_SYNTAX;

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Points keep their kind on every route into and out of a graph, and the first one makes it require their feature."""
 
+import itertools
 import json
+import re
 
 import support.package  # noqa: F401
 from support.program import ProgramTest, main
@@ -40,6 +42,13 @@ class Points(ProgramTest):
             ("load", ":P=p.csv", "--mode", "upsert"),
             ("load", "P=p.csv"),
             ("import", ":P=p.csv"),
+            ("load", "P=p.jsonl"),
+            ("load", "P=p.jsonl", "--evolve"),
+            ("import", "P=p.jsonl"),
+            ("import", "P=p.csv"),
+            ("import", "P=p.csv", "--mode", "upsert"),
+            ("import", "P=p.csv", "--mode", "upsert", "--evolve"),
+            ("import", "P=p.csv", "--mode", "sync", "--evolve"),
         )
         for number, (command, *words) in enumerate(writers):
             with self.subTest(command, words=words):
@@ -176,6 +185,96 @@ class Points(ProgramTest):
         self.assertEqual(self.values("G", "RETURN {all: $all}", "--params", given), [json.loads(given)])
         for arguments in (1, 91, None, 4326), (1, 2, 3, 7203), (1, float("inf")):
             self.assertRaises(ValueError, sluice.Point, *arguments)
+
+    def test_python_stores_points_under_the_name_of_a_type(self):
+        self.create()
+        with sluice.Graph.open(self.path("G")) as graph:
+            graph.query("MATCH (p:P) SET p.text = 'here'")
+            for x, (mode, as_frame) in enumerate(itertools.product(("upsert", "sync", "overwrite"), (False, True))):
+                point = sluice.Point(x, 1)
+                row = {"id": 0, "at": point, "text": point, "via": [point]}
+                graph.load({"P": {name: [value] for name, value in row.items()} if as_frame else [row]}, mode=mode)
+                found = [tuple(each) for each in graph.query("MATCH (p:P) RETURN p.at, p.text, p.via")]
+                self.assertEqual(found, [(point, point, [point])], (mode, as_frame))
+            self.assertEqual(graph.to_pandas(":P")["at"].map(sluice.Point.parse).tolist(), [point])
+
+    def test_a_distributed_load_stores_points_under_the_name_of_a_type(self):
+        self.create()
+        point = sluice.Point.parse(TEXT)
+        parts = [{"P": [{"id": 1, "at": point}]}, {"P": {"id": [2], "at": [point]}}]
+        with sluice.Graph.open(self.path("G")) as graph, sluice.DistributedLoad(graph, 2) as load:
+            load.commit([sluice.stage(graph.path, load.ticket, number, part) for number, part in enumerate(parts)])
+        self.assertEqual(self.values(), [TAG, TAG])
+
+    def test_python_refuses_a_point_that_would_become_a_map(self):
+        def check_refusal(hint, write, *arguments, **options):
+            with self.assertRaises(sluice.SluiceError) as caught:
+                write(*arguments, **options)
+            self.assertIn(hint, caught.exception.hint)
+
+        point = sluice.Point.parse(TEXT)
+        row = {"id": 1, "at": point}
+        declared = {"open": True, "nodes": {"D": {"key": "id", "properties": {"id": "int64", "at": "json?"}}}}
+        with sluice.Graph.create(self.path("G"), declared) as graph:
+            graph.query("CREATE (:P {id: 0})")
+            graph.load({"P": [{"id": 0, "at": {"a": 1}}]})
+            for rows in [row], {"id": [1], "at": [point]}:
+                check_refusal("Graph.create", sluice.import_graph, self.path("new"), {"P": rows}, open=True)
+                check_refusal("':Q'", graph.load, {"Q": rows}, evolve=True)
+                check_refusal("a new one", graph.load, {":D": rows})
+                check_refusal("':P'", graph.load, {"P": rows})
+                graph.load({":P": rows})
+            for rows in [{"at": {"a": point}}], {"at": [[[point]]]}:
+                check_refusal("of its own", graph.load, {":P": rows})
+            check_refusal("':P'", graph.mutate, [{"op": "insert", "node": "P", "set": row}])
+            graph.mutate([{"op": "insert", "node": ":P", "set": row}])
+        self.assertEqual(self.values(), [{"a": 1}, TAG, TAG, TAG])
+
+    def test_a_json_property_keeps_a_tag_as_a_map_with_a_warning(self):
+        for number, (command, name, *flags) in enumerate(
+            (("import", "P", "--open"), ("import", "P"), ("load", "P"), ("load", ":P"))
+        ):
+            self.write("p.jsonl", json.dumps({"id": number, "at": TAG}))
+            self.assertEqual(self.done(command, "G", f"{name}=p.jsonl", *flags).err.count("stored as a map"), 1, number)
+        self.assertEqual(self.values(), [{"$map": TAG}] * 4)
+
+    def test_the_advice_of_an_import_leads_to_points(self):
+        self.write("p.csv", f"id:ID,at:point\n1,{TEXT}\n")
+        note = self.done("import", "G", "P=p.csv", "--open").err
+        self.done("query", "G", "MATCH (n) " + re.search("`(SET .*?)`", note)[1])
+        self.assertEqual(self.values("G", "MATCH (n) RETURN n.at_point"), [TAG])
+        hint = self.run_program("import", "GRAPH", ":P=p.csv", "--open").err
+        for graph, advice in ("NEW", note), ("GRAPH", hint):
+            for command in re.findall("`sluice (.*?)`", advice):
+                self.done(*command.replace("FILE", "p.csv").replace("LABEL", "P").split())
+            self.assertEqual(self.values(graph), [TAG])
+        convert = "query", "G", "MATCH (n) SET n.at = point(n.at)"
+        self.assertIn("add ? to", self.refused(4, *convert).err)
+        schema = json.loads(self.done("schema", "show", "G").out)
+        schema["nodes"]["P"]["properties"]["at"] += "?"
+        self.done("schema", "apply", "G", self.write("optional.json", schema))
+        self.done(*convert)
+        self.assertEqual(self.values(), [TAG])
+        self.assertIn("point.distance()?", self.run_program("query", "G", "RETURN distance(1, 2)").err)
+
+    def test_a_load_warns_of_values_that_only_resemble_points(self):
+        def upsert(name, text):
+            return self.done("load", "G", ":P=" + self.write(name, text), "--mode", "upsert").err
+
+        self.create()
+        self.done("query", "G", f"MATCH (p:P) SET p.at = {POINT}")
+        scan = self.done("scan", "G", ":P", "--format", "csv").out
+        self.assertNotIn("warning", upsert("p.csv", scan))
+        for name, text in (
+            ("p.csv", scan.replace("12.5", "13")),
+            ("p.csv", f"id,at\n1,{TEXT}\n"),
+            ("p.jsonl", json.dumps({"id": 2, "at": TEXT})),
+        ):
+            self.assertIn("name the column at:point", upsert(name, text))
+            self.assertNotIn("warning", upsert(name, re.sub(r"\bat\b", "at:point", text)))
+        self.assertEqual(self.values(), [{"$point": TEXT.replace("12.5", "13")}, TAG, TAG])
+        for value in {"$point": "SRID=4326;POINT(1 91)"}, [TAG, {"$point": ""}]:
+            self.assertIn("p.jsonl:1: an invalid point", upsert("p.jsonl", json.dumps({"id": 3, "at": value})))
 
 
 if __name__ == "__main__":

@@ -268,7 +268,9 @@ static void take_typed(resolver *r, uint32_t field, const wk_name *whole)
             take_column(r, field, text_is_caseless(&word, "END_ID"), whole);
         else
             refuse(r, field, "gives an endpoint to a node", whole);
-    } else if (!wk_heading_type(&heading, &type))
+    } else if (text_is_caseless(&word, "point"))
+        refuse(r, field, "has points, which need `load` and an open graph; NAME:string keeps their text", whole);
+    else if (!wk_heading_type(&heading, &type))
         refuse(r, field, "has an unknown type", whole);
     else if (name.length == 0)
         refuse(r, field, "has a type and no name", whole);
