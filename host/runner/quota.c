@@ -1,6 +1,8 @@
 /* See host/runner/quota.h. */
 #include "host/runner/quota.h"
 #include "adapters/load/load.h"
+#include "coord/files/hold.h"
+#include "host/disk/bucket.h"
 #include "ops/admin/hosted_gc.h"
 #include "ops/operation.h"
 #include "ops/table.h"
@@ -148,4 +150,26 @@ sluice_status host_quota_review(host_account *account, const op_call *call, slui
     if (status == SLUICE_OK && !has_reader)
         account->ceiling = choose_ceiling(pf_allowance_measure(call->path), account->quota);
     return status;
+}
+
+static sluice_status count_load(void *count, const pf_id *attempt, int64_t expires_us, sluice_error *err)
+{
+    (void)attempt, (void)expires_us, (void)err;
+    ++*(uint32_t *)count;
+    return SLUICE_OK;
+}
+
+void host_quota_hint_at_parts(const op_call *call, sluice_error *err)
+{
+    const uint32_t own = call->op == &op_parts_stage_def || call->op == &op_parts_commit_def;
+    pf_volume *volume = NULL;
+    uint32_t loads = 0;
+
+    if (host_attempts_open(call->path, &volume, NULL) == SLUICE_OK)
+        (void)co_holds_list(volume, count_load, &loads, NULL); /* after a failure, the general advice remains */
+    pf_volume_close(volume);
+    if (loads > own)
+        pf_hint(err, "the staged parts of another distributed load count towards the quota, and gc cannot free them. "
+                     "Try again when that load has ended; by default, an abandoned one expires after 15 minutes. "
+                     "Or ask the host's operator for a larger \"quota\"");
 }

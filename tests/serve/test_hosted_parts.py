@@ -5,8 +5,8 @@ import fcntl
 import hashlib
 import json
 import os
-import random
 import pickle
+import random
 import shutil
 import signal
 import time
@@ -242,9 +242,9 @@ class InDirectory(Anywhere, PartsTest):
         first, second = bulky(0, room * 6 // 10), bulky(room, room * 6 // 10)
         with sluice.DistributedLoad(self.graph, 2) as load:
             stage(load, 0, first)
-            self.fails("QUOTA", stage, load, 1, second)
+            self.assertNotIn("staged parts", self.fails("QUOTA", stage, load, 1, second).hint)
             self.fails("QUOTA", stage, load, 1, {":P": second["P"]})
-            self.fails("QUOTA", self.graph.load, second)
+            self.assertIn("staged parts", self.fails("QUOTA", self.graph.load, second).hint)
         self.assertEqual(self.table_files(), [])
         self.assertEqual([load_parts(self.graph, second, operation="o").repeated for _ in range(2)], [False, True])
 
