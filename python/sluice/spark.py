@@ -151,7 +151,8 @@ class _Stager:
     first: int
 
     def stage(self, rows: Iterable[pyarrow.RecordBatch], task: int) -> str:
-        same = (batch.cast(self.schema) for batch in rows)  # they have the session's time zone
+        named = (batch.rename_columns(self.schema.names) for batch in rows)
+        same = (batch.cast(self.schema) for batch in named)  # they have the session's time zone
         stream = pyarrow.RecordBatchReader.from_batches(self.schema, same)
         return stage(self.location, self.ticket, self.first + task, {self.type: stream}, **self.flags)
 
@@ -224,7 +225,9 @@ def load(graph: Graph, data: Mapping[str, DataFrame], **options: Any) -> Receipt
     with pending.job:
         for type, frame in data.items():
             stager = pending.stager(type, frame.schema, len(results))
-            staged = [row.result for row in frame.mapInArrow(stager.run_task, "result string").collect()]
+            # mapInArrow takes a dot in a name, as in from.id, for a member of a struct. The stager restores the names.
+            numbered = frame.toDF(*(f"c{number}" for number in range(len(frame.columns))))
+            staged = [row.result for row in numbered.mapInArrow(stager.run_task, "result string").collect()]
             results += staged or [stager.stage((), 0)]  # a frame may have no partition
         return pending.commit(frame.sparkSession, results)
 

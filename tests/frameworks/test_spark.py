@@ -192,7 +192,7 @@ class Spark(ApiTest):
         self.assertEqual(len(graph.log()), commits)
         with self.assertRaisesRegex(Exception, "IDEMPOTENCY_CONFLICT"):
             write(people.limit(49))
-        knows = self.spark.range(49).selectExpr("id as `from`", "id + 1 as to")
+        knows = self.spark.range(49).selectExpr("id as `from.id`", "id + 1 as to")
         self.assertEqual(sluice.spark.load(graph, {":KNOWS": knows}, workers=2).inserted, 49)
         found = graph.query("MATCH (a:Person {id: 1})-[:KNOWS]->(b) RETURN a.name, a.age, b.id").single()
         self.assertEqual(tuple(found), ("kept", 2, 2))
