@@ -135,7 +135,7 @@ class Driver(BoltTest):
             ("RETURN 1 / $x", {"x": 0}, "Statement.ArithmeticError"),
             ("RETURN $x", {"x": WGS84Point((1, 91))}, "Statement.ArgumentError"),
             ("RETURN 1\0", {}, "Statement.ArgumentError"),
-            ("CALL apoc.help()", {}, "Procedure.ProcedureNotFound"),
+            ("CALL apoc.absent()", {}, "Procedure.ProcedureNotFound"),
             ("MATCH (a:A) DELETE a", {}, "Schema.ConstraintValidationFailed"),
             ("RETURN 1" + " " * 2**22, {}, "Transaction.TransactionValidationFailed"),
         ):
