@@ -50,6 +50,11 @@ const char *pf_s3_location(const pf_objects *objects)
     return "";
 }
 
+uint64_t pf_s3_credentials_hash(const pf_objects *objects)
+{
+    return 0;
+}
+
 sluice_status pf_s3_download(pf_s3_files *files, const char *const *urls, size_t count, const pf_scratch **ret_copies,
                              sluice_error *err)
 {
