@@ -116,6 +116,7 @@ static bool is_mostly_listed(const pair *files)
 
 static sluice_status find_pairs(choosing *c, sluice_error *err)
 {
+    PF_ASSERT(c->pair_count == 0);
     c->pairs = calloc((size_t)c->list->count + 1, sizeof *c->pairs);
     if (!c->pairs)
         return pf_fail_memory(err);

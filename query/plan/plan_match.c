@@ -126,8 +126,9 @@ static sluice_status add_expansion(matcher *m, const slot_set *bound, const move
     edge searched = *e;
     PF_TRY(qy_match_select_ends(m, bound, sharers, &searched));
     const bool selects_ends = searched.pattern->quota && !is_shortest(e), alone = sharers == NO_SHARERS;
-    e->provisional = searched.pattern != e->pattern && !alone ? op : NULL;
-    op->takes_any_trail = selects_ends && !e->provisional && !qy_match_needs_shortest(m, searched.pattern);
+    const bool is_provisional = searched.pattern != e->pattern && !alone;
+    e->provisional = is_provisional ? op : NULL;
+    op->takes_any_trail = selects_ends && !is_provisional && !qy_match_needs_shortest(m, searched.pattern);
     op->pattern = searched.pattern;
     op->relationship = searched.syntax;
     return choose_search(m, bound, &searched, alone);
