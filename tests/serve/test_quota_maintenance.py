@@ -60,9 +60,16 @@ class Maintenance(ManagedTest):
         return Tenant(self, **settings)
 
     def start_round(self) -> None:
+        """Near the quota, the round may begin early by itself."""
+
+        def has_begun() -> bool:
+            state = self.graph_status("t")["maintenance"]
+            return state["state"] in ("waiting", "running") or any(state["optimize"].values())
+
         self.operator.update("t", maintenance=OPTIMIZE)
-        self.until("it is planned", lambda: "next_in_seconds" in self.graph_status("t")["maintenance"])
-        self.clock.skip(601)
+        self.until("it is planned", lambda: has_begun() or "next_in_seconds" in self.graph_status("t")["maintenance"])
+        if not has_begun():
+            self.clock.skip(601)
 
     def await_round(self, failures: int = 0) -> None:
         self.until("the round ends", lambda: sum(self.graph_status("t")["maintenance"]["gc"].values()))
