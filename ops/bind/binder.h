@@ -81,7 +81,6 @@ typedef struct bind_field { /* a column of an input */
     bool is_new;                   /* no stored relationship of the name has it; set only in a sync or overwrite */
     bool unread;                   /* the survey found its values irrelevant, by the schema at the start of the load */
     bool warned;                   /* in this task */
-    bool saw_point_text;           /* likewise, a string that reads as a point */
     bool has_namesake;             /* likewise, warned that a stored node has its value as another kind */
     bool is_discarded;             /* in this task, by a later input of an upsert */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */

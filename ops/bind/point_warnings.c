@@ -21,11 +21,9 @@ static sluice_status check_point_text(bind_state *binder, bind_field *field, slu
     const char initial = *(const char *)text.bytes;
     st_first_value first = {0};
 
-    if (field->saw_point_text || (initial != 'S' && initial != '{' && initial != 'p') ||
-        st_point_parse_any(text.bytes, text.length, (st_point_fields){0}, &(st_point){0}) ||
-        !st_schema_has_points(binder->base))
+    if ((initial != 'S' && initial != '{' && initial != 'p') || !st_schema_has_points(binder->base) ||
+        st_point_parse_any(text.bytes, text.length, (st_point_fields){0}, &(st_point){0}))
         return SLUICE_OK;
-    field->saw_point_text = true; /* the search may read every stored row, so it runs once */
     PF_TRY(bind_find_any_value(binder, field->name, &first, err));
     if (first.found && first.type != ST_STRING)
         bind_warn_of_point_text(binder, field);
