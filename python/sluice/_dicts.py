@@ -176,7 +176,9 @@ class Encoder:
         own = self._definition(name)
         types = [own] if own else self._list_types(set(name.strip("[:]").split(":")))
         label = ":" + ":".join((own or {}).get("labels", [(own or {}).get("label", name.strip("[:]"))]))
-        if not self._schema.get("open"):
+        if self._read_schema is None:
+            hint = f"load the rows into an open graph under the label {label!r}, without a plan"
+        elif not self._schema.get("open"):
             hint = (f"create an open graph with Graph.create(path), or run `sluice schema open GRAPH`, "
                     f"and then load the rows under the label {label!r}")
         elif any(column in _properties(each) and column not in each.get("inferred", ()) for each in types):

@@ -129,6 +129,8 @@ def _items(lists: list[Any]) -> list[Any]:
 
 
 def _contains_point(value: Any) -> bool:
+    if isinstance(value, (str, int, float)) or getattr(getattr(value, "dtype", None), "hasobject", None) is False:
+        return False  # at once, since an embedding has thousands of items
     if isinstance(value, Mapping):
         return any(map(_contains_point, value.values()))
     return isinstance(value, Point) or (_families([value]) == {"list"} and any(map(_contains_point, value)))
@@ -147,7 +149,7 @@ def holds_point(column: str, value: Any) -> bool:
     return True
 
 
-def list_point_columns(schema: pyarrow.Schema) -> list[str]:
+def list_point_columns(schema: Iterable[pyarrow.Field]) -> list[str]:
     """The columns in which to_table found points."""
     return [field.name for field in schema if _POINTS.encode() in (field.metadata or ())]
 

@@ -260,7 +260,7 @@ def rows_in_files(operation: Operation) -> Iterator[Callable[[str], str]]:
     with contextlib.ExitStack() as files:
         operation.inputs = [in_file(given) for given in operation.inputs]
         for given in operation.inputs:
-            for column in list_point_columns(given.rows.schema) if hasattr(given.rows, "schema") else ():
+            for column in list_point_columns(getattr(given.rows, "schema", None) or ()):
                 encoder.check_points(given.type, column)
         try:
             yield renamed
