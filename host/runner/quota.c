@@ -161,6 +161,9 @@ static sluice_status count_load(void *count, const pf_id *attempt, int64_t expir
 
 void host_quota_hint_at_parts(const op_call *call, sluice_error *err)
 {
+    static const char hint[] = "another distributed load is open, and its staged parts count until it ends or expires. "
+                               "Otherwise " PF_QUOTA_HINT;
+    _Static_assert(sizeof hint <= sizeof err->hint, "the hint is not truncated");
     const uint32_t own = call->op == &op_parts_stage_def || call->op == &op_parts_commit_def;
     pf_volume *volume = NULL;
     uint32_t loads = 0;
@@ -169,7 +172,5 @@ void host_quota_hint_at_parts(const op_call *call, sluice_error *err)
         (void)co_holds_list(volume, count_load, &loads, NULL); /* after a failure, the general advice remains */
     pf_volume_close(volume);
     if (loads > own)
-        pf_hint(err, "the staged parts of another distributed load count towards the quota, and gc cannot free them. "
-                     "Try again when that load has ended; by default, an abandoned one expires after 15 minutes. "
-                     "Or ask the host's operator for a larger \"quota\"");
+        pf_hint(err, "%s", hint);
 }

@@ -21,7 +21,7 @@ sluice_status host_quota_admit(host_account *account, uint64_t quota, op_call *c
 /* Call it after a successful operation. A gc that has expired all history sets the ceiling of deletes again, so that a
  * tenant can delete what direct writers have added beyond the ceiling. */
 sluice_status host_quota_review(host_account *account, const op_call *call, sluice_error *err);
-/* Call it after QUOTA. If other loads hold staged parts, it replaces the advice to delete rows and history. */
+/* Call it after QUOTA. If other distributed loads are open, the hint then begins with their staged parts. */
 void host_quota_hint_at_parts(const op_call *call, sluice_error *err);
 
 #endif
