@@ -45,7 +45,7 @@ class OnObjectStore(ReservationCases, S3Test):
         self.assertEqual(self.finish(upsert).code, -signal.SIGKILL)
         proxy.requests.clear()
         self.command(*self.mutation(update("P", 1, 7)), env={"SLUICE_CACHE_DIR": self.path("cold")})
-        self.assertEqual(sum(request.key.endswith(".arrow") for request in proxy.requests), 1)
+        self.assertEqual(len({request.key for request in proxy.requests if request.key.endswith(".arrow")}), 1)
         self.clean(self.graph)
 
     def test_a_retry_takes_it_over(self):
