@@ -282,6 +282,7 @@ class Hints(ProgramTest):
             with open(path, encoding="utf-8") as file:
                 text = re.sub(r'"\s*\n\s*"', "", file.read())
             for command in re.findall(r"`(sluice [a-z][^`\\]*)`", " ".join(re.findall(r'"(?:[^"\\]|\\.)*"', text))):
+                command = command.replace("init GRAPH", "init absent")  # advised only where there is no graph yet
                 command = command.replace("GRAPH", shlex.quote(GRAPH)).replace("%s", "load" if "help" in command else "E" if "from,to" in command else "main" if "--branch %s" in command else "P")
                 if command in checked or command in ("sluice jobs", "sluice schema apply") or re.search("[ =]FILE", command) or command.startswith(("sluice import", "sluice host", "sluice tenant", "sluice reload", "sluice serve")):  # need a supervisor or a file, or never exit
                     continue
