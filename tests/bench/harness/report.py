@@ -3,6 +3,8 @@
 import re
 import statistics
 
+from harness import headlines
+
 
 def number(value):
     return "%.0f" % value if abs(value) >= 1000 else "%.3g" % value
@@ -57,13 +59,18 @@ def split_document(path):
 def put_into(path, text, only=None):
     """Replaces or adds the sections of `text`, or `only` those parts, between the marks of a document. Its other sections stay."""
     before, body, after = split_document(path)
-    sections = sections_of(body) | {part: section for part, section in sections_of(text).items() if not only or part in only}
+    old, new = sections_of(body), sections_of(text)
+    replaced = {part: section for part, section in new.items() if part != headlines.SECTION and (not only or part in only)}
+    leading = headlines.merge_sections(old.pop(headlines.SECTION, ""), new.get(headlines.SECTION, ""), replaced)
+    sections = filter(None, [leading, *(old | replaced).values()])
     with open(path, "w", encoding="utf-8") as file:
-        file.write(before + "\n\n".join([BEGIN, *sections.values(), END]) + after)
+        file.write(before + "\n\n".join([BEGIN, *sections, END]) + after)
 
 
 def whole(results, bars, about):
     lines = ["# Benchmark", "", "Medians, with minimum and maximum. Each run is a new process, and the subjects take turns."]
+    if leading := headlines.format_section(results):
+        lines += ["", leading]
     for part, seconds in results.durations.items():
         lines += ["", "## " + part, "", "; ".join("%s: %s" % pair for pair in about.items()) + "; duration: %.0f s" % seconds]
         if results.left_out:

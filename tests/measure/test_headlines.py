@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""The headline ratios lead the results, and follow the runs of their parts."""
+
+import os
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+SOURCE = Path(os.environ["SLUICE_SOURCE_DIR"])
+sys.path.insert(0, str(SOURCE / "tests/bench"))
+
+from harness import headlines, report, results  # noqa: E402
+
+CASES = {"commits": ("1 writer", "commits", "/s"), "queries": ("integer keys", "join", "ms")}
+
+
+def format_run(**parts):
+    """Each part maps its subjects to the values of their runs."""
+    found = results.Results()
+    for part, subjects in parts.items():
+        case, measure, unit = CASES[part]
+        found.durations[part] = 1
+        for subject, values in subjects.items():
+            for run, value in enumerate(values):
+                found.add(part, case, subject, measure, unit, run, value)
+    return report.whole(found, [], {})
+
+
+def read_table(text, heading=headlines.SECTION):
+    lines = report.sections_of(text)[heading].splitlines()
+    return [line.strip("| ").split(" | ") for line in lines if line.startswith("| ")][1:]
+
+
+class Headlines(unittest.TestCase):
+    def test_a_row_has_ratios_of_medians_and_the_fewest_runs(self):
+        text = format_run(commits={"sluice": [9000, 3127, 10], "sqlite": [5000, 5200], "rocksdb": [1000] * 3})
+        self.assertEqual([row[1:] for row in read_table(text)],
+                         [["3,100 a second", "0.61 × SQLite, 3.1 × RocksDB", "2", "[commits](#commits)"]])
+
+    def test_a_row_is_replaced_or_removed_with_its_part(self):
+        def publish(only=None, **parts):
+            report.put_into(page, format_run(**parts), only)
+            self.assertEqual(next(iter(report.sections_of(page.read_text()))), headlines.SECTION)
+            return [row[2] for row in read_table(page.read_text())]
+
+        with tempfile.TemporaryDirectory() as folder:
+            page = Path(folder, "page.md")
+            page.write_text(f"{report.BEGIN}\n## limits\n{report.END}\n")
+            self.assertEqual(publish(commits={"sluice": [2], "sqlite": [1]}), ["2 × SQLite"])
+            both = {"commits": {"sluice": [3], "sqlite": [1]}, "queries": {"sluice": [1], "duckdb": [2]}}
+            self.assertEqual(publish(["queries"], **both), ["0.5 × DuckDB", "2 × SQLite"])
+            self.assertEqual(publish(**both), ["0.5 × DuckDB", "3 × SQLite"])
+            self.assertEqual(publish(queries={"sluice": [1]}), ["3 × SQLite"])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
