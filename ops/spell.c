@@ -5,6 +5,7 @@
 #include "ops/spell.h"
 #include "ops/op.h"
 #include "store/schema/open_hint.h"
+#include "store/schema/points.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -182,10 +183,16 @@ static sluice_status append_opening(pf_buffer *out, const char **at, bool python
     *at += strlen(ST_OPEN_COMMAND);
     if (strncmp(*at, flag, strlen(flag)) == 0)
         *at = take_word(*at + strlen(flag), &branch);
+    const bool points = strncmp(*at, ST_POINTS_FLAG, strlen(ST_POINTS_FLAG)) == 0;
+    *at += points ? strlen(ST_POINTS_FLAG) : 0;
     *at += **at == '`';
     PF_TRY(pf_buffer_append_text(out, python ? "graph.open_schema(" : "POST schema_open", NULL));
     if (branch.text[0])
         PF_TRY(pf_buffer_append_format(out, NULL, python ? "branch='%s'" : "?branch=%s", branch.text));
+    if (points && python)
+        PF_TRY(pf_buffer_append_text(out, branch.text[0] ? ", points=True" : "points=True", NULL));
+    else if (points)
+        PF_TRY(pf_buffer_append_text(out, branch.text[0] ? "&points=true" : "?points=true", NULL));
     return pf_buffer_append_text(out, python ? ")" : "", NULL);
 }
 

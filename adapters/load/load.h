@@ -87,6 +87,7 @@ typedef struct co_load_options {
     unsigned stopped_seconds;   /* coord/pool/pool.h */
     st_compression compression; /* ST_COMPRESSION_UNSET: that of each type */
     bool index, ignore_unknown, skip_bad_rows, dry_run;
+    bool points;              /* $point is a tag even if the schema has no points yet (store/schema/points.h) */
     uint64_t max_errors;      /* UINT64_MAX: no ceiling */
     const char *rejects_path; /* JSON Lines of the rows left out; NULL: each is named through `reject` */
     pf_id operation;          /* nil: none given */

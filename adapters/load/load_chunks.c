@@ -289,6 +289,8 @@ static sluice_status describe_options(const load_job *job, pf_buffer *buffer, sl
         st_json_named_text(&json, "where", options->where);
         st_json_named_text(&json, "max_deleted", options->max_deleted.text);
     }
+    if (options->points)
+        st_json_named_truth(&json, "points", SLUICE_TRUE);
     if (options->keep_count > 0) {
         st_json_name(&json, "keep");
         st_json_array(&json);

@@ -156,6 +156,8 @@ static sluice_status encode_unbound(load_job *job, sluice_status (*put_inputs)(l
     st_json_named_text(&json, "mode", load_parts_staged_for(job->spec));
     st_json_name(&json, "ignore_unknown");
     st_json_bool(&json, job->spec->options->ignore_unknown);
+    if (job->spec->options->points)
+        st_json_named_truth(&json, "points", SLUICE_TRUE);
     PF_TRY(put_inputs(job, &json, err));
     PF_TRY(load_inputs_check(job, err));
     st_json_name(&json, "chunks");

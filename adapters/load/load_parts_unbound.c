@@ -61,6 +61,15 @@ static sluice_status find_ignore_unknown(const load_parts *parts, const load_gat
     return SLUICE_OK;
 }
 
+/* One part is enough, since its points give the schema points. */
+static bool declares_points(const load_parts *parts)
+{
+    for (uint64_t part = 0; part < parts->count; part++)
+        if (cJSON_IsTrue(st_json_field(parts->results[part], "points")))
+            return true;
+    return false;
+}
+
 /* ---- the loader's inputs ---- */
 
 /* An input with records comes first among those of its name, and then the earliest. */
@@ -150,6 +159,7 @@ static sluice_status gather_and_load(st_graph *graph, load_commit *commit, const
     PF_TRY(gather_inputs(graph, commit, gathered, err));
     PF_TRY(PF_FAILPOINT(PARTS_AFTER_GATHER, err));
     PF_TRY(find_ignore_unknown(&commit->parts, gathered, &options.ignore_unknown, err));
+    options.points = declares_points(&commit->parts);
     PF_TRY(deduct_skipped(gathered, &options, err));
     PF_TRY(list_inputs(gathered, commit->spec.input_count, &options, err));
     PF_TRY(loader->load(loader->context, &options, ret_result, err));

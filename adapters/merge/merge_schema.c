@@ -308,10 +308,19 @@ static sluice_status use_schema(mrg_job *job, sluice_error *err)
     return cast_all(job, &identity, err);
 }
 
-/* coord/stages/features.c checks the target. The source of an undo is a past commit, which nobody could correct. */
+/* The source of an undo is a past commit, which cannot be corrected, so its maps are not refused. */
+static sluice_status warn_of_restored_maps(const mrg_job *job, sluice_error *err)
+{
+    static const char warning[] = "the state before that commit " ST_RESTORED_MAP_WARNING;
+    bool found = false;
+    PF_TRY(st_find_point_maps(job->source.snapshot, st_snapshot_view(job->write->base)->schema, &found, err));
+    return found ? pf_buffer_append(&job->result->remaining, warning, sizeof warning, err) : SLUICE_OK;
+}
+
+/* coord/stages/features.c checks the target. */
 static sluice_status check_source_maps(const mrg_job *job, sluice_error *err)
 {
-    if (job->options->undo || !st_schema_has_points(st_snapshot_view(job->write->base)->schema) ||
+    if (!st_schema_has_points(st_snapshot_view(job->write->base)->schema) ||
         st_schema_has_points(st_snapshot_view(job->source.snapshot)->schema))
         return SLUICE_OK;
     const sluice_status status = st_check_no_point_tags(job->source.snapshot, err);
@@ -327,7 +336,7 @@ sluice_status mrg_merge_schema(mrg_job *job, sluice_error *err)
     const pf_sha256 *target = &st_snapshot_view(job->write->base)->schema_identity;
     if (pf_sha256_equal(&st_snapshot_view(job->source.snapshot)->schema_identity, target))
         return cast_all(job, target, err);
-    PF_TRY(check_source_maps(job, err));
+    PF_TRY(job->options->undo ? warn_of_restored_maps(job, err) : check_source_maps(job, err));
     PF_TRY(merge_by_ids(job, err));
     return job->schema ? use_schema(job, err) : SLUICE_OK;
 }

@@ -3,6 +3,7 @@
  * for the values.
  */
 #include "adapters/mutate/mutate_bind.h"
+#include "store/schema/points.h"
 
 #define PARSED_ONCE_BYTES (128u << 10) /* the trees of a text take about ten times its size */
 
@@ -32,6 +33,7 @@ static sluice_status bind_record(mut_binder *binder, mut_draft *draft, sluice_er
     draft->binding = (mut_binding){.table = draft->name->type ? draft->name->type->table : 0,
                                    .op = (uint8_t)given->op,
                                    .writer = (uint8_t)draft->name->writer,
+                                   .reads_points = given->points || st_schema_has_points(job->schema),
                                    .detach = given->detach,
                                    .absent = given->absent,
                                    .present = given->present};
@@ -97,6 +99,7 @@ static sluice_status bind_after_survey(mut_job *job, mut_text *text, mut_bound *
     bound->identities.length = 0;
     st_schema_free(bound->grown);
     bound->grown = NULL;
+    bound->point_map_line = 0;
     PF_TRY(mut_split(text, err)); /* the survey has removed lines */
     return run_pass(job, text, bound, survey, err);
 }
@@ -114,6 +117,8 @@ sluice_status mut_bind(mut_job *job, mut_text *text, mut_bound *bound, sluice_er
     sluice_status status = run_pass(job, text, bound, &survey, err);
     if (status == SLUICE_OK && survey.state == MUT_SURVEY_DONE)
         status = bind_after_survey(job, text, bound, &survey, err);
+    if (bound->grown && st_schema_has_points(bound->grown))
+        bound->point_map_line = 0;
     free(survey.duplicates.items);
     pf_number_map_free(&survey.type_lines);
     return status;

@@ -33,7 +33,7 @@
 
 typedef struct mut_written { /* a record as its line has it; an absent member is NULL */
     mut_op op;
-    bool is_edge, detach, absent, present;
+    bool is_edge, detach, absent, present, points;
     const st_node *name; /* "node" or "edge" */
     const st_node *key, *from, *to, *row_id, *set;
     const st_node *condition; /* "if" or "equals" */
@@ -49,15 +49,17 @@ typedef struct mut_binding {
     uint8_t writer;             /* st_writer */
     bool keeps_name : 1;        /* "key" is a unique value that no element had, so the new one gets it */
     bool may_recreate : 1;      /* an upsert by value, of a node that a condition may have deleted */
+    bool reads_points : 1;      /* $point is a tag in its values (store/schema/points.h) */
     bool detach : 1, absent : 1, present : 1;
 } mut_binding;
 
-typedef struct mut_bound { /* all but the last three members are in the write's arena */
-    mut_binding *records;  /* from 1 */
-    mut_written *parsed;   /* from 1, so that a small text is parsed only once; NULL for a large one */
-    wk_fault *fault;       /* of the last record, which then has no binding; or NULL */
-    pf_buffer identities;  /* for each record, its MUT_KEY_PARTS keys, packed */
-    st_schema *grown;      /* NULL: the base's schema will do */
+typedef struct mut_bound {   /* all but the last three members are in the write's arena */
+    mut_binding *records;    /* from 1 */
+    mut_written *parsed;     /* from 1, so that a small text is parsed only once; NULL for a large one */
+    wk_fault *fault;         /* of the last record, which then has no binding; or NULL */
+    uint32_t point_map_line; /* the first that spills the tag of a point as a map, or 0 */
+    pf_buffer identities;    /* for each record, its MUT_KEY_PARTS keys, packed */
+    st_schema *grown;        /* NULL: the base's schema will do */
     co_read_set reads;
 } mut_bound;
 
@@ -268,7 +270,7 @@ sluice_status mut_value_require(mut_job *job, st_type type, const char *column, 
 /* Is it a simple value or a list of them? As in a statement, only a json column holds anything else. */
 bool mut_is_property_value(const st_node *json);
 /* Describes a member of "set", "if" or "equals", and decides where it belongs. */
-st_fit mut_fit(const st_schema *schema, const st_type_def *type, st_writer writer, const st_node *member,
+st_fit mut_fit(const st_schema *schema, const st_type_def *type, const mut_binding *binding, const st_node *member,
                st_offer *ret_offer);
 
 /* ---- mutate_json.c ---- */

@@ -110,14 +110,14 @@ bool mut_is_property_value(const st_node *json)
     return json->kind == ST_NODE_ARRAY || is_simple(json);
 }
 
-st_fit mut_fit(const st_schema *schema, const st_type_def *type, st_writer writer, const st_node *member,
+st_fit mut_fit(const st_schema *schema, const st_type_def *type, const mut_binding *binding, const st_node *member,
                st_offer *ret_offer)
 {
-    const st_policy *policy = &st_policies[writer];
+    const st_policy *policy = &st_policies[binding->writer];
     const int property = st_type_find_property(type, member->name);
     PF_ASSERT(!policy->spills_declared && !policy->adds_columns && policy->retypes == ST_RETYPES_NONE);
-    *ret_offer =
-        (st_offer){member->name, member->name_length, .property = property, .has_point = st_node_holds_point(member)};
+    *ret_offer = (st_offer){member->name, member->name_length, .property = property,
+                            .has_point = binding->reads_points && st_node_holds_point(member)};
     if (property < 0 && mut_gives_all_spilled(member))
         return (st_fit){.kind = ST_FIT_EXTRA};
     if ((member->name[0] == '_' && st_hidden_find(member->name)) || !mut_is_property_value(member) ||

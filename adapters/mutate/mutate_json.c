@@ -148,7 +148,7 @@ static sluice_status pool_value(mut_job *job, const mut_type *type, const st_nod
 static bool belongs_in_extra(const mut_job *job, const st_type_def *type, const st_node *member)
 {
     return job->schema->open &&
-           mut_fit(job->schema, type, binding_of(job)->writer, member, &(st_offer){0}).kind == ST_FIT_EXTRA;
+           mut_fit(job->schema, type, binding_of(job), member, &(st_offer){0}).kind == ST_FIT_EXTRA;
 }
 
 /* A null removes a spilled value, so it needs no room. */

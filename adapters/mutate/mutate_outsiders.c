@@ -42,7 +42,7 @@ static sluice_status append_as_stored(const mut_binder *binder, const mut_bindin
 {
     const st_type_def *type = mut_type_of(binder, binding->table);
     st_offer offer;
-    const st_fit fit = mut_fit(binder->schema, type, binding->writer, member, &offer);
+    const st_fit fit = mut_fit(binder->schema, type, binding, member, &offer);
     if (fit.kind != ST_FIT_COLUMN || member->kind == ST_NODE_NULL)
         return st_canonical_node(fit.kind == ST_FIT_EXTRA ? member : NULL, value, err);
     const st_type column = type->properties[offer.property].type;

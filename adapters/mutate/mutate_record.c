@@ -26,10 +26,11 @@ typedef enum member {
     M_EQUALS,
     M_ABSENT,
     M_PRESENT,
+    M_POINTS,
     MEMBERS
 } member;
-static const char *const members[MEMBERS] = {"op",  "node", "edge",   "key",    "from",   "to",     "_row_id",
-                                             "set", "if",   "detach", "equals", "absent", "present"};
+static const char *const members[MEMBERS] = {"op",  "node", "edge",   "key",    "from",   "to",      "_row_id",
+                                             "set", "if",   "detach", "equals", "absent", "present", "points"};
 
 #define ALSO(name) (1u << M_##name)
 #define NAMING     (ALSO(OP) | ALSO(NODE) | ALSO(EDGE) | ALSO(KEY) | ALSO(FROM) | ALSO(TO))
@@ -107,7 +108,7 @@ static bool take_op(reading *r)
     }
     r->record->op = (mut_op)at;
     for (unsigned i = 0; i < MEMBERS; i++) {
-        if (r->found[i] && !(ops[at].takes & (1u << i))) {
+        if (r->found[i] && i != M_POINTS && !(ops[at].takes & (1u << i))) {
             mut_fault(r->job, r->number, SLUICE_INPUT_SYNTAX, "%s takes no \"%s\"", ops[at].name, members[i]);
             return false;
         }
@@ -174,7 +175,7 @@ static bool understand(reading *r)
     return take_object(r, M_SET, &record->set) &&
            take_object(r, record->op == MUT_ASSERT ? M_EQUALS : M_IF, &record->condition) &&
            take_flag(r, M_DETACH, &record->detach) && take_flag(r, M_ABSENT, &record->absent) &&
-           take_flag(r, M_PRESENT, &record->present) && check_shape(r);
+           take_flag(r, M_PRESENT, &record->present) && take_flag(r, M_POINTS, &record->points) && check_shape(r);
 }
 
 static bool is_blank(const char *text, size_t length)

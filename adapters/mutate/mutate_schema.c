@@ -8,6 +8,7 @@
 #include "store/schema/copy.h"
 #include "store/schema/nearest.h"
 #include "store/schema/open_hint.h"
+#include "store/value/point.h"
 #include <stdio.h>
 
 /* ---- names ---- */
@@ -216,7 +217,10 @@ sluice_status mut_make_room(mut_binder *binder, const mut_binding *binding, cons
 {
     const st_type_def *type = mut_type_of(binder, binding->table);
     st_offer offer;
-    const st_fit fit = mut_fit(binder->schema, type, binding->writer, member, &offer);
+    const st_fit fit = mut_fit(binder->schema, type, binding, member, &offer);
+    if (fit.kind == ST_FIT_EXTRA && !binding->reads_points && !binder->bound->point_map_line &&
+        st_node_holds_point(member))
+        binder->bound->point_map_line = binder->job->text->lines[binder->job->record].number;
     if (!st_fit_needs_growth(binder->schema, type, &offer, fit))
         return SLUICE_OK;
     PF_TRY(begin_growth(binder, err));

@@ -11,6 +11,7 @@
 #include "query/value/convert.h"
 #include "store/bucket/heartbeat.h"
 #include "store/format/tokens.h"
+#include "store/schema/points.h"
 
 static sluice_status encode_json(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
 {
@@ -51,10 +52,10 @@ static sluice_status blame_parameter(const char *text, size_t length, sluice_err
 static sluice_status read_parameters(ad_statement *statement, const co_query_options *options, sluice_error *err)
 {
     qy_context cx = {.arena = &statement->arena, .err = err};
-    qy_value *parameters = &statement->options.parameters;
+    const qy_value *parameters = &statement->parameters.with_points;
     const char *text = pf_arena_copy(cx.arena, options->parameters, options->parameters_length); /* values borrow it */
     sluice_status status =
-        text ? qy_from_json(&cx, text, options->parameters_length, QY_JSON_TAGGED, parameters) : pf_fail_memory(err);
+        text ? qy_read_parameters(&cx, text, options->parameters_length, &statement->parameters) : pf_fail_memory(err);
     qy_context_free(&cx);
     if (status == SLUICE_INPUT_SYNTAX)
         return blame_parameter(text, options->parameters_length, err);
@@ -137,10 +138,28 @@ static sluice_status check_limits(void *context, sluice_error *err)
     return ad_limits_step(limits, 0, err);
 }
 
+static sluice_status choose_parameters(ad_run *run, qy_value *ret_parameters, sluice_error *err)
+{
+    const qy_parameters *given = &run->statement->parameters;
+    const qy_value name = given->ambiguous;
+    run->point_warning = NULL;
+    *ret_parameters = given->with_points;
+    if (st_schema_has_points(qy_graph_schema(run->graph)))
+        return SLUICE_OK;
+    *ret_parameters = given->without_points;
+    if (name.kind == QY_NULL)
+        return SLUICE_OK;
+    run->point_warning = pf_arena_format(&run->outcome->arena,
+                                         "the parameter $%.*s " ST_POINT_MAP_WARNING ", or pass its text to point()",
+                                         name.length < 80 ? (int)name.length : 80, name.text);
+    return run->point_warning ? SLUICE_OK : pf_fail_memory(err);
+}
+
 sluice_status ad_run_begin(ad_run *run, ad_limits *limits, sluice_error *err)
 {
     const qy_description *description = qy_describe(run->statement->compiled);
     qy_options options = run->statement->options;
+    PF_TRY(choose_parameters(run, &options.parameters, err));
     options.check = check_limits;
     options.context = limits;
     run->csv = ad_csv_reader(run);
@@ -179,11 +198,13 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     co_query_summary *summary = &run->outcome->summary;
     size_t count = 0;
     const char *const *warnings = qy_warnings(run->run, &count), **copies = NULL;
-    if (count > 0)
-        PF_TRY(PF_ARENA_NEW(&run->outcome->arena, copies, count, err));
+    if (count > 0 || run->point_warning)
+        PF_TRY(PF_ARENA_NEW(&run->outcome->arena, copies, count + 1, err));
     for (size_t i = 0; i < count; i++)
         if (!(copies[i] = pf_arena_copy(&run->outcome->arena, warnings[i], strlen(warnings[i]))))
             return pf_fail_memory(err);
+    if (run->point_warning)
+        copies[count++] = run->point_warning;
     run->outcome->is_row_local = summary->writes && qy_is_row_local(run->run);
     summary->head = qy_graph_view(run->graph)->head;
     summary->warnings = copies;
@@ -266,6 +287,8 @@ sluice_status ad_run_fetch(ad_run *run, size_t bytes, pf_buffer *buffer, bool *r
     pf_ledger *ledger = qy_graph_ledger(run->graph), *outer = pf_ledger_enter(ledger);
     uint64_t counted = 0;
     const sluice_status status = fetch_rows(run, bytes, buffer, &counted, ret_done, err);
+    if (status == SLUICE_CONSTRAINT_TYPE && run->point_warning)
+        pf_hint(err, "%s", run->point_warning);
     if (counted > 0)
         pf_budget_release(&ledger->budgets[PF_FOR_RESULT], counted);
     (void)pf_ledger_enter(outer);

@@ -23,6 +23,7 @@
 #include "query/graph/effect.h"
 #include "query/run/csv_reader.h"
 #include "query/run/ties.h"
+#include "query/value/parameters.h"
 
 typedef struct ad_limits {
     pf_deadline deadline;
@@ -45,7 +46,8 @@ typedef struct ad_outcome { /* of one run of a statement; zeroed at first */
 
 typedef struct ad_statement { /* all that decides an outcome, beside the graph */
     qy_statement *compiled;
-    qy_options options;
+    qy_options options; /* without the parameters */
+    qy_parameters parameters;
     co_row_fn *encode;
     qy_ties *ties;                /* owned; NULL unless it sorts in a transaction */
     qy_catalog *catalog;          /* the session's */
@@ -59,7 +61,8 @@ typedef struct ad_run { /* a statement that is running */
     const ad_statement *statement;
     ad_outcome *outcome;
     qy_graph *graph;
-    bool is_recast; /* its snapshot */
+    bool is_recast;            /* its snapshot */
+    const char *point_warning; /* in the outcome's arena; NULL unless the tag of a point is a map in its parameters */
     qy_run *run;
     pf_arena arena; /* of one row */
     pf_buffer json; /* that row for the digest, if the statement has another format */

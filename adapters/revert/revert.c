@@ -14,6 +14,7 @@
 #include "platform/check.h"
 #include "store/diff/diff.h"
 #include "store/graph/transaction.h"
+#include "store/labels/extra_scan.h"
 #include "store/read/place.h"
 #include "store/schema/grow.h"
 #include "store/state/notes.h"
@@ -114,6 +115,8 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
     const st_view *base = st_snapshot_view(write->base), *target = st_snapshot_view(job->target);
     pf_sha256 schema;
     PF_TRY(restore_schema(write, base, target, &schema, err));
+    if (job->request->ret_has_point_maps)
+        PF_TRY(st_find_point_maps(job->target, base->schema, job->request->ret_has_point_maps, err));
     bool schema_moves = !pf_sha256_equal(&base->schema_identity, &schema);
     for (uint32_t i = 0; i < target->schema->type_count; i++)
         PF_TRY(revert_table(job, write, target->schema->types[i].table, err));

@@ -17,6 +17,8 @@
 #include "platform/clock.h"
 #include "store/graph/transaction.h"
 #include "store/rules/rule_check.h"
+#include "store/schema/copy.h"
+#include "store/schema/points.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -264,6 +266,27 @@ static sluice_status fit_rows(schema_writer *writer, co_write *write, const co_s
     return rewrites ? schema_rewrite_run(&writer->rewrite, write, plan, err) : SLUICE_OK;
 }
 
+static sluice_status plan_opening(st_snapshot *base, const co_schema_request *request, co_schema_plan *ret_plan,
+                                  sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(base)->schema;
+    st_schema *opened = NULL; /* only to be printed */
+    pf_buffer text = {0};
+    sluice_status status;
+    if (schema->open && (!request->adds_points || st_schema_has_points(schema)))
+        return SLUICE_OK;
+    PF_TRY(st_schema_copy(schema, &opened, err));
+    opened->open = true;
+    if (request->adds_points)
+        PF_GOTO(status, done, st_schema_allow_points(opened, err));
+    PF_GOTO(status, done, st_schema_format(opened, &text, err));
+    status = co_schema_plan_make(base, (const char *)text.data, text.length, request->file, ret_plan, err);
+done:
+    pf_buffer_free(&text);
+    st_schema_free(opened);
+    return status;
+}
+
 static sluice_status plan_request(st_snapshot *base, const co_schema_request *request, co_schema_plan *ret_plan,
                                   sluice_error *err)
 {
@@ -271,16 +294,7 @@ static sluice_status plan_request(st_snapshot *base, const co_schema_request *re
         return co_schema_plan_merge_rules(base, request->merge_rules, request->merge_rule_count, ret_plan, err);
     if (!request->opens)
         return co_schema_plan_make(base, request->text, request->length, request->file, ret_plan, err);
-    st_schema opened = *st_snapshot_view(base)->schema; /* a shallow copy, only to be printed */
-    pf_buffer text = {0};
-    if (opened.open)
-        return SLUICE_OK;
-    opened.open = true;
-    sluice_status status = st_schema_format(&opened, &text, err);
-    if (status == SLUICE_OK)
-        status = co_schema_plan_make(base, (const char *)text.data, text.length, request->file, ret_plan, err);
-    pf_buffer_free(&text);
-    return status;
+    return plan_opening(base, request, ret_plan, err);
 }
 
 sluice_status schema_change_plan(void *context, co_write *write, sluice_error *err)
@@ -319,7 +333,8 @@ done:
 
 static sluice_status digest_request(const co_schema_request *request, pf_sha256 *ret_digest, sluice_error *err)
 {
-    const char *kind = request->opens             ? "schema, opened"
+    const char *kind = request->adds_points       ? "schema, opened with points"
+                       : request->opens           ? "schema, opened"
                        : request->allow_data_loss ? "schema, loss allowed:"
                                                   : "schema:";
     pf_sha256_stream *stream = NULL;

@@ -29,7 +29,8 @@ typedef struct co_schema_request {
     const char *branch; /* NULL: main */
     const char *text;
     size_t length;
-    bool opens; /* instead of a text: the schema that the branch has, with "open": true */
+    bool opens;       /* instead of a text: the schema that the branch has, with "open": true */
+    bool adds_points; /* with `opens`: also "points": true */
     const char *file;
     const char *const *merge_rules; /* instead of a text, as for co_schema_plan_merge_rules */
     size_t merge_rule_count;

@@ -24,7 +24,7 @@ static sluice_status store_marked(co_run *run, const st_schema *after, st_featur
     return status;
 }
 
-/* Only a schema file may turn stored maps into points. */
+/* Only `schema apply` and `schema open` may turn stored maps into points. */
 static bool gains_points_implicitly(const co_run *run, const st_schema *before, const st_schema *after)
 {
     return st_schema_has_points(after) && !st_schema_has_points(before) && strcmp(run->adapter->kind, "schema") != 0;

@@ -8,6 +8,7 @@
 #include "ops/query/statement.h"
 #include "platform/array.h"
 #include "query/inspect.h"
+#include "query/value/parameters.h"
 #include <stdio.h>
 
 #define MESSAGE_MAX    ((size_t)1 << 20) /* more fits no request */
@@ -170,7 +171,7 @@ static sluice_status prepare(bolt_session *session, const char **ret_explained)
         transaction->operation = (pf_id){0};
     else if (!transaction->begun && !transaction->keyed)
         transaction->operation = pf_id_new();
-    PF_GOTO(status, done, qy_to_json(&session->cx, given, QY_JSON_TAGGED, &parameters));
+    PF_GOTO(status, done, qy_write_parameters(&session->cx, given, &parameters));
     PF_GOTO(status, done, pf_buffer_append(&parameters, "", 1, &session->error));
     status = bolt_prepare_job(session, kind_of(transaction), changes_schema(transaction) ? &op_query_schema_def : op,
                               text, (const char *)parameters.data);

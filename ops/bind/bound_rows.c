@@ -274,8 +274,8 @@ static sluice_status put_reject(bind_state *binder, const wk_fault *fault, sluic
 
 /* ---- offers ---- */
 
-static sluice_status note_wish(segment *own, const bind_field *field, uint32_t column, bool must_spill,
-                               sluice_error *err)
+static sluice_status note_wish(const bind_state *binder, segment *own, const bind_field *field, uint32_t column,
+                               bool must_spill, sluice_error *err)
 {
     const bool mostly_text =
         field->by_cell && field->type == ST_STRING && field->values.typed < field->values.count / 2;
@@ -288,7 +288,7 @@ static sluice_status note_wish(segment *own, const bind_field *field, uint32_t c
     bind_wish *wish = &own->wishes.items[place->wish - 1];
     wish->must_spill |= must_spill;
     if (must_spill)
-        PF_TRY(bind_detect_point(&field->value, &wish->has_point, err));
+        PF_TRY(bind_detect_point(binder, field, &wish->has_point, err));
     for (unsigned i = 0; i < wish->type_count; i++)
         if (wish->types[i] == field->value.type)
             return SLUICE_OK;
@@ -311,7 +311,7 @@ static sluice_status put_offer(const bind_state *binder, segment *own, uint32_t 
         is_list || !value->datum.bytes || ((st_type_has_items(value->type) || field->options) && !value->decoded);
     pf_buffer *out = &own->pending;
 
-    PF_TRY(note_wish(own, field, column, must_spill, err));
+    PF_TRY(note_wish(binder, own, field, column, must_spill, err));
     PF_TRY(put_tag(out, BIND_TAG_OFFER, err));
     put_number(out, value->type);
     out->data[out->length++] = (uint8_t)((value->datum.bytes ? BIND_HAS_VALUE : 0) | (has_text ? BIND_HAS_TEXT : 0) |

@@ -492,7 +492,7 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
             continue;
         if (bind_has_options(field) && !bind_has_point_heading(field))
             PF_TRY(read_options(binder, field, err));
-        if (bind_has_point_maps(input, field))
+        if (bind_has_point_maps(binder, input, field))
             imp_warn_of_point_maps(binder->job, input->name, field->name);
         field->name_hash = pf_xxh64_of(field->name, strlen(field->name));
         input->columns_hash += pf_xxh64_of(field->heading, strlen(field->heading));

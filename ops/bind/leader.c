@@ -164,7 +164,7 @@ static bool warns_of_point_maps(const bind_state *binder)
         return false;
     for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
         for (size_t i = 0; i < input->fields.count; i++)
-            if (bind_has_point_maps(input, &input->fields.items[i]))
+            if (bind_has_point_maps(binder, input, &input->fields.items[i]))
                 return true;
     return false;
 }

@@ -42,14 +42,21 @@ static sluice_status check_point_tags(bind_state *binder, bind_field *field, slu
     const st_datum json = field->value.datum;
     st_tree *tree = NULL;
 
-    if (bind_keeps_point_maps(input, field) || !memmem(json.bytes, json.length, ST_POINT_TAG, strlen(ST_POINT_TAG)))
+    if (bind_keeps_point_maps(binder, input, field) ||
+        !memmem(json.bytes, json.length, ST_POINT_TAG, strlen(ST_POINT_TAG)))
         return SLUICE_OK;
     PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err));
     const st_node *root = st_tree_root(tree);
     IMP_EACH (const st_node, item, root->kind == ST_NODE_ARRAY ? root->first : root)
         field->warned |= is_invalid_tag(item);
+    const bool lacks_points = field->value.tagged && !bind_reads_point_tags(binder) && st_node_holds_point(root);
     st_tree_free(tree);
-    if (field->warned)
+    field->warned |= lacks_points;
+    if (lacks_points)
+        BIND_WARN(binder, bind_subject(input, "point map", field->name),
+                  "warning: %s:%" PRIu64 ": %s.%s " ST_POINT_MAP_WARNING, input->table->given.path, input->table->line,
+                  input->name, field->name);
+    else if (field->warned)
         BIND_WARN(binder, bind_subject(input, "point tag", field->name),
                   "warning: %s:%" PRIu64 ": an invalid point in %s.%s is stored as a map; write it as "
                   "{\"$point\": \"SRID=4326;POINT(12.5 55.7)\"}, with the longitude first",

@@ -23,18 +23,24 @@ bool bind_takes_points(const bind_state *binder, const bind_field *field)
         return true;
     const int at = st_type_find_property(type, field->name);
     return st_fit_keeps_kinds(&input->policy, binder->base, type, at) &&
-           (st_schema_has_points(binder->base) || import_refuses_text(binder, type, at >= 0));
+           (bind_reads_point_tags(binder) || import_refuses_text(binder, type, at >= 0));
 }
 
-bool bind_keeps_point_maps(const bind_input *input, const bind_field *field)
+bool bind_reads_point_tags(const bind_state *binder)
 {
-    return !field->loose || (input->source->type && (field->stored_type == ST_JSON || field->parts.typed));
+    return binder->job->options.points || st_schema_has_points(binder->base);
 }
 
-bool bind_has_point_maps(const bind_input *input, const bind_field *field)
+bool bind_keeps_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field)
+{
+    return !field->loose || (input->source->type &&
+                             (field->stored_type == ST_JSON || field->parts.typed || !bind_reads_point_tags(binder)));
+}
+
+bool bind_has_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field)
 {
     return field->role == BIND_PROPERTY && field->values.has_point && field->type == ST_JSON &&
-           bind_keeps_point_maps(input, field);
+           bind_keeps_point_maps(binder, input, field);
 }
 
 /* The options of the heading, such as {crs:WGS-84}, are the defaults of each cell. */
@@ -119,12 +125,14 @@ sluice_status bind_read_points(bind_state *binder, uint32_t column, sluice_error
     return SLUICE_OK;
 }
 
-sluice_status bind_detect_point(const bind_value *value, bool *found, sluice_error *err)
+sluice_status bind_detect_point(const bind_state *binder, const bind_field *field, bool *found, sluice_error *err)
 {
-    const st_datum json = value->datum;
+    const st_datum json = field->value.datum;
     st_tree *tree = NULL;
 
-    if (*found || value->kept || !json.bytes || !memmem(json.bytes, json.length, ST_POINT_TAG, strlen(ST_POINT_TAG)))
+    if (!bind_reads_point_tags(binder) && !bind_has_point_heading(field))
+        return SLUICE_OK;
+    if (*found || !json.bytes || !memmem(json.bytes, json.length, ST_POINT_TAG, strlen(ST_POINT_TAG)))
         return SLUICE_OK;
     PF_TRY(st_tree_parse(json.bytes, json.length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err));
     *found = st_node_holds_point(st_tree_root(tree));

@@ -15,15 +15,18 @@ static inline bool bind_has_point_heading(const bind_field *field)
 
 /* Does that heading mean points in the current input? If not, an import keeps the text of the column. */
 bool bind_takes_points(const bind_state *binder, const bind_field *field);
+/* Is $point a tag in the inputs of this load? */
+bool bind_reads_point_tags(const bind_state *binder);
 /* Is the tag of a point an ordinary map in this field? A type's json column must load what its scan has written. */
-bool bind_keeps_point_maps(const bind_input *input, const bind_field *field);
-bool bind_has_point_maps(const bind_input *input, const bind_field *field); /* the survey saw such a map */
+bool bind_keeps_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field);
+/* Has the survey seen such a map? */
+bool bind_has_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field);
 /* Checks the heading, and that its property can hold points. */
 sluice_status bind_open_points(const bind_state *binder, bind_field *field, sluice_error *err);
 /* Sets the value of such a field from its cell, or refuses the row. */
 sluice_status bind_read_points(bind_state *binder, uint32_t column, sluice_error *err);
-/* Sets *found if the value, which is tagged JSON, is a point or a list with one. */
-sluice_status bind_detect_point(const bind_value *value, bool *found, sluice_error *err);
+/* Sets *found if the field's value, which is tagged JSON, is a point or a list with one. */
+sluice_status bind_detect_point(const bind_state *binder, const bind_field *field, bool *found, sluice_error *err);
 /* Warns if the current value, which is a string or JSON, was probably meant as a point but is none. */
 sluice_status bind_check_near_point(bind_state *binder, uint32_t column, sluice_error *err);
 void bind_warn_of_point_text(bind_state *binder, bind_field *field);

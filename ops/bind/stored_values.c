@@ -113,7 +113,7 @@ static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed st
     if (!equal)
         PF_TRY(equals_typed(binder, column, stored, &equal, err));
     if (!equal && member && field->value.type == ST_STRING && binder->input->from_scan && !field->warned &&
-        st_point_from_node(member, &(st_point){0}))
+        st_schema_has_points(binder->base) && st_point_from_node(member, &(st_point){0}))
         bind_warn_of_point_text(binder, field);
     if (!equal && member && member->kind == ST_NODE_OBJECT && field->value.type == ST_STRING &&
         binder->input->from_scan && !field->warned) {

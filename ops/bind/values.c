@@ -321,7 +321,7 @@ static sluice_status read_tagged(bind_state *binder, uint32_t column, sluice_err
     const st_datum json = field->value.datum;
     st_tree *tree = NULL;
 
-    if (binder->input->source->type && bind_keeps_point_maps(binder->input, field))
+    if (binder->input->source->type && bind_keeps_point_maps(binder, binder->input, field))
         return SLUICE_OK;
     if (field->value.type != ST_JSON || (field->type == ST_JSON && !field->loose) || !json.bytes ||
         !memchr(json.bytes, '$', json.length))

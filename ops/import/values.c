@@ -237,7 +237,8 @@ void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property
 {
     op_note(job->call,
             "warning: %s.%s has the type json, so each " ST_POINT_TAG " in it is stored as a map; for points, load the "
-            "rows as :LABEL=FILE into an open graph that does not declare this property, such as a new one from "
+            "rows as :LABEL=FILE with --points into an open graph that does not declare this property, such as a new "
+            "one from "
             "`sluice init NEW --open`",
             type, property);
 }

@@ -391,6 +391,14 @@ static void report_doubts(imp_inference *in)
     }
 }
 
+void imp_report_point_maps(imp_job *job)
+{
+    IMP_EACH (const imp_type, type, job->inference ? job->inference->types : NULL)
+        IMP_EACH (const imp_property, p, type->properties)
+            if (imp_is_stored(p) && p->type == ST_JSON && p->values.has_point)
+                imp_warn_of_point_maps(job, type->name, p->name);
+}
+
 void imp_report(imp_job *job)
 {
     imp_inference *in = job->inference;
@@ -410,10 +418,7 @@ void imp_report(imp_job *job)
         IMP_EACH (const imp_property, p, type->known || !type->first ? NULL : type->properties)
             if (imp_is_stored(p))
                 imp_report_values(job, type, p);
-    IMP_EACH (const imp_type, type, in->types)
-        IMP_EACH (const imp_property, p, type->properties)
-            if (imp_is_stored(p) && p->type == ST_JSON && p->values.has_point)
-                imp_warn_of_point_maps(job, type->name, p->name);
+    imp_report_point_maps(job);
     imp_end_value_report(job);
     report_doubts(in);
 }

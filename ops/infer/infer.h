@@ -24,6 +24,8 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err);
 /* imp_infer, which also chooses keys by what the edges use, and fails with all its questions at once. */
 sluice_status imp_decide(imp_job *job, bool sample, sluice_error *err);
 void imp_report(imp_job *job); /* the decisions of imp_infer, as events */
+/* The part of that report which also concerns existing types. */
+void imp_report_point_maps(imp_job *job);
 /* All steps of --infer; the result is job->schema. */
 sluice_status imp_infer_schema(imp_job *job, sluice_error *err);
 

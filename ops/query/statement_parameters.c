@@ -3,6 +3,7 @@
  */
 #include "ops/query/statement.h"
 #include "query/value/convert.h"
+#include "query/value/parameters.h"
 #include "store/value/point.h"
 #include <stdio.h>
 
@@ -73,19 +74,22 @@ static sluice_status put_value(const char *type_name, const char *text, pf_buffe
 static sluice_status put_parameter(const char *parameter, pf_buffer *object, sluice_error *err)
 {
     const char *equals = strchr(parameter, '=');
-    char head[320], *type_name = head;
+    char head[320];
     sluice_error cause = {0};
     if (!equals || equals - parameter >= (ptrdiff_t)sizeof head || !st_utf8_is_valid(parameter, strlen(parameter)))
         return pf_fail(err, SLUICE_USAGE, "--param needs NAME=VALUE, in UTF-8");
     (void)snprintf(head, sizeof head, "%.*s", (int)(equals - parameter), parameter);
-    const char *name = strsep(&type_name, ":");
-    PF_TRY(put_string(NULL, name, object, err));
+    const char *colon = strchr(head, ':'), *type_name = colon ? colon + 1 : NULL;
+    const int name_length = (int)strcspn(head, ":");
+    if (colon && strcmp(colon, QY_POINT_SUFFIX) != 0) /* that type stays in the member's name */
+        head[name_length] = '\0';
+    PF_TRY(put_string(NULL, head, object, err));
     PF_TRY(pf_buffer_append_text(object, ":", err));
     sluice_status status = put_value(type_name, equals + 1, object, &cause);
     if (status == SLUICE_OK)
         return SLUICE_OK;
     return pf_fail_private(err, status == SLUICE_RESOURCE_LIMIT ? status : SLUICE_USAGE, "invalid parameter",
-                           "parameter $%s: %s", name, cause.text);
+                           "parameter $%.*s: %s", name_length, head, cause.text);
 }
 
 sluice_status op_query_parameters(const op_call *call, pf_buffer *storage, const char **ret_json, sluice_error *err)

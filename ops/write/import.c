@@ -330,6 +330,8 @@ static sluice_status attempt_load(imp_job *job, bool sample, co_load_result *res
     PF_TRY(imp_guard_values(job, job->schema, err));
     if (job->schema->type_count > job->base->type_count)
         imp_report(job);
+    else
+        imp_report_point_maps(job);
     return load_with_schema(job, result, err);
 }
 

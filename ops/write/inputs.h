@@ -27,6 +27,8 @@
     {"no-header", 0, OP_FLAG, NULL, "files have no header row: the names come from --columns", 0}, \
     {"columns", 0, OP_TEXT, "A,B", "names of the columns for --no-header", 0}, \
     {"header", 0, OP_CHOICE, "each|first", "every file has a header row (default), or only a type's first file", 0}
+#define OP_POINTS_FIELD \
+    {"points", 0, OP_FLAG, NULL, "read $point in JSON as a point, even if the open graph has no points yet", 0}
 #define OP_LOAD_FIELDS OP_LOAD_FIELDS_WITH("insert|upsert|overwrite|sync", \
     "insert (default) fails on existing keys, upsert updates them, overwrite replaces all rows, sync writes the differences")
 #define OP_SYNC_FIELDS \
@@ -52,6 +54,7 @@
     OP_NO_COMPRESS_FIELD, \
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit, for fast traversals", 0}, \
     OP_NO_INDEX_FIELD, \
+    OP_POINTS_FIELD, \
     OP_INPUT_FIELDS, \
     OP_COMMIT_FIELDS, \
     {"create-branch", 0, OP_FLAG, NULL, "create the branch of --branch, with this load in it", 0}, \

@@ -189,6 +189,7 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
                           .workers = (unsigned)op_number(call, "workers"),
                           .memory = op_number(call, "memory"),
                           .index = op_given(call, "index"),
+                          .points = op_given(call, "points"),
                           .dry_run = op_given(call, "dry-run"),
                           .skip_bad_rows = op_number(call, "on-error") == 1,
                           .max_errors = op_given(call, "max-errors") ? op_number(call, "max-errors") : UINT64_MAX,

@@ -51,7 +51,7 @@ static const op_field stage_fields[] = {
 
 sluice_status op_parts_stage(op_call *call, const char *ticket, bool is_repeated, pf_buffer *result, sluice_error *err)
 {
-    imp_job job = {.call = call, .options = {.graph_path = call->path}};
+    imp_job job = {.call = call, .options = {.graph_path = call->path, .points = op_given(call, "points")}};
     op_part part = {0};
     sluice_status status;
     PF_TRY(read_mode(call, &job.options, err));

@@ -3,6 +3,7 @@
  */
 #include "adapters/revert/revert.h"
 #include "ops/operation.h"
+#include "store/schema/points.h"
 
 static const op_field fields[] = {
     {"to", 0, OP_TEXT, "PLACE",
@@ -17,7 +18,9 @@ static const op_field fields[] = {
 static sluice_status run_revert(op_call *call, sluice_error *err)
 {
     wk_executor executor = op_executor(call);
+    bool has_point_maps = false;
     co_revert_request request = {.executor = &executor,
+                                 .ret_has_point_maps = &has_point_maps,
                                  .branch = op_text(call, "branch"),
                                  .to = op_text(call, "to"),
                                  .operation = op_operation_id(call),
@@ -30,6 +33,8 @@ static sluice_status run_revert(op_call *call, sluice_error *err)
     PF_TRY(op_open(call, PF_WRITE, err));
     PF_TRY(co_revert(call->graph, &request, &receipt, err));
     call->receipt = receipt;
+    if (has_point_maps)
+        op_note(call, "warning: that commit " ST_RESTORED_MAP_WARNING);
     st_json *json = op_begin(call);
     op_put_commit(call);
     op_put_changes(call);

@@ -34,8 +34,15 @@ static const op_field apply_fields[] = {
     OP_COMMIT_FIELDS,
     {0},
 };
-static const op_field open_fields[] = {BRANCH_FIELD,          OP_MEMORY_FIELD,  OP_NO_INDEX_FIELD,
-                                       OP_POOL_WORKERS_FIELD, OP_COMMIT_FIELDS, {0}};
+static const op_field open_fields[] = {
+    {"points", 0, OP_FLAG, NULL, "also read $point in JSON as a point from now on; this cannot be undone", 0},
+    BRANCH_FIELD,
+    OP_MEMORY_FIELD,
+    OP_NO_INDEX_FIELD,
+    OP_POOL_WORKERS_FIELD,
+    OP_COMMIT_FIELDS,
+    {0},
+};
 
 static sluice_status run_show(op_call *call, sluice_error *err)
 {
@@ -126,6 +133,7 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
     co_schema_request request = {.executor = &executor,
                                  .branch = op_text(call, "branch"),
                                  .opens = opens,
+                                 .adds_points = opens && op_given(call, "points"),
                                  .file = file,
                                  .operation = op_operation_id(call),
                                  .operation_given = op_given(call, "op-id"),

@@ -15,7 +15,7 @@ from typing import Any, Callable, Iterable, Iterator, Mapping, Union
 
 from . import _frames
 from ._values import Document, to_json
-from .elements import _tag
+from .elements import _ESCAPED, _tag
 from .errors import SluiceError, refusal
 
 Target = Union[str, Mapping[str, Any], None]  # a property type, the targets of members by name, or unknown
@@ -34,6 +34,7 @@ _TAKERS = {
 _NEW = "new"  # the target of a column whose type will be inferred from its text
 _TAGGED = "tagged"  # the target of a property that no column converts
 _ENDPOINTS = {"from": ("from", "src", "source"), "to": ("to", "dst", "target")}
+_ESCAPED_IN_ROWS = _ESCAPED - {"$point"}  # the library decides what a dict with that key means
 _PLAIN = (str, int, float, bool, type(None))
 _plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False).encode
 
@@ -75,7 +76,7 @@ def _text(value: Any, target: Target, column: str) -> str:
         return to_json(value)
     kind = _kind(value)
     if target == _TAGGED:
-        return to_json(value if kind == "dict" else _tag(value))
+        return to_json(value if kind == "dict" else _tag(value, _ESCAPED_IN_ROWS))
     if target == "json" and kind in ("dict", "list", "Decimal"):
         return _json(value)
     if kind == "dict" and isinstance(target, Mapping):
@@ -169,6 +170,11 @@ class Encoder:
                 if column not in each.get("inferred", ()) or not str(type).endswith("?")
                 }.union(_ENDPOINTS if edge or not types else ())
 
+    @property
+    def has_points(self) -> bool:
+        """Whether the rows so far hold a Point, which the request must then declare."""
+        return bool(self._point_columns)
+
     def check_points(self, name: str, column: str) -> None:
         """Refuses points that would be stored as maps or text. The library cannot tell them from such values."""
         if (name, column) in self._point_columns:
@@ -176,7 +182,7 @@ class Encoder:
         own = self._definition(name)
         types = [own] if own else self._list_types(set(name.strip("[:]").split(":")))
         label = ":" + ":".join((own or {}).get("labels", [(own or {}).get("label", name.strip("[:]"))]))
-        if self._read_schema is None:
+        if self._read_schema is None and not self._infers:  # only a plan does without both
             hint = f"load the rows into an open graph under the label {label!r}, without a plan"
         elif not self._schema.get("open"):
             hint = (f"create an open graph with Graph.create(path), or run `sluice schema open GRAPH`, "
@@ -248,8 +254,9 @@ class Encoder:
         for number, change in enumerate(changes, 1):
             try:
                 line = self._line(change, functools.partial(self._change_target, change))
-                if "$point" in line and isinstance(change, Mapping):
+                if "$point" in line and isinstance(change, Mapping) and _frames._contains_point(change):
                     self._check_values(str(change.get("node") or change.get("edge")), change.get("set"))
+                    line = self._line({**change, "points": True}, functools.partial(self._change_target, change))
                 yield line
             except SluiceError as error:
                 raise located(error, f"batch:{number}") from None

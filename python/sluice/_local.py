@@ -262,6 +262,8 @@ def rows_in_files(operation: Operation) -> Iterator[Callable[[str], str]]:
         for given in operation.inputs:
             for column in list_point_columns(getattr(given.rows, "schema", None) or ()):
                 encoder.check_points(given.type, column)
+        if encoder.has_points:
+            operation.request = {**operation.request, "points": True}
         try:
             yield renamed
         except SluiceError as error:

@@ -252,23 +252,38 @@ def _collection(value: Any, pandas: Any) -> Any:
     return value.to_dicts() if hasattr(value, "to_dicts") else as_list(value)
 
 
-def _tag(value: Any) -> Any:
+_ESCAPED = frozenset({*_TAGS, "$map"})
+
+
+class _PointTag(dict[str, str]):
+    """The tag of a Point, as opposed to a dict with the same member."""
+
+
+def _has_point_tag(tagged: Any) -> bool:
+    parts = tagged.values() if isinstance(tagged, dict) else tagged if isinstance(tagged, list) else ()
+    return isinstance(tagged, _PointTag) or any(map(_has_point_tag, parts))
+
+
+def _escape(members: Document, escaped: frozenset[str]) -> Document:
+    return {"$map": members} if len(members) == 1 and members.keys() & escaped else members
+
+
+def _tag(value: Any, escaped: frozenset[str] = _ESCAPED) -> Any:
     pandas, numpy = sys.modules.get("pandas"), sys.modules.get("numpy")  # another thread may still be importing them
     if value is None or isinstance(value, (str, int)):
         return value
     if isinstance(value, float):
         return value if math.isfinite(value) else {"$float": json.dumps(value)}
     if isinstance(value, (list, tuple)):
-        return [_tag(item) for item in value]
+        return [_tag(item, escaped) for item in value]
     if isinstance(value, Mapping):
-        members = {name: _tag(item) for name, item in value.items()}
-        return {"$map": members} if len(members) == 1 and members.keys() & {*_TAGS, "$map"} else members
+        return _escape({name: _tag(item, escaped) for name, item in value.items()}, escaped)
     if any(value is getattr(pandas, name, None) for name in ("NA", "NaT")):
         return None
     if isinstance(value, (Temporal, datetime.date, datetime.time, datetime.timedelta)):
         return _tag_temporal(value)
     if isinstance(value, Point):
-        return {"$point": str(value)}
+        return _PointTag({"$point": str(value)})
     if isinstance(value, (bytes, bytearray, memoryview)):
         return {"$bytes": base64.b64encode(value).decode("ascii")}
     if isinstance(value, uuid.UUID):
@@ -281,9 +296,9 @@ def _tag(value: Any) -> Any:
         return _tag(float(value))
     if numpy and isinstance(value, (getattr(numpy, "ndarray", ()), getattr(numpy, "generic", ()))):
         unit = {"M": "datetime64[us]", "m": "timedelta64[us]"}.get(value.dtype.kind)  # finer ones would be integers
-        return _tag((value.astype(unit) if unit and "n" in str(value.dtype) else value).tolist())
+        return _tag((value.astype(unit) if unit and "n" in str(value.dtype) else value).tolist(), escaped)
     if isinstance(items := _collection(value, pandas), list):
-        return _tag(items)
+        return _tag(items, escaped)
     hint = "; pass its id, and match it with elementId()" if isinstance(value, _Element) else ""
     raise TypeError(f"a value of type {type(value).__name__} cannot be a parameter{hint}")
 
@@ -313,7 +328,13 @@ def parameters_text(parameters: Mapping[str, Any]) -> str:
             return text
     except (TypeError, ValueError):
         pass  # some value needs a tag
-    return "".join(_encode(_tag(parameters), 0))
+    members = {name: _tag(value) for name, value in parameters.items()}
+    text = "".join(_encode(_escape(members, _ESCAPED), 0))
+    if '{"$point"' not in text:
+        return text
+    # Under its plain name, a point would be a map in a graph that has none yet.
+    members = {f"{name}:point" if _has_point_tag(value) else name: value for name, value in members.items()}
+    return "".join(_encode(_escape(members, _ESCAPED), 0))
 
 
 def plain(value: Any) -> Any:

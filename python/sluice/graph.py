@@ -474,9 +474,10 @@ class Graph:
             changes = "\n".join(Encoder(lambda: schema_at(self, {"branch": branch})).changes(changes))
         if changes and not changes.endswith("\n"):
             changes += "\n"  # as a C batch does, so that a retry has the same digest
-        return self._run("mutate", text=changes, branch=branch, message=message, actor=actor, op_id=operation,
-                         if_head=if_head, dry_run=bool(dry_run), workers=workers, memory=memory,
-                         progress=progress).receipt
+        done = self._run("mutate", text=changes, branch=branch, message=message, actor=actor, op_id=operation,
+                         if_head=if_head, dry_run=bool(dry_run), workers=workers, memory=memory, progress=progress)
+        done.log_warnings("sluice.load")
+        return done.receipt
 
     def load(self, data: Sources, *, mode: str = "insert", branch: str | None = None, message: str | None = None,
              actor: str | None = None, operation: str | None = None, if_head: str | None = None, dry_run: bool = False,
@@ -539,12 +540,13 @@ class Graph:
                          memory=memory).receipt
 
     def open_schema(self, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
-                    if_head: str | None = None) -> Receipt:
+                    if_head: str | None = None, points: bool = False) -> Receipt:
         """Opens the schema of a branch, so that writes add the labels and properties that they use.
 
-        An open schema stays as it is, without a commit.
+        With `points`, the tag `$point` in JSON is a point from now on. If nothing changes, there is no commit.
         """
-        return self._run("schema_open", branch=branch, message=message, op_id=operation, if_head=if_head).receipt
+        return self._run("schema_open", branch=branch, message=message, op_id=operation, if_head=if_head,
+                         points=bool(points)).receipt
 
     def add_property(self, type: str, name: str, value_type: str, *, default: Any = None, branch: str | None = None,
                      message: str | None = None) -> Receipt:
@@ -633,8 +635,9 @@ class Graph:
     def revert(self, to: Place, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
                if_head: str | None = None) -> Receipt:
         """Publishes an older state as a new commit."""
-        return self._run("revert", to=place(to), branch=branch, message=message, op_id=operation,
-                         if_head=if_head).receipt
+        done = self._run("revert", to=place(to), branch=branch, message=message, op_id=operation, if_head=if_head)
+        done.log_warnings("sluice.merge")
+        return done.receipt
 
     def undo(self, commit: Place, *, branch: str | None = None, on_conflict: str = "fail",
              rules: Mapping[str, str] | None = None, pair: str | Iterable[str] = (), dry_run: bool = False,

@@ -31,7 +31,7 @@ static sluice_status encode_cell(gathering *all, const qy_table *table, uint32_t
         return SLUICE_OK;
     if ((int)column == table->extra_column) {
         all->room.buffer.length = 0;
-        PF_TRY(qy_to_json(&cx, value, QY_JSON_TAGGED, &all->room.buffer));
+        PF_TRY(qy_write_spilled(all->graph, &cx, value, &all->room.buffer));
         field->value = (st_datum){all->room.buffer.data, all->room.buffer.length};
     } else {
         PF_TRY(qy_to_datum(&cx, table->type->properties[column].type, value, &all->room, &field->value, &fit));

@@ -335,6 +335,8 @@ sluice_status qy_locate_key(qy_graph *graph, qy_table *table, const qy_key *key,
                             sluice_error *err);
 /* The place of the stored row with the key of this new one, or QY_NO_ROW; always that for an edge of a new node. */
 sluice_status qy_locate_same_key(qy_graph *graph, qy_ref row, uint64_t *ret_place, sluice_error *err);
+/* Appends a value as `_extra` holds it under the current schema. */
+sluice_status qy_write_spilled(const qy_graph *graph, qy_context *cx, qy_value value, pf_buffer *json);
 /* Appends a property's value to graph->canonical (store/schema/equality.h). */
 sluice_status qy_add_canonical(qy_graph *graph, qy_value value, sluice_error *err);
 

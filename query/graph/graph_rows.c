@@ -596,6 +596,12 @@ sluice_status qy_locate_same_key(qy_graph *graph, qy_ref row, uint64_t *ret_plac
     return qy_locate_key(graph, table, &key, ret_place, err);
 }
 
+sluice_status qy_write_spilled(const qy_graph *graph, qy_context *cx, qy_value value, pf_buffer *json)
+{
+    return qy_to_json(cx, value, st_schema_has_points(graph->schema) ? QY_JSON_TAGGED : QY_JSON_TAGGED_WITHOUT_POINTS,
+                      json);
+}
+
 sluice_status qy_add_canonical(qy_graph *graph, qy_value value, sluice_error *err)
 {
     PF_TRY(qy_visit(graph, value, err));
@@ -604,7 +610,7 @@ sluice_status qy_add_canonical(qy_graph *graph, qy_value value, sluice_error *er
     if (value.kind == QY_INTEGER)
         return st_canonical_datum(ST_INT64, (st_datum){&value.integer, sizeof value.integer}, &graph->canonical, err);
     graph->text.length = 0;
-    PF_TRY(qy_to_json(&(qy_context){.arena = &graph->scratch, .graph = graph, .err = err}, value, QY_JSON_TAGGED,
-                      &graph->text));
+    PF_TRY(qy_write_spilled(graph, &(qy_context){.arena = &graph->scratch, .graph = graph, .err = err}, value,
+                            &graph->text));
     return st_canonical_json((const char *)graph->text.data, graph->text.length, &graph->canonical, err);
 }

@@ -12,7 +12,7 @@
  * Tagged JSON holds every value exactly. It is plain JSON in which a float always has a fraction or an exponent, and an
  * object with one member named by a tag stands for another kind:
  *   {"$date":"2020-01-31"}, likewise $time, $localtime, $datetime, $localdatetime and $duration, in ISO 8601
- *   {"$point":"SRID=4326;POINT(12.5 55.7)"}; with any content but a valid point it is a map, as it was up to 0.4.0
+ *   {"$point":"SRID=4326;POINT(12.5 55.7)"}; a map if the content is no valid point, and in the styles without points
  *   {"$float":"NaN"}, "Infinity" or "-Infinity"; {"$bytes":"base64"}; {"$map":{...}} for a map that looks like a tag
  *   {"$node":{"id":"","labels":[],"properties":{}}}                                   these three in results only
  *   {"$relationship":{"id":"","type":"","start":"","end":"","properties":{}}}
@@ -57,6 +57,7 @@ typedef enum qy_json_style {
     QY_JSON_PLAIN, /* no tags: what a tag would hold stands alone, so a date is a string */
     QY_JSON_SHOWN, /* plain, for reading only; a number beyond 64 bits is its text */
     QY_JSON_TAGGED,
+    QY_JSON_TAGGED_WITHOUT_POINTS, /* $point is the key of an ordinary map, which needs no $map */
     /* Tagged, for reading `_extra`, into which a load can put any object. The object itself and a tag with invalid
      * content are maps, and a number beyond 64 bits is its text. */
     QY_JSON_EXTRA,

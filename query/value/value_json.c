@@ -23,14 +23,24 @@ static bool resembles_point(qy_value content)
     return content.kind == QY_STRING && content.length >= length && memcmp(content.text, ST_POINT_PREFIX, length) == 0;
 }
 
+static bool has_points(qy_json_style style)
+{
+    return style == QY_JSON_TAGGED || style == QY_JSON_EXTRA;
+}
+
+static bool refuses_invalid_tags(qy_json_style style)
+{
+    return style == QY_JSON_TAGGED || style == QY_JSON_TAGGED_WITHOUT_POINTS;
+}
+
 /* The kind that a map would stand for, or QY_NULL. */
-static qy_kind tag_of(qy_value map)
+static qy_kind tag_of(qy_value map, qy_json_style style)
 {
     if (map.length != 1 || map.entries[0].key.length == 0 || map.entries[0].key.text[0] != '$')
         return QY_NULL;
     for (qy_kind kind = QY_MAP; kind < QY_KINDS; kind++)
         if (tags[kind] && qy_compare_text(map.entries[0].key, qy_cstring(tags[kind])) == 0)
-            return kind != QY_POINT || resembles_point(map.entries[0].value) ? kind : QY_NULL;
+            return kind != QY_POINT || (has_points(style) && resembles_point(map.entries[0].value)) ? kind : QY_NULL;
     return QY_NULL;
 }
 
@@ -111,7 +121,7 @@ static sluice_status put_untagged(qy_context *cx, qy_value value, qy_json_style 
 sluice_status qy_to_json(qy_context *cx, qy_value value, qy_json_style style, pf_buffer *buffer)
 {
     if (style == QY_JSON_PLAIN || !tags[value.kind] || (value.kind == QY_FLOAT && isfinite(value.real)) ||
-        (value.kind == QY_MAP && tag_of(value) == QY_NULL))
+        (value.kind == QY_MAP && tag_of(value, style) == QY_NULL))
         return put_untagged(cx, value, style, buffer);
     PUT("{\"");
     PUT(tags[value.kind]);
@@ -149,7 +159,7 @@ static sluice_status read_number(const reader *r, const st_token *token, qy_valu
     }
     if (parsed == ST_PARSE_OK)
         return SLUICE_OK;
-    if (r->style != QY_JSON_PLAIN && r->style != QY_JSON_TAGGED)
+    if (r->style != QY_JSON_PLAIN && !refuses_invalid_tags(r->style))
         return qy_string_copy(cx, token->text, token->length, ret);
     return qy_fail(cx->err, QY_ARGUMENT_ERROR, "NumberOutOfRange", "%.*s does not fit a 64-bit %s",
                    token->length < 80 ? (int)token->length : 80, token->text, qy_kind_name(ret->kind));
@@ -244,12 +254,12 @@ static sluice_status try_point(qy_context *cx, qy_value *map)
 /* In place: the reader has just allocated the parts. */
 static sluice_status resolve_tags(qy_context *cx, qy_json_style style, bool outermost, qy_value *value)
 {
-    const qy_kind kind = value->kind == QY_MAP ? tag_of(*value) : QY_NULL;
+    const qy_kind kind = value->kind == QY_MAP ? tag_of(*value, style) : QY_NULL;
     if (kind == QY_POINT)
-        return outermost || style == QY_JSON_EXTRA_WITHOUT_POINTS ? SLUICE_OK : try_point(cx, value);
+        return outermost ? SLUICE_OK : try_point(cx, value);
     if (kind == QY_MAP && value->entries[0].value.kind == QY_MAP)
         *value = value->entries[0].value;
-    else if (kind != QY_NULL && style == QY_JSON_TAGGED)
+    else if (kind != QY_NULL && refuses_invalid_tags(style))
         return read_tagged(cx, kind, value->entries[0].value, value);
     else if (kind != QY_NULL && !outermost)
         PF_TRY(try_tagged(cx, kind, value));

@@ -82,8 +82,7 @@ static sluice_status refuse_point_tag(const st_type_def *type, const st_node *me
                     "%s.%s holds a map with the key " ST_POINT_TAG
                     ", which would become a point once the graph has points",
                     type->name, member->name);
-    pf_hint(err, "replace or remove such values first; to accept them as points, add \"points\": true to the output of "
-                 "`sluice schema show GRAPH`, and run `sluice schema apply GRAPH FILE`");
+    pf_hint(err, "replace or remove such values first; to accept them as points, run " ST_POINTS_COMMAND);
     return SLUICE_CONSTRAINT_TYPE;
 }
 
@@ -121,6 +120,17 @@ sluice_status st_check_no_point_tags(st_snapshot *rows, sluice_error *err)
     for (uint32_t i = 0; i < schema->type_count; i++)
         if (st_type_spills(&schema->types[i]))
             PF_TRY(check_type_tags(rows, &schema->types[i], err));
+    return SLUICE_OK;
+}
+
+sluice_status st_find_point_maps(st_snapshot *rows, const st_schema *later, bool *ret_found, sluice_error *err)
+{
+    const bool gains_points = st_schema_has_points(later) && !st_schema_has_points(st_snapshot_view(rows)->schema);
+    const sluice_status status = gains_points ? st_check_no_point_tags(rows, err) : SLUICE_OK;
+    *ret_found = status == SLUICE_CONSTRAINT_TYPE;
+    if (!*ret_found)
+        return status;
+    pf_error_clear(err);
     return SLUICE_OK;
 }
 

@@ -14,6 +14,8 @@ sluice_status st_extra_search(st_snapshot *rows, const st_type_def *type, const 
                               uint64_t *rows_found, sluice_error *err);
 /* For a schema without points (store/schema/points.h). CONSTRAINT_TYPE if a stored map would be read as one once it has them. */
 sluice_status st_check_no_point_tags(st_snapshot *rows, sluice_error *err);
+/* Has `rows` a map that would be a point under the `later` schema? */
+sluice_status st_find_point_maps(st_snapshot *rows, const st_schema *later, bool *ret_found, sluice_error *err);
 /* Adds the rows of st_select_extra to *set, which it creates if that is NULL and there are any. */
 sluice_status st_extra_places(st_table_reader *reader, const char *name, st_watch watch, st_row_set **set,
                               sluice_error *err);

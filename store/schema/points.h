@@ -4,13 +4,26 @@
  * Releases up to 0.4.0 read that tag as a map. So it is a point only under a schema that *has points*, which needs the
  * feature `points` (store/graph/features.h). A schema gets points with the first point or point index that is written. It
  * records that among its retired ids, which every later schema inherits, also through a merge, a revert or an undo.
+ *
+ * The same rule holds for the tag in an input, unless the request declares its points in a way that those releases refused:
+ * NAME:point for a parameter or a column, "points": true in a mutation's record, or --points for a load.
  */
 #ifndef STORE_SCHEMA_POINTS_H
 #define STORE_SCHEMA_POINTS_H
 
 #include "store/schema/indexes.h"
+#include "store/schema/open_hint.h"
 #include "store/value/point.h"
 #include "store/value/value.h"
+
+#define ST_POINTS_FLAG    " --points"
+#define ST_POINTS_COMMAND ST_OPEN_COMMAND ST_POINTS_FLAG "`"
+/* These complete warnings, after the name of what holds the map. */
+#define ST_POINT_MAP_WARNING                                                                                           \
+    "has a " ST_POINT_TAG " that is a map, because the graph has no points; to make it a point, "                      \
+    "run " ST_POINTS_COMMAND
+#define ST_RESTORED_MAP_WARNING                                                                                        \
+    "has maps with the key " ST_POINT_TAG "; those that are restored become points, because the graph now has points"
 
 bool st_schema_has_points(const st_schema *schema);
 sluice_status st_schema_allow_points(st_schema *schema, sluice_error *err); /* a private one; may change nothing */

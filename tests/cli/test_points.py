@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Points keep their kind on every route into and out of a graph, and the first one makes it require their feature."""
 
+import datetime
 import itertools
 import json
 import re
@@ -31,20 +32,20 @@ class Points(ProgramTest):
 
     def test_each_writer_stores_points_and_requires_the_feature(self):
         row = {"id": 1, "at": TAG}
-        self.write("change.jsonl", json.dumps({"op": "insert", "node": ":P", "set": row}))
+        self.write("change.jsonl", json.dumps({"op": "insert", "node": ":P", "set": row, "points": True}))
         self.write("p.jsonl", json.dumps(row))
         self.write("p.csv", 'id,at:point{crs:WGS-84}\n1,"{x:12.5, y:55.7}"\n2,\n')
         writers = (
             ("query", "CREATE (:P {id: 1, at: $p})", "--param", f"p:point={TEXT}"),
-            ("query", "CREATE (:P {id: $id, at: $at})", "--params", json.dumps(row)),
+            ("query", "CREATE (:P {id: $id, at: $at})", "--params", json.dumps({"id": 1, "at:point": TAG})),
             ("mutate", "change.jsonl"),
-            ("load", ":P=p.jsonl"),
+            ("load", ":P=p.jsonl", "--points"),
             ("load", ":P=p.csv", "--mode", "upsert"),
             ("load", "P=p.csv"),
             ("import", ":P=p.csv"),
-            ("load", "P=p.jsonl"),
-            ("load", "P=p.jsonl", "--evolve"),
-            ("import", "P=p.jsonl"),
+            ("load", "P=p.jsonl", "--points"),
+            ("load", "P=p.jsonl", "--evolve", "--points"),
+            ("import", "P=p.jsonl", "--points"),
             ("import", "P=p.csv"),
             ("import", "P=p.csv", "--mode", "upsert"),
             ("import", "P=p.csv", "--mode", "upsert", "--evolve"),
@@ -56,6 +57,61 @@ class Points(ProgramTest):
                 self.done(command, graph, *words)
                 self.assertEqual((self.values(graph), self.requires_points(graph)), ([TAG], True))
                 self.clean(graph)
+
+    def test_a_written_tag_is_a_map_until_the_graph_has_points(self):
+        row = {"id": 1, "at": TAG}
+        self.write("p.jsonl", json.dumps(row))
+        for file, name in ("label.jsonl", ":P"), ("type.jsonl", "P"):
+            self.write(file, json.dumps({"op": "insert", "node": name, "set": row}))
+        spilling = ("mutate", "label.jsonl"), ("mutate", "type.jsonl"), ("load", ":P=p.jsonl"), ("import", ":P=p.jsonl")
+        by_type = ("load", "P=p.jsonl"), ("load", "P=p.jsonl", "--evolve"), ("import", "P=p.jsonl")
+        for number, (command, *words) in enumerate(spilling + by_type):
+            with self.subTest(command, words=words):
+                self.create(graph := f"map{number}")
+                self.assertIn("--points", self.done(command, graph, *words).err)
+                self.done("query", graph, "MATCH (p:P) SET p.wait = duration('P2D')")
+                self.assertEqual((self.values(graph), self.requires_points(graph)), ([{"$map": TAG}], False))
+                self.assertIn(TAG, [each["at"] for each in self.done("scan", graph, ":P", "--json").lines])
+                self.done("schema", "open", graph, "--points")
+                self.assertEqual(self.values(graph), [TAG if (command, *words) in spilling else {"$map": TAG}])
+                self.create(graph := f"point{number}")
+                self.done("schema", "open", graph, "--points")
+                self.assertNotIn("$point", self.done(command, graph, *words).err)
+                self.assertEqual((self.values(graph), self.requires_points(graph)), ([TAG], True))
+
+    def test_a_tag_in_a_parameter_is_a_map_until_the_graph_has_points(self):
+        self.create()
+        spelled = {"$point": "SRID=4326;POINT (12.50 55.7)"}
+        given = "--params", json.dumps({"p": [spelled], "p:point": TAG, "q:point": {"at": [TAG]}})
+        read = "query", "G", "RETURN $p[0] AS p, $q.at[0].x AS x", *given, "--json"
+        self.assertEqual(self.done(*read).lines, [{"p": spelled, "x": 12.5}])
+        self.assertEqual(self.values("G", "RETURN keys($`q:point`.at[0])", *given), [["$point"]])
+        raw = "--param", "p=" + json.dumps(TAG)
+        self.assertIn("schema open GRAPH --points", self.done("query", "G", "RETURN $p", *raw).err)
+        self.assertIn("--points", self.refused(4, "query", "G", "CREATE (:P {at: $p})", *raw).err)
+        self.assertEqual(self.done("query", "G", "RETURN $p", "--param", f"p:point={TEXT}").err, "")
+        self.done("schema", "open", "G", "--points")
+        self.assertEqual(self.done(*read).lines, [{"p": TEXT, "x": 12.5}])
+        self.assertIn("nothing to do", self.done("schema", "open", "G", "--points").out)
+
+    def test_undo_and_revert_warn_of_a_map_that_returns_as_a_point(self):
+        self.create()
+        self.store_map()
+        self.done("query", "G", "MATCH (p:P {id: 1}) DELETE p")
+        self.done("query", "G", f"CREATE (:P {{id: 2, at: {POINT}}})")
+        self.assertNotIn("$point", self.done("undo", "G", "head", "--dry-run").err)
+        self.assertNotIn("$point", self.done("revert", "G", "--to", "head~1", "--dry-run").err)
+        for command, *words in ("undo", "head~1"), ("revert", "--to", "head~3"):
+            self.assertEqual(self.done(command, "G", *words).err.count("become points"), 1)
+        self.assertEqual(self.values(), [TAG])
+
+    def test_python_keeps_a_dict_like_the_tag_in_a_list(self):
+        with sluice.Graph.create(self.path("G")) as graph:
+            with self.assertLogs("sluice.load"):
+                graph.load({":P": [{"id": 1, "at": [TAG], "day": datetime.date(2020, 1, 1)}]})
+            self.assertEqual([row[0] for row in graph.query(READ)], [[TAG]])
+            graph.open_schema(points=True)
+            self.assertEqual([row[0] for row in graph.query(READ)], [[sluice.Point.parse(TEXT)]])
 
     def test_spooled_and_spilled_writes_keep_points(self):
         self.create()
@@ -94,6 +150,8 @@ class Points(ProgramTest):
         self.load("P=" + self.write("p.jsonl", json.dumps({"id": 1, "_extra": {"at": TAG}})))
         self.assertEqual((self.values(), self.requires_points()), ([{"$map": TAG}], False))
         self.assertIn("P.at holds a map", self.refused(4, "query", "G", f"CREATE (:Q {{at: {POINT}}})").err)
+        same = ":P=" + self.write("same.jsonl", json.dumps({"id": 1, "at": TAG}))
+        self.assertIn("P.at holds a map", self.refused(4, "load", "G", same, "--mode", "upsert", "--points").err)
         self.assertFalse(self.requires_points())
         schema = {**json.loads(self.done("schema", "show", "G").out), "points": True}
         self.done("schema", "apply", "G", self.write("points.json", schema))
@@ -224,6 +282,7 @@ class Points(ProgramTest):
                 check_refusal("a new one", graph.load, {":D": rows})
                 check_refusal("':P'", graph.load, {"P": rows})
                 graph.load({":P": rows})
+            check_refusal("Graph.create", sluice.infer_schema, {"P": [row]})
             for rows in [{"at": {"a": point}}], {"at": [[[point]]]}:
                 check_refusal("of its own", graph.load, {":P": rows})
             check_refusal("':P'", graph.mutate, [{"op": "insert", "node": "P", "set": row}])
