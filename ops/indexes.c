@@ -109,8 +109,10 @@ static void follow(op_call *call, own_files *own)
     sluice_error error = {0};
     uint64_t built = 0;
     if (optional(call, "no-index")->given || optional(call, "dry-run")->given || optional(call, "plan-out")->given ||
-        build_at(call, own, false, &built, &error) == SLUICE_OK ||
-        (own && error.code == SLUICE_NOT_FOUND)) /* gc has expired it */
+        build_at(call, own, false, &built, &error) == SLUICE_OK)
+        return;
+    /* Nothing needs the files if gc has expired the commit, or if its branch was deleted before this retry. */
+    if (error.code == SLUICE_NOT_FOUND && (own || call->receipt.repeated))
         return;
     op_note(call,
             "warning: index files may be missing, which makes reads slower until `sluice index GRAPH` builds them: %s",

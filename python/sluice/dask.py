@@ -166,7 +166,8 @@ def load(
 ) -> Receipt:
     """Loads rows as one commit. Each name has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
 
-    Every partition and list item is one task. Tasks run on `client`, by default on Dask's current scheduler; workers
+    Each partition, and each source in a list, is one task. A list of dicts is a single source.
+    Tasks run on `client`, by default on Dask's current scheduler; workers
     need this package, and access to the graph and the files. `flags` are those of `stage`. The other arguments are as
     for Graph.load, except that the schema cannot evolve. `workers` and `memory` are those of DistributedLoad.commit.
     With a graph from `connect`, workers upload their rows to its host, and get its token with their tasks.

@@ -112,6 +112,16 @@ class Upkeep(IndexTest):
         self.assertEqual(self.run_program("index", "G", "--json", env=failing).error["code"], "IO")
         self.assertEqual((graph.count("Doc"), self.files()), (100, []))
 
+    def test_a_repeated_load_does_not_warn_of_its_deleted_branch(self) -> None:
+        self.create(schema_with(BY_YEAR))
+        rows = self.write("d.csv", documents(0, 100))
+        load = "load", "G", "Doc=" + rows, "--branch", "side", "--create-branch", "--op-id", "once"
+        self.done(*load)
+        self.done("merge", "G", "side", "--delete-source")
+        repeated = self.done(*load)
+        self.assertIn("done before", repeated.out)
+        self.assertNotIn("warning", repeated.err)
+
     def test_a_killed_build_leaves_the_commit_and_no_damage(self) -> None:
         graph = self.create(schema_with(BY_YEAR))
         for loads, point in enumerate(("index.before_publish", "index.after_publish"), 1):
