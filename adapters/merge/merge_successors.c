@@ -14,6 +14,7 @@
  *
  * The conflict covers the loader's changes in the group. If the editor deleted the row, it also covers the editor's new
  * rows there, since one of them may be a successor too. A change counts only if it is one against every merge base.
+ * An undo has no conflict in a group that an earlier undo or revert has already restored.
  * Changed rows that do not fit in memory together are decided in several passes, by the hash of their group.
  */
 #include "adapters/common/deletes.h"
@@ -199,6 +200,21 @@ static sluice_status report(const matching *all, const changed_row *row, sluice_
     return SLUICE_OK;
 }
 
+/* Has the editor inserted each unpaired row that the loader added, with the same row id and values? */
+static bool has_added_rows(const changed_row *first, const changed_row *end)
+{
+    const changed_row *copy = first; /* the rows of both roles are in the same order */
+    for (const changed_row *row = first; row < end; row++) {
+        if (row->role != ADDED)
+            continue;
+        while (copy < end && (copy->role != INSERTED || copy->id != row->id))
+            copy++;
+        if (copy == end || copy->values != row->values)
+            return false;
+    }
+    return true;
+}
+
 static sluice_status decide_group(const matching *all, changed_row *first, const changed_row *end, sluice_error *err)
 {
     const co_merge_rule rule = all->job->options->rule;
@@ -208,6 +224,8 @@ static sluice_status decide_group(const matching *all, changed_row *first, const
         any[row->role] = row;
     const changed_row *edited = any[UPDATED] ? any[UPDATED] : any[DELETED];
     if (!edited || !any[ADDED])
+        return SLUICE_OK;
+    if (all->job->options->undo && !any[UPDATED] && has_added_rows(first, end))
         return SLUICE_OK;
     for (const changed_row *row = first; row < end; row++)
         if (row->role != PAIRED && (row->role != INSERTED || any[DELETED]))

@@ -237,6 +237,24 @@ class Declared(UndoTest):
         self.assertEqual(self.values("MATCH (a)-->(b) RETURN a.id, b.id"), [(1, 1), (1, 2)])
         self.assertEqual(self.values("MATCH (n:N) RETURN n.t"), ["a", "b"])
 
+    def test_replaced_edges_that_are_already_restored(self):
+        weights = "MATCH ()-[e]->() RETURN e.w"
+        good = self.csv("L", "from,to,w 1,2,5 1,2,5 1,2,7 1,2,3 2,1,1")
+        for mode in ("sync", "overwrite"):
+            for restore in (self.graph.undo, lambda _: self.done("revert", "G", "--to", good)):
+                bad = self.csv("L", "from,to,w 1,2,6 1,2,5 1,2,7 2,1,2", "--mode", mode)
+                restore(bad)
+                self.assertIsNone(self.graph.undo(bad).commit, mode)
+                self.assertIsNone(self.graph.undo(bad, on_conflict="theirs").commit, mode)
+                self.assertEqual(self.values(weights), [1, 3, 5, 5, 7])
+        for change in ("SET e.w = 4", "DELETE e"):
+            self.run_statement("MATCH ()-[e {w: 3}]->() " + change)
+            self.assertEqual(self.conflicts(bad), ["divergent-replace"])
+            self.graph.undo(bad, on_conflict="theirs")
+            self.assertEqual(self.values(weights), [1, 3, 5, 5, 7])
+        self.csv("L", "from,to,w 1,2,9")
+        self.assertIsNone(self.graph.undo(bad).commit)
+
     def test_the_record_of_an_import(self):
         self.done("import", "G", "Shop=" + self.write("shop.csv", "id,owner\n7,1\n"), "--link", "Shop.owner=P")
         recorded = self.done("imports", "show", "G").out
