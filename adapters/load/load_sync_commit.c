@@ -76,9 +76,15 @@ static sluice_status check_limit(const load_job *job, uint64_t deleted, sluice_e
 
     for (uint32_t i = 0; !limit->text && i < job->spec->input_count; i++)
         PF_TRY(refuse_empty(job, i, err));
-    for (uint32_t i = 0; limit->is_share && i < job->payload.schema->type_count; i++)
-        PF_TRY(load_sync_check_share(limit, job->payload.schema->types[i].name,
-                                     st_row_set_count(state->types[i].vanished), state->types[i].covered, err));
+    for (uint32_t i = 0; limit->is_share && i < job->payload.schema->type_count; i++) {
+        const st_type_def *type = &job->payload.schema->types[i];
+        const sluice_status status = load_sync_check_share(
+            limit, type->name, st_row_set_count(state->types[i].vanished), state->types[i].covered, err);
+        if (status != SLUICE_OK) {
+            pf_details(err, "{\"table\":\"%" PRIu64 "\"}", type->table);
+            return status;
+        }
+    }
     return load_sync_check_count(limit, deleted, err);
 }
 

@@ -12,6 +12,7 @@
 #include "platform/reason.h"
 #include "store/labels/source.h"
 #include "store/state/head.h"
+#include <inttypes.h>
 #include <stdio.h>
 
 #define WARNINGS_MAX  8u
@@ -280,7 +281,8 @@ void imp_hint_at_links(imp_job *job, sluice_status status, sluice_error *err)
     st_snapshot_close(snapshot);
     for (size_t i = 0; i < record.links.count; i++) {
         const imp_stored_link *link = &record.links.items[i];
-        if (is_limit && is_input(job, link->edges) && is_input(job, link->node)) {
+        if (is_limit && pf_has_detail(err, "table", imp_format(job, "%" PRIu64, link->edges->table)) &&
+            is_input(job, link->node)) {
             pf_hint(err, "%s",
                     imp_format(job, "%s; a changed or missing value of %s.%s counts as a deleted row of %s", err->hint,
                                link->node->name, link->column->name, link->edges->name));
