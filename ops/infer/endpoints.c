@@ -5,6 +5,7 @@
  */
 #include "ops/import/recall.h"
 #include "ops/infer/questions.h"
+#include "ops/infer/type_list.h"
 
 #define PROBED_ROWS  64u
 #define COUNTED_ROWS 2048u /* the types are counted after so many, and after each doubling */
@@ -158,14 +159,17 @@ static sluice_status ask_for_type(imp_inference *in, const imp_group *group, int
 {
     imp_job *job = in->job;
     const imp_type *keyless = wanted ? imp_type_find(in, wanted, false) : keyless_type(in);
+    const char *types = wanted && !keyless && chosen_type(in, group, end)
+                            ? imp_format(job, "; %s", imp_list_types(in, false, wanted))
+                            : "";
 
     PF_TRY(
         imp_ask(job, group->source->table, 0, SLUICE_USAGE,
                 job->schema_only || !wanted || keyless
                     ? missing_hint(in)
                     : "add its file, or --create-nodes to make its nodes; --endpoints TYPE=FROM,TO chooses other types",
-                err, "there is no node type %s for the endpoint \"%s\" of %s",
-                wanted && !keyless ? wanted : "with a key", end_names[end], group->type->name));
+                err, "there is no node type %s for the endpoint \"%s\" of %s%s",
+                wanted && !keyless ? wanted : "with a key", end_names[end], group->type->name, types));
     if (keyless)
         return imp_answer(job, IMP_BLANK, "key", keyless->name, "COLUMN", err);
     return wanted && !(chosen_type(in, group, end) && has_similar_type(in, wanted))

@@ -5,6 +5,7 @@
 #include "ops/import/again.h"
 #include "ops/import/links.h"
 #include "ops/import/recall.h"
+#include "ops/infer/type_list.h"
 #include "store/schema/labels.h"
 #include <inttypes.h>
 
@@ -438,8 +439,9 @@ static sluice_status check_choices(imp_inference *in, const char *field, const c
                 used |= imp_choice(in->job, field, group->type->name) == value ||
                         (ends && imp_choice(in->job, field, group->source->table->stem) == value);
         if ((!used && !imp_is_recalled(in->job, field, item)) || (ends && !strchr(value, ',')))
-            return pf_fail_private(err, SLUICE_USAGE, "an option fits no input",
-                                   "--%s %s: expected %s, with names that the inputs have", field, item, form);
+            return pf_fail_private(
+                err, SLUICE_USAGE, "an option fits no input", "--%s %s: expected %s; %s", field, item, form,
+                imp_list_types(in, edges, imp_format(in->job, "%.*s", (int)strcspn(item, "="), item)));
     }
     return SLUICE_OK;
 }

@@ -8,6 +8,7 @@
 #include "ops/import/recall.h"
 #include "ops/import/record.h"
 #include "ops/infer/link_search.h"
+#include "ops/infer/type_list.h"
 
 /* ---- the flag ---- */
 
@@ -78,11 +79,12 @@ static sluice_status find_source(imp_inference *in, imp_link *link, sluice_error
             link->option,
             imp_format(job, "%s has no column \"%s\"", link->source->name, name + strlen(link->source->name) + 1), NULL,
             err);
-    if (!link->property || link->property->link)
-        return refuse(link->option,
-                      link->property ? "the column has another link"
-                                     : "expected TYPE.COLUMN=TYPE, with names that the inputs have",
-                      NULL, err);
+    if (!link->property) {
+        const char *types = imp_list_types(in, false, imp_format(job, "%.*s", (int)strcspn(name, "."), name));
+        return refuse(link->option, imp_format(job, "expected TYPE.COLUMN=TYPE; %s", types), NULL, err);
+    }
+    if (link->property->link)
+        return refuse(link->option, "the column has another link", NULL, err);
     if (link->source->edge || link->source->key_count != 1)
         return refuse(
             link->option,
@@ -108,9 +110,13 @@ static sluice_status add_target(imp_inference *in, const char *text, imp_link *l
 
     if (!st_name_is_valid(name, strlen(name), false) || !st_name_is_valid(key, strlen(key), false) ||
         imp_type_find(in, name, true))
-        return refuse(link->option, "expected TYPE.COLUMN=TYPE, where both types are nodes", NULL, err);
+        return refuse(link->option,
+                      imp_format(job, "expected TYPE.COLUMN=TYPE, where both types are nodes; %s",
+                                 imp_list_types(in, false, name)),
+                      NULL, err);
     if (!creates_targets(job, link))
-        return refuse(link->option, imp_format(job, "there is no node type %s", name),
+        return refuse(link->option,
+                      imp_format(job, "there is no node type %s; %s", name, imp_list_types(in, false, name)),
                       "add its file, or --create-nodes to make a node of each value", err);
     PF_TRY(imp_need_all_rows(job, err));
     PF_TRY(imp_type_get(in, name, false, &link->target, err));

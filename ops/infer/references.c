@@ -5,6 +5,7 @@
  * adopted only if it is the only one and the key has next to none of the endpoints; otherwise it is a question.
  */
 #include "ops/infer/questions.h"
+#include "ops/infer/type_list.h"
 #include "store/value/scalar.h"
 
 typedef struct column_fit {
@@ -176,13 +177,14 @@ sluice_status imp_number_rows(imp_inference *in, sluice_error *err)
 
     for (uint64_t i = 0; i < list->number; i++) {
         const char *item = list->items[i], *first = item + strcspn(item, "=");
-        imp_type *node = imp_type_find(in, imp_format(in->job, "%.*s", (int)(first - item), item), false);
+        const char *name = imp_format(in->job, "%.*s", (int)(first - item), item);
+        imp_type *node = imp_type_find(in, name, false);
         PF_TRY(imp_need_all_rows(in->job, err));
         if (!node || !node->first || !imp_is_one_of(first, strlen(first), "=0 =1") || !can_number(in, node))
             return pf_fail_private(err, SLUICE_USAGE, "an option fits no input",
                                    "--positions %s: expected TYPE=0 or TYPE=1, for nodes that come from one file or "
-                                   "array and have at most one key column",
-                                   item);
+                                   "array and have at most one key column; %s",
+                                   item, imp_list_types(in, false, name));
         node->numbered = node->graph_read = true;
         node->first_position = first[1] == '1';
         node->set = ++in->job->sets;

@@ -62,6 +62,38 @@ class Links(ProgramTest):
     def edges(self):
         return ", ".join(self.query("MATCH (a)-->(b) RETURN a.id, b.id"))
 
+    def test_an_option_with_an_unknown_type_lists_the_types(self):
+        files = {"shop.csv": "id,r\na,1\n", "my-parts.csv": "id,r\n1,a\n2,a\n", "made-of.csv": "from,to\n1,2\n"}
+        for option, value, listed in (
+            ("key", "my-parts=id", "node types my_parts, shop"),
+            ("positions", "my-parts=0", "node types my_parts, shop"),
+            ("edge-key", "made-of=from,to", "edge type made_of"),
+            ("endpoints", "made-of=my_parts,my_parts", "edge type made_of"),
+            ("endpoints", "made_of=my-parts,my_parts", "node types my_parts, shop"),
+            ("link", "my-parts.r=shop", "node types my_parts, shop"),
+            ("link", "shop.r=my-parts", "node types my_parts, shop"),
+            ("link", "my_parts.r=shops", "node types shop, my_parts"),
+        ):
+            words = ("import", "G", *(self.write(*each) for each in files.items()), "--" + option, value)
+            self.assertIn("the inputs have the " + listed, self.refused(2, *words).err)
+        many = [self.write(f"{name}.csv", "id\n1\n") for name in (*"abcdefghi", "my-parts")]
+        refused = self.refused(2, "import", "G", *many, "--key", "my-parts=id")
+        self.assertIn("types my_parts, a, b, c, d, e, f, g and 2 more", refused.err)
+
+    def test_the_hint_of_max_deleted_names_only_the_refused_link(self):
+        files = {"p.csv": "id\n1\n2\n", "q.csv": "id,r,s\na,1,1\n", "other.csv": "id\nx\ny\n"}
+        links = ("q.r=p:R", "q.s=p:RS")
+        self.imported(files, *links)
+        for change, limit, columns in (
+            ({"other.csv": "id\nx\n"}, "5%", []),
+            ({"other.csv": "id\nx\n"}, "0", []),
+            ({"q.csv": "id,r,s\na,2,1\n"}, "5%", ["q.r"]),
+            ({"q.csv": "id,r,s\na,1,2\n"}, "5%", ["q.s"]),
+        ):
+            said = self.refusal(self.again, files | change, *links, mode="sync", max_deleted=limit)
+            self.assertIn("raise max_deleted", said)
+            self.assertEqual(re.findall(r"missing value of (\S+)", said.splitlines()[-1]), columns)
+
     def test_a_link_follows_the_column_that_it_refers_to(self):
         files = {"countries.csv": COUNTRIES, "regions.csv": REGIONS}
         for link in "countries", "countries.code", "countries.code[one]":
