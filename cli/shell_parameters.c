@@ -4,6 +4,7 @@
  */
 #include "cli/output.h"
 #include "cli/shell.h"
+#include "query/value/parameters.h"
 
 #define BLANKS " \t"
 
@@ -25,6 +26,20 @@ static sluice_status keep(cli_shell_state *shell, const char *parameter, sluice_
     return SLUICE_OK;
 }
 
+/* Under its plain name, a point would be a map in a graph that has none yet. */
+static sluice_status keep_value(cli_shell_state *shell, const char *name, const char *json, sluice_error *err)
+{
+    pf_buffer parameter = {0};
+    bool has_point = false;
+    PF_TRY(qy_json_contains_point(json, &has_point, err));
+    sluice_status status =
+        pf_buffer_append_format(&parameter, err, "%s%s=%s%c", name, has_point ? QY_POINT_SUFFIX : "", json, '\0');
+    if (status == SLUICE_OK)
+        status = keep(shell, (const char *)parameter.data, err);
+    pf_buffer_free(&parameter);
+    return status;
+}
+
 /* Between the line of the columns and that of the summary, each line is ["NAME",VALUE]. */
 static sluice_status keep_rows(cli_shell_state *shell, char *lines, sluice_error *err)
 {
@@ -35,8 +50,8 @@ static sluice_status keep_rows(cli_shell_state *shell, char *lines, sluice_error
         if (length == 0 || strncmp(name + length, "\",", 2) != 0)
             return pf_fail(err, SLUICE_USAGE, ":param needs a name without \", \\, : or =");
         row[strlen(row) - 1] = '\0';
-        name[length + 1] = '=';
-        PF_TRY(keep(shell, memmove(name + 1, name, length), err));
+        name[length] = '\0';
+        PF_TRY(keep_value(shell, name, name + length + 2, err));
     }
     return SLUICE_OK;
 }

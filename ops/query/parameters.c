@@ -2,8 +2,10 @@
 #include "ops/query/sql_text.h"
 #include "ops/query/vectors.h"
 #include "platform/duckdb_errors.h"
+#include "query/value/parameters.h"
 #include "store/arrow/list.h"
 #include "store/read/filter.h"
+#include "store/value/point.h"
 #include "store/value/scalar.h"
 #include "store/value/value.h"
 #include <stdio.h>
@@ -130,12 +132,30 @@ static void *items_value(st_type type, st_datum packed)
 
 /* ---- binding ---- */
 
+/* SQL has a point as its text, as in the table of a label. */
+static sluice_status parse_point(const char *text, sql_value *value, sluice_error *err)
+{
+    st_point point;
+    char formatted[ST_POINT_TEXT_MAX];
+    const sluice_status status =
+        st_tree_parse(text, strlen(text), ST_JSON_VALUE_NODES, &value->tree, &(const char *){0}, &(uint64_t){0}, NULL);
+    const bool is_tag = status == SLUICE_OK && st_point_from_node(st_tree_root(value->tree), &point);
+    const char *problem = is_tag ? NULL : st_point_parse_any(text, strlen(text), (st_point_fields){0}, &point);
+    if (problem)
+        return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "SQL takes a single point: %s", problem);
+    PF_TRY(pf_buffer_append(&value->room.buffer, formatted, st_point_format(&point, formatted), err));
+    value->datum = (st_datum){value->room.buffer.data, value->room.buffer.length};
+    return SLUICE_OK;
+}
+
 /* `parameter` has an equals sign. */
 static sluice_status parse_value(const char *parameter, parameter_use use, sql_value *value, sluice_error *err)
 {
     const char *text = strchr(parameter, '=') + 1, *colon = parameter + strcspn(parameter, ":="), *problem = NULL;
     uint64_t line = 0;
     value->type = ST_STRING;
+    if (strncmp(colon, QY_POINT_SUFFIX "=", strlen(QY_POINT_SUFFIX "=")) == 0)
+        return parse_point(text, value, err);
     if (*colon == ':') {
         char type_name[SQL_NAME_BYTES];
         (void)snprintf(type_name, sizeof type_name, "%.*s", (int)(text - colon - 2), colon + 1);

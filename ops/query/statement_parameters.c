@@ -42,6 +42,10 @@ static sluice_status put_string(const char *tag, const char *text, pf_buffer *va
 static sluice_status put_point(const char *text, pf_buffer *value, sluice_error *err)
 {
     st_point point;
+    bool is_tagged = false;
+    PF_TRY(qy_json_contains_point(text, &is_tagged, err));
+    if (is_tagged)
+        return pf_buffer_append_text(value, text, err);
     const char *problem = st_point_parse_any(text, strlen(text), (st_point_fields){0}, &point);
     return problem ? pf_fail(err, SLUICE_CONSTRAINT_TYPE, "%s", problem) : st_point_write_tagged(&point, value, err);
 }

@@ -13,6 +13,23 @@ static bool contains_point(qy_value value)
     return value.kind == QY_POINT;
 }
 
+sluice_status qy_json_contains_point(const char *text, bool *ret_found, sluice_error *err)
+{
+    pf_arena arena = {0};
+    qy_context cx = {.arena = &arena, .err = err};
+    qy_value list = qy_null();
+    const char *listed = pf_arena_format(&arena, "[%s]", text); /* an outermost object is never a point */
+    const sluice_status status =
+        listed ? qy_from_json(&cx, listed, strlen(listed), QY_JSON_TAGGED, &list) : pf_fail_memory(err);
+    *ret_found = status == SLUICE_OK && list.length == 1 && contains_point(list);
+    qy_context_free(&cx);
+    pf_arena_free(&arena);
+    if (status == SLUICE_RESOURCE_LIMIT)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
 static qy_value strip_suffix(qy_value name)
 {
     const bool has_suffix = name.length > SUFFIX_LENGTH &&

@@ -20,5 +20,7 @@ typedef struct qy_parameters {
 sluice_status qy_read_parameters(qy_context *cx, const char *text, size_t length, qy_parameters *ret);
 /* Appends JSON that gives these parameters in any graph. */
 sluice_status qy_write_parameters(qy_context *cx, qy_value parameters, pf_buffer *json);
+/* Is the text tagged JSON with a point at any depth? Fails only at a resource limit. */
+sluice_status qy_json_contains_point(const char *text, bool *ret_found, sluice_error *err);
 
 #endif

@@ -272,6 +272,17 @@ static sluice_status add_parameter(parser *p, filter_node *node, const st_node *
                            p->specs[node->column].name, (const char *)p->word.data, st_type_name(node->type));
 }
 
+/* As for a statement, the member NAME:point stands in for a missing NAME (query/value/parameters.h). */
+static const st_node *find_parameter(const st_node *parameters, const char *name)
+{
+    const size_t length = strlen(name);
+    const st_node *found = st_node_member(parameters, name);
+    for (const st_node *member = parameters->first; member && !found; member = member->next)
+        if (strncmp(member->name, name, length) == 0 && strcmp(member->name + length, ":point") == 0)
+            found = member;
+    return found;
+}
+
 /* Reads p->word. *ret_parameter is NULL if it is a literal. */
 static sluice_status take_operand(parser *p, bool listed, const st_node **ret_parameter, sluice_error *err)
 {
@@ -281,7 +292,7 @@ static sluice_status take_operand(parser *p, bool listed, const st_node **ret_pa
     const char *text = (const char *)p->word.data;
     if (!p->quoted && !text[0])
         return fail_at(p->at, "a value", err);
-    if (p->quoted || text[0] != '$' || !p->parameters || (*ret_parameter = st_node_member(p->parameters, text + 1)))
+    if (p->quoted || text[0] != '$' || !p->parameters || (*ret_parameter = find_parameter(p->parameters, text + 1)))
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_USAGE, "a parameter of the filter is missing", "filter: parameter %.80s is missing",
                     text);

@@ -94,6 +94,23 @@ class Points(ProgramTest):
         self.assertEqual(self.done(*read).lines, [{"p": TEXT, "x": 12.5}])
         self.assertIn("nothing to do", self.done("schema", "open", "G", "--points").out)
 
+    def test_the_shell_keeps_the_points_of_an_expression(self):
+        self.create()
+        script = (f":param p => {POINT}\n:param {{m: {{`$point`: '{TEXT}'}}}}\n:param both => [{{at: $p}}, $m]\n"
+                  "RETURN [$p.x, $both[0].at.x, $m, $both[1]] AS v;\nSELECT $p AS v;\n")
+        with open(self.path(self.write("script", script))) as file:
+            result = self.done("shell", "G", "--json", stdin=file)
+        self.assertEqual((result.lines, result.err), ([{"v": [12.5, 12.5, TAG, TAG]}, {"v": TEXT}], ""))
+
+    def test_a_filter_and_sql_take_a_point_parameter(self):
+        self.create()
+        self.done("query", "G", f"CREATE (:P {{id: 1, at: {POINT}}})")
+        scan = "scan", "G", ":P", "--where", "at = $p"
+        for words in scan, ("sql", "G", 'SELECT id FROM ":P" WHERE "at" = $p'):
+            found = self.done(*words, "--param", f"p:point={POINT}", "--json").lines
+            self.assertEqual([each["id"] for each in found], [1])
+            self.assertIn("parameter $p", self.refused(2, *words, "--param", "p:point=[1]").err)
+
     def test_undo_and_revert_warn_of_a_map_that_returns_as_a_point(self):
         self.create()
         self.store_map()
