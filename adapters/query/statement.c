@@ -13,15 +13,21 @@
 #include "store/format/tokens.h"
 #include "store/schema/points.h"
 
-static sluice_status encode_json(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
+static sluice_status write_row(qy_context *cx, const qy_value *row, size_t count, qy_json_style style,
+                               pf_buffer *buffer)
 {
     PF_TRY(pf_buffer_append(buffer, "[", 1, cx->err));
     for (size_t i = 0; i < count; i++) {
         if (i > 0)
             PF_TRY(pf_buffer_append(buffer, ",", 1, cx->err));
-        PF_TRY(qy_to_json(cx, row[i], QY_JSON_TAGGED, buffer));
+        PF_TRY(qy_to_json(cx, row[i], style, buffer));
     }
     return pf_buffer_append(buffer, "]\n", 2, cx->err);
+}
+
+static sluice_status encode_json(qy_context *cx, const qy_value *row, size_t count, pf_buffer *buffer)
+{
+    return write_row(cx, row, count, QY_JSON_TAGGED, buffer);
 }
 
 bool co_query_set_encoder(co_query_result *result, co_row_fn *encode)
@@ -227,13 +233,18 @@ sluice_status ad_run_summarize(ad_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Commit ids hold a checksum of the digest. So until a graph has points, a map like their tag counts without $map, as it
+ * did in release 0.4.0. */
 static sluice_status digest_row(ad_run *run, qy_context *cx, const qy_value *row, st_datum encoded)
 {
     uint64_t *digest = &run->outcome->digest;
     run->outcome->matches = row->kind == QY_INTEGER ? (uint64_t)row->integer : 0;
-    if (run->statement->encode != encode_json) {
+    if (run->statement->encode != encode_json ||
+        memmem(encoded.bytes, encoded.length, ST_POINT_TAG, strlen(ST_POINT_TAG))) {
+        const qy_json_style style =
+            st_schema_has_points(qy_graph_schema(run->graph)) ? QY_JSON_TAGGED : QY_JSON_TAGGED_WITHOUT_POINTS;
         run->json.length = 0;
-        PF_TRY(encode_json(cx, row, run->outcome->summary.column_count, &run->json));
+        PF_TRY(write_row(cx, row, run->outcome->summary.column_count, style, &run->json));
         encoded = (st_datum){run->json.data, run->json.length};
     }
     const uint64_t hash = pf_xxh64_of(encoded.bytes, encoded.length);

@@ -94,6 +94,14 @@ class Points(ProgramTest):
         self.assertEqual(self.done(*read).lines, [{"p": TEXT, "x": 12.5}])
         self.assertIn("nothing to do", self.done("schema", "open", "G", "--points").out)
 
+    def test_a_returned_map_has_the_checksum_of_earlier_releases(self):
+        """A retry compares its rows with the end of the commit id. The value is that of release 0.4.0."""
+        self.create()
+        write = "query", "G", "CREATE (:P) RETURN $p", "--param", "p=" + json.dumps(TAG)
+        for form in "table", "typed":
+            result = self.done(*write, "--format", form)
+            self.assertRegex(result.out + result.err, "-[0-9a-f]{4}856df93e")
+
     def test_the_shell_keeps_the_points_of_an_expression(self):
         self.create()
         script = (f":param p => {POINT}\n:param {{m: {{`$point`: '{TEXT}'}}}}\n:param both => [{{at: $p}}, $m]\n"
