@@ -14,13 +14,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define UPSERT "{\"op\":\"upsert\",\"node\":\"P\",\"key\":%u,\"set\":{\"v\":%u}}\n"
 
 typedef struct scene {
     char *folder, *path;
     st_graph *graph;
-    volatile unsigned *go;
+    int start[2];                  /* a pipe that the parent closes to start its children */
     unsigned number, keys, writes; /* of a child */
     unsigned last;                 /* value that has been written: to write one again would commit nothing */
 } scene;
@@ -53,7 +54,7 @@ static int make_scene(void **state)
     st_schema *schema = NULL;
     co_receipt receipt;
     pf_id id;
-    s = (scene){.folder = test_folder_make(), .go = test_shared(sizeof *s.go)};
+    s = (scene){.folder = test_folder_make()};
     s.path = test_path(s.folder, "g");
     ASSERT_OK(st_schema_parse(text, strlen(text), "schema", &schema, &err));
     ASSERT_OK(st_graph_init(s.path, schema, ST_MODE_OPTIMISTIC, &id, &err));
@@ -147,12 +148,20 @@ static void a_new_leader_keeps_their_order(void **state)
     check_oldest_first(*state, true);
 }
 
+static void start_children(const scene *s)
+{
+    assert_int_equal(close(s->start[0]), 0);
+    assert_int_equal(close(s->start[1]), 0);
+}
+
+/* It blocks until the start, because hundreds of children that poll would starve the parent that forks them. */
 static int compete(void *context)
 {
     scene *s = context;
     st_graph *graph = open_graph(s);
     int failures = 0;
-    test_wait_for(s->go, 1);
+    if (close(s->start[1]) != 0 || read(s->start[0], &(char){0}, 1) != 0)
+        return 1;
     for (unsigned i = 1; i <= s->writes; i++) {
         sluice_error err = {0};
         co_receipt receipt;
@@ -176,10 +185,10 @@ static void run_processes(scene *s, unsigned count, unsigned keys, unsigned writ
     const uint64_t before = st_log_end(log).number;
     s->keys = keys;
     s->writes = writes;
-    *s->go = 0;
+    assert_int_equal(pipe(s->start), 0);
     for (s->number = 0; s->number < count; s->number++)
         children[s->number] = test_child(compete, s);
-    *s->go = 1;
+    start_children(s);
     for (unsigned i = 0; i < count; i++)
         test_child_expect_exit(children[i], 0);
     free(children);
@@ -207,8 +216,10 @@ static void a_member_stays_while_rounds_go_on(void **state)
     ASSERT_OK(co_queue_open(st_graph_volume(s->graph), ST_MAIN_INCARNATION, &queue, &err));
     ASSERT_OK(co_queue_try_lead(&queue, &leads, &err));
     assert_true(leads);
-    s->keys = s->writes = *s->go = 1;
+    s->keys = s->writes = 1;
+    assert_int_equal(pipe(s->start), 0);
     const pid_t member = test_child(compete, s);
+    start_children(s);
     pf_deadline patience = pf_deadline_in_ms(PATIENCE_MS / 2);
     for (unsigned rounds = 0; rounds < ROUNDS; rounds += queue.board.tokens[0] != 0) {
         pf_sleep_until(pf_deadline_in_ms(ROUND_MS).monotonic_ns);
