@@ -376,11 +376,15 @@ static bool take_turn(connection *c)
     }
     if (!busy)
         session->active_ns = pf_monotonic_ns();
-    else if (is_over(session->active_ns, bolt_session_awaits_fetch(session) && !server.stopping ? FETCH_FACTOR : 1))
-        bolt_session_expire(session);
+    const int64_t active_ns = session->active_ns;
+    const bool is_overdue =
+        busy && is_over(active_ns, bolt_session_awaits_fetch(session) && !server.stopping ? FETCH_FACTOR : 1);
     if ((ready[0] ? !receive(c) : ready[1]) || !adopt_role(session, busy))
         return false;
     bolt_session_serve(session);
+    /* A waiting message is served first: if this thread was stalled, the client may have sent it in time. */
+    if (is_overdue && session->active_ns == active_ns)
+        bolt_session_expire(session);
     if (c->peer.held[API_HOLDS_DATA] > 0)
         (void)api_peer_hold(&c->peer, API_HOLDS_DATA, bolt_session_held(session));
     if (c->peer.held[API_HOLDS_STATEMENTS] > 0)

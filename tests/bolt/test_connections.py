@@ -3,6 +3,7 @@
 import os
 import re
 import signal
+import time
 
 from bolting import (
     BEGIN,
@@ -23,7 +24,7 @@ from bolting import (
     BoltTest,
     message,
 )
-from support.program import main
+from support.program import main, process_state
 
 CLOSED = (None, b"")
 
@@ -116,6 +117,18 @@ class Connections(BoltTest):
         self.until("three connections have ended", lambda: len(os.listdir(tasks)) == threads - 3)
         self.assertEqual(resting.ask(RUN, "MATCH (n) RETURN count(n)", {}, {})[0], SUCCESS)
         self.assertEqual(resting.ask(PULL, {"n": 1}), (RECORD, b"\x91\0"))
+        self.end()
+
+    def test_a_stall_of_the_host_does_not_expire_a_transaction(self) -> None:
+        self.host("G", idle_seconds=3)
+        client = self.bare()
+        self.assertEqual([client.ask(BEGIN, {})[0], client.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
+        os.kill(self.gateway(), signal.SIGSTOP)
+        self.until("the gateway has stopped", lambda: process_state(self.gateway()) == "T")
+        client.socket.sendall(message(COMMIT))
+        time.sleep(3.1)
+        os.kill(self.gateway(), signal.SIGCONT)
+        self.assertEqual(client.receive()[0], SUCCESS)
         self.end()
 
     def test_connections_are_shared_and_anonymous_ones_evicted(self) -> None:

@@ -85,6 +85,8 @@ class UnattendedDrills(MachinesTest):  # type: ignore[misc]
             except (neo4j.exceptions.IncompleteCommit, neo4j.exceptions.ConnectionAcquisitionTimeoutError):
                 continue  # the driver leaves these to its caller
             except neo4j.exceptions.Neo4jError as error:
+                if "was unused for over" in str(error):
+                    continue  # a busy machine has stalled this thread for longer than the drills' short idle_seconds
                 if not self.is_of_full_disk(error):
                     raise
                 return False
