@@ -23,7 +23,7 @@ def format_run(**parts):
         found.durations[part] = 1
         for subject, values in subjects.items():
             for run, value in enumerate(values):
-                found.add(part, case, subject, measure, unit, run, value)
+                found.add(part, case, subject, measure + (", cached" if subject == "duckdb" else ""), unit, run, value)
     return report.whole(found, [], {})
 
 

@@ -24,6 +24,7 @@ class Headline(NamedTuple):
     measure: str
     peers: tuple[str, ...]
     subject: str = "sluice"
+    peer_measure: str | None = None  # if it is not `measure`
 
 
 HEADLINES = (
@@ -39,10 +40,12 @@ HEADLINES = (
              "bolt", "writes", "execute_query, 1 at once", ("neo4j",)),
     Headline("Add 100 episodes from four processes of Graphiti, a memory library for agents",
              "graphiti", "4 processes", "wall", ("neo4j",)),
-    Headline("PageRank on 5 million edges, on one core", "algorithms", "1M + 5M", "pageRank", ("networkit", "igraph")),
-    Headline("Aggregate 5 million edges in SQL", "queries", "integer keys", "aggregate", ("duckdb",)),
+    Headline("Repeat PageRank on 5 million edges, on one core",
+             "algorithms", "1M + 5M", "pageRank", ("networkit", "igraph")),
+    Headline("Aggregate 5 million edges in SQL",
+             "queries", "integer keys", "aggregate", ("duckdb",), peer_measure="aggregate, cached"),
     Headline("Join 5 million edges to their nodes in SQL, by dense integer keys",
-             "queries", "integer keys", "join", ("duckdb",)),
+             "queries", "integer keys", "join", ("duckdb",), peer_measure="join, cached"),
     Headline("Durable one-row commits of one C program", "commits", "1 writer", "commits", ("sqlite", "rocksdb")),
     Headline("Durable one-row commits of 16 C programs together",
              "commits", "16 writers", "commits", ("postgresql", "rocksdb")),
@@ -57,7 +60,8 @@ def round_figure(value: float) -> str:
 def format_row(headline: Headline, results: Any) -> str | None:
     """None unless the run has measured Sluice and at least one of the peers."""
     def key_of(subject: str) -> tuple[str, ...]:
-        return headline.part, headline.case, subject, headline.measure
+        measure = headline.peer_measure if subject in headline.peers else None
+        return headline.part, headline.case, subject, measure or headline.measure
 
     ours = results.median(key_of(headline.subject))
     peers = {peer: median for peer in headline.peers if (median := results.median(key_of(peer)))}
