@@ -4,7 +4,6 @@
  */
 #include "cli/output.h"
 #include "cli/shell.h"
-#include "query/value/parameters.h"
 
 #define BLANKS " \t"
 
@@ -26,14 +25,10 @@ static sluice_status keep(cli_shell_state *shell, const char *parameter, sluice_
     return SLUICE_OK;
 }
 
-/* Under its plain name, a point would be a map in a graph that has none yet. */
 static sluice_status keep_value(cli_shell_state *shell, const char *name, const char *json, sluice_error *err)
 {
     pf_buffer parameter = {0};
-    bool has_point = false;
-    PF_TRY(qy_json_contains_point(json, &has_point, err));
-    sluice_status status =
-        pf_buffer_append_format(&parameter, err, "%s%s=%s%c", name, has_point ? QY_POINT_SUFFIX : "", json, '\0');
+    sluice_status status = op_query_format_parameter(name, json, &parameter, err);
     if (status == SLUICE_OK)
         status = keep(shell, (const char *)parameter.data, err);
     pf_buffer_free(&parameter);

@@ -69,6 +69,8 @@ void op_put_statement_receipt(op_call *call);
 uint64_t op_query_memory(const op_call *call); /* the field "memory", or its default */
 /* The field "params" or "param" as one JSON object in `storage`, or NULL. */
 sluice_status op_query_parameters(const op_call *call, pf_buffer *storage, const char **ret_json, sluice_error *err);
+/* Appends the item of the field "param", with a NUL, that gives this tagged JSON the same value in any graph. */
+sluice_status op_query_format_parameter(const char *name, const char *json, pf_buffer *item, sluice_error *err);
 /* Prints the rows as a table, CSV, JSON Lines or Arrow. They must come from op_query_encoder of the same format. */
 co_row_fn *op_query_encoder(uint64_t format);
 sluice_status op_query_print(op_call *call, op_statement *statement, uint64_t format, sluice_error *err);

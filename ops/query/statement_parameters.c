@@ -117,3 +117,11 @@ sluice_status op_query_parameters(const op_call *call, pf_buffer *storage, const
     *ret_json = (const char *)storage->data;
     return SLUICE_OK;
 }
+
+/* Under its plain name, a point would be a map in a graph that has none yet. */
+sluice_status op_query_format_parameter(const char *name, const char *json, pf_buffer *item, sluice_error *err)
+{
+    bool has_point = false;
+    PF_TRY(qy_json_contains_point(json, &has_point, err));
+    return pf_buffer_append_format(item, err, "%s%s=%s%c", name, has_point ? QY_POINT_SUFFIX : "", json, '\0');
+}
