@@ -217,7 +217,19 @@ def copies_are_skipped(difference):
     return namesakes(difference, same_text=True)
 
 
-@exception("0.3.0", rewrite=in_files(lambda _, path, text: None if path.endswith("README.md") else (path, text)))
+def without_readme(_, path, text):
+    return None if path.endswith("README.md") else (path, text)
+
+
+@exception("0.4.0", rewrite=in_files(without_readme))
+def a_bare_name_takes_new_columns(difference):
+    """In an open graph, a type's name loads as its label does if the input has new columns. 0.4.0 refused them. The
+    generated inputs have them only in a README that a pattern matches."""
+    return (is_open(difference) and errors(difference) == ("INPUT_SYNTAX", None)
+            and old_said(difference, "README.md:1: column") and old_said(difference, "has no such property"))
+
+
+@exception("0.3.0", rewrite=in_files(without_readme))
 def a_load_skips_documentation(difference):
     """0.3.0 skipped a directory's README only in an import. A load took it for rows, and failed."""
     return difference.member == "error" and old_said(difference, "README.md")
@@ -266,7 +278,7 @@ def keys_decide_between_two_pairs(difference):
     headers = [set(re.findall(r"\w+", text.partition("\n")[0])) for text in input_files(difference).values()]
     has_two_pairs = any(sum(set(pair) <= names for pair in ENDPOINTS) == 2 for names in headers)
     return (errors(difference) == ("CONSTRAINT_ENDPOINT", None) and has_two_pairs
-            and old_said(difference, "column from: there is no"))
+            and any(old_said(difference, f"column {start}: there is no") for start, _ in ENDPOINTS))
 
 
 @exception("0.4.0")
@@ -304,7 +316,17 @@ def a_thread_writes_beside_its_transaction(difference):
             and difference.action.function in ("query", "call") and difference.action is not difference.step)
 
 
-@exception("0.4.0", rewrite=in_step(r""" ORDER BY ((?! RETURN |['"]\]).)*(?=['"]\])""", ""))
+without_sorting = in_step(r""" ORDER BY ((?! RETURN |['"]\]).)*(?=['"]\])""", "")
+
+
+@exception("0.3.0", rewrite=without_sorting)
+def a_changed_order_is_a_conflict(difference):
+    """0.3.0 committed a transaction although another writer had changed the keys by which it had sorted its rows."""
+    sets_sort_key = re.search(r"""ORDER BY [^'"]*\.(\w+)\b.*'beside'.* SET \w+\.\1 =""", str(difference.step))
+    return errors(difference) == (None, "WRITE_CONFLICT") and sets_sort_key
+
+
+@exception("0.4.0", rewrite=without_sorting)
 def ties_keep_their_order(difference):
     """In 0.4.0, a transaction conflicted with an update that only moved a row among those with an equal sort key."""
     return errors(difference) == ("WRITE_CONFLICT", None) and "beside" in actions_of(difference)
