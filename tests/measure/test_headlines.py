@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The headline ratios lead the results, and follow the runs of their parts."""
+"""The headline ratios lead the results, follow the runs of their parts, and agree with the README."""
 
 import os
 import sys
@@ -52,6 +52,15 @@ class Headlines(unittest.TestCase):
             self.assertEqual(publish(["queries"], **both), ["0.5 × DuckDB", "2 × SQLite"])
             self.assertEqual(publish(**both), ["0.5 × DuckDB", "3 × SQLite"])
             self.assertEqual(publish(queries={"sluice": [1]}), ["3 × SQLite"])
+
+    def test_the_readme_repeats_published_medians(self):
+        published = read_table((SOURCE / "docs/reference/results.md").read_text())
+        self.assertEqual([row[0] for row in published], [headline.work for headline in headlines.HEADLINES])
+        medians = [row[:3] for row in published if int(row[3]) >= 3]
+        repeated = read_table((SOURCE / "README.md").read_text(), "Speed")
+        self.assertTrue(repeated)
+        for row in repeated:
+            self.assertIn(row, medians)
 
 
 if __name__ == "__main__":
