@@ -112,6 +112,9 @@ class Connections(BoltTest):
         self.reload()
         partial.socket.sendall(b"\0\7\xb3")
         self.assertEqual([partial.receive(), revoked.receive()], [CLOSED, CLOSED])
+        late = self.bare()  # waits out another idle period, since a commit that arrives before the expiry succeeds
+        late.socket.sendall(b"\0")
+        self.assertEqual(late.receive(), CLOSED)
         self.refused(abandoned.ask(COMMIT), b"TransactionTimedOut")
         self.assertEqual(abandoned.ask(RESET)[0], SUCCESS)
         self.until("three connections have ended", lambda: len(os.listdir(tasks)) == threads - 3)

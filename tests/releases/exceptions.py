@@ -225,7 +225,7 @@ def without_readme(_, path, text):
 def a_bare_name_takes_new_columns(difference):
     """In an open graph, a type's name loads as its label does if the input has new columns. 0.4.0 refused them. The
     generated inputs have them only in a README that a pattern matches."""
-    return (is_open(difference) and errors(difference) == ("INPUT_SYNTAX", None)
+    return (is_open(difference) and errors(difference) == ("INPUT_SYNTAX", None) and "*" in str(difference.step)
             and old_said(difference, "README.md:1: column") and old_said(difference, "has no such property"))
 
 
@@ -321,7 +321,8 @@ without_sorting = in_step(r""" ORDER BY ((?! RETURN |['"]\]).)*(?=['"]\])""", ""
 
 @exception("0.3.0", rewrite=without_sorting)
 def a_changed_order_is_a_conflict(difference):
-    """0.3.0 committed a transaction although another writer had changed the keys by which it had sorted its rows."""
+    """0.3.0 committed a transaction although another writer had changed the keys by which it had sorted its rows.
+    The comparison with 0.4.0, which checks the order, still reports a needless conflict of this form."""
     sets_sort_key = re.search(r"""ORDER BY [^'"]*\.(\w+)\b.*'beside'.* SET \w+\.\1 =""", str(difference.step))
     return errors(difference) == (None, "WRITE_CONFLICT") and sets_sort_key
 
