@@ -171,9 +171,11 @@ sluice_status mrg_row_spills(st_table_reader *reader, uint64_t place, bool *ret_
 {
     const int column = st_extra_column(reader->type);
     st_row_key cell;
-    if (column >= 0)
-        PF_TRY(mrg_read_cell(reader, place, (uint32_t)column, &cell, err));
-    *ret_spills = column >= 0 && !st_column_is_null(cell.columns[0], cell.row);
+    *ret_spills = false;
+    if (column < 0)
+        return SLUICE_OK;
+    PF_TRY(mrg_read_cell(reader, place, (uint32_t)column, &cell, err));
+    *ret_spills = !st_column_is_null(cell.columns[0], cell.row);
     return SLUICE_OK;
 }
 
