@@ -25,7 +25,11 @@ target_compile_options(sluice_simdisk PRIVATE ${allocation_port})
 file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
 add_library(sluice_test_support STATIC ${support})
 target_link_libraries(sluice_test_support PUBLIC sluice_cli sluice_simdisk sluice_options PkgConfig::CMOCKA)
-target_compile_definitions(sluice_test_support PUBLIC TEST_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
+
+# Only these sources get the checkout's path, so that ccache can share all other objects among checkouts.
+set_property(SOURCE arrow/foreign.c arrow/test_metadata.c coord/test_golden_intent.c fragment/test_golden.c
+  load/test_conversion_table.c sim/scenes.c sim/test_sim.c support/seeds.c
+  PROPERTY COMPILE_DEFINITIONS TEST_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 
 set(python python3)
 if(EXISTS ${PROJECT_SOURCE_DIR}/build/venv/bin/python)
@@ -108,8 +112,8 @@ foreach(area_dir ${areas})
     if(program IN_LIST standalone)
       set(executable ${program})
     else()
-      set_source_files_properties(${source} PROPERTIES COMPILE_DEFINITIONS TEST_PROGRAM="${program}"
-        COMPILE_OPTIONS "-include;tests/support/area.h")
+      set_property(SOURCE ${source} APPEND PROPERTY COMPILE_DEFINITIONS TEST_PROGRAM="${program}")
+      set_property(SOURCE ${source} PROPERTY COMPILE_OPTIONS -include tests/support/area.h)
       file(CREATE_LINK ${executable} ${CMAKE_CURRENT_BINARY_DIR}/${program} SYMBOLIC)
     endif()
     if(NOT TARGET ${executable})

@@ -56,6 +56,7 @@ record_coverage() { # FORM [ctest arguments]: see scripts/lib/line_coverage.py
 coverage() ( # of the named areas and tests; or of all, and then it writes tests/plan.txt
   local sampling
   export SLUICE_SEED=$fixed_seed LLVM_PROFILE_FILE=$PWD/build/coverage/build.profraw # each test has a file of its own
+  unset CCACHE_BASEDIR CCACHE_NOHASHDIR # coverage is reported by the paths in the objects, which must be this checkout's
   scripts/setup --coverage || return
   rm -rf build/coverage/{full,sampled}
   if [ ${#names[@]} -gt 0 ]; then

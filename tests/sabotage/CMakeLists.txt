@@ -40,3 +40,4 @@ foreach(test coord/test_die_at_every_call coord/test_interrupt_at_every_call coo
   target_link_libraries(sabotage_${program} PRIVATE sluice_test_${area} sluice_options)
   target_compile_options(sabotage_${program} PRIVATE -O0)
 endforeach()
+target_compile_definitions(sabotage_test_sim PRIVATE TEST_GOLDEN_DIR="${PROJECT_SOURCE_DIR}/tests/golden")
