@@ -159,7 +159,9 @@ static sluice_status check_key_is_free(mut_job *job, const mut_object *object, s
 static sluice_status keep_valid_inserts(mut_job *job, mut_type *type, outcome *result, sluice_error *err)
 {
     const wk_fault found = job->fault;
-    wk_fault own = result->applied ? (wk_fault){0} : found;
+    wk_fault own = {0};
+    if (!result->applied)
+        own = found;
     for (uint32_t i = 0; i < type->object_count; i++) {
         mut_object *object = type->objects[i];
         object->changed = false;

@@ -213,8 +213,9 @@ static sluice_status plan_from_lost(ad_writer *writer, co_write *write, bool *re
 sluice_status ad_redo_plan(ad_writer *writer, co_write *write, bool *ret_done, sluice_error *err)
 {
     const bool row_records = write->row_records;
-    const pf_id replay_base = writer->lone ? (pf_id){0} : writer->replay.base;
-    writer->replay.base = replay_base;
+    if (writer->lone)
+        writer->replay.base = (pf_id){0};
+    const pf_id replay_base = writer->replay.base;
     *ret_done = false;
     if (!writer->lost->is_row_local && !writer->lost->usage) {
         ad_redo_forget(writer);
