@@ -5,6 +5,7 @@
 #include "store/schema/equality.h"
 #include "store/schema/grow.h"
 #include "store/schema/merge.h"
+#include "store/schema/points.h"
 
 void mrg_room_free(mrg_room *room)
 {
@@ -88,8 +89,8 @@ static sluice_status add_members(mrg_room *room, mrg_element *element, const st_
     for (const st_node *member = extra.first; member && status == SLUICE_OK; member = member->next) {
         room->text.length = 0;
         status = st_node_write(member, ST_JSON_VALUE_DEPTH, &room->text, err);
-        mrg_item item = {
-            MRG_PROPERTY, {member->name, member->name_length}, st_bytes_of(&room->text), ST_JSON, .tagged = true};
+        mrg_item item = {MRG_PROPERTY,   {member->name, member->name_length},       st_bytes_of(&room->text), ST_JSON,
+                         .tagged = true, .has_points = st_schema_has_points(schema)};
         const int column = stored ? st_extra_property(stored->type, member) : -1;
         if (column >= 0)
             item.name =
@@ -230,7 +231,7 @@ sluice_status mrg_item_value(mrg_room *room, const mrg_item *item, qy_value *ret
 static sluice_status put_canonical(mrg_room *room, const mrg_item *item, pf_buffer *bytes, sluice_error *err)
 {
     (void)room;
-    return item->tagged ? st_canonical_json(item->value.bytes, item->value.length, bytes, err)
+    return item->tagged ? st_canonical_json(item->value.bytes, item->value.length, item->has_points, bytes, err)
                         : st_canonical_datum(item->type, item->value, bytes, err);
 }
 

@@ -17,15 +17,17 @@ typedef struct mrg_item {
     st_datum name; /* terminated; of a twin, its token (merge_twins.h) */
     st_datum value;
     st_type type;
-    bool tagged;    /* the value is spilled, and so tagged JSON */
-    bool ambiguous; /* of a virtual base: the ancestors conflict on it, and it equals nothing */
+    bool tagged;     /* the value is spilled, and so tagged JSON */
+    bool has_points; /* in that JSON, $point is a tag */
+    bool ambiguous;  /* of a virtual base: the ancestors conflict on it, and it equals nothing */
 } mrg_item;
 
 typedef struct mrg_element {
     mrg_item *items;
     size_t count, capacity;
     bool exists;
-    bool ambiguous; /* of a virtual base: it is unknown whether it exists */
+    bool has_points; /* in that JSON, $point is a tag */
+    bool ambiguous;  /* of a virtual base: it is unknown whether it exists */
     /* Of the stored row, if mrg_element_identify has read them; else 0 and nil. An aligned row has no row id of its own. */
     uint64_t row_id;
     pf_id commit;

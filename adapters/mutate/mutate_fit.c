@@ -17,7 +17,7 @@ static const st_node *untagged(st_type type, const st_node *json)
     pf_buffer value = {0};
     st_datum_room room = {0};
     st_datum datum = {0};
-    const bool holds = st_canonical_node(json, &value, NULL) == SLUICE_OK &&
+    const bool holds = st_canonical_node(json, false, &value, NULL) == SLUICE_OK &&
                        st_canonical_to_datum(st_bytes_of(&value), type, &room, &datum, NULL) == SLUICE_OK &&
                        datum.bytes;
     pf_buffer_free(&value);

@@ -8,6 +8,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/nearest.h"
 #include "store/schema/open_hint.h"
+#include "store/schema/points.h"
 #include <string.h>
 
 static const mut_binding *binding_of(const mut_job *job)
@@ -279,7 +280,8 @@ static sluice_status test_member(mut_job *job, const mut_object *object, const s
     if ((stored && !cell.bytes) || belongs_in_extra(job, type->def, member)) {
         pf_buffer scratch = {0};
         bool equal = false;
-        const sluice_status status = st_property_equals(view.type, cell, stored, member, &scratch, &equal, err);
+        const sluice_status status = st_property_equals(view.type, cell, stored, member,
+                                                        st_schema_has_points(job->schema), &scratch, &equal, err);
         pf_buffer_free(&scratch);
         *holds &= equal;
         return status;

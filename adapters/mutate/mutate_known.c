@@ -13,6 +13,7 @@
 #include "store/labels/element_text.h"
 #include "store/read/schema_search.h"
 #include "store/read/semi_join.h"
+#include "store/schema/points.h"
 
 typedef enum fact_kind {
     NODE_WITH_KEY,      /* of a table */
@@ -225,16 +226,19 @@ static mut_held *find_held(const mut_element *element, const st_rule *rule)
     return held;
 }
 
-static sluice_status follow_value(mut_known *known, mut_element *element, const st_rule *rule, const st_node *values,
+static sluice_status follow_value(mut_binder *binder, mut_element *element, const st_rule *rule, const st_node *values,
                                   bool is_conditional, sluice_error *err)
 {
+    const bool has_points = st_schema_has_points(binder->job->schema);
+    mut_known *known = &binder->known;
     mut_fact *value = NULL;
     bool is_given = false;
     known->scratch.length = 0;
     for (uint32_t i = 0; i < rule->count; i++) {
         const st_node *member = st_node_member(values, rule->properties[i]);
         is_given |= member != NULL;
-        PF_TRY(st_canonical_node(member && mut_is_property_value(member) ? member : NULL, &known->scratch, err));
+        PF_TRY(st_canonical_node(member && mut_is_property_value(member) ? member : NULL, has_points, &known->scratch,
+                                 err));
     }
     if (!is_given)
         return SLUICE_OK;
@@ -278,7 +282,7 @@ static sluice_status follow_values(mut_binder *binder, mut_element *element, con
         if (st_rule_is_constraint(&schema->rules[i]))
             PF_TRY(mut_is_in_scope(binder, element, &schema->rules[i].scope, &is_in, err));
         if (is_in)
-            PF_TRY(follow_value(&binder->known, element, &schema->rules[i], values, is_conditional, err));
+            PF_TRY(follow_value(binder, element, &schema->rules[i], values, is_conditional, err));
     }
     return SLUICE_OK;
 }

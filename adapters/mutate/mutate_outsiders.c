@@ -10,6 +10,7 @@
  * pass binds the text. Each node's final value is computed once for a constraint, so the time stays linear.
  */
 #include "adapters/mutate/mutate_bind.h"
+#include "store/schema/points.h"
 
 static uint32_t line_at_hand(const mut_binder *binder)
 {
@@ -44,7 +45,8 @@ static sluice_status append_as_stored(const mut_binder *binder, const mut_bindin
     st_offer offer;
     const st_fit fit = mut_fit(binder->schema, type, binding, member, &offer);
     if (fit.kind != ST_FIT_COLUMN || member->kind == ST_NODE_NULL)
-        return st_canonical_node(fit.kind == ST_FIT_EXTRA ? member : NULL, value, err);
+        return st_canonical_node(fit.kind == ST_FIT_EXTRA ? member : NULL, st_schema_has_points(binder->job->schema),
+                                 value, err);
     const st_type column = type->properties[offer.property].type;
     st_datum_room room = {0};
     st_datum stored = {0};
@@ -52,7 +54,7 @@ static sluice_status append_as_stored(const mut_binder *binder, const mut_bindin
     if (status == SLUICE_OK)
         status = st_canonical_datum(column, stored, value, err);
     else
-        status = status == SLUICE_CONSTRAINT_TYPE ? st_canonical_node(NULL, value, err) : pf_fail_memory(err);
+        status = status == SLUICE_CONSTRAINT_TYPE ? st_canonical_null(value, err) : pf_fail_memory(err);
     pf_buffer_free(&room.buffer);
     return status;
 }
@@ -64,7 +66,7 @@ static sluice_status append_from_base(mut_binder *binder, const mut_element *nod
     pf_buffer *stored = &binder->known.scratch;
     PF_TRY(st_rule_value(&alone, node->row, stored, err));
     return stored->length > 0 ? pf_buffer_append(value, stored->data, stored->length, err)
-                              : st_canonical_node(NULL, value, err);
+                              : st_canonical_null(value, err);
 }
 
 static bool replaces_spilled_values(const st_node *values)
@@ -91,9 +93,9 @@ static sluice_status append_final(mut_binder *binder, const mut_element *node, c
         if (member && !given.condition)
             return append_as_stored(binder, &records[record], member, value, err);
         if (member || replaces_spilled_values(values))
-            return st_canonical_node(NULL, value, err);
+            return st_canonical_null(value, err);
     }
-    return node->life == 0 ? append_from_base(binder, node, property, value, err) : st_canonical_node(NULL, value, err);
+    return node->life == 0 ? append_from_base(binder, node, property, value, err) : st_canonical_null(value, err);
 }
 
 typedef struct mut_final {

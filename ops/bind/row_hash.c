@@ -6,6 +6,7 @@
  * any row of the input has in its own column `_extra`.
  */
 #include "ops/bind/binder.h"
+#include "ops/bind/points.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
 #include "store/schema/points.h"
@@ -33,7 +34,7 @@ static sluice_status add_typed(bind_state *binder, uint64_t name, st_typed value
             integer = (int64_t)real;
     } else {
         binder->bytes.length = 0;
-        PF_TRY(st_canonical_datum(value.type, datum, &binder->bytes, err));
+        PF_TRY(bind_append_canonical(binder, value, true, &binder->bytes, err));
         integer = (int64_t)st_canonical_hash(st_bytes_of(&binder->bytes));
     }
     *sum += st_mix(st_mix((uint64_t)integer) + name);

@@ -3,6 +3,7 @@
  *
  * Every search logs what it sought. An `_id` and a key are hashed as their text, like a unique value (stored_index.c).
  */
+#include "ops/bind/points.h"
 #include "ops/bind/verdicts.h"
 #include "store/format/mix.h"
 #include "store/labels/element_text.h"
@@ -354,7 +355,8 @@ sluice_status bind_read_unique(bind_state *binder, const st_rule *rule, sluice_e
             binder->value.length = 0;
             break;
         }
-        PF_TRY(st_canonical_datum(value->type, value->datum, &binder->value, err));
+        PF_TRY(
+            bind_append_canonical(binder, (st_typed){value->type, value->datum}, value->tagged, &binder->value, err));
     }
     return SLUICE_OK;
 }

@@ -335,7 +335,7 @@ static sluice_status read_tagged(bind_state *binder, uint32_t column, sluice_err
     if (by_type)
         return SLUICE_OK;
     binder->value.length = 0;
-    PF_TRY(st_canonical_json(json.bytes, json.length, &binder->value, err));
+    PF_TRY(st_canonical_json(json.bytes, json.length, false, &binder->value, err));
     for (size_t i = 0; tagged && i < sizeof types / sizeof *types && field->value.type == ST_JSON; i++) {
         st_datum datum;
         PF_TRY(st_canonical_to_datum(st_bytes_of(&binder->value), types[i], &field->room, &datum, err));

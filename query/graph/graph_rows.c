@@ -612,5 +612,6 @@ sluice_status qy_add_canonical(qy_graph *graph, qy_value value, sluice_error *er
     graph->text.length = 0;
     PF_TRY(qy_write_spilled(graph, &(qy_context){.arena = &graph->scratch, .graph = graph, .err = err}, value,
                             &graph->text));
-    return st_canonical_json((const char *)graph->text.data, graph->text.length, &graph->canonical, err);
+    return st_canonical_json((const char *)graph->text.data, graph->text.length, st_schema_has_points(graph->schema),
+                             &graph->canonical, err);
 }

@@ -4,6 +4,7 @@
 #include "store/element/identify.h"
 #include "store/labels/rule_values.h"
 #include "store/schema/extra.h"
+#include "store/schema/points.h"
 
 #define SHOWN_BYTES 200 /* of a name or a value */
 
@@ -14,24 +15,25 @@ typedef struct reading {
     st_name_form form;
     st_name_value_fn *each;
     void *context;
-    bool fits, found;
+    bool has_points, fits, found;
     pf_buffer values[2]; /* as written, and with its strings interpreted */
     const st_node *only; /* the member that they are of, if there is just one: many labels have the same constraint */
 } reading;
 
 /* JSON has no dates, and a text no kinds at all. A code such as 007 is no number. */
-static sluice_status interpret(const st_node *node, bool is_text, pf_buffer *value, sluice_error *err)
+static sluice_status interpret(const reading *name, const st_node *node, pf_buffer *value, sluice_error *err)
 {
     static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_BOOL, ST_INT64, ST_UINT64, ST_FLOAT64};
-    if (node->kind == ST_NODE_STRING && node->length > 1 && node->text[0] == '0' && node->text[1] != '.')
-        is_text = false;
+    const bool is_code =
+        node->kind == ST_NODE_STRING && node->length > 1 && node->text[0] == '0' && node->text[1] != '.';
+    const bool is_text = name->form == ST_NAME_TEXT && !is_code;
     for (size_t i = 0; node->kind == ST_NODE_STRING && i < (is_text ? sizeof types / sizeof *types : 2); i++) {
         st_datum_room room = {0}; /* these types need no buffer */
         st_datum datum;
         if (st_datum_parse(types[i], (st_text_style){0}, node->text, node->length, &room, &datum, NULL) == SLUICE_OK)
             return st_canonical_datum(types[i], datum, value, err);
     }
-    return st_canonical_node(node, value, err);
+    return st_canonical_node(node, name->has_points, value, err);
 }
 
 static sluice_status read_as(reading *name, const st_rule *rule, sluice_error *err)
@@ -49,8 +51,8 @@ static sluice_status read_as(reading *name, const st_rule *rule, sluice_error *e
         if (i == 0)
             values[0].length = values[1].length = 0;
         name->only = rule->count == 1 ? member : NULL;
-        PF_TRY(st_canonical_node(member, &values[0], err));
-        PF_TRY(interpret(member, name->form == ST_NAME_TEXT, &values[1], err));
+        PF_TRY(st_canonical_node(member, name->has_points, &values[0], err));
+        PF_TRY(interpret(name, member, &values[1], err));
     }
     name->fits = true;
     PF_TRY(name->each(name->context, rule, st_bytes_of(&values[0]), &name->found, err));
@@ -72,7 +74,7 @@ sluice_status st_name_values(const st_schema *schema, const st_scope *scope, con
                              st_name_value_fn *each, void *context, sluice_error *err)
 {
     const st_type_def *type = scope->type ? st_schema_find(schema, scope->type) : NULL;
-    reading state = {name, form, each, .context = context};
+    reading state = {name, form, each, context, .has_points = st_schema_has_points(schema)};
     sluice_status status = SLUICE_OK;
     for (int of_others = 0; of_others <= 1 && !state.fits; of_others++)
         for (uint32_t i = 0; i < schema->rule_count && status == SLUICE_OK; i++) {
@@ -286,6 +288,7 @@ sluice_status st_rule_value_json(const st_rule *rule, st_datum value, pf_buffer 
 }
 
 typedef struct caption {
+    const st_schema *schema;
     const st_type_def *type;
     const st_column *columns;
     uint64_t row;
@@ -296,14 +299,15 @@ static sluice_status try_rule(caption *row, const st_rule *rule, size_t most, sl
 {
     if (row->value.length > 0)
         return SLUICE_OK;
-    PF_TRY(st_rule_value_in(rule, row->type, row->columns, row->row, &row->value, err));
+    PF_TRY(st_rule_value_in(rule, row->schema, row->type, row->columns, row->row, &row->value, err));
     if (row->value.length > most)
         row->value.length = 0;
     return row->value.length > 0 ? st_rule_value_json(rule, st_bytes_of(&row->value), row->json, err) : SLUICE_OK;
 }
 
-static sluice_status write_caption(const st_schema *schema, caption *row, bool *ret_unique, sluice_error *err)
+static sluice_status write_caption(caption *row, bool *ret_unique, sluice_error *err)
 {
+    const st_schema *schema = row->schema;
     static const char *const usual[] = {"name", "title", "id"};
     const uint32_t usual_count = sizeof usual / sizeof *usual;
     for (st_rule_kind kind = ST_RULE_KEY; kind <= ST_RULE_UNIQUE; kind++)
@@ -322,8 +326,8 @@ static sluice_status write_caption(const st_schema *schema, caption *row, bool *
 sluice_status st_row_caption_in(const st_schema *schema, const st_type_def *type, const st_column *columns,
                                 uint64_t row, pf_buffer *json, bool *ret_unique, sluice_error *err)
 {
-    caption at = {type, columns, row, json, {0}};
-    const sluice_status status = write_caption(schema, &at, ret_unique ? ret_unique : &(bool){false}, err);
+    caption at = {schema, type, columns, row, json, {0}};
+    const sluice_status status = write_caption(&at, ret_unique ? ret_unique : &(bool){false}, err);
     pf_buffer_free(&at.value);
     return status;
 }

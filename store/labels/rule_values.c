@@ -7,6 +7,7 @@
 #include "store/read/memos.h"
 #include "store/read/schema_search.h"
 #include "store/schema/extra.h"
+#include "store/schema/points.h"
 
 #define WINDOW_BYTES 65536u /* of values that a scan reads ahead */
 
@@ -14,6 +15,7 @@ enum { LABELS, EXTRA, MEMBERS, SLOTS = MEMBERS + ST_KEY_MEMBERS_MAX };
 
 typedef struct binding { /* a rule in one type */
     const st_rule *rule;
+    bool has_points; /* set by bind_values */
     const st_type_def *type;
     int at[SLOTS]; /* positions in the layout; -1: the column is absent or not needed */
     st_column columns[SLOTS];
@@ -42,6 +44,12 @@ static bool bind_rule(binding *bound, const st_rule *rule, const st_type_def *ty
         bound->at[MEMBERS + i] = property < 0 ? -1 : property + (int)ends_of(type);
     }
     return true;
+}
+
+static bool bind_values(binding *bound, const st_rule *rule, const st_schema *schema, const st_type_def *type)
+{
+    bound->has_points = st_schema_has_points(schema);
+    return bind_rule(bound, rule, type);
 }
 
 /* ---- what the schema shows ---- */
@@ -113,7 +121,7 @@ static sluice_status append_member(const binding *bound, uint32_t i, uint64_t ro
     if (!cell.bytes) {
         if (!extra->tree && bound->at[EXTRA] >= 0)
             PF_TRY(st_extra_read(&bound->columns[EXTRA], row, extra, err));
-        return st_canonical_node(st_extra_find(extra, name, strlen(name)), value, err);
+        return st_canonical_node(st_extra_find(extra, name, strlen(name)), bound->has_points, value, err);
     }
     const st_type stored = bound->columns[MEMBERS + i].type;
     if (stored != ST_FLOAT32 ||
@@ -158,18 +166,18 @@ sluice_status st_rule_value(const st_rule *rule, st_element row, pf_buffer *valu
     binding bound;
     uint64_t at = 0;
     value->length = 0;
-    if (!bind_rule(&bound, rule, row.reader->type))
+    if (!bind_values(&bound, rule, row.reader->schema, row.reader->type))
         return SLUICE_OK;
     PF_TRY(load(&bound, row, &at, err));
     return append_value(&bound, at, value, err);
 }
 
-sluice_status st_rule_value_in(const st_rule *rule, const st_type_def *type, const st_column *columns, uint64_t row,
-                               pf_buffer *value, sluice_error *err)
+sluice_status st_rule_value_in(const st_rule *rule, const st_schema *schema, const st_type_def *type,
+                               const st_column *columns, uint64_t row, pf_buffer *value, sluice_error *err)
 {
     binding bound;
     value->length = 0;
-    if (!bind_rule(&bound, rule, type))
+    if (!bind_values(&bound, rule, schema, type))
         return SLUICE_OK;
     for (uint32_t i = 0; i < MEMBERS + rule->count; i++)
         if (bound.at[i] >= 0)
@@ -227,7 +235,7 @@ sluice_status st_rule_scan(const st_rule *rule, st_table_reader *reader, const s
 {
     binding bound;
     value_scan scan = {&bound, reader, each, context, {0}};
-    if (!bind_rule(&bound, rule, reader->type))
+    if (!bind_values(&bound, rule, reader->schema, reader->type))
         return SLUICE_OK;
     const sluice_status status =
         st_hash_rows(&(st_hash_walk){reader, places, .batch = scan_batch, .context = &scan, .watch = watch}, err);
@@ -366,7 +374,7 @@ sluice_status st_rule_find_in(const st_rule *rule, st_table_reader *reader, st_d
     st_key_values key = {0};
     pf_buffer room = {0};
     sluice_status status;
-    if (value.length == 0 || !bind_rule(&bound, rule, reader->type))
+    if (value.length == 0 || !bind_values(&bound, rule, reader->schema, reader->type))
         return SLUICE_OK;
     PF_GOTO(status, done,
             st_rule_is_nested(rule, reader->type) ? probe_nested(&sought, err)

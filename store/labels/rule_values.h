@@ -21,8 +21,8 @@ typedef struct st_element {  /* a row */
 /* Replaces the content of `value`. It is empty if the row is outside the rule's scope or lacks one of the properties. */
 sluice_status st_rule_value(const st_rule *rule, st_element row, pf_buffer *value, sluice_error *err);
 /* The same for a row of columns in the type's layout. */
-sluice_status st_rule_value_in(const st_rule *rule, const st_type_def *type, const st_column *columns, uint64_t row,
-                               pf_buffer *value, sluice_error *err);
+sluice_status st_rule_value_in(const st_rule *rule, const st_schema *schema, const st_type_def *type,
+                               const st_column *columns, uint64_t row, pf_buffer *value, sluice_error *err);
 
 /* The callback may use any reader. */
 typedef sluice_status st_valued_fn(void *context, st_element row, st_datum value, sluice_error *err);

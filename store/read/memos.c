@@ -19,6 +19,7 @@
 #include "store/read/reader.h"
 #include "store/schema/equality.h"
 #include "store/schema/extra.h"
+#include "store/schema/points.h"
 #include <stdatomic.h>
 
 #define ENTRY_WORDS (sizeof(st_member_entry) / sizeof(uint32_t))
@@ -210,7 +211,7 @@ static sluice_status note_member(search *s, const st_node *member, uint64_t posi
     }
     if (s->value) {
         s->value->length = 0;
-        PF_TRY(st_canonical_node(member, s->value, err));
+        PF_TRY(st_canonical_node(member, st_schema_has_points(s->reader->schema), s->value, err));
         PF_TRY(PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)st_canonical_hash(st_bytes_of(s->value))));
     }
     return PF_ARRAY_PUSH(&s->memo->words, err, (uint32_t)position);
@@ -610,7 +611,8 @@ sluice_status st_select_extra_equal(st_table_reader *reader, const char *name, s
                                     st_effort *effort, st_row_places *places, sluice_error *err)
 {
     const int column = st_extra_column(reader->type);
-    const pf_xxh128 digests[2] = {pf_xxh128_of(name, length)}; /* gives another key than st_select_extra's */
+    /* A key of its own, which changes when maps become points, as their hashes do. */
+    const pf_xxh128 digests[2] = {pf_xxh128_of(name, length), {0, st_schema_has_points(reader->schema)}};
     const uint32_t extra = (uint32_t)column;
     const search s = {reader, {&extra, .count = 1}, effort, places, .name = {name, length}};
     return column < 0 ? SLUICE_OK : search_value(s, pf_xxh128_of(digests, sizeof digests), value, err);

@@ -3,6 +3,7 @@
 #include "store/arrow/list.h"
 #include "store/diff/touched.h"
 #include "store/labels/element_text.h"
+#include "store/labels/extra_scan.h"
 #include "store/rules/rule_impl.h"
 #include "store/schema/copy.h"
 #include <stdio.h>
@@ -366,12 +367,16 @@ static sluice_status find_suspects(st_validator *validator, sluice_error *err)
 {
     const st_schema *schema = validator->schema, *older = validator->older;
     const st_type_def *next = older ? older->types : NULL; /* types mostly keep their order */
+    bool maps_become_points = false;                       /* then two spellings of one point become equal */
+    if (older && older != schema)
+        PF_TRY(st_find_point_maps(validator->job->before, schema, &maps_become_points, err));
     for (uint32_t i = 0; i < schema->type_count && older != schema; i++) {
         const st_type_def *type = &schema->types[i], *before = next;
         if (older && (next == older->types + older->type_count || next->table != type->table))
             before = st_schema_find_table(older, type->table);
         next = before ? before + 1 : next;
-        if (before ? !st_type_borrows(type, before) && !keeps_meaning(before, type)
+        const bool may_gain_points = maps_become_points && st_type_spills(type);
+        if (before ? may_gain_points || (!st_type_borrows(type, before) && !keeps_meaning(before, type))
                    : st_view_table(validator->job->after->view, type->table) != NULL)
             PF_TRY(add_suspect(validator, type, true, err));
     }

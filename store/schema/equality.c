@@ -103,13 +103,18 @@ static sluice_status normalize(size_t at, bool exact, pf_buffer *bytes, sluice_e
     return pf_buffer_append(bytes, shortest, size, err);
 }
 
+sluice_status st_canonical_null(pf_buffer *bytes, sluice_error *err)
+{
+    return begin(K_NULL, bytes, err);
+}
+
 sluice_status st_canonical_datum(st_type type, st_datum value, pf_buffer *bytes, sluice_error *err)
 {
     const size_t start = bytes->length;
     if (!value.bytes)
-        return begin(K_NULL, bytes, err);
+        return st_canonical_null(bytes, err);
     if (type == ST_JSON)
-        return st_canonical_json(value.bytes, value.length, bytes, err);
+        return st_canonical_json(value.bytes, value.length, false, bytes, err);
     PF_TRY(begin(kind_of_type(type), bytes, err));
     for (st_datum item; st_type_has_items(type) && st_items_next(type, &value, &item);)
         PF_TRY(st_canonical_datum(st_type_item(type), item, bytes, err));
@@ -157,7 +162,7 @@ static sluice_status put_tagged(const st_node *tag, pf_buffer *bytes, sluice_err
     return end(start, bytes, err);
 }
 
-sluice_status st_canonical_node(const st_node *node, pf_buffer *bytes, sluice_error *err)
+sluice_status st_canonical_node(const st_node *node, bool has_points, pf_buffer *bytes, sluice_error *err)
 {
     static const kind kinds[] = {[ST_NODE_OBJECT] = K_JSON,
                                  [ST_NODE_ARRAY] = K_LIST,
@@ -166,7 +171,7 @@ sluice_status st_canonical_node(const st_node *node, pf_buffer *bytes, sluice_er
                                  [ST_NODE_BOOL] = K_BOOL};
     const size_t start = bytes->length;
     if (!node || node->kind == ST_NODE_NULL)
-        return begin(K_NULL, bytes, err);
+        return st_canonical_null(bytes, err);
     const kind of = kinds[node->kind];
     if (of == K_JSON && node->count == 1 && node->first->kind == ST_NODE_STRING)
         PF_TRY(put_tagged(node->first, bytes, err));
@@ -174,9 +179,9 @@ sluice_status st_canonical_node(const st_node *node, pf_buffer *bytes, sluice_er
         return SLUICE_OK;
     PF_TRY(begin(of, bytes, err));
     for (const st_node *item = node->first; item && of == K_LIST; item = item->next)
-        PF_TRY(st_canonical_node(item, bytes, err));
+        PF_TRY(st_canonical_node(item, has_points, bytes, err));
     st_point point;
-    if (st_point_from_node(node, &point))
+    if (has_points && st_point_from_node(node, &point))
         PF_TRY(st_point_write_tagged(&point, bytes, err));
     else if (of != K_LIST)
         PF_TRY(of == K_STRING ? pf_buffer_append(bytes, node->text, node->length, err)
@@ -186,11 +191,11 @@ sluice_status st_canonical_node(const st_node *node, pf_buffer *bytes, sluice_er
     return end(start, bytes, err);
 }
 
-sluice_status st_canonical_json(const char *json, size_t length, pf_buffer *bytes, sluice_error *err)
+sluice_status st_canonical_json(const char *json, size_t length, bool has_points, pf_buffer *bytes, sluice_error *err)
 {
     st_tree *tree = NULL;
     PF_TRY(st_tree_parse(json, length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0}, err));
-    const sluice_status status = st_canonical_node(st_tree_root(tree), bytes, err);
+    const sluice_status status = st_canonical_node(st_tree_root(tree), has_points, bytes, err);
     st_tree_free(tree);
     return status;
 }

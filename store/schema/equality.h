@@ -10,10 +10,12 @@
 
 #include "store/value/value.h"
 
-/* These append one value, which may be null. JSON is tagged, like a spilled value. */
+/* These append one value, which may be null. JSON is tagged, like a spilled value. With `has_points`, $point is a tag too
+ * (points.h), so all spellings of a point are equal. A column never holds a point. A NULL node is null. */
+sluice_status st_canonical_null(pf_buffer *bytes, sluice_error *err);
 sluice_status st_canonical_datum(st_type type, st_datum value, pf_buffer *bytes, sluice_error *err);
-sluice_status st_canonical_node(const st_node *node, pf_buffer *bytes, sluice_error *err); /* NULL is null */
-sluice_status st_canonical_json(const char *json, size_t length, pf_buffer *bytes, sluice_error *err);
+sluice_status st_canonical_node(const st_node *node, bool has_points, pf_buffer *bytes, sluice_error *err);
+sluice_status st_canonical_json(const char *json, size_t length, bool has_points, pf_buffer *bytes, sluice_error *err);
 
 static inline st_datum st_bytes_of(const pf_buffer *bytes)
 {

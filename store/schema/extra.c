@@ -122,12 +122,13 @@ bool st_extra_next_pair(const st_extra *a, const st_extra *b, const st_node *pai
 }
 
 sluice_status st_property_equals(st_type type, st_datum cell, const st_node *member, const st_node *wanted,
-                                 pf_buffer *scratch, bool *ret_equal, sluice_error *err)
+                                 bool has_points, pf_buffer *scratch, bool *ret_equal, sluice_error *err)
 {
     scratch->length = 0;
-    PF_TRY(cell.bytes ? st_canonical_datum(type, cell, scratch, err) : st_canonical_node(member, scratch, err));
+    PF_TRY(cell.bytes ? st_canonical_datum(type, cell, scratch, err)
+                      : st_canonical_node(member, has_points, scratch, err));
     const size_t half = scratch->length;
-    PF_TRY(st_canonical_node(wanted, scratch, err));
+    PF_TRY(st_canonical_node(wanted, has_points, scratch, err));
     *ret_equal = scratch->length == 2 * half && memcmp(scratch->data, scratch->data + half, half) == 0;
     return SLUICE_OK;
 }
@@ -182,7 +183,7 @@ static sluice_status settle_member(const st_node *member, st_column_builder *col
     st_builder_view(column, &view);
     if (view.length <= row || st_column_is_null(&view, row))
         return SLUICE_OK;
-    PF_TRY(st_property_equals(view.type, st_column_datum(&view, row), NULL, member, both, stays, err));
+    PF_TRY(st_property_equals(view.type, st_column_datum(&view, row), NULL, member, false, both, stays, err));
     if (!*stays)
         return SLUICE_OK;
     st_builder_truncate(column, row);

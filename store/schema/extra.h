@@ -47,7 +47,7 @@ int st_extra_property(const st_type_def *type, const st_node *member);
 bool st_extra_next_pair(const st_extra *a, const st_extra *b, const st_node *pair[2]);
 /* Does a property equal `wanted`, so that 3 equals 3.0? Its value is `cell` or, if that is null, `member`, which may be NULL. */
 sluice_status st_property_equals(st_type type, st_datum cell, const st_node *member, const st_node *wanted,
-                                 pf_buffer *scratch, bool *ret_equal, sluice_error *err);
+                                 bool has_points, pf_buffer *scratch, bool *ret_equal, sluice_error *err);
 /* Either may be NULL. */
 sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, sluice_error *err);
 

@@ -13,6 +13,7 @@ import sluice
 
 TEXT = "SRID=4326;POINT(12.5 55.7)"
 TAG = {"$point": TEXT}
+RESPELLED = {"$point": "SRID=4326;POINT (12.50 557e-1)"}
 POINT = "point({longitude: 12.5, latitude: 55.7})"
 READ = "MATCH (p:P) WHERE p.at IS NOT NULL RETURN p.at ORDER BY p.id"
 
@@ -252,6 +253,65 @@ class Points(ProgramTest):
         self.done("query", "G", f"CREATE (:P {{id: 1, at: {POINT}}})")
         self.write("p.jsonl", json.dumps({"id": 2, "at": {"$point": "SRID=4326;POINT (372.50 557e-1)"}}))
         self.assertEqual(self.run_program("load", "G", ":P=p.jsonl", "--json").error["code"], "CONSTRAINT_UNIQUE")
+
+    def store_two_spellings(self, graph, *writer):
+        rows = [{"id": 1, "at": TAG}, {"id": 2, "at": RESPELLED}]
+        self.write("p.jsonl", "\n".join(map(json.dumps, rows)))
+        self.write("change.jsonl", "\n".join(json.dumps({"op": "insert", "node": ":P", "set": row}) for row in rows))
+        self.done("query", graph, "CREATE CONSTRAINT one_at FOR (p:P) REQUIRE p.at IS UNIQUE")
+        return self.run_program(writer[0], graph, *writer[1:], "--json")
+
+    def test_a_constraint_compares_maps_by_their_text(self):
+        """As in release 0.4.0, whose graphs can have both."""
+        for writer in ("load", ":P=p.jsonl"), ("mutate", "change.jsonl"):
+            with self.subTest(writer):
+                self.create(graph := writer[0])
+                self.assertEqual(self.store_two_spellings(graph, *writer).code, 0)
+                self.clean(graph)
+                for number, spelled in enumerate((TAG, RESPELLED), 1):
+                    found = self.done("get", graph, ":P", json.dumps({"at": spelled}), "--json")
+                    self.assertEqual(found.document["id"], number)
+                self.create(graph := writer[0] + "-points")
+                self.done("schema", "open", graph, "--points")
+                self.assertEqual(self.store_two_spellings(graph, *writer).error["code"], "CONSTRAINT_UNIQUE")
+
+    def test_a_json_column_has_no_equal_spellings(self):
+        self.create()
+        self.done("schema", "open", "G", "--points")
+        self.write("first.jsonl", json.dumps({"id": 9, "at": {"a": 1}}))
+        self.done("load", "G", ":P=first.jsonl")
+        self.assertEqual(self.store_two_spellings("G", "load", "P=p.jsonl").code, 0)
+        self.clean("G")
+
+    def test_two_unique_maps_cannot_become_one_point(self):
+        self.create()
+        self.store_two_spellings("G", "mutate", "change.jsonl")
+        refusal = self.run_program("schema", "open", "G", "--points", "--json")
+        self.assertEqual((refusal.error["code"], self.requires_points()), ("CONSTRAINT_UNIQUE", False))
+        self.done("query", "G", "MATCH (p:P {id: 1}) DELETE p")
+        self.done("schema", "open", "G", "--points")
+        self.assertEqual(self.values("G", f"MATCH (p:P {{at: {POINT}}}) RETURN p.id"), [2])
+        self.clean("G")
+
+    def test_a_condition_compares_maps_by_their_text_and_points_by_their_coordinates(self):
+        self.create()
+        self.write("insert.jsonl", json.dumps({"op": "insert", "node": ":P", "set": {"id": 1, "at": TAG}}))
+        self.write("assert.jsonl", json.dumps({"op": "assert", "node": ":P", "key": 1, "equals": {"at": RESPELLED}}))
+        self.done("mutate", "G", "insert.jsonl")
+        self.assertEqual(self.run_program("mutate", "G", "assert.jsonl", "--json").error["code"], "WRITE_CONFLICT")
+        self.done("schema", "open", "G", "--points")
+        self.done("mutate", "G", "assert.jsonl")
+
+    def test_an_open_handle_finds_a_map_that_has_become_a_point(self):
+        self.create()
+        self.done("query", "G", "CREATE CONSTRAINT FOR (p:P) REQUIRE p.at IS UNIQUE")
+        with sluice.Graph.open(self.path("G")) as graph:
+            graph.mutate([{"op": "insert", "node": ":P", "set": {"id": 1, "at": RESPELLED}}])
+            graph.optimize()
+            find = "MATCH (p:P {at: $at}) RETURN p.id"
+            self.assertEqual(list(graph.query(find, {"at": datetime.timedelta(1)})), [])
+            self.done("schema", "open", "G", "--points")
+            self.assertEqual([row[0] for row in graph.query(find, {"at": sluice.Point.parse(TEXT)})], [1])
 
     def test_python_passes_points_in_parameters_rows_and_frames(self):
         point = sluice.Point.wgs84(12.5, 55.7)

@@ -38,7 +38,7 @@ static sluice_status compare_spilled(comparison *state, uint64_t place, const ch
     PF_GOTO(status, done, st_row_cursor_load(&cursor, place, err));
     PF_GOTO(status, done, st_properties_read(&stored, cursor.columns, cursor.row, err));
     state->given.length = state->stored.length = 0;
-    PF_GOTO(status, done, st_canonical_node(st_properties_find(&stored, name).member, &state->stored, err));
+    PF_GOTO(status, done, st_canonical_node(st_properties_find(&stored, name).member, false, &state->stored, err));
     PF_GOTO(status, done, st_canonical_datum(given->type, value, &state->given, err));
     *ret_same = st_canonical_equal(st_bytes_of(&state->given), st_bytes_of(&state->stored));
 done:
