@@ -228,7 +228,7 @@ static sluice_status run_request(sluice_graph *graph, op_call *call, const char 
         call->progress = false;
     }
     if (options->event && !options->cancelled && call->op == &op_search_def) {
-        call->context = &events;
+        call->context = &events; // cppcheck-suppress autoVariables
         call->event = defer_event;
     }
     PF_GOTO(status, done, pf_output_open_sink(take_output, result, &call->out, err));

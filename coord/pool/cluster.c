@@ -504,7 +504,7 @@ sluice_status co_batch_run(co_batch *batch, co_job *job, co_adopt_fn *adopt, co_
     co_job_type type = *own;
 
     type.lead = run_tasks;
-    job->type = &type;
+    job->type = &type; // cppcheck-suppress autoVariables
     job->graph = batch->graph;
     job->borrowed = &batch->attempt.id;
     job->pool = (co_pool_options){.progress_context = batch, .progress = note_progress};

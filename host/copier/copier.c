@@ -348,7 +348,9 @@ static _Noreturn void become_copier(host_server *host, int channel)
 {
     copier_state *state = calloc(1, sizeof *state);
     host_config config;
-    if (!state || host_copier_configure(host, &config, NULL) != SLUICE_OK)
+    if (!state)
+        pf_leave(1);
+    if (host_copier_configure(host, &config, NULL) != SLUICE_OK)
         pf_leave(1);
     state->role = host->role;
     state->call = (host_backup_call){.config_file = host->config_file, .failed = log_warning, .supervised = true};

@@ -59,8 +59,9 @@ static void send_heartbeat(sentinel *self, host_heartbeat_state state, uint64_t 
 {
     const host_sentinel_report *report = &self->report;
     const bool stops = state == HOST_BEAT_STOPPED;
-    const host_sender sender =
-        self->owned_term ? (host_sender){.term = self->owned_term} : (host_sender){.standby = self->roster.own};
+    host_sender sender = {.term = self->owned_term};
+    if (!self->owned_term)
+        sender.standby = self->roster.own;
     /* A starting host has yet to count its graphs, which may have uncopied commits from its last run. */
     const uint64_t local_graphs = report->is_starting ? self->recalled.local_graphs : report->local_graphs;
     const host_heartbeat beat = {.state = state,
