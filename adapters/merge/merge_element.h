@@ -26,8 +26,7 @@ typedef struct mrg_element {
     mrg_item *items;
     size_t count, capacity;
     bool exists;
-    bool has_points; /* in that JSON, $point is a tag */
-    bool ambiguous;  /* of a virtual base: it is unknown whether it exists */
+    bool ambiguous; /* of a virtual base: it is unknown whether it exists */
     /* Of the stored row, if mrg_element_identify has read them; else 0 and nil. An aligned row has no row id of its own. */
     uint64_t row_id;
     pf_id commit;

@@ -30,10 +30,11 @@ static sluice_status bind_record(mut_binder *binder, mut_draft *draft, sluice_er
         PF_TRY(mut_find_own_name(binder, draft, err));
     if (mut_failed(job))
         return SLUICE_OK;
+    binder->reads_points = given->points || st_schema_has_points(job->schema);
     draft->binding = (mut_binding){.table = draft->name->type ? draft->name->type->table : 0,
                                    .op = (uint8_t)given->op,
                                    .writer = (uint8_t)draft->name->writer,
-                                   .reads_points = given->points || st_schema_has_points(job->schema),
+                                   .reads_points = binder->reads_points,
                                    .detach = given->detach,
                                    .absent = given->absent,
                                    .present = given->present};

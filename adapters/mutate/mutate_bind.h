@@ -111,6 +111,7 @@ typedef struct mut_binder {
     mut_name type_name;         /* of the record at hand, if it names a type */
     PF_ARRAY(mut_name *) names; /* all others */
     pf_number_map name_map;     /* by the hash of the text */
+    bool reads_points;          /* as in the binding of the record at hand */
     mut_known known;
     mut_survey *survey;
 } mut_binder;

@@ -13,7 +13,6 @@
 #include "store/labels/element_text.h"
 #include "store/read/schema_search.h"
 #include "store/read/semi_join.h"
-#include "store/schema/points.h"
 
 typedef enum fact_kind {
     NODE_WITH_KEY,      /* of a table */
@@ -229,7 +228,7 @@ static mut_held *find_held(const mut_element *element, const st_rule *rule)
 static sluice_status follow_value(mut_binder *binder, mut_element *element, const st_rule *rule, const st_node *values,
                                   bool is_conditional, sluice_error *err)
 {
-    const bool has_points = st_schema_has_points(binder->job->schema);
+    const bool has_points = binder->bound->records[element->last].reads_points;
     mut_known *known = &binder->known;
     mut_fact *value = NULL;
     bool is_given = false;
@@ -495,7 +494,8 @@ static sluice_status search_value(void *context, const st_rule *rule, st_datum v
 static sluice_status search_values(search *sought, const st_node *json, st_name_form form, sluice_error *err)
 {
     mut_job *job = sought->binder->job;
-    const sluice_status status = st_name_values(job->schema, sought->scope, json, form, search_value, sought, err);
+    const sluice_status status =
+        st_name_values(job->schema, sought->scope, json, form, sought->binder->reads_points, search_value, sought, err);
     if (status != SLUICE_CONSTRAINT_TYPE)
         return status;
     pf_error_clear(err);

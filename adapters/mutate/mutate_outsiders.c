@@ -10,7 +10,6 @@
  * pass binds the text. Each node's final value is computed once for a constraint, so the time stays linear.
  */
 #include "adapters/mutate/mutate_bind.h"
-#include "store/schema/points.h"
 
 static uint32_t line_at_hand(const mut_binder *binder)
 {
@@ -45,8 +44,7 @@ static sluice_status append_as_stored(const mut_binder *binder, const mut_bindin
     st_offer offer;
     const st_fit fit = mut_fit(binder->schema, type, binding, member, &offer);
     if (fit.kind != ST_FIT_COLUMN || member->kind == ST_NODE_NULL)
-        return st_canonical_node(fit.kind == ST_FIT_EXTRA ? member : NULL, st_schema_has_points(binder->job->schema),
-                                 value, err);
+        return st_canonical_node(fit.kind == ST_FIT_EXTRA ? member : NULL, binding->reads_points, value, err);
     const st_type column = type->properties[offer.property].type;
     st_datum_room room = {0};
     st_datum stored = {0};

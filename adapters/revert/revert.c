@@ -4,6 +4,7 @@
  * The plan goes through the tables of both schemas. Where base and target list the same rows nothing is done; else the
  * table's list is replaced by the target's. Since all tables are brought to one state that stood as a whole, no rule
  * can break: ends, unique values and counts held there. That is so only if nothing else moves, so the head is read.
+ * The exception is a target from before the graph had points: its maps may become points, so its unique values are checked.
  */
 #include "adapters/revert/revert.h"
 #include "adapters/common/commit.h"
@@ -16,7 +17,9 @@
 #include "store/graph/transaction.h"
 #include "store/labels/extra_scan.h"
 #include "store/read/place.h"
+#include "store/rules/rule_check.h"
 #include "store/schema/grow.h"
+#include "store/schema/points.h"
 #include "store/state/notes.h"
 #include <stdlib.h>
 #include <string.h>
@@ -88,11 +91,28 @@ static sluice_status revert_table(revert_job *job, co_write *write, uint64_t tab
     return type ? ad_commit_replace(write, table, after, err) : ad_commit_change_table(write, table, err);
 }
 
+/* Two maps that were different under a unique rule may be one point under the `restored` schema. */
+static sluice_status check_restored_points(st_snapshot *target, st_schema *restored, sluice_error *err)
+{
+    st_snapshot *after = NULL;
+    if (!st_schema_has_points(restored) || st_schema_has_points(st_snapshot_view(target)->schema))
+        return SLUICE_OK;
+    PF_TRY(st_snapshot_recast(target, restored, &after, err));
+    const sluice_status status = st_validate(&(st_validation){.before = target, .after = after}, err);
+    st_snapshot_close(after);
+    if (status == SLUICE_CONSTRAINT_UNIQUE)
+        pf_hint(
+            err,
+            "the graph now has points, so two restored maps would be the same point; revert to a state without both");
+    return status;
+}
+
 /* The schema of the target. What statements have added since then stays hidden in the base's files, so its ids are
  * retired: a statement that adds the same names again must not find that data (store/schema/grow.h). */
-static sluice_status restore_schema(co_write *write, const st_view *base, const st_view *target,
-                                    pf_sha256 *ret_identity, sluice_error *err)
+static sluice_status restore_schema(co_write *write, st_snapshot *target_rows, pf_sha256 *ret_identity,
+                                    sluice_error *err)
 {
+    const st_view *base = st_snapshot_view(write->base), *target = st_snapshot_view(target_rows);
     st_schema *schema = NULL;
     *ret_identity = target->schema_identity;
     if (pf_sha256_equal(&base->schema_identity, ret_identity))
@@ -101,6 +121,8 @@ static sluice_status restore_schema(co_write *write, const st_view *base, const 
     sluice_status status = st_schema_inherit_retired(schema, base->schema, err);
     if (status == SLUICE_OK)
         status = st_schema_mark_undone(schema, target->schema, target->schema, err);
+    if (status == SLUICE_OK)
+        status = check_restored_points(target_rows, schema, err);
     if (status == SLUICE_OK && schema->retired_count > target->schema->retired_count)
         status = st_graph_store_schema(write->graph, schema, ret_identity, err);
     st_schema_free(schema);
@@ -114,7 +136,7 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
         PF_TRY(st_snapshot_open(write->graph, job->request->branch, job->request->to, &job->target, err));
     const st_view *base = st_snapshot_view(write->base), *target = st_snapshot_view(job->target);
     pf_sha256 schema;
-    PF_TRY(restore_schema(write, base, target, &schema, err));
+    PF_TRY(restore_schema(write, job->target, &schema, err));
     if (job->request->ret_has_point_maps)
         PF_TRY(st_find_point_maps(job->target, base->schema, job->request->ret_has_point_maps, err));
     bool schema_moves = !pf_sha256_equal(&base->schema_identity, &schema);

@@ -4,6 +4,7 @@
  * In a large load, most endpoints are the plain text of one indexed value. The *quick search* takes those with a single probe of each
  * index. Everything else, and every refusal, is left to the full search, whose results each process remembers.
  */
+#include "ops/bind/points.h"
 #include "ops/bind/verdicts.h"
 #include "ops/bind/window.h"
 #include "store/arrow/bits.h"
@@ -55,8 +56,8 @@ sluice_status bind_open_end(bind_state *binder, bind_role role, sluice_error *er
                      .name_length = property ? strlen(property) : 0};
     const st_node object = {ST_NODE_OBJECT, .first = &value, .count = 1};
     PF_TRY(PF_NEW(end->rules, binder->base->rule_count, err));
-    return st_name_values(binder->base, &end->source->scope, property ? &object : &value, ST_NAME_TEXT, mark_rule,
-                          &(rule_marks){binder, end->rules}, err);
+    return st_name_values(binder->base, &end->source->scope, property ? &object : &value, ST_NAME_TEXT, false,
+                          mark_rule, &(rule_marks){binder, end->rules}, err);
 }
 
 void bind_forget_searches(bind_state *binder)
@@ -288,9 +289,9 @@ static sluice_status search_name(bind_search *search, const end_name *end, sluic
     if (bare && cell->length > 0 && cell->text[0] == '{') /* or it is a string */
         (void)st_tree_parse(cell->text, cell->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
                             NULL);
-    const sluice_status status =
-        st_name_values(search->binder->base, &search->among->scope, tree ? st_tree_root(tree) : name,
-                       tree ? ST_NAME_JSON : form, bind_search_value, search, err);
+    const sluice_status status = st_name_values(search->binder->base, &search->among->scope,
+                                                tree ? st_tree_root(tree) : name, tree ? ST_NAME_JSON : form,
+                                                bind_reads_point_tags(search->binder), bind_search_value, search, err);
     st_tree_free(tree);
     return status;
 }

@@ -43,14 +43,6 @@ bool bind_has_point_maps(const bind_state *binder, const bind_input *input, cons
            bind_keeps_point_maps(binder, input, field);
 }
 
-sluice_status bind_append_canonical(const bind_state *binder, st_typed value, bool is_tagged, pf_buffer *bytes,
-                                    sluice_error *err)
-{
-    if (value.type != ST_JSON || !is_tagged)
-        return st_canonical_datum(value.type, value.datum, bytes, err);
-    return st_canonical_json(value.datum.bytes, value.datum.length, st_schema_has_points(binder->base), bytes, err);
-}
-
 /* The options of the heading, such as {crs:WGS-84}, are the defaults of each cell. */
 static const char *read_defaults(const bind_field *field, st_point_fields *ret_defaults)
 {

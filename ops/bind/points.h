@@ -21,9 +21,6 @@ bool bind_reads_point_tags(const bind_state *binder);
 bool bind_keeps_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field);
 /* Has the survey seen such a map? */
 bool bind_has_point_maps(const bind_state *binder, const bind_input *input, const bind_field *field);
-/* Appends the canonical bytes (store/schema/equality.h) of a value that is not null. Only tagged JSON can be a point. */
-sluice_status bind_append_canonical(const bind_state *binder, st_typed value, bool is_tagged, pf_buffer *bytes,
-                                    sluice_error *err);
 /* Checks the heading, and that its property can hold points. */
 sluice_status bind_open_points(const bind_state *binder, bind_field *field, sluice_error *err);
 /* Sets the value of such a field from its cell, or refuses the row. */

@@ -34,7 +34,7 @@ static sluice_status add_typed(bind_state *binder, uint64_t name, st_typed value
             integer = (int64_t)real;
     } else {
         binder->bytes.length = 0;
-        PF_TRY(bind_append_canonical(binder, value, true, &binder->bytes, err));
+        PF_TRY(st_canonical_input(value.type, datum, bind_reads_point_tags(binder), &binder->bytes, err));
         integer = (int64_t)st_canonical_hash(st_bytes_of(&binder->bytes));
     }
     *sum += st_mix(st_mix((uint64_t)integer) + name);

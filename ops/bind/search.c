@@ -355,8 +355,8 @@ sluice_status bind_read_unique(bind_state *binder, const st_rule *rule, sluice_e
             binder->value.length = 0;
             break;
         }
-        PF_TRY(
-            bind_append_canonical(binder, (st_typed){value->type, value->datum}, value->tagged, &binder->value, err));
+        const bool has_points = value->tagged && bind_reads_point_tags(binder);
+        PF_TRY(st_canonical_input(value->type, value->datum, has_points, &binder->value, err));
     }
     return SLUICE_OK;
 }

@@ -16,7 +16,7 @@ typedef struct reading {
     st_name_value_fn *each;
     void *context;
     bool has_points, fits, found;
-    pf_buffer values[2]; /* as written, and with its strings interpreted */
+    pf_buffer values[2]; /* as written, and with its strings and points interpreted */
     const st_node *only; /* the member that they are of, if there is just one: many labels have the same constraint */
 } reading;
 
@@ -51,7 +51,7 @@ static sluice_status read_as(reading *name, const st_rule *rule, sluice_error *e
         if (i == 0)
             values[0].length = values[1].length = 0;
         name->only = rule->count == 1 ? member : NULL;
-        PF_TRY(st_canonical_node(member, name->has_points, &values[0], err));
+        PF_TRY(st_canonical_node(member, false, &values[0], err));
         PF_TRY(interpret(name, member, &values[1], err));
     }
     name->fits = true;
@@ -71,10 +71,10 @@ static bool may_overlap(const st_schema *schema, const st_rule *rule, const st_s
 }
 
 sluice_status st_name_values(const st_schema *schema, const st_scope *scope, const st_node *name, st_name_form form,
-                             st_name_value_fn *each, void *context, sluice_error *err)
+                             bool has_points, st_name_value_fn *each, void *context, sluice_error *err)
 {
     const st_type_def *type = scope->type ? st_schema_find(schema, scope->type) : NULL;
-    reading state = {name, form, each, context, .has_points = st_schema_has_points(schema)};
+    reading state = {name, form, each, context, .has_points = has_points};
     sluice_status status = SLUICE_OK;
     for (int of_others = 0; of_others <= 1 && !state.fits; of_others++)
         for (uint32_t i = 0; i < schema->rule_count && status == SLUICE_OK; i++) {
@@ -94,6 +94,7 @@ static sluice_status name_by_other_labels(const st_schema *schema, const st_scop
                                           sluice_error *err)
 {
     sluice_status status = SLUICE_OK;
+    name->has_points = st_schema_has_points(schema);
     for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count && status == SLUICE_OK; rule++)
         if (rule->kind == ST_RULE_UNIQUE && !rule->scope.edges && rule->scope.count > 0 &&
             st_scopes_shared(&rule->scope, scope) == 0 && may_overlap(schema, rule, scope))
@@ -217,7 +218,8 @@ static sluice_status find_by_value(name_search *search, sluice_error *err)
     const st_scope *scope = search->naming->scope;
     const st_node *name = tree ? st_tree_root(tree) : &text;
     const st_name_form form = tree ? ST_NAME_JSON : ST_NAME_TEXT;
-    sluice_status status = st_name_values(search->schema, scope, name, form, find_value, search, err);
+    sluice_status status = st_name_values(search->schema, scope, name, form, st_schema_has_points(search->schema),
+                                          find_value, search, err);
     if (status == SLUICE_OK && !search->has_constraint && !scope->type && scope->count > 0)
         status = find_by_other_labels(search, name, form, err);
     st_tree_free(tree);

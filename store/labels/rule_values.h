@@ -73,12 +73,13 @@ typedef struct st_naming {
 sluice_status st_node_find(const st_naming *naming, const char *name, size_t length, st_element *ret_node,
                            sluice_error *err);
 /* Its second step, for a caller with rows of its own: calls `each` for the unique values that the name can stand for. With
- * ST_NAME_PROPERTIES, the object may have other properties too. *found: the caller has a node by now. */
+ * ST_NAME_PROPERTIES, the object may have other properties too. *found: the caller has a node by now. With
+ * `has_points`, a tag $point stands for a point as well as for a map. */
 typedef enum st_name_form { ST_NAME_TEXT, ST_NAME_JSON, ST_NAME_PROPERTIES } st_name_form;
 typedef sluice_status st_name_value_fn(void *context, const st_rule *rule, st_datum value, bool *found,
                                        sluice_error *err);
 sluice_status st_name_values(const st_schema *schema, const st_scope *scope, const st_node *name, st_name_form form,
-                             st_name_value_fn *each, void *context, sluice_error *err);
+                             bool has_points, st_name_value_fn *each, void *context, sluice_error *err);
 /* Appends a JSON object by which a person would know the row, such as {"name":"Ada"}: its declared key, or else a unique
  * value, for which *ret_unique (optional) is true; or else its `name`, `title`, `id` or first property; or else {}. */
 sluice_status st_row_caption(st_element row, pf_buffer *json, bool *ret_unique, sluice_error *err);

@@ -200,6 +200,12 @@ sluice_status st_canonical_json(const char *json, size_t length, bool has_points
     return status;
 }
 
+sluice_status st_canonical_input(st_type type, st_datum value, bool has_points, pf_buffer *bytes, sluice_error *err)
+{
+    return type == ST_JSON && value.bytes ? st_canonical_json(value.bytes, value.length, has_points, bytes, err)
+                                          : st_canonical_datum(type, value, bytes, err);
+}
+
 /* ---- tuples ---- */
 
 st_datum st_canonical_next(st_datum *tuple)

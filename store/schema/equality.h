@@ -16,6 +16,8 @@ sluice_status st_canonical_null(pf_buffer *bytes, sluice_error *err);
 sluice_status st_canonical_datum(st_type type, st_datum value, pf_buffer *bytes, sluice_error *err);
 sluice_status st_canonical_node(const st_node *node, bool has_points, pf_buffer *bytes, sluice_error *err);
 sluice_status st_canonical_json(const char *json, size_t length, bool has_points, pf_buffer *bytes, sluice_error *err);
+/* For a value of an input, which need not be destined for a column. */
+sluice_status st_canonical_input(st_type type, st_datum value, bool has_points, pf_buffer *bytes, sluice_error *err);
 
 static inline st_datum st_bytes_of(const pf_buffer *bytes)
 {

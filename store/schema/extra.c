@@ -128,7 +128,7 @@ sluice_status st_property_equals(st_type type, st_datum cell, const st_node *mem
     PF_TRY(cell.bytes ? st_canonical_datum(type, cell, scratch, err)
                       : st_canonical_node(member, has_points, scratch, err));
     const size_t half = scratch->length;
-    PF_TRY(st_canonical_node(wanted, has_points, scratch, err));
+    PF_TRY(st_canonical_node(wanted, has_points && !cell.bytes, scratch, err));
     *ret_equal = scratch->length == 2 * half && memcmp(scratch->data, scratch->data + half, half) == 0;
     return SLUICE_OK;
 }

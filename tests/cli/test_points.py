@@ -254,6 +254,9 @@ class Points(ProgramTest):
         self.write("p.jsonl", json.dumps({"id": 2, "at": {"$point": "SRID=4326;POINT (372.50 557e-1)"}}))
         self.assertEqual(self.run_program("load", "G", ":P=p.jsonl", "--json").error["code"], "CONSTRAINT_UNIQUE")
 
+    def mutate(self, *records):
+        self.done("mutate", "G", self.write("records.jsonl", "\n".join(map(json.dumps, records))))
+
     def store_two_spellings(self, graph, *writer):
         rows = [{"id": 1, "at": TAG}, {"id": 2, "at": RESPELLED}]
         self.write("p.jsonl", "\n".join(map(json.dumps, rows)))
@@ -281,6 +284,8 @@ class Points(ProgramTest):
         self.write("first.jsonl", json.dumps({"id": 9, "at": {"a": 1}}))
         self.done("load", "G", ":P=first.jsonl")
         self.assertEqual(self.store_two_spellings("G", "load", "P=p.jsonl").code, 0)
+        self.assertEqual(self.done("get", "G", ":P", json.dumps({"at": RESPELLED}), "--json").document["id"], 2)
+        self.mutate({"op": "assert", "node": ":P", "key": 2, "equals": {"at": RESPELLED}})
         self.clean("G")
 
     def test_two_unique_maps_cannot_become_one_point(self):
@@ -292,6 +297,33 @@ class Points(ProgramTest):
         self.done("schema", "open", "G", "--points")
         self.assertEqual(self.values("G", f"MATCH (p:P {{at: {POINT}}}) RETURN p.id"), [2])
         self.clean("G")
+
+    def test_restoring_two_unique_maps_as_one_point_is_refused(self):
+        self.create()
+        self.store_two_spellings("G", "mutate", "change.jsonl")
+        self.done("checkpoint", "create", "G", "both")
+        self.done("query", "G", "MATCH (p:P {id: 1}) DELETE p")
+        self.done("checkpoint", "create", "G", "one")
+        self.done("schema", "open", "G", "--points")
+        self.done("query", "G", "CREATE (:P {id: 3})")
+        for command in ("revert", "G", "--to", "both"), ("undo", "G", "one"):
+            self.assertNotEqual(self.run_program(*command).code, 0)
+        self.assertIn("the same point", self.run_program("revert", "G", "--to", "both").err)
+        self.done("revert", "G", "--to", "one")
+        self.assertEqual(self.values(), [TAG])
+        self.clean()
+
+    def test_the_request_with_the_first_points_sees_through_their_spelling(self):
+        for graph in "G", "loaded":
+            self.create(graph)
+            self.done("query", graph, "CREATE CONSTRAINT FOR (p:Q) REQUIRE p.at IS UNIQUE")
+        self.mutate({"op": "insert", "node": ":Q", "set": {"at": TAG, "n": 0}, "points": True},
+                    {"op": "update", "node": ":Q", "key": {"at": TAG}, "set": {"at": RESPELLED}, "points": True},
+                    {"op": "update", "node": ":Q", "key": {"at": RESPELLED}, "set": {"n": 2}, "points": True})
+        self.write("q.jsonl", json.dumps({"at": RESPELLED, "n": 1}) + "\n" + json.dumps({"at": TAG, "n": 2}))
+        self.done("load", "loaded", ":Q=q.jsonl", "--points", "--mode", "upsert")
+        for graph in "G", "loaded":
+            self.assertEqual(self.values(graph, "MATCH (q:Q) RETURN q.n"), [2])
 
     def test_a_condition_compares_maps_by_their_text_and_points_by_their_coordinates(self):
         self.create()

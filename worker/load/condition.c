@@ -5,6 +5,7 @@
 #include "store/labels/element_text.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/equality.h"
+#include "store/schema/points.h"
 #include "store/schema/row_properties.h"
 #include "worker/ingest/rows.h"
 
@@ -31,6 +32,7 @@ static sluice_status compare_spilled(comparison *state, uint64_t place, const ch
                                      uint64_t row, bool *ret_same, sluice_error *err)
 {
     const st_datum value = st_column_is_null(given, row) ? (st_datum){0} : st_column_datum(given, row);
+    const bool has_points = st_schema_has_points(state->reader->schema);
     st_properties stored = st_properties_of(state->request->type);
     st_row_cursor cursor = {.reader = state->reader};
     sluice_status status;
@@ -38,8 +40,8 @@ static sluice_status compare_spilled(comparison *state, uint64_t place, const ch
     PF_GOTO(status, done, st_row_cursor_load(&cursor, place, err));
     PF_GOTO(status, done, st_properties_read(&stored, cursor.columns, cursor.row, err));
     state->given.length = state->stored.length = 0;
-    PF_GOTO(status, done, st_canonical_node(st_properties_find(&stored, name).member, false, &state->stored, err));
-    PF_GOTO(status, done, st_canonical_datum(given->type, value, &state->given, err));
+    PF_GOTO(status, done, st_canonical_node(st_properties_find(&stored, name).member, has_points, &state->stored, err));
+    PF_GOTO(status, done, st_canonical_input(given->type, value, has_points, &state->given, err));
     *ret_same = st_canonical_equal(st_bytes_of(&state->given), st_bytes_of(&state->stored));
 done:
     st_properties_free(&stored);
