@@ -302,27 +302,27 @@ pf_extent pf_extent_map(pf_budget *budget, size_t bytes)
 static pf_extent map_within_limit(pf_budget *budget, size_t bytes)
 {
     const uint64_t limit = payer_of(budget)->limit;
-    return limit && (pool_of(budget).mapped + bytes) / PF_SPILL_FACTOR > limit ? (pf_extent){0}
+    return limit && (pool_of(budget).mapped + bytes) / PF_SPILL_FACTOR > limit ? ((pf_extent){0})
                                                                                : pf_extent_map(budget, bytes);
 }
 
 /* Under a quota, the file of a cache would take space that a write may need. */
 static pf_extent map_cache(pf_budget *budget, size_t bytes)
 {
-    return bytes < PF_SPILL_LEAST || pf_allowance_quota() > 0 ? (pf_extent){0} : map_within_limit(budget, bytes);
+    return bytes < PF_SPILL_LEAST || pf_allowance_quota() > 0 ? ((pf_extent){0}) : map_within_limit(budget, bytes);
 }
 
 pf_extent pf_extent_take(pf_budget *budget, size_t bytes)
 {
     PF_ASSERT(consumer_of(budget) >= FIRST_OPTIONAL);
     const bool has_room = pf_budget_has_room(budget, bytes) && (bytes < PF_SPILL_LEAST || !pf_spill_is_due(bytes));
-    const pf_extent file = has_room ? (pf_extent){0} : map_cache(budget, bytes);
+    const pf_extent file = has_room ? ((pf_extent){0}) : map_cache(budget, bytes);
     return file.data || !is_under_ceiling(budget, bytes) ? file : pf_extent_allocate(budget, bytes);
 }
 
 bool pf_extent_spill(pf_budget *budget, pf_extent *extent)
 {
-    const pf_extent file = extent->mapped ? (pf_extent){0} : map_cache(budget, extent->bytes);
+    const pf_extent file = extent->mapped ? ((pf_extent){0}) : map_cache(budget, extent->bytes);
     if (file.data) {
         memcpy(file.data, extent->data, extent->bytes);
         pf_extent_free(budget, extent);

@@ -407,7 +407,8 @@ static sluice_status read_cells(reader *r)
             return REFUSE(r, NULL, "expected a matrix of %" PRIu64 " numbers, found \"%.*s\" after %" PRIu64,
                           matrix_cells(r), SHOWN(r->word.text), r->cells);
         if (number != 0) {
-            PF_TRY(begin(r, r->line, r->cells / width + 1, &(uint64_t){r->first_mode + r->cells % width + 1}));
+            const uint64_t target = r->first_mode + r->cells % width + 1;
+            PF_TRY(begin(r, r->line, r->cells / width + 1, &target));
             PF_TRY(take(r, WEIGHT));
         }
         PF_TRY(number != 0 ? end_edge(r) : advance(r));

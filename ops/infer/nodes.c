@@ -516,7 +516,7 @@ static sluice_status ask_about_columns(imp_inference *in, const imp_type *type, 
 
     for (uint32_t i = 0; i < PROBED && p->properties[i]; i++) {
         holds_keys[i] = p->foreign[i] * 2 > type->rows;
-        if (holds_keys[i] && (i < 2 || p->properties[i]->type == ST_STRING) && count < 2)
+        if (count < 2 && holds_keys[i] && (p->properties[i]->type == ST_STRING || i < 2))
             foreign[count++] = p->properties[i];
     }
     if (count == 2 && to == TO_NEITHER)

@@ -78,7 +78,7 @@ static sluice_status run_begin(op_call *call, sluice_error *err)
 {
     const uint64_t seconds = op_given(call, "idle-seconds") ? op_number(call, "idle-seconds") : IDLE_SECONDS;
     const uint64_t parts = op_given(call, "parts") ? op_number(call, "parts") : CO_PARTS_UNKNOWN;
-    const pf_id operation = call->has_generated_id ? (pf_id){0} : op_arg(call, "op-id")->id;
+    const pf_id operation = call->has_generated_id ? ((pf_id){0}) : op_arg(call, "op-id")->id;
     co_held_load load = {0};
 
     if (seconds > IDLE_SECONDS_MAX)

@@ -162,8 +162,9 @@ static sluice_status remove_keys(const qy_call *call, qy_value *ret)
     PF_TRY(qy_body(call, ret));
     if (!recursive || !qy_is_true(*recursive))
         return SLUICE_OK;
+    uint32_t position;
     for (size_t i = 0; i < list.length; i++)
-        PF_TRY(qy_set_add(&keys, &list.items[i], &(uint32_t){0}, cx->err));
+        PF_TRY(qy_set_add(&keys, &list.items[i], &position, cx->err));
     return remove_nested(cx, &keys, *ret, ret);
 }
 

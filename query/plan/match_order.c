@@ -390,7 +390,7 @@ static move list_ahead(const matcher *m, const slot_set *bound, const move *forw
     move best = {0};
     QY_EACH (v, m->vertices) {
         const move step =
-            has_slot(m, bound, v->slot) || !has_slot(m, &reached, v->slot) ? (move){0} : seek(m, bound, v);
+            has_slot(m, bound, v->slot) || !has_slot(m, &reached, v->slot) ? ((move){0}) : seek(m, bound, v);
         if (seeks_list(&step) && step.path.by == QY_BY_KEY)
             prefer(&best, estimate(m, bound, step, v->count));
     }

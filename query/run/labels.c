@@ -14,7 +14,7 @@ static sluice_status add_name(qy_run *run, qy_value name, qy_names *names)
 
 sluice_status qy_eval_names(qy_run *run, qy_names listed, const qy_exprs *computed, qy_names *ret)
 {
-    *ret = computed->count ? (qy_names){0} : listed;
+    *ret = computed->count ? ((qy_names){0}) : listed;
     for (size_t i = 0; computed->count && i < listed.count; i++)
         PF_TRY(qy_names_add(run->cx.arena, ret, listed.items[i], run->cx.err));
     QY_EACH (e, *computed) {

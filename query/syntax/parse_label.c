@@ -9,7 +9,8 @@ static sluice_status parse_union(qy_parser *p, const qy_expr *subject, bool type
 /* $(names), $all(names) or $any(names). */
 static sluice_status parse_computed(qy_parser *p, bool types, uint8_t *ret_variant, qy_expr **ret)
 {
-    const uint32_t at = p->token++->at;
+    const uint32_t at = p->token->at;
+    p->token++;
     *ret_variant = qy_accept_words(p, "ANY") ? QY_ANY_OF : QY_ALL_OF;
     if (*ret_variant == QY_ALL_OF)
         qy_accept_words(p, "ALL");

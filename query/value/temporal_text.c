@@ -209,9 +209,11 @@ static sluice_status read_zone_name(qy_context *cx, cursor *c, qy_moment *moment
         ;
     c->bad |= c->at == start || c->at - start > QY_ZONE_NAME_MAX;
     char *name = pf_arena_copy(cx->arena, start, (size_t)(c->at - start));
-    for (moment->zone = name; name && (name = strchr(name, ' '));)
+    if (!name)
+        return pf_fail_memory(cx->err);
+    for (moment->zone = name; (name = strchr(name, ' '));)
         *name = '_';
-    return moment->zone ? SLUICE_OK : pf_fail_memory(cx->err);
+    return SLUICE_OK;
 }
 
 static sluice_status check_end(qy_context *cx, const cursor *c, qy_value text, const char *what, const char *example)

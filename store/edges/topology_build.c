@@ -108,7 +108,7 @@ static pf_xxh128 first_digest(const st_type_def *type)
     uint64_t ids[ST_KEY_MEMBERS_MAX + 1] = {type->table};
     for (uint32_t i = 0; i < type->key_count; i++)
         ids[i + 1] = type->properties[type->key[i]].id;
-    return type->edge ? (pf_xxh128){0} : pf_xxh128_of(ids, sizeof ids);
+    return type->edge ? ((pf_xxh128){0}) : pf_xxh128_of(ids, sizeof ids);
 }
 
 /* Makes the list that of the reader. *ret_common fragments stay. */

@@ -109,7 +109,7 @@ bool st_rule_is_nested(const st_rule *rule, const st_type_def *type)
 static st_datum cell_of(const binding *bound, uint32_t slot, uint64_t row)
 {
     const st_column *column = &bound->columns[slot];
-    return bound->at[slot] < 0 || st_column_is_null(column, row) ? (st_datum){0} : st_column_datum(column, row);
+    return bound->at[slot] < 0 || st_column_is_null(column, row) ? ((st_datum){0}) : st_column_datum(column, row);
 }
 
 static sluice_status append_member(const binding *bound, uint32_t i, uint64_t row, st_extra *extra, pf_buffer *value,

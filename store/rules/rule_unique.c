@@ -103,9 +103,10 @@ static sluice_status enter(unique_check *check, const source *from, uint64_t pla
                            sluice_error *err)
 {
     PF_TRY(st_part_has(&from->part, place, ret_has, err));
-    return *ret_has
-               ? st_sorter_add(check->sorter, 0, &(uint64_t){st_canonical_hash(value)}, 1, from->offset + place, err)
-               : SLUICE_OK;
+    if (!*ret_has)
+        return SLUICE_OK;
+    const uint64_t hash = st_canonical_hash(value);
+    return st_sorter_add(check->sorter, 0, &hash, 1, from->offset + place, err);
 }
 
 static sluice_status probe(unique_check *check, source *from, st_datum value, bool *gained, sluice_error *err)
@@ -162,8 +163,9 @@ static int by_rank(const void *a, const void *b)
     const holder *left = a, *right = b;
     if (left->rank != right->rank)
         return left->rank < right->rank ? -1 : 1;
-    return pf_compare_u64(&(uint64_t){left->source->offset + left->row.place},
-                          &(uint64_t){right->source->offset + right->row.place});
+    const uint64_t left_place = left->source->offset + left->row.place;
+    const uint64_t right_place = right->source->offset + right->row.place;
+    return pf_compare_u64(&left_place, &right_place);
 }
 
 /* Unchanged rows come first, then those that had the value before. */

@@ -112,7 +112,7 @@ sluice_status st_searcher_collect(st_searcher *searcher, uint32_t property, st_c
             }
             const uint64_t row = at - stored.first;
             if (test(searcher,
-                     st_column_is_null(&stored.column, row) ? (st_datum){0} : st_column_datum(&stored.column, row)))
+                     st_column_is_null(&stored.column, row) ? ((st_datum){0}) : st_column_datum(&stored.column, row)))
                 PF_TRY(st_add_place(set, (uint64_t)fragment << 32 | at, err));
         }
     }

@@ -270,7 +270,7 @@ static sluice_status add_changed_rows(const borrowing *b, uint64_t origin, const
     const bool *changes = b->row_changes + b->first;
     uint64_t count = 0;
 
-    if (!ids && !memchr(changes, false, b->overlay.rows))
+    if (!ids && !memchr(changes, 0, b->overlay.rows))
         return st_row_set_add_range(set, origin + b->first, b->overlay.rows, err);
     for (uint64_t row = 0; row < b->overlay.rows; row++)
         if (changes[row])

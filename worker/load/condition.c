@@ -31,7 +31,7 @@ static sluice_status refuse_missing_value(const st_type_def *type, const char *n
 static sluice_status compare_spilled(comparison *state, uint64_t place, const char *name, const st_column *given,
                                      uint64_t row, bool *ret_same, sluice_error *err)
 {
-    const st_datum value = st_column_is_null(given, row) ? (st_datum){0} : st_column_datum(given, row);
+    const st_datum value = st_column_is_null(given, row) ? ((st_datum){0}) : st_column_datum(given, row);
     const bool has_points = st_schema_has_points(state->reader->schema);
     st_properties stored = st_properties_of(state->request->type);
     st_row_cursor cursor = {.reader = state->reader};

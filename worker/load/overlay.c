@@ -257,7 +257,7 @@ static void locate_values(const wk_overlay *overlay, uint32_t i, const uint64_t 
         if (codes[row] != WK_MATCH_NONE) {
             const wk_staged_row staged = wk_staged_rows_get(overlay->staged, codes[row]);
             if (!is_absent(&staged, i)) {
-                from = &staged.columns[i];
+                from = staged.columns + i;
                 at = staged.row;
             }
         }
