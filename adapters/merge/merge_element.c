@@ -244,6 +244,22 @@ sluice_status mrg_item_term(mrg_room *room, const mrg_item *item, uint64_t *ret_
     return SLUICE_OK;
 }
 
+/* Do two different texts of tagged JSON have the same value? They do if they only spell a float differently. */
+static sluice_status same_json(st_datum a, st_datum b, bool *ret_same, sluice_error *err)
+{
+    st_tree *one = NULL, *two = NULL;
+    const char *problem;
+    uint64_t line;
+    sluice_status status;
+    PF_GOTO(status, done, st_tree_parse(a.bytes, a.length, ST_JSON_VALUE_NODES, &one, &problem, &line, err));
+    PF_GOTO(status, done, st_tree_parse(b.bytes, b.length, ST_JSON_VALUE_NODES, &two, &problem, &line, err));
+    status = st_extra_same(st_tree_root(one), st_tree_root(two), ret_same, err);
+done:
+    st_tree_free(one);
+    st_tree_free(two);
+    return status;
+}
+
 /* Of two items with one name; either may be NULL. Unless `exactly`, 3 is 3.0. */
 static sluice_status same_value(mrg_room *room, const mrg_item *a, const mrg_item *b, bool exactly, bool *ret_same,
                                 sluice_error *err)
@@ -254,14 +270,15 @@ static sluice_status same_value(mrg_room *room, const mrg_item *a, const mrg_ite
         return SLUICE_OK;
     if (exactly && a->type == b->type && a->tagged == b->tagged) {
         *ret_same = st_canonical_equal(a->value, b->value);
-        return SLUICE_OK;
+        return !*ret_same && a->tagged ? same_json(a->value, b->value, ret_same, err) : SLUICE_OK;
     }
     text->length = 0;
     PF_TRY((exactly ? put_tagged : put_canonical)(room, a, text, err));
     const size_t half = text->length;
     PF_TRY((exactly ? put_tagged : put_canonical)(room, b, text, err));
-    *ret_same = text->length == 2 * half && memcmp(text->data, text->data + half, half) == 0;
-    return SLUICE_OK;
+    const st_datum first = {text->data, half}, second = {text->data + half, text->length - half};
+    *ret_same = st_canonical_equal(first, second);
+    return !*ret_same && exactly && a->tagged != b->tagged ? same_json(first, second, ret_same, err) : SLUICE_OK;
 }
 
 sluice_status mrg_item_same(mrg_room *room, const mrg_item *a, const mrg_item *b, bool *ret_same, sluice_error *err)

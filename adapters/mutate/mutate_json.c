@@ -236,10 +236,12 @@ static sluice_status settle_extra(mut_job *job, const st_node *values, mut_objec
         const bool sets = !stays && pair[1] && pair[1]->kind != ST_NODE_NULL && spills(job, type->def, pair[1]);
         changes |= sets || (pair[0] && !stays);
         st_node tagged;
-        if (sets)
+        if (sets) { /* an equal value keeps its place and its spelling, so that it is no update */
             PF_TRY(tag_nonfinite(&job->scratch, pair[1], &tagged, err));
-        if (stays || sets) /* in place, so that an equal value is no update */
-            PF_TRY(st_extra_put(json, sets ? &tagged : pair[0], err));
+            PF_TRY(st_extra_same(pair[0], &tagged, &stays, err));
+        }
+        if (stays || sets)
+            PF_TRY(st_extra_put(json, stays ? pair[0] : &tagged, err));
     }
     if (!changes)
         return SLUICE_OK;

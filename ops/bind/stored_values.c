@@ -101,15 +101,17 @@ static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed st
 {
     bind_field *field = &binder->input->fields.items[column];
     pf_buffer *copy = &field->room.buffer;
-    bool equal = false;
+    const bool is_identical = field->value.datum.bytes && field->value.type == stored.type &&
+                              st_canonical_equal(field->value.datum, stored.datum);
+    bool equal = is_identical && stored.type == ST_FLOAT64; /* however the input spells it */
 
-    if (!member && field->value.datum.bytes && field->value.type == stored.type &&
-        st_canonical_equal(field->value.datum, stored.datum)) {
+    if (!member && is_identical) {
         field->value.kept = true;
         return SLUICE_OK;
     }
     PF_TRY(bind_print_floats(binder->input, column, err));
-    PF_TRY(equals_json(binder, column, stored, member, &equal, err));
+    if (!equal)
+        PF_TRY(equals_json(binder, column, stored, member, &equal, err));
     if (!equal)
         PF_TRY(equals_typed(binder, column, stored, &equal, err));
     if (!equal && member && field->value.type == ST_STRING && binder->input->from_scan && !field->warned &&

@@ -5,7 +5,9 @@
 #include "store/schema/extra.h"
 #include "store/schema/equality.h"
 #include "store/schema/points.h"
+#include "store/value/scalar.h"
 #include "store/value/value.h"
+#include <math.h>
 #include <string.h>
 
 #define WRAPPER "{\"$map\":"
@@ -133,12 +135,35 @@ sluice_status st_property_equals(st_type type, st_datum cell, const st_node *mem
     return SLUICE_OK;
 }
 
+static bool read_float(const st_node *node, double *ret_value)
+{
+    return node->kind == ST_NODE_NUMBER && strpbrk(node->text, ".eE") &&
+           st_parse_f64(node->text, node->length, ret_value) == ST_PARSE_OK;
+}
+
+static sluice_status same_items(const st_node *a, const st_node *b, bool *ret_same, sluice_error *err)
+{
+    *ret_same = a->count == b->count;
+    for (a = a->first, b = b->first; a && *ret_same; a = a->next, b = b->next)
+        PF_TRY(st_extra_same(a, b, ret_same, err));
+    return SLUICE_OK;
+}
+
+/* Floats are compared by value, because each writer spells them in its own way: 1.0E-4, 1e-04 or 0.0001. All else is
+ * compared as text, so 3 is not 3.0. */
 sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, sluice_error *err)
 {
     pf_buffer text = {0};
+    double floats[2];
     *ret_same = a == b;
     if (!a || !b)
         return SLUICE_OK;
+    if (a->kind == ST_NODE_ARRAY && b->kind == ST_NODE_ARRAY)
+        return same_items(a, b, ret_same, err);
+    if (read_float(a, &floats[0]) && read_float(b, &floats[1])) {
+        *ret_same = floats[0] == floats[1] && !signbit(floats[0]) == !signbit(floats[1]);
+        return SLUICE_OK;
+    }
     sluice_status status = st_node_write(a, ST_JSON_VALUE_DEPTH, &text, err);
     const size_t half = text.length;
     if (status == SLUICE_OK)
