@@ -46,9 +46,10 @@ class Selection:
             yield mode
 
     def run(self, graphs: Graphs, cases: Iterable[Case]) -> list[Failure]:
-        """Prints each failure at once, and returns them all."""
+        """Runs this shard's cases (tests/long.txt). Prints each failure at once, and returns them all."""
+        shard, shards = map(int, os.environ.get("SLUICE_SHARD", "1/1").split("/"))
         found = []
-        for case in cases:
+        for case in list(cases)[shard - 1 :: shards]:
             modes = self.modes(case)
             self.used += modes
             failed = list(failures(graphs, case, self.traced(case, modes)))
