@@ -8,9 +8,12 @@
  *   1    its commit is in the log, with the same delta    make the log durable      committed
  *   1    the same, with another delta                     CORRUPT; keep everything
  *   5    its operation is there as another commit         undo effects              discarded
+ *   5    its base is not in the log                       undo effects              discarded
  *   3    armed, not confirmed                             undo effects              discarded
  *   4    confirmed; read set holds and all files exist    publish the exact delta   committed
  *   5    confirmed; a conflict, or a file or effect gone  undo effects              discarded
+ *
+ * A base can be missing only for an intent of release 0.4.0 or earlier, which armed on a record that was not yet durable.
  *
  * A damaged plan is the exception to this order. The plan is read only to test row 4, so its damage leads to row 6 only
  * if the write might otherwise be published. An intent that creates its branch has a table of its own (resolve_new.c).
@@ -107,6 +110,13 @@ static sluice_status effects_stand(const co_resolution *how, const co_intent *in
     return SLUICE_OK;
 }
 
+/* Has a power loss taken the intent's base back, and another record taken its number? That is detected within two segments. */
+static bool is_base_replaced(st_log *log, const co_intent *intent)
+{
+    const pf_sha256 *digest = st_log_recent_digest(log, intent->base_generation);
+    return digest && !pf_sha256_equal(digest, &intent->base_digest);
+}
+
 /* Rows 1, 3, 4, 5, under the publish lock. */
 static sluice_status decide(const co_resolution *how, st_log *log, lk_lockfile *locks, const co_intent *intent,
                             uint64_t row_block, co_verdict *ret_verdict, sluice_error *err)
@@ -127,6 +137,10 @@ static sluice_status decide(const co_resolution *how, st_log *log, lk_lockfile *
     PF_ASSERT(lk_holds(locks, LK_BYTE_PUBLISH)); /* invariant 5: no publisher can change the verdict */
     PF_TRY(co_make_reliable(how->graph, log, err));
     PF_ASSERT(st_log_end(log).acknowledged == st_log_end(log).number); /* invariant 7 */
+    if (st_log_end(log).number < intent->base_generation) {
+        *ret_verdict = CO_V_INVALID;
+        return SLUICE_OK;
+    }
     PF_TRY(co_arbitrate(&claim, 0, &finding, &found, err));
     if (finding == CO_FOREIGN)
         return pf_fail(err, SLUICE_CORRUPT, "an intent's commit id exists in its branch with different content");
@@ -157,7 +171,7 @@ static sluice_status decide(const co_resolution *how, st_log *log, lk_lockfile *
     claim.reads = PF_SABOTAGE(recovery_judges_nothing) ? NULL : &reads;
     claim.verdict = intent->base_generation;
     PF_GOTO(status, done, co_arbitrate(&claim, 0, &finding, &found, err));
-    if (finding == CO_HOLDS)
+    if (finding == CO_HOLDS && !is_base_replaced(log, intent))
         status = roll_forward(how, log, locks, intent, &delta, row_block, ret_verdict, err);
     else
         *ret_verdict = CO_V_INVALID;

@@ -7,6 +7,7 @@
  * briefly. A write that still loses, or whose passes are long, reserves tables (coord/stages/reserve.h).
  */
 #include "coord/base/kept_files.h"
+#include "coord/commit/durable.h"
 #include "coord/stages/outcome.h"
 #include "coord/targets/targets.h"
 #include "locks/held.h"
@@ -198,7 +199,8 @@ static sluice_status hold(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A write that does not arm has no effect before G, so it leaves unacknowledged records to G. Main is never deleted. */
+/* An intent names its base, so it must not be durable before that is (invariant 8). A write that does not arm has no effect
+ * before G, so it leaves unacknowledged records to G. Main is never deleted. */
 static sluice_status revalidate(co_run *run, sluice_error *err)
 {
     if (run->write.arms || run->incarnation != ST_MAIN_INCARNATION)
@@ -206,6 +208,9 @@ static sluice_status revalidate(co_run *run, sluice_error *err)
     if (run->speculative)
         return SLUICE_OK;
     PF_TRY(run->write.arms ? st_log_refresh(run->log, err) : st_log_catch_up(run->log, err));
+    if (run->write.arms || run->write.effect_count > 0)
+        PF_TRY(co_log_rely(run->write.graph, run->log, run->locks, st_snapshot_view(run->write.base)->generation,
+                           co_run_deadline(run), err));
     PF_TRY(co_arbitrate(&run->claim, 0, &run->finding, &run->found, err));
     return co_run_judge(run, err);
 }
