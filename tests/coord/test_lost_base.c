@@ -1,12 +1,21 @@
 /*
- * An intent whose base a power loss has taken back. Release 0.4.0 can leave one, because it armed a write without making its
- * base durable. The history in tests/sim/kept/seed-22311.txt shows that this build does not.
+ * A power loss must not keep an intent and lose its base. Release 0.4.0 could leave such an intent, so recovery handles it too.
  */
+#include "adapters/registry.h"
 #include "coord/intent/intent.h"
 #include "die.h"
 #include "tests/support/test.h"
 
 static sluice_error err;
+
+static sluice_status write_until(pf_sim_disk *disk, toy_writer toy, uint64_t call, pf_sim_fate fate)
+{
+    st_graph *graph = toy_open(disk);
+    pf_sim_crash_at(st_graph_volume(graph), call, false, fate, fate == PF_SIM_DIE ? PF_SIM_KEEP_ALL : PF_SIM_LOSE_ALL);
+    const sluice_status status = toy_write(graph, &toy, NULL, NULL, NULL);
+    st_graph_close(graph);
+    return status;
+}
 
 /* A disk on which the writer of keys 2 and 3 has died with a confirmed intent. */
 static pf_sim_disk *disk_with_dead_writer(void)
@@ -17,10 +26,7 @@ static pf_sim_disk *disk_with_dead_writer(void)
         toy_writer earlier = toy_of("A", 1, 1), dying = toy_of("A", 2, 2);
         ASSERT_OK(toy_write(graph, &earlier, NULL, NULL, &err));
         st_graph_close(graph);
-        graph = toy_open(disk);
-        pf_sim_crash_at(st_graph_volume(graph), call, false, PF_SIM_DIE, PF_SIM_KEEP_ALL);
-        assert_int_not_equal(toy_write(graph, &dying, NULL, NULL, NULL), SLUICE_OK);
-        st_graph_close(graph);
+        assert_int_not_equal(write_until(disk, dying, call, PF_SIM_DIE), SLUICE_OK);
         if (die_look(disk).confirmed)
             return disk;
         pf_sim_disk_free(disk);
@@ -96,9 +102,49 @@ static void an_intent_whose_base_was_replaced_is_discarded(void **state)
     assert_false(is_committed_by_recovery(replace_base));
 }
 
+static bool has_first_key(pf_sim_disk *disk)
+{
+    st_graph *graph = toy_open(disk);
+    const bool has_key = toy_holds(graph, "A", (const int64_t[]){1}, 1);
+    st_graph_close(graph);
+    return has_key;
+}
+
+/* The writer of key 1 has no intent, and dies as soon as its record is visible, which is before its flush. */
+static pf_sim_disk *disk_with_unflushed_record(void)
+{
+    toy_writer small = toy_of("A", 1, 1);
+    small.adapter = &ad_mutate;
+    for (uint64_t call = 1;; call++) {
+        pf_sim_disk *disk = toy_disk(9);
+        assert_int_not_equal(write_until(disk, small, call, PF_SIM_DIE), SLUICE_OK);
+        if (has_first_key(disk))
+            return disk;
+        pf_sim_disk_free(disk);
+        pf_sim_world_remove();
+    }
+}
+
+static void a_power_loss_that_keeps_an_intent_keeps_its_base(void **state)
+{
+    bool has_intent = false, has_lost_base = false;
+    (void)state;
+    for (uint64_t call = 1; !has_intent; call++) {
+        pf_sim_disk *disk = disk_with_unflushed_record();
+        assert_int_not_equal(write_until(disk, toy_of("B", 1, 1), call, PF_SIM_POWER_LOSS), SLUICE_OK);
+        has_intent = die_look(disk).confirmed;
+        has_lost_base |= !has_first_key(disk);
+        assert_true(!has_intent || has_first_key(disk));
+        pf_sim_disk_free(disk);
+        pf_sim_world_remove();
+    }
+    assert_true(has_lost_base); /* so the record was not durable from the start */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_power_loss_that_keeps_an_intent_keeps_its_base),
         cmocka_unit_test(an_intent_with_its_base_is_committed),
         cmocka_unit_test(an_intent_whose_base_was_lost_is_discarded),
         cmocka_unit_test(an_intent_whose_base_was_replaced_is_discarded),
