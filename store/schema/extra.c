@@ -141,6 +141,31 @@ static bool read_float(const st_node *node, double *ret_value)
            st_parse_f64(node->text, node->length, ret_value) == ST_PARSE_OK;
 }
 
+static bool continues_mantissa(const char *text)
+{
+    return *text == '.' || (*text >= '0' && *text <= '9');
+}
+
+/* The next digit of a number's mantissa; zero after its last. */
+static char take_digit(const char **text)
+{
+    *text += **text == '.';
+    if (!continues_mantissa(*text))
+        return '0';
+    return *(*text)++;
+}
+
+/* Have two numbers the same significant digits? A mutation stores more of them than a float holds. */
+static bool same_digits(const char *a, const char *b)
+{
+    a += strspn(a, "-0.");
+    b += strspn(b, "-0.");
+    while (continues_mantissa(a) || continues_mantissa(b))
+        if (take_digit(&a) != take_digit(&b))
+            return false;
+    return true;
+}
+
 static sluice_status same_items(const st_node *a, const st_node *b, bool *ret_same, sluice_error *err)
 {
     *ret_same = a->count == b->count;
@@ -161,7 +186,8 @@ sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, 
     if (a->kind == ST_NODE_ARRAY && b->kind == ST_NODE_ARRAY)
         return same_items(a, b, ret_same, err);
     if (read_float(a, &floats[0]) && read_float(b, &floats[1])) {
-        *ret_same = floats[0] == floats[1] && !signbit(floats[0]) == !signbit(floats[1]);
+        *ret_same =
+            floats[0] == floats[1] && !signbit(floats[0]) == !signbit(floats[1]) && same_digits(a->text, b->text);
         return SLUICE_OK;
     }
     sluice_status status = st_node_write(a, ST_JSON_VALUE_DEPTH, &text, err);
