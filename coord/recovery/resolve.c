@@ -13,7 +13,8 @@
  *   4    confirmed; read set holds and all files exist    publish the exact delta   committed
  *   5    confirmed; a conflict, or a file or effect gone  undo effects              discarded
  *
- * A base can be missing only for an intent of release 0.4.0 or earlier, which armed on a record that was not yet durable.
+ * A base is missing if release 0.4.0 or earlier armed on a record that was not yet durable, and the power then failed. It is also
+ * missing if both the log's tail and its watermark are damaged, which cannot be told from that case.
  *
  * A damaged plan is the exception to this order. The plan is read only to test row 4, so its damage leads to row 6 only
  * if the write might otherwise be published. An intent that creates its branch has a table of its own (resolve_new.c).
@@ -110,7 +111,8 @@ static sluice_status effects_stand(const co_resolution *how, const co_intent *in
     return SLUICE_OK;
 }
 
-/* Has a power loss taken the intent's base back, and another record taken its number? That is detected within two segments. */
+/* Has a power loss taken the intent's base back, and another record taken its number? That is detected only while the number is in the active
+ * segment, or in the previous one if that is open. */
 static bool is_base_replaced(st_log *log, const co_intent *intent)
 {
     const pf_sha256 *digest = st_log_recent_digest(log, intent->base_generation);

@@ -224,13 +224,19 @@ static sluice_status explain(co_run *run, sluice_status failed, sluice_error *er
     return co_run_explain_root(run, failed, err);
 }
 
+static sluice_status apply_effects(co_run *run, sluice_error *err)
+{
+    PF_ASSERT(!run->armed || st_log_end(run->log).acknowledged >= run->intent.base_generation); /* invariant 8 */
+    return co_run_apply_effects(run, err);
+}
+
 const co_target co_existing_branch = {.open = open_target,
                                       .admit = admit,
                                       .pin = pin,
                                       .look_up = co_outcome_in_log,
                                       .hold = hold,
                                       .revalidate = revalidate,
-                                      .apply = co_run_apply_effects,
+                                      .apply = apply_effects,
                                       .publish = co_run_append,
                                       .follow = co_run_follow_up,
                                       .explain = explain,
