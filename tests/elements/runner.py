@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import dataclasses
+import json
 import logging
 import re
 from collections.abc import Iterable, Iterator
@@ -21,6 +22,7 @@ from elements.modes import CODES_OF_OPEN_GRAPHS, NET_COUNT_ONLY, NOT_IN_PARTS, M
 
 COUNTS = ("inserted", "updated", "deleted", "skipped")
 OPTIONS_OF_STAGE = ("mode", "on_error", "max_errors", "compress", "ignore_unknown")
+Spilled = collections.Counter[tuple[str, str, str]]  # by type, property and value
 
 
 @dataclasses.dataclass
@@ -181,22 +183,23 @@ class Run:
         tries_new_type = (self.mode.naming, self.mode.values) == ("type", "new") and step.options.get("evolve", False)
         return tries_new_type and warning.startswith("the name means the label, since no new type could take the rows")
 
-    def spilled_cells(self, step: Step) -> collections.Counter[str]:
-        """The cells of `_extra`, if this step can move values from there into a column that the type has gained."""
-        cells: collections.Counter[str] = collections.Counter()
-        if step.kind == "load" and (self.mode.naming, self.mode.values) == ("type", "new"):
+    def spilled_values(self, step: Step) -> Spilled:
+        """The members of `_extra`, if this step can move them into columns that their types have gained."""
+        values: Spilled = collections.Counter()
+        if is_committing_load(step) and (self.mode.naming, self.mode.values) == ("type", "new"):
             for name, definition in self.graph.schema(branch=self.branch)["nodes"].items():
                 if "_extra" in definition.get("properties", {}):
-                    rows = self.graph.scan(name, columns=["_extra"], branch=self.branch).read_all()
-                    cells.update(rows["_extra"].drop_null().to_pylist())
-        return cells
+                    cells = self.graph.scan(name, columns=["_extra"], branch=self.branch).read_all()["_extra"]
+                    members = (member for cell in cells.drop_null() for member in json.loads(cell.as_py()).items())
+                    values.update((name, member, repr(value)) for member, value in members)
+        return values
 
-    def discount_moves(self, step: Step, outcome: Outcome, spilled: collections.Counter[str]) -> None:
-        """Under a type's name, a value that moves from `_extra` into its column updates the row, as scans show."""
-        for counts in step.expected.get("changes", []) if spilled else ():
-            surplus = outcome.changes.get("updated", 0) - parse(counts).get("updated", 0)
-            if 0 < surplus <= (spilled - self.spilled_cells(step)).total():
-                outcome.changes = dict(collections.Counter(outcome.changes) - collections.Counter(updated=surplus))
+    def count_moves(self, step: Step, before: Spilled) -> int:
+        """The values that have left `_extra` although their property has a column. Under a type's name, such a move
+        updates the row, because the type's scan changes."""
+        types = self.graph.schema(branch=self.branch)["nodes"] if before else {}
+        lost = before - self.spilled_values(step) if before else before
+        return sum(count for (name, member, _), count in lost.items() if member in types[name]["properties"])
 
     def check_step(self, step: Step) -> Outcome:
         outcome, expected = Outcome(), step.expected
@@ -205,7 +208,7 @@ class Run:
         head = self.graph.log(branch=self.branch, limit=1) if commits_nothing else None
         may_add_columns = commits_nothing and self.mode.values == "new" and may_supersede_rows(step)
         schema = self.graph.schema(branch=self.branch) if may_add_columns else None
-        spilled = self.spilled_cells(step)
+        spilled = self.spilled_values(step)
         try:
             with recorded_warnings() as warnings:
                 self.execute(step, outcome)
@@ -216,8 +219,8 @@ class Run:
         else:
             assert "error" not in expected, f"it succeeded with {outcome.changes}, expected an error"
             check_warnings(step, [text for text in warnings if not self.is_about_naming(step, text)])
-            self.discount_moves(step, outcome, spilled)
-            commits_nothing &= not spilled or self.spilled_cells(step) == spilled
+            if discount_updates(step, outcome, self.count_moves(step, spilled)):
+                commits_nothing = False
             # In an open graph, even a row that a later one supersedes gives its new properties their columns.
             commits_nothing &= not (may_add_columns and self.graph.schema(branch=self.branch) != schema)
         if commits_nothing:
@@ -227,8 +230,24 @@ class Run:
         return outcome
 
 
+def is_committing_load(step: Step) -> bool:
+    return step.kind == "load" and not step.options.get("dry_run", False)
+
+
 def may_supersede_rows(step: Step) -> bool:
-    return step.kind == "load" and step.options["mode"] == "upsert" and not step.options.get("dry_run", False)
+    """Is it an upsert in which two rows begin with the same key or endpoint?"""
+    keys = [(each.name, repr(row[0])) for each in step.inputs if not each.format for row in each.rows]
+    return is_committing_load(step) and step.options["mode"] == "upsert" and len(set(keys)) < len(keys)
+
+
+def discount_updates(step: Step, outcome: Outcome, most: int) -> bool:
+    """Removes up to `most` updates that the step does not expect. Returns whether it did."""
+    expected = [parse(counts).get("updated", 0) for counts in step.expected.get("changes", [])]
+    surplus = outcome.changes.get("updated", 0) - expected[0] if expected else 0
+    if not 0 < surplus <= most:
+        return False
+    outcome.changes = dict(collections.Counter(outcome.changes) - collections.Counter(updated=surplus))
+    return True
 
 
 def check_warnings(step: Step, warnings: list[str]) -> None:
