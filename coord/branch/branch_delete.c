@@ -38,6 +38,7 @@ typedef struct deletion {
     lk_gates *gates;
     st_control_receipt receipt;
     bool again; /* an owner died meanwhile */
+    bool has_live_intent;
     bool done;
     bool tried; /* the name may be gone */
     co_branch_receipt *answer;
@@ -155,12 +156,13 @@ static sluice_status put_receipt(void *context, st_control *control, sluice_erro
 static sluice_status list_again(deletion *del, uint64_t incarnation, sluice_error *err)
 {
     const co_overlap overlap = {.incarnation = incarnation};
-    bool live = false;
     PF_TRY(co_recovery_is_due(del->graph, &overlap, &del->again, err));
     if (del->again)
         return SLUICE_OK;
-    PF_TRY(co_recovery_is_live(del->graph, &overlap, &live, err));
-    return live ? pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "a write of this branch is being published") : SLUICE_OK;
+    PF_TRY(co_recovery_is_live(del->graph, &overlap, &del->has_live_intent, err));
+    if (del->has_live_intent)
+        return pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "a write of this branch is being published");
+    return SLUICE_OK;
 }
 
 /* Under the branch gate, the refs lock and the publish lock. */
@@ -322,6 +324,8 @@ done:
     return status;
 }
 
+/* A branch with an intent is being written, so it is kept like one that has changed. That is reported as a conflict, because recovery
+ * retries after contention, and the target's writers would then depend on a write to the source. */
 static sluice_status follow_locked(deletion *del, uint64_t incarnation, sluice_error *err)
 {
     sluice_status status;
@@ -335,7 +339,9 @@ static sluice_status follow_locked(deletion *del, uint64_t incarnation, sluice_e
     lk_lockfile_close(del->locks);
     del->locks = NULL;
     if (status == SLUICE_OK && del->again)
-        status = pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "a dead writer's intent on this branch needs recovery");
+        return pf_fail(err, SLUICE_WRITE_CONFLICT, "a dead writer's intent on this branch needs recovery");
+    if (del->has_live_intent)
+        return pf_fail(err, SLUICE_WRITE_CONFLICT, "a write of this branch is being published");
     return status;
 }
 

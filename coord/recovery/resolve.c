@@ -250,6 +250,13 @@ static sluice_status audit_and_retire(const co_resolution *how, co_slot *slot, c
     return PF_FAILPOINT(RECOVER_AFTER_RETIRE, err);
 }
 
+/* Did a follow-up fail for lack of storage, memory or a lock? Any other error is a verdict on its target, and would keep the intent for ever. */
+static bool may_succeed_later(sluice_status status, const sluice_error *cause)
+{
+    return status == SLUICE_IO || status == SLUICE_NO_SPACE || status == SLUICE_QUOTA || status == SLUICE_FENCED ||
+           status == SLUICE_RESOURCE_LIMIT || status == SLUICE_LIVE_WRITER_CONTENTION || pf_is_store_failure(cause);
+}
+
 /* Runs the commit's follow-up effects, each only if its target is unchanged. An error keeps the intent only if a later
  * attempt may succeed. */
 static sluice_status follow_up(const co_resolution *how, const co_adapter *adapter, const co_intent *intent,
@@ -261,8 +268,7 @@ static sluice_status follow_up(const co_resolution *how, const co_adapter *adapt
             continue;
         sluice_status status = adapter->effects->follow(how->graph, how->graph_locks, &intent->effects[i],
                                                         &intent->scope.operation, how->deadline, &cause);
-        if (status != SLUICE_IO && status != SLUICE_NO_SPACE && status != SLUICE_QUOTA && status != SLUICE_FENCED &&
-            !pf_is_store_failure(&cause))
+        if (!may_succeed_later(status, &cause))
             continue;
         if (err)
             *err = cause;
