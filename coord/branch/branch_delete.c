@@ -37,8 +37,8 @@ typedef struct deletion {
     lk_lockfile *locks; /* the branch's; NULL: damaged */
     lk_gates *gates;
     st_control_receipt receipt;
-    bool again; /* an owner died meanwhile */
-    bool has_live_intent;
+    bool again;            /* an owner died meanwhile */
+    bool is_being_written; /* by a live owner */
     bool done;
     bool tried; /* the name may be gone */
     co_branch_receipt *answer;
@@ -159,8 +159,8 @@ static sluice_status list_again(deletion *del, uint64_t incarnation, sluice_erro
     PF_TRY(co_recovery_is_due(del->graph, &overlap, &del->again, err));
     if (del->again)
         return SLUICE_OK;
-    PF_TRY(co_recovery_is_live(del->graph, &overlap, &del->has_live_intent, err));
-    if (del->has_live_intent)
+    PF_TRY(co_recovery_is_live(del->graph, &overlap, &del->is_being_written, err));
+    if (del->is_being_written)
         return pf_fail(err, SLUICE_LIVE_WRITER_CONTENTION, "a write of this branch is being published");
     return SLUICE_OK;
 }
@@ -324,13 +324,14 @@ done:
     return status;
 }
 
-/* A branch with an intent is being written, so it is kept like one that has changed. That is reported as a conflict, because recovery
- * retries after contention, and the target's writers would then depend on a write to the source. */
+/* A branch that has an intent, or whose publish lock stays taken, is being written. It is kept like one that has changed. That is reported as
+ * a conflict, because recovery retries after contention, and the target's writers would then depend on a writer of the source. */
 static sluice_status follow_locked(deletion *del, uint64_t incarnation, sluice_error *err)
 {
     sluice_status status;
     PF_TRY(open_locks(del, incarnation, err));
     status = del->locks ? lk_take(del->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, del->deadline, err) : SLUICE_OK;
+    del->is_being_written = status == SLUICE_LIVE_WRITER_CONTENTION;
     if (status == SLUICE_OK) {
         status = delete_locked(del, incarnation, err);
         if (del->locks)
@@ -340,7 +341,7 @@ static sluice_status follow_locked(deletion *del, uint64_t incarnation, sluice_e
     del->locks = NULL;
     if (status == SLUICE_OK && del->again)
         return pf_fail(err, SLUICE_WRITE_CONFLICT, "a dead writer's intent on this branch needs recovery");
-    if (del->has_live_intent)
+    if (del->is_being_written)
         return pf_fail(err, SLUICE_WRITE_CONFLICT, "a write of this branch is being published");
     return status;
 }

@@ -2,6 +2,8 @@
 #include "coord/recovery/recovery.h"
 #include "locks/oslock.h"
 #include "merge_fixture.h"
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 static bool has_source(st_graph *graph)
@@ -63,21 +65,47 @@ static sluice_status recover_all(st_graph *graph)
     return co_recover_until(graph, CO_RECOVER_AUTOMATIC, &(co_overlap){0}, NULL, NULL, pf_deadline_in_ms(20), NULL);
 }
 
+/* As another process would, until the file is closed. */
+static pf_file *hold_lock(st_graph *graph, const char *path, uint64_t byte)
+{
+    sluice_error err = {0};
+    pf_file *locks = NULL;
+    ASSERT_OK(pf_open(st_graph_volume(graph), path, PF_WRITE, &locks, &err));
+    ASSERT_OK(pf_lock(locks, byte, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &err));
+    return locks;
+}
+
 static void a_held_lock_only_delays_the_deletion(void **state)
 {
     (void)state;
     sluice_error err = {0};
     merge_fixture fixture = make_dead_merge();
     st_graph *other = fixture_open(fixture.disk);
-    pf_file *locks = NULL;
-    ASSERT_OK(pf_open(st_graph_volume(other), "locks/graph", PF_WRITE, &locks, &err));
-    ASSERT_OK(pf_lock(locks, LK_GRAPH_REFS, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &err));
+    pf_file *locks = hold_lock(other, "locks/graph", LK_GRAPH_REFS);
     assert_int_equal(recover_all(fixture.graph), SLUICE_LIVE_WRITER_CONTENTION);
     assert_true(has_source(fixture.graph));
 
     ASSERT_OK(pf_close(locks, &err));
     assert_int_equal(recover_all(fixture.graph), SLUICE_OK);
     assert_false(has_source(fixture.graph));
+    st_graph_close(other);
+    fixture_free(&fixture);
+}
+
+static void a_stopped_writer_of_the_source_does_not_block_recovery(void **state)
+{
+    (void)state;
+    sluice_error err = {0};
+    merge_fixture fixture = make_dead_merge();
+    st_graph *other = fixture_open(fixture.disk);
+    uint64_t incarnation = 0;
+    char path[64];
+    ASSERT_OK(st_ref_read(other, "s", &incarnation, &err));
+    (void)snprintf(path, sizeof path, "branches/%" PRIu64 "/locks", incarnation);
+    pf_file *locks = hold_lock(other, path, LK_BYTE_PUBLISH);
+    assert_int_equal(recover_all(fixture.graph), SLUICE_OK);
+    assert_true(has_source(fixture.graph));
+    ASSERT_OK(pf_close(locks, &err));
     st_graph_close(other);
     fixture_free(&fixture);
 }
@@ -108,6 +136,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_held_lock_only_delays_the_deletion),
+        cmocka_unit_test(a_stopped_writer_of_the_source_does_not_block_recovery),
         cmocka_unit_test(a_dead_writer_of_the_source_does_not_block_the_target),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
