@@ -463,6 +463,7 @@ static sluice_status find_steps(st_graph *graph, const co_load_options *options,
 static sluice_status tell(st_graph *graph, const load_spec *spec, const load_answer *answer, pf_output *rejects,
                           co_load_result *ret_result, sluice_error *err)
 {
+    ret_result->compared = spec->options->mode == CO_LOAD_SYNC;
     ret_result->unknown = answer->unknown[0] ? strdup(answer->unknown) : NULL;
     sluice_status status =
         answer->unknown[0] && !ret_result->unknown ? pf_fail_memory(err) : list_types(spec, ret_result, err);

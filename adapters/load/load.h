@@ -139,6 +139,7 @@ typedef struct co_load_result {
     } * bare;
     char *unknown; /* the columns that ignore_unknown skipped, one on each line; NULL: none */
     bool declined; /* by the binder; nothing was loaded */
+    bool compared; /* with the stored rows, as in a sync; then even the receipt of a dry run has all counts */
     bool unlisted; /* repeated: what the first run left out is counted, and not named again */
     char *emptied; /* sync: each NAME.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
     char mixed[320];          /* sync: why --where passed over stored values of another kind; or empty */

@@ -164,8 +164,8 @@ st_json *op_load_begin_report(op_call *call, const co_load_result *result)
     op_put_number(json, "memory_peak", result->memory_peak);
     /* The receipt of a dry run counts the checked rows as inserted; the document has them in "rows". */
     const bool is_dry_run = op_field_index(call->op, "dry-run") >= 0 && op_given(call, "dry-run");
-    const bool inserts = is_dry_run && !result->receipt.committed && op_load_mode(call) != CO_LOAD_DELETE &&
-                         op_load_mode(call) != CO_LOAD_SYNC;
+    const bool inserts =
+        is_dry_run && !result->receipt.committed && !result->compared && op_load_mode(call) != CO_LOAD_DELETE;
     for (uint32_t i = 0; inserts && i < result->type_count; i++)
         call->receipt.inserted += result->types[i].rows;
     return json;
