@@ -18,6 +18,7 @@ static_assert(CO_SLOT_BYTES == ST_INTENT_SLOT_SIZE, "the file is made with slots
 #define OWNER_BYTE     0u
 #define RECOVERER_BYTE 1u
 #define RECOVERED_BYTE 2u
+#define TAKER_BYTE     3u
 #define VERSION        1u
 
 static const char scope_magic[8] = {'S', 'L', 'U', 'I', 'C', 'S', 'C', 'P'};
@@ -298,7 +299,7 @@ static sluice_status learn(co_slot *slot, pf_file *file, bool *ret_free, sluice_
     return status;
 }
 
-/* Without a lock, so a hint. */
+/* Without the owner byte, so a hint. */
 static sluice_status seems_used(pf_file *intents, uint32_t number, bool *ret_used, sluice_error *err)
 {
     co_slot_state state;
@@ -314,6 +315,21 @@ static sluice_status seems_used(pf_file *intents, uint32_t number, bool *ret_use
     return SLUICE_OK;
 }
 
+/* Takes the owner byte if the slot is free. That byte is not even tried on a slot with an intent, because recovery would take its dead owner
+ * for a live one. Under the taker byte, no writer can arm and die between the check and the try. Only one of release 0.4.0 or earlier can. */
+static sluice_status try_to_own(co_slot *slot, bool *ret_owned, sluice_error *err)
+{
+    bool used = true, taken = false;
+    *ret_owned = false;
+    PF_TRY(seems_used(slot->file, slot->number, &used, err));
+    if (!used)
+        PF_TRY(try_byte(slot, OWNER_BYTE, &taken, err));
+    if (!taken)
+        return SLUICE_OK;
+    PF_TRY(learn(slot, slot->file, ret_owned, err));
+    return *ret_owned ? SLUICE_OK : pf_unlock(slot->file, lock_at(slot->number, OWNER_BYTE), 1, err);
+}
+
 sluice_status co_slot_take(pf_volume *volume, co_slot *ret_slot, sluice_error *err)
 {
     co_slot slot = {.volume = volume};
@@ -321,21 +337,18 @@ sluice_status co_slot_take(pf_volume *volume, co_slot *ret_slot, sluice_error *e
     if (status != SLUICE_OK)
         return status;
     for (uint32_t i = 0; i < CO_SLOTS; i++) {
-        bool used = true, taken = false, is_free = false;
+        bool is_taker = false, is_owner = false;
         slot.number = i;
-        PF_GOTO(status, fail, seems_used(slot.file, i, &used, err));
-        if (used) /* not even tried: a recoverer who finds a dead owner's byte busy takes it for a living one's */
+        PF_GOTO(status, fail, try_byte(&slot, TAKER_BYTE, &is_taker, err));
+        if (!is_taker)
             continue;
-        PF_GOTO(status, fail, try_byte(&slot, OWNER_BYTE, &taken, err));
-        if (!taken)
-            continue;
-        PF_GOTO(status, fail, learn(&slot, slot.file, &is_free, err));
-        if (is_free) {
+        PF_GOTO(status, fail, try_to_own(&slot, &is_owner, err));
+        if (is_owner) {
             lk_order_take(volume, LK_RANK_INTENT_SLOT, i);
             *ret_slot = slot;
             return SLUICE_OK;
         }
-        PF_GOTO(status, fail, pf_unlock(slot.file, lock_at(i, OWNER_BYTE), 1, err));
+        PF_GOTO(status, fail, pf_unlock(slot.file, lock_at(i, TAKER_BYTE), 1, err));
     }
     status = pf_fail(err, SLUICE_RESOURCE_LIMIT, "all %u intent slots are in use", CO_SLOTS);
     pf_hint(err, "wait for the writes that are under way, or run `sluice recover GRAPH`");
@@ -505,11 +518,11 @@ static sluice_status scrub(co_slot *slot, slot_image *image, bool *ret_done, slu
     bool taken = false;
     PF_TRY(read_image(slot->file, slot->number, image, err));
     *ret_done = !has_remains(image);
-    if (*ret_done || !image_is_free(image)) /* the owner byte of a dead owner must stay free for its recoverer */
+    if (*ret_done)
         return SLUICE_OK;
-    PF_TRY(try_byte(slot, OWNER_BYTE, &taken, err));
+    PF_TRY(try_byte(slot, TAKER_BYTE, &taken, err));
     if (taken)
-        PF_TRY(learn(slot, slot->file, ret_done, err));
+        PF_TRY(try_to_own(slot, ret_done, err));
     for (unsigned i = 0; *ret_done && i < 2; i++)
         PF_TRY(scrub_frame(slot, err));
     return SLUICE_OK;

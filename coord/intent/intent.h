@@ -24,6 +24,8 @@
  * touched.
  *   - who recovers takes the recoverer byte first, waiting for another recoverer, then, where the owner byte is free, a
  *     third byte and the owner byte: a busy owner byte beside a busy third one is a recoverer's, and its owner is dead.
+ *   - a writer or a purge takes a fourth byte, the taker byte, before it reads a slot that it wants, and keeps it as long as the owner byte. So it never
+ *     holds the owner byte of a dead owner's intent, not even for a moment.
  *   - whatever is read before the owner byte is held is a hint, and is read again under it.
  */
 #ifndef COORD_INTENT_INTENT_H

@@ -5,6 +5,7 @@
 #include "run.h"
 #include "site.h"
 #include "tests/support/sample.h"
+#include "tests/support/seeds.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,6 +49,8 @@ static void histories_with_thin_fragments_keep_their_promises(void **state)
     assert_int_equal(setenv("SLUICE_NO_ATTACH", "1", 1), 0); /* only files lend */
     for (uint64_t seed = first; seed < first + count; seed++)
         borrowing += run_seed(seed, counts, count == 1 ? &trace : NULL);
+    for (uint64_t i = 0, seed; test_failed_seed("sim.test_thin_sim", i, &seed); i++)
+        (void)run_seed(seed, counts, NULL);
     print_message("%" PRIu64 " of %" PRIu64 " histories borrowed\n", borrowing, count);
     assert_true(borrowing >= count / 5);
     pf_buffer_free(&trace);
