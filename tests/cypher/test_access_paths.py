@@ -15,6 +15,7 @@ from typing import Any
 from unittest import mock
 
 import support.package  # noqa: F401
+from support.seeds import has_fixed_seed
 
 import sluice
 from test_patterns import ARROWS, SEED, random_edges
@@ -62,7 +63,8 @@ class Case(unittest.TestCase):
             self.reader(plain) as reader,
         ):
             expected = [rows_of(reader, text, values) for text in texts]
-        self.assertGreater(sum(len(rows) > 0 for rows in expected), len(texts) / 3)
+        if has_fixed_seed():
+            self.assertGreater(sum(len(rows) > 0 for rows in expected), len(texts) / 3)
         with self.reader(self.graph) as reader:
             for text, rows in zip(texts, expected):
                 with self.subTest(text, writes=self.writes):

@@ -16,6 +16,7 @@ ROWS = [{"k": f"k{n:02}", "n": n, "s": ["a", "10", "n/a"][n % 3], "v": V[n], "w"
 INTEGERS = (2, 10, 50)
 
 PARAMETERS = {"x": 9, "f": 9.99, "t": "n/a", "b": True, "z": None}
+CONSTANT_SUBQUERY = '(SELECT max(w) FROM ":P")'
 CONSTANTS = {
     **{"9": 9, "10": 10, "-3": -3, "9.99": 9.99, "1e1": 10, "'10'": "10", "'a'": "a", "''": "", "NULL": None},
     **{"true": True, "false": False, "9::INT": 9, "4 + 6": 10, "lower('A')": "a", "(1 = 1)": True, "($x + 1)": 10},
@@ -97,7 +98,7 @@ class Queries:
             [
                 Term(f"({a.text})", a.of),
                 Term(f"(SELECT {a.text})", a.of),
-                Term('(SELECT max(w) FROM ":P")', lambda _: 10),
+                Term(CONSTANT_SUBQUERY, lambda _: 10),
                 Term(f"coalesce({a.text}, {b.text})", lambda row: b.of(row) if a.of(row) is None else a.of(row)),
                 Term(f"CASE WHEN {test.text} THEN {a.text} ELSE 7 END", lambda row: a.of(row) if test.of(row) else 7),
             ]
@@ -164,9 +165,11 @@ class Queries:
             f"SELECT rank() OVER (ORDER BY {m}) {rest} ORDER BY {k}": [
                 [1 + sum(other < each for other in keys)] for each in keys
             ],
-            f"SELECT {m} AS y, count(*) {rest} GROUP BY {choose(first)} ORDER BY {choose(first)}": [
+            f"SELECT {m} AS y, count(*) {rest} GROUP BY {(group := choose(first))} ORDER BY {choose(first)}": [
                 [each[1], keys.count(each)] for each in sorted(set(keys))
-            ],
+            ]
+            # GROUP BY ALL ignores a constant, and a query without groups has one row.
+            or ([[value({}), 0]] if (m, group) == (CONSTANT_SUBQUERY, "ALL") else []),
         }
         text, rows = choose(list(answers.items()))
         return prefix + text, {name: value for name, value in PARAMETERS.items() if "$" + name in text}, rows
