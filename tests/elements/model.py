@@ -251,7 +251,8 @@ class Load:
             self.graph.remove_dangling(self.options.get("detach", False), self.effect)
         except Refused as refused:
             codes.add(refused.args[0])
-            self.graph.remove_dangling(True, self.effect)  # a sync may count them against its limit before it refuses them
+            # A sync may count them against its limit before it refuses them.
+            self.graph.remove_dangling(True, self.effect)
         if self.exceeds_max_deleted():
             codes.add("CONSTRAINT_CHECK")
         if len(codes) > 1:
