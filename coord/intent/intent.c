@@ -315,12 +315,11 @@ static sluice_status seems_used(pf_file *intents, uint32_t number, bool *ret_use
     return SLUICE_OK;
 }
 
-/* Takes the owner byte if the slot is free. That byte is not even tried on a slot with an intent, because recovery would take its dead owner
- * for a live one. Under the taker byte, no writer can arm and die between the check and the try. Only one of release 0.4.0 or earlier can. */
-static sluice_status try_to_own(co_slot *slot, bool *ret_owned, sluice_error *err)
+/* The owner byte is not even tried on a slot with an intent, because recovery would take its dead owner for a live one. Under the taker byte,
+ * no writer can arm and die between the check and the try. Release 0.4.0 and earlier ones do not know that byte, so they still have this race. */
+static sluice_status try_owner_byte(co_slot *slot, bool *ret_owned, sluice_error *err)
 {
     bool used = true, taken = false;
-    *ret_owned = false;
     PF_TRY(seems_used(slot->file, slot->number, &used, err));
     if (!used)
         PF_TRY(try_byte(slot, OWNER_BYTE, &taken, err));
@@ -330,6 +329,20 @@ static sluice_status try_to_own(co_slot *slot, bool *ret_owned, sluice_error *er
     return *ret_owned ? SLUICE_OK : pf_unlock(slot->file, lock_at(slot->number, OWNER_BYTE), 1, err);
 }
 
+/* Takes both bytes of a free slot, or none. A used slot is skipped without trying a lock, since on NTFS a refused lock can wait for a probe. */
+static sluice_status try_to_own(co_slot *slot, bool *ret_owned, sluice_error *err)
+{
+    bool used = true, taken = false;
+    *ret_owned = false;
+    PF_TRY(seems_used(slot->file, slot->number, &used, err));
+    if (!used)
+        PF_TRY(try_byte(slot, TAKER_BYTE, &taken, err));
+    if (!taken)
+        return SLUICE_OK;
+    PF_TRY(try_owner_byte(slot, ret_owned, err));
+    return *ret_owned ? SLUICE_OK : pf_unlock(slot->file, lock_at(slot->number, TAKER_BYTE), 1, err);
+}
+
 sluice_status co_slot_take(pf_volume *volume, co_slot *ret_slot, sluice_error *err)
 {
     co_slot slot = {.volume = volume};
@@ -337,18 +350,14 @@ sluice_status co_slot_take(pf_volume *volume, co_slot *ret_slot, sluice_error *e
     if (status != SLUICE_OK)
         return status;
     for (uint32_t i = 0; i < CO_SLOTS; i++) {
-        bool is_taker = false, is_owner = false;
+        bool is_owned = false;
         slot.number = i;
-        PF_GOTO(status, fail, try_byte(&slot, TAKER_BYTE, &is_taker, err));
-        if (!is_taker)
-            continue;
-        PF_GOTO(status, fail, try_to_own(&slot, &is_owner, err));
-        if (is_owner) {
+        PF_GOTO(status, fail, try_to_own(&slot, &is_owned, err));
+        if (is_owned) {
             lk_order_take(volume, LK_RANK_INTENT_SLOT, i);
             *ret_slot = slot;
             return SLUICE_OK;
         }
-        PF_GOTO(status, fail, pf_unlock(slot.file, lock_at(i, TAKER_BYTE), 1, err));
     }
     status = pf_fail(err, SLUICE_RESOURCE_LIMIT, "all %u intent slots are in use", CO_SLOTS);
     pf_hint(err, "wait for the writes that are under way, or run `sluice recover GRAPH`");
@@ -515,14 +524,11 @@ done:
 
 static sluice_status scrub(co_slot *slot, slot_image *image, bool *ret_done, sluice_error *err)
 {
-    bool taken = false;
     PF_TRY(read_image(slot->file, slot->number, image, err));
     *ret_done = !has_remains(image);
     if (*ret_done)
         return SLUICE_OK;
-    PF_TRY(try_byte(slot, TAKER_BYTE, &taken, err));
-    if (taken)
-        PF_TRY(try_to_own(slot, ret_done, err));
+    PF_TRY(try_to_own(slot, ret_done, err));
     for (unsigned i = 0; *ret_done && i < 2; i++)
         PF_TRY(scrub_frame(slot, err));
     return SLUICE_OK;
