@@ -1,7 +1,7 @@
 /*
  * The source of an undo (undo_job.h), if the commit has changed the schema.
  *
- * A write *grows* the schema when its rows bring new types or columns, nulls or wider numbers. Nobody declared those, and
+ * A write *grows* the schema when its rows bring new types, columns or labels, nulls or wider numbers. Nobody declared those, and
  * later writes rely on them without knowing. So they are undone only where that costs no later commit anything:
  *
  * | The commit's change | Later commits use it, or the caller may not change the schema | Otherwise |
@@ -37,6 +37,9 @@ static bool is_growth(const st_schema *older, const st_schema *newer, const st_s
         return is_fresh(older, step->after->properties[step->property_after].id);
     if (step->kind == ST_STEP_ADD_UNIQUE || step->kind == ST_STEP_ADD_INDEX) /* a label's rule reaches a new column */
         return newer->open && newer->rule_count == older->rule_count;
+    if (step->kind == ST_STEP_LABELS) /* its rows may have a further label */
+        return st_type_same_labels(step->before, step->after) &&
+               step->after->other_labels.count > step->before->other_labels.count;
     if (step->kind == ST_STEP_OPEN) /* also the step of a first point */
         return newer->open == older->open;
     return step->kind == ST_STEP_WIDEN_PROPERTY || step->kind == ST_STEP_ALLOW_NULL;

@@ -381,6 +381,17 @@ class Open(UndoTest):
         self.assertEqual(self.values("MATCH (n) RETURN n.k, n.x"), [(1, None), (3, 3), (4, None)])
         self.assertEqual(self.values("MATCH (a)-->(b) RETURN a.k, b.k"), [(3, 4)])
 
+    def test_a_further_label_is_growth(self):
+        self.run_statement("CREATE (:A {k: 1}), (:A {k: 2})")
+        bad = self.run_statement("MATCH (a:A {k: 1}) SET a:X")
+        deletion = self.run_statement("MATCH (a:A {k: 1}) DELETE a")
+        self.assertEqual(self.conflicts(bad), ["delete-update"])
+        self.graph.undo(deletion)
+        schema = self.graph.schema()
+        self.graph.undo(bad)
+        self.assertEqual(self.values("MATCH (n) RETURN n.k, labels(n)"), [(1, ["A"]), (2, ["A"])])
+        self.assertEqual(self.graph.schema(), schema)
+
     def test_a_conflict_names_its_node(self):
         self.run_statement("CREATE (:A {name: 'Ann', x: 1})")
         bad = self.run_statement("MATCH (a:A) SET a.x = 2")
