@@ -213,6 +213,17 @@ static sluice_status avoid_name(st_merge_copies *copies, st_type_def *theirs, sl
                : SLUICE_OK;
 }
 
+/* Of a type that both sides have. A revert on the source may have given it back the name of a type that it dropped, and that is revived. */
+static sluice_status free_name_of_revived(st_merge_copies *copies, const st_type_def *theirs, sluice_error *err)
+{
+    const st_schema_sides *sides = &copies->sides;
+    const st_type_def *namesake = st_schema_find(sides->ours, theirs->name);
+    if (!namesake || st_schema_find_table(sides->theirs, namesake->table) ||
+        !st_merge_revives(sides, namesake->table) || !st_type_is_revivable(namesake) || !st_has_generated_key(namesake))
+        return SLUICE_OK;
+    return give_free_name(sides, find_table(copies->all[0], namesake->table), err);
+}
+
 /* ---- preparing ---- */
 
 static bool has_rule(const st_schema *schema, const st_rule *rule)
@@ -270,6 +281,8 @@ sluice_status st_merge_prepare(const st_schema_sides *sides, void *context, st_m
         PF_TRY(ours ? unify_columns(sides, context, all, ours, theirs, err) : avoid_name(copies, theirs, err));
         if (ours && strcmp(ours->name, theirs->name) != 0 && is_generated(sides, theirs))
             PF_TRY(rename_type(theirs, ours->name, err));
+        if (ours)
+            PF_TRY(free_name_of_revived(copies, theirs, err));
     }
     for (; *all; all++)
         for (uint32_t i = 0; i < (*all)->type_count; i++)

@@ -93,6 +93,21 @@ class Rules(TwinsTest):
                 for branch in self.merged(a, b), self.merged(b, a):
                     self.expect(branch, f"{start};{write % 1};{write % 2}")
 
+    def test_a_revert_gives_a_type_the_name_of_a_revived_one(self) -> None:
+        first = self.fork("main", "CREATE (:Z)")
+        a = self.fork(first, "CREATE (:B {n: 1})")
+        b = self.fork(a)
+        self.graph.revert(self.graph.log(branch=first, limit=1)[0].commit, branch=b)
+        self.graph.query("CREATE (:B {n: 2})", branch=b)  # another type, with the name of the first
+        before = self.graph.log(branch=b, limit=1)[0].commit
+        self.graph.query("CREATE (:B {n: 3})", branch=a)
+        self.graph.merge(b, into=a)  # renames it
+        self.graph.merge(a, into=b)
+        self.graph.query("CREATE (:B {n: 4})", branch=a)
+        self.graph.revert(before, branch=b)
+        for branch in self.merged(a, b), self.merged(b, a):
+            self.expect(branch, "CREATE (:Z), (:B {n: 2}), (:B {n: 4})")
+
     def test_random_scripts(self) -> None:
         for seed in SEEDS:
             log: list[str] = []
