@@ -37,20 +37,38 @@ static bool is_growth(const st_schema *older, const st_schema *newer, const st_s
         return is_fresh(older, step->after->properties[step->property_after].id);
     if (step->kind == ST_STEP_ADD_UNIQUE || step->kind == ST_STEP_ADD_INDEX) /* a label's rule reaches a new column */
         return newer->open && newer->rule_count == older->rule_count;
-    if (step->kind == ST_STEP_LABELS) /* its rows may have a further label */
-        return st_type_same_labels(step->before, step->after) &&
-               step->after->other_labels.count > step->before->other_labels.count;
+    if (step->kind == ST_STEP_LABELS) /* its rows may have further labels */
+        return st_type_same_labels(step->before, step->after);
     if (step->kind == ST_STEP_OPEN) /* also the step of a first point */
         return newer->open == older->open;
     return step->kind == ST_STEP_WIDEN_PROPERTY || step->kind == ST_STEP_ALLOW_NULL;
 }
 
+static bool has_all_labels(const st_labels *labels, const st_labels *wanted)
+{
+    bool has = true;
+    for (uint32_t i = 0; has && i < wanted->count; i++)
+        has = st_labels_has(labels, wanted->names[i]);
+    return has;
+}
+
+/* May rows still have each label that they could have? The steps do not show a label that a revert has replaced by another. */
+static bool keeps_row_labels(const st_schema *older, const st_schema *newer)
+{
+    bool keeps = has_all_labels(&newer->shared_labels, &older->shared_labels);
+    for (const st_type_def *type = older->types; keeps && type < older->types + older->type_count; type++) {
+        const st_type_def *after = st_schema_find_table(newer, type->table);
+        keeps = after && has_all_labels(&after->other_labels, &type->other_labels);
+    }
+    return keeps;
+}
+
 static bool has_only_grown(const mrg_undo *undo)
 {
-    bool has = strcmp(undo->kind, "schema") != 0;
+    const st_schema *older = st_snapshot_view(undo->parent)->schema, *newer = st_snapshot_view(undo->commit)->schema;
+    bool has = strcmp(undo->kind, "schema") != 0 && keeps_row_labels(older, newer);
     for (uint32_t i = 0; has && i < undo->changes.count; i++)
-        has = is_growth(st_snapshot_view(undo->parent)->schema, st_snapshot_view(undo->commit)->schema,
-                        &undo->changes.steps[i]);
+        has = is_growth(older, newer, &undo->changes.steps[i]);
     return has;
 }
 

@@ -392,6 +392,20 @@ class Open(UndoTest):
         self.assertEqual(self.values("MATCH (n) RETURN n.k, labels(n)"), [(1, ["A"]), (2, ["A"])])
         self.assertEqual(self.graph.schema(), schema)
 
+    def test_a_revert_that_replaces_a_further_label(self):
+        self.run_statement("CREATE (:A {k: 1}), (:A {k: 2})")
+        start = self.run_statement("MATCH (a:A {k: 2}) SET a:W")
+        for labels in ":Y", ":Y:Z":
+            with self.subTest(labels):
+                self.graph.revert(start)
+                other = self.run_statement(f"MATCH (a:A {{k: 1}}) SET a{labels}")
+                self.graph.revert(start)
+                self.run_statement("MATCH (a:A {k: 1}) SET a:X")
+                bad = self.graph.revert(other).commit
+                self.run_statement("CREATE (:A {k: 3})")
+                self.graph.undo(bad)
+                self.assertEqual(self.values("MATCH (n:X) RETURN n.k"), [1])
+
     def test_a_conflict_names_its_node(self):
         self.run_statement("CREATE (:A {name: 'Ann', x: 1})")
         bad = self.run_statement("MATCH (a:A) SET a.x = 2")
