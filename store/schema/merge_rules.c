@@ -218,8 +218,11 @@ static sluice_status free_name_of_revived(st_merge_copies *copies, const st_type
 {
     const st_schema_sides *sides = &copies->sides;
     const st_type_def *namesake = st_schema_find(sides->ours, theirs->name);
-    if (!namesake || st_schema_find_table(sides->theirs, namesake->table) ||
-        !st_merge_revives(sides, namesake->table) || !st_type_is_revivable(namesake) || !st_has_generated_key(namesake))
+    const st_type_def *base = st_schema_find_table(sides->bases[0], theirs->table);
+    if (!namesake || (base && strcmp(base->name, theirs->name) == 0)) /* then the target's name for it wins */
+        return SLUICE_OK;
+    if (!st_schema_is_undone(sides->theirs, namesake->table) || !st_merge_revives(sides, namesake->table) ||
+        !st_type_is_revivable(namesake) || !st_has_generated_key(namesake))
         return SLUICE_OK;
     return give_free_name(sides, find_table(copies->all[0], namesake->table), err);
 }

@@ -108,6 +108,17 @@ class Rules(TwinsTest):
         for branch in self.merged(a, b), self.merged(b, a):
             self.expect(branch, "CREATE (:Z), (:B {n: 2}), (:B {n: 4})")
 
+    def test_a_revival_renames_no_unrelated_type(self) -> None:
+        first = self.fork("main", "CREATE (:B {n: 1})")
+        base = self.fork(first, "CREATE (:R {n: 2})")
+        source, target = self.fork(base), self.fork(base, "CREATE (:R {n: 3})")
+        self.graph.revert(self.graph.log(branch=first, limit=1)[0].commit, branch=source)
+        schema = self.graph.schema(branch=target)
+        schema["nodes"]["C"] = {**schema["nodes"].pop("B"), "renamed_from": "B"}
+        self.graph.apply_schema(schema, branch=target)
+        self.graph.query("CREATE (:B {n: 4})", branch=target)
+        self.assertEqual(sorted(self.graph.schema(branch=self.merged(source, target))["nodes"]), ["B", "C", "R"])
+
     def test_random_scripts(self) -> None:
         for seed in SEEDS:
             log: list[str] = []
