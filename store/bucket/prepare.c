@@ -4,6 +4,7 @@
  * gc deletes by listing, so the prefix must hold nothing of anybody else's. The object CLAIM is written first and
  * shows that what follows it is ours. It also serves to test the conditional headers, on which every commit relies.
  */
+#include "platform/clock.h"
 #include "platform/failpoint.h"
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
@@ -15,6 +16,7 @@
 
 #define CLAIM     ST_BUCKET_CLAIM
 #define TRIES_MAX 8u
+#define RACES_MAX 64u
 
 static sluice_status refuse_object(void *context, const pf_object_entry *entry, sluice_error *err)
 {
@@ -57,15 +59,31 @@ static sluice_status expect_refusal(pf_objects *objects, const char *header, pf_
     return SLUICE_UNSUPPORTED_FILESYSTEM;
 }
 
-/* A lost reply or a concurrent `init` can cause a refusal too, so only several in a row count. */
+/* Waits for a random few times as long as the last try took, so that processes do not keep overwriting each other's claims. */
+static void back_off(int64_t began_ns)
+{
+    const int64_t now = pf_monotonic_ns();
+    pf_sleep_until(now + (int64_t)(pf_random_u64() % (4 * (uint64_t)(now - began_ns) + 1)));
+}
+
+/* A lost reply or a concurrent `init` can cause a refusal too. So a refusal counts only if the claim still has the ETag. */
 static sluice_status expect_match(pf_objects *objects, sluice_error *err)
 {
-    for (unsigned tries = 0; tries < TRIES_MAX; tries++) {
-        pf_object_request plain = {0}, matching = {.if_match = plain.etag};
+    for (unsigned refusals = 0, races = 0; refusals < TRIES_MAX;) {
+        pf_object_request plain = {0}, matching = {.if_match = plain.etag},
+                          head = {.verb = PF_OBJECT_HEAD, .key = CLAIM};
+        const int64_t began_ns = pf_monotonic_ns();
         PF_TRY(put_claim(objects, &plain, err));
         PF_TRY(put_claim(objects, &matching, err));
         if (matching.outcome == PF_OBJECT_DONE)
             return SLUICE_OK;
+        PF_TRY(pf_objects_run(objects, &head, 1, err));
+        if (head.outcome == PF_OBJECT_DONE && strcmp(head.etag, plain.etag) == 0)
+            refusals++;
+        else if (++races == RACES_MAX)
+            return pf_fail_store(err, SLUICE_TIMEOUT, "other processes keep creating a graph at this prefix");
+        else
+            back_off(began_ns);
     }
     pf_fail(err, SLUICE_UNSUPPORTED_FILESYSTEM,
             "the object store refuses a PUT with If-Match even when the ETag matches, so nothing could be committed");

@@ -91,6 +91,17 @@ class Servers(GraphTest):
         self.assertEqual(result.error["code"], "UNSUPPORTED_FILESYSTEM")
         self.assertIn("even when the ETag matches", result.error["message"])
 
+    def test_init_does_not_blame_the_server_for_concurrent_claims(self):
+        claims = iter(range(20))
+
+        def claim_first(request):
+            if "if-match" in request.headers and (number := next(claims, None)) is not None:
+                self.server.put(self.bucket, "raced/CLAIM", b"%d" % number)
+
+        self.use_proxy(claim_first)
+        self.done("init", self.url("raced"), "--schema", "schema.json")
+        self.assertIsNone(next(claims, None))
+
     def test_the_default_profile_can_be_renamed(self):
         keys = f"aws_access_key_id = {KEY_ID}\naws_secret_access_key = "
         self.write("credentials", f"[default]\n{keys}wrong\n[other]\n{keys}wrong\n[prod]\n{keys}{SECRET}\n")
