@@ -51,6 +51,11 @@ def default_acl(build: str) -> bool:
     return True
 
 
+def uses_minio(_: str) -> bool:
+    program = pathlib.Path(__file__).resolve().parents[2] / "build/minio/bin/minio"
+    return program.exists() and os.environ.get("SLUICE_TEST_S3") != "ceph"
+
+
 PROBES: dict[str, Callable[[str], bool]] = {
     "root": lambda _: os.geteuid() == 0,
     "other-user": lambda build: succeeds("/bin/test", "-x", build, "-a", "-x", test_directory(build), user=NOBODY),
@@ -63,6 +68,7 @@ PROBES: dict[str, Callable[[str], bool]] = {
     "sysfs": lambda _: os.path.exists("/sys/class/net/lo/speed") and not succeeds("cat", "/sys/class/net/lo/speed"),
     "systemd": lambda _: succeeds("systemd-analyze", "verify", "--man=no", "--recursive-errors=no", "basic.target"),
     "chromium": lambda _: succeeds("sh", "-c", "command -v chromium"),
+    "minio": uses_minio,
     **{name: filesystem(name) for name in ("xfs", "btrfs", "f2fs", "overlay")},
 }
 

@@ -12,7 +12,7 @@ import time
 import uuid
 from pathlib import Path
 
-from s3.graphs import SCHEMA, GraphTest, insert, writes_root
+from s3.graphs import SCHEMA, GraphTest, insert, is_swap, writes_root
 from support.program import TIMEOUT, main
 from support.s3_proxy import FaultProxy, Request, in_turn
 from support.seeds import noise
@@ -54,7 +54,8 @@ class Follower:
     def requests(self, command="round"):
         self.test.proxy.requests.clear()
         self(command)
-        return [(r.method, (r.key + "/").split("/")[1]) for r in self.test.proxy.requests]
+        counted = [r for r in self.test.proxy.requests if is_swap(r) or not writes_root(r)]
+        return [(r.method, (r.key + "/").split("/")[1]) for r in counted]
 
 
 class Following(GraphTest):
