@@ -164,10 +164,11 @@ static sluice_status segments_of(gc_job *gc, const gc_log *marked, sluice_error 
         const st_log_segment *segment = &segments[i];
         char path[128];
         pf_stat stat;
-        /* Healing may leave a segment only its opening record, which is the state before its first generation. */
+        /* Healing may leave a segment only its opening record, which is the state before its first generation. Until that
+         * generation exists, no pin can keep the segment, although a backup's cut may end in it. */
         const uint64_t last = segment->last < segment->first ? segment->first : segment->last;
         st_log_segment_path(log, segment->number, path);
-        if (segment->active || segment->last > marked->recorded ||
+        if (segment->active || last > marked->recorded ||
             co_records_have(&gc->records, incarnation, segment->first, last) ||
             pf_stat_path(gc->volume, path, &stat, NULL) != SLUICE_OK)
             continue;
