@@ -5,6 +5,7 @@
  */
 #include "adapters/mutate/mutate.h"
 #include "coord/branch/branch.h"
+#include "coord/commit/append.h"
 #include "coord/control/checkpoint.h"
 #include "coord/gc/gc.h"
 #include "coord/queue/queue.h"
@@ -161,10 +162,35 @@ static void the_kept_start_of_a_branch_outlives_its_first_segment(void **state)
     }
 }
 
+/* The cut of a running backup may end in it. */
+static void an_empty_segment_stays_until_its_first_generation_exists(void **state)
+{
+    (void)state;
+    sluice_error err = {0};
+    pf_sim_disk *disk = toy_disk(11);
+    st_graph *graph = toy_open(disk);
+    lk_lockfile *locks = NULL;
+    st_log *log = NULL;
+    ASSERT_OK(st_graph_log(graph, ST_MAIN_INCARNATION, &log, &err));
+    ASSERT_OK(co_branch_locks(graph, ST_MAIN_INCARNATION, &locks, &err));
+    ASSERT_OK(lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &err));
+    ASSERT_OK(co_make_reliable(graph, log, &err));
+    for (unsigned i = 0; i < 2; i++)
+        ASSERT_OK(co_rotate_log(graph, log, &err));
+    assert_int_equal(st_log_end(log).segment, 3);
+    lk_release(locks, LK_BYTE_PUBLISH);
+    lk_lockfile_close(locks);
+    st_graph_close(graph);
+    assert_int_equal(collect_twice(disk), 0);
+    pf_sim_disk_free(disk);
+    pf_sim_world_remove();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_healed_group_at_the_start_of_a_branch_stays_readable),
                                        cmocka_unit_test(a_healed_group_that_is_the_oldest_kept_stays_readable),
-                                       cmocka_unit_test(the_kept_start_of_a_branch_outlives_its_first_segment)};
+                                       cmocka_unit_test(the_kept_start_of_a_branch_outlives_its_first_segment),
+                                       cmocka_unit_test(an_empty_segment_stays_until_its_first_generation_exists)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
