@@ -199,6 +199,72 @@ done:
     return status;
 }
 
+static bool is_declared_with(const imp_inference *in, const imp_type *type, const char *label)
+{
+    if (type->known)
+        return st_type_has_label(type->known, label);
+    return !type->shares_nodes && (strcmp(type->name, label) == 0 || all_rows_have(in, type, label));
+}
+
+/* Does a row of `holder`, with this text in its label column, need the required properties of `type`? It does if it has all labels of
+ * that type, unless `holder` is declared with all of them (store/rules/rule_properties.c). */
+static bool falls_under(const imp_inference *in, const imp_type *holder, const char *text, const imp_type *type)
+{
+    const char *first_row = type->keeps_label && type->first->label_texts ? type->first->label_texts->text : "";
+    bool is_exempt = is_declared_with(in, holder, type->name);
+    wk_name next;
+
+    for (size_t at = 0; next_label((wk_name){first_row, strlen(first_row)}, &at, &next);) {
+        const char *label = imp_format(in->job, "%.*s", (int)next.length, next.text);
+        if (!is_declared_with(in, type, label) || is_declared_with(in, holder, label))
+            continue;
+        if (!text_has(text, label))
+            return false;
+        is_exempt = false;
+    }
+    return !is_exempt;
+}
+
+/* Is there a row without this property for each text of the label column? Values are counted only for the whole group. */
+static bool lacks_property(const imp_group *group, const char *name)
+{
+    const uint32_t column = imp_column_of(group, imp_property_find(group->type, name));
+    const uint64_t count = column == IMP_NONE ? 0 : group->fields[column].values.count;
+
+    return count == 0 || (count < group->rows && !group->label_texts->next);
+}
+
+static void mark_missing_properties(const imp_inference *in, const imp_group *group, const char *text)
+{
+    wk_name label;
+
+    for (size_t at = 0; next_label((wk_name){text, strlen(text)}, &at, &label);) {
+        const imp_type *type = imp_type_find(in, imp_format(in->job, "%.*s", (int)label.length, label.text), false);
+        if (!type || type == group->type || type->known || type->shares_nodes || !type->first)
+            continue;
+        IMP_EACH (imp_property, property, type->properties) {
+            if (property->is_missing_elsewhere || !lacks_property(group, property->name))
+                continue;
+            if (!falls_under(in, group->type, text, type))
+                break;
+            property->is_missing_elsewhere = true;
+        }
+    }
+}
+
+void imp_find_missing_elsewhere(imp_inference *in)
+{
+    const imp_job *job = in->job;
+    const bool is_open =
+        (job->base && job->base->open) || imp_option(job, "open")->given || imp_option(job, "shared-types")->given;
+
+    if (!is_open || job->has_fallback)
+        return;
+    IMP_EACH (const imp_group, group, in->groups)
+        IMP_EACH (const imp_text, text, group->type->has_row_labels ? group->label_texts : NULL)
+            mark_missing_properties(in, group, text->text);
+}
+
 sluice_status imp_put_row_labels(const st_type_def *type, const wk_cell *cell, pf_buffer *text, sluice_error *err)
 {
     st_labels labels = {0};

@@ -35,6 +35,7 @@ typedef struct imp_property {
     imp_values values;
     st_type type;
     bool declared, is_id, dropped;
+    bool is_missing_elsewhere;         /* from a row of another type to which its type's rules apply */
     struct imp_link *link, *suggested; /* of --link; if it only looks like a foreign key */
     int end;                           /* 0: from; 1: to; -1: neither */
 } imp_property;
@@ -222,6 +223,8 @@ sluice_status imp_allow_labels(const imp_group *group, st_schema *schema, sluice
 sluice_status imp_note_labels(imp_job *job, imp_group *group, const wk_cell *cell, sluice_error *err);
 /* Sets type->has_row_labels. With `json`, it also writes the labels of a new type as members of its object. */
 sluice_status imp_find_labels(imp_inference *in, imp_type *type, st_json *json, sluice_error *err);
+/* Sets is_missing_elsewhere for the properties of new node types. Call it after imp_find_labels. */
+void imp_find_missing_elsewhere(imp_inference *in);
 /* Appends the JSON of a row's _labels, from its label column; nothing if it has only those of its type. */
 sluice_status imp_put_row_labels(const st_type_def *type, const wk_cell *cell, pf_buffer *text, sluice_error *err);
 wk_name imp_first_label(const wk_cell *cell);

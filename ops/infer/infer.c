@@ -59,7 +59,7 @@ static void put_properties(imp_inference *in, st_json *json, const imp_type *typ
         put_provisional(json, type);
     op_put_object(json, "properties");
     IMP_EACH (const imp_property, property, type ? type->properties : NULL) {
-        bool nullable = type->implied || imp_is_nullable(type, property);
+        bool nullable = type->implied || imp_is_nullable(type, property) || property->is_missing_elsewhere;
         for (uint32_t i = 0; i < type->key_count; i++)
             nullable &= type->key[i] != property;
         if (imp_is_stored(property))
@@ -498,6 +498,7 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(imp_name_links(in, err));
     IMP_EACH (imp_type, type, in->types)
         PF_TRY(imp_find_labels(in, type, NULL, err));
+    imp_find_missing_elsewhere(in);
     PF_TRY(imp_imply_replaced(in, err));
     PF_TRY(imp_find_edge_keys(in, err));
     PF_TRY(imp_find_growth(in, err));

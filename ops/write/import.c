@@ -501,6 +501,7 @@ static sluice_status repeat_load(imp_job *job, const pf_sha256 *first, load_fn *
 /* The one choice that follows a refusal, because released programs rely on both of its outcomes (BIND_IF_REFUSED). */
 static sluice_status load_as_type_or_label(imp_job *job, load_fn *by_type, co_load_result *result, sluice_error *err)
 {
+    job->has_fallback = true;
     const sluice_status status = by_type(job, result, err);
 
     if (!blames_input(status))

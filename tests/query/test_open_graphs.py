@@ -183,6 +183,42 @@ class Import(Case):
             found = self.query("MATCH (n:A) RETURN n.name, n:B ORDER BY n.name", graph=str(graph))
             self.assertEqual(found, [["a", True], ["b", False]], source)
 
+    def test_a_property_is_required_unless_a_node_that_needs_it_lacks_it(self) -> None:
+        self.write("Person.csv", "id:ID,name,born\n1,Ann,1970\n")
+        self.write("some.csv", "id:ID,name,:LABEL\n2,Bo,Actor;Person\n3,Cy,Actor\n")
+        self.write("all.csv", "id:ID,name,:LABEL\n2,Bo,Actor;Person\n")  # Actor is declared with the label Person
+        self.write("born.csv", "id:ID,name,born,:LABEL\n2,Bo,1960,Actor;Person\n3,Cy,,Actor\n")
+        self.write("unborn.csv", "id:ID,name,born,:LABEL\n2,Bo,,Actor;Person\n3,Cy,1960,Actor\n")
+        cases = {
+            "some.csv --open": "int64?",
+            "Actor=some.csv --open": "int64?",
+            "unborn.csv --open": "int64?",
+            "some.csv": "int64",
+            "all.csv --open": "int64",
+            "born.csv --open": "int64",
+            "Actor=born.csv --open": "int64",
+        }
+        for number, (arguments, born) in enumerate(cases.items()):
+            graph = f"G{number}"
+            self.done("import", graph, "Person.csv", *arguments.split())
+            person = self.done("schema", "show", graph, "--json").document["nodes"]["Person"]
+            self.assertEqual(person["properties"], {"id": "int64", "name": "string", "born": born}, arguments)
+            self.assertEqual(self.query("MATCH (n:Person) RETURN n.name ORDER BY n.id", graph=graph), [["Ann"], ["Bo"]])
+
+    def test_a_label_that_nodes_have_without_the_property_gets_no_keyed_type(self) -> None:
+        self.write("Person.csv", "id:ID,name,born\n1,Ann,1970\n")
+        self.write("first.csv", "id:ID,name,:LABEL\n2,Bo,Actor;Person\n3,Cy,\n")
+        self.write("next.csv", "id:ID,name,:LABEL\n4,Di,Actor;Person\n5,Ed,Actor\n")
+        self.done("import", "G", "Actor=first.csv", "--open")
+        self.assertIn("the name means the label", self.done("import", "G", "Person.csv", "Actor=next.csv").err)
+
+    def test_a_label_with_its_own_type_may_occur_in_a_shared_one(self) -> None:
+        self.write("a.csv", "id:ID(u),name,:LABEL\n1,a,A\n2,b,A;Z\n3,c,B\n")
+        self.write("z.csv", "id:ID(u),size,:LABEL\n3,30,Z\n9,90,Z;A\n")  # the repeated key keeps Z apart
+        self.write("e.csv", ":START_ID(u),:END_ID(u),:TYPE\n1,2,K\n")
+        self.done("import", "G", "a.csv", "z.csv", "e.csv", "--shared-types")
+        self.assertEqual(self.query("MATCH (n:Z) RETURN n.id, n.size ORDER BY n.id"), [[2, None], [3, 30], [9, 90]])
+
     def test_an_open_graph_stays_open(self) -> None:
         self.done("init", "G", "--open")
         self.query(PEOPLE)
