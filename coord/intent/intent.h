@@ -119,7 +119,8 @@ sluice_status co_board_announce(pf_file *intents, uint32_t at, uint64_t number, 
  * *ret_scope_known. */
 sluice_status co_slot_read(pf_file *intents, uint32_t number, co_slot_state *ret_state, co_intent *ret_intent,
                            bool *ret_scope_known, sluice_error *err);
-/* Is its owner dead: the owner byte free, or held by a recoverer? Takes nothing. */
+/* Is its owner dead: the owner byte free, or held by a recoverer? Takes nothing. If a recoverer dies during the call, the answer may be no.
+ * Callers must tolerate that anyway, because an owner can die just after the call. */
 sluice_status co_slot_is_orphaned(pf_file *intents, uint32_t number, bool *ret_orphaned, sluice_error *err);
 
 /* A free slot, its owner byte held. RESOURCE_LIMIT when there is none. */
