@@ -8,6 +8,7 @@
  * replaced: there, and on an object store, all rows are checked before the graph is created. If another process creates the graph
  * first, the import goes into that graph.
  */
+#include "coord/recovery/recovery.h"
 #include "ops/bind/bind.h"
 #include "ops/import/again.h"
 #include "ops/import/links.h"
@@ -556,20 +557,53 @@ static sluice_status load_by_name(imp_job *job, load_fn *by_type, co_load_result
     return repeat_load(job, &first, by_type, result, err);
 }
 
-sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error *err)
+/* Opens the graph, and reads the schema that decides whether the names of the inputs mean types or labels. */
+static sluice_status open_base(imp_job *job, sluice_error *err)
 {
     op_call *call = job->call;
 
-    job->as_loaded = job->schema_only = true;
-    if ((call->owns_process ? op_graph_open(call->path, PF_WRITE, &job->graph, NULL) : op_open(call, PF_WRITE, NULL)) !=
-        SLUICE_OK)
-        return load_as_given(job, result, err); /* it reports the cause, after any fault of the request */
+    PF_TRY(call->owns_process ? op_graph_open(call->path, PF_WRITE, &job->graph, err) : op_open(call, PF_WRITE, err));
     job->options.graph = job->graph = job->graph ? job->graph : call->graph;
-    if (imp_read_base(job, NULL) != SLUICE_OK)
-        return load_as_given(job, result, err);             /* it may have to recover the branch */
-    st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
-    const sluice_status status = load_by_name(job, load_as_given, result, err);
-    st_bucket_set_fresh(st_graph_volume(job->graph), false);
+    const sluice_status status = imp_read_base(job, err);
+    if (status != SLUICE_NOT_FOUND || job->options.create_branch)
+        return status;
+    /* A load that was creating the branch may have died after its commit. Recovery then gives the branch its name. */
+    PF_TRY(co_branch_settle(job->graph, 0, pf_deadline_in_ms(CO_WAIT_MS), err));
+    return imp_read_base(job, err);
+}
+
+/* Might the same call succeed if it were repeated at once? */
+static bool may_be_transient(sluice_status status)
+{
+    return sluice_status_retryable(status) || status == SLUICE_IO || status == SLUICE_RESOURCE_LIMIT;
+}
+
+/* If the job failed before its write began, an earlier attempt with its operation id may still have committed. */
+static void report_outcome(const imp_job *job, sluice_status status, sluice_error *err)
+{
+    if (!err || !may_be_transient(status) || !job->graph || pf_id_is_nil(&job->options.operation))
+        return;
+    co_request request = co_job_request(job->options.branch, &job->options.operation);
+    request.creates = job->options.create_branch;
+    co_write_not_begun(job->graph, &request, err);
+}
+
+sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    sluice_error opening = {0};
+
+    job->as_loaded = job->schema_only = true;
+    sluice_status status = open_base(job, &opening);
+    if (status == SLUICE_OK) {
+        st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
+        status = load_by_name(job, load_as_given, result, err);
+        st_bucket_set_fresh(st_graph_volume(job->graph), false);
+    } else if (!may_be_transient(status)) {
+        status = load_as_given(job, result, err); /* it reports the cause, after any fault of the request */
+    } else if (err) { /* the loader might get further, and would take every name for a type */
+        *err = opening;
+    }
+    report_outcome(job, status, err);
     return status;
 }
 
@@ -625,6 +659,7 @@ sluice_status op_load_evolving(op_call *call, const co_load_options *options, sl
         use_copies(&job);
     if (status == SLUICE_OK)
         status = import(&job, &result, err);
+    report_outcome(&job, status, err);
     co_load_result_free(&result);
     imp_close(&job);
     return status;
@@ -660,6 +695,7 @@ static sluice_status run_import(op_call *call, sluice_error *err)
         status = rdf_check_request(&job, err);
     if (status == SLUICE_OK)
         status = op_given(call, "plan-out") ? write_plan(&job, err) : import(&job, &result, err);
+    report_outcome(&job, status, err);
     co_load_result_free(&result);
     rdf_free(&job);
     imp_close(&job);
