@@ -230,7 +230,11 @@ static bool lacks_property(const imp_group *group, const char *name)
 {
     const uint32_t column = imp_column_of(group, imp_property_find(group->type, name));
     const uint64_t count = column == IMP_NONE ? 0 : group->fields[column].values.count;
+    const st_type_def *known = group->type->known;
+    const int declared = known ? st_type_find_property(known, name) : -1;
 
+    if (declared >= 0 && known->properties[declared].default_value.present)
+        return false;
     return count == 0 || (count < group->rows && !group->label_texts->next);
 }
 
@@ -257,8 +261,10 @@ void imp_find_missing_elsewhere(imp_inference *in)
     const imp_job *job = in->job;
     const bool is_open =
         (job->base && job->base->open) || imp_option(job, "open")->given || imp_option(job, "shared-types")->given;
+    const bool stores_every_row = !job->options.skip_bad_rows && job->options.mode != CO_LOAD_UPSERT;
 
-    if (!is_open || job->has_fallback)
+    /* An import that might succeed with the required property keeps it, since released programs get that schema. */
+    if (!is_open || !stores_every_row || job->has_fallback)
         return;
     IMP_EACH (const imp_group, group, in->groups)
         IMP_EACH (const imp_text, text, group->type->has_row_labels ? group->label_texts : NULL)

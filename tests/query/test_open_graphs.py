@@ -205,6 +205,21 @@ class Import(Case):
             self.assertEqual(person["properties"], {"id": "int64", "name": "string", "born": born}, arguments)
             self.assertEqual(self.query("MATCH (n:Person) RETURN n.name ORDER BY n.id", graph=graph), [["Ann"], ["Bo"]])
 
+    def test_a_property_stays_required_if_no_stored_node_lacks_it(self) -> None:
+        self.write("Person.csv", "id:ID,name,born\n1,Ann,1970\n")
+        self.write("skipped.csv", "id:ID,age:int,:LABEL\n2,x,Actor;Person\n3,4,Actor\n")
+        self.write("replaced.csv", "id:ID,name,:LABEL\n2,Bo,Actor;Person\n2,Bo,Actor\n")
+        self.write("some.csv", "id:ID,name,:LABEL\n2,Bo,Actor;Person\n3,Cy,Actor\n")
+        properties = {"id": "int64", "name": "string", "born": {"type": "int64", "default": 0},
+                      "label": "list<string>?", "_labels": "list<string>?"}
+        actor = {"key": "id", "other_labels": ["Person"], "properties": properties}
+        self.init({"open": True, "nodes": {"Actor": actor}}, "K")
+        for graph, *arguments in (("G", "skipped.csv", "--open", "--on-error", "skip"),
+                                  ("H", "replaced.csv", "--open", "--mode", "upsert"), ("K", "some.csv")):
+            self.done("import", graph, "Person.csv", *arguments)
+            person = self.done("schema", "show", graph, "--json").document["nodes"]["Person"]
+            self.assertEqual(person["properties"]["born"], "int64", arguments)
+
     def test_a_label_that_nodes_have_without_the_property_gets_no_keyed_type(self) -> None:
         self.write("Person.csv", "id:ID,name,born\n1,Ann,1970\n")
         self.write("first.csv", "id:ID,name,:LABEL\n2,Bo,Actor;Person\n3,Cy,\n")
