@@ -578,14 +578,23 @@ static bool may_be_transient(sluice_status status)
     return sluice_status_retryable(status) || status == SLUICE_IO || status == SLUICE_RESOURCE_LIMIT;
 }
 
-/* If the job failed before its write began, an earlier attempt with its operation id may still have committed. */
-static void report_outcome(const imp_job *job, sluice_status status, sluice_error *err)
+void op_load_report_outcome(const imp_job *job, sluice_status status, sluice_error *err)
 {
-    if (!err || !may_be_transient(status) || !job->graph || pf_id_is_nil(&job->options.operation))
+    const co_load_options *options = &job->options;
+    st_graph *graph = job->graph ? job->graph : job->call->graph, *reopened = NULL;
+
+    if (!err || err->operation_id[0] || !may_be_transient(status) || pf_id_is_nil(&options->operation))
         return;
-    co_request request = co_job_request(job->options.branch, &job->options.operation);
-    request.creates = job->options.create_branch;
-    co_write_not_begun(job->graph, &request, err);
+    if (!graph && options->graph_path &&
+        may_be_transient(op_graph_open(options->graph_path, PF_READ, &reopened, NULL))) {
+        pf_id_text(&options->operation, err->operation_id);
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    }
+    co_request request = co_job_request(options->branch, &options->operation);
+    request.creates = options->create_branch;
+    if (graph || reopened) /* otherwise there is no graph, or it cannot be read */
+        co_write_not_begun(graph ? graph : reopened, &request, err);
+    st_graph_close(reopened);
 }
 
 sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error *err)
@@ -593,17 +602,17 @@ sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error 
     sluice_error opening = {0};
 
     job->as_loaded = job->schema_only = true;
-    sluice_status status = open_base(job, &opening);
-    if (status == SLUICE_OK) {
-        st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
-        status = load_by_name(job, load_as_given, result, err);
-        st_bucket_set_fresh(st_graph_volume(job->graph), false);
-    } else if (!may_be_transient(status)) {
-        status = load_as_given(job, result, err); /* it reports the cause, after any fault of the request */
-    } else if (err) { /* the loader might get further, and would take every name for a type */
-        *err = opening;
+    const sluice_status opened = open_base(job, &opening);
+    if (may_be_transient(opened)) { /* the loader might get further, and would take every name for a type */
+        if (err)
+            *err = opening;
+        return opened;
     }
-    report_outcome(job, status, err);
+    if (opened != SLUICE_OK)
+        return load_as_given(job, result, err);             /* it reports the cause, after any fault of the request */
+    st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
+    const sluice_status status = load_by_name(job, load_as_given, result, err);
+    st_bucket_set_fresh(st_graph_volume(job->graph), false);
     return status;
 }
 
@@ -659,7 +668,7 @@ sluice_status op_load_evolving(op_call *call, const co_load_options *options, sl
         use_copies(&job);
     if (status == SLUICE_OK)
         status = import(&job, &result, err);
-    report_outcome(&job, status, err);
+    op_load_report_outcome(&job, status, err);
     co_load_result_free(&result);
     imp_close(&job);
     return status;
@@ -695,7 +704,7 @@ static sluice_status run_import(op_call *call, sluice_error *err)
         status = rdf_check_request(&job, err);
     if (status == SLUICE_OK)
         status = op_given(call, "plan-out") ? write_plan(&job, err) : import(&job, &result, err);
-    report_outcome(&job, status, err);
+    op_load_report_outcome(&job, status, err);
     co_load_result_free(&result);
     rdf_free(&job);
     imp_close(&job);

@@ -26,14 +26,18 @@ class EarlyFailures(ProgramTest):
         self.assertEqual(self.ids(), [5])
 
     def test_a_retry_does_not_deny_the_first_commit(self):
-        for number, command in enumerate((("load",), ("load", "--evolve"), ("import",))):
+        self.done("import", "G", "P=one.csv", "--plan-out", "plan.json")
+        commands = ("load P=one.csv", "load P=one.csv --evolve", "load --plan plan.json", "import P=one.csv")
+        for number, command in enumerate(commands):
             self.init(SCHEMA, f"G{number}")
-            words = (command[0], f"G{number}", "P=one.csv", *command[1:], *OPERATION, "--json")
+            name, *arguments = command.split()
+            words = (name, f"G{number}", *arguments, *OPERATION, "--json")
             first = self.run_program(*words, env=UNREADABLE).error
             self.assertEqual((first["code"], first["committed"], first["operation_id"]), ("IO", False, OPERATION[1]))
             self.done(*words)
-            retry = self.run_program(*words, env=UNREADABLE).error
-            self.assertEqual((retry["code"], retry["committed"]), ("IO", None), command)
+            for failpoint in ("read.before_pin=error@1", "volume.open=error@1", "volume.open=error@*"):
+                retry = self.run_program(*words, env={"SLUICE_FAILPOINT": failpoint}).error
+                self.assertEqual((retry["code"], retry["committed"]), ("IO", None), (command, failpoint))
 
     def test_a_load_by_label_finishes_the_branch_of_a_killed_load(self):
         killed = self.run_program("load", "G", "P=one.csv", "--branch", "new", "--create-branch",
