@@ -71,14 +71,17 @@ done:
     return status;
 }
 
-static bool exists(imp_job *job, const char *path)
+/* An object that the credentials may not read counts as missing, because they may allow only the inputs that were named. */
+static sluice_status find_file(imp_job *job, const char *path, bool *ret_found, sluice_error *err)
 {
-    bool found = false;
+    sluice_error error = {0};
 
-    if (!pf_is_s3_url(path))
-        return pf_path_exists(path);
-    (void)imp_expand(job, path, note_found, &found, NULL); /* fails if there is no such object */
-    return found;
+    *ret_found = !pf_is_s3_url(path) && pf_path_exists(path);
+    if (!pf_is_s3_url(path) || !sluice_status_retryable(imp_expand(job, path, note_found, ret_found, &error)))
+        return SLUICE_OK;
+    if (err)
+        *err = error;
+    return error.code;
 }
 
 /* Listing a directory skips the files of types whose names start with a dot. The last input is the schema. */
@@ -94,7 +97,9 @@ static sluice_status list_hidden_types(imp_job *job, const char *extension, slui
         for (size_t p = 0; job->exported->types[i].name[0] == '.' && p < sizeof packings / sizeof *packings; p++) {
             const char *path = imp_format(job, "%.*s%s.%s%s", (int)(pf_path_name(schema.path) - schema.path),
                                           schema.path, job->exported->types[i].name, extension, packings[p]);
-            if (exists(job, path))
+            bool found = false;
+            PF_TRY(find_file(job, path, &found, err));
+            if (found)
                 PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof schema, err));
         }
     st_schema_free(job->exported); /* imp_open_export decides whether it applies */
@@ -114,7 +119,10 @@ sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_e
     for (size_t e = 0; e < sizeof extensions / sizeof *extensions; e++) {
         const char *path = imp_format(job, "%.*s%s" OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END, directory,
                                       file ? file : given->path, file ? "" : "/", extensions[e]);
-        if ((file && !type_length(pf_path_name(file), extensions[e])) || !exists(job, path))
+        bool found = false;
+        if (!file || type_length(pf_path_name(file), extensions[e]))
+            PF_TRY(find_file(job, path, &found, err));
+        if (!found)
             continue;
         PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof *inputs, err));
         bool whole_directory =

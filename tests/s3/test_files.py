@@ -152,6 +152,16 @@ class Files(S3Test):
         self.assertEqual(self.server.get(self.bucket, "out/P.csv").decode(), self.read("local/P.csv"))
         self.assertEqual(len(self.server.sizes(self.bucket)), 6)
 
+    def test_an_exports_schema_is_not_skipped_while_the_server_fails(self):
+        self.init(SCHEMA)
+        self.load("P=" + self.write("p.csv", "id,city\n1,007\n"))
+        self.done("export", "G", self.url("out/"))
+        proxy = self.use_proxy(lambda request: (503, "SlowDown") if ".schema." in request.key else None)
+        words = ("import", "copy", self.url("out/P.csv"), "--json")
+        self.assertEqual(self.refused(1, *words, env={"AWS_MAX_ATTEMPTS": "2"}).error["code"], "TIMEOUT")
+        proxy.rule = lambda request: (403, "AccessDenied") if ".schema." in request.key else None
+        self.done(*words)
+
     def test_a_delta_table_is_refused(self):
         self.put({"t/_delta_log/0.json": "{}", "t/p=1/a.parquet": "PAR1"})
         self.assertIn("Delta", self.refused(7, "import", "G", self.url("t")).err)
