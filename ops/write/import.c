@@ -585,8 +585,9 @@ void op_load_report_outcome(const imp_job *job, sluice_status status, sluice_err
 
     if (!err || err->operation_id[0] || !may_be_transient(status) || pf_id_is_nil(&options->operation))
         return;
-    if (!graph && options->graph_path &&
-        may_be_transient(op_graph_open(options->graph_path, PF_READ, &reopened, NULL))) {
+    const sluice_status opened =
+        graph || !options->graph_path ? SLUICE_OK : op_graph_open(options->graph_path, PF_READ, &reopened, NULL);
+    if (may_be_transient(opened) || opened == SLUICE_PERMISSION || opened == SLUICE_CORRUPT) {
         pf_id_text(&options->operation, err->operation_id);
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
     }
