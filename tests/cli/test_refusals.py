@@ -96,9 +96,9 @@ class Refusals(ProgramTest):
         self.assertFalse(os.path.exists(graph))
 
     def test_the_document_names_nothing_of_the_user(self):
-        self.write("geheim.csv", "id,name,email,age\n5,Wort4711,,zahl4712\n")
+        self.write("geheim.csv", "id,name,email,age\n5,Wort4711081547,,zahl4712081547\n")
         said = self.refused(4, "load", "G", "Person=geheim.csv", "--json")
-        for word in ("geheim", "4711", "4712", self.folder, "Person"):
+        for word in ("geheim", "4711081547", "4712081547", self.folder, "Person"):
             self.assertNotIn(word, said.out)
         self.assertIn("geheim.csv:2", said.err)
 

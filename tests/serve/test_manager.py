@@ -105,7 +105,7 @@ class Manager(ServeTest):
         os.rename(self.path("G"), self.path("Geheim"))
         self.configure({"path": "Geheim", "maintenance": {"every_seconds": 1, "optimize": {"fragments": 2}}}, "nowhere", **config)
         self.serve(env={"SLUICE_LOG": "debug", "SLUICE_FAILPOINT": "gates.after=stop@1"})
-        client = self.mutate(insert(4711), "Geheim")
+        client = self.mutate(insert(4711081547), "Geheim")
         os.kill(self.stopped(), signal.SIGKILL)
         self.assertEqual(self.say(client).code, 0)
         self.server.send_signal(signal.SIGHUP)
@@ -117,7 +117,7 @@ class Manager(ServeTest):
         self.until("it has been looked after", lambda: "maintenance-ended" in self.read("log"))
         self.end()
         log = self.read("log")
-        for word in ("Geheim", "4711", "nowhere", "m0.jsonl", "/tmp"):
+        for word in ("Geheim", "4711081547", "nowhere", "m0.jsonl", "/tmp"):
             self.assertNotIn(word, re.sub(r"(?m)^sluice: .*\n", "", log))  # the operator's own file, for who sent the signal
         return log
 

@@ -159,12 +159,12 @@ class Metrics(ServeTest):
         self.configure(SECRET[0], "H", http=self.http_path)
         self.serve(env={"SLUICE_LOG": "debug"})
         for value in (SECRET[1], SECRET[1]):
-            self.write("m.jsonl", '{"op":"insert","node":"P","set":{"id":4711,"v":"%s"}}\n' % value)
+            self.write("m.jsonl", '{"op":"insert","node":"P","set":{"id":4711081547,"v":"%s"}}\n' % value)
             self.say(self.start("mutate", SECRET[0], "m.jsonl", "--json", "-m", SECRET[1]))
         self.say(self.start("branch", "create", SECRET[0], SECRET[1]))
         self.metrics()
         for text in (self.text, self.read("log")):
-            for word in SECRET + ("4711", self.folder, self.sockets, "m.jsonl", '"P"'):
+            for word in SECRET + ("4711081547", self.folder, self.sockets, "m.jsonl", '"P"'):
                 self.assertNotIn(word, text)
         self.end()
 
