@@ -292,13 +292,9 @@ sluice_status load_find_request(st_graph *graph, const co_load_options *options,
 {
     st_receipt receipt = {0};
     st_log *log = NULL;
-    uint64_t incarnation = 0;
+    const char *branch = options->branch ? options->branch : ST_MAIN_BRANCH;
 
-    *ret_found = false;
-    if (pf_id_is_nil(&options->operation) ||
-        st_ref_read(graph, options->branch ? options->branch : ST_MAIN_BRANCH, &incarnation, NULL) != SLUICE_OK)
-        return SLUICE_OK; /* the write creates the branch, or reports why it cannot be read */
-    PF_TRY(co_peek_receipt(graph, incarnation, &options->operation, &log, ret_found, &receipt, err));
+    PF_TRY(co_peek_receipt_by_name(graph, branch, &options->operation, &log, ret_found, &receipt, err));
     *ret_request = receipt.request;
     return SLUICE_OK;
 }

@@ -22,6 +22,10 @@ sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *ope
  * final. The graph may be read-only, and owns *ret_log. */
 sluice_status co_peek_receipt(st_graph *graph, uint64_t incarnation, const pf_id *operation, st_log **ret_log,
                               bool *ret_found, st_receipt *ret_receipt, sluice_error *err);
+/* The same, by the branch's name. A nil operation has no receipt. Neither has a branch that is missing, misnamed or
+ * damaged: such a fault lasts, so the write that follows creates the branch or reports the fault. */
+sluice_status co_peek_receipt_by_name(st_graph *graph, const char *branch, const pf_id *operation, st_log **ret_log,
+                                      bool *ret_found, st_receipt *ret_receipt, sluice_error *err);
 /* The first parent and the clock of a receipt's commit, from which a retry computes its result again. */
 sluice_status co_commit_origin(st_graph *graph, const co_receipt *receipt, pf_id *ret_parent, int64_t *ret_clock_us,
                                sluice_error *err);

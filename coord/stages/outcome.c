@@ -456,6 +456,25 @@ sluice_status co_peek_receipt(st_graph *graph, uint64_t incarnation, const pf_id
     return st_receipt_find(graph, *ret_log, operation, ret_found, ret_receipt, err);
 }
 
+sluice_status co_peek_receipt_by_name(st_graph *graph, const char *branch, const pf_id *operation, st_log **ret_log,
+                                      bool *ret_found, st_receipt *ret_receipt, sluice_error *err)
+{
+    uint64_t incarnation = 0;
+    sluice_error unread = {0};
+
+    *ret_found = false;
+    if (pf_id_is_nil(operation))
+        return SLUICE_OK;
+    const sluice_status status = st_ref_read(graph, branch, &incarnation, &unread);
+    if (status == SLUICE_OK)
+        return co_peek_receipt(graph, incarnation, operation, ret_log, ret_found, ret_receipt, err);
+    if (status == SLUICE_NOT_FOUND || status == SLUICE_INVALID_NAME || status == SLUICE_CORRUPT)
+        return SLUICE_OK;
+    if (err)
+        *err = unread;
+    return status;
+}
+
 sluice_status co_reach_generation(st_graph *graph, uint64_t incarnation, uint64_t generation, sluice_error *err)
 {
     st_log *log = NULL;

@@ -26,13 +26,10 @@ static sluice_status find_first_base(imp_job *job, st_view **ret_view, sluice_er
 {
     st_receipt receipt = {0};
     st_log *log = NULL;
-    uint64_t incarnation = 0;
     bool found = false;
 
-    if (pf_id_is_nil(&job->options.operation) ||
-        st_ref_read(job->graph, op_branch(job->call), &incarnation, NULL) != SLUICE_OK) /* the load reports why */
-        return SLUICE_OK;
-    PF_TRY(co_peek_receipt(job->graph, incarnation, &job->options.operation, &log, &found, &receipt, err));
+    PF_TRY(co_peek_receipt_by_name(job->graph, op_branch(job->call), &job->options.operation, &log, &found, &receipt,
+                                   err));
     const sluice_status status =
         found ? st_view_load_at(job->graph, log, receipt.generation - 1, ST_INDEX_LAST, ret_view, err) : SLUICE_OK;
     if (status != SLUICE_NOT_FOUND)
