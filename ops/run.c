@@ -5,6 +5,7 @@
 #include "coord/pool/pool.h"
 #include "ops/hosting.h"
 #include "ops/indexes.h"
+#include "ops/outcome.h"
 #include "ops/remote/remote.h"
 #include "ops/spell.h"
 #include "ops/waiting.h"
@@ -298,10 +299,12 @@ sluice_status op_run(op_call *call, sluice_error *err)
         pf_fail(err, status, "%s failed without reporting why; this is a fault in Sluice", call->op->name);
     if (status == SLUICE_NOT_FOUND && err && call->path)
         hint_at_branches(call, err);
-    if (status != SLUICE_OK)
+    if (status != SLUICE_OK) {
         op_mark_committed(call, err);
-    else if (call->progress && call->op->traits & OP_COMMITS)
+        op_report_earlier_attempt(call, status, err);
+    } else if (call->progress && call->op->traits & OP_COMMITS) {
         op_send_receipt(call);
+    }
     pf_buffer_free(&call->document);
     if (!borrowed_snapshot)
         st_snapshot_close(call->snapshot);

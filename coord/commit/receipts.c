@@ -59,6 +59,21 @@ sluice_status co_receipt_stands(st_graph *graph, const st_control_receipt *recei
     return SLUICE_OK;
 }
 
+bool co_receipt_rules_out(st_graph *graph, const pf_id *operation, const char *name)
+{
+    st_control control = {0};
+
+    if (st_control_read(graph, &control, NULL) != SLUICE_OK)
+        return false;
+    bool may_stand = has_expired(&control, operation);
+    for (uint32_t i = 0; i < control.receipt_count && !may_stand; i++)
+        if (pf_id_equal(&control.receipts[i].operation, operation) &&
+            co_receipt_stands(graph, &control.receipts[i], name, &may_stand, NULL) != SLUICE_OK)
+            may_stand = true;
+    st_control_free(&control);
+    return !may_stand;
+}
+
 static sluice_status put_receipt(void *context, st_control *control, sluice_error *err)
 {
     return st_control_add_receipt(control, context, err);

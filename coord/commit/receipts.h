@@ -18,6 +18,9 @@ sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool g
 /* Has the operation taken effect? True if the receipt is marked as done, or if the ref shows the effect now. */
 sluice_status co_receipt_stands(st_graph *graph, const st_control_receipt *receipt, const char *name, bool *ret_stands,
                                 sluice_error *err);
+/* Is it certain that the operation has had no effect on `name`? False also if its receipt may have expired, or if the
+ * receipts cannot be read. It takes no lock, so it may follow a failure to get one. */
+bool co_receipt_rules_out(st_graph *graph, const pf_id *operation, const char *name);
 sluice_status co_receipt_put(st_graph *graph, const st_control_receipt *receipt, pf_deadline deadline,
                              sluice_error *err);
 

@@ -15,6 +15,7 @@
 #include "ops/import/record.h"
 #include "ops/import/stale_links.h"
 #include "ops/infer/infer.h"
+#include "ops/outcome.h"
 #include "ops/rdf/rdf.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
@@ -572,39 +573,13 @@ static sluice_status open_base(imp_job *job, sluice_error *err)
     return imp_read_base(job, err);
 }
 
-/* Might the same call succeed if it were repeated at once? */
-static bool may_be_transient(sluice_status status)
-{
-    return sluice_status_retryable(status) || status == SLUICE_IO || status == SLUICE_RESOURCE_LIMIT;
-}
-
-void op_load_report_outcome(const imp_job *job, sluice_status status, sluice_error *err)
-{
-    const co_load_options *options = &job->options;
-    st_graph *graph = job->graph ? job->graph : job->call->graph, *reopened = NULL;
-
-    if (!err || err->operation_id[0] || !may_be_transient(status) || pf_id_is_nil(&options->operation))
-        return;
-    const sluice_status opened =
-        graph || !options->graph_path ? SLUICE_OK : op_graph_open(options->graph_path, PF_READ, &reopened, NULL);
-    if (may_be_transient(opened) || opened == SLUICE_PERMISSION || opened == SLUICE_CORRUPT) {
-        pf_id_text(&options->operation, err->operation_id);
-        err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    }
-    co_request request = co_job_request(options->branch, &options->operation);
-    request.creates = options->create_branch;
-    if (graph || reopened) /* otherwise there is no graph, or it cannot be read */
-        co_write_not_begun(graph ? graph : reopened, &request, err);
-    st_graph_close(reopened);
-}
-
 sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error *err)
 {
     sluice_error opening = {0};
 
     job->as_loaded = job->schema_only = true;
     const sluice_status opened = open_base(job, &opening);
-    if (may_be_transient(opened)) { /* the loader might get further, and would take every name for a type */
+    if (op_may_be_transient(opened)) { /* the loader might get further, and would take every name for a type */
         if (err)
             *err = opening;
         return opened;
@@ -669,7 +644,6 @@ sluice_status op_load_evolving(op_call *call, const co_load_options *options, sl
         use_copies(&job);
     if (status == SLUICE_OK)
         status = import(&job, &result, err);
-    op_load_report_outcome(&job, status, err);
     co_load_result_free(&result);
     imp_close(&job);
     return status;
@@ -705,7 +679,6 @@ static sluice_status run_import(op_call *call, sluice_error *err)
         status = rdf_check_request(&job, err);
     if (status == SLUICE_OK)
         status = op_given(call, "plan-out") ? write_plan(&job, err) : import(&job, &result, err);
-    op_load_report_outcome(&job, status, err);
     co_load_result_free(&result);
     rdf_free(&job);
     imp_close(&job);

@@ -253,7 +253,6 @@ static sluice_status run_load(op_call *call, sluice_error *err)
     imp_warn_of_stale_links(call, job.graph, &result);
     status = op_load_report(call, &result, err);
 done:
-    op_load_report_outcome(&job, status, err);
     co_load_result_free(&result);
     imp_close(&job);
     return status;

@@ -1,0 +1,17 @@
+/*
+ * Corrects the commit outcome in the error of a write that failed before it could look up its operation id.
+ */
+#ifndef OPS_OUTCOME_H
+#define OPS_OUTCOME_H
+
+#include "ops/op.h"
+
+/* Might the same call succeed if it were repeated at once? */
+bool op_may_be_transient(sluice_status status);
+
+/* Call it after `call` has failed with `status`, while its graph is still open. An error starts with `committed` false,
+ * which is wrong if an earlier attempt with the same operation id has committed. Unless the graph rules that out, the
+ * outcome in `err` becomes unknown. It only reads, and opens the graph for that if the call has not. `err` may be NULL. */
+void op_report_earlier_attempt(const op_call *call, sluice_status status, sluice_error *err);
+
+#endif
