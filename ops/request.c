@@ -196,7 +196,7 @@ static void encode_value(st_json *json, const op_field *field, const op_value *v
         st_json_id(json, &value->id);
         break;
     case OP_BYTE:
-        st_json_bytes_text(json, &byte, 1);
+        st_json_bytes_text(json, &byte, byte ? 1 : 0); /* an empty --quote turns quoting off */
         break;
     case OP_CHOICE:
         for (uint64_t i = 0; i < value->number; i++)

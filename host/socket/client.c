@@ -3,7 +3,8 @@
  *
  * A client is closed when it has closed its own side and everything is answered, and at once when it breaks a rule. Its
  * writes go on; reads that it waited for are cancelled.
- * Descriptors that came wait for the line that names them.
+ * Descriptors that came wait for the line that names them. Those of a refused line are closed, so that the next line does not
+ * get them: behind a proxy, a gateway's connection carries the requests of several tenants.
  */
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
@@ -107,14 +108,20 @@ static void set_pending(host_server *host, host_client *client, bool pending)
     client->pending = pending;
 }
 
+static void close_descriptors(host_client *client)
+{
+    for (uint32_t i = 0; i < client->descriptor_count; i++)
+        pf_descriptor_close(&client->descriptors[i]);
+    client->descriptor_count = 0;
+}
+
 void host_client_close(host_server *host, host_client *client)
 {
     forget_waiters(host, client);
     set_pending(host, client, false);
     pf_watch_descriptor_forget(host->watch, client->fd);
     pf_descriptor_close(&client->fd);
-    for (uint32_t i = 0; i < client->descriptor_count; i++)
-        pf_descriptor_close(&client->descriptors[i]);
+    close_descriptors(client);
     pf_buffer_free(&client->in);
     pf_buffer_free(&client->out);
     host->clients[client->slot] = NULL;
@@ -153,7 +160,10 @@ static void take_lines(host_server *host, host_client *client)
         }
         host->requests += !client->parked_ns;
         client->parked_on = 0;
-        host_rpc(host, client, (const char *)from, (size_t)(end - from));
+        const bool is_accepted = host_rpc(host, client, (const char *)from, (size_t)(end - from));
+        /* A read ends with the bytes that carry descriptors. So if more bytes have come, they belong to a later line. */
+        if (!is_accepted && end + 1 == client->in.data + client->in.length)
+            close_descriptors(client);
         pending = client->parked_on != 0;
         if (pending)
             break;

@@ -20,15 +20,16 @@ static sluice_status read_id(const st_node *id, pf_buffer *ret_id, sluice_error 
     return st_json_end(&json, false, err);
 }
 
-void host_rpc(host_server *host, host_client *client, const char *line, size_t length)
+bool host_rpc(host_server *host, host_client *client, const char *line, size_t length)
 {
     rpc_request request = {.host = host, .client = client, .line = line, .length = length};
     st_tree *tree = NULL;
     const char *problem = NULL;
     uint64_t number = 0;
+    bool is_accepted = false;
     if (st_tree_parse(line, length, HOST_NODES_MAX, &tree, &problem, &number, NULL) != SLUICE_OK) {
         host_rpc_answer_protocol(host, client, NULL, CODE_SYNTAX, problem ? problem : "the request is too large");
-        return;
+        return false;
     }
     const st_node *root = st_tree_root(tree);
     bool object = root->kind == ST_NODE_OBJECT;
@@ -55,10 +56,10 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
                                  "a request must be a JSON-RPC 2.0 object with named parameters");
     } else {
         request.params = params;
-        if (!host_rpc_park(&request, method->text))
-            host_rpc_call(&request, method->text);
+        is_accepted = host_rpc_park(&request, method->text) || host_rpc_call(&request, method->text);
     }
     pf_buffer_free(&request.id);
     st_tree_free(tree);
     host_client_touch(host, client);
+    return is_accepted;
 }

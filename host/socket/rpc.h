@@ -53,6 +53,7 @@ bool host_rpc_park(const rpc_request *request, const char *method);
 
 /* ---- methods.c ---- */
 
-void host_rpc_call(rpc_request *request, const char *method);
+/* False if the request was refused before its method ran. */
+bool host_rpc_call(rpc_request *request, const char *method);
 
 #endif

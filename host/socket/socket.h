@@ -30,7 +30,8 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
 
 /* ---- parse.c ---- */
 
-/* One line without its end. The client may be broken afterwards, never gone. If it is parked, the line is not consumed. */
-void host_rpc(host_server *host, host_client *client, const char *line, size_t length);
+/* One line without its end. The client may be broken afterwards, never gone. If it is parked, the line is not consumed.
+ * Returns false if the line was refused before a method could take its descriptors. */
+bool host_rpc(host_server *host, host_client *client, const char *line, size_t length);
 
 #endif
