@@ -4,6 +4,7 @@
  */
 #include "ops/outcome.h"
 #include "coord/commit/receipts.h"
+#include "coord/control/checkpoint.h"
 #include "coord/pool/job.h"
 #include "coord/write.h"
 #include "ops/operation.h"
@@ -14,17 +15,33 @@ bool op_may_be_transient(sluice_status status)
     return sluice_status_retryable(status) || status == SLUICE_IO || status == SLUICE_RESOURCE_LIMIT;
 }
 
-/* An id that the host has generated is used again only when the host itself repeats the job. */
-static bool may_be_retry(const op_call *call)
+static bool is_given(const op_call *call, const char *field)
 {
-    return op_field_index(call->op, "op-id") >= 0 && op_given(call, "op-id") &&
-           !pf_id_is_nil(&op_arg(call, "op-id")->id) && (!call->has_generated_id || call->rerun);
+    return op_field_index(call->op, field) >= 0 && op_given(call, field);
 }
 
-static bool has_receipt_in_control(const op_def *op)
+static bool may_be_retry(const op_call *call)
 {
-    return op == &op_branch_create_def || op == &op_branch_delete_def || op == &op_checkpoint_create_def ||
-           op == &op_checkpoint_delete_def;
+    return is_given(call, "op-id") && !pf_id_is_nil(&op_arg(call, "op-id")->id) && !call->has_generated_id &&
+           !is_given(call, "dry-run");
+}
+
+/* Clients send a new id with every hosted write, and a host cannot tell that from a retry. If it reported an unknown outcome
+ * whenever its store is unreachable, drivers would stop retrying. So it looks only for loads, whose planning can fail before
+ * the loader has looked. For a job that it runs again, the host reports the unknown outcome itself (host/runner/task.c). */
+static bool is_left_to_host(const op_call *call)
+{
+    return call->hosted && (call->rerun || (call->op != &op_load_def && call->op != &op_import_def));
+}
+
+static bool changes_branch(const op_def *op)
+{
+    return op == &op_branch_create_def || op == &op_branch_delete_def;
+}
+
+static bool changes_checkpoint(const op_def *op)
+{
+    return op == &op_checkpoint_create_def || op == &op_checkpoint_delete_def;
 }
 
 static void report_unknown(const op_call *call, sluice_error *err)
@@ -37,25 +54,27 @@ static void look_up_attempt(const op_call *call, st_graph *graph, sluice_error *
 {
     const pf_id *operation = &op_arg(call, "op-id")->id;
 
-    if (has_receipt_in_control(call->op)) {
-        if (!co_receipt_rules_out(graph, operation, op_text(call, "name")))
-            report_unknown(call, err);
+    if (call->op->traits & OP_COMMITS) {
+        co_request request = co_job_request(op_branch(call), operation);
+        request.creates = is_given(call, "create-branch");
+        co_write_not_begun(graph, &request, err);
         return;
     }
-    co_request request = co_job_request(op_branch(call), operation);
-    request.creates = op_field_index(call->op, "create-branch") >= 0 && op_given(call, "create-branch");
-    co_write_not_begun(graph, &request, err);
+    const char *name = op_text(call, "name");
+    if (!(changes_branch(call->op) ? co_receipt_rules_out : co_checkpoint_rules_out)(graph, operation, name))
+        report_unknown(call, err);
 }
 
 void op_report_earlier_attempt(const op_call *call, sluice_status status, sluice_error *err)
 {
     st_graph *reopened = NULL;
 
-    if (!err || err->committed != SLUICE_FALSE || !op_may_be_transient(status) || !may_be_retry(call))
+    if (!err || err->committed != SLUICE_FALSE || !op_may_be_transient(status) || !may_be_retry(call) ||
+        is_left_to_host(call))
         return;
     /* A commit's error has an operation id once the write has begun, and the write has then looked for itself. */
     const bool is_unchecked_commit = call->op->traits & OP_COMMITS && !err->operation_id[0];
-    if (!is_unchecked_commit && !has_receipt_in_control(call->op))
+    if (!is_unchecked_commit && !changes_branch(call->op) && !changes_checkpoint(call->op))
         return;
     const sluice_status opened = call->graph ? SLUICE_OK : op_graph_open(call->path, PF_READ, &reopened, NULL);
     if (opened == SLUICE_OK)

@@ -6,6 +6,7 @@
  */
 #include "coord/commit/receipts.h"
 #include "coord/base/request.h"
+#include "store/bucket/bucket.h"
 #include "store/graph/transaction.h"
 #include <string.h>
 
@@ -61,15 +62,16 @@ sluice_status co_receipt_stands(st_graph *graph, const st_control_receipt *recei
 
 bool co_receipt_rules_out(st_graph *graph, const pf_id *operation, const char *name)
 {
+    const pf_sha256 ref = pf_sha256_of(name, strlen(name));
     st_control control = {0};
 
-    if (st_control_read(graph, &control, NULL) != SLUICE_OK)
+    if (st_bucket_refresh(st_graph_volume(graph), NULL) != SLUICE_OK ||
+        st_control_read(graph, &control, NULL) != SLUICE_OK)
         return false;
-    bool may_stand = has_expired(&control, operation);
-    for (uint32_t i = 0; i < control.receipt_count && !may_stand; i++)
-        if (pf_id_equal(&control.receipts[i].operation, operation) &&
-            co_receipt_stands(graph, &control.receipts[i], name, &may_stand, NULL) != SLUICE_OK)
-            may_stand = true;
+    const st_control_receipt *receipt = st_control_find_receipt(&control, operation, &ref);
+    bool may_stand = !receipt && has_expired(&control, operation);
+    if (receipt && co_receipt_stands(graph, receipt, name, &may_stand, NULL) != SLUICE_OK)
+        may_stand = true;
     st_control_free(&control);
     return !may_stand;
 }

@@ -170,6 +170,20 @@ done:
     return status;
 }
 
+/* The name under which a checkpoint's receipts are stored. It cannot be the name of a branch. */
+static void make_key(const char *name, char key[KEY_ROOM])
+{
+    (void)snprintf(key, KEY_ROOM, "checkpoint\n%s", name);
+}
+
+bool co_checkpoint_rules_out(st_graph *graph, const pf_id *operation, const char *name)
+{
+    char key[KEY_ROOM];
+
+    make_key(name, key);
+    return co_receipt_rules_out(graph, operation, key);
+}
+
 static sluice_status named(st_graph *graph, const co_checkpoint_request *request, bool creates,
                            co_checkpoint_receipt *ret_receipt, sluice_error *err)
 {
@@ -178,7 +192,7 @@ static sluice_status named(st_graph *graph, const co_checkpoint_request *request
     bool done = false;
     PF_ASSERT(!pf_id_is_nil(&request->operation));
     PF_TRY(check_name(request->name, err));
-    (void)snprintf(key, sizeof key, "checkpoint\n%s", request->name);
+    make_key(request->name, key);
     PF_TRY(look_up(graph, request, kind, key, &done, ret_receipt, err));
     if (done)
         return SLUICE_OK;

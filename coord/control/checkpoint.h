@@ -34,5 +34,7 @@ sluice_status co_checkpoint_create(st_graph *graph, const co_checkpoint_request 
 /* NOT_FOUND. */
 sluice_status co_checkpoint_delete(st_graph *graph, const co_checkpoint_request *request,
                                    co_checkpoint_receipt *ret_receipt, sluice_error *err);
+/* co_receipt_rules_out (coord/commit/receipts.h), for an operation on the checkpoint `name`. */
+bool co_checkpoint_rules_out(st_graph *graph, const pf_id *operation, const char *name);
 
 #endif

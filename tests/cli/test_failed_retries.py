@@ -73,6 +73,13 @@ class FailedRetries(ProgramTest):
                 error = self.run_program(*words, env={"SLUICE_FAILPOINT": "volume.open=error@1"}).error
                 self.assertEqual((error["code"], error["committed"]), ("IO", False), write)
 
+    def test_the_same_id_on_another_name_is_no_earlier_attempt(self):
+        self.fresh_graph()
+        self.done("checkpoint", "create", "G", "new", *ID)
+        for words in ("checkpoint", "create", "G", "other"), ("branch", "create", "G", "new"):
+            error = self.run_program(*words, *ID, env={"SLUICE_FAILPOINT": "volume.open=error@1"}).error
+            self.assertEqual((error["code"], error["committed"]), ("IO", False), words)
+
 
 if __name__ == "__main__":
     main()
