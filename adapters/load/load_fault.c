@@ -20,6 +20,7 @@ typedef struct key_words { /* what a record says about a key */
     char names[256];  /* "column id", "columns from, to" */
     char values[400]; /* "\"7\"", "\"7\", \"x\"" */
     uint32_t fields;
+    uint32_t directories; /* among those, the values that come from a COLUMN=VALUE directory */
 } key_words;
 
 static void add_word(char *list, size_t room, const char *word)
@@ -35,10 +36,20 @@ static void add_field(key_words *words, wk_record *record, uint32_t field)
     size_t length;
     const char *text = file->input.format->text(&file->input, record, field, &length);
 
-    if (words->fields++ == 0)
+    if (words->fields++ == words->directories)
         words->column = field;
     add_word(words->names, sizeof words->names, record->mapping->targets[field].name);
     add_word(words->values, sizeof words->values, wk_shown(text, length, shown));
+}
+
+static void add_directory(key_words *words, const wk_partition *directory)
+{
+    char shown[WK_SHOWN_ROOM];
+
+    words->fields++;
+    words->directories++;
+    add_word(words->names, sizeof words->names, directory->name);
+    add_word(words->values, sizeof words->values, wk_shown(directory->value, strlen(directory->value), shown));
 }
 
 /* The fields of the key in the order of its members, wherever they stand in the file. */
@@ -47,6 +58,10 @@ static void take_words(key_words *words, wk_record *record)
     const wk_mapping *mapping = record->mapping;
 
     for (uint32_t k = 0; k < words->plan->count; k++) {
+        const uint32_t column = words->plan->columns[k];
+        const wk_partition *directory = mapping->partitions && !words->of_names ? mapping->partitions[column] : NULL;
+        if (directory && directory->value)
+            add_directory(words, directory);
         for (uint32_t member = 0; member < ST_KEY_MEMBERS_MAX; member++)
             for (uint32_t i = 0; i < record->kept; i++) {
                 const wk_target *target = &mapping->targets[i];

@@ -188,6 +188,20 @@ class Binding(ProgramTest):
             self.assertNotRegex(result.err, "lacks|fill no property")
             self.assertEqual(self.edges(graph), ["1,2,2,x", "1,2,3,y", "1,2,4,"])
 
+    def test_a_directory_gives_the_key_of_rows_that_have_a_new_property(self):
+        self.init({"open": True, "nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}}, "keyed")
+        for key in 1, 2:
+            os.makedirs(self.path(f"rows/id={key}"))
+            self.write(f"rows/id={key}/p.csv", f"x\n{key}0\n")
+        shutil.copytree(self.path("keyed"), self.path("by-label"))
+        for graph, name in ("keyed", "P"), ("by-label", ":P"):
+            self.done("load", graph, f"{name}=rows")
+            self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.x ORDER BY p.id", graph), ["1,10", "2,20"])
+        self.write("rows/id=2/p.csv", "y\n5\n")
+        self.done("load", "keyed", "P=rows", "--mode", "upsert")
+        self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.x, p.y ORDER BY p.id", "keyed"), ["1,10,", "2,20,5"])
+        self.assertIn("column id: the key \"1\" already exists", self.refused(4, "load", "keyed", "P=rows").err)
+
     def test_a_warning_names_only_directories_that_fill_nothing(self):
         os.makedirs(self.path("rows/e=5/other=1"))
         self.write("rows/e=5/other=1/r.csv", "from,to\n2,1\n")
