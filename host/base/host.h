@@ -448,6 +448,7 @@ struct host_client {
     size_t sent; /* of `out` */
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;
+    uint32_t newest_descriptors; /* how many came with the last read */
     uint32_t waits;
     bool closed;        /* nothing more comes from it; it goes when everything is answered */
     bool broken;        /* goes at once */

@@ -108,11 +108,22 @@ static void set_pending(host_server *host, host_client *client, bool pending)
     client->pending = pending;
 }
 
-static void close_descriptors(host_client *client)
+static void close_descriptors(host_client *client, uint32_t count) /* the oldest */
 {
-    for (uint32_t i = 0; i < client->descriptor_count; i++)
+    for (uint32_t i = 0; i < count; i++)
         pf_descriptor_close(&client->descriptors[i]);
-    client->descriptor_count = 0;
+    client->descriptor_count -= count;
+    memmove(client->descriptors, client->descriptors + count, client->descriptor_count * sizeof *client->descriptors);
+}
+
+/* The refused line ends within the last read, since nothing is read while a complete line waits. A read that brings descriptors
+ * ends within the message that carries them. So if it goes on after the line, its descriptors belong to a later line. */
+static void close_refused_descriptors(host_client *client, const uint8_t *line_end)
+{
+    const uint32_t kept = line_end + 1 < client->in.data + client->in.length ? client->newest_descriptors : 0;
+
+    if (client->descriptor_count > kept)
+        close_descriptors(client, client->descriptor_count - kept);
 }
 
 void host_client_close(host_server *host, host_client *client)
@@ -121,7 +132,7 @@ void host_client_close(host_server *host, host_client *client)
     set_pending(host, client, false);
     pf_watch_descriptor_forget(host->watch, client->fd);
     pf_descriptor_close(&client->fd);
-    close_descriptors(client);
+    close_descriptors(client, client->descriptor_count);
     pf_buffer_free(&client->in);
     pf_buffer_free(&client->out);
     host->clients[client->slot] = NULL;
@@ -161,9 +172,8 @@ static void take_lines(host_server *host, host_client *client)
         host->requests += !client->parked_ns;
         client->parked_on = 0;
         const bool is_accepted = host_rpc(host, client, (const char *)from, (size_t)(end - from));
-        /* A read ends with the bytes that carry descriptors. So if more bytes have come, they belong to a later line. */
-        if (!is_accepted && end + 1 == client->in.data + client->in.length)
-            close_descriptors(client);
+        if (!is_accepted && end > from) /* an empty line may only carry the next one's descriptors */
+            close_refused_descriptors(client, end);
         pending = client->parked_on != 0;
         if (pending)
             break;
@@ -245,6 +255,7 @@ static void read_some(host_server *host, host_client *client)
         client->broken |= holds_too_much(host, client);
     if (again || client->broken)
         return;
+    client->newest_descriptors = count;
     client->closed |= got == 0;
     client->in.length += got;
     take_lines(host, client);
