@@ -28,15 +28,12 @@ static const char *find_own_heading(const bind_state *binder, const bind_input *
     return stored || field->role == BIND_PASSED ? field->heading : NULL;
 }
 
-/* A key that the input lacks comes from the binder, unless a directory gives it and the binder matches no stored row by label. */
-static const char *find_key_heading(const bind_state *binder, const bind_input *input, const st_type_def *type)
+static const char *find_key_heading(const bind_input *input, const st_type_def *type)
 {
     if (!st_has_generated_key(type) && (type->edge || type->key_count != 1))
         return NULL;
     const char *name = type->properties[type->key[0]].name;
-    const bool is_from_directory = !st_has_generated_key(type) && wk_partition_find(bind_directories_of(input), name) &&
-                                   (input->source->type || binder->mode == CO_LOAD_INSERT);
-    return bind_find_field(input, name) == IMP_NONE && !is_from_directory ? name : NULL;
+    return bind_find_field(input, name) == IMP_NONE ? name : NULL;
 }
 
 /* An input's own column with such a name is the loader's to interpret. */
@@ -56,7 +53,7 @@ static const char *find_added_heading(const bind_state *binder, const bind_input
     case BIND_ADDED_TO:
         return input->ends[BIND_TO].source ? "to" : NULL;
     case BIND_ADDED_KEY:
-        return find_key_heading(binder, input, type);
+        return find_key_heading(input, type);
     case BIND_ADDED_LABELS:
         return find_hidden_heading(input, type, st_label_property(type->edge), input->source->type != NULL);
     case BIND_ADDED_TWINS:

@@ -29,6 +29,23 @@ sluice_status bind_make_key(bind_state *binder, const char *const *properties, u
     return pf_buffer_append_text(key, key->length ? "]" : "", err);
 }
 
+/* For a key of one property that no field gives. The loader reports a value that does not fit. */
+static sluice_status take_key_from_directory(bind_state *binder, const st_property *property, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    const wk_partition *directory = wk_partition_find(bind_directories_of(input), property->name);
+    st_datum value = {0};
+
+    if (!directory || !directory->value || bind_find_field(input, property->name) != IMP_NONE)
+        return SLUICE_OK;
+    const st_datum text = {directory->value, strlen(directory->value)};
+    if (wk_parse_spelled(&input->table->dialect.spelling, true, property->type, (st_text_style){0}, text,
+                         &binder->job->datum, &value, NULL) != SLUICE_OK ||
+        !value.bytes)
+        return bind_set_text(&binder->element.key, text.bytes, text.length, err);
+    return st_datum_text(property->type, value, &binder->element.key, err);
+}
+
 static sluice_status give_declared_key(bind_state *binder, const bind_verdict *verdict, sluice_error *err)
 {
     const st_type_def *type = binder->element.type;
@@ -38,9 +55,11 @@ static sluice_status give_declared_key(bind_state *binder, const bind_verdict *v
     for (uint32_t i = 0; i < type->key_count; i++)
         properties[i] = type->properties[type->key[i]].name;
     PF_TRY(bind_make_key(binder, properties, type->key_count, err));
-    return binder->element.key.length == 0 && earlier.bytes
-               ? bind_set_text(&binder->element.key, earlier.bytes, earlier.length, err)
-               : SLUICE_OK;
+    if (binder->element.key.length > 0)
+        return SLUICE_OK;
+    if (earlier.bytes)
+        return bind_set_text(&binder->element.key, earlier.bytes, earlier.length, err);
+    return type->key_count == 1 ? take_key_from_directory(binder, &type->properties[type->key[0]], err) : SLUICE_OK;
 }
 
 static bool has_chosen_id(const bind_state *binder)

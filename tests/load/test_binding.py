@@ -194,13 +194,20 @@ class Binding(ProgramTest):
             os.makedirs(self.path(f"rows/id={key}"))
             self.write(f"rows/id={key}/p.csv", f"x\n{key}0\n")
         shutil.copytree(self.path("keyed"), self.path("by-label"))
+        self.write("r.csv", "from,to\n1,2\n")
         for graph, name in ("keyed", "P"), ("by-label", ":P"):
-            self.done("load", graph, f"{name}=rows")
+            self.done("load", graph, f"{name}=rows", ":R=r.csv")
+            self.assertEqual(self.ask("MATCH (a)-[:R]->(b) RETURN a.id, b.id", graph), ["1,2"])
             self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.x ORDER BY p.id", graph), ["1,10", "2,20"])
         self.write("rows/id=2/p.csv", "y\n5\n")
         self.done("load", "keyed", "P=rows", "--mode", "upsert")
         self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.x, p.y ORDER BY p.id", "keyed"), ["1,10,", "2,20,5"])
-        self.assertIn("column id: the key \"1\" already exists", self.refused(4, "load", "keyed", "P=rows").err)
+
+    def test_a_conflict_shows_the_key_that_a_directory_gives(self):
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "x": "int64"}}}}, "keyed")
+        os.makedirs(self.path("rows/id=1"))
+        self.write("rows/id=1/p.csv", "x\n5\n6\n")
+        self.assertIn('p.csv:3: column id: the key "1" ', self.refused(4, "load", "keyed", "P=rows").err)
 
     def test_a_warning_names_only_directories_that_fill_nothing(self):
         os.makedirs(self.path("rows/e=5/other=1"))
