@@ -23,21 +23,21 @@ static const struct rule {
     bool pooled;    /* the ceiling applies to the sum of all such consumers, since an arena cannot give its heap back */
     bool lasts;     /* it outlives the statement, so PF_CACHE_MAX applies */
 } rules[PF_CONSUMERS] = {
-    [PF_FOR_VALUES] = {"values"},
-    [PF_FOR_RESULT] = {"result"},
-    [PF_FOR_WRITES] = {"writes", 3, .spills = true},
-    [PF_FOR_SORTS] = {"sorts", 1, .spills = true, .pooled = true},
-    [PF_FOR_JOINS] = {"joins", 1, .spills = true, .pooled = true},
-    [PF_FOR_ALGORITHMS] = {"algorithms", 1, .spills = true, .pooled = true},
-    [PF_FOR_NOTES] = {"adjacency_notes", 4},
-    [PF_FOR_LOOKUPS] = {"lookups", 2, .lasts = true},
-    [PF_FOR_COLUMNS] = {"decompressed_columns", 2},
-    [PF_FOR_LISTS] = {"list_indexes", 3},
-    [PF_FOR_VECTORS] = {"vectors", 2},
-    [PF_FOR_MEMOS] = {"memos", 2, .lasts = true},
-    [PF_FOR_SUBQUERIES] = {"subquery_joins", 3, .spills = true, .pooled = true},
-    [PF_FOR_TOPOLOGIES] = {"topologies", 2, .lasts = true},
-    [PF_FOR_INDEXES] = {"built_indexes", 2, .lasts = true},
+    [PF_FOR_VALUES] = {.name = "values"},
+    [PF_FOR_RESULT] = {.name = "result"},
+    [PF_FOR_WRITES] = {.name = "writes", .shift = 3, .spills = true},
+    [PF_FOR_SORTS] = {.name = "sorts", .shift = 1, .spills = true, .pooled = true},
+    [PF_FOR_JOINS] = {.name = "joins", .shift = 1, .spills = true, .pooled = true},
+    [PF_FOR_ALGORITHMS] = {.name = "algorithms", .shift = 1, .spills = true, .pooled = true},
+    [PF_FOR_NOTES] = {.name = "adjacency_notes", .shift = 4},
+    [PF_FOR_LOOKUPS] = {.name = "lookups", .shift = 2, .lasts = true},
+    [PF_FOR_COLUMNS] = {.name = "decompressed_columns", .shift = 2},
+    [PF_FOR_LISTS] = {.name = "list_indexes", .shift = 3},
+    [PF_FOR_VECTORS] = {.name = "vectors", .shift = 2},
+    [PF_FOR_MEMOS] = {.name = "memos", .shift = 2, .lasts = true},
+    [PF_FOR_SUBQUERIES] = {.name = "subquery_joins", .shift = 3, .spills = true, .pooled = true},
+    [PF_FOR_TOPOLOGIES] = {.name = "topologies", .shift = 2, .lasts = true},
+    [PF_FOR_INDEXES] = {.name = "built_indexes", .shift = 2, .lasts = true},
 };
 
 static _Thread_local pf_ledger *current;

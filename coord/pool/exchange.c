@@ -364,7 +364,8 @@ void co_exchange_open(co_exchange *exchange, st_graph *graph, const wk_spool *sp
     *exchange = (co_exchange){0};
     if (!st_graph_in_bucket(graph))
         return;
-    *exchange = (co_exchange){graph, *spool, .peers = {exchange, is_remote, open_remote}};
+    *exchange =
+        (co_exchange){graph, *spool, .peers = {.context = exchange, .is_remote = is_remote, .open = open_remote}};
     if (is_worker) {
         exchange->peers.reserve = reserve;
         exchange->peers.check_job = require_lease; /* invariant 3 */

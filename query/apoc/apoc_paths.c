@@ -270,7 +270,7 @@ static sluice_status expand(const qy_procedure *self, qy_graph *graph, const qy_
     qy_value starts;
     PF_TRY(PF_ARENA_NEW(arena, t, 1, err));
     *t = (traversal){qy_caller_context(graph), arguments[1], .returns_nodes = qy_field_kinds(self->outputs) == T(NODE),
-                     .visited = {.arena = arena, .width = 1}, .cursor = {next_row, t, NULL}};
+                     .visited = {.arena = arena, .width = 1}, .cursor = {.next = next_row, .state = t}};
     if (self->body) {
         PF_TRY(qy_call_body(self, graph, arguments, arena, rows, err));
         t->config = rows->items[0].items[0];

@@ -33,7 +33,7 @@ static sluice_status exempt_rows(parsing *p, st_filter *filter, operand selector
 /* Are the operator and the constants valid for this type? A lack of memory fails the whole filter. */
 static bool suits_type(st_comparison *comparison, st_type type)
 {
-    const st_column_spec specs[] = {[2] = {comparison->name, type}}; /* after the endpoints */
+    const st_column_spec specs[] = {[2] = {.name = comparison->name, .type = type}}; /* after the endpoints */
     const sluice_status status = st_comparison_read(comparison, specs, 2, 3, false, &(st_condition *){0}, NULL);
 
     comparison->filter->arena.failed |= status == SLUICE_RESOURCE_LIMIT;
