@@ -108,22 +108,23 @@ static void set_pending(host_server *host, host_client *client, bool pending)
     client->pending = pending;
 }
 
-static void close_descriptors(host_client *client, uint32_t count) /* the oldest */
+void host_client_close_descriptors(host_client *client, uint32_t count)
 {
+    count = count < client->descriptor_count ? count : client->descriptor_count;
     for (uint32_t i = 0; i < count; i++)
         pf_descriptor_close(&client->descriptors[i]);
     client->descriptor_count -= count;
     memmove(client->descriptors, client->descriptors + count, client->descriptor_count * sizeof *client->descriptors);
 }
 
-/* The refused line ends within the last read, since nothing is read while a complete line waits. A read that brings descriptors
- * ends within the message that carries them. So if it goes on after the line, its descriptors belong to a later line. */
-static void close_refused_descriptors(host_client *client, const uint8_t *line_end)
+/* For a line that cannot be parsed. It ends within the last read, since nothing is read while a complete line waits. A read that
+ * brings descriptors ends within their message. So if it goes on after the line, its descriptors are taken to be a later line's. */
+static void close_unnamed_descriptors(host_client *client, const uint8_t *line_end)
 {
     const uint32_t kept = line_end + 1 < client->in.data + client->in.length ? client->newest_descriptors : 0;
 
     if (client->descriptor_count > kept)
-        close_descriptors(client, client->descriptor_count - kept);
+        host_client_close_descriptors(client, client->descriptor_count - kept);
 }
 
 void host_client_close(host_server *host, host_client *client)
@@ -132,7 +133,7 @@ void host_client_close(host_server *host, host_client *client)
     set_pending(host, client, false);
     pf_watch_descriptor_forget(host->watch, client->fd);
     pf_descriptor_close(&client->fd);
-    close_descriptors(client, client->descriptor_count);
+    host_client_close_descriptors(client, client->descriptor_count);
     pf_buffer_free(&client->in);
     pf_buffer_free(&client->out);
     host->clients[client->slot] = NULL;
@@ -171,9 +172,9 @@ static void take_lines(host_server *host, host_client *client)
         }
         host->requests += !client->parked_ns;
         client->parked_on = 0;
-        const bool is_accepted = host_rpc(host, client, (const char *)from, (size_t)(end - from));
-        if (!is_accepted && end > from) /* an empty line may only carry the next one's descriptors */
-            close_refused_descriptors(client, end);
+        const bool is_parsed = host_rpc(host, client, (const char *)from, (size_t)(end - from));
+        if (!is_parsed && end > from) /* an empty line may only carry the next one's descriptors */
+            close_unnamed_descriptors(client, end);
         pending = client->parked_on != 0;
         if (pending)
             break;

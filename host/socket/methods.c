@@ -119,6 +119,14 @@ typedef struct rpc_order {
     uint32_t descriptor_count;
 } rpc_order;
 
+uint32_t host_rpc_count_descriptors(const rpc_request *request)
+{
+    const st_node *inputs = host_rpc_member(request, "inputs", ST_NODE_ARRAY);
+
+    return (inputs ? inputs->count : 0) + host_rpc_is_true(request, "folder", false) +
+           host_rpc_is_true(request, "output", false) + host_rpc_is_true(request, "confirm", false);
+}
+
 static bool read_order(const rpc_request *request, rpc_order *order)
 {
     host_client *client = request->client;
@@ -126,8 +134,7 @@ static bool read_order(const rpc_request *request, rpc_order *order)
     const st_node *named = host_rpc_member(request, "operation_id", ST_NODE_STRING);
     const char *given = op_member_text(op_member(request->params, "request"), "op_id");
     given = !given && named ? named->text : given;
-    uint32_t wanted = (inputs ? inputs->count : 0) + host_rpc_is_true(request, "folder", false) +
-                      host_rpc_is_true(request, "output", false) + host_rpc_is_true(request, "confirm", false);
+    uint32_t wanted = host_rpc_count_descriptors(request);
     bool enough = wanted <= client->descriptor_count;
     order->descriptor_count = enough ? wanted : client->descriptor_count;
     memcpy(order->descriptors, client->descriptors, order->descriptor_count * sizeof(int));

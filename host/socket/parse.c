@@ -43,6 +43,7 @@ bool host_rpc(host_server *host, host_client *client, const char *line, size_t l
         params = NULL;
     bool valid = version && version->kind == ST_NODE_STRING && strcmp(version->text, "2.0") == 0 && method &&
                  method->kind == ST_NODE_STRING && (!params || params->kind == ST_NODE_OBJECT);
+    request.params = params && params->kind == ST_NODE_OBJECT ? params : NULL;
     if (root->kind == ST_NODE_ARRAY) {
         host_rpc_answer_protocol(host, client, NULL, CODE_REQUEST,
                                  "batches are not supported: send one request per line");
@@ -55,11 +56,12 @@ bool host_rpc(host_server *host, host_client *client, const char *line, size_t l
         host_rpc_answer_protocol(host, client, &request.id, CODE_REQUEST,
                                  "a request must be a JSON-RPC 2.0 object with named parameters");
     } else {
-        request.params = params;
         is_accepted = host_rpc_park(&request, method->text) || host_rpc_call(&request, method->text);
     }
+    if (!is_accepted)
+        host_client_close_descriptors(client, host_rpc_count_descriptors(&request));
     pf_buffer_free(&request.id);
     st_tree_free(tree);
     host_client_touch(host, client);
-    return is_accepted;
+    return object;
 }

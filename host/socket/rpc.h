@@ -53,6 +53,7 @@ bool host_rpc_park(const rpc_request *request, const char *method);
 
 /* ---- methods.c ---- */
 
+uint32_t host_rpc_count_descriptors(const rpc_request *request); /* that its parameters name */
 /* False if the request was refused before its method ran. */
 bool host_rpc_call(rpc_request *request, const char *method);
 

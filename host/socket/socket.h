@@ -16,6 +16,7 @@ void host_clients_end_input(host_server *host);
 /* The end of a turn: sends what can be sent, and closes who is done or broken. */
 void host_clients_flush(host_server *host);
 void host_client_close(host_server *host, host_client *client);
+void host_client_close_descriptors(host_client *client, uint32_t count); /* the oldest ones, or all if it has fewer */
 void host_clients_tick(host_server *host, int64_t now);
 /* Has some client lines left that could be taken now? A turn of the next such one. */
 bool host_clients_wait(const host_server *host);
@@ -31,7 +32,7 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
 /* ---- parse.c ---- */
 
 /* One line without its end. The client may be broken afterwards, never gone. If it is parked, the line is not consumed.
- * Returns false if the line was refused before a method could take its descriptors. */
+ * A refused request's descriptors are closed. Returns false if the line is no JSON object, so that it names none. */
 bool host_rpc(host_server *host, host_client *client, const char *line, size_t length);
 
 #endif

@@ -1,21 +1,32 @@
 """The files of a refused request never reach a later request on its connection, which tenants may share."""
 
+import json
 import signal
+import socket
 import unittest
 
 from gateway import CSV, ApiTest
 from support.program import TIMEOUT
 
+LOAD = {"graph": "G", "operation": "load", "request": {"inputs": ["P=rows.csv"]}, "inputs": ["rows.csv"]}
+
 
 class RefusedFiles(ApiTest):
+    def setUp(self):
+        super().setUp()
+        self.host("G")
+        self.client = self.connect()
+        self.addCleanup(self.client.close)
+
+    def rows(self, key):
+        return open(self.path(self.write(f"{key}.csv", f"id\n{key}\n")))
+
     def send_load(self, client, key, method="submit", **more):
-        params = {"graph": "G", "operation": "load", "request": {"inputs": ["P=rows.csv"]}, "inputs": ["rows.csv"]}
-        with open(self.path(self.write(f"{key}.csv", f"id\n{key}\n"))) as file:
-            client.send_params(method, {**params, **more}, 1, [file.fileno()])
+        with self.rows(key) as file:
+            client.send_params(method, {**LOAD, **more}, 1, [file.fileno()])
 
     def test_the_next_request_loads_its_own_file(self):
-        self.host("G")
-        client = self.connect()
+        client = self.client
         for key, refusal in enumerate(({"note": "\0"}, {"token": "0" * 64}, {"method": "unknown"})):
             self.send_load(client, 100 + key, **refusal)
             self.assertIn("error", client.receive())
@@ -24,12 +35,11 @@ class RefusedFiles(ApiTest):
         self.assertEqual(self.keys(), [0, 1, 2])
 
     def test_a_long_refused_line_may_be_read_together_with_the_next(self):
-        self.host("G")
-        client = self.connect()
+        client = self.client
         client.socket.setblocking(True)  # with a timeout, Python sends only while most of the buffer is free
         self.server.send_signal(signal.SIGSTOP)
         try:
-            self.send_load(client, 100, token="0" * 64, note="x" * 50000)
+            self.send_load(client, 100, note="x" * 50000 + "\0")
             self.send_load(client, 1)
             client.send("unknown")
             self.send_load(client, 2)
@@ -39,8 +49,16 @@ class RefusedFiles(ApiTest):
         self.assertEqual(sorted("error" in client.receive() for _ in range(4)), [False, False, True, True])
         self.assertEqual(self.keys(), [1, 2])
 
+    def test_requests_may_share_a_message(self):
+        client = self.client
+        requests = [("submit", {**LOAD, "token": "0" * 64}), ("unknown", {}), ("submit", LOAD)]
+        lines = [json.dumps({"jsonrpc": "2.0", "id": 1, "method": name, "params": params}) for name, params in requests]
+        with self.rows(100) as refused, self.rows(1) as accepted:
+            socket.send_fds(client.socket, ["\n".join([*lines, ""]).encode()], [refused.fileno(), accepted.fileno()])
+        self.assertEqual(["error" in client.receive() for _ in requests], [True, True, False])
+        self.assertEqual(self.keys(), [1])
+
     def test_a_file_without_quotes_loads_over_http(self):
-        self.host("G")
         connection = self.http()
         self.ok("POST", "load", 'id,v\n1,"a\n', CSV, type="P", quote="", connection=connection)
         self.ok("POST", "import", 'id,v\n2,"b\n', CSV, type="P", quote="", connection=connection)
