@@ -321,11 +321,12 @@ typedef struct bind_state {
     const struct bind_held_row *held; /* window.h; NULL: the row was not in a window */
     uint64_t row;
     bind_element element, ends[2], candidate;
-    bool exists;     /* in the base */
-    bool is_doomed;  /* the loader will reject the row, so it must not stand in the way of another */
-    bool gives_id;   /* the element is new, and its `_id` is the text of the row's cell */
-    uint64_t group;  /* in an upsert, the hash that identifies a new relationship; else 0 */
-    st_datum labels; /* the value of the row's `_labels`; null: those of its type */
+    bool exists;               /* in the base */
+    bool is_doomed;            /* the loader will reject the row, so it must not stand in the way of another */
+    const char *directory_key; /* the new node's key as its directory spells it, or NULL */
+    bool gives_id;             /* the element is new, and its `_id` is the text of the row's cell */
+    uint64_t group;            /* in an upsert, the hash that identifies a new relationship; else 0 */
+    st_datum labels;           /* the value of the row's `_labels`; null: those of its type */
     pf_buffer extra, value, text, bytes;
     st_converter scratch;
     st_elements found;

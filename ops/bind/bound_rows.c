@@ -487,6 +487,16 @@ static inline sluice_status put_key(const bind_state *binder, pf_buffer *out, bi
     return SLUICE_OK;
 }
 
+/* The loader applies the input's formats to text, so a key that the input gives must keep its spelling. */
+static inline sluice_status put_own_key(const bind_state *binder, pf_buffer *out, sluice_error *err)
+{
+    if (binder->gives_id)
+        return put_cell(binder, out, bind_cell(binder->input, BIND_ID), err);
+    if (binder->directory_key)
+        return put_text(out, BIND_TAG_QUOTED, (st_datum){binder->directory_key, strlen(binder->directory_key)}, err);
+    return put_key(binder, out, BIND_ADDED_KEY, &binder->element, err);
+}
+
 /* An element that keeps its `_id` must keep its twins, or later merges miss it. In other modes the loader keeps them. */
 static sluice_status put_twins(bind_state *binder, pf_buffer *out, sluice_error *err)
 {
@@ -514,8 +524,7 @@ static sluice_status put_added(bind_state *binder, pf_buffer *out, sluice_error 
     for (bind_added end = BIND_ADDED_FROM; end <= BIND_ADDED_TO; end++)
         PF_TRY(input->ends[end].source ? put_key(binder, out, end, &binder->ends[end], err)
                                        : put_tag(out, BIND_TAG_NULL, err));
-    PF_TRY(binder->gives_id ? put_cell(binder, out, bind_cell(input, BIND_ID), err)
-                            : put_key(binder, out, BIND_ADDED_KEY, &binder->element, err));
+    PF_TRY(put_own_key(binder, out, err));
     if (!has_hidden(binder))
         return SLUICE_OK;
     PF_TRY(put_value(out, ST_LIST_OF(ST_STRING), binder->labels, err));

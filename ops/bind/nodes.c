@@ -29,21 +29,46 @@ sluice_status bind_make_key(bind_state *binder, const char *const *properties, u
     return pf_buffer_append_text(key, key->length ? "]" : "", err);
 }
 
-/* For a key of one property that no field gives. The loader reports a value that does not fit. */
-static sluice_status take_key_from_directory(bind_state *binder, const st_property *property, sluice_error *err)
+/* The value of the COLUMN=VALUE directory that gives the type's key, if that is one property and no field has it. Otherwise NULL. */
+static const char *find_directory_key(const bind_input *input, const st_type_def *type)
 {
-    const bind_input *input = binder->input;
-    const wk_partition *directory = wk_partition_find(bind_directories_of(input), property->name);
+    if (!bind_directories_of(input) || type->key_count != 1)
+        return NULL;
+    const char *name = type->properties[type->key[0]].name;
+    const wk_partition *directory = wk_partition_find(bind_directories_of(input), name);
+    return directory && bind_find_field(input, name) == IMP_NONE ? directory->value : NULL;
+}
+
+/* Sets `key` to the standard spelling. An invalid value is left as it is, and the loader reports it. */
+static sluice_status respell_key(bind_state *binder, const char *spelled, pf_buffer *key, sluice_error *err)
+{
+    const st_type_def *type = binder->element.type;
+    const st_type key_type = type->properties[type->key[0]].type;
+    const st_datum text = {spelled, strlen(spelled)};
     st_datum value = {0};
 
-    if (!directory || !directory->value || bind_find_field(input, property->name) != IMP_NONE)
-        return SLUICE_OK;
-    const st_datum text = {directory->value, strlen(directory->value)};
-    if (wk_parse_spelled(&input->table->dialect.spelling, true, property->type, (st_text_style){0}, text,
+    key->length = 0;
+    if (wk_parse_spelled(&binder->input->table->dialect.spelling, true, key_type, (st_text_style){0}, text,
                          &binder->job->datum, &value, NULL) != SLUICE_OK ||
         !value.bytes)
-        return bind_set_text(&binder->element.key, text.bytes, text.length, err);
-    return st_datum_text(property->type, value, &binder->element.key, err);
+        return bind_set_text(key, text.bytes, text.length, err);
+    return st_datum_text(key_type, value, key, err);
+}
+
+/* A unique value has matched a stored node. A directory that names another key must not be ignored. */
+static sluice_status check_directory_key(bind_state *binder, sluice_error *err)
+{
+    const pf_buffer *stored = &binder->element.key, *given = &binder->value;
+    const char *spelled = find_directory_key(binder->input, binder->element.type);
+
+    if (!spelled)
+        return SLUICE_OK;
+    PF_TRY(respell_key(binder, spelled, &binder->value, err));
+    if (given->length == stored->length &&
+        (given->length == 0 || memcmp(given->data, stored->data, given->length) == 0))
+        return SLUICE_OK;
+    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_UNIQUE, "correct the unique value, or the directory's name",
+                       "a unique value belongs to a node with another key than the directory gives");
 }
 
 static sluice_status give_declared_key(bind_state *binder, const bind_verdict *verdict, sluice_error *err)
@@ -59,7 +84,8 @@ static sluice_status give_declared_key(bind_state *binder, const bind_verdict *v
         return SLUICE_OK;
     if (earlier.bytes)
         return bind_set_text(&binder->element.key, earlier.bytes, earlier.length, err);
-    return type->key_count == 1 ? take_key_from_directory(binder, &type->properties[type->key[0]], err) : SLUICE_OK;
+    binder->directory_key = find_directory_key(binder->input, type);
+    return binder->directory_key ? respell_key(binder, binder->directory_key, &binder->element.key, err) : SLUICE_OK;
 }
 
 static bool has_chosen_id(const bind_state *binder)
@@ -79,6 +105,9 @@ static sluice_status check_key_is_free(bind_state *binder, sluice_error *err)
         PF_TRY(bind_find_key(binder, node->type, st_bytes_of(&node->key), &other, err));
     else if (has_chosen_id(binder))
         PF_TRY(bind_find_id(binder, node->type, (int64_t)node->id, &other, err));
+    if (other.reader && binder->directory_key)
+        return BIND_REFUSE(binder, SLUICE_KEY_CONFLICT, "load the rows by their type, or give the key as a column",
+                           "the directory's key exists, but in a load by label a directory identifies no stored node");
     return other.reader ? bind_refuse_taken(binder, err) : SLUICE_OK;
 }
 
@@ -109,6 +138,7 @@ static sluice_status read_stored_node(bind_state *binder, const bind_verdict *ve
     if (!bind_has_id(type))
         PF_TRY(bind_read_element(binder, node->stored, node, err));
     node->type = type;
+    PF_TRY(bind_has_id(type) ? SLUICE_OK : check_directory_key(binder, err));
     return bind_keep_stored(binder, node->stored, err);
 }
 

@@ -203,6 +203,27 @@ class Binding(ProgramTest):
         self.done("load", "keyed", "P=rows", "--mode", "upsert")
         self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.x, p.y ORDER BY p.id", "keyed"), ["1,10,", "2,20,5"])
 
+    def test_a_key_from_a_directory_is_read_in_the_given_format(self):
+        self.init({"open": True, "nodes": {"P": {"key": "day", "properties": {"day": "date"}}}}, "keyed")
+        os.makedirs(self.path("rows/day=2026-01-02"))
+        self.write("rows/day=2026-01-02/p.csv", "x\n1\n")
+        self.done("load", "keyed", ":P=rows", "--date-format", "%Y-%d-%m")
+        self.assertEqual(self.ask("MATCH (p:P) RETURN p.day", "keyed"), ["2026-02-01"])
+
+    def test_a_unique_value_does_not_override_the_key_of_a_directory(self):
+        node = {"key": "id", "properties": {"id": "int64", "u": "string"}}
+        self.init({"open": True, "nodes": {"P": node}}, "keyed")
+        self.ask("CREATE CONSTRAINT FOR (p:P) REQUIRE p.u IS UNIQUE", "keyed")
+        self.ask("CREATE (:P {id: 1, u: 'a'}), (:P {id: 2, u: 'b'})", "keyed")
+        for directory, content in ("same/id=01", "a,8"), ("other/id=2", "a,9"), ("changed/id=2", "c,9"):
+            os.makedirs(self.path(directory))
+            self.write(f"{directory}/p.csv", f"u,x\n{content}\n")
+        for name in "P", ":P":
+            self.done("load", "keyed", f"{name}=same", "--mode", "upsert")
+            self.assertIn("another key", self.refused(4, "load", "keyed", f"{name}=other", "--mode", "upsert").err)
+        self.assertIn("by their type", self.refused(4, "load", "keyed", ":P=changed", "--mode", "upsert").err)
+        self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.u, p.x ORDER BY p.id", "keyed"), ["1,a,8", "2,b,"])
+
     def test_a_conflict_shows_the_key_that_a_directory_gives(self):
         self.init({"nodes": {"P": {"key": "id", "properties": {"id": "int64", "x": "int64"}}}}, "keyed")
         os.makedirs(self.path("rows/id=1"))
