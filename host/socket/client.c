@@ -3,8 +3,7 @@
  *
  * A client is closed when it has closed its own side and everything is answered, and at once when it breaks a rule. Its
  * writes go on; reads that it waited for are cancelled.
- * Descriptors that came wait for the line that names them. Those of a refused line are closed, so that the next line does not
- * get them: behind a proxy, a gateway's connection carries the requests of several tenants.
+ * Descriptors that came wait for the line that names them (descriptors.c).
  */
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
@@ -108,25 +107,6 @@ static void set_pending(host_server *host, host_client *client, bool pending)
     client->pending = pending;
 }
 
-void host_client_close_descriptors(host_client *client, uint32_t count)
-{
-    count = count < client->descriptor_count ? count : client->descriptor_count;
-    for (uint32_t i = 0; i < count; i++)
-        pf_descriptor_close(&client->descriptors[i]);
-    client->descriptor_count -= count;
-    memmove(client->descriptors, client->descriptors + count, client->descriptor_count * sizeof *client->descriptors);
-}
-
-/* For a line that cannot be parsed. It ends within the last read, since nothing is read while a complete line waits. A read that
- * brings descriptors ends within their message. So if it goes on after the line, its descriptors are taken to be a later line's. */
-static void close_unnamed_descriptors(host_client *client, const uint8_t *line_end)
-{
-    const uint32_t kept = line_end + 1 < client->in.data + client->in.length ? client->newest_descriptors : 0;
-
-    if (client->descriptor_count > kept)
-        host_client_close_descriptors(client, client->descriptor_count - kept);
-}
-
 void host_client_close(host_server *host, host_client *client)
 {
     forget_waiters(host, client);
@@ -174,7 +154,7 @@ static void take_lines(host_server *host, host_client *client)
         client->parked_on = 0;
         const bool is_parsed = host_rpc(host, client, (const char *)from, (size_t)(end - from));
         if (!is_parsed && end > from) /* an empty line may only carry the next one's descriptors */
-            close_unnamed_descriptors(client, end);
+            host_client_close_unnamed(client, end);
         pending = client->parked_on != 0;
         if (pending)
             break;

@@ -16,11 +16,17 @@ void host_clients_end_input(host_server *host);
 /* The end of a turn: sends what can be sent, and closes who is done or broken. */
 void host_clients_flush(host_server *host);
 void host_client_close(host_server *host, host_client *client);
-void host_client_close_descriptors(host_client *client, uint32_t count); /* the oldest ones, or all if it has fewer */
 void host_clients_tick(host_server *host, int64_t now);
 /* Has some client lines left that could be taken now? A turn of the next such one. */
 bool host_clients_wait(const host_server *host);
 void host_clients_go_on(host_server *host);
+
+/* ---- descriptors.c ---- */
+
+/* Closes the `count` oldest, or all if the client has fewer. */
+void host_client_close_descriptors(host_client *client, uint32_t count);
+/* Closes those of a line that cannot be parsed. `line_end` points to its line feed in client->in. */
+void host_client_close_unnamed(host_client *client, const uint8_t *line_end);
 
 /* ---- grant.c ---- */
 
