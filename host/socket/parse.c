@@ -44,6 +44,7 @@ bool host_rpc(host_server *host, host_client *client, const char *line, size_t l
     bool valid = version && version->kind == ST_NODE_STRING && strcmp(version->text, "2.0") == 0 && method &&
                  method->kind == ST_NODE_STRING && (!params || params->kind == ST_NODE_OBJECT);
     request.params = params && params->kind == ST_NODE_OBJECT ? params : NULL;
+    const bool names_descriptors = object && request.params == params;
     if (root->kind == ST_NODE_ARRAY) {
         host_rpc_answer_protocol(host, client, NULL, CODE_REQUEST,
                                  "batches are not supported: send one request per line");
@@ -63,5 +64,5 @@ bool host_rpc(host_server *host, host_client *client, const char *line, size_t l
     pf_buffer_free(&request.id);
     st_tree_free(tree);
     host_client_touch(host, client);
-    return object;
+    return names_descriptors;
 }

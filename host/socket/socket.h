@@ -38,7 +38,7 @@ sluice_status host_access_grant(host_server *host, const char *method, const st_
 /* ---- parse.c ---- */
 
 /* One line without its end. The client may be broken afterwards, never gone. If it is parked, the line is not consumed.
- * A refused request's descriptors are closed. Returns false if the line is no JSON object, so that it names none. */
+ * A refused request's descriptors are closed. Returns false if the line or its parameters are no JSON object, so that it names none. */
 bool host_rpc(host_server *host, host_client *client, const char *line, size_t length);
 
 #endif

@@ -32,7 +32,12 @@ class RefusedFiles(ApiTest):
             self.assertIn("error", client.receive())
             self.send_load(client, key)
             self.assertIn("result", client.receive())
-        self.assertEqual(self.keys(), [0, 1, 2])
+        with self.rows(103) as file:
+            client.send_params("submit", [LOAD], 1, [file.fileno()])
+        self.assertIn("error", client.receive())
+        self.send_load(client, 3)
+        self.assertIn("result", client.receive())
+        self.assertEqual(self.keys(), [0, 1, 2, 3])
 
     def test_a_long_refused_line_may_be_read_together_with_the_next(self):
         client = self.client
