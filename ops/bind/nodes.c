@@ -55,7 +55,7 @@ static sluice_status respell_key(bind_state *binder, const char *spelled, pf_buf
     return st_datum_text(key_type, value, key, err);
 }
 
-/* A unique value has matched a stored node. A directory that names another key must not be ignored. */
+/* A unique value has matched a node, stored or from an earlier row. A directory that names another key must not be ignored. */
 static sluice_status check_directory_key(bind_state *binder, sluice_error *err)
 {
     const pf_buffer *stored = &binder->element.key, *given = &binder->value;
@@ -82,8 +82,10 @@ static sluice_status give_declared_key(bind_state *binder, const bind_verdict *v
     PF_TRY(bind_make_key(binder, properties, type->key_count, err));
     if (binder->element.key.length > 0)
         return SLUICE_OK;
-    if (earlier.bytes)
-        return bind_set_text(&binder->element.key, earlier.bytes, earlier.length, err);
+    if (earlier.bytes) {
+        PF_TRY(bind_set_text(&binder->element.key, earlier.bytes, earlier.length, err));
+        return check_directory_key(binder, err);
+    }
     binder->directory_key = find_directory_key(binder->input, type);
     return binder->directory_key ? respell_key(binder, binder->directory_key, &binder->element.key, err) : SLUICE_OK;
 }

@@ -221,6 +221,8 @@ class Binding(ProgramTest):
         for name in "P", ":P":
             self.done("load", "keyed", f"{name}=same", "--mode", "upsert")
             self.assertIn("another key", self.refused(4, "load", "keyed", f"{name}=other", "--mode", "upsert").err)
+        inputs = ":P=" + self.write("first.csv", "id,u\n3,c\n"), ":P=changed"
+        self.assertIn("another key", self.refused(4, "load", "keyed", *inputs, "--mode", "upsert").err)
         self.assertIn("by their type", self.refused(4, "load", "keyed", ":P=changed", "--mode", "upsert").err)
         self.assertEqual(self.ask("MATCH (p:P) RETURN p.id, p.u, p.x ORDER BY p.id", "keyed"), ["1,a,8", "2,b,"])
 
