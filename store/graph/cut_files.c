@@ -104,45 +104,6 @@ done:
 
 /* ---- what an earlier attempt left ---- */
 
-#define DEPTH_MAX 4u /* branches/<n>/log/<segment> */
-
-typedef struct removal {
-    pf_volume *volume;
-    const char *folder;
-    unsigned depth;
-} removal;
-
-static sluice_status remove_tree(pf_volume *volume, const char *folder, unsigned depth, sluice_error *err);
-
-static sluice_status remove_entry(void *context, const char *name, pf_kind kind, sluice_error *err)
-{
-    const removal *walk = context;
-    char path[320];
-    int length = snprintf(path, sizeof(path), "%s/%s", walk->folder, name);
-    if (kind == PF_KIND_OTHER || length < 0 || (size_t)length >= sizeof(path) || walk->depth == DEPTH_MAX)
-        return pf_fail(err, SLUICE_ALREADY_EXISTS, "the directory %s holds files that are not part of a backup",
-                       walk->folder);
-    return kind == PF_KIND_FOLDER ? remove_tree(walk->volume, path, walk->depth + 1, err)
-                                  : pf_remove(walk->volume, path, err);
-}
-
-/* The depth is bounded by DEPTH_MAX. NOLINTNEXTLINE(misc-no-recursion) */
-static sluice_status remove_tree(pf_volume *volume, const char *folder, unsigned depth, sluice_error *err)
-{
-    removal walk = {volume, folder, depth};
-    bool there = false;
-    PF_TRY(pf_is_there(volume, folder, &there, err));
-    if (!there)
-        return SLUICE_OK;
-    PF_TRY(pf_list(volume, folder, remove_entry, &walk, err));
-    return pf_remove_folder(volume, folder, err);
-}
-
-sluice_status st_remove_tree(pf_volume *volume, const char *folder, sluice_error *err)
-{
-    return remove_tree(volume, folder, 0, err);
-}
-
 /* ---- a folder for a first backup ---- */
 
 sluice_status st_backup_make_layout(pf_volume *from, pf_volume *to, bool compact, sluice_error *err)
