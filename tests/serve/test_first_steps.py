@@ -3,13 +3,13 @@
 import contextlib
 import hashlib
 import json
-import shutil
 
 import support.package  # noqa: F401
 import sluice
 from managed import ManagedTest
 from serving import SCHEMA
 from support.program import main
+from support.trees import remove_in_use
 
 GROW = "MATCH (a:A) SET a.rank = 0.5 CREATE (a)-[:R]->(:New)"
 
@@ -128,7 +128,7 @@ class FirstSteps(ManagedTest):
         self.manage()
         self.assertEqual(self.fetch("/healthz")[0], 200)
         token, url = self.tenant("a", 1), self.url("a")
-        shutil.rmtree(self.path("tenants"))
+        remove_in_use(self.path("tenants"))
         self.until("no graph is hosted", lambda: self.fetch("/healthz")[0] == 503)
         self.assertEqual(self.ask("GET", "count", graph="a", token=token).outcome, (503, "NOT_FOUND"))
         self.end()

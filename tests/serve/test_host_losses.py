@@ -10,6 +10,7 @@ from managed import ManagedTest
 from serving import SCHEMA, insert
 from support.program import main
 from support.s3 import shared_server, without_aws
+from support.trees import remove_in_use
 
 BACKUP = {"destination": "bk", "keep_removed": "0s"}
 FAILED = "degraded: the last backup failed\n"
@@ -65,7 +66,7 @@ class Losses(ManagedTest):
         self.manage("G", backup=BACKUP)
         token = self.tenant("a", 1)
         self.host("backup")
-        shutil.rmtree(self.path("tenants"))
+        remove_in_use(self.path("tenants"))
         self.assertNotIn(self.folder.encode(), self.ask("GET", "status", graph="a", token=token).body)
         self.fails("NOT_FOUND", self.operator.create, "n", SCHEMA)
         lost = "degraded: 1 of 2 graphs are not hosted"
@@ -83,7 +84,7 @@ class Losses(ManagedTest):
         self.ok("POST", "mutate", insert(4))
         self.assertEqual((self.keys(self.place("a")), self.keys("G")), ([1, 2, 3], [4]))
 
-        shutil.rmtree(self.path("tenants"))
+        remove_in_use(self.path("tenants"))
         self.assertNotEqual(self.say(self.start("reload", "--socket", self.socket_path)).code, 0)
         self.assertEqual(self.health(), lost + "\n")
         self.assertEqual(self.ids("n", self.tenant("n", 5)), [5])

@@ -10,6 +10,7 @@ from typing import Any
 from managed import ManagedTest
 from serving import insert
 from support.program import main
+from support.trees import remove_in_use
 
 
 class RestoredAccess(ManagedTest):
@@ -85,7 +86,7 @@ class RestoredAccess(ManagedTest):
 
     def test_a_running_host_remembers_the_revocations_of_a_lost_directory(self) -> None:
         self.operator.revoke("a", "former")
-        shutil.rmtree(self.path("tenants"))
+        remove_in_use(self.path("tenants"))
         self.assertIn("omitted 1 revoked token\n", self.command("host", "restore", "--config", "c.json").out)
         self.stays_revoked()
         self.end()

@@ -2,12 +2,12 @@
 
 import fcntl
 import os
-import shutil
 
 from gateway import ApiTest
 from serving import SCHEMA, insert
 from support.program import main
 from support.s3 import KEY_ID, SECRET, shared_server, without_aws
+from support.trees import remove_in_use
 
 HOST_BYTE = 3
 
@@ -49,7 +49,7 @@ class Hosted(ApiTest):
             self.lines(*words, env=self.tenant)
         self.assertEqual(self.lines("sql", "G", "select count(*) n from P", env=self.tenant), [{"n": 12}])
         self.assertEqual(self.keys("copy"), list(range(12)))
-        shutil.rmtree(self.path("hosts-cache"))
+        remove_in_use(self.path("hosts-cache"))
         self.lines("mutate", "G", self.write("m.jsonl", insert(12)), env=self.tenant)
         self.assertEqual(len(self.lines("scan", "G", "P", env=self.tenant)), 13)
         (home,) = os.listdir(self.path("hosts-cache/sluice-cache-1"))
@@ -67,7 +67,7 @@ class Hosted(ApiTest):
         self.lines("load", "G", "P=" + self.write("p.csv", "id\n1\n"), env=self.tenant)
         for graph in ("G", self.url(), "G"):
             self.lines("get", graph, "P", "1", env=self.tenant)
-            shutil.rmtree(self.path("hosts-cache"))
+            remove_in_use(self.path("hosts-cache"))
             self.assertEqual([row["id"] for row in self.lines("get", graph, "P", "1", env=self.tenant)], [1])
         self.end()
 

@@ -1,9 +1,10 @@
-"""Cheap copies of graphs that no process has open.
+"""Cheap copies of graphs that no process has open, and the deletion of a directory that one has.
 
 A small graph is mostly directories and preallocated zeros. Creating, flushing and deleting those costs more than the
 commands that a test runs on it, so zeros are allocated without being written, and what is already equal stays.
 """
 
+import errno
 import functools
 import os
 import shutil
@@ -90,3 +91,16 @@ def extract(archive: Path, target: str, prefixes: str | tuple[str, ...]) -> None
         else:
             create(path, head, member.size)
         os.chmod(path, member.mode)
+
+
+def remove_in_use(directory: str) -> None:
+    """Deletes a directory of a running host, which may create or delete files there even after it has replied."""
+    assert os.path.isdir(directory), directory
+    for _ in range(100):
+        try:
+            shutil.rmtree(directory)
+            return
+        except OSError as error:
+            if error.errno not in (errno.ENOTEMPTY, errno.ENOENT):
+                raise
+    raise AssertionError(f"{directory} keeps changing")
