@@ -535,8 +535,11 @@ sluice_status bind_find_id(bind_state *binder, const st_type_def *type, int64_t 
                            sluice_error *err);
 sluice_status bind_find_key(bind_state *binder, const st_type_def *type, st_datum text, st_element *ret_row,
                             sluice_error *err);
+/* Sets `key` to the standard text of a key of one property that the input spells as `text`. An invalid one is left as it is. */
+sluice_status bind_respell_key(bind_state *binder, const st_type_def *type, st_datum text, pf_buffer *key,
+                               bool *ret_valid, sluice_error *err);
 sluice_status bind_search_id(bind_search *search, int64_t id, sluice_error *err);
-sluice_status bind_search_key(bind_search *search, st_datum text, sluice_error *err); /* a declared one */
+sluice_status bind_search_key(bind_search *search, const st_type_def *type, st_datum text, sluice_error *err);
 sluice_status bind_search_value(void *search, const st_rule *rule, st_datum value, bool *found, sluice_error *err);
 bind_entry bind_id_entry(int64_t id);
 bind_entry bind_key_entry(st_datum text);

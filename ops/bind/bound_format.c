@@ -183,6 +183,7 @@ static inline void take_field(const uint8_t **at, bound_field *field)
         break;
     case BIND_TAG_BARE:
     case BIND_TAG_QUOTED:
+    case BIND_TAG_PRINTED:
         content->text = take_bytes(at);
         break;
     case BIND_TAG_VALUE:
@@ -396,11 +397,24 @@ static inline st_typed value_of(const bound_field *field)
     return (st_typed){field->tag == BIND_TAG_FLOAT ? ST_FLOAT64 : ST_INT64, {&field->number, sizeof field->number}};
 }
 
+static bool has_text(const bound_field *field)
+{
+    return field->tag == BIND_TAG_BARE || field->tag == BIND_TAG_QUOTED || field->tag == BIND_TAG_PRINTED ||
+           (field->tag == BIND_TAG_OFFER && field->content.text.bytes);
+}
+
+/* Was its text printed from a value, and may so differ from the input's? A string or an integer prints as it was written. */
+static bool is_printed(const bound_field *field)
+{
+    if (has_text(field))
+        return field->tag == BIND_TAG_PRINTED;
+    return value_of(field).type != ST_STRING && value_of(field).type != ST_INT64;
+}
+
 static sluice_status format_field(bound_reader *reader, const bound_field *field, st_datum *ret_text, sluice_error *err)
 {
     *ret_text = field->tag <= BIND_TAG_ABSENT ? (st_datum){"", 0} : field->content.text;
-    if (field->tag <= BIND_TAG_ABSENT || field->tag == BIND_TAG_BARE || field->tag == BIND_TAG_QUOTED ||
-        (field->tag == BIND_TAG_OFFER && ret_text->bytes))
+    if (field->tag <= BIND_TAG_ABSENT || has_text(field))
         return SLUICE_OK;
     const st_typed value = value_of(field);
     PF_TRY(bind_set_text(&reader->text, "", 0, err));
@@ -432,11 +446,16 @@ static sluice_status show_source(wk_record *record, pf_buffer *buffer, sluice_er
 static sluice_status add_text(wk_rows *rows, bound_reader *reader, uint32_t i, wk_fault *fault, sluice_error *err)
 {
     const bound_field *field = &reader->fields[i];
+    wk_target target = reader->record.mapping->targets[i];
     st_datum text;
 
+    if (is_printed(field)) {
+        target.spelled = true; /* so the input's spelling does not apply */
+        target.spelling = (wk_spelling){0};
+    }
     PF_TRY(format_field(reader, field, &text, err));
     const wk_cell cell = {field->tag == BIND_TAG_BARE ? WK_CELL_BARE : WK_CELL_QUOTED, text.bytes, text.length};
-    return wk_rows_cell(rows, &reader->record.mapping->targets[i], i, &cell, fault, err);
+    return wk_rows_cell(rows, &target, i, &cell, fault, err);
 }
 
 static sluice_status add_nothing(wk_rows *rows, bound_reader *reader, uint32_t i, wk_fault *fault, sluice_error *err)
@@ -521,6 +540,7 @@ static inline sluice_status add_field(wk_rows *rows, bound_reader *reader, uint3
         return add_offer(rows, reader, i, fault, err);
     case BIND_TAG_BARE:
     case BIND_TAG_QUOTED:
+    case BIND_TAG_PRINTED:
         return add_text(rows, reader, i, fault, err);
     case BIND_TAG_NULL:
     case BIND_TAG_ABSENT:

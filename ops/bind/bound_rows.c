@@ -374,7 +374,7 @@ static sluice_status put_converted(bind_state *binder, pf_buffer *out, uint32_t 
     binder->text.length = 0;
     if (field->value.decoded && (of == field->value.type || field->value.kept)) {
         PF_TRY(st_datum_text(field->value.type, field->value.datum, &binder->text, err));
-        return put_text(out, BIND_TAG_QUOTED, st_bytes_of(&binder->text), err);
+        return put_text(out, BIND_TAG_PRINTED, st_bytes_of(&binder->text), err);
     }
     if (!bind_kind_fits(table, column, of) && !field->parts.options.length)
         return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, kind_hint(of), "column %s: %s is not of type %s",
@@ -481,13 +481,13 @@ static inline sluice_status put_key(const bind_state *binder, pf_buffer *out, bi
     if (element->type && !element->type->edge && !bind_has_id(element->type))
         return field == BIND_ADDED_KEY && element->key.length == 0
                    ? put_tag(out, BIND_TAG_NULL, err)
-                   : put_text(out, BIND_TAG_QUOTED, st_bytes_of(&element->key), err);
+                   : put_text(out, BIND_TAG_PRINTED, st_bytes_of(&element->key), err);
     PF_TRY(put_tag(out, BIND_TAG_ID, err));
     put_step(out, &binder->task->writer->next.ids[field], element->id);
     return SLUICE_OK;
 }
 
-/* The loader applies the input's formats to text, so a key that the input gives must keep its spelling. */
+/* A key that the input gives keeps its spelling, so that the loader checks it. */
 static inline sluice_status put_own_key(const bind_state *binder, pf_buffer *out, sluice_error *err)
 {
     if (binder->gives_id)

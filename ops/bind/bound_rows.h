@@ -38,6 +38,7 @@ typedef enum bind_tag {
     BIND_TAG_FLOAT,   /* 8 bytes, for a float64 column */
     BIND_TAG_BARE,    /* bytes: the user's text, which the loader parses for its column */
     BIND_TAG_QUOTED,  /* the same, but never a word for null */
+    BIND_TAG_PRINTED, /* bytes: the standard text of a value, to which the input's formats do not apply */
     BIND_TAG_VALUE,   /* its type (varint), and the bytes of a value of its column's type */
     BIND_TAG_OFFER    /* its type; the flags below; the bytes of the value, and of the user's text, if it has them */
 } bind_tag;

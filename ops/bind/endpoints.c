@@ -4,7 +4,7 @@
  * In a large load, most endpoints are the plain text of one indexed value. The *quick search* takes those with a single probe of each
  * index. Everything else, and every refusal, is left to the full search, whose results each process remembers.
  */
-#include "ops/bind/points.h"
+#include "ops/bind/end_names.h"
 #include "ops/bind/verdicts.h"
 #include "ops/bind/window.h"
 #include "store/arrow/bits.h"
@@ -219,83 +219,6 @@ static sluice_status take_match(bind_state *binder, bind_role role, const bind_p
 
 /* ---- the full search ---- */
 
-typedef struct end_name { /* the cells of an endpoint: one value, or the members of an object */
-    st_node members[ST_KEY_MEMBERS_MAX], object;
-    const wk_cell *cell; /* the last */
-} end_name;
-
-static st_node node_of(const wk_cell *cell, const char *name)
-{
-    const st_node_kind kind = cell->kind == WK_CELL_NUMBER ? ST_NODE_NUMBER
-                              : cell->kind == WK_CELL_BOOL ? ST_NODE_BOOL
-                                                           : ST_NODE_STRING;
-
-    return (st_node){
-        kind,         .text = cell->text,         .length = cell->length, .boolean = cell->length == strlen("true"),
-        .name = name, .name_length = strlen(name)};
-}
-
-/* job->key gets what identifies the name and the nodes among which it is sought. */
-static sluice_status read_name(bind_state *binder, bind_role end, end_name *name, sluice_error *err)
-{
-    const bind_input *input = binder->input;
-    const st_source *among = input->ends[end].source;
-    const uintptr_t tag = (uintptr_t)among;
-    pf_buffer *key = &binder->job->key;
-    st_node *object = &name->object;
-    size_t starts[ST_KEY_MEMBERS_MAX];
-
-    *object = (st_node){.kind = ST_NODE_OBJECT};
-    name->cell = NULL;
-    PF_TRY(bind_set_text(key, &tag, sizeof tag, err));
-    for (uint32_t i = 0; i < input->fields.count && object->count < ST_KEY_MEMBERS_MAX; i++) {
-        if (input->fields.items[i].role != end || !imp_has_value(input->table, i))
-            continue;
-        const wk_cell *cell = name->cell = &input->table->cells[i];
-        st_node *member = &name->members[object->count];
-        *member = node_of(cell, input->fields.items[i].name ? input->fields.items[i].name : "");
-        member->next = object->first;
-        object->first = member;
-        PF_TRY(
-            pf_buffer_append(key, (size_t[]){member->name_length, cell->kind, cell->length}, 3 * sizeof(size_t), err));
-        PF_TRY(pf_buffer_append(key, member->name, member->name_length, err));
-        starts[object->count++] = key->length;
-        PF_TRY(pf_buffer_append(key, cell->text, cell->length, err));
-        PF_TRY(pf_buffer_append(key, "", 1, err));
-    }
-    for (size_t i = 0; i < object->count; i++) /* a node's text is terminated */
-        name->members[i].text = (const char *)key->data + starts[i];
-    return SLUICE_OK;
-}
-
-static sluice_status search_name(bind_search *search, const end_name *end, sluice_error *err)
-{
-    const wk_cell *cell = end->cell;
-    const st_name_form form = cell->kind > WK_CELL_STORED ? ST_NAME_JSON : ST_NAME_TEXT;
-    const bool bare = end->object.count == 1 && !end->members->name[0];
-    const st_node *name = bare ? end->members : &end->object;
-    st_tree *tree = NULL;
-    int64_t id;
-
-    if ((bare || st_node_member(name, ST_PROPERTY_ID)) && st_parse_i64(cell->text, cell->length, &id) == ST_PARSE_OK)
-        PF_TRY(bind_search_id(search, id, err));
-    if (search->result->type)
-        return SLUICE_OK;
-    search->binder->task->summary.names_by_value = true;
-    if (bare)
-        PF_TRY(bind_search_key(search, (st_datum){cell->text, cell->length}, err));
-    if (search->result->type && search->among->type)
-        return SLUICE_OK;
-    if (bare && cell->length > 0 && cell->text[0] == '{') /* or it is a string */
-        (void)st_tree_parse(cell->text, cell->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
-                            NULL);
-    const sluice_status status = st_name_values(search->binder->base, &search->among->scope,
-                                                tree ? st_tree_root(tree) : name, tree ? ST_NAME_JSON : form,
-                                                bind_reads_point_tags(search->binder), bind_search_value, search, err);
-    st_tree_free(tree);
-    return status;
-}
-
 /* A remembered endpoint has its type in `table`, its id or the place of its key in `row_hash`, and these flags in `line`. A later task
  * of the process needs them for its own summary. */
 enum { WAS_NEEDED = 1, WAS_BY_VALUE = 2 };
@@ -370,9 +293,9 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
     bind_element *node = &binder->ends[end];
     bind_search search = {binder, binder->input->ends[end].source, node, .among_loaded = true};
     bind_summary *summary = &binder->task->summary;
-    end_name name;
+    bind_end_name name;
 
-    PF_TRY(read_name(binder, end, &name, err));
+    PF_TRY(bind_read_end_name(binder, end, &name, err));
     if (!name.cell)
         return BIND_REFUSE(binder, SLUICE_CONSTRAINT_NULL, "an edge needs the columns from and to",
                            "column %s: there is no value, and it may not be null", word_of(end));
@@ -380,7 +303,7 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
     if (known)
         return recall(binder, known, node, err);
     node->type = NULL;
-    PF_TRY(search_name(&search, &name, err));
+    PF_TRY(bind_search_end_name(&search, &name, err));
     const bool needed = search.by_value &&
                         (node->type || st_parse_i64(name.cell->text, name.cell->length, &(int64_t){0}) != ST_PARSE_OK);
     summary->needed |= needed;

@@ -39,20 +39,10 @@ static const char *find_directory_key(const bind_input *input, const st_type_def
     return directory && bind_find_field(input, name) == IMP_NONE ? directory->value : NULL;
 }
 
-/* Sets `key` to the standard spelling. An invalid value is left as it is, and the loader reports it. */
+/* The loader reports an invalid value. */
 static sluice_status respell_key(bind_state *binder, const char *spelled, pf_buffer *key, sluice_error *err)
 {
-    const st_type_def *type = binder->element.type;
-    const st_type key_type = type->properties[type->key[0]].type;
-    const st_datum text = {spelled, strlen(spelled)};
-    st_datum value = {0};
-
-    key->length = 0;
-    if (wk_parse_spelled(&binder->input->table->dialect.spelling, true, key_type, (st_text_style){0}, text,
-                         &binder->job->datum, &value, NULL) != SLUICE_OK ||
-        !value.bytes)
-        return bind_set_text(key, text.bytes, text.length, err);
-    return st_datum_text(key_type, value, key, err);
+    return bind_respell_key(binder, binder->element.type, (st_datum){spelled, strlen(spelled)}, key, &(bool){0}, err);
 }
 
 /* A unique value has matched a node, stored or from an earlier row. A directory that names another key must not be ignored. */

@@ -163,6 +163,20 @@ sluice_status bind_find_key(bind_state *binder, const st_type_def *type, st_datu
     return status;
 }
 
+sluice_status bind_respell_key(bind_state *binder, const st_type_def *type, st_datum text, pf_buffer *key,
+                               bool *ret_valid, sluice_error *err)
+{
+    const st_type key_type = type->properties[type->key[0]].type;
+    st_datum value = {0};
+
+    PF_ASSERT(type->key_count == 1);
+    key->length = 0;
+    *ret_valid = wk_parse_spelled(&binder->input->table->dialect.spelling, true, key_type, (st_text_style){0}, text,
+                                  &binder->job->datum, &value, NULL) == SLUICE_OK &&
+                 value.bytes;
+    return *ret_valid ? st_datum_text(key_type, value, key, err) : bind_set_text(key, text.bytes, text.length, err);
+}
+
 /* ---- candidates ---- */
 
 bool bind_is_same(const bind_element *a, const bind_element *b)
@@ -286,20 +300,13 @@ sluice_status bind_search_id(bind_search *search, int64_t id, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status bind_search_key(bind_search *search, st_datum text, sluice_error *err)
+sluice_status bind_search_key(bind_search *search, const st_type_def *type, st_datum text, sluice_error *err)
 {
-    const st_schema *schema = searched_schema(search);
     const bind_entry sought = bind_key_entry(text);
+    st_element row;
 
-    for (const st_type_def *type = schema->types; type < schema->types + schema->type_count && !type->edge; type++) {
-        st_element row;
-        if (st_has_generated_key(type) || st_scope_extent(&search->among->scope, type) == ST_NO_ROWS)
-            continue;
-        PF_TRY(bind_find_key(search->binder, type, text, &row, err));
-        PF_TRY(row.reader ? offer_stored(search, row, NULL, &(bool){0}, err)
-                          : offer_loaded(search, &sought, type, err));
-    }
-    return SLUICE_OK;
+    PF_TRY(bind_find_key(search->binder, type, text, &row, err));
+    return row.reader ? offer_stored(search, row, NULL, &(bool){0}, err) : offer_loaded(search, &sought, type, err);
 }
 
 static sluice_status search_stored(bind_search *search, const st_rule *rule, st_datum value, const bind_entry *sought,

@@ -21,7 +21,8 @@ from elements.graphs import Graphs, identifying
 from elements.modes import CODES_OF_OPEN_GRAPHS, NET_COUNT_ONLY, NOT_IN_PARTS, Mode
 
 COUNTS = ("inserted", "updated", "deleted", "skipped")
-OPTIONS_OF_STAGE = ("mode", "on_error", "max_errors", "compress", "ignore_unknown")
+OPTIONS_OF_STAGE = ("ignore_unknown", "decimal_comma")  # in a distributed load
+OPTIONS_OF_BOTH = ("mode", "on_error", "max_errors", "compress")  # of its stages and its commit
 Spilled = collections.Counter[tuple[str, str, str]]  # by type, property and value
 
 
@@ -93,8 +94,8 @@ class Run:
 
     def load_in_parts(self, step: Step, options: dict[str, Any]) -> sluice.Receipt:
         parts = [(each, slice(*rows)) for each in step.inputs for rows in inputs.halves(each)]
-        of_stage = {name: options[name] for name in OPTIONS_OF_STAGE if name in options}
-        options.pop("ignore_unknown", None)
+        of_stage = {name: options[name] for name in OPTIONS_OF_BOTH if name in options}
+        of_stage |= {name: options.pop(name) for name in OPTIONS_OF_STAGE if name in options}
         with sluice.DistributedLoad(self.graph, len(parts), branch=self.branch) as load:
             results = []
             for number, (each, rows) in enumerate(parts):
