@@ -202,6 +202,10 @@ sluice_status co_call_error(const st_node *error, sluice_error *err)
     const char *message = op_member_text(error, "message");
     if (data && data->kind == ST_NODE_OBJECT)
         return op_read_error(data, err);
+    /* Requests are well-formed JSON, so JSON-RPC's parse error means that the user's values exceed a limit, as on nesting. */
+    const char *code = op_member_text(error, "code");
+    if (code && strcmp(code, "-32700") == 0)
+        return pf_fail(err, SLUICE_USAGE, "the supervisor cannot read the request: %s", message ? message : "");
     pf_fail(err, SLUICE_INTERNAL, "the supervisor refused the request: %s", message ? message : "");
     pf_hint(err, "if it runs an older version than this command, restart it");
     return SLUICE_INTERNAL;

@@ -71,6 +71,9 @@ class Management(ManagedTest):
             self.fails("NOT_FOUND", operator.restore, "absent")
             self.fails("USAGE", operator.backup)
         self.assertEqual(self.ask("PATCH", "/v1/graphs/a", '{"name": "b"}', token="operator").status, 400)
+        for depth in range(29, 33):  # a request to the supervisor is nested more deeply than its body
+            nested = "[" * depth + "]" * depth
+            self.assertEqual(self.ask("PATCH", "/v1/graphs/a", f'{{"tokens": {nested}}}', token="operator").status, 400)
         self.assertEqual((self.entry("a"), self.names()), (before, ["G", "a"]))
         self.assertEqual((self.operator.show("G")["settings"], len(self.operator.show("G")["tokens"])), (None, 3))
         self.end()
