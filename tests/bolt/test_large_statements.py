@@ -6,7 +6,7 @@ import re
 import subprocess
 from typing import Any
 
-from bolting import BEGIN, COMMIT, FAILURE, PULL, RECORD, RESET, RUN, SUCCESS, BoltTest, message
+from bolting import BEGIN, COMMIT, FAILURE, LOGOFF, LOGON, PULL, RECORD, RESET, RUN, SUCCESS, BoltTest, message
 from gateway import Reply, free_port
 from support.program import TIMEOUT, main
 
@@ -77,6 +77,17 @@ class Sizes(BoltTest):
             self.assertIn(text, client.ask(RUN, "RETURN 1", {"a": value}, {})[1])
             self.assertEqual(client.ask(RESET)[0], SUCCESS)
         self.end()
+
+    def test_a_refused_statement_leaves_its_parameters_to_no_other_tenant(self) -> None:
+        """A large statement reaches the supervisor as a file, over a link that the gateway keeps for the connection."""
+        self.host("G", "F")
+        client = self.bare()
+        statement = "RETURN left($text, 5) //" + "x" * 50000
+        self.assertEqual(client.ask(RUN, statement, {"text": "first" * 14000}, {"db": "F"})[0], FAILURE)
+        self.assertEqual(client.ask(RESET)[0], SUCCESS)
+        self.assertEqual([client.ask(LOGOFF)[0], client.ask(LOGON, {"credentials": "F-admin"})[0]], [SUCCESS] * 2)
+        self.assertEqual(client.ask(RUN, statement, {"text": "other" * 14000}, {})[0], SUCCESS)
+        self.assertEqual(client.ask(PULL, {"n": -1}), (RECORD, b"\x91\x85other"))
 
     def test_nesting_fits_the_gateways_stacks(self) -> None:
         self.both()
