@@ -6,6 +6,26 @@
 
 /* ---- reading ---- */
 
+/* The format in a heading replaces the input's, and a type such as `from:string` excludes it. */
+sluice_status bind_open_end_field(bind_state *binder, bind_field *field, sluice_error *err)
+{
+    const wk_spelling *of_input = &binder->input->table->dialect.spelling;
+    st_type type = WK_UNTYPED;
+    wk_target *options;
+
+    field->end_spelling = binder->input->is_spelled ? of_input : NULL;
+    if (!wk_heading_type(&field->parts, &type))
+        return SLUICE_OK;
+    IMP_NEW(binder->job, options, 1);
+    const bool has_own = !wk_heading_style(field->parts, type, options) && options->spelled;
+    if (options->format)
+        options->spelling.date_format = imp_format(binder->job, "%s", options->format);
+    free(options->format);
+    options->format = NULL;
+    field->end_spelling = has_own ? &options->spelling : wk_spelling_applies(of_input, type) ? of_input : NULL;
+    return SLUICE_OK;
+}
+
 static st_node node_of(const wk_cell *cell, const char *name)
 {
     const st_node_kind kind = cell->kind == WK_CELL_NUMBER ? ST_NODE_NUMBER
@@ -17,126 +37,177 @@ static st_node node_of(const wk_cell *cell, const char *name)
         .name = name, .name_length = strlen(name)};
 }
 
+static void begin_name(bind_end_name *name, st_name_form form, const wk_cell *cell)
+{
+    name->object = (st_node){.kind = ST_NODE_OBJECT};
+    name->is_bare = false;
+    name->form = form;
+    name->cell = cell;
+}
+
+static void add_member(bind_end_name *name, st_node member, const wk_spelling *spelling)
+{
+    const size_t at = name->object.count++;
+
+    PF_ASSERT(at < ST_KEY_MEMBERS_MAX);
+    member.next = name->object.first;
+    name->members[at] = member;
+    name->spellings[at] = spelling;
+    name->object.first = &name->members[at];
+}
+
 sluice_status bind_read_end_name(bind_state *binder, bind_role end, bind_end_name *name, sluice_error *err)
 {
     const bind_input *input = binder->input;
-    const uintptr_t tags[] = {(uintptr_t)input->ends[end].source, input->is_spelled ? (uintptr_t)input : 0};
+    const uintptr_t tag = (uintptr_t)input->ends[end].source;
     pf_buffer *key = &binder->job->key;
-    st_node *object = &name->object;
     size_t starts[ST_KEY_MEMBERS_MAX];
 
-    *object = (st_node){.kind = ST_NODE_OBJECT};
-    name->cell = NULL;
-    PF_TRY(bind_set_text(key, tags, sizeof tags, err));
-    for (uint32_t i = 0; i < input->fields.count && object->count < ST_KEY_MEMBERS_MAX; i++) {
-        if (input->fields.items[i].role != end || !imp_has_value(input->table, i))
+    begin_name(name, ST_NAME_TEXT, NULL);
+    PF_TRY(bind_set_text(key, &tag, sizeof tag, err));
+    for (uint32_t i = 0; i < input->fields.count && name->object.count < ST_KEY_MEMBERS_MAX; i++) {
+        const bind_field *field = &input->fields.items[i];
+        if (field->role != end || !imp_has_value(input->table, i))
             continue;
         const wk_cell *cell = name->cell = &input->table->cells[i];
-        st_node *member = &name->members[object->count];
-        *member = node_of(cell, input->fields.items[i].name ? input->fields.items[i].name : "");
-        member->next = object->first;
-        object->first = member;
-        PF_TRY(
-            pf_buffer_append(key, (size_t[]){member->name_length, cell->kind, cell->length}, 3 * sizeof(size_t), err));
-        PF_TRY(pf_buffer_append(key, member->name, member->name_length, err));
-        starts[object->count++] = key->length;
+        const st_node member = node_of(cell, field->name ? field->name : "");
+        const size_t head[] = {member.name_length, cell->kind, cell->length, (uintptr_t)field->end_spelling};
+        PF_TRY(pf_buffer_append(key, head, sizeof head, err));
+        PF_TRY(pf_buffer_append(key, member.name, member.name_length, err));
+        starts[name->object.count] = key->length;
         PF_TRY(pf_buffer_append(key, cell->text, cell->length, err));
         PF_TRY(pf_buffer_append(key, "", 1, err));
+        add_member(name, member, field->end_spelling);
+        name->form = cell->kind > WK_CELL_STORED ? ST_NAME_JSON : ST_NAME_TEXT;
     }
-    for (size_t i = 0; i < object->count; i++) /* a node's text is terminated */
+    name->is_bare = name->object.count == 1 && !name->members->name[0];
+    for (size_t i = 0; i < name->object.count; i++) /* a node's text is terminated */
         name->members[i].text = (const char *)key->data + starts[i];
     return SLUICE_OK;
 }
 
-static bool is_bare(const bind_end_name *name)
-{
-    return name->object.count == 1 && !name->members->name[0];
-}
-
-static const st_node *root_of(const bind_end_name *name)
-{
-    return is_bare(name) ? name->members : &name->object;
-}
-
-static st_name_form form_of(const bind_end_name *name)
-{
-    return name->cell->kind > WK_CELL_STORED ? ST_NAME_JSON : ST_NAME_TEXT;
-}
-
 /* ---- declared formats ---- */
 
-static bool is_standard(bind_state *binder, st_type type, st_datum text)
+typedef enum reading {
+    NO_VALUE,   /* the member is no value of the type in its declared format */
+    SAME_VALUE, /* it is one, and means the same in the standard format */
+    MISLEADING, /* there it means another */
+    ONLY_DECLARED
+} reading;
+
+static bool parse_standard(st_type type, st_datum text, st_datum_room *room, st_datum *ret_value)
 {
-    return st_datum_parse(type, (st_text_style){0}, text.bytes, text.length, &binder->job->datum, &(st_datum){0},
-                          NULL) == SLUICE_OK;
+    return st_datum_parse(type, (st_text_style){0}, text.bytes, text.length, room, ret_value, NULL) == SLUICE_OK;
 }
 
-/* Writes the standard text of a member that is a value of this type in the declared format. Returns its length, which is 0 if the
- * member is no such value, or has that text already. */
-static size_t respell_member(bind_state *binder, const st_node *member, st_type type, char text[WK_SPELLED_MAX])
+/* For a date, a timestamp or a float. Unless the member is no such value, `text` gets its standard text. */
+static reading read_member(const bind_end_name *name, size_t i, st_type type, char text[WK_SPELLED_MAX])
 {
-    const wk_spelling *spelling = &binder->input->table->dialect.spelling;
+    const st_node *member = &name->members[i];
+    const wk_spelling *spelling = name->spellings[i];
+    st_datum_room rooms[2] = {0}; /* these types need no buffer */
+    st_datum declared, written;
 
-    if (member->kind != ST_NODE_STRING || !wk_spelling_applies(spelling, type))
-        return 0;
+    if (!spelling || !wk_spelling_applies(spelling, type) || member->kind != ST_NODE_STRING)
+        return NO_VALUE;
     const size_t length = wk_respell(spelling, type, member->text, member->length, text);
     text[length] = '\0';
-    return length > 0 && strcmp(text, member->text) != 0 && is_standard(binder, type, (st_datum){text, length}) ? length
-                                                                                                                : 0;
+    if (length == 0 || !parse_standard(type, (st_datum){text, length}, &rooms[0], &declared))
+        return NO_VALUE;
+    if (!parse_standard(type, (st_datum){member->text, member->length}, &rooms[1], &written))
+        return ONLY_DECLARED;
+    return memcmp(declared.bytes, written.bytes, declared.length) == 0 ? SAME_VALUE : MISLEADING;
 }
 
-/* Does the format make another date of a member that is also a standard one? */
-static bool has_misleading_date(bind_state *binder, const bind_end_name *name)
+static bool is_misleading(const bind_end_name *name)
 {
     char text[WK_SPELLED_MAX];
 
-    for (const st_node *member = name->members; member < name->members + name->object.count; member++) {
-        const st_datum written = {member->text, member->length};
-        const st_type type = is_standard(binder, ST_DATE, written) ? ST_DATE : ST_TIMESTAMP;
-        if (respell_member(binder, member, type, text) > 0 && is_standard(binder, type, written))
+    for (size_t i = 0; i < name->object.count; i++)
+        if (read_member(name, i, ST_DATE, text) == MISLEADING || read_member(name, i, ST_TIMESTAMP, text) == MISLEADING)
             return true;
-    }
     return false;
+}
+
+static bool has_format(const bind_end_name *name)
+{
+    for (size_t i = 0; i < name->object.count; i++)
+        if (name->spellings[i])
+            return true;
+    return false;
+}
+
+static bool has_time_of_day(const wk_spelling *spelling)
+{
+    return spelling && spelling->date_format &&
+           (strstr(spelling->date_format, "%H") || strstr(spelling->date_format, "%I"));
 }
 
 /* ---- declared keys ---- */
 
-/* A key that the format applies to is read as the loader reads it. Each type is searched in just one of the two passes. */
-static sluice_status search_type(bind_search *search, const st_type_def *type, st_datum text, bool as_written,
-                                 sluice_error *err)
+static st_type key_type_of(const st_type_def *type)
 {
-    bind_state *binder = search->binder;
-    const st_type key_type = type->key_count == 1 ? type->properties[type->key[0]].type : ST_STRUCT;
-    pf_buffer *key = &binder->value;
+    return type->key_count == 1 ? type->properties[type->key[0]].type : ST_STRUCT;
+}
+
+typedef sluice_status key_search_fn(bind_search *search, const bind_end_name *name, const st_type_def *type,
+                                    sluice_error *err);
+
+static sluice_status search_written_key(bind_search *search, const bind_end_name *name, const st_type_def *type,
+                                        sluice_error *err)
+{
+    if ((key_type_of(type) == ST_DATE || key_type_of(type) == ST_TIMESTAMP) && is_misleading(name))
+        return SLUICE_OK;
+    return bind_search_key(search, type, (st_datum){name->cell->text, name->cell->length}, err);
+}
+
+static sluice_status search_respelled_key(bind_search *search, const bind_end_name *name, const st_type_def *type,
+                                          sluice_error *err)
+{
+    const st_datum text = {name->cell->text, name->cell->length};
+    pf_buffer *key = &search->binder->value;
     bool is_valid = false;
 
-    if (!wk_spelling_applies(&binder->input->table->dialect.spelling, key_type))
-        return as_written ? bind_search_key(search, type, text, err) : SLUICE_OK;
-    if (is_standard(binder, key_type, text) != as_written)
+    if (!wk_spelling_applies(name->spellings[0], key_type_of(type)))
         return SLUICE_OK;
-    PF_TRY(bind_respell_key(binder, type, text, key, &is_valid, err));
+    PF_TRY(bind_respell_key(search->binder, name->spellings[0], type, text, key, &is_valid, err));
     return is_valid ? bind_search_key(search, type, st_bytes_of(key), err) : SLUICE_OK;
 }
 
-static sluice_status search_keys(bind_search *search, const bind_end_name *name, bool as_written, sluice_error *err)
+static sluice_status search_keys(bind_search *search, const bind_end_name *name, key_search_fn *each, sluice_error *err)
 {
     const st_schema *schema = search->binder->verdicts->schema;
 
-    if (!is_bare(name))
+    if (!name->is_bare)
         return SLUICE_OK;
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count && !type->edge; type++)
         if (!st_has_generated_key(type) && st_scope_extent(&search->among->scope, type) != ST_NO_ROWS)
-            PF_TRY(search_type(search, type, (st_datum){name->cell->text, name->cell->length}, as_written, err));
+            PF_TRY(each(search, name, type, err));
     return SLUICE_OK;
 }
 
-/* Under a type's name, its key hides the unique values. */
-static bool is_settled_by_key(const bind_search *search)
+bool bind_has_misspelled_key(bind_state *binder, const bind_end_name *name, const bind_element *node)
 {
-    return search->result->type && search->among->type;
+    const wk_spelling *spelling = &binder->input->table->dialect.spelling;
+    const st_type type = key_type_of(node->type);
+    const st_datum text = {name->cell->text, name->cell->length};
+    st_datum_room *room = &binder->job->datum;
+
+    if (!spelling->decimal_comma || (type != ST_FLOAT32 && type != ST_FLOAT64) || name->object.count != 1 ||
+        !(name->is_bare || strcmp(name->members->name, node->type->properties[node->type->key[0]].name) == 0))
+        return false;
+    return parse_standard(type, text, room, &(st_datum){0}) &&
+           wk_parse_spelled(spelling, true, type, (st_text_style){0}, text, room, &(st_datum){0}, NULL) != SLUICE_OK;
 }
 
 /* ---- unique values ---- */
+
+static sluice_status search_values(bind_search *search, const bind_end_name *name, st_name_value_fn *each,
+                                   void *context, sluice_error *err)
+{
+    return st_name_values(search->binder->base, &search->among->scope, name->is_bare ? name->members : &name->object,
+                          name->form, bind_reads_point_tags(search->binder), each, context, err);
+}
 
 static sluice_status has_value_of(bind_state *binder, st_datum tuple, st_type type, bool *has, sluice_error *err)
 {
@@ -174,83 +245,88 @@ static sluice_status search_if_typed(void *context, const st_rule *rule, st_datu
     return has_type ? bind_search_value(typed->search, rule, value, found, err) : SLUICE_OK;
 }
 
-/* Searches for the name with its members in the standard spelling, if any of them is in the declared format. A date may also stand for
- * a timestamp at midnight, so the caller chooses which to try first. */
-static sluice_status search_respelled_values(bind_search *search, const bind_end_name *written, st_type preferred,
+/* Searches for the name with its members in the standard spelling, if any of them is in its declared format. Midnight can be a date or
+ * a timestamp. It is what the format suggests, or with `swaps`, the other. */
+static sluice_status search_respelled_values(bind_search *search, const bind_end_name *written, bool swaps,
                                              sluice_error *err)
 {
-    const st_type types[] = {preferred, ST_TIMESTAMP, ST_FLOAT64};
-    bind_state *binder = search->binder;
-    bind_end_name name = *written;
     typed_search typed = {search, WK_UNTYPED};
     char texts[ST_KEY_MEMBERS_MAX][WK_SPELLED_MAX];
+    bind_end_name name;
 
-    name.object.first = NULL;
-    for (uint32_t i = 0; i < name.object.count; i++) {
-        st_node *member = &name.members[i];
-        member->next = name.object.first;
-        name.object.first = member;
+    begin_name(&name, written->form, written->cell);
+    name.is_bare = written->is_bare;
+    for (size_t i = 0; i < written->object.count; i++) {
+        const st_type types[] = {has_time_of_day(written->spellings[i]) != swaps ? ST_TIMESTAMP : ST_DATE, ST_TIMESTAMP,
+                                 ST_FLOAT64};
+        st_node member = written->members[i];
         for (const st_type *type = types; type < types + sizeof types / sizeof *types; type++) {
-            const size_t length = respell_member(binder, member, *type, texts[i]);
-            if (length == 0)
+            if (read_member(written, i, *type, texts[i]) == NO_VALUE)
                 continue;
-            member->text = texts[i];
-            member->length = length;
+            member.text = texts[i];
+            member.length = strlen(texts[i]);
             typed.type = *type;
             break;
         }
+        add_member(&name, member, NULL);
     }
-    if (typed.type == WK_UNTYPED)
-        return SLUICE_OK;
-    return st_name_values(binder->base, &search->among->scope, root_of(&name), form_of(&name),
-                          bind_reads_point_tags(binder), search_if_typed, &typed, err);
+    return typed.type == WK_UNTYPED ? SLUICE_OK : search_values(search, &name, search_if_typed, &typed, err);
 }
 
 /* ---- the two passes ---- */
 
-static sluice_status search_as_written(bind_search *search, const bind_end_name *name, sluice_error *err)
+/* In each pass, a key of the endpoint's only type hides the unique values. */
+static bool is_settled_by_key(const bind_search *search)
 {
-    bind_state *binder = search->binder;
-    const wk_cell *cell = name->cell;
-    const bool skips_dates = binder->input->is_spelled && has_misleading_date(binder, name);
-    st_tree *tree = NULL;
+    return search->result->type && search->among->type;
+}
 
-    PF_TRY(search_keys(search, name, true, err));
-    if (is_settled_by_key(search))
+/* `values` is the name itself, or the object that its cell holds. */
+static sluice_status search_in_two_passes(bind_search *search, const bind_end_name *name, const bind_end_name *values,
+                                          sluice_error *err)
+{
+    PF_TRY(search_keys(search, name, search_written_key, err));
+    if (!is_settled_by_key(search))
+        PF_TRY(search_values(search, values, is_misleading(values) ? search_unless_dated : bind_search_value, search,
+                             err));
+    if (search->result->type || !has_format(name))
         return SLUICE_OK;
-    if (is_bare(name) && cell->length > 0 && cell->text[0] == '{') /* or it is a string */
-        (void)st_tree_parse(cell->text, cell->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
-                            NULL);
-    const sluice_status status =
-        st_name_values(binder->base, &search->among->scope, tree ? st_tree_root(tree) : root_of(name),
-                       tree ? ST_NAME_JSON : form_of(name), bind_reads_point_tags(binder),
-                       skips_dates ? search_unless_dated : bind_search_value, search, err);
+    PF_TRY(search_keys(search, name, search_respelled_key, err));
+    if (!is_settled_by_key(search))
+        PF_TRY(search_respelled_values(search, values, false, err));
+    return search->result->type ? SLUICE_OK : search_respelled_values(search, values, true, err);
+}
+
+/* A cell that starts like a JSON object, but is none, is a string. No constraint has more properties than a name has members. */
+static sluice_status search_object_in_cell(bind_search *search, const bind_end_name *name, sluice_error *err)
+{
+    st_tree *tree = NULL;
+    bind_end_name object;
+
+    if (st_tree_parse(name->cell->text, name->cell->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0},
+                      &(uint64_t){0}, NULL) != SLUICE_OK)
+        return search_in_two_passes(search, name, name, err);
+    const st_node *root = st_tree_root(tree);
+    begin_name(&object, ST_NAME_JSON, name->cell);
+    IMP_EACH (const st_node, member, root->count <= ST_KEY_MEMBERS_MAX ? root->first : NULL)
+        add_member(&object, *member, name->spellings[0]);
+    const sluice_status status = search_in_two_passes(search, name, &object, err);
     st_tree_free(tree);
     return status;
 }
 
-static sluice_status search_in_declared_format(bind_search *search, const bind_end_name *name, sluice_error *err)
-{
-    PF_TRY(search_keys(search, name, false, err));
-    if (is_settled_by_key(search))
-        return SLUICE_OK;
-    PF_TRY(search_respelled_values(search, name, ST_DATE, err));
-    return search->result->type ? SLUICE_OK : search_respelled_values(search, name, ST_TIMESTAMP, err);
-}
-
 sluice_status bind_search_end_name(bind_search *search, const bind_end_name *name, sluice_error *err)
 {
-    bind_state *binder = search->binder;
+    const wk_cell *cell = name->cell;
     int64_t id;
 
     PF_ASSERT(search->among_loaded);
-    if ((is_bare(name) || st_node_member(&name->object, ST_PROPERTY_ID)) &&
-        st_parse_i64(name->cell->text, name->cell->length, &id) == ST_PARSE_OK)
+    if ((name->is_bare || st_node_member(&name->object, ST_PROPERTY_ID)) &&
+        st_parse_i64(cell->text, cell->length, &id) == ST_PARSE_OK)
         PF_TRY(bind_search_id(search, id, err));
     if (search->result->type)
         return SLUICE_OK;
-    binder->task->summary.names_by_value = true;
-    PF_TRY(search_as_written(search, name, err));
-    return search->result->type || !binder->input->is_spelled ? SLUICE_OK
-                                                              : search_in_declared_format(search, name, err);
+    search->binder->task->summary.names_by_value = true;
+    return name->is_bare && cell->length > 0 && cell->text[0] == '{' ? search_object_in_cell(search, name, err)
+                                                                     : search_in_two_passes(search, name, name, err);
 }

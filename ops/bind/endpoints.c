@@ -40,9 +40,12 @@ sluice_status bind_open_end(bind_state *binder, bind_role role, sluice_error *er
     uint32_t count = 0;
 
     end->column = IMP_NONE;
-    for (uint32_t i = 0; i < input->fields.count; i++)
-        if (input->fields.items[i].role == role)
-            end->column = count++ == 0 ? i : IMP_NONE;
+    for (uint32_t i = 0; i < input->fields.count; i++) {
+        if (input->fields.items[i].role != role)
+            continue;
+        end->column = count++ == 0 ? i : IMP_NONE;
+        PF_TRY(bind_open_end_field(binder, &input->fields.items[i], err));
+    }
     if (!end->source || count != 1)
         return SLUICE_OK;
     const char *property = input->fields.items[end->column].name;
@@ -274,6 +277,15 @@ static sluice_status refuse_end(const bind_search *search, bind_role end, const 
                        scope->type || scope->count ? search->among->name : "node", shown);
 }
 
+static sluice_status refuse_misspelled_key(bind_state *binder, bind_role end, const wk_cell *cell, sluice_error *err)
+{
+    char shown[WK_SHOWN_ROOM];
+
+    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, "write it with a decimal comma, or omit --decimal-comma",
+                       "column %s: %s is not a number in the declared format", word_of(end),
+                       wk_shown(cell->text, cell->length, shown));
+}
+
 /* Is the load certain to fail if the input's type cannot have an endpoint? A skipping load only skips the row. An import, or a load
  * with --evolve, goes on without the binder if the name may be an id rather than a unique value. */
 static bool is_refusal_final(const bind_state *binder, bool is_value)
@@ -313,6 +325,8 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
     }
     if (search.ambiguous || !node->type)
         return refuse_end(&search, end, name.cell, err);
+    if (bind_has_misspelled_key(binder, &name, node))
+        return refuse_misspelled_key(binder, end, name.cell, err);
     node->type = st_schema_find_table(binder->verdicts->schema, node->type->table);
     return remember(binder, key, node, (needed ? WAS_NEEDED : 0) | (summary->names_by_value ? WAS_BY_VALUE : 0), err);
 }

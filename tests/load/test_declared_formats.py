@@ -116,6 +116,49 @@ class DeclaredFormats(ProgramTest):
         edges = self.csv(["from.day", "from.size", "from.site", "to.name"], ["2020-04-03", "1,5", "x,y", "b"])
         graph.load({":E": edges}, date_format="%Y-%d-%m", decimal_comma=True)
         self.assertEqual(self.take_edges(graph), ["ab"])
+        edges = self.csv(["from.day", "from.size", "from.site", "to.name"], ["2020-03-04", "1,5", "x,y", "b"])
+        graph.load({":E": edges}, date_format="%Y-%m-%d", decimal_comma=True)
+        self.assertEqual(self.take_edges(graph), ["ab"])
+
+    def test_midnight_is_a_timestamp_if_the_format_has_a_time(self) -> None:
+        graph = self.graph(FORMATS[0], is_open=True)
+        graph.query("CREATE (:D {k: datetime('2020-03-04T00:00:00Z'), name: 'c'})")
+        for format, text, edge in (
+            ("%Y-%m-%d %H:%M:%S", "2020-03-04 00:00:00", "cb"),
+            ("%Y-%d-%m %H:%M:%S", "2020-04-03 00:00:00", "cb"),
+            ("%d.%m.%Y %H:%M", "04.03.2020 00:00", "cb"),
+            ("%d.%m.%Y %H:%M", "03.04.2020 00:00", "bb"),  # only a date has it
+            ("%d.%m.%Y", "04.03.2020", "ab"),
+        ):
+            with self.subTest(text):
+                graph.load({":E": self.csv(["from", "to"], [text, "b"])}, date_format=format)
+                self.assertEqual(self.take_edges(graph), [edge])
+
+    def test_a_heading_overrides_the_format_of_its_input(self) -> None:
+        for is_open in False, True:
+            graph = self.graph(FORMATS[0], is_open)
+            for heading, options, edge in (
+                ("from.k:date{format:%Y-%m-%d}", FORMATS[0].options, "ba"),
+                ("from.k:date{format:%Y-%d-%m}", {}, "aa"),
+                ("from.k:date", FORMATS[0].options, "aa"),
+            ):
+                with self.subTest(heading, is_open=is_open):
+                    graph.load({":E": self.csv([heading, "to.name"], ["2020-04-03", "a"])}, **options)
+                    self.assertEqual(self.take_edges(graph), [edge])
+            with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_ENDPOINT"):
+                graph.load({":E": self.csv(["from.k:string", "to.name"], ["04.03.2020", "a"])}, **FORMATS[1].options)
+
+    def test_the_format_applies_to_an_object_in_a_cell(self) -> None:
+        graph = self.graph(FORMATS[0], is_open=False)
+        edges = self.path(self.write("e.csv", 'from,to.name\n"{""k"": ""2020-04-03""}",b\n'))
+        graph.load({":E": edges}, **FORMATS[0].options)
+        self.assertEqual(self.take_edges(graph), ["ab"])
+
+    def test_a_key_with_a_point_is_not_guessed_among_decimal_commas(self) -> None:
+        graph = self.graph(FORMATS[-1]._replace(values=[1.234, 1234.0]), is_open=False)
+        for name, heading in itertools.product(("E", ":E"), ("from", "from.k")):
+            with self.subTest(name, heading=heading), self.assertRaisesRegex(sluice.SluiceError, "declared format"):
+                graph.load({name: self.csv([heading, "to"], ["1.234", "1234"])}, decimal_comma=True)
 
 
 if __name__ == "__main__":
