@@ -63,6 +63,12 @@ typedef struct bind_value {
     bool reread;  /* it is not the first reading of its cell */
 } bind_value;
 
+typedef struct bind_text_format { /* how an endpoint or a directory writes dates and numbers */
+    wk_spelling spelling;
+    st_text_style style; /* only its time zone is set */
+    bool has_time;       /* midnight is more likely a timestamp than a date */
+} bind_text_format;
+
 typedef struct bind_field { /* a column of an input */
     bind_role role;
     const char *name; /* of the property, which may be an endpoint's; else NULL */
@@ -86,7 +92,7 @@ typedef struct bind_field { /* a column of an input */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
     const char *member;            /* st_source_member of that */
     const wk_target *options;      /* of its heading; NULL if it has none, or they do not fit `type` */
-    const wk_spelling *end_spelling; /* of an endpoint: the format that applies to it, or NULL */
+    const bind_text_format *end_format; /* of an endpoint; NULL: it has the standard one */
     imp_values values;
     bind_value value; /* in the current row */
     st_datum_room room;
@@ -537,8 +543,8 @@ sluice_status bind_find_id(bind_state *binder, const st_type_def *type, int64_t 
 sluice_status bind_find_key(bind_state *binder, const st_type_def *type, st_datum text, st_element *ret_row,
                             sluice_error *err);
 /* Sets `key` to the standard text of a key of one property that the input spells as `text`. An invalid one is left as it is. */
-sluice_status bind_respell_key(bind_state *binder, const wk_spelling *spelling, const st_type_def *type, st_datum text,
-                               pf_buffer *key, bool *ret_valid, sluice_error *err);
+sluice_status bind_respell_key(bind_state *binder, const bind_text_format *format, const st_type_def *type,
+                               st_datum text, pf_buffer *key, bool *ret_valid, sluice_error *err);
 sluice_status bind_search_id(bind_search *search, int64_t id, sluice_error *err);
 sluice_status bind_search_key(bind_search *search, const st_type_def *type, st_datum text, sluice_error *err);
 sluice_status bind_search_value(void *search, const st_rule *rule, st_datum value, bool *found, sluice_error *err);

@@ -443,19 +443,28 @@ static sluice_status show_source(wk_record *record, pf_buffer *buffer, sluice_er
 
 /* ---- adding a record to rows ---- */
 
+static bool has_declared_format(const wk_rows *rows, const wk_target *target)
+{
+    return target->kind == WK_TARGET_COLUMN &&
+           wk_spelling_applies(target->spelled ? &target->spelling : &rows->input->dialect->spelling,
+                               rows->specs[target->column].type);
+}
+
 static sluice_status add_text(wk_rows *rows, bound_reader *reader, uint32_t i, wk_fault *fault, sluice_error *err)
 {
     const bound_field *field = &reader->fields[i];
-    wk_target target = reader->record.mapping->targets[i];
-    st_datum text;
+    const wk_target *target = &reader->record.mapping->targets[i];
+    st_datum text, value;
 
-    if (is_printed(field)) {
-        target.spelled = true; /* so the input's spelling does not apply */
-        target.spelling = (wk_spelling){0};
-    }
     PF_TRY(format_field(reader, field, &text, err));
+    if (is_printed(field) && has_declared_format(rows, target)) { /* the loader would read the text in that format */
+        const wk_slot slot = wk_rows_slot(rows, target);
+        if (st_datum_parse(slot.spec->type, target->style, text.bytes, text.length, &rows->room, &value, NULL) ==
+            SLUICE_OK)
+            return wk_rows_datum(rows, target, &slot, value, fault, err);
+    }
     const wk_cell cell = {field->tag == BIND_TAG_BARE ? WK_CELL_BARE : WK_CELL_QUOTED, text.bytes, text.length};
-    return wk_rows_cell(rows, &target, i, &cell, fault, err);
+    return wk_rows_cell(rows, target, i, &cell, fault, err);
 }
 
 static sluice_status add_nothing(wk_rows *rows, bound_reader *reader, uint32_t i, wk_fault *fault, sluice_error *err)

@@ -6,23 +6,29 @@
 
 /* ---- reading ---- */
 
-/* The format in a heading replaces the input's, and a type such as `from:string` excludes it. */
+static bool has_time_of_day(const char *date_format)
+{
+    return date_format && (strstr(date_format, "%H") || strstr(date_format, "%I"));
+}
+
+/* The format in a heading replaces the input's. Options that do not fit the heading's type are ignored. */
 sluice_status bind_open_end_field(bind_state *binder, bind_field *field, sluice_error *err)
 {
-    const wk_spelling *of_input = &binder->input->table->dialect.spelling;
+    bind_text_format *format;
+    wk_target options = {0};
     st_type type = WK_UNTYPED;
-    wk_target *options;
 
-    field->end_spelling = binder->input->is_spelled ? of_input : NULL;
-    if (!wk_heading_type(&field->parts, &type))
-        return SLUICE_OK;
-    IMP_NEW(binder->job, options, 1);
-    const bool has_own = !wk_heading_style(field->parts, type, options) && options->spelled;
-    if (options->format)
-        options->spelling.date_format = imp_format(binder->job, "%s", options->format);
-    free(options->format);
-    options->format = NULL;
-    field->end_spelling = has_own ? &options->spelling : wk_spelling_applies(of_input, type) ? of_input : NULL;
+    IMP_NEW(binder->job, format, 1);
+    const bool has_options = wk_heading_type(&field->parts, &type) && !wk_heading_style(field->parts, type, &options);
+    const bool has_spelling = has_options && options.spelled;
+    format->spelling = has_spelling ? options.spelling : binder->input->table->dialect.spelling;
+    if (has_spelling && options.format)
+        format->spelling.date_format = imp_format(binder->job, "%s", options.format);
+    free(options.format);
+    if (has_options)
+        format->style.zone = options.style.zone;
+    format->has_time = type == ST_TIMESTAMP || (type != ST_DATE && has_time_of_day(format->spelling.date_format));
+    field->end_format = has_spelling || format->style.zone || binder->input->is_spelled ? format : NULL;
     return SLUICE_OK;
 }
 
@@ -45,14 +51,14 @@ static void begin_name(bind_end_name *name, st_name_form form, const wk_cell *ce
     name->cell = cell;
 }
 
-static void add_member(bind_end_name *name, st_node member, const wk_spelling *spelling)
+static void add_member(bind_end_name *name, st_node member, const bind_text_format *format)
 {
     const size_t at = name->object.count++;
 
     PF_ASSERT(at < ST_KEY_MEMBERS_MAX);
     member.next = name->object.first;
     name->members[at] = member;
-    name->spellings[at] = spelling;
+    name->formats[at] = format;
     name->object.first = &name->members[at];
 }
 
@@ -71,13 +77,13 @@ sluice_status bind_read_end_name(bind_state *binder, bind_role end, bind_end_nam
             continue;
         const wk_cell *cell = name->cell = &input->table->cells[i];
         const st_node member = node_of(cell, field->name ? field->name : "");
-        const size_t head[] = {member.name_length, cell->kind, cell->length, (uintptr_t)field->end_spelling};
+        const size_t head[] = {member.name_length, cell->kind, cell->length, (uintptr_t)field->end_format};
         PF_TRY(pf_buffer_append(key, head, sizeof head, err));
         PF_TRY(pf_buffer_append(key, member.name, member.name_length, err));
         starts[name->object.count] = key->length;
         PF_TRY(pf_buffer_append(key, cell->text, cell->length, err));
         PF_TRY(pf_buffer_append(key, "", 1, err));
-        add_member(name, member, field->end_spelling);
+        add_member(name, member, field->end_format);
         name->form = cell->kind > WK_CELL_STORED ? ST_NAME_JSON : ST_NAME_TEXT;
     }
     name->is_bare = name->object.count == 1 && !name->members->name[0];
@@ -100,20 +106,33 @@ static bool parse_standard(st_type type, st_datum text, st_datum_room *room, st_
     return st_datum_parse(type, (st_text_style){0}, text.bytes, text.length, room, ret_value, NULL) == SLUICE_OK;
 }
 
-/* For a date, a timestamp or a float. Unless the member is no such value, `text` gets its standard text. */
+static bool format_applies(const bind_text_format *format, st_type type)
+{
+    return format && (wk_spelling_applies(&format->spelling, type) || (type == ST_TIMESTAMP && format->style.zone));
+}
+
+/* `type` is that of a date, a timestamp or a float. Unless the result is NO_VALUE, `text` gets the value's standard text. */
 static reading read_member(const bind_end_name *name, size_t i, st_type type, char text[WK_SPELLED_MAX])
 {
     const st_node *member = &name->members[i];
-    const wk_spelling *spelling = name->spellings[i];
+    const bind_text_format *format = name->formats[i];
     st_datum_room rooms[2] = {0}; /* these types need no buffer */
     st_datum declared, written;
+    int64_t microseconds;
 
-    if (!spelling || !wk_spelling_applies(spelling, type) || member->kind != ST_NODE_STRING)
+    if (!format_applies(format, type) || member->kind != ST_NODE_STRING)
         return NO_VALUE;
-    const size_t length = wk_respell(spelling, type, member->text, member->length, text);
+    size_t length = wk_respell(&format->spelling, type, member->text, member->length, text);
+    const bool has_only_zone = !wk_spelling_applies(&format->spelling, type);
+    const st_datum spelled =
+        length == 0 && has_only_zone ? (st_datum){member->text, member->length} : (st_datum){text, length};
+    if (st_datum_parse(type, format->style, spelled.bytes, spelled.length, &rooms[0], &declared, NULL) != SLUICE_OK)
+        return NO_VALUE;
+    if (type == ST_TIMESTAMP) {
+        memcpy(&microseconds, declared.bytes, sizeof microseconds);
+        length = st_format_timestamp(microseconds, text);
+    }
     text[length] = '\0';
-    if (length == 0 || !parse_standard(type, (st_datum){text, length}, &rooms[0], &declared))
-        return NO_VALUE;
     if (!parse_standard(type, (st_datum){member->text, member->length}, &rooms[1], &written))
         return ONLY_DECLARED;
     return memcmp(declared.bytes, written.bytes, declared.length) == 0 ? SAME_VALUE : MISLEADING;
@@ -132,15 +151,9 @@ static bool is_misleading(const bind_end_name *name)
 static bool has_format(const bind_end_name *name)
 {
     for (size_t i = 0; i < name->object.count; i++)
-        if (name->spellings[i])
+        if (name->formats[i])
             return true;
     return false;
-}
-
-static bool has_time_of_day(const wk_spelling *spelling)
-{
-    return spelling && spelling->date_format &&
-           (strstr(spelling->date_format, "%H") || strstr(spelling->date_format, "%I"));
 }
 
 /* ---- declared keys ---- */
@@ -168,9 +181,9 @@ static sluice_status search_respelled_key(bind_search *search, const bind_end_na
     pf_buffer *key = &search->binder->value;
     bool is_valid = false;
 
-    if (!wk_spelling_applies(name->spellings[0], key_type_of(type)))
+    if (!format_applies(name->formats[0], key_type_of(type)))
         return SLUICE_OK;
-    PF_TRY(bind_respell_key(search->binder, name->spellings[0], type, text, key, &is_valid, err));
+    PF_TRY(bind_respell_key(search->binder, name->formats[0], type, text, key, &is_valid, err));
     return is_valid ? bind_search_key(search, type, st_bytes_of(key), err) : SLUICE_OK;
 }
 
@@ -191,13 +204,17 @@ bool bind_has_misspelled_key(bind_state *binder, const bind_end_name *name, cons
     const wk_spelling *spelling = &binder->input->table->dialect.spelling;
     const st_type type = key_type_of(node->type);
     const st_datum text = {name->cell->text, name->cell->length};
-    st_datum_room *room = &binder->job->datum;
+    st_datum_room rooms[2] = {0}; /* floats need no buffer */
+    st_datum written, key;
 
     if (!spelling->decimal_comma || (type != ST_FLOAT32 && type != ST_FLOAT64) || name->object.count != 1 ||
         !(name->is_bare || strcmp(name->members->name, node->type->properties[node->type->key[0]].name) == 0))
         return false;
-    return parse_standard(type, text, room, &(st_datum){0}) &&
-           wk_parse_spelled(spelling, true, type, (st_text_style){0}, text, room, &(st_datum){0}, NULL) != SLUICE_OK;
+    if (wk_parse_spelled(spelling, true, type, (st_text_style){0}, text, &rooms[0], &written, NULL) == SLUICE_OK)
+        return false;
+    return parse_standard(type, text, &rooms[0], &written) &&
+           parse_standard(type, st_bytes_of(&node->key), &rooms[1], &key) &&
+           memcmp(written.bytes, key.bytes, key.length) == 0;
 }
 
 /* ---- unique values ---- */
@@ -245,8 +262,8 @@ static sluice_status search_if_typed(void *context, const st_rule *rule, st_datu
     return has_type ? bind_search_value(typed->search, rule, value, found, err) : SLUICE_OK;
 }
 
-/* Searches for the name with its members in the standard spelling, if any of them is in its declared format. Midnight can be a date or
- * a timestamp. It is what the format suggests, or with `swaps`, the other. */
+/* Searches for the name with its members in the standard spelling, if any of them is in its declared format. Midnight is read as a
+ * timestamp if the format has a time, and else as a date. `swaps` reverses that. */
 static sluice_status search_respelled_values(bind_search *search, const bind_end_name *written, bool swaps,
                                              sluice_error *err)
 {
@@ -257,8 +274,8 @@ static sluice_status search_respelled_values(bind_search *search, const bind_end
     begin_name(&name, written->form, written->cell);
     name.is_bare = written->is_bare;
     for (size_t i = 0; i < written->object.count; i++) {
-        const st_type types[] = {has_time_of_day(written->spellings[i]) != swaps ? ST_TIMESTAMP : ST_DATE, ST_TIMESTAMP,
-                                 ST_FLOAT64};
+        const bool has_time = written->formats[i] && written->formats[i]->has_time;
+        const st_type types[] = {has_time != swaps ? ST_TIMESTAMP : ST_DATE, ST_TIMESTAMP, ST_FLOAT64};
         st_node member = written->members[i];
         for (const st_type *type = types; type < types + sizeof types / sizeof *types; type++) {
             if (read_member(written, i, *type, texts[i]) == NO_VALUE)
@@ -275,29 +292,27 @@ static sluice_status search_respelled_values(bind_search *search, const bind_end
 
 /* ---- the two passes ---- */
 
-/* In each pass, a key of the endpoint's only type hides the unique values. */
-static bool is_settled_by_key(const bind_search *search)
-{
-    return search->result->type && search->among->type;
-}
-
 /* `values` is the name itself, or the object that its cell holds. */
 static sluice_status search_in_two_passes(bind_search *search, const bind_end_name *name, const bind_end_name *values,
                                           sluice_error *err)
 {
+    const bool has_one_type = search->among->type != NULL;
+
     PF_TRY(search_keys(search, name, search_written_key, err));
-    if (!is_settled_by_key(search))
-        PF_TRY(search_values(search, values, is_misleading(values) ? search_unless_dated : bind_search_value, search,
-                             err));
+    if (has_one_type && !search->result->type && has_format(name))
+        PF_TRY(search_keys(search, name, search_respelled_key, err));
+    if (has_one_type && search->result->type) /* its key hides the unique values, as in a load by type */
+        return SLUICE_OK;
+    PF_TRY(search_values(search, values, is_misleading(values) ? search_unless_dated : bind_search_value, search, err));
     if (search->result->type || !has_format(name))
         return SLUICE_OK;
-    PF_TRY(search_keys(search, name, search_respelled_key, err));
-    if (!is_settled_by_key(search))
-        PF_TRY(search_respelled_values(search, values, false, err));
+    if (!has_one_type)
+        PF_TRY(search_keys(search, name, search_respelled_key, err));
+    PF_TRY(search_respelled_values(search, values, false, err));
     return search->result->type ? SLUICE_OK : search_respelled_values(search, values, true, err);
 }
 
-/* A cell that starts like a JSON object, but is none, is a string. No constraint has more properties than a name has members. */
+/* A cell that starts like a JSON object, but is none, is a string. An object with too many members fits no constraint. */
 static sluice_status search_object_in_cell(bind_search *search, const bind_end_name *name, sluice_error *err)
 {
     st_tree *tree = NULL;
@@ -309,7 +324,7 @@ static sluice_status search_object_in_cell(bind_search *search, const bind_end_n
     const st_node *root = st_tree_root(tree);
     begin_name(&object, ST_NAME_JSON, name->cell);
     IMP_EACH (const st_node, member, root->count <= ST_KEY_MEMBERS_MAX ? root->first : NULL)
-        add_member(&object, *member, name->spellings[0]);
+        add_member(&object, *member, name->formats[0]);
     const sluice_status status = search_in_two_passes(search, name, &object, err);
     st_tree_free(tree);
     return status;

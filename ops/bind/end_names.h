@@ -3,7 +3,7 @@
  *
  * An input, or the heading of a column, can declare a format for dates or numbers. It applies to endpoints as to any value, but only
  * the node that is found shows whether a text was meant as a date, a number or a string. So a name is first sought as it is written,
- * and only if that finds no node, in the declared format.
+ * and only if that finds no node, in the declared format. If the endpoint has only one type, its key comes first, in both forms.
  *
  * A text is *misleading* if it is a standard date, and another date in the declared format, as 2020-04-03 is under %Y-%d-%m. As it is
  * written, it can then only name a string.
@@ -15,13 +15,13 @@
 
 typedef struct bind_end_name { /* one value, or the members of an object */
     st_node members[ST_KEY_MEMBERS_MAX], object;
-    const wk_spelling *spellings[ST_KEY_MEMBERS_MAX]; /* of the members; NULL: no format applies */
-    bool is_bare;                                     /* it is one value, and names no property */
+    const bind_text_format *formats[ST_KEY_MEMBERS_MAX]; /* of the members; NULL: the standard one */
+    bool is_bare;                                        /* it is one value, and names no property */
     st_name_form form;
     const wk_cell *cell; /* the last; NULL if the row has none */
 } bind_end_name;
 
-/* Sets `end_spelling` of a column of an endpoint. */
+/* Sets `end_format` of a column of an endpoint. */
 sluice_status bind_open_end_field(bind_state *binder, bind_field *field, sluice_error *err);
 /* Reads an endpoint of the current row. job->key gets what identifies the name, its formats and the nodes among which it is sought.
  * The members point into that buffer. */

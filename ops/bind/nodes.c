@@ -42,8 +42,10 @@ static const char *find_directory_key(const bind_input *input, const st_type_def
 /* The loader reports an invalid value. */
 static sluice_status respell_key(bind_state *binder, const char *spelled, pf_buffer *key, sluice_error *err)
 {
-    return bind_respell_key(binder, &binder->input->table->dialect.spelling, binder->element.type,
-                            (st_datum){spelled, strlen(spelled)}, key, &(bool){0}, err);
+    const bind_text_format format = {.spelling = binder->input->table->dialect.spelling};
+
+    return bind_respell_key(binder, &format, binder->element.type, (st_datum){spelled, strlen(spelled)}, key,
+                            &(bool){0}, err);
 }
 
 /* A unique value has matched a node, stored or from an earlier row. A directory that names another key must not be ignored. */

@@ -163,15 +163,15 @@ sluice_status bind_find_key(bind_state *binder, const st_type_def *type, st_datu
     return status;
 }
 
-sluice_status bind_respell_key(bind_state *binder, const wk_spelling *spelling, const st_type_def *type, st_datum text,
-                               pf_buffer *key, bool *ret_valid, sluice_error *err)
+sluice_status bind_respell_key(bind_state *binder, const bind_text_format *format, const st_type_def *type,
+                               st_datum text, pf_buffer *key, bool *ret_valid, sluice_error *err)
 {
     const st_type key_type = type->properties[type->key[0]].type;
     st_datum value = {0};
 
     PF_ASSERT(type->key_count == 1);
     key->length = 0;
-    *ret_valid = wk_parse_spelled(spelling, true, key_type, (st_text_style){0}, text, &binder->job->datum, &value,
+    *ret_valid = wk_parse_spelled(&format->spelling, true, key_type, format->style, text, &binder->job->datum, &value,
                                   NULL) == SLUICE_OK &&
                  value.bytes;
     return *ret_valid ? st_datum_text(key_type, value, key, err) : bind_set_text(key, text.bytes, text.length, err);

@@ -133,6 +133,8 @@ class DeclaredFormats(ProgramTest):
             with self.subTest(text):
                 graph.load({":E": self.csv(["from", "to"], [text, "b"])}, date_format=format)
                 self.assertEqual(self.take_edges(graph), [edge])
+        graph.load({":E": self.csv(["from.k:datetime{epoch:s}", "to.name"], ["1583280000", "b"])})
+        self.assertEqual(self.take_edges(graph), ["cb"])
 
     def test_a_heading_overrides_the_format_of_its_input(self) -> None:
         for is_open in False, True:
@@ -141,12 +143,28 @@ class DeclaredFormats(ProgramTest):
                 ("from.k:date{format:%Y-%m-%d}", FORMATS[0].options, "ba"),
                 ("from.k:date{format:%Y-%d-%m}", {}, "aa"),
                 ("from.k:date", FORMATS[0].options, "aa"),
+                ("from.k:string", FORMATS[0].options, "aa"),
             ):
                 with self.subTest(heading, is_open=is_open):
                     graph.load({":E": self.csv([heading, "to.name"], ["2020-04-03", "a"])}, **options)
                     self.assertEqual(self.take_edges(graph), [edge])
-            with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_ENDPOINT"):
-                graph.load({":E": self.csv(["from.k:string", "to.name"], ["04.03.2020", "a"])}, **FORMATS[1].options)
+
+    def test_the_time_zone_of_a_heading_applies(self) -> None:
+        times = [TIMES[0], TIMES[0] + datetime.timedelta(hours=2)]
+        for is_open in False, True:
+            graph = self.graph(dated("timestamp", times, ""), is_open)
+            for options, text in ("", "2020-03-04T10:15:00"), ("format:%d.%m.%Y %H:%M,", "04.03.2020 10:15"):
+                with self.subTest(options, is_open=is_open):
+                    heading = f"from.k:datetime{{{options}timezone:+02:00}}"
+                    graph.load({":E": self.csv([heading, "to.name"], [text, "b"])})
+                    self.assertEqual(self.take_edges(graph), ["ab"])
+
+    def test_a_key_in_the_format_hides_a_unique_string(self) -> None:
+        graph = self.graph(FORMATS[0], is_open=False)
+        graph.query("CREATE (:D {k: $k, name: '2020-04-03'})", {"k": DAYS[2]})
+        for name in "E", ":E":
+            graph.load({name: self.csv(["from", "to"], FORMATS[0].texts[:2])}, **FORMATS[0].options)
+            self.assertEqual(self.take_edges(graph), ["ab"])
 
     def test_the_format_applies_to_an_object_in_a_cell(self) -> None:
         graph = self.graph(FORMATS[0], is_open=False)
@@ -159,6 +177,9 @@ class DeclaredFormats(ProgramTest):
         for name, heading in itertools.product(("E", ":E"), ("from", "from.k")):
             with self.subTest(name, heading=heading), self.assertRaisesRegex(sluice.SluiceError, "declared format"):
                 graph.load({name: self.csv([heading, "to"], ["1.234", "1234"])}, decimal_comma=True)
+        graph.query("CREATE (:D {k: 2.0, name: '2.5'})")
+        graph.load({":E": self.csv(["from", "to"], ["2.5", "1234"])}, decimal_comma=True)
+        self.assertEqual(self.take_edges(graph), ["2.5b"])
 
 
 if __name__ == "__main__":
