@@ -96,6 +96,12 @@ static sluice_status equals_typed(bind_state *binder, uint32_t column, st_typed 
     return SLUICE_OK;
 }
 
+/* A float may have an exponent or more zeros, and a list may have spaces. A tag can mean more than its JSON shows. */
+static bool has_many_spellings(const bind_value *value)
+{
+    return value->type == ST_FLOAT64 || st_type_has_items(value->type) || (value->type == ST_JSON && !value->tagged);
+}
+
 static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed stored, const st_node *member,
                                 sluice_error *err)
 {
@@ -103,7 +109,7 @@ static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed st
     pf_buffer *copy = &field->room.buffer;
     const bool is_identical = field->value.datum.bytes && field->value.type == stored.type &&
                               st_canonical_equal(field->value.datum, stored.datum);
-    bool equal = is_identical && stored.type == ST_FLOAT64; /* however the input spells it */
+    bool equal = is_identical && has_many_spellings(&field->value);
 
     if (!member && is_identical) {
         field->value.kept = true;
