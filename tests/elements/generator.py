@@ -178,6 +178,8 @@ class History:
             return self.refusal(lines, refused)
         if any(all(any(row is bad for bad, _ in load.effect.bad) for row in each.rows) for each in inputs):
             raise Undecided  # a file without a good row has a warning, but a load in parts knows no files
+        if mode == "overwrite" and "on_error" in options and any("X" in each.labels for each in inputs):
+            raise Undecided  # it is refused if these nodes share their type with others, which the model does not know
         discarded = sorted(name for _, name in load.effect.discarded)
         if len(set(discarded)) < len(discarded):
             raise Undecided  # the words of a warning must fit only one
