@@ -96,10 +96,18 @@ static sluice_status equals_typed(bind_state *binder, uint32_t column, st_typed 
     return SLUICE_OK;
 }
 
-/* A float may have an exponent or more zeros, and a list may have spaces. A tag can mean more than its JSON shows. */
-static bool has_many_spellings(const bind_value *value)
+/* Is the cell the member's own JSON, apart from spaces? Equal values would not prove it, since they lack the member's tags. */
+static sluice_status repeats_member(bind_state *binder, const wk_cell *cell, const st_node *member, bool *ret_equal,
+                                    sluice_error *err)
 {
-    return value->type == ST_FLOAT64 || st_type_has_items(value->type) || (value->type == ST_JSON && !value->tagged);
+    st_datum compact;
+
+    binder->text.length = 0;
+    PF_TRY(st_node_write(member, ST_JSON_VALUE_DEPTH, &binder->text, err));
+    *ret_equal = st_datum_parse(ST_JSON, (st_text_style){0}, cell->text, cell->length, &binder->job->datum, &compact,
+                                NULL) == SLUICE_OK &&
+                 st_canonical_equal(st_bytes_of(&binder->text), compact);
+    return SLUICE_OK;
 }
 
 static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed stored, const st_node *member,
@@ -109,13 +117,15 @@ static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed st
     pf_buffer *copy = &field->room.buffer;
     const bool is_identical = field->value.datum.bytes && field->value.type == stored.type &&
                               st_canonical_equal(field->value.datum, stored.datum);
-    bool equal = is_identical && has_many_spellings(&field->value);
+    bool equal = is_identical && stored.type == ST_FLOAT64; /* however the input spells it */
 
     if (!member && is_identical) {
         field->value.kept = true;
         return SLUICE_OK;
     }
     PF_TRY(bind_print_floats(binder->input, column, err));
+    if (is_identical && member->kind == ST_NODE_ARRAY)
+        PF_TRY(repeats_member(binder, &binder->input->table->cells[column], member, &equal, err));
     if (!equal)
         PF_TRY(equals_json(binder, column, stored, member, &equal, err));
     if (!equal)
