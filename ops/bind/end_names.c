@@ -123,9 +123,9 @@ static reading read_member(const bind_end_name *name, size_t i, st_type type, ch
     if (!format_applies(format, type) || member->kind != ST_NODE_STRING)
         return NO_VALUE;
     size_t length = wk_respell(&format->spelling, type, member->text, member->length, text);
-    const bool has_only_zone = !wk_spelling_applies(&format->spelling, type);
+    const bool has_zone = type == ST_TIMESTAMP && format->style.zone; /* which applies to a standard text too */
     const st_datum spelled =
-        length == 0 && has_only_zone ? (st_datum){member->text, member->length} : (st_datum){text, length};
+        length == 0 && has_zone ? (st_datum){member->text, member->length} : (st_datum){text, length};
     if (st_datum_parse(type, format->style, spelled.bytes, spelled.length, &rooms[0], &declared, NULL) != SLUICE_OK)
         return NO_VALUE;
     if (type == ST_TIMESTAMP) {
@@ -138,13 +138,24 @@ static reading read_member(const bind_end_name *name, size_t i, st_type type, ch
     return memcmp(declared.bytes, written.bytes, declared.length) == 0 ? SAME_VALUE : MISLEADING;
 }
 
-static bool is_misleading(const bind_end_name *name)
+static bool is_misleading_as(const bind_end_name *name, size_t i, st_type type)
 {
     char text[WK_SPELLED_MAX];
 
-    for (size_t i = 0; i < name->object.count; i++)
-        if (read_member(name, i, ST_DATE, text) == MISLEADING || read_member(name, i, ST_TIMESTAMP, text) == MISLEADING)
+    return (type == ST_DATE || type == ST_TIMESTAMP) && read_member(name, i, type, text) == MISLEADING;
+}
+
+/* Among unique values, a text without a time stands only for a date. */
+static bool is_misleading(const bind_end_name *name)
+{
+    for (size_t i = 0; i < name->object.count; i++) {
+        if (!name->formats[i] || name->members[i].kind != ST_NODE_STRING)
+            continue;
+        const st_datum text = {name->members[i].text, name->members[i].length};
+        const bool is_date = parse_standard(ST_DATE, text, &(st_datum_room){0}, &(st_datum){0});
+        if (is_misleading_as(name, i, is_date ? ST_DATE : ST_TIMESTAMP))
             return true;
+    }
     return false;
 }
 
@@ -169,7 +180,7 @@ typedef sluice_status key_search_fn(bind_search *search, const bind_end_name *na
 static sluice_status search_written_key(bind_search *search, const bind_end_name *name, const st_type_def *type,
                                         sluice_error *err)
 {
-    if ((key_type_of(type) == ST_DATE || key_type_of(type) == ST_TIMESTAMP) && is_misleading(name))
+    if (is_misleading_as(name, 0, key_type_of(type)))
         return SLUICE_OK;
     return bind_search_key(search, type, (st_datum){name->cell->text, name->cell->length}, err);
 }

@@ -156,8 +156,12 @@ class DeclaredFormats(ProgramTest):
             for options, text in ("", "2020-03-04T10:15:00"), ("format:%d.%m.%Y %H:%M,", "04.03.2020 10:15"):
                 with self.subTest(options, is_open=is_open):
                     heading = f"from.k:datetime{{{options}timezone:+02:00}}"
-                    graph.load({":E": self.csv([heading, "to.name"], [text, "b"])})
-                    self.assertEqual(self.take_edges(graph), ["ab"])
+                    for flags in {}, FORMATS[1].options:
+                        graph.load({":E": self.csv([heading, "to.name"], [text, "b"])}, **flags)
+                        self.assertEqual(self.take_edges(graph), ["ab"])
+            days = self.graph(FORMATS[0], is_open)
+            days.load({":E": self.csv(["from.k:datetime{timezone:+02:00}", "to.name"], ["2020-03-04", "b"])})
+            self.assertEqual(self.take_edges(days), ["ab"])
 
     def test_a_key_in_the_format_hides_a_unique_string(self) -> None:
         graph = self.graph(FORMATS[0], is_open=False)
