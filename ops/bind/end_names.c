@@ -67,7 +67,7 @@ sluice_status bind_read_end_name(bind_state *binder, bind_role end, bind_end_nam
     const bind_input *input = binder->input;
     const uintptr_t tag = (uintptr_t)input->ends[end].source;
     pf_buffer *key = &binder->job->key;
-    size_t starts[ST_KEY_MEMBERS_MAX];
+    size_t starts[ST_KEY_MEMBERS_MAX] = {0};
 
     begin_name(name, ST_NAME_TEXT, NULL);
     PF_TRY(bind_set_text(key, &tag, sizeof tag, err));

@@ -281,7 +281,7 @@ static sluice_status refuse_misspelled_key(bind_state *binder, bind_role end, co
 {
     char shown[WK_SHOWN_ROOM];
 
-    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, "write it with a decimal comma, or omit --decimal-comma",
+    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, "write it with a decimal comma, as in 1,5",
                        "column %s: %s is not a number in the declared format", word_of(end),
                        wk_shown(cell->text, cell->length, shown));
 }
