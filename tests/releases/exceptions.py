@@ -323,7 +323,9 @@ without_sorting = in_step(r""" ORDER BY ((?! RETURN |['"]\]).)*(?=['"]\])""", ""
 def a_changed_order_is_a_conflict(difference):
     """0.3.0 committed a transaction although another writer had changed the keys by which it had sorted its rows.
     The comparison with 0.4.0, which checks the order, still reports a needless conflict of this form."""
-    sets_sort_key = re.search(r"""ORDER BY [^'"]*\.(\w+)\b.*'beside'.* SET \w+\.\1 =""", str(difference.step))
+    step = str(difference.step)  # the other writer may also commit before the read, which still sees the old snapshot
+    sort_keys = re.findall(r"""ORDER BY [^'"]*\.(\w+)\b""", step)
+    sets_sort_key = any(re.search(rf"'beside'.* SET \w+\.{key} =", step) for key in sort_keys)
     return errors(difference) == (None, "WRITE_CONFLICT") and sets_sort_key
 
 
