@@ -323,9 +323,10 @@ without_sorting = in_step(r""" ORDER BY ((?! RETURN |['"]\]).)*(?=['"]\])""", ""
 def a_changed_order_is_a_conflict(difference):
     """0.3.0 committed a transaction although another writer had changed the keys by which it had sorted its rows.
     The comparison with 0.4.0, which checks the order, still reports a needless conflict of this form."""
-    step = str(difference.step)  # the other writer may also commit before the read, which still sees the old snapshot
-    sort_keys = re.findall(r"""ORDER BY [^'"]*\.(\w+)\b""", step)
-    sets_sort_key = any(re.search(rf"'beside'.* SET \w+\.{key} =", step) for key in sort_keys)
+    actions = difference.step.arguments[1] if difference.step.function == "transaction" else []
+    others = str([action for kind, action in actions if kind == "beside"])  # also before the read, which sees none
+    orders = re.findall(r"""ORDER BY [^'"]*""", str(difference.step))
+    sets_sort_key = any(re.search(rf" SET \w+\.{key} =", others) for key in re.findall(r"\.(\w+)", str(orders)))
     return errors(difference) == (None, "WRITE_CONFLICT") and sets_sort_key
 
 
