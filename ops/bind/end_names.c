@@ -145,7 +145,7 @@ static bool is_misleading_as(const bind_end_name *name, size_t i, st_type type)
     return (type == ST_DATE || type == ST_TIMESTAMP) && read_member(name, i, type, text) == MISLEADING;
 }
 
-/* Among unique values, a text without a time stands only for a date. */
+/* As a unique value is written, a text without a time stands for a date and not for a timestamp. */
 static bool is_misleading(const bind_end_name *name)
 {
     for (size_t i = 0; i < name->object.count; i++) {

@@ -5,8 +5,8 @@
  * the node that is found shows whether a text was meant as a date, a number or a string. So a name is first sought as it is written,
  * and only if that finds no node, in the declared format. If the endpoint has only one type, its key comes first, in both forms.
  *
- * A text is *misleading* if it is a standard date, and another date in the declared format, as 2020-04-03 is under %Y-%d-%m. As it is
- * written, it can then only name a string.
+ * A text is *misleading* if it is a standard date or timestamp, and another one in the declared format or time zone, as 2020-04-03 is
+ * under %Y-%d-%m. It then never names the standard value.
  */
 #ifndef OPS_BIND_END_NAMES_H
 #define OPS_BIND_END_NAMES_H
