@@ -76,6 +76,7 @@ def send(port, method, target, headers, body):
     """One HTTP request to a loopback port: (status, headers, body)."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)
     try:
+        connection.connect()  # a server that is starting may reset it, and then there is no answer to read
         try:
             connection.request(method, target, body, headers)
         except (BrokenPipeError, ConnectionResetError):
