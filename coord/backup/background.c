@@ -3,12 +3,15 @@
 #include "platform/check.h"
 #include "platform/failpoint.h"
 #include "platform/process/withhold.h"
+#include "platform/volume/preflight.h"
 
 void co_background_detach(int channel)
 {
     pf_close_other_descriptors(&channel, channel >= 0);
     pf_forbid_core();
     pf_failpoints_pool((int)pf_parent_pid());
+    /* A probe's child would share this process's locks, and keep them for a moment after this process is killed. */
+    pf_preflight_without_children();
 }
 
 sluice_status co_background_start(co_background *background, co_background_work work, sluice_error *err)
