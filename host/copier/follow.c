@@ -173,9 +173,12 @@ void host_follow_interrupt(host_server *host, const host_graph *graph)
     host_followed *item = graph->copy.followed;
     if (!item)
         return;
-    if (item->running) {
-        host_copier_stop(host, &host->follow->slots[item->home].copier);
-        host->follow->slots[item->home].item = NULL;
+    /* Its home may have been reset while the task runs, so that does not identify the slot. */
+    for (copier_slot *slot = host->follow->slots; slot < host->follow->slots + SLOTS; slot++) {
+        if (slot->item != item)
+            continue;
+        host_copier_stop(host, &slot->copier);
+        slot->item = NULL;
     }
     item->running = false;
     item->wanted = true;

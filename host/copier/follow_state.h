@@ -37,7 +37,7 @@ typedef struct host_followed {
     unsigned failures;  /* in a row */
     sluice_status code; /* of the last failure, */
     char message[sizeof((sluice_error *)0)->message];
-    uint32_t home; /* the slot of its last task */
+    uint32_t home; /* the slot of its last task; HEAD_SLOT if its next task must open the copy again */
     int64_t began_ns, ended_ns, tidy_ns, due_ns;
 } host_followed;
 

@@ -112,8 +112,11 @@ static sluice_status stop_takeover(host_managing *request, pf_file **ret_lock, s
     PF_TRY(host_lock_open(request->host->catalog, HOST_BACKUP_LOCK, ret_lock, err));
     const sluice_status status =
         pf_lock(*ret_lock, host_lock_byte(host_catalog_id(request->graph)), 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err);
-    if (status == SLUICE_LIVE_WRITER_CONTENTION)
-        return pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
+    if (status == SLUICE_LIVE_WRITER_CONTENTION) {
+        pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
+        pf_hint(err, "nothing has changed; repeat the request");
+        return SLUICE_WRITER_BUSY;
+    }
     PF_TRY(status);
     host_graph_review_pending(request->host, request->graph);
     return host_managed_graph(request, true, err);

@@ -12,9 +12,9 @@ from support.program import TIMEOUT, main
 from test_fencing import path_of, write
 
 
-def write_until_copied(machine: Machine, token: str, key: int) -> None:
+def write_until_copied(machine: Machine, token: str, key: int, tenant: str = "t") -> None:
     """If a slow repair outlasts the reply, the refusal of a retry acknowledges the row."""
-    machine.until("it is copied", lambda: write(machine, token, key) in ("ok", "KEY_CONFLICT"))
+    machine.until("it is copied", lambda: write(machine, token, key, tenant) in ("ok", "KEY_CONFLICT"))
 
 
 class LostCopy(MachinesTest):
