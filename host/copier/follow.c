@@ -173,7 +173,7 @@ void host_follow_interrupt(host_server *host, const host_graph *graph)
     host_followed *item = graph->copy.followed;
     if (!item)
         return;
-    /* Its home may have been reset while the task runs, so that does not identify the slot. */
+    /* item->home may be reset while the task runs, so the slot is found by its item. */
     for (copier_slot *slot = host->follow->slots; slot < host->follow->slots + SLOTS; slot++) {
         if (slot->item != item)
             continue;

@@ -17,6 +17,9 @@
 #include "ops/operation.h"
 #include <string.h>
 
+/* Outlasts a brief holder, such as the credential process of a killed copier. No client is served meanwhile. */
+#define KEY_LOCK_MS 50
+
 /* ---- graphs ---- */
 
 static void put_size(st_json *json, const char *name, uint64_t bytes)
@@ -110,8 +113,8 @@ static sluice_status stop_takeover(host_managing *request, pf_file **ret_lock, s
 {
     host_follow_interrupt(request->host, request->graph);
     PF_TRY(host_lock_open(request->host->catalog, HOST_BACKUP_LOCK, ret_lock, err));
-    const sluice_status status =
-        pf_lock(*ret_lock, host_lock_byte(host_catalog_id(request->graph)), 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err);
+    const sluice_status status = pf_lock(*ret_lock, host_lock_byte(host_catalog_id(request->graph)), 1,
+                                         PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(KEY_LOCK_MS), err);
     if (status == SLUICE_LIVE_WRITER_CONTENTION) {
         pf_fail(err, SLUICE_WRITER_BUSY, "a promotion, backup or restore is working on this graph");
         pf_hint(err, "nothing has changed; repeat the request");

@@ -16,7 +16,7 @@ from test_lost_copy import write_until_copied
 
 def holds_a_tenants_lock(pid: int) -> bool:
     for link in glob.glob(f"/proc/{pid}/fd/*"):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it was closed meanwhile
+        with contextlib.suppress(OSError):  # the file was closed meanwhile, or the process has exited
             facts = pathlib.Path(link.replace("/fd/", "/fdinfo/"))
             if os.readlink(link).endswith("/backup.lock") and "WRITE" in facts.read_text():
                 return True
@@ -25,6 +25,14 @@ def holds_a_tenants_lock(pid: int) -> bool:
 
 def page_faults_of_reaped_children(pid: int) -> int:
     return int(pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[8])
+
+
+def lists_records(request: Request) -> bool:
+    return not request.key and "records" in request.target and "versions" not in request.target
+
+
+def publishes_changes(request: Request) -> bool:
+    return (request.method, request.key) == ("PUT", "backup/host.json")
 
 
 class InterruptedTakeover(MachinesTest):
@@ -86,10 +94,10 @@ class InterruptedTakeover(MachinesTest):
         for name in self.server.sizes(self.bucket, f"backup/graphs/{key}/"):
             self.server.delete(self.bucket, name)
         write_until_copied(b, self.sound, 9, "sound")
-        b.until("it lists", lambda: any(not each.key and "records" in each.target for each in b.proxy.requests))
+        b.until("it lists", lambda: any(map(lists_records, b.proxy.requests)))
         b.proxy.requests.clear()
         write_until_copied(b, self.sound, 10, "sound")
-        b.until("the listing has ended", lambda: any(each.key == "backup/host.json" for each in b.proxy.requests))
+        b.until("the listing has ended", lambda: any(map(publishes_changes, b.proxy.requests)))
         self.assert_revocation_succeeds()
 
 
