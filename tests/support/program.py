@@ -89,10 +89,14 @@ def workers(pid):
 
 
 def process_state(pid):
-    """The state letter of /proc; "" when there is no such process."""
+    """The state letter of /proc; "" when there is no such process.
+
+    Linux reports "Z" once the first thread has exited, but the files and ports stay open until the last one has.
+    Such a process counts as running."""
     try:
         with open("/proc/%d/stat" % pid) as file:
-            return file.read().rpartition(")")[2].split()[0]
+            state = file.read().rpartition(")")[2].split()[0]
+        return "R" if state == "Z" and len(os.listdir("/proc/%d/task" % pid)) > 1 else state
     except OSError:
         return ""
 
