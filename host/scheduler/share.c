@@ -69,7 +69,7 @@ static uint32_t collect_claims(host_server *host, int64_t now, claim *claims)
         runner->graph->recent_cpu_ns += (double)used_ns;
         if (!is_busy)
             continue;
-        if (is_long && runner->job->statement.timed)
+        if (runner->job->statement.timed && now - runner->began_ns >= host_stretch(ROUND_NS))
             host_job_lengthen(host, runner->job);
         const uint32_t threads = runner->stays ? 0 : (uint32_t)((2 * used_ns / (now - host->round_ns) + 1) / 2);
         if (threads > 0 || runner->paused || pf_child_is_runnable(&runner->child))

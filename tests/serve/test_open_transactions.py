@@ -50,7 +50,7 @@ class OpenTransactions(StatementTest):
         self.end(signal.SIGKILL, -9)
 
     def test_a_loser_gets_a_turn(self):
-        self.begin(G={}, H={})
+        self.begin(slowness=100, G={}, H={})  # a turn does not wait for a rival that has run long
         loser, retry = Transaction(self), Transaction(self)
         self.assertEqual(
             [loser.run(APPEND), self.query(APPEND), loser.run("COMMIT")], [[["x"]], [["x"]], "WRITE_CONFLICT"]
