@@ -58,7 +58,9 @@ class Backups(ManagedTest):
             for writer in writers:
                 writer.join()
         self.assertEqual((failures, first["graphs"], second["graphs"]), ([], TENANTS + 1, TENANTS + 1))
-        self.assertLess(second["copied"]["files"], first["copied"]["files"])
+        # How many files are new depends on how far the writers came, but each graph has some that are not.
+        self.assertEqual(first["reused"]["files"], 0)
+        self.assertGreater(second["reused"]["files"], TENANTS)
         self.assertNotEqual(before, after)
         shown = {name: self.operator.show(name) for name in tokens}
         late = self.operator.grant("t0", "late")["token"]
