@@ -381,9 +381,18 @@ class Interrupts(unittest.TestCase):
 class Socket(Cases, SwapTest):
     def setUp(self):
         super().setUp()
-        self.configure({"name": "G", "path": self.address})
+        self.open_host()
+
+    def open_host(self, graph=None, **host):
+        self.configure({"name": "G", "path": self.address, **(graph or {})}, **host)
         self.serve()
         self.graph = self.enterContext(sluice.connect("G", socket=self.socket_path))
+
+    def test_no_write_is_answered_or_seen_before_its_swap(self):
+        """Each swap waits for a read, so the writers must not be able to take all of the host's places."""
+        self.end()
+        self.open_host({"max_jobs": CLIENTS + 1}, workers=CLIENTS + 1)
+        super().test_no_write_is_answered_or_seen_before_its_swap()
 
     def test_readers_that_share_a_request_see_every_earlier_commit(self):
         def write_and_read(n):
