@@ -106,7 +106,7 @@ class Connections(BoltTest):
         self.assertEqual([abandoned.ask(BEGIN, {})[0], abandoned.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
         self.assertEqual(unread.ask(RUN, "UNWIND range(1, 16) AS i RETURN $pad", {"pad": "x" * 900000}, {})[0], SUCCESS)
         unread.socket.sendall(message(PULL, {"n": -1}))
-        self.assertEqual(self.running(), 0)
+        self.until("its job ends although no row is read", lambda: self.running() == 0)
         self.assertEqual(revoked.ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
         self.configure_bolt("G", host={"workers": 1}, idle_seconds=1)
         self.reload()

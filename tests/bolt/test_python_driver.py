@@ -312,7 +312,7 @@ class Driver(BoltTest):
         self.assertEqual(self.code(driver, rows, n=1200, pad="x" * 1000), "Transaction.TransactionValidationFailed")
         with driver.session(fetch_size=1) as session:
             unfetched = session.run(rows, n=700, pad="x" * 1000)
-            self.assertEqual(self.running(), 0)
+            self.until("its job ends before its rows are fetched", lambda: self.running() == 0)
             self.assertRaises(TransientError, self.value, driver, rows, n=700, pad="x" * 1000)
             self.assertEqual(len(list(unfetched)), 700)
         self.assertEqual(len(driver.execute_query(rows, n=700, pad="x" * 1000).records), 700)

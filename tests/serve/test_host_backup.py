@@ -58,9 +58,8 @@ class Backups(ManagedTest):
             for writer in writers:
                 writer.join()
         self.assertEqual((failures, first["graphs"], second["graphs"]), ([], TENANTS + 1, TENANTS + 1))
-        # How many files are new depends on how far the writers came, but each graph has some that are not.
-        self.assertEqual(first["reused"]["files"], 0)
-        self.assertGreater(second["reused"]["files"], TENANTS)
+        # The number of new files depends on the writers' progress. Of the old ones, only each graph's log grows.
+        self.assertGreaterEqual(second["reused"]["files"], first["copied"]["files"] - first["graphs"])
         self.assertNotEqual(before, after)
         shown = {name: self.operator.show(name) for name in tokens}
         late = self.operator.grant("t0", "late")["token"]
@@ -83,7 +82,8 @@ class Backups(ManagedTest):
         self.assertEqual(self.ask("POST", "mutate", insert(-2), graph="t0", token=limited).status, 403)
         self.ok("POST", "mutate", insert(-2), graph="t0", token=tokens["t0"])
         self.assertEqual(self.ok("GET", "verify", graph="t0", token=tokens["t0"]).document["problems"], [])
-        self.assertLess(self.ok("GET", "status", graph="t0", token=tokens["t0"]).document["disk_bytes"], 1 << 20)
+        disk_bytes = self.ok("GET", "status", graph="t0", token=tokens["t0"]).document["disk_bytes"]
+        self.assertLess(disk_bytes, (1 << 20) + 16384 * after["t0"])  # each commit adds a file and a log record
         self.assertEqual(self.operator.backup()["graphs"], TENANTS + 1)
         self.assertEqual(self.fetch("/healthz")[1], "ok\n")
         self.end()

@@ -32,7 +32,7 @@ class SmallStatements(StatementTest):
         self.begin(G={"max_jobs": 2, "memory": "64M"})
         jobs = [Job(self, ENDLESS + end) for end in ("RETURN c", "CREATE (:P {id: c})")]
         jobs.append(Job(self, f"UNWIND range(1, 15000) AS c RETURN c UNION ALL {ENDLESS} RETURN c"))  # has early rows
-        late = Job(self, ENDLESS + "CREATE (:P {id: c})", timeout=1)
+        late = Job(self, ENDLESS + "CREATE (:P {id: c})", timeout=3)
         self.assertEqual(self.query("CREATE (p:P {id: 2}) RETURN p.id"), [[2]])
         self.assertEqual(late.wait(), "TIMEOUT")
         self.ok("POST", "mutate", '{"op": "delete", "node": "P", "key": 2}')

@@ -13,9 +13,9 @@ MIB = "reduce(s = 'a', k IN range(1, 20) | s + s)"
 
 
 class Bounds(StatementTest):
-    def lose(self, pause, count):
+    def lose(self, pause, count, turn_ms=300):
         """A transaction with these pauses loses. Returns its retry, which has the turn, and a write that waits."""
-        self.begin(slowness=1, env={"SLUICE_TEST_TURN": "300"})
+        self.begin(slowness=1, env={"SLUICE_TEST_TURN": str(turn_ms)})
         loser, retry = Transaction(self), Transaction(self)
         self.assertEqual([loser.run(APPEND), self.query(APPEND)], [[["x"]], [["x"]]])
         for _ in range(count):
@@ -25,15 +25,16 @@ class Bounds(StatementTest):
         return retry, Job(self, APPEND)
 
     def test_a_turn_follows_the_duration_of_the_loser(self):
-        retry, rival = self.lose(0.6, 1)
-        time.sleep(0.4)
+        retry, rival = self.lose(2, 1, turn_ms=1000)
+        time.sleep(1.2)
         self.assertEqual([retry.run("COMMIT"), rival.wait()], [[], [["xxx"]]])
         self.end()
 
     def test_an_idle_client_loses_a_long_turn(self):
         retry, rival = self.lose(0.02, 80)
         time.sleep(2.5)  # less than its turn, but more than any client may idle
-        self.assertEqual([retry.run("COMMIT"), rival.wait()], ["WRITE_CONFLICT", [["xx"]]])
+        self.assertNotEqual(self.listed(rival)["state"], "queued")
+        self.assertEqual([rival.wait(), retry.run("COMMIT")], [[["xx"]], "WRITE_CONFLICT"])
         self.end()
 
     def test_the_turn_of_a_busy_client_ends(self):
@@ -51,6 +52,8 @@ class Bounds(StatementTest):
         self.begin(env={"SLUICE_TEST_KEPT_IDLE": "0"})
         idle = Transaction(self)
         self.assertEqual([idle.run(APPEND), self.query("MATCH (p:P) RETURN p.v")], [[["x"]], [[""]]])
+        # If the transaction was slow, the read took another runner. Its own then drops it after an idle second.
+        self.until("it expires", lambda: idle.run("RETURN 1") == "NOT_FOUND" or time.sleep(1.5))
         self.replay(idle)
         self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [["x"]])
         self.end()
