@@ -58,6 +58,7 @@ class Backups(ManagedTest):
             for writer in writers:
                 writer.join()
         self.assertEqual((failures, first["graphs"], second["graphs"]), ([], TENANTS + 1, TENANTS + 1))
+        self.assertEqual(first["reused"]["files"], 0)
         # The number of new files depends on the writers' progress. Of the old ones, only each graph's log grows.
         self.assertGreaterEqual(second["reused"]["files"], first["copied"]["files"] - first["graphs"])
         self.assertNotEqual(before, after)

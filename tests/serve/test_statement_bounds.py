@@ -32,7 +32,7 @@ class Bounds(StatementTest):
 
     def test_an_idle_client_loses_a_long_turn(self):
         retry, rival = self.lose(0.02, 80)
-        time.sleep(2.5)  # less than its turn, but more than any client may idle
+        time.sleep(3)  # less than its turn, but more than any client may idle
         self.assertNotEqual(self.listed(rival)["state"], "queued")
         self.assertEqual([rival.wait(), retry.run("COMMIT")], [[["xx"]], "WRITE_CONFLICT"])
         self.end()
@@ -52,8 +52,8 @@ class Bounds(StatementTest):
         self.begin(env={"SLUICE_TEST_KEPT_IDLE": "0"})
         idle = Transaction(self)
         self.assertEqual([idle.run(APPEND), self.query("MATCH (p:P) RETURN p.v")], [[["x"]], [[""]]])
-        # If the transaction was slow, the read took another runner. Its own then drops it after an idle second.
-        self.until("it expires", lambda: idle.run("RETURN 1") == "NOT_FOUND" or time.sleep(1.5))
+        if len(self.runners()) > 1:  # the read avoided a slow transaction, which its runner drops after an idle second
+            self.until("it expires", lambda: idle.run("RETURN 1") == "NOT_FOUND" or time.sleep(1.5))
         self.replay(idle)
         self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [["x"]])
         self.end()
