@@ -81,6 +81,16 @@ class DegradedTenants(MachinesTest):
             self.assertEqual(reply.status, 503, reply.body)
             self.assertEqual(json.loads(reply.body)["error"]["details"], {"taken_over": False, "cause": cause})
 
+    def assert_refuses_direct_writes(self) -> None:
+        """During an attempt to take the tenant over, the refusal is WRITER_BUSY instead, with exit code 3."""
+
+        def is_refused_for_good() -> bool:
+            result = self.b.finish(self.b.start("query", self.b.path("tenants/" + self.key), "CREATE (:P {id: 9})"))
+            self.assertIn(result.code, (3, 5), result.err)
+            return result.code == 5
+
+        self.b.until("a write meets no attempt", is_refused_for_good)
+
     def assert_goes_on(self, *rows: int) -> None:
         """The tenant takes writes again, and its copy is complete."""
         write_until_copied(self.b, self.token, 5)
@@ -113,7 +123,7 @@ class DegradedTenants(MachinesTest):
         self.assertEqual(term_format(b), "sluice-host-term/2")
         self.assertIn(os.path.basename(file), b.operator.show("t")["problem"])
         b.fails("WRITER_BUSY", b.operator.grant, "t", "other")
-        b.command("query", b.path("tenants/" + self.key), "CREATE (:P {id: 9})", code=5)
+        self.assert_refuses_direct_writes()
         b.operator.revoke("t", "reader")
         self.assertNotIn(b"reader", self.server.get(self.bucket, self.record))
         self.server.put(self.bucket, file, content)
