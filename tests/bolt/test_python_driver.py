@@ -16,7 +16,7 @@ from gateway import entry, free_port
 from neo4j.exceptions import AuthError, ClientError, Neo4jError, ServiceUnavailable, TransientError
 from neo4j.spatial import CartesianPoint, WGS84Point
 from neo4j.time import Date, DateTime, Duration, Time
-from support.program import main
+from support.program import main, process_state
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
 ROME = pytz.timezone("Europe/Rome")
@@ -300,6 +300,7 @@ class Driver(BoltTest):
             for runner in self.status(detail=True)["processes"]:  # one that keeps the transaction pins its state
                 with contextlib.suppress(ProcessLookupError):  # it may have exited since the status
                     os.kill(runner["pid"], signal.SIGKILL)
+                self.until("it has released its pin", lambda pid=runner["pid"]: process_state(pid) in ("", "Z"))
             for _ in range(2):
                 self.value(driver, create)
             self.command("gc", "G", "--keep", "1")
