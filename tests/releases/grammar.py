@@ -101,8 +101,7 @@ class Generator(Statements):
         before = [rule for rule in rules if self.chance(0.5)]
         self.steps += map(self.statement, before)
         self.add_rows()
-        indexes = rules[2:3] if self.version < (0, 4) else rules[2:]  # 0.3.0 needs a vector index before its data
-        self.steps += [self.statement(rule) for rule in indexes if rule not in before]
+        self.steps += [self.statement(rule) for rule in rules[2:] if rule not in before]
 
     def start_declared(self):
         person = {"id": "int64", "name": "string?", "age": self.pick("int32?", "int64?"),

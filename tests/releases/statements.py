@@ -147,11 +147,10 @@ class Statements(Values):
     def unsorted_read(self):
         aggregate = self.pick("count(*)", "count(DISTINCT p.city)", "sum(p.score)", "avg(p.age)", "min(p.name)")
         returned = self.pick("p", "properties(p)", "p {.id, .city}", self.value, "p.city, " + aggregate, aggregate)
-        newer = [] if self.version < (0, 4) else [
-            lambda: f"MATCH (p:Person {{id: {self.id()}}})-[:KNOWS]->{{1,2}}(q) RETURN q.id",
-            lambda: f"{self.people()} RETURN p.age IS :: INTEGER, apoc.text.join([p.name, 'x'], '-')"]
         return self.pick(
-            *[lambda: f"{self.pick(self.people, self.pattern)} RETURN {returned}"] * 4, *newer,
+            *[lambda: f"{self.pick(self.people, self.pattern)} RETURN {returned}"] * 4,
+            lambda: f"MATCH (p:Person {{id: {self.id()}}})-[:KNOWS]->{{1,2}}(q) RETURN q.id",
+            lambda: f"{self.people()} RETURN p.age IS :: INTEGER, apoc.text.join([p.name, 'x'], '-')",
             lambda: f"{self.pattern()} WITH p, q ORDER BY q.id RETURN p.id, collect(q.id) AS known",
             lambda: f"{self.people()} RETURN p.id AS id UNION{self.maybe(0.5, ' ALL')} MATCH (d:Doc) RETURN d.id AS id",
             lambda: f"MATCH (p:Person {{id: {self.id()}}}), (q:Person) WHERE p <> q "

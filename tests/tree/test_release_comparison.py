@@ -16,7 +16,7 @@ from releases.grammar import generate
 from releases.main import FIXED_SEEDS, summarize
 from releases.program import HANDOVER, parse, step, text_of
 
-RELEASE, BUILD = SimpleNamespace(name="0.3.0"), SimpleNamespace(name="new")
+RELEASE, BUILD = SimpleNamespace(name="0.4.0"), SimpleNamespace(name="new")
 
 
 def simulated(answer):
@@ -72,26 +72,24 @@ class Exceptions(unittest.TestCase):
         self.assertEqual(output.getvalue().count("FAILED"), 1)
         self.assertIn(f"{EXCEPTIONS[0].name} matches nothing", output.getvalue())
 
-    def test_only_another_process_may_be_refused_beside_a_transaction(self):
-        old, new = ({"actions": [{"error": None}, {"error": code}]} for code in (None, "WRITER_BUSY"))
+    def test_only_its_own_thread_may_now_write_during_a_transaction(self):
+        old, new = ({"actions": [{"error": None}, {"error": code}]} for code in ("WRITER_BUSY", None))
         process, thread = step("command", "query", "graph", "CREATE ()"), step("query", "graph", "CREATE ()")
-        for rival, is_break in (process, False), (thread, True):
+        for rival, is_break in (process, True), (thread, False):
             program = [step("create", "graph", None, mode="single"),
                        step("transaction", "graph", [["run", "CREATE ()"], ["beside", list(rival)]])]
             self.assertEqual(differs(program, old, new), is_break)
 
-    def test_only_a_copy_may_be_skipped(self):
-        for text, is_break in ("id\n1\n", False), ("id\n2\n", True):
+    def test_only_a_file_that_is_no_copy_may_now_be_read(self):
+        for text, is_break in ("id\n1\n", True), ("id\n2\n", False):
             program = [step("write", "in/a.csv", "id\n1\n"), step("write", "in/a.csv.gz", text),
                        step("command", "load", "graph", "A=in")]
-            self.assertEqual(differs(program, {"report": {"inserted": 2}}, {"report": {"inserted": 1}}), is_break)
+            self.assertEqual(differs(program, {"report": {"inserted": 1}}, {"report": {"inserted": 2}}), is_break)
 
-    def test_only_a_weight_of_one_may_appear(self):
-        program = [step("write", "in/a.net", ""), step("command", "import", "graph", "in")]
-        for properties, is_break in ('"weight": 1', False), ('"weight": 2', True), ('"weight": 1, "x": 1', True):
-            edges = ('[1, {"properties": {%s}}, 2]' % text for text in ("", properties))
-            old, new = ({"state": {"rows": {"edges": [edge]}}} for edge in edges)
-            self.assertEqual(differs(program, old, new), is_break)
+    def test_a_search_with_punctuation_may_only_gain_rows(self):
+        search = 'CALL db.index.fulltext.queryNodes("words", "refund?") YIELD node RETURN node.id'
+        for rows, is_break in (["1", "2"], False), (["2"], True), ([], True):
+            self.assertEqual(differs([step("query", "graph", search)], {"rows": ["1"]}, {"rows": rows}), is_break)
 
 
 class Comparisons(unittest.TestCase):
@@ -102,11 +100,11 @@ class Comparisons(unittest.TestCase):
             written = [str(done) for _, done in [*earlier, (build, one)] if done != self.PROGRAM[1] or build is BUILD]
             return {"state": written, "rows": [build.name] if one == self.PROGRAM[6] else []}
 
-        second = Intended("second", ("0.3.0",), "", lambda difference: difference.step == self.PROGRAM[1])
+        second = Intended("second", ("0.4.0",), "", lambda difference: difference.step == self.PROGRAM[1])
         comparison = Comparison(RELEASE, BUILD, [second], simulated(answer))
         self.assertEqual(comparison.check(self.PROGRAM).step, self.PROGRAM[6])
         self.assertEqual(comparison.excepted, {"second": 1})
-        comparison = Comparison(RELEASE, BUILD, [second._replace(releases=("0.4.0",))], simulated(answer))
+        comparison = Comparison(RELEASE, BUILD, [second._replace(releases=("0.5.0",))], simulated(answer))
         self.assertEqual(comparison.check(self.PROGRAM).step, self.PROGRAM[1])
 
     def test_a_graph_of_the_release_is_continued_and_the_failure_shrunk(self):
@@ -132,7 +130,7 @@ class Comparisons(unittest.TestCase):
                                 for build, steps in stages))
 
         places = os.environ["SLUICE_SOURCE_DIR"], os.environ["SLUICE_BUILD_DIR"]
-        with closing(builds.Build("0.3.0", *places)) as old, closing(builds.Build("new", *places)) as new:
+        with closing(builds.Build("0.4.0", *places)) as old, closing(builds.Build("new", *places)) as new:
             self.assertIsNone(Comparison(old, new, []).check(program))
             difference = Comparison(old, new, EXCEPTIONS, planted).check(program)
         self.assertEqual(difference.step, program[2])
