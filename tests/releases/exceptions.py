@@ -15,7 +15,6 @@ import re
 from pathlib import PurePath
 from typing import Callable, NamedTuple, Optional
 
-from releases.inputs import ENDPOINTS
 from releases.program import WRITES, parse, text_of
 
 
