@@ -1,7 +1,8 @@
-"""The machines of a recorded continuous copy, for freeze_copies.py and test_copies.py."""
+"""The machines of a recorded continuous copy, for freeze_copies.py, freeze_failover.py and test_copies.py."""
 
 from __future__ import annotations
 
+import json
 import pathlib
 import sys
 from typing import Any
@@ -17,6 +18,13 @@ def rows(machine: Any, tenant: str, token: str) -> list[int] | None:
     """The keys that a token reads; None if it is refused."""
     reply = machine.ask("GET", "scan", graph=tenant, token=token, type="P")
     return sorted(row["id"] for row in reply.lines) if reply.status == 200 else None
+
+
+def set_destination(directory: str, destination: str) -> None:
+    """A host's role holds only for the destination that its term.json names, and a recorded copy changes its path."""
+    term = pathlib.Path(directory, "term.json")
+    text = term.read_text()
+    term.write_text(text.replace(json.loads(text)["destination"], destination))
 
 
 class Copies(MachinesTest):  # type: ignore[misc]

@@ -5,6 +5,7 @@
         build/venv/bin/python tests/compat/freeze.py NAME
 
 A NAME that starts with "format-" records only the graphs and their results, not the interfaces.
+A release also gets a subdirectory for each of TOPICS. Record its manual afterwards, with freeze_manual.py.
 Recordings contain their own commands, so this script may grow with the product without affecting older ones.
 """
 
@@ -21,6 +22,8 @@ import sys
 from compat import clients, freeze_copies, freeze_receipts, interfaces, services
 from compat.recording import RELEASES, pack, shape
 
+# Each has a script freeze_TOPIC.py.
+TOPICS = "blocks borrowed dropped failover imports merge_rules notes parts pattern_ids points rdf replay undo".split()
 VALUES = {
     "bool": True,
     "int32": -(2**31),
@@ -575,3 +578,5 @@ if __name__ == "__main__":
     if not sys.argv[1].startswith("format-"):
         freeze(freeze_receipts.Freezer, RELEASES / sys.argv[1])
         freeze(freeze_copies.Freezer, RELEASES / sys.argv[1])
+        for topic in TOPICS:
+            subprocess.run([sys.executable, "-m", f"compat.freeze_{topic}", f"{sys.argv[1]}/{topic}"], check=True)

@@ -228,14 +228,18 @@ def create_large(path: str) -> None:
 
 
 class Freezer(Receipts):  # type: ignore[misc]
-    def write_inputs(self) -> None:
-        import pyarrow.parquet
-
+    def write_variants(self, inputs: dict[str, str]) -> None:
         for digit in "12":
-            for name, text in INPUTS.items():
+            for name, text in inputs.items():
                 path = pathlib.Path(self.path(name.replace("#", digit)))
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_text(text.replace("#", digit))
+
+    def write_inputs(self) -> None:
+        import pyarrow.parquet
+
+        self.write_variants(INPUTS)
+        for digit in "12":
             self.write(f"packed-{digit}.csv.gz", gzip.compress(f"n\n{digit}\n".encode(), mtime=0))
             pyarrow.parquet.write_table(pyarrow.table({"n": [int(digit)]}), self.path(f"columns-{digit}.parquet"))
 

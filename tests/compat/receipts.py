@@ -35,6 +35,13 @@ def transact_for_rows(graph: Any, operation: str, *texts: str, concurrent: str |
         return transaction.commit(), rows
 
 
+def summarize_report(report: dict[str, Any]) -> dict[str, Any]:
+    """The commit and counts in the JSON result of a write."""
+    commit = report["commit"] or {}
+    counts = {name: report[name] for name in ("repeated", *COUNTS)}
+    return {"commit": commit.get("id"), "generation": commit.get("generation"), **counts}
+
+
 class Receipts(Session):  # type: ignore[misc]
     @contextlib.contextmanager
     def handles(self) -> Iterator[None]:
@@ -43,7 +50,7 @@ class Receipts(Session):  # type: ignore[misc]
         import pyarrow
 
         self.names = {"pandas": pandas, "polars": polars, "pyarrow": pyarrow}
-        self.names.update(transact=transact, transact_for_rows=transact_for_rows)
+        self.names.update(transact=transact, transact_for_rows=transact_for_rows, import_graph=sluice.import_graph)
         self.graphs = [name for name in GRAPHS if os.path.isdir(self.path(name))]
         with contextlib.ExitStack() as stack:
             stack.enter_context(contextlib.chdir(self.folder))
@@ -63,14 +70,14 @@ class Receipts(Session):  # type: ignore[misc]
         last = result.lines[-1]
         if "commit" not in last:  # a statement that returns rows prints only those
             return {"rows": result.lines}
-        commit = last["commit"] or {}
-        counts = {name: last[name] for name in ("repeated", *COUNTS)}
-        return {"commit": commit.get("id"), "generation": commit.get("generation"), **counts}
+        return summarize_report(last)
 
     def send_call(self, request: str, operation: str) -> dict[str, Any]:
         rows = []
         try:
             receipt = eval(request, {**self.names, "op": operation})
+            if isinstance(receipt, dict):  # of import_graph
+                return summarize_report(receipt)
             if isinstance(receipt, sluice.Result):
                 rows = [dict(row) for row in receipt]
                 receipt = receipt.receipt

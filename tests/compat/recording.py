@@ -12,6 +12,7 @@ has only the first two files, or only receipts.*:
     splits.json      from 0.4.0 on: splits of a graph in graphs.tar.xz, with their rows
     copies.*         from 0.4.0 on: continuous copies of a host, and its machines' directories; see freeze_copies.py
     receipts.*       from 0.4.0 on: graphs, inputs, and the answers to retried writes; see freeze_receipts.py
+    TOPIC/           from 0.5.0 on: what freeze_TOPIC.py recorded with the same build
 
 A recording is a lower bound: an object may gain keys, but may not lose or change one.
 """
@@ -50,10 +51,14 @@ LOCAL = {"journal", "sanitizers", "jemalloc", "disk_bytes"}  # even their types 
 
 
 def releases(part="interface.json"):
-    """Those that have this file."""
-    found = sorted(path.parent for path in RELEASES.glob("*/" + part))
+    """The directories of the releases, topics and format versions that have this file."""
+    found = sorted(path.parent for path in RELEASES.rglob(part))
     assert found, "no recorded release"
     return found
+
+
+def name_of(release):
+    return str(release.relative_to(RELEASES))
 
 
 def pack(folder, path):

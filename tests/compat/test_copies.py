@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A release's continuous copy is verified, restored, followed and taken over, and its deleted tenants stay deleted.
 
-freeze_copies.py describes the recorded copy and directories.
+freeze_copies.py and freeze_failover.py describe the recorded copies and directories.
 """
 
 from __future__ import annotations
@@ -9,11 +9,12 @@ from __future__ import annotations
 import json
 import pathlib
 import shutil
+import tarfile
 from collections.abc import Callable
 from typing import Any
 
-from compat.copies import PLACES, Copies, rows
-from compat.recording import releases
+from compat.copies import PLACES, Copies, rows, set_destination
+from compat.recording import differences, name_of, releases
 from serve.serving import insert
 from support.program import main
 from support.trees import extract
@@ -47,11 +48,7 @@ class Recorded(Copies):  # type: ignore[misc]
         if directory:
             extract(self.archive, self.folder, f"{self.place}/{directory}")
             shutil.move(self.path(f"{self.place}/{directory}"), machine.path("tenants"))
-            # The role holds only for the destination that term.json names, and the copy is now elsewhere.
-            text = machine.read("tenants/term.json")
-            machine.write(
-                "tenants/term.json", text.replace(json.loads(text)["destination"], self.destination(self.place))
-            )
+            set_destination(machine.path("tenants"), self.destination(self.place))
         return machine
 
     def read_all(self, machine: Any) -> dict[str, Any]:
@@ -135,6 +132,51 @@ class Recorded(Copies):  # type: ignore[misc]
             self.assertEqual(self.host().run_host("verify", code=8).error["code"], "NOT_FOUND")
 
         self.for_each_copy(check, ("s3",))
+
+
+class IncompleteFailover(Copies):  # type: ignore[misc]
+    def host(self, directory: str) -> Any:
+        machine = self.machine(**self.settings("directory"))
+        shutil.move(self.path("directory/" + directory), machine.path("tenants"))
+        set_destination(machine.path("tenants"), self.destination("directory"))
+        return machine
+
+    def read_and_remove_uncopied_commit(self, standby: Any, recorded: dict[str, Any]) -> None:
+        (uncopied,) = standby.run_host("uncopied").document["uncopied"]
+        self.assertEqual(list(differences(recorded, uncopied)), [])
+        self.assertGreater(uncopied["shared_bytes"], 0)
+        self.assertEqual(sorted(row["id"] for row in self.rows("P", uncopied["path"])), [1, 2])
+        self.assertEqual(standby.run_host("uncopied", "--remove", "all").document["removed"], [uncopied["path"]])
+
+    def repair_pending_tenant(self, primary: Any, token: str) -> None:
+        refusal = primary.ask("GET", "scan", graph="pending", token=token, type="P")
+        self.assertEqual(refusal.status, 503)
+        self.assertIs(refusal.document["error"]["details"]["taken_over"], False)
+        (lost,) = pathlib.Path(self.path("lost")).rglob("*.arrow")
+        lost.rename(self.destination("directory") / lost.relative_to(self.path("lost")))
+        primary.until("the takeover", lambda: rows(primary, "pending", token) == [5, 6])
+
+    def continue_hosts(self, facts: dict[str, Any]) -> None:
+        primary, standby, tokens = self.host("primary"), self.host("rejoined"), facts["tokens"]
+        self.assertEqual(standby.run_host("promote", "--dry-run").document["last_heard"], facts["last_heard"])
+        self.read_and_remove_uncopied_commit(standby, facts["uncopied"])
+        primary.boot()
+        self.assertEqual(list(differences(facts["settings"], primary.operator.show("rewound")["settings"])), [])
+        self.repair_pending_tenant(primary, tokens["pending"])
+        primary.ok("POST", "mutate", insert(3), graph="rewound", token=tokens["rewound"])
+        standby.boot("--standby")
+        standby.until("the new row", lambda: rows(standby, "rewound", tokens["rewound"]) == [1, 3])
+        standby.end()
+        primary.end()
+        primary.run_host("verify")
+
+    def test_both_hosts_continue(self) -> None:
+        for release in releases("failover.json"):
+            with self.subTest(release=name_of(release)):
+                self.setUp()
+                with tarfile.open(release / "failover.tar.xz") as archive:
+                    archive.extractall(self.folder)  # extract() refuses hard links
+                self.continue_hosts(json.loads((release / "failover.json").read_text()))
 
 
 if __name__ == "__main__":

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""A retry of a release's load, mutation, statement or transaction is recognized, and other content is refused."""
+"""A retry of a release's load, import, mutation, statement or transaction is recognized. Other content is refused."""
 
 import json
 
 from compat.receipts import Receipts
-from compat.recording import releases
+from compat.recording import name_of, releases
 from support.program import main
 from support.trees import extract
 
@@ -15,7 +15,7 @@ class Retries(Receipts):  # type: ignore[misc]
             self.setUp()
             extract(release / "receipts.tar.xz", self.folder, "")
             retries = [json.loads(line) for line in (release / "receipts.jsonl").read_text().splitlines()]
-            with self.subTest(release=release.name), self.handles():
+            with self.subTest(release=name_of(release)), self.handles():
                 self.check_retries(retries)
 
 

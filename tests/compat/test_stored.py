@@ -5,7 +5,7 @@ import itertools
 import json
 import re
 
-from compat.recording import Session, differences, releases, shape
+from compat.recording import Session, differences, name_of, releases, shape
 from support.program import SANITIZED, main
 from support.trees import loose_files
 
@@ -20,7 +20,7 @@ class Stored(Session):
                 self.setUp()
                 self.unpack(release, *named, *loose_files(release / "graphs.tar.xz"))
                 for step in script:
-                    with self.subTest(release=release.name, command=step["command"]):
+                    with self.subTest(release=name_of(release), command=step["command"]):
                         self.assertEqual(list(differences(step["result"], self.observe(step["command"]))), [])
 
     def test_the_host_reads_the_ledger_and_gives_the_recorded_replies(self):
