@@ -48,6 +48,7 @@ STABLE = {
     "dry_run",
 }
 LOCAL = {"journal", "sanitizers", "jemalloc", "disk_bytes"}  # even their types depend on the machine, build or timing
+TRANSIENT = {"next_in_seconds"}  # present only at times, so no shape has them
 
 
 def releases(part="interface.json"):
@@ -71,7 +72,7 @@ def pack(folder, path):
 def shape(value):
     """Replaces values by their types, except the STABLE ones. An array becomes the shapes that must occur in it."""
     if isinstance(value, dict):
-        value = {key: None if key in LOCAL else item for key, item in value.items()}
+        value = {key: None if key in LOCAL else item for key, item in value.items() if key not in TRANSIENT}
         return {
             key: item if key in STABLE and not isinstance(item, dict) else shape(item) for key, item in value.items()
         }
