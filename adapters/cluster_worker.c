@@ -1,6 +1,6 @@
 /* See cluster_worker.h. */
 #include "adapters/cluster_worker.h"
-#include "adapters/load/load_parts.h"
+#include "adapters/load/parts/load_parts.h"
 #include "adapters/maintain/index_files.h"
 #include "adapters/maintain/maintain.h"
 

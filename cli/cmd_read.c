@@ -3,9 +3,9 @@
  */
 #include "cli/error.h"
 #include "cli/render.h"
-#include "ops/query/sql.h"
-#include "ops/query/sql_text.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
+#include "ops/sql/sql.h"
+#include "ops/sql/sql_text.h"
 #include "platform/process/line_editor.h"
 #include "platform/process/terminal.h"
 

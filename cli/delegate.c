@@ -1,6 +1,6 @@
 /* See cli/delegate.h. */
 #include "cli/delegate.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "ops/write/parts.h"
 #include "platform/failpoint.h"
 #include "platform/process/watch.h"

@@ -5,7 +5,7 @@
 #define CLI_SHELL_H
 
 #include "cli/command.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "platform/array.h"
 #include "platform/process/line_editor.h"
 

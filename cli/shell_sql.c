@@ -1,7 +1,7 @@
 /* See shell_sql.h. */
 #include "cli/shell_sql.h"
 #include "cli/error.h"
-#include "ops/query/sql_text.h"
+#include "ops/sql/sql_text.h"
 #include <string.h>
 #include <strings.h>
 

@@ -8,7 +8,7 @@
 #include "cli/help.h"
 #include "cli/hosted.h"
 #include "cli/render.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "platform/failpoint.h"
 #include "platform/process/terminal.h"
 #include "store/schema/nearest.h"

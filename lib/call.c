@@ -1,5 +1,5 @@
 #include "lib/call.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "ops/waiting.h"
 #include "platform/process/interruption.h"
 #include "platform/reason.h"

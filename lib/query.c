@@ -5,8 +5,8 @@
  * with that operation's fields, which gives it the same validation, guard and errors.
  */
 #include "lib/call.h"
-#include "ops/import/stale_links.h"
-#include "ops/query/statement_columns.h"
+#include "ops/cypher/statement_columns.h"
+#include "ops/input/import/stale_links.h"
 #include <stdlib.h>
 
 struct sluice_result {

@@ -17,7 +17,7 @@ typedef struct op_hosting {
     bool reads_all;       /* the client may read every branch */
     bool admin;           /* the client may change the schema */
     pf_deadline deadline; /* of a statement, whose timeout includes its time in the queue */
-    struct op_kept *kept; /* the open transactions on call->graph (ops/query/kept.h); NULL: none are kept */
+    struct op_kept *kept; /* the open transactions on call->graph (ops/cypher/kept.h); NULL: none are kept */
     bool has_turn;        /* its transaction is kept however cheap it is, so that the client reports its end */
     bool lacks_retention; /* status warns that the graph grows */
     bool keeps_merged;    /* a gc that no setting asks for must not change what `log --all` lists */

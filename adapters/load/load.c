@@ -2,7 +2,7 @@
  * Loads as the command line calls them: inputs are opened and everything that is wrong with the request itself is said
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
-#include "adapters/load/load_sync.h"
+#include "adapters/load/sync/load_sync.h"
 #include "adapters/registry.h"
 #include "coord/stages/fate.h"
 #include "store/graph/schemas.h"

@@ -1,5 +1,5 @@
 /*
- * A load whose inputs hold elements, not rows of one type each. A *binder* (ops/bind/bind.h) decides which table and which stored
+ * A load whose inputs hold elements, not rows of one type each. A *binder* (ops/input/bind/bind.h) decides which table and which stored
  * row each element belongs to. It is part of the load's job, and runs its phases on the job's workers.
  *
  * The result of binding the inputs to one base is a *layout*. It replaces the given inputs by *routes*, each of which has the rows

@@ -2,7 +2,7 @@
 #include "adapters/load/load_wide.h"
 #include "adapters/common/commit.h"
 #include "adapters/common/growth.h"
-#include "adapters/load/load_sync.h"
+#include "adapters/load/sync/load_sync.h"
 #include "platform/join.h"
 #include "platform/process/memory.h"
 #include "platform/test_switch.h"

@@ -10,7 +10,7 @@
 #ifndef ADAPTERS_LOAD_LOAD_WIDE_H
 #define ADAPTERS_LOAD_LOAD_WIDE_H
 
-#include "adapters/load/load_sync.h"
+#include "adapters/load/sync/load_sync.h"
 #include "adapters/mutate/mutate_typed.h"
 
 typedef struct load_wide_type {

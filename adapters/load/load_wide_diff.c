@@ -9,8 +9,8 @@
  *
  * Types are taken in the schema's order, so the nodes that vanish are known before any edge.
  */
-#include "adapters/load/load_sync.h"
 #include "adapters/load/load_wide.h"
+#include "adapters/load/sync/load_sync.h"
 #include "store/arrow/bits.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/extra.h"

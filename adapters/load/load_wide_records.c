@@ -3,8 +3,8 @@
  *
  * A route often has just one row, so those of a type share their columns.
  */
-#include "adapters/load/load_sync.h"
 #include "adapters/load/load_wide.h"
+#include "adapters/load/sync/load_sync.h"
 #include "platform/number_map.h"
 #include "store/arrow/bits.h"
 #include "store/schema/labels.h"

@@ -2,7 +2,7 @@
  * The role that an operation needs, and the errors for a caller who lacks it.
  */
 #include "host/access/access.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "ops/table.h"
 #include "platform/reason.h"
 

@@ -3,7 +3,7 @@
  * An input's name is never opened. It labels the input in errors and plans, and gives its format and inferred type.
  */
 #include "host/api/api.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "ops/table.h"
 #include "store/format/utf8.h"
 #include <stdio.h>

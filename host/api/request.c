@@ -2,8 +2,8 @@
  * The path, query and headers of a request. Texts are borrowed from libmicrohttpd, which keeps them until it has ended.
  */
 #include "host/api/api.h"
+#include "ops/cypher/statement.h"
 #include "ops/names.h"
-#include "ops/query/statement.h"
 #include "ops/table.h"
 #include "store/format/utf8.h"
 #include "store/schema/nearest.h"

@@ -5,7 +5,7 @@
  */
 #include "host/access/access.h"
 #include "host/bolt/session.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "platform/reason.h"
 #include <stdio.h>
 

@@ -5,7 +5,7 @@
  * the right to change the schema, and runs the earlier statements again.
  */
 #include "host/bolt/session.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "platform/array.h"
 #include "query/inspect.h"
 #include "query/value/parameters.h"

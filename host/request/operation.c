@@ -4,7 +4,7 @@
 #include "host/request/operation.h"
 #include "host/access/access.h"
 #include "host/request/copy.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "ops/table.h"
 #include <string.h>
 

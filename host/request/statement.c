@@ -1,7 +1,7 @@
 /* See host/request/statement.h. */
 #include "host/request/statement.h"
 #include "host/request/files.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "platform/check.h"
 #include "store/format/tokens.h"
 

@@ -11,7 +11,7 @@
 #include "host/disk/change.h"
 #include "host/request/files.h"
 #include "host/runner/companions.h"
-#include "ops/query/kept.h"
+#include "ops/cypher/kept.h"
 #include "ops/table.h"
 #include "platform/check.h"
 #include "platform/duckdb.h"

@@ -1,5 +1,5 @@
 /*
- * Frees the held loads that have expired (adapters/load/load_held.h), with a job of the host's own. It removes only their files,
+ * Frees the held loads that have expired (adapters/load/parts/load_held.h), with a job of the host's own. It removes only their files,
  * so it runs whatever a graph's maintenance settings are.
  *
  * The measurement of a graph's disk use finds the expiry (host/disk/usage.c), so nothing is lost with a restart. A load that is

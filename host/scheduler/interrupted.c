@@ -3,7 +3,7 @@
  */
 #include "host/request/operation.h"
 #include "host/scheduler/scheduler.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -3,7 +3,7 @@
  *
  * A text is kept only without its literals and comments. Even so it names labels and properties, so the log gets only its hash.
  */
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "host/base/audit.h"
 #include "host/request/statement.h"
 #include "host/scheduler/scheduler.h"

@@ -2,7 +2,7 @@
  * Open transactions, as the supervisor follows them. All of this costs only time if it is wrong or missing: the client can replay
  * a transaction in any runner, and arbitration alone decides its commit.
  *
- * Homes. A request waits for the runner that keeps its transaction (ops/query/kept.h), about as long as a replay would take.
+ * Homes. A request waits for the runner that keeps its transaction (ops/cypher/kept.h), about as long as a replay would take.
  * Only transactions with one home can commit as a group. So on an object store, a new one that writes waits briefly for the
  * home of the last.
  *

@@ -17,7 +17,7 @@
 #include "host/request/statement.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/rpc.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "ops/table.h"
 #include "platform/reason.h"
 #include <stdio.h>

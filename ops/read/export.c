@@ -8,8 +8,8 @@
 #include "ops/output/graphml.h"
 #include "ops/output/rows.h"
 #include "ops/pool.h"
-#include "ops/query/sql.h"
 #include "ops/read/label_warning.h"
+#include "ops/sql/sql.h"
 #include "platform/s3/s3_files.h"
 #include "store/state/footprint.h"
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /*
  * scan: the rows of a type or label, with a projection and a filter. Rows stream, through an external sort if ordered.
  */
+#include "ops/cypher/statement.h"
 #include "ops/operation.h"
 #include "ops/output/rows.h"
 #include "ops/pool.h"
-#include "ops/query/statement.h"
 #include "ops/read/label_warning.h"
 #include "ops/summary.h"
 #include "store/labels/split.h"

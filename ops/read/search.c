@@ -2,8 +2,8 @@
  * search: the rows of a type or label that best match words, a vector or both, with their scores.
  */
 #include "ops/read/search.h"
+#include "ops/cypher/statement.h"
 #include "ops/output/rows.h"
-#include "ops/query/statement.h"
 #include "ops/read/label_warning.h"
 #include "store/schema/extra.h"
 #include "store/schema/labels.h"

@@ -4,9 +4,9 @@
  * In an open graph --where is parsed for all nodes as one table, if it can be; otherwise for each type. A node that lacks
  * one of its columns does not match, unless every type lacks one.
  */
+#include "ops/cypher/statement.h"
 #include "ops/operation.h"
 #include "ops/output/table.h"
-#include "ops/query/statement.h"
 #include "ops/read/label_warning.h"
 #include "ops/read/walk.h"
 #include "platform/files/spill.h"

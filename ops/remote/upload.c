@@ -1,6 +1,6 @@
 /* See ops/remote/upload.h. */
 #include "ops/remote/upload.h"
-#include "ops/import/survey.h"
+#include "ops/input/import/survey.h"
 #include "ops/remote/protocol.h"
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #ifndef OPS_REMOTE_UPLOAD_H
 #define OPS_REMOTE_UPLOAD_H
 
-#include "ops/import/import.h"
+#include "ops/input/import/import.h"
 
 typedef struct op_upload_file {
     const char *type; /* "": none is given */

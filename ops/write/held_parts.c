@@ -1,11 +1,11 @@
 /*
  * parts begin, stage, renew, commit and end: a distributed load as separate requests, which a host can run for a tenant
- * (adapters/load/load_held.h).
+ * (adapters/load/parts/load_held.h).
  *
  * Each request names the branch, and the commit also the operation id, and both must be the load's. So a host can check a token's
  * rights, and find the outcome of a lost commit, from the request alone.
  */
-#include "adapters/load/load_held.h"
+#include "adapters/load/parts/load_held.h"
 #include "coord/pool/job.h"
 #include "ops/hosting.h"
 #include "ops/operation.h"

@@ -9,14 +9,14 @@
  * first, the import goes into that graph.
  */
 #include "coord/recovery/recovery.h"
-#include "ops/bind/bind.h"
-#include "ops/import/again.h"
-#include "ops/import/links.h"
-#include "ops/import/record.h"
-#include "ops/import/stale_links.h"
-#include "ops/infer/infer.h"
+#include "ops/input/bind/bind.h"
+#include "ops/input/import/again.h"
+#include "ops/input/import/links.h"
+#include "ops/input/import/record.h"
+#include "ops/input/import/stale_links.h"
+#include "ops/input/infer/infer.h"
+#include "ops/input/rdf/rdf.h"
 #include "ops/outcome.h"
-#include "ops/rdf/rdf.h"
 #include "ops/table.h"
 #include "ops/write/inputs.h"
 #include "ops/write/schema.h"
@@ -484,7 +484,7 @@ static bool names_label(const imp_job *job)
     return false;
 }
 
-/* The receipt's digest tells how the first attempt was loaded (ops/import/retry.c). */
+/* The receipt's digest tells how the first attempt was loaded (ops/input/import/retry.c). */
 static sluice_status repeat_load(imp_job *job, const pf_sha256 *first, load_fn *by_type, co_load_result *result,
                                  sluice_error *err)
 {

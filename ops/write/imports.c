@@ -1,8 +1,8 @@
 /*
- * imports show, imports forget: what a branch remembers for `import --as-before` (ops/import/record.h).
+ * imports show, imports forget: what a branch remembers for `import --as-before` (ops/input/import/record.h).
  */
 #include "adapters/notes/notes.h"
-#include "ops/import/record.h"
+#include "ops/input/import/record.h"
 
 /* ---- show ---- */
 

@@ -1,7 +1,7 @@
 /*
  * infer: the schema with which some inputs would load. Types that the graph has already are kept.
  */
-#include "ops/infer/infer.h"
+#include "ops/input/infer/infer.h"
 #include "ops/write/inputs.h"
 
 static const op_field fields[] = {

@@ -2,7 +2,7 @@
  * init: creates a graph from a schema, given, inferred or open.
  */
 #include "store/state/init.h"
-#include "ops/infer/infer.h"
+#include "ops/input/infer/infer.h"
 #include "ops/write/inputs.h"
 #include "store/schema/placement.h"
 #include "store/schema/property_rules.h"

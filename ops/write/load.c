@@ -1,8 +1,8 @@
 /*
  * load: files or Arrow streams as one commit, by a pool of workers if the call owns its process.
  */
-#include "ops/import/import.h"
-#include "ops/import/stale_links.h"
+#include "ops/input/import/import.h"
+#include "ops/input/import/stale_links.h"
 #include "ops/write/inputs.h"
 #include "platform/process/watch.h"
 #include "store/schema/placement.h"

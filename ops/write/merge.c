@@ -3,8 +3,8 @@
  */
 #include "ops/write/merge.h"
 #include "adapters/merge/merge.h"
-#include "ops/import/stale_links.h"
 #include "ops/indexes.h"
+#include "ops/input/import/stale_links.h"
 #include "ops/pool.h"
 #include "ops/write/merge_run.h"
 #include "platform/files/spill.h"

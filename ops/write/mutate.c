@@ -3,7 +3,7 @@
  */
 #include "adapters/mutate/mutate_input.h"
 #include "ops/hosting.h"
-#include "ops/import/stale_links.h"
+#include "ops/input/import/stale_links.h"
 #include "ops/pool.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"

@@ -3,7 +3,7 @@
  * which follows from their names and the schema.
  */
 #include "ops/write/part_inputs.h"
-#include "ops/bind/bind.h"
+#include "ops/input/bind/bind.h"
 #include "store/labels/source.h"
 
 #define COPY_STEP ((size_t)64 << 10)

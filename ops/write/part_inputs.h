@@ -1,11 +1,11 @@
 /*
- * The inputs of one part of a load, and whether the part is staged or unbound (adapters/load/load_parts.h).
+ * The inputs of one part of a load, and whether the part is staged or unbound (adapters/load/parts/load_parts.h).
  */
 #ifndef OPS_WRITE_PART_INPUTS_H
 #define OPS_WRITE_PART_INPUTS_H
 
-#include "adapters/load/load_parts.h"
-#include "ops/import/import.h"
+#include "adapters/load/parts/load_parts.h"
+#include "ops/input/import/import.h"
 
 typedef struct op_part {
     co_part_kind kind;

@@ -1,6 +1,6 @@
 #include "ops/write/parts.h"
 #include "adapters/cluster_worker.h"
-#include "ops/import/stale_links.h"
+#include "ops/input/import/stale_links.h"
 #include "ops/write/part_inputs.h"
 #include "ops/write/part_steps.h"
 

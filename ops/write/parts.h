@@ -1,5 +1,5 @@
 /*
- * The steps of a load in parts (adapters/load/load_parts.h). These operations are not in ops/table.h: only the
+ * The steps of a load in parts (adapters/load/parts/load_parts.h). These operations are not in ops/table.h: only the
  * library offers them, because the load lives as long as a handle. Its program may delegate a commit (cli/delegate.h).
  * held_parts.c has the same steps for a driver without a handle.
  */

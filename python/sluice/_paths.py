@@ -1,6 +1,6 @@
 """The files that local paths stand for, where the library cannot be asked: a client of a host may not have it.
 
-The rules are those of platform/files/expand.c and ops/import/inputs.c, which list the files of every other load.
+The rules are those of platform/files/expand.c and ops/input/import/inputs.c, which list the files of every other load.
 tests/python/test_paths.py requires the same files, order and warnings of both.
 """
 
@@ -69,7 +69,7 @@ class File:
         return self.status.st_size if self.status and self.regular else 0
 
     def marked(self, planned: bool) -> str:
-        """The path with which it gets the same partitions when it is named alone (ops/formats/partitions.c)."""
+        """The path with which it gets the same partitions when it is named alone (ops/input/formats/partitions.c)."""
         own = ".parquet" in self.name or self.name.endswith(".pq")
         own |= planned and not self.name.endswith((".arrow", ".arrows", ".feather", ".ipc"))
         first = re.compile(r"(?<![^/])[^/=]+=[^/]*/").search(self.path, self.named)

@@ -2,7 +2,7 @@
  * Identifying an element: which stored row a writer means.
  *
  * These rules depend only on the schema and the writer's policy. The search itself is the writer's: a load joins its rows with an
- * index on all workers (ops/bind), and a mutation looks up one record after another (adapters/mutate). Both compare unique values
+ * index on all workers (ops/input/bind), and a mutation looks up one record after another (adapters/mutate). Both compare unique values
  * as canonical bytes (store/schema/equality.h), and read a name such as an endpoint with st_name_values.
  */
 #ifndef STORE_ELEMENT_IDENTIFY_H

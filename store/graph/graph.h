@@ -86,7 +86,7 @@ typedef enum st_kept_kind {
     ST_KEPT_QUEUE,      /* coord/queue/combine.h */
     ST_KEPT_MODEL,      /* adapters/mutate/mutate_model.c */
     ST_KEPT_QUERIES,    /* adapters/query/query.c */
-    ST_KEPT_SQL,        /* ops/query/database.c */
+    ST_KEPT_SQL,        /* ops/sql/database.c */
     ST_KEPT_KINDS
 } st_kept_kind;
 st_kept *st_graph_kept(st_graph *graph, st_kept_kind kind);

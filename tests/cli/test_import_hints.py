@@ -40,8 +40,8 @@ import support.package  # noqa: F401
 import sluice  # noqa: E402
 
 SOURCE = os.environ["SLUICE_SOURCE_DIR"]
-SOURCES = ("ops/infer/*.c ops/import/*.c ops/formats/*.c ops/bind/*.c ops/write/import.c ops/write/load.c "
-           "ops/write/inputs.c worker/ingest/*.[ch] worker/load/*.c ops/rdf/*.c adapters/load/*.[ch]")
+SOURCES = ("ops/input/*/*.c ops/write/import.c ops/write/load.c ops/write/inputs.c worker/ingest/*.[ch] "
+           "worker/load/*.c adapters/load/*.[ch] adapters/load/*/*.[ch]")
 C_TOKEN = re.compile(r"""/\*.*?\*/|'(?:\\.|[^'\\])'|static const op_field .*?^};|"""
                      r"""(?P<text>(?:"(?:\\.|[^"\\])*"[\s\\]*)+)|(?P<call>\w*)\(|(?P<close>\))""", re.S | re.M)
 STATES_A_FAULT = ("pf_fail", "pf_fail_private", "wk_fault_set")

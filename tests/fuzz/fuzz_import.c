@@ -2,7 +2,7 @@
  * Inference and plans: any files are refused or become inputs of a load. The first byte chooses the format; form feeds
  * separate two files and, optionally, a plan for them.
  */
-#include "ops/infer/infer.h"
+#include "ops/input/infer/infer.h"
 #include "ops/table.h"
 #include "tests/fuzz/support.h"
 #include <string.h>

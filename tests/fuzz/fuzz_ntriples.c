@@ -1,7 +1,7 @@
 /*
  * N-Triples and N-Quads: every line is refused unchanged, or gives valid terms and a value that can be written as JSON.
  */
-#include "ops/rdf/triples.h"
+#include "ops/input/rdf/triples.h"
 #include "store/format/json.h"
 #include "tests/fuzz/support.h"
 #include "worker/ingest/ntriples.h"

@@ -1,7 +1,7 @@
 /*
  * Graph files, recognized by their content: any is refused or becomes inputs of a load.
  */
-#include "ops/infer/infer.h"
+#include "ops/input/infer/infer.h"
 #include "ops/table.h"
 #include "tests/fuzz/support.h"
 #include <string.h>

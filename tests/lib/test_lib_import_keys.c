@@ -1,7 +1,7 @@
 /*
  * Hundreds of types with the same keys, such as 1, 2, 3, form no long run in the key table of an import.
  */
-#include "ops/import/import.h"
+#include "ops/input/import/import.h"
 #include "tests/support/test.h"
 
 enum { SETS = 500, KEYS = 20 };

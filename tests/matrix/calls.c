@@ -3,7 +3,7 @@
 #include "adapters/cluster_worker.h"
 #include "cli/command.h"
 #include "lib/call.h"
-#include "ops/query/statement.h"
+#include "ops/cypher/statement.h"
 #include "platform/check.h"
 #include <stdio.h>
 #include <stdlib.h>

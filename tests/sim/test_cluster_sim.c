@@ -10,7 +10,7 @@
  * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
  */
 #include "adapters/cluster_worker.h"
-#include "adapters/load/load_parts.h"
+#include "adapters/load/parts/load_parts.h"
 #include "adapters/maintain/index_files.h"
 #include "adapters/maintain/purge.h"
 #include "coord/files/objects.h"

@@ -1,5 +1,6 @@
 """The layers in cmake/layers.txt, and which file may use which."""
 
+import os
 from pathlib import Path
 
 LINES = (Path(__file__).parents[2] / "cmake/layers.txt").read_text().splitlines()
@@ -11,20 +12,21 @@ ORDERS = {
 }
 
 
-def split(path):
-    parts = path.split("/")
-    return parts[0], parts[1] if len(parts) > 2 else "."
+def subdirectory(path, directory):
+    first, slash, _ = path.removeprefix(directory + "/").partition("/")
+    return first if slash else "."
 
 
 def may_use(user, used):
     """Both are paths from the root. A subdirectory that its directory's order omits is a KeyError."""
-    (top, sub), (used_top, used_sub) = split(user), split(used)
-    if top != used_top:
-        return MODULES[used_top] < MODULES[top]
+    common = os.path.commonpath([os.path.dirname(user), os.path.dirname(used)])
+    if not common:
+        return MODULES[used.split("/")[0]] < MODULES[user.split("/")[0]]
+    sub, used_sub = subdirectory(user, common), subdirectory(used, common)
     # The registry's header declares every adapter, so each adapter includes it.
-    if sub == used_sub or top not in ORDERS or used.startswith("adapters/registry."):
+    if sub == used_sub or common not in ORDERS or used.startswith("adapters/registry."):
         return True
-    order = ORDERS[top]
+    order = ORDERS[common]
     if "..." in order and not {sub, used_sub} <= order.keys():
         return True
     if sub not in order and used_sub not in order:

@@ -14,18 +14,19 @@ NAMES = r"\b(_extra|_labels|ST_PROPERTY_EXTRA|ST_PROPERTY_LABELS)\b"
 # Outside store/, mostly because the names occur in input, output or messages.
 USE_NAMES = """
     adapters/common/schema_cost.c adapters/merge/merge_decide.c adapters/merge/merge_element.c
-    adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/load/load_sync_keep.c
-    adapters/schema/schema_convert.c lib/scan.c ops/bind/bound_rows.c ops/bind/fields.c
-    ops/bind/headings.c ops/import/names.c ops/read/label_warning.c ops/read/traverse.c store/labels/extra_scan.c
+    adapters/merge/merge_schema.c adapters/mutate/mutate_json.c adapters/load/sync/load_sync_keep.c
+    adapters/schema/schema_convert.c lib/scan.c ops/input/bind/bound_rows.c ops/input/bind/fields.c
+    ops/input/bind/headings.c ops/input/import/names.c ops/read/label_warning.c ops/read/traverse.c
+    store/labels/extra_scan.c
     store/labels/source_columns.c store/labels/source_filter.c store/labels/source_rows.c store/schema/extra.c
-    store/schema/grow.c store/schema/labels.c store/schema/labels.h ops/import/plan.c
+    store/schema/grow.c store/schema/labels.c store/schema/labels.h ops/input/import/plan.c
 """
 CELLS = r"\b(st_extra_(column|index|read|parse|put)|st_label_(column|property)|(extra|labels)_column)\b"
 CELLS += r"|\b(st_row_extra|st_vector_extras)\b"
 # Further files that find or decode the columns.
 USE_CELLS = """
-    adapters/load/load_scope.c ops/bind/changes.c ops/bind/node_claims.c ops/bind/search.c ops/bind/stored_index.c
-    ops/bind/members.c ops/bind/stored_values.c
+    adapters/load/load_scope.c ops/input/bind/changes.c ops/input/bind/node_claims.c ops/input/bind/search.c
+    ops/input/bind/stored_index.c ops/input/bind/members.c ops/input/bind/stored_values.c
     query/graph/effect.c query/graph/graph_element.c query/graph/graph_impl.h query/graph/graph_rows.c
     query/graph/graph_schema.c query/graph/graph_tables.c query/graph/graph_unique.c query/graph/graph_write.c
     store/index/build.c store/index/vector.c store/index/vector.h store/labels/element_text.c store/read/memos.c

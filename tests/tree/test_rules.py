@@ -245,7 +245,7 @@ READERS_OF_WORDING = {
     "host/request/files.c:host_hide_path",
     "host/runner/task.c:hide_store",
     "ops/write/import.c:name_target",
-    "ops/infer/questions.c:add_question",  # compares two errors with each other
+    "ops/input/infer/questions.c:add_question",  # compares two errors with each other
     "worker/ingest/parquet_query.c:wk_parquet_next_batch",  # removes our prefix from DuckDB's message
 }
 

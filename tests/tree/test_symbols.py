@@ -64,8 +64,8 @@ class Layers(unittest.TestCase):
             ("store/labels/source.c", "store/rules/rule_check.h"),
             ("coord/gc/gc.c", "coord/backup/backup.h"),
             ("host/backup/restore.c", "host/failover/failover.h"),
-            ("ops/formats/table.c", "ops/import/survey.h"),
-            ("ops/import/plan.c", "ops/infer/infer.h"),
+            ("ops/input/formats/table.c", "ops/input/import/survey.h"),
+            ("ops/input/import/plan.c", "ops/input/infer/infer.h"),
             ("adapters/load/load.c", "adapters/merge/merge.h"),
             ("adapters/common/deletes.h", "adapters/mutate/mutate.h"),
         ):

@@ -1,5 +1,5 @@
 /*
- * Formats that are not tables: the graph files that import converts (ops/formats/readers.h), and those that are refused
+ * Formats that are not tables: the graph files that import converts (ops/input/formats/readers.h), and those that are refused
  * by name, so that their lines never load as rows.
  */
 #ifndef WORKER_INGEST_FOREIGN_H
@@ -17,7 +17,7 @@
  * or sets dialect->format to that of a graph file, or does nothing. */
 sluice_status wk_detect_foreign(const char *name, const char *head, wk_dialect *dialect, sluice_error *err);
 bool wk_is_graph_format(const char *format);
-bool wk_is_rdf_format(const char *format); /* a graph format that ops/rdf reads */
+bool wk_is_rdf_format(const char *format); /* a graph format that ops/input/rdf reads */
 /* USAGE if the dialect is that of a graph file and no schema is being inferred. */
 sluice_status wk_require_table(const char *name, const wk_dialect *dialect, sluice_error *err);
 

@@ -1,5 +1,5 @@
 /*
- * Rows that a plan extracted from another input (ops/import/split.c): CSV without a header, whose last field is the
+ * Rows that a plan extracted from another input (ops/input/import/split.c): CSV without a header, whose last field is the
  * row's line in that input. A malformed source record is `"text","cause",!line`, so that it is rejected like any other.
  * `!line:code` gives it another error code. `=line` says that the first field of a row is its source record.
  * For a sync or an upsert, `line:2:5` says that the source record has no member for the fields 2 and 5, which are empty.

@@ -1,5 +1,5 @@
 /*
- * One line of N-Triples or N-Quads (RDF 1.1). ops/rdf makes a graph of such lines.
+ * One line of N-Triples or N-Quads (RDF 1.1). ops/input/rdf makes a graph of such lines.
  *
  * The parser accepts more than the grammar only where the meaning is plain and published files need it: the characters
  * { } | ^ ` in an IRI, a surrogate pair written as two escapes, and a byte order mark at the start of any line.

@@ -1,0 +1,264 @@
+/*
+ * The guards of a sync, and what it declares (see load_sync.c).
+ *
+ * The covered rows must equal the input at the commit, not only at the base. So the plan restarts after every concurrent
+ * commit that may have changed them:
+ *
+ *   | type    | --where | is read                                                                           |
+ *   | keyed   | no      | every row                                                                         |
+ *   | keyed   | yes     | the keys of the input and of removed rows; of all others, the filter's properties |
+ *   | keyless |         | the table, since its inserts are in no change set                                 |
+ *
+ * It also reads the nodes that the filter names. What it changes is declared by key, so it disturbs only writers of the rows that differ.
+ */
+#include "adapters/common/commit.h"
+#include "adapters/load/load_carried.h"
+#include "adapters/load/sync/load_sync.h"
+#include "platform/join.h"
+#include "store/labels/row_filter.h"
+#include "store/read/row_cursor.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+/* ---- guards ---- */
+
+/* Empty parts are usual, so a load in parts needs rows only in some input of the type. */
+static bool has_rows(const load_job *job, uint32_t input)
+{
+    for (uint32_t i = 0; load_splits_files(job->spec) && i < job->spec->input_count; i++)
+        if (job->spec->inputs[i].path == job->spec->inputs[input].path && load_input_records(job, i) > 0)
+            return true;
+    if (!load_commits_parts(job))
+        return load_input_records(job, input) > 0;
+    for (uint32_t i = 0; i < job->catalogue.count; i++)
+        if (job->catalogue.items[i].table == job->spec->inputs[input].table && job->catalogue.items[i].records > 0)
+            return true;
+    return false;
+}
+
+static sluice_status refuse_empty(const load_job *job, uint32_t input, sluice_error *err)
+{
+    const st_type_def *type = job->files[input].columns.type;
+    const uint64_t vanished = st_row_set_count(load_sync_of(job, type)->vanished);
+
+    if (vanished == 0 || has_rows(job, input))
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "an input of a sync has no rows",
+                          "%s has no rows, and the sync would delete %" PRIu64 " rows of %s",
+                          job->spec->inputs[input].path, vanished, type->name);
+    pf_hint(err, "if the input is complete, allow that with --max-deleted, such as --max-deleted 100%%");
+    return SLUICE_CONSTRAINT_CHECK;
+}
+
+static sluice_status hint_limit(sluice_error *err)
+{
+    pf_hint(err, "check that the input is complete; if it is, raise --max-deleted");
+    return SLUICE_CONSTRAINT_CHECK;
+}
+
+sluice_status load_sync_check_share(const co_load_limit *limit, const char *name, uint64_t vanished, uint64_t rows,
+                                    sluice_error *err)
+{
+    /* rows * limit->value / CO_LOAD_ALL, without overflow */
+    if (!limit->is_share ||
+        vanished <= rows / CO_LOAD_ALL * limit->value + rows % CO_LOAD_ALL * limit->value / CO_LOAD_ALL)
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "a sync would delete more rows than allowed",
+                          "the sync would delete %" PRIu64 " of %" PRIu64 " rows of %s, but --max-deleted allows %s",
+                          vanished, rows, name, limit->text);
+    return hint_limit(err);
+}
+
+static sluice_status check_limit(const load_job *job, uint64_t deleted, sluice_error *err)
+{
+    const load_sync_state *state = job->plan.state;
+    const co_load_limit *limit = &job->spec->options->max_deleted;
+
+    for (uint32_t i = 0; !limit->text && i < job->spec->input_count; i++)
+        PF_TRY(refuse_empty(job, i, err));
+    for (uint32_t i = 0; limit->is_share && i < job->payload.schema->type_count; i++) {
+        const st_type_def *type = &job->payload.schema->types[i];
+        const sluice_status status = load_sync_check_share(
+            limit, type->name, st_row_set_count(state->types[i].vanished), state->types[i].covered, err);
+        if (status != SLUICE_OK) {
+            pf_details(err, "{\"table\":\"%" PRIu64 "\"}", type->table);
+            return status;
+        }
+    }
+    return load_sync_check_count(limit, deleted, err);
+}
+
+sluice_status load_sync_check_count(const co_load_limit *limit, uint64_t deleted, sluice_error *err)
+{
+    if (!limit->text || limit->is_share || deleted <= limit->value)
+        return SLUICE_OK;
+    (void)pf_fail(err, SLUICE_CONSTRAINT_CHECK,
+                  "the sync would delete %" PRIu64 " rows, but --max-deleted allows %" PRIu64, deleted, limit->value);
+    return hint_limit(err);
+}
+
+sluice_status load_sync_find_in_input(const load_sync_type *sync, const st_row_set *edges, uint64_t *ret_place,
+                                      sluice_error *err)
+{
+    st_row_cursor cursor = {.reader = sync->diff.reader};
+    st_row_iterator rows = {.set = edges};
+    const st_column **columns = NULL;
+    sluice_status status = SLUICE_OK;
+    uint64_t row_bytes = 0;
+
+    *ret_place = WK_DIFF_NO_ROW;
+    if (!sync->diff.type)
+        return SLUICE_OK;
+    const uint32_t count = sync->diff.type->property_count + 2;
+    PF_TRY(PF_NEW(columns, count, err));
+    for (uint64_t place; *ret_place == WK_DIFF_NO_ROW && st_row_next(&rows, &place);) {
+        PF_GOTO(status, done, st_row_cursor_load(&cursor, place, err));
+        for (uint32_t i = 0; i < count; i++)
+            columns[i] = &cursor.columns[i];
+        uint8_t keep = !sync->diff.covered || st_row_set_contains(sync->diff.covered, place);
+        if (sync->filter)
+            PF_GOTO(status, done, st_row_filter_decide(sync->filter, columns, cursor.row, 1, &keep, NULL, err));
+        if (keep)
+            *ret_place = place;
+        st_reader_limit_unpacked(cursor.reader, (uint32_t)(place >> 32), &row_bytes);
+    }
+done:
+    st_row_cursor_close(&cursor);
+    free(columns);
+    return status;
+}
+
+static sluice_status copy_row(void *context, const wk_diff_row *row, sluice_error *err)
+{
+    (void)err;
+    *(wk_diff_row *)context = *row;
+    return SLUICE_OK;
+}
+
+/* Makes the fault one of the record that repeats this stored row. */
+static sluice_status locate_in_input(load_job *job, const wk_diff *diff, uint64_t place, wk_fault *fault,
+                                     sluice_error *err)
+{
+    st_row_set *places = NULL;
+    wk_diff_row row = {0};
+
+    PF_TRY(st_row_set_new(&places, err));
+    sluice_status status = st_row_set_add(places, place, err);
+    if (status == SLUICE_OK)
+        status = wk_diff_each_row(diff, diff->reader, NULL, places, copy_row, &row, err);
+    st_row_set_free(places);
+    PF_TRY(status);
+    PF_TRY(wk_diff_find_staged(diff, &row, 1, err));
+    PF_ALWAYS(row.place != WK_DIFF_NO_ROW); /* or the stored row would have vanished */
+    const wk_staged *item = &job->catalogue.items[row.place >> 32];
+    fault->argument = item->argument;
+    fault->record = wk_staged_record(item, (uint32_t)row.place);
+    return load_fault_locate(job, item, fault, err);
+}
+
+static sluice_status refuse_orphan(load_job *job, const struct load_orphan *orphan, sluice_error *err)
+{
+    const st_type_def *edge = orphan->type;
+    const wk_probe probe = {.rule = WK_RULE_STRANDED,
+                            .type = edge,
+                            .node = &job->payload.schema->types[orphan->use == ST_RUN_TO ? edge->to : edge->from],
+                            .plan.use = orphan->use};
+    const wk_event event = {.other_item = (uint32_t)(orphan->place >> 32), .other_position = (uint32_t)orphan->place};
+    wk_fault fault = {0};
+
+    PF_TRY(load_fault_of_stranded(job, &probe, &event, &fault, err));
+    if (orphan->in_input)
+        PF_TRY(locate_in_input(job, &load_sync_of(job, edge)->diff, orphan->place, &fault, err));
+    (void)snprintf(fault.hint, sizeof fault.hint, "%s",
+                   orphan->in_input ? "the input has this edge: add its node, or remove the edge"
+                                    : "--detach deletes such edges with their nodes");
+    return load_fail(job, &fault, err);
+}
+
+/* The limits come first: a truncated input also orphans edges, and --detach would be the wrong remedy. */
+sluice_status load_sync_guard(load_job *job, co_write *write, sluice_error *err)
+{
+    const load_sync_state *state = job->plan.state;
+    const wk_catalogue *written = job->plan.added;
+    st_commit *commit = &write->delta.commit;
+
+    (void)PF_JOIN(commit->kind, sizeof commit->kind, "sync"); /* merges must tell it from a load that only adds rows */
+    for (uint32_t i = 0; i < job->payload.schema->type_count; i++)
+        commit->deleted += st_row_set_count(state->types[i].removed);
+    PF_TRY(check_limit(job, commit->deleted, err));
+    if (state->orphan.type)
+        return refuse_orphan(job, &state->orphan, err);
+    for (uint32_t i = 0; job->spec->options->dry_run && i < written->count; i++) /* else declaring counts them */
+        *(written->items[i].updates ? &commit->updated : &commit->inserted) +=
+            written->items[i].add.fragment.rows - load_row_sets_count(written->dead, i);
+    PF_TRY(load_sync_note_emptied(job, err));
+    return load_sync_note_mixed(job, err);
+}
+
+/* ---- the commit ---- */
+
+/* Meets every insert and delete, and every update of the property; 0: of any. */
+static sluice_status read_all_rows(const st_type_def *type, uint64_t property, co_write *write, sluice_error *err)
+{
+    const co_read read = {CO_READ_ROW, {.table = type->table, .property = property, .whole = true}};
+    return co_read_set_add(&write->reads, &read, err);
+}
+
+static sluice_status read_filtered(const load_sync_type *sync, co_write *write, sluice_error *err)
+{
+    const st_type_def *type = sync->diff.type;
+    const uint32_t endpoints = type->edge ? 2 : 0;
+    bool *needed = NULL;
+
+    PF_TRY(PF_NEW(needed, endpoints + type->property_count, err));
+    st_filter_mark(sync->filter, needed);
+    sluice_status status =
+        co_read_set_add(&write->reads, &(co_read){CO_READ_KEY_ABSENT, {.table = type->table, .whole = true}}, err);
+    for (uint32_t i = 0; i < type->property_count && status == SLUICE_OK; i++)
+        if (needed[endpoints + i])
+            status = read_all_rows(type, type->properties[i].id, write, err);
+    free(needed);
+    return status;
+}
+
+static sluice_status read_covered(const load_sync_type *sync, co_write *write, sluice_error *err)
+{
+    const st_type_def *type = sync->diff.type;
+
+    PF_TRY(ad_gate_table(write, type->table, false, err));
+    if (!wk_type_has_key(type))
+        return ad_commit_read_table(write, CO_READ_WHOLE_TABLE, type->table, err);
+    return sync->filter ? read_filtered(sync, write, err) : read_all_rows(type, 0, write, err);
+}
+
+/* A deleted node must get no edge meanwhile. */
+static sluice_status read_no_edges(const load_job *job, const load_sync_type *sync, co_write *write, sluice_error *err)
+{
+    const st_schema *schema = job->payload.schema;
+    const ad_keys nodes = {.type = sync->diff.reader->type,
+                           .use = ST_RUN_KEY,
+                           .listed_max = ST_LISTED_HASHES_MAX,
+                           .reader = sync->diff.reader,
+                           .places = sync->removed};
+
+    for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++)
+        if (edge->edge &&
+            (&schema->types[edge->from] == sync->diff.type || &schema->types[edge->to] == sync->diff.type))
+            PF_TRY(ad_gate_table(write, edge->table, false, err));
+    return ad_commit_read(write, CO_READ_EDGES_EMPTY, &nodes, err);
+}
+
+sluice_status load_sync_declare(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+{
+    const load_sync_type *sync = load_sync_of(job, type);
+
+    if (!sync->diff.type)
+        return load_declare_delete(job, type, sync->removed, write, err);
+    wk_gone *gone = NULL;
+    PF_TRY(load_gone_get(job, type, &gone, err));
+    PF_TRY(load_declare_upsert(job, gone, sync->removed, write, err));
+    if (!type->edge && st_row_set_count(sync->removed) > 0)
+        PF_TRY(read_no_edges(job, sync, write, err));
+    PF_TRY(load_sync_read_named(job, sync, write, err));
+    return read_covered(sync, write, err);
+}

@@ -1,0 +1,184 @@
+/*
+ * Prepares a sync for keeping stored values by the rule of worker/load/keep.h, and checks the names in --keep.
+ *
+ * A kept property that no record gives is left out of the fingerprints, so it costs nothing for unchanged rows. The lists of
+ * absent values tell which columns no record gives. The phase `members` (load_sync.c) tells it for the members of `_extra`.
+ */
+#include "adapters/load/sync/load_sync.h"
+#include "store/arrow/bits.h"
+#include "store/labels/extra_scan.h"
+
+sluice_status load_sync_open_keep(const co_load_options *options, const st_schema *schema, wk_keep *ret_keep,
+                                  sluice_error *err)
+{
+    return wk_keep_open(schema, options->keep, options->keep_count, !options->overwrites, ret_keep, err);
+}
+
+sluice_status co_load_count_kept(const co_load_options *options, const st_schema *schema, const st_type_def *type,
+                                 uint32_t *ret_count, sluice_error *err)
+{
+    const st_properties layout = st_properties_of(type);
+    uint8_t all[WK_ABSENT_BYTES];
+    wk_keep keep;
+    const sluice_status status = load_sync_open_keep(options, schema, &keep, err);
+
+    memset(all, 0xff, sizeof all);
+    *ret_count = st_type_spills(type) && options->keep_count > 0;
+    for (uint32_t i = 0, column = type->edge ? 2 : 0; status == SLUICE_OK && i < type->property_count; i++, column++)
+        if (!st_type_key_has(type, i))
+            *ret_count += wk_keep_extent(&keep, &layout, column, &(wk_given){.absent = all}) == ST_ALL_ROWS;
+    wk_keep_close(&keep);
+    return status;
+}
+
+/* ---- the columns that records lack ---- */
+
+sluice_status load_sync_find_lacking(load_job *job, const st_type_def *type, load_lacking among,
+                                     const uint8_t **ret_bits, sluice_error *err)
+{
+    const uint32_t columns = (type->edge ? 2 : 0) + type->property_count, bytes = (columns + 7) / 8;
+    uint8_t *lacking;
+
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, lacking, (size_t)bytes + 1, err));
+    memset(lacking, among == LOAD_ALL_RECORDS ? 0xff : 0, bytes);
+    for (uint32_t item = 0; item < job->catalogue.count; item++) {
+        const wk_staged *staged = &job->catalogue.items[item];
+        uint8_t bits[WK_ABSENT_BYTES] = {0};
+        char name[WK_SPOOL_NAME];
+        if (staged->table != type->table || staged->add.fragment.rows == 0)
+            continue;
+        load_side_file(job, "absent", item, name);
+        /* Records are rows, or a bad one fails the sync. Each input counts as a chunk of its own. */
+        for (load_span span = {0}; load_span_next(job, staged, &span);) {
+            const uint64_t end = span.end < staged->add.fragment.rows ? span.end : staged->add.fragment.rows;
+            if (span.first >= end)
+                continue;
+            if (job->files[span.input].columns.lists_absent)
+                PF_TRY(wk_absent_columns(&job->runner.spool, name, columns, span.first, end, among == LOAD_SOME_RECORD,
+                                         bits, err));
+            for (uint32_t i = 0; i < bytes; i++)
+                lacking[i] = among == LOAD_ALL_RECORDS ? lacking[i] & bits[i] : lacking[i] | bits[i];
+        }
+    }
+    *ret_bits = lacking;
+    return SLUICE_OK;
+}
+
+/* Sets diff.kept under diff.given. Is any column kept? */
+static bool classify_columns(const wk_diff *diff, st_extent *kept)
+{
+    const st_type_def *type = diff->type;
+    const st_properties layout = st_properties_of(type);
+    bool any = false;
+
+    for (uint32_t i = 0, column = type->edge ? 2 : 0; i < type->property_count; i++, column++) {
+        kept[column] =
+            st_type_key_has(type, i) ? ST_NO_ROWS : wk_keep_extent(diff->keep, &layout, column, &diff->given);
+        any |= kept[column] != ST_NO_ROWS;
+    }
+    return any;
+}
+
+sluice_status load_sync_open_kept(load_job *job, load_sync_type *sync, sluice_error *err)
+{
+    wk_diff *diff = &sync->diff;
+    uint8_t *all;
+    st_extent *kept;
+
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, kept, (size_t)diff->type->property_count + 2, err));
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, all, WK_ABSENT_BYTES, err));
+    memset(all, 0xff, WK_ABSENT_BYTES);
+    diff->kept = kept;
+    diff->given = (wk_given){.absent = all, .tally = &sync->members};
+    if (!classify_columns(diff, kept) && !st_type_spills(diff->type)) /* then the lists need not be read */
+        return SLUICE_OK;
+    PF_TRY(load_sync_find_lacking(job, diff->type, LOAD_ALL_RECORDS, &diff->given.absent, err));
+    (void)classify_columns(diff, kept);
+    return SLUICE_OK;
+}
+
+/* ---- unknown names ---- */
+
+/* An open graph adds these columns to a type when its first row needs them. */
+static bool may_be_added(const st_schema *schema, const st_type_def *type, const char *name)
+{
+    return schema->open &&
+           (strcmp(name, ST_PROPERTY_EXTRA) == 0 || (!type->edge && strcmp(name, ST_PROPERTY_LABELS) == 0));
+}
+
+static bool means_column(const wk_keep_entry *entry, const st_schema *schema, const st_type_def *type)
+{
+    return wk_keep_entry_extent(entry, type) != ST_NO_ROWS &&
+           (st_type_find_property(type, entry->property) >= 0 || may_be_added(schema, type, entry->property));
+}
+
+static sluice_status means_member(const wk_keep_entry *entry, st_snapshot *base, const load_synced *synced,
+                                  bool *ret_means, sluice_error *err)
+{
+    const st_properties layout = st_properties_of(synced->type);
+    const st_named property = st_properties_find(&layout, entry->property);
+    const char *found = NULL;
+
+    if (wk_keep_entry_extent(entry, synced->type) == ST_NO_ROWS)
+        return SLUICE_OK;
+    *ret_means = synced->members && wk_tally_records(synced->members, &property) > 0;
+    if (!*ret_means)
+        PF_TRY(st_extra_search(base, synced->type, entry->property, &found, NULL, err));
+    *ret_means |= found != NULL;
+    return SLUICE_OK;
+}
+
+/* Rows are read only if no type has such a column. */
+static sluice_status is_known(const wk_keep *keep, uint32_t argument, st_snapshot *base, const load_synced *types,
+                              size_t count, bool *ret_known, sluice_error *err)
+{
+    const wk_keep_entry *first = keep->entries.items, *end = first + keep->entries.count;
+
+    *ret_known = false;
+    for (const wk_keep_entry *entry = first; entry < end; entry++)
+        for (size_t i = 0; i < count && entry->argument == argument; i++)
+            *ret_known |= means_column(entry, st_snapshot_view(base)->schema, types[i].type);
+    for (const wk_keep_entry *entry = first; entry < end; entry++)
+        for (size_t i = 0; i < count && entry->argument == argument && !*ret_known; i++)
+            PF_TRY(means_member(entry, base, &types[i], ret_known, err));
+    return SLUICE_OK;
+}
+
+sluice_status load_sync_find_unknown(const wk_keep *keep, const co_load_options *options, st_snapshot *base,
+                                     const load_synced *types, size_t count, const char **ret_argument,
+                                     sluice_error *err)
+{
+    *ret_argument = NULL;
+    for (uint32_t k = 0; k < options->keep_count && !*ret_argument; k++) {
+        bool known = false;
+        PF_TRY(is_known(keep, k, base, types, count, &known, err));
+        *ret_argument = known ? NULL : options->keep[k];
+    }
+    return SLUICE_OK;
+}
+
+/* A misspelled name would lose the values. The first sync, of types without rows, may come before the property. */
+sluice_status load_sync_check_keep(load_job *job, sluice_error *err)
+{
+    const load_sync_state *state = job->plan.state;
+    const char *unknown = NULL;
+    load_synced *types;
+    size_t count = 0;
+    bool stored = false;
+
+    PF_TRY(PF_ARENA_NEW(&job->plan.arena, types, job->payload.schema->type_count, err));
+    for (const load_sync_type *sync = state->types; sync < state->types + job->payload.schema->type_count; sync++) {
+        if (sync->diff.type)
+            types[count++] = (load_synced){sync->diff.type, &sync->members};
+        stored |= sync->diff.buckets > 0;
+    }
+    if (stored)
+        PF_TRY(load_sync_find_unknown(&state->keep, job->spec->options, job->plan.base, types, count, &unknown, err));
+    if (!unknown)
+        return SLUICE_OK;
+    (void)pf_fail_private(err, SLUICE_USAGE, "--keep names an unknown property",
+                          "--keep %s: no synced type has this property", unknown);
+    pf_hint(err, "give each one as PROPERTY, TYPE.PROPERTY or LABEL.PROPERTY; `sluice describe GRAPH --by label` "
+                 "lists them");
+    return SLUICE_USAGE;
+}

@@ -1,0 +1,47 @@
+/*
+ * Binding: the part of a load that turns elements into rows. The loader knows types, keys and columns. An input may instead name
+ * labels, identify its elements by unique values, or have values that fit no column. The binder then decides, by the rules of
+ * store/element, which table, which stored row and which column each of them belongs to.
+ *
+ * It runs inside the load's job (adapters/load/load_bound.h), on one base. The phases run on all workers:
+ *
+ *   | step     | runs in    | result                                                                       | file             |
+ *   | survey   | each chunk | its columns, and the kinds of their values                                   | survey.c         |
+ *   | list     | the tables | indexes of the stored unique values and relationships                        | stored_index.c   |
+ *   | identify | each chunk | the stored node that each row names                                          | node_claims.c    |
+ *   | resolve  | the leader | the node and the table of each row, also if an earlier row names that node   | node_verdicts.c  |
+ *   | nodes    | each chunk | bound rows, and an index of their unique values                              | nodes.c          |
+ *   | edges    | each chunk | bound rows                                                                   | edges.c          |
+ *   | pair     | hash range | corrections for rows that compete for one relationship or unique value       | pairs.c          |
+ *   | grow     | the leader | the schema that takes all bound rows, and their routes                       | growth.c         |
+ *
+ * *Bound rows* have typed values (bound_rows.h). Staging puts each value into its column, or else into `_extra`.
+ *
+ * A *claim* says that a row wants some element or unique value. Rows of different chunks can only be compared by their claims.
+ *
+ * Invariants:
+ *   1. The result depends on the inputs and the base, and neither on the chunks nor on the number of workers. Only new ids differ.
+ *   2. The hash of every value that was sought in the base is logged. A later commit voids the binding only if it changes which
+ *      element has such a value (changes.c).
+ */
+#ifndef OPS_INPUT_BIND_BIND_H
+#define OPS_INPUT_BIND_BIND_H
+
+#include "ops/input/formats/job.h"
+
+typedef enum bind_need {
+    BIND_NEVER, /* the names and the schema show that each input has rows of one type */
+    /* An import or --evolve gives the bare name of a label. Programs rely on its adding a type of that name, so the label is only
+     * meant if the rows cannot be loaded that way. */
+    BIND_IF_REFUSED,
+    BIND_IF_NEEDED, /* the inputs name types. They are bound only if some row needs it */
+    BIND_ALWAYS
+} bind_need;
+
+/* From the names of the inputs and job->base. It reads no input. */
+sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *err);
+/* Loads job->tables, which are open. If no row needs the binder, a plain `load` stages its inputs as they are. An import, or a load
+ * with --evolve, then loads nothing and sets result->declined. */
+sluice_status bind_load(imp_job *job, bind_need need, co_load_result *result, sluice_error *err);
+
+#endif

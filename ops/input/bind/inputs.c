@@ -1,0 +1,400 @@
+/*
+ * What the name of each input means in the base, and the division of all rows into tasks (binder.h).
+ */
+#include "ops/input/bind/leader.h"
+#include "ops/input/bind/verdicts.h"
+#include "store/format/mix.h"
+#include "store/labels/source_impl.h"
+#include "store/schema/nearest.h"
+#include "store/schema/open_hint.h"
+#include <ctype.h>
+
+/* ---- names ---- */
+
+/* A source reads stored rows to describe itself, so inputs share it. `use` tells the meanings of one name apart. */
+static uint64_t hash_name(const char *name, unsigned use)
+{
+    return st_mix(pf_xxh64_of(name, strlen(name)) + use);
+}
+
+static st_source *recall_source(const bind_state *binder, uint64_t hash)
+{
+    const size_t at = pf_number_map_find(&binder->source_numbers, hash);
+    return at == PF_NO_POSITION ? NULL : binder->sources.items[at];
+}
+
+/* It takes over the source, also on failure. */
+static sluice_status keep_source(bind_state *binder, uint64_t hash, st_source *source, sluice_error *err)
+{
+    const sluice_status status = PF_ARRAY_PUSH(&binder->sources, err, source);
+
+    if (status != SLUICE_OK)
+        st_source_close(source);
+    PF_TRY(status);
+    return pf_number_map_add(&binder->source_numbers, hash, binder->sources.count - 1, err);
+}
+
+enum { OF_NODES, OF_EDGES, OF_END_TYPE, OF_END_LABEL, OF_OWN_LABELS };
+
+sluice_status bind_open_own_labels(bind_state *binder, st_source **ret_source, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    const st_scope scope = {input->edge, .count = input->labels.count,
+                            .labels = (const char *const *)input->labels.names};
+    const uint64_t hash = hash_name(input->name, OF_OWN_LABELS);
+
+    if ((*ret_source = recall_source(binder, hash)))
+        return SLUICE_OK;
+    PF_TRY(st_source_open_scope(binder->snapshot, &scope, ret_source, err));
+    return keep_source(binder, hash, *ret_source, err);
+}
+
+/* Of labels that the graph does not have yet. */
+static sluice_status open_new_source(bind_state *binder, bind_input *input, sluice_error *err)
+{
+    const char *name = input->name + (input->name[0] == '[');
+    const bool bracketed = name != input->name;
+    bool valid = true;
+
+    if (!binder->base->open || binder->mode == CO_LOAD_DELETE) {
+        const sluice_status status = st_source_open(binder->snapshot, input->name, ST_WANT_ANY, &input->source, err);
+        if (status == SLUICE_USAGE && binder->mode != CO_LOAD_DELETE)
+            st_hint_also_opening(err);
+        return status;
+    }
+    const bool spelled = name[0] == ':' && name[1] && !input->only; /* by the user, not by an imported file */
+    char *rest = spelled ? pf_arena_copy(&binder->job->arena, name + 1, strlen(name + 1) - bracketed) : NULL;
+    if (!rest)
+        PF_TRY(spelled ? pf_fail_memory(err)
+                       : imp_add_labels((wk_name){name, strlen(name) - bracketed}, &input->labels, &valid, err));
+    while (rest && valid) {
+        const char *label = st_take_label(&rest, bracketed);
+        valid = st_label_is_valid(label, strlen(label));
+        PF_TRY(valid ? st_labels_add(&input->labels, label, err) : SLUICE_OK);
+    }
+    if (spelled && input->edge && input->labels.count > 1 && !strchr(name, '`'))
+        return imp_fail(input->table, 1, SLUICE_INVALID_NAME,
+                        "write [:a:b] for a relationship type, or :`a`:`b` for nodes", err,
+                        "the input has endpoints, but %s names several labels", name);
+    const st_scope scope = {bracketed || (input->edge && input->labels.count == 1), .count = input->labels.count,
+                            .labels = (const char *const *)input->labels.names};
+    if (!valid || scope.count == 0 || (bracketed && (scope.count > 1 || name[strlen(name) - 1] != ']')))
+        return pf_fail_private(err, SLUICE_INVALID_NAME, "invalid label",
+                               "\"%s\" is not :LABEL, :LABEL:LABEL or [:TYPE]", input->name);
+    return st_source_open_scope(binder->snapshot, &scope, &input->source, err);
+}
+
+/* *ret_source stays NULL if the name means nothing. */
+static sluice_status try_source(bind_state *binder, const char *name, st_wanted wanted, st_source **ret_source,
+                                sluice_error *err)
+{
+    st_source *known = NULL;
+
+    PF_TRY(st_source_find(binder->base, name, wanted, &known, err));
+    if (!known)
+        return SLUICE_OK;
+    st_source_close(known);
+    return st_source_open(binder->snapshot, name, wanted, ret_source, err);
+}
+
+static sluice_status open_end(bind_state *binder, bind_input *input, bind_role end, sluice_error *err)
+{
+    const st_source *source = input->source;
+    const wk_name none = {0};
+    const wk_name space = input->columns[end] == IMP_NONE ? none : input->fields.items[input->columns[end]].parts.space;
+    const st_type_def *node = NULL;
+    bool fixed = source->type || !binder->base->open;
+
+    for (uint32_t i = 0; i < source->part_count; i++) {
+        const st_type_def *edge = source->parts[i].type,
+                          *other = &binder->base->types[end == BIND_TO ? edge->to : edge->from];
+        fixed &= !node || node == other;
+        node = other;
+    }
+    if (source->type && node && !st_has_generated_key(node) &&
+        (binder->mode == CO_LOAD_INSERT || !st_has_generated_key(source->type)))
+        return SLUICE_OK;
+    const bool by_type = source->alias || (fixed && node);
+    const char *name = source->alias ? source->ends[end]->name
+                       : by_type     ? node->name
+                                 : imp_format(binder->job, "%.*s", (int)space.length, space.length ? space.text : "");
+    const uint64_t hash = hash_name(name, by_type ? OF_END_TYPE : OF_END_LABEL);
+    st_source **own = &input->ends[end].source;
+    if ((*own = recall_source(binder, hash)))
+        return SLUICE_OK;
+    PF_TRY(by_type ? try_source(binder, name, ST_WANT_NODES, own, err)
+                   : st_source_open_scope(binder->snapshot, &(st_scope){.count = name[0] != '\0', .labels = &name}, own,
+                                          err));
+    return keep_source(binder, hash, *own, err);
+}
+
+/* `:Email` with the columns from and to may well be nodes, and a bare name may be a misspelled one. */
+static void report_new_name(bind_state *binder, const bind_input *input)
+{
+    const char *label = input->labels.names[0], *nearest = NULL;
+    bool has_lower_case = false;
+
+    for (const char *at = label; *at; at++)
+        has_lower_case |= islower((unsigned char)*at) != 0;
+    if (input->only)
+        return;
+    if (!imp_is_label_name(input->name) && (nearest = st_schema_nearest(binder->base, input->name)))
+        op_note(binder->job->call, "warning: %s is new to the graph, which has %s", input->name, nearest);
+    if (input->edge && input->name[0] != '[' &&
+        ((isupper((unsigned char)label[0]) && has_lower_case) || imp_column_find(input->table, "id", 0) != IMP_NONE))
+        op_note(binder->job->call,
+                "warning: %s becomes a relationship type, since %s has endpoint columns; write [:%s] to confirm that, "
+                "or rename those columns to load nodes",
+                input->name, input->table->given.path, label);
+}
+
+static bool stands_for_label(const bind_state *binder, const bind_input *input)
+{
+    for (size_t i = 0; i < binder->as_labels.count; i++)
+        if (strcmp(binder->inputs[binder->as_labels.items[i]].name, input->name) == 0)
+            return true;
+    return false;
+}
+
+static void report_edge_label(bind_state *binder, const char *name)
+{
+    if (bind_replaces(binder))
+        op_note(binder->job->call,
+                "warning: %s means [:%s] here, since the input has endpoints in other types; so the load also deletes "
+                "such relationships between nodes of any type if the input lacks them; write [:%s] to cover the same "
+                "relationships in every run",
+                name, name, name);
+    else
+        op_note(binder->job->call, "%s means [:%s] here, since the input has endpoints in other types", name, name);
+}
+
+static void report_node_label(bind_state *binder, const char *name)
+{
+    if (bind_replaces(binder))
+        op_note(binder->job->call,
+                "warning: %s means the label here, since the input has nodes of that label in other types; so the load "
+                "also deletes the label's nodes in those types if the input lacks them; write :%s to cover the same "
+                "nodes in every run",
+                name, name);
+    else
+        op_note(binder->job->call, "%s means the label here, since the input has nodes of that label in other types",
+                name);
+}
+
+static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)
+{
+    const uint64_t hash = hash_name(input->name, input->edge ? OF_EDGES : OF_NODES);
+
+    if ((input->source = recall_source(binder, hash)))
+        return SLUICE_OK;
+    if (stands_for_label(binder, input)) {
+        const st_scope label = {st_schema_find(binder->base, input->name)->edge, .count = 1, .labels = &input->name};
+        PF_TRY(st_source_open_scope(binder->snapshot, &label, &input->source, err));
+        (label.edges ? report_edge_label : report_node_label)(binder, input->name);
+    }
+    if (input->edge && !input->source)
+        PF_TRY(try_source(binder, input->name, ST_WANT_EDGES, &input->source, err));
+    if (!input->source)
+        PF_TRY(try_source(binder, input->name, ST_WANT_ANY, &input->source, err));
+    *ret_is_new = !input->source;
+    if (!input->source)
+        PF_TRY(open_new_source(binder, input, err));
+    return keep_source(binder, hash, input->source, err);
+}
+
+/* ---- constraints ---- */
+
+uint32_t bind_rank_of(const bind_input *input, const st_rule *rule)
+{
+    uint32_t first = IMP_NONE;
+
+    for (uint32_t i = 0; i < rule->count; i++) {
+        const uint32_t column = bind_find_field(input, rule->properties[i]);
+        if (column == IMP_NONE)
+            return IMP_NONE;
+        first = column < first ? column : first;
+    }
+    return rule->kind == ST_RULE_KEY ? 0 : first + 1;
+}
+
+/* A constraint of a single type applies to any input that may have rows there. */
+static bool covers_input(const bind_state *binder, const bind_input *input, const st_rule *rule)
+{
+    const st_source *source = input->source;
+
+    if (!st_rule_is_constraint(rule) || bind_rank_of(input, rule) == IMP_NONE)
+        return false;
+    if (rule->scope.type)
+        return st_source_part(source, st_schema_find(binder->base, rule->scope.type)->table) != NULL;
+    return st_rule_coverage(rule, &source->scope, source->type) == ST_COVERS_ALL;
+}
+
+static sluice_status list_rules(const bind_state *binder, bind_input *input, sluice_error *err)
+{
+    for (const st_rule *rule = binder->base->rules; rule < binder->base->rules + binder->base->rule_count; rule++) {
+        size_t at = input->rules.count;
+        if (!covers_input(binder, input, rule))
+            continue;
+        PF_TRY(PF_ARRAY_PUSH(&input->rules, err, rule));
+        for (; at > 0 && bind_rank_of(input, input->rules.items[at - 1]) > bind_rank_of(input, rule); at--)
+            input->rules.items[at] = input->rules.items[at - 1];
+        input->rules.items[at] = rule;
+        if (binder->job->options.skip_bad_rows && !input->spread)
+            PF_TRY(PF_NEW(input->spread, binder->base->rule_count, err));
+        if (input->spread)
+            input->spread[bind_rule_number(binder, rule)] = st_rule_is_spread(binder->base, rule);
+        for (uint32_t i = 0; i < rule->count; i++)
+            input->fields.items[bind_find_field(input, rule->properties[i])].identifies = true;
+    }
+    return SLUICE_OK;
+}
+
+/* ---- one input ---- */
+
+static void choose_matching(const bind_state *binder, bind_input *input)
+{
+    const st_source *source = input->source;
+
+    if (input->columns[BIND_ID] != IMP_NONE)
+        input->matching = (bind_matching){.identity = BIND_BY_ID};
+    else if (input->rules.count > 0)
+        input->matching = (bind_matching){BIND_BY_RULE, .rule = input->rules.items[0]};
+    if (source->type || source->alias)
+        input->matching.table = source->parts->type->table;
+    if (input->labels.count == 0)
+        return;
+    input->label_length = strlen(input->labels.names[0]);
+    input->label_hash = pf_xxh64_of(input->labels.names[0], input->label_length);
+    input->edge_ids =
+        st_edge_ids_decide(&input->policy, binder->base, input->labels.names[0], binder->mode == CO_LOAD_INSERT);
+}
+
+static sluice_status open_input(bind_state *binder, bind_input *input, sluice_error *err)
+{
+    const wk_dialect *dialect = &input->table->dialect;
+    bool is_new = false;
+
+    binder->input = input;
+    if (input->table->format == WK_FORMAT_CSV && dialect->no_header && !dialect->columns)
+        return imp_fail(input->table, 0, SLUICE_USAGE, "add a header row, or --columns", err,
+                        "a load by label needs the names of the columns");
+    input->is_spelled =
+        wk_spelling_applies(&dialect->spelling, ST_DATE) || wk_spelling_applies(&dialect->spelling, ST_FLOAT64);
+    input->starts_name = input == binder->inputs || strcmp(input->name, input[-1].name) != 0;
+    memset(input->columns, 0xff, sizeof input->columns);
+    input->edge = bind_find_ends(input->table, input->columns);
+    PF_TRY(open_source(binder, input, &is_new, err));
+    const st_source *source = input->source;
+    input->edge = source->scope.edges;
+    input->policy = st_policies[source->type ? ST_LOAD_BY_TYPE : ST_LOAD_BY_LABEL];
+    input->policy.evolves = imp_evolves(binder->job);
+    input->policy.spills_vectors &= imp_is_label_name(input->name);
+    const bool upserts_nodes = binder->mode == CO_LOAD_UPSERT && !input->edge;
+    input->outsiders = st_outsider_decide(&input->policy, binder->base, source->type, source->alias, upserts_nodes);
+    for (uint32_t i = 0; i < (source->type ? st_type_label_count(source->type) : source->scope.count); i++)
+        PF_TRY(st_labels_add(&input->labels, source->type ? st_type_label(source->type, i) : source->scope.labels[i],
+                             err));
+    if (is_new && input->labels.count > 0)
+        report_new_name(binder, input);
+    for (bind_role end = BIND_FROM; input->edge && end <= BIND_TO; end++)
+        PF_TRY(open_end(binder, input, end, err));
+    PF_TRY(bind_open_fields(binder, err));
+    for (bind_role end = BIND_FROM; input->edge && end <= BIND_TO; end++)
+        PF_TRY(bind_open_end(binder, end, err));
+    PF_TRY(list_rules(binder, input, err));
+    if (input->edge)
+        choose_matching(binder, input);
+    return SLUICE_OK;
+}
+
+/* ---- tasks ---- */
+
+/* Any two inputs of nodes can name the same one. Those of relationships need the same type. */
+static sluice_status find_repeats(bind_state *binder, sluice_error *err)
+{
+    pf_number_map first = {0};
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; binder->mode == CO_LOAD_UPSERT && status == SLUICE_OK && i < binder->input_count; i++) {
+        const size_t earlier = pf_number_map_find(&first, binder->inputs[i].label_hash);
+        if (earlier == PF_NO_POSITION)
+            status = pf_number_map_add(&first, binder->inputs[i].label_hash, i, err);
+        else
+            binder->inputs[i].may_repeat = binder->inputs[earlier].may_repeat = true;
+    }
+    pf_number_map_free(&first);
+    return status;
+}
+
+static int compare_pieces(const void *left, const void *right)
+{
+    const bind_piece *a = left, *b = right;
+
+    if (a->has_edges != b->has_edges)
+        return a->has_edges ? 1 : -1;
+    return a->input != b->input ? (a->input < b->input ? -1 : 1) : (a->chunk > b->chunk) - (a->chunk < b->chunk);
+}
+
+/* Small inputs that follow each other share a task, as they do in the loader. */
+static sluice_status divide_pieces(bind_state *binder, sluice_error *err)
+{
+    const load_job *given = binder->load->given;
+    const uint32_t most = load_task_inputs(binder->input_count);
+    uint64_t row = 0, bytes = 0;
+
+    for (bind_piece *piece = binder->pieces.items; piece < binder->pieces.items + binder->pieces.count; piece++)
+        piece->has_edges = binder->inputs[piece->input].edge;
+    PF_ARRAY_SORT(&binder->pieces, compare_pieces);
+    for (uint32_t i = 0; i < binder->pieces.count; i++) {
+        bind_piece *piece = &binder->pieces.items[i];
+        const bind_input *input = &binder->inputs[piece->input];
+        const uint64_t size = given->files[input->table->number].input.source.size;
+        if (i == 0 || bytes + size > given->chunk || i - binder->tasks.items[binder->tasks.count - 1] == most ||
+            piece->has_edges != piece[-1].has_edges) {
+            PF_TRY(PF_ARRAY_PUSH(&binder->tasks, err, i));
+            binder->node_tasks += !input->edge;
+            bytes = 0;
+        }
+        bytes += size;
+        piece->first_row = row;
+        piece->first_verdict = binder->claim_count;
+        row += piece->rows;
+        binder->claim_count += bind_needs_claims(binder, input) ? piece->rows : 0;
+        binder->rows[input->edge] += piece->rows;
+    }
+    return PF_ARRAY_PUSH(&binder->tasks, err, (uint32_t)binder->pieces.count);
+}
+
+sluice_status bind_open_inputs(bind_state *binder, sluice_error *err)
+{
+    if (binder->base->rule_count >= BIND_NO_RULE)
+        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a load by label takes at most %u rules", BIND_NO_RULE - 1);
+    for (uint32_t i = 0; i < binder->input_count; i++)
+        PF_TRY(open_input(binder, &binder->inputs[i], err));
+    binder->limits_shares = bind_limits_shares(binder);
+    PF_TRY(find_repeats(binder, err));
+    PF_TRY(divide_pieces(binder, err));
+    return binder->job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
+}
+
+void bind_close_inputs(bind_state *binder)
+{
+    for (bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++) {
+        for (size_t k = 0; k < input->fields.count; k++)
+            pf_buffer_free(&input->fields.items[k].room.buffer);
+        free(input->fields.items);
+        free(input->rules.items);
+        free(input->spread);
+        bind_texts_free(&input->members);
+        st_labels_free(&input->labels);
+        free(input->ends[BIND_FROM].rules);
+        free(input->ends[BIND_TO].rules);
+    }
+    for (size_t i = 0; i < binder->sources.count; i++)
+        st_source_close(binder->sources.items[i]);
+    free(binder->sources.items);
+    pf_number_map_free(&binder->source_numbers);
+    free(binder->inputs);
+    free(binder->pieces.items);
+    free(binder->tasks.items);
+}

@@ -1,0 +1,103 @@
+/*
+ * Compares the names of columns with lists of words, and derives valid names from the text of an input.
+ */
+#include "ops/input/formats/job.h"
+#include "platform/files/path.h"
+#include <strings.h>
+
+bool imp_is_one_of(const char *text, size_t length, const char *words)
+{
+    for (size_t size; *words; words += size + (words[size] == ' ')) {
+        size = strcspn(words, " ");
+        if (size == length && strncasecmp(text, words, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool imp_strip_suffix(char *text, const char *words)
+{
+    for (char *at = text + (*text != '\0'); *at; at++)
+        if (imp_is_one_of(at, strlen(at), words)) {
+            *at = '\0';
+            return true;
+        }
+    return false;
+}
+
+bool imp_has_word(const wk_heading *heading, const char *words)
+{
+    return heading->typed && imp_is_one_of(heading->word.text, heading->word.length, words);
+}
+
+bool imp_equals(wk_name name, const char *text)
+{
+    return strlen(text) == name.length && (name.length == 0 || memcmp(name.text, text, name.length) == 0);
+}
+
+wk_heading imp_split_heading(const imp_column *column, const char *text)
+{
+    return column->plain ? (wk_heading){.name = {text, strlen(text)}} : wk_heading_split(text, strlen(text));
+}
+
+wk_heading imp_heading_of(const imp_table *table, uint32_t column)
+{
+    const char *text = table->columns[column].heading, *dot = strchr(text, '.');
+    if (table->envelope && dot && imp_is_one_of(text, (size_t)(dot - text), IMP_ENVELOPES))
+        text = dot + 1;
+    return imp_split_heading(&table->columns[column], text);
+}
+
+const char *imp_valid_name(imp_job *job, wk_name text)
+{
+    char name[201];
+    size_t length = 0;
+    bool utf8 = st_utf8_is_valid(text.text, text.length);
+
+    for (size_t i = 0; i < text.length && length < sizeof name - 1; i++) {
+        uint8_t c = (uint8_t)text.text[i];
+        bool bad = c < ' ' || c == 0x7F || strchr("/\\=:", c) || (c > 0x7F && !utf8);
+        if (length > 0 || !(bad || strchr(" _.~@", c)))
+            name[length++] = (char)(bad ? '_' : c);
+    }
+    while (length > 0 && (name[length - 1] == ' ' || !st_utf8_is_valid(name, length)))
+        length--;
+    return imp_format(job, "%.*s", (int)length, name);
+}
+
+/* As Spark, Dask, Hive, DuckDB, polars and pyarrow name the parts of a table, whose name is then its directory's. */
+static bool is_part_name(const char *name)
+{
+    size_t code = strspn(name, "0123456789abcdef-_");
+    bool numbered = strncmp(name, "data_", 5) == 0 || strncmp(name, "part.", 5) == 0 || strncmp(name, "part_", 5) == 0;
+
+    return strncmp(name, "part-", 5) == 0 || strchr(name, '=') || (numbered && strspn(name + 5, "0123456789")) ||
+           (code >= 32 && name[code] == '.') ||
+           (name[0] >= '0' && name[0] <= '9' && strcasecmp(name + code, ".parquet") == 0) ||
+           strncmp(name, "00000", 5) == 0;
+}
+
+const char *imp_file_stem(imp_job *job, const char *path)
+{
+    const char *name = pf_path_name(path);
+    char stem[IMP_NAME_BYTES];
+
+    if (name > path + 1 && is_part_name(name)) {
+        const char *directory = imp_file_stem(job, imp_format(job, "%.*s", (int)(name - path - 1), path));
+        if (directory[0])
+            return directory;
+    }
+    (void)snprintf(stem, sizeof stem, "%s", name);
+    while (imp_strip_suffix(stem, ".gz .zst .csv .tsv .psv .tab .txt .dat .json .jsonl .ndjson .arrow .arrows .feather "
+                                  ".parquet .snappy .graphml .gexf .gml .net .xml .mtx .data .sif"))
+        ;
+    for (char *at = stem; (at = strpbrk(at, "-. "));)
+        *at = '_';
+    for (char *last; (last = strrchr(stem, '_')); *last = '\0') {
+        size_t letters = strcspn(last + 1, "0123456789");
+        if (last[1 + letters + strspn(last + 1 + letters, "0123456789")] ||
+            (letters && !imp_is_one_of(last + 1, letters, last[1 + letters] ? "part" : "header")))
+            break;
+    }
+    return imp_valid_name(job, (wk_name){stem, strlen(stem)});
+}

@@ -1,0 +1,327 @@
+/*
+ * --evolve: what the inputs need of the types that the graph already has.
+ *
+ * Inference puts each type that must change into the plan's schema. Binding the plan then loosens the graph's types to
+ * hold the plan's: it adds nullable properties, allows nulls and widens (worker/ingest/widen.h), and never does the
+ * reverse. An inferred column without a value takes any type. So every stored row stays valid.
+ */
+#include "ops/input/import/survey.h"
+#include "store/labels/first_value.h"
+#include "store/schema/grow.h"
+#include "worker/ingest/widen.h"
+
+bool imp_evolves(const imp_job *job)
+{
+    return job->base && (imp_option(job, "evolve")->given || job->has_triples);
+}
+
+bool imp_may_round(const imp_job *job)
+{
+    for (uint32_t t = 0; imp_evolves(job) && t < job->base->type_count; t++)
+        for (uint32_t i = 0; i < job->base->types[t].property_count; i++)
+            if (job->base->types[t].properties[i].type == ST_FLOAT32)
+                return true;
+    return false;
+}
+
+sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *name, bool *ret_may, sluice_error *err)
+{
+    const int at = st_type_find_property(type, name);
+    st_snapshot *snapshot = NULL;
+
+    *ret_may = false;
+    if (at < 0 || !(imp_evolves(job) || (job->base->open && st_property_has_index_or_tuple(type, (uint32_t)at))) ||
+        type->properties[at].type != ST_STRING || !type->properties[at].nullable ||
+        !st_property_is_inferred(&type->properties[at]))
+        return SLUICE_OK;
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    const sluice_status status = st_column_is_provisional(snapshot, type->table, name, false, ret_may, err);
+    st_snapshot_close(snapshot);
+    return status;
+}
+
+sluice_status imp_find_provisional(imp_job *job, sluice_error *err)
+{
+    for (uint32_t t = 0; job->base && t < job->base->type_count; t++) {
+        const st_type_def *type = &job->base->types[t];
+        bool loaded = false;
+        for (uint32_t i = 0; i < job->table_count && !loaded; i++)
+            loaded = !job->as_loaded || strcmp(job->tables[i].given.type, type->name) == 0;
+        for (uint32_t i = 0; loaded && i < type->property_count && !job->retypes; i++)
+            PF_TRY(imp_may_retype(job, type, type->properties[i].name, &job->retypes, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status retype(imp_job *job, st_schema *schema, const st_type_def *type, uint32_t at, st_type wanted,
+                            sluice_error *err)
+{
+    bool may = false;
+
+    if (wanted != ST_STRING && st_property_may_retype(schema, type, at, wanted))
+        PF_TRY(imp_may_retype(job, type, type->properties[at].name, &may, err));
+    return may ? st_schema_retype_property(schema, type->table, at, wanted, err) : SLUICE_OK;
+}
+
+static st_type_def *find_type(st_schema *schema, const char *name)
+{
+    const st_type_def *type = st_schema_find(schema, name);
+    return type ? &schema->types[type - schema->types] : NULL;
+}
+
+static sluice_status add_property(st_schema *schema, const st_type_def *type, const char *name, st_type of,
+                                  sluice_error *err)
+{
+    uint32_t index;
+    const st_hidden *hidden = st_hidden_find(name);
+    return st_type_find_property(type, name) < 0 &&
+                   (hidden ? hidden->nullable && hidden->type == of : st_name_is_valid(name, strlen(name), type->edge))
+               ? st_schema_add_property(schema, type->table, name, of, &index, err)
+               : SLUICE_OK;
+}
+
+/* ---- from the rows ---- */
+
+typedef struct target { /* a type of the graph that a group's rows may go to */
+    struct target *next;
+    st_type_def *type;
+    int *properties; /* per column; -1: none */
+    st_converter *scratch;
+} target;
+
+static bool needs_null(const imp_job *job, const imp_table *table, const st_property *property, const wk_cell *cell)
+{
+    const bool has_default = property->default_value.present;
+
+    if (cell->kind == WK_CELL_ABSENT)
+        return !has_default && job->options.mode != CO_LOAD_UPSERT;
+    if (cell->kind == WK_CELL_NULL)
+        return !has_default || table->format != WK_FORMAT_CSV || cell->length > 0;
+    return property->type != ST_STRING && imp_is_null_word(cell);
+}
+
+static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+
+    IMP_EACH (const target, to, group->work)
+        for (uint32_t i = 0; i < table->count; i++) {
+            if (to->properties[i] < 0)
+                continue;
+            const st_property *property = &to->type->properties[to->properties[i]];
+            const wk_cell *cell = &table->cells[i];
+            const bool plain = cell->kind > WK_CELL_NULL && !group->fields[i].suffix[0];
+            PF_TRY(wk_loosen(
+                to->type, (uint32_t)to->properties[i],
+                plain ? wk_widened_type(&table->dialect.spelling, property->type, cell->text, cell->length, to->scratch)
+                      : property->type,
+                !property->nullable && needs_null(in->job, table, property, cell), err));
+        }
+    return SLUICE_OK;
+}
+
+static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *schema, const char *name,
+                                st_converter *scratch, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    st_type_def *type = find_type(schema, name);
+    target *to;
+
+    if (!type || type->edge != group->edge)
+        return SLUICE_OK;
+    const uint32_t known = type->property_count;
+    bool *given;
+    IMP_NEW(in->job, given, known + 1);
+    IMP_NEW(in->job, to, 1);
+    *to = (target){group->work, type, .scratch = scratch};
+    group->work = to;
+    IMP_NEW(in->job, to->properties, table->count + 1);
+    for (uint32_t i = 0; i < table->count; i++) {
+        const imp_property *property = group->fields[i].property;
+        const bool stored = property && property->end < 0 && !property->dropped;
+        const int at = stored ? st_type_find_property(type, property->name) : -1;
+        to->properties[i] = at < (int)known ? at : -1;
+        if (to->properties[i] >= 0) {
+            given[at] = true;
+            PF_TRY(retype(in->job, schema, type, (uint32_t)at, property->type, err));
+        } else if (stored && !in->job->options.ignore_unknown) {
+            PF_TRY(add_property(schema, type, property->name, property->type, err));
+        }
+    }
+    for (uint32_t i = 0; i < known && group->rows > 0; i++)
+        if (!given[i] && !wk_partition_find(table->given.remap.partitions, type->properties[i].name))
+            PF_TRY(wk_loosen(type, i, type->properties[i].type,
+                             needs_null(in->job, table, &type->properties[i], &(wk_cell){.kind = WK_CELL_ABSENT}),
+                             err));
+    return SLUICE_OK;
+}
+
+/* The nodes that --create-nodes makes have only their key. */
+static sluice_status allow_bare_nodes(const imp_job *job, st_type_def *type, sluice_error *err)
+{
+    for (uint32_t i = 0; imp_evolves(job) && i < type->property_count; i++)
+        if (!st_type_key_has(type, i) && !type->properties[i].default_value.present)
+            PF_TRY(wk_loosen(type, i, type->properties[i].type, true, err));
+    return SLUICE_OK;
+}
+
+static bool has_changed(const st_type_def *before, const st_type_def *after)
+{
+    bool same =
+        before->property_count == after->property_count && before->other_labels.count == after->other_labels.count;
+    for (uint32_t i = 0; same && i < after->property_count; i++)
+        same = before->properties[i].type == after->properties[i].type &&
+               before->properties[i].nullable == after->properties[i].nullable;
+    return !same;
+}
+
+sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
+{
+    imp_job *job = in->job;
+    st_converter scratch = {0};
+
+    st_schema_free(job->grown);
+    job->grown = NULL;
+    if (!imp_evolves(job) && !job->retypes)
+        return SLUICE_OK;
+    PF_TRY(st_schema_copy(job->base, &job->grown, err));
+    IMP_EACH (imp_group, group, in->groups) {
+        group->work = NULL;
+        if (group->type->known && group->type->has_row_labels)
+            PF_TRY(imp_allow_labels(group, job->grown, err));
+        if (!group->edge)
+            PF_TRY(add_target(in, group, job->grown, group->type->name, &scratch, err));
+        IMP_EACH (const imp_pair, pair, group->pairs)
+            PF_TRY(add_target(in, group, job->grown, pair->name, &scratch, err));
+    }
+    IMP_EACH (const imp_type, node, in->types)
+        if (node->known && node->implied)
+            PF_TRY(allow_bare_nodes(job, find_type(job->grown, node->name), err));
+    sluice_status status = imp_scan_groups(in, in->limit, fit_row, err);
+    st_converter_free(&scratch);
+    for (uint32_t i = 0; i < job->base->type_count && status == SLUICE_OK; i++)
+        if (has_changed(&job->base->types[i], &job->grown->types[i]))
+            status = imp_need_all_rows(job, err); /* later rows may need more */
+    return status;
+}
+
+void imp_put_growth(imp_job *job, st_json *json, bool edges)
+{
+    for (uint32_t i = 0; job->grown && i < job->grown->type_count; i++)
+        if (job->grown->types[i].edge == edges && has_changed(&job->base->types[i], &job->grown->types[i]))
+            st_schema_show_type(json, job->grown, &job->grown->types[i], &job->key);
+}
+
+/* ---- from the plan ---- */
+
+static sluice_status take_property(imp_job *job, st_schema *schema, st_type_def *type, const st_node *node,
+                                   sluice_error *err)
+{
+    const char *text = node->kind == ST_NODE_STRING ? node->text : op_member_text(node, "type");
+    const int at = st_type_find_property(type, node->name);
+    st_type wanted;
+
+    if (!text || !st_type_parse(imp_format(job, "%.*s", (int)strcspn(text, "?"), text), &wanted))
+        return pf_fail_private(err, SLUICE_INPUT_SYNTAX, "the plan is invalid",
+                               "the plan's schema: %s.%s has no valid type", type->name, node->name);
+    if (at >= 0)
+        PF_TRY(retype(job, schema, type, (uint32_t)at, wanted, err));
+    if (!imp_evolves(job))
+        return SLUICE_OK;
+    if (at < 0)
+        return add_property(schema, type, node->name, wanted, err);
+    return wk_loosen(type, (uint32_t)at, wanted, strchr(text, '?') != NULL, err);
+}
+
+sluice_status imp_take_growth(imp_job *job, const st_node *planned, sluice_error *err)
+{
+    st_schema_free(job->grown);
+    job->grown = NULL;
+    if (!imp_evolves(job) && !job->retypes)
+        return SLUICE_OK;
+    PF_TRY(st_schema_copy(job->base, &job->grown, err));
+    for (int edges = 0; edges < 2; edges++)
+        IMP_EACH (const st_node, node, op_member_first(planned, edges ? "edges" : "nodes")) {
+            st_type_def *type = node->name ? find_type(job->grown, node->name) : NULL;
+            IMP_EACH (const st_node, property, type ? op_member_first(node, "properties") : NULL)
+                if (property->name)
+                    PF_TRY(take_property(job, job->grown, type, property, err));
+            IMP_EACH (const st_node, label,
+                      type && !type->edge && imp_evolves(job) ? op_member_first(node, "other_labels") : NULL)
+                PF_TRY(st_schema_allow_label(job->grown, type->table, label->kind == ST_NODE_STRING ? label->text : "",
+                                             err));
+        }
+    return SLUICE_OK;
+}
+
+/* ---- the load ---- */
+
+/* Inference does not choose float64 for text that it would round, but it does for typed columns of integers and of floats.
+ * A typed column of lists counts as declared. */
+static void mark_typed_floats(const imp_job *job, const st_type_def *type, uint8_t *checks)
+{
+    IMP_EACH (const imp_type, inferred, job->inference ? job->inference->types : NULL) {
+        if (strcmp(inferred->name, type->edge && !type->shared ? st_type_label(type, 0) : type->name) != 0)
+            continue;
+        IMP_EACH (const imp_property, property, inferred->properties) {
+            const bool typed = property->type == (property->declared ? ST_LIST_OF(ST_FLOAT64) : ST_FLOAT64) &&
+                               property->values.kinds & 1u << WK_CELL_STORED;
+            const int at = typed ? st_type_find_property(type, property->name) : -1;
+            if (at >= 0)
+                checks[at] |= WK_EXACT;
+        }
+    }
+}
+
+/* Inference makes 007 a string, and so it does a column with a fraction and an integer that float64 would round. A number that
+ * the graph already has cannot become one. So the loader refuses such values, under the type that they finally get. */
+static sluice_status guard_input(imp_job *job, const st_schema *schema, co_load_input *input, sluice_error *err)
+{
+    const st_type_def *type = input->planned = st_schema_find(schema, input->type);
+    const st_type_def *known = job->base ? st_schema_find(job->base, input->type) : NULL;
+    uint8_t *checks;
+
+    if (job->as_loaded) /* an earlier attempt had the same inputs */
+        input->remap.inferred = NULL;
+    if (!type || (known && !imp_evolves(job)))
+        return SLUICE_OK;
+    const uint32_t first = type->edge ? 2 : 0, count = first + type->property_count;
+    IMP_NEW(job, checks, count + 1);
+    if (known)
+        memset(checks, WK_NO_CODES, count);
+    else if (input->remap.inferred)
+        memcpy(checks, input->remap.inferred, count);
+    for (uint32_t i = 0; known && i < known->property_count; i++) /* new properties follow these */
+        if (known->properties[i].type != type->properties[i].type)
+            checks[first + i] |= WK_EXACT;
+    mark_typed_floats(job, type, checks + first);
+    for (uint32_t i = 0; i < count; i++)
+        if (checks[i])
+            input->remap.inferred = checks;
+    return SLUICE_OK;
+}
+
+sluice_status imp_guard_values(imp_job *job, const st_schema *schema, sluice_error *err)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+
+    for (uint32_t i = 0; !job->has_triples && i < job->options.input_count; i++) /* literals have their types */
+        PF_TRY(guard_input(job, schema, &inputs[i], err));
+    return SLUICE_OK;
+}
+
+sluice_status imp_find_steps(imp_job *job, sluice_error *err)
+{
+    st_evolution steps;
+
+    if (job->repeats ||
+        (!imp_evolves(job) && !job->retypes && job->schema->type_count == job->base->type_count &&
+         job->schema->open == job->base->open && job->schema->shared_labels.count == job->base->shared_labels.count))
+        return SLUICE_OK;
+    PF_TRY(st_schema_evolve(job->base, job->schema, &steps, err));
+    job->options.evolved = steps.count > 0 ? job->schema : NULL;
+    job->options.evolved_from = job->base;
+    job->options.loosens = imp_evolves(job) || job->retypes;
+    st_evolution_free(&steps);
+    return st_schema_derive_missing_ids(job->schema, err);
+}

@@ -1,0 +1,289 @@
+/*
+ * Imports an export under the schema that came with it, without inference. GraphML holds its schema; the other formats
+ * have it in a hidden file beside the files of the types, which travels to a host as one more input.
+ */
+#include "ops/input/import/recall.h"
+#include "ops/read/export.h"
+#include "platform/files/path.h"
+
+#define PIECE 65536u
+
+static const char *const extensions[] = {"csv", "jsonl", "arrow", "parquet"};
+
+/* The length of TYPE in TYPE.EXTENSION, perhaps with .gz or .zst; 0 for another name. */
+static size_t type_length(const char *name, const char *extension)
+{
+    size_t length = strlen(name), size = strlen(extension);
+    const char *dot = strrchr(name, '.');
+
+    if (dot && imp_is_one_of(dot, strlen(dot), ".gz .zst"))
+        length = (size_t)(dot - name);
+    return length > size + 1 && name[length - size - 1] == '.' && memcmp(name + length - size, extension, size) == 0
+               ? length - size - 1
+               : 0;
+}
+
+bool imp_has_inference_flag(const imp_job *job)
+{
+    for (int i = 0; i < op_field_index(job->call->op, "plan"); i++)
+        if (job->call->values[i].given && i != op_field_index(job->call->op, "plan-out"))
+            return true;
+    return imp_recalls_inference(job);
+}
+
+/* The input that is the schema of an export, and the extension of that export's files; NULL. */
+static co_load_input *find_schema_file(imp_job *job, const char **ret_extension)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+    char name[32];
+
+    for (size_t e = 0; e < sizeof extensions / sizeof *extensions; e++) {
+        (void)snprintf(name, sizeof name, OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END, *ret_extension = extensions[e]);
+        for (size_t i = 0; i < job->inputs.length / sizeof *inputs; i++)
+            if (strcmp(pf_path_name(inputs[i].path), name) == 0)
+                return &inputs[i];
+    }
+    return NULL;
+}
+
+static sluice_status note_found(void *context, const pf_found *found, sluice_error *err)
+{
+    (void)err;
+    *(bool *)context |= !found->listed;
+    return SLUICE_OK;
+}
+
+static sluice_status read_schema(imp_job *job, const co_load_input *file, sluice_error *err)
+{
+    pf_buffer *text = &job->schema_text;
+    pf_input *input = NULL;
+    sluice_status status;
+
+    PF_TRY(file->scratch ? pf_scratch_input(file->scratch, file->path, &input, err)
+                         : pf_input_open(file->path, &input, err));
+    for (size_t got = 1; got > 0 && text->length <= ST_SCHEMA_FILE_MAX; text->length += got) { /* more is refused */
+        PF_GOTO(status, done, pf_buffer_reserve(text, PIECE, err));
+        PF_GOTO(status, done, pf_input_read(input, text->data + text->length, PIECE, &got, err));
+    }
+    status = st_schema_parse((const char *)text->data, text->length, file->path, &job->exported, err);
+done:
+    pf_input_close(input);
+    return status;
+}
+
+/* An object that the credentials may not read counts as missing, because they may allow only the inputs that were named. */
+static sluice_status find_file(imp_job *job, const char *path, bool *ret_found, sluice_error *err)
+{
+    sluice_error error = {0};
+
+    *ret_found = !pf_is_s3_url(path) && pf_path_exists(path);
+    if (!pf_is_s3_url(path) || !sluice_status_retryable(imp_expand(job, path, note_found, ret_found, &error)))
+        return SLUICE_OK;
+    if (err)
+        *err = error;
+    return error.code;
+}
+
+/* Listing a directory skips the files of types whose names start with a dot. The last input is the schema. */
+static sluice_status list_hidden_types(imp_job *job, const char *extension, sluice_error *err)
+{
+    static const char *const packings[] = {"", ".gz", ".zst"};
+
+    PF_TRY(imp_fetch_inputs(job, err));
+    const co_load_input schema =
+        ((const co_load_input *)(const void *)job->inputs.data)[job->inputs.length / sizeof schema - 1];
+    PF_TRY(read_schema(job, &schema, err));
+    for (uint32_t i = 0; i < job->exported->type_count; i++)
+        for (size_t p = 0; job->exported->types[i].name[0] == '.' && p < sizeof packings / sizeof *packings; p++) {
+            const char *path = imp_format(job, "%.*s%s.%s%s", (int)(pf_path_name(schema.path) - schema.path),
+                                          schema.path, job->exported->types[i].name, extension, packings[p]);
+            bool found = false;
+            PF_TRY(find_file(job, path, &found, err));
+            if (found)
+                PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof schema, err));
+        }
+    st_schema_free(job->exported); /* imp_open_export decides whether it applies */
+    job->exported = NULL;
+    job->schema_text.length = 0;
+    return SLUICE_OK;
+}
+
+sluice_status imp_list_export(imp_job *job, const co_load_input *given, sluice_error *err)
+{
+    const co_load_input *inputs = (const void *)job->inputs.data;
+    const char *file = job->inputs.length ? inputs[0].path : NULL, *extension;
+    int directory = file ? (int)(pf_path_name(file) - file) : (int)strlen(given->path);
+
+    if (given->type[0] || given->scratch || imp_option(job, "plan")->given || find_schema_file(job, &extension))
+        return SLUICE_OK;
+    for (size_t e = 0; e < sizeof extensions / sizeof *extensions; e++) {
+        const char *path = imp_format(job, "%.*s%s" OP_EXPORT_SCHEMA "%s" OP_EXPORT_SCHEMA_END, directory,
+                                      file ? file : given->path, file ? "" : "/", extensions[e]);
+        bool found = false;
+        if (!file || type_length(pf_path_name(file), extensions[e]))
+            PF_TRY(find_file(job, path, &found, err));
+        if (!found)
+            continue;
+        PF_TRY(pf_buffer_append(&job->inputs, &(co_load_input){"", .path = path}, sizeof *inputs, err));
+        bool whole_directory =
+            (size_t)directory >= strlen(given->path) && strncmp(path, given->path, strlen(given->path)) == 0;
+        return whole_directory ? list_hidden_types(job, extensions[e], err) : SLUICE_OK;
+    }
+    return SLUICE_OK;
+}
+
+static const st_type_def *type_of(imp_job *job, const char *path, const char *extension)
+{
+    const char *name = pf_path_name(path), *stem = imp_format(job, "%.*s", (int)type_length(name, extension), name);
+    char substitute[OP_EXPORT_STEM_MAX];
+
+    for (uint32_t i = 0; strchr(stem, '=') && i < job->exported->type_count; i++) {
+        op_export_substitute(job->exported->types[i].name, substitute);
+        if (strcmp(stem, substitute) == 0)
+            return &job->exported->types[i];
+    }
+    return st_schema_find(job->exported, stem);
+}
+
+/* Why the inputs are not the files of an export, or of some of its types with their endpoints; NULL. */
+static const char *find_misfit(imp_job *job, const co_load_input *inputs, size_t count, const char *schema_path,
+                               const char *extension)
+{
+    const st_schema *schema = job->exported;
+    size_t directory = (size_t)(pf_path_name(schema_path) - schema_path);
+    bool given[ST_SCHEMA_TYPES_MAX] = {0};
+
+    if (imp_has_inference_flag(job))
+        return "a flag asks for inference";
+    for (size_t i = 0; i < count; i++) {
+        const st_type_def *type = type_of(job, inputs[i].path, extension);
+        if (!type || inputs[i].type[0] || pf_path_name(inputs[i].path) != inputs[i].path + directory ||
+            strncmp(inputs[i].path, schema_path, directory) != 0)
+            return imp_format(job, "%s is not part of it", inputs[i].path);
+        given[type - schema->types] = true;
+    }
+    for (uint32_t i = 0; i < 2 * schema->type_count; i++) {
+        const st_type_def *type = &schema->types[i / 2];
+        uint32_t node = i % 2 ? type->to : type->from;
+        if (type->edge && given[i / 2] && !given[node] &&
+            !(job->base && st_schema_find(job->base, schema->types[node].name)))
+            return imp_format(job, "the file of %s is missing", schema->types[node].name);
+    }
+    return NULL;
+}
+
+sluice_status imp_open_export(imp_job *job, sluice_error *err)
+{
+    const char *extension;
+    co_load_input *inputs = (void *)job->inputs.data, *found = find_schema_file(job, &extension);
+    size_t others = job->inputs.length / sizeof *inputs - 1;
+
+    if (!found || job->schema_only || imp_option(job, "plan")->given)
+        return SLUICE_OK;
+    const char *path = found->path;
+    PF_TRY(read_schema(job, found, err));
+    if (others == 0) /* it stays, as a table without mappings */
+        return SLUICE_OK;
+    memmove(found, found + 1, (others - (size_t)(found - inputs)) * sizeof *inputs);
+    job->inputs.length -= sizeof *inputs;
+    const char *misfit = find_misfit(job, inputs, others, path, extension);
+    if (misfit) {
+        op_note(job->call, "warning: types and keys are inferred, not taken from the export's %s: %s", path, misfit);
+        st_schema_free(job->exported);
+        job->exported = NULL;
+    }
+    for (size_t i = 0; !misfit && i < others; i++) {
+        inputs[i].type = type_of(job, inputs[i].path, extension)->name;
+        inputs[i].dialect = &job->options.dialect; /* so that none is detected */
+    }
+    return SLUICE_OK;
+}
+
+/* ---- the plan ---- */
+
+static void put_graphml_mapping(imp_job *job, st_json *json, const st_type_def *type)
+{
+    op_put_object(json, "where");
+    op_put_text(json, "~label", type->name);
+    st_json_object_end(json);
+    op_put_object(json, "columns");
+    if (type->edge) {
+        op_put_text(json, "from", "~from");
+        op_put_text(json, "to", "~to");
+    } else if (!type->key_count) {
+        op_put_text(json, "_row_id", "~id");
+    }
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const st_property *p = &type->properties[i];
+        op_put_text(json,
+                    p->nullable && p->default_value.present
+                        ? imp_format(job, "%s:%s{empty:null}", p->name, st_type_name(p->type))
+                        : p->name,
+                    imp_format(job, "data.%s", p->name));
+    }
+    st_json_object_end(json);
+}
+
+/* Marks the types that it fills. */
+static void put_input(imp_job *job, st_json *json, const st_schema *schema, imp_table *table, bool *filled)
+{
+    table->envelope = table->converted;
+    table->dialect.allow_nul = true; /* a statement can store U+0000 */
+    st_json_object(json);
+    imp_plan_put_options(json, table);
+    if (table->converted)
+        op_put_json(json, "ignore", "[\"~id\"]");
+    op_put_array(json, "mappings");
+    for (uint32_t i = 0; i < schema->type_count; i++) {
+        if (!table->converted && strcmp(table->given.type, schema->types[i].name) != 0)
+            continue;
+        filled[i] = true;
+        st_json_object(json);
+        op_put_text(json, "type", schema->types[i].name);
+        if (table->converted)
+            put_graphml_mapping(job, json, &schema->types[i]);
+        st_json_object_end(json);
+    }
+    st_json_array_end(json);
+    st_json_object_end(json);
+    op_on_info(job->call, imp_format(job, "%s: %s, with its own schema", table->given.path, table->dialect.format));
+}
+
+sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err)
+{
+    const st_schema *schema = job->exported;
+    bool filled[ST_SCHEMA_TYPES_MAX] = {0};
+    st_json json;
+
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        if (table->schema &&
+            (job->table_count > 1 || table->given.type[0] || (!job->schema_only && imp_has_inference_flag(job))))
+            return imp_fail(table, 0, SLUICE_USAGE, "import it alone, without TYPE= or flags of inference", err,
+                            "this export has its own schema");
+        schema = table->schema ? table->schema : schema;
+    }
+    if (!(*ret_planned = schema != NULL))
+        return SLUICE_OK;
+    imp_plan_begin(job, &json);
+    for (uint32_t i = 0; i < job->table_count; i++)
+        put_input(job, &json, schema, &job->tables[i], filled);
+    st_json_array_end(&json);
+    op_put_object(&json, "schema");
+    if (imp_option(job, "open")->given && !schema->open)
+        op_put_bool(&json, "open", true);
+    if (imp_option(job, "shared-types")->given)
+        op_put_bool(&json, "shared_types", true);
+    st_schema_show_head(&json, schema);
+    for (int edges = 0; edges < 2; edges++) {
+        op_put_object(&json, edges ? "edges" : "nodes");
+        for (uint32_t i = 0; i < schema->type_count; i++)
+            if (schema->types[i].edge == edges && filled[i])
+                st_schema_show_type(&json, schema, &schema->types[i], &job->key);
+            else if (schema->types[i].edge == edges)
+                op_note(job->call, "the export's type %s is skipped: its file is no input", schema->types[i].name);
+        st_json_object_end(&json);
+    }
+    st_json_object_end(&json);
+    st_json_object_end(&json);
+    return job->arena.failed ? pf_fail_memory(err) : st_json_end(&json, true, err);
+}

@@ -1,0 +1,65 @@
+/*
+ * Opens the inputs of an import as tables, and finds their header rows and partitions.
+ */
+#include "ops/input/import/recall.h"
+#include "platform/files/path.h"
+
+/* The loader knows JSON only as lines; json.c finds the actual layout. */
+static void accept_json(imp_job *job, co_load_input *input)
+{
+    const char *format = co_load_dialect(&job->options, input)->format;
+    const char *json = strcasestr(format ? imp_format(job, ".%s", format) : pf_path_name(input->path), ".json");
+
+    if (!input->format && json && (!json[5] || imp_is_one_of(json + 5, strlen(json + 5), ".gz .zst")))
+        input->format = imp_format(job, "jsonl%s", json + 5);
+}
+
+sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
+{
+    PF_TRY(imp_list_inputs(job, expand && !job->call->hosted, expand && !job->schema_only, err));
+    job->options.dialect.infers = !job->schema_only || (!job->options.dialect.no_header && !job->as_loaded);
+    if (imp_option(job, "plan")->given)
+        PF_TRY(imp_plan_inputs(job, err));
+    PF_TRY(imp_read_base(job, err));
+    PF_TRY(imp_open_export(job, err));
+    PF_TRY(imp_recall_inputs(job, err));
+    co_load_input *inputs = (void *)job->inputs.data;
+    uint32_t count = (uint32_t)(job->inputs.length / sizeof *inputs);
+    for (uint32_t i = 0; i < count; i++)
+        accept_json(job, &inputs[i]);
+    job->options.inputs = inputs;
+    job->options.input_count = count;
+    PF_TRY(imp_open_tables(job, err));
+    return imp_recall_choices(job, err);
+}
+
+sluice_status imp_open_tables(imp_job *job, sluice_error *err)
+{
+    const co_load_input *inputs = job->options.inputs;
+    const uint32_t count = job->options.input_count;
+
+    if (!job->spec.inputs)
+        PF_TRY(load_spec_open(&job->options, &job->spec, err));
+    IMP_NEW(job, job->tables, count);
+    job->table_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        job->tables[i] = (imp_table){.given = inputs[i], .number = i};
+        pf_input_park(job->spec.inputs[i].file); /* the loader opens it again */
+        PF_TRY(imp_table_open(job, &job->tables[i], &job->spec.inputs[i], err));
+        job->tables[i].stem = imp_recalled_stem(job, &job->tables[i]);
+        if (i > 0)
+            job->tables[i - 1].input.next = &job->tables[i].input;
+    }
+    for (const imp_table *table = job->tables + 1; table < job->tables + count; table++)
+        if (table->format != table[-1].format && strncmp(table->given.path, table[-1].given.path,
+                                                         (size_t)(pf_path_name(table->given.path) - table->given.path) +
+                                                             strcspn(pf_path_name(table->given.path), ".") + 1) == 0)
+            op_note(job->call, "warning: %s and %s may hold the same rows; both are read", table[-1].given.path,
+                    table->given.path);
+    if (job->exported ||
+        (job->as_loaded && !imp_option(job, "evolve")->given && !job->options.dialect.header_first_only))
+        return SLUICE_OK;
+    if (!job->entries)
+        PF_TRY(imp_find_headers(job, err));
+    return imp_find_partitions(job, err);
+}

@@ -1,0 +1,547 @@
+/* See ops/input/import/recall.h. */
+#include "ops/input/import/recall.h"
+#include "coord/stages/fate.h"
+#include "ops/input/import/record.h"
+#include "store/labels/source.h"
+
+typedef struct recalled_input {
+    const char *type;    /* of the request */
+    const char *stem;    /* instead of the file's; NULL */
+    imp_reading reading; /* with what the request overrides; zeroed if none fits */
+    const imp_reading *stored;
+} recalled_input;
+
+typedef struct imp_recall {
+    imp_record record;
+    recalled_input *inputs;
+    uint32_t input_count;
+    op_value values[OP_FIELDS_MAX];
+    bool infers;
+} imp_recall;
+
+/* ---- the record ---- */
+
+/* The state before the first attempt of a retry, so that it reads its files as that did. NULL if gc has expired it. */
+static sluice_status find_first_base(imp_job *job, st_view **ret_view, sluice_error *err)
+{
+    st_receipt receipt = {0};
+    st_log *log = NULL;
+    bool found = false;
+
+    PF_TRY(co_peek_receipt_by_name(job->graph, op_branch(job->call), &job->options.operation, &log, &found, &receipt,
+                                   err));
+    const sluice_status status =
+        found ? st_view_load_at(job->graph, log, receipt.generation - 1, ST_INDEX_LAST, ret_view, err) : SLUICE_OK;
+    if (status != SLUICE_NOT_FOUND)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+static sluice_status read_record(imp_job *job, imp_record *record, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    st_view *earlier = NULL;
+    sluice_status status;
+
+    /* The job keeps its own reference, since imp_read_base may replace job->base. */
+    *record = (imp_record){.schema = job->recalled_schema = st_schema_share(job->base), .arena = &job->arena};
+    PF_TRY(find_first_base(job, &earlier, err));
+    if (!earlier)
+        PF_TRY(imp_snapshot(job, &snapshot, err));
+    status = imp_record_read(earlier ? earlier : st_snapshot_view(snapshot), record, err);
+    st_view_free(earlier);
+    st_snapshot_close(snapshot);
+    return status;
+}
+
+/* ---- which reading fits an input ---- */
+
+static bool is_for(const imp_reading *reading, const char *name)
+{
+    const char *own = imp_reading_name(reading);
+
+    return (reading->type && strcmp(reading->type->name, name) == 0) ||
+           (own && strcmp(own + (own[0] == ':'), name + (name[0] == ':')) == 0);
+}
+
+typedef bool fits_fn(const imp_reading *reading, const char *name);
+
+static bool is_similar_to(const imp_reading *reading, const char *name)
+{
+    return reading->type && imp_is_similar(reading->type->name, name);
+}
+
+/* Among the readings for a name: that of this file, or else the latest one. */
+static const imp_reading *find_by_name(const imp_record *record, fits_fn *fits, const char *name, uint64_t file)
+{
+    const imp_reading *best = NULL;
+
+    for (size_t i = 0; i < record->readings.count && !(best && best->file == file); i++) {
+        const imp_reading *reading = &record->readings.items[i];
+        if (fits(reading, name) && (!best || reading->file == file || reading->order > best->order))
+            best = reading;
+    }
+    return best;
+}
+
+/* A name like data.csv may have been imported as several types. */
+static sluice_status find_by_file(const imp_record *record, const co_load_input *input, uint64_t file,
+                                  const imp_reading **ret_reading, sluice_error *err)
+{
+    const imp_reading *named = NULL, *rival = NULL;
+
+    for (size_t i = 0; i < record->readings.count; i++) {
+        const imp_reading *reading = &record->readings.items[i];
+        if (reading->file != file)
+            continue;
+        if (reading->name_was_given)
+            *(named ? &rival : &named) = reading;
+        else if (!*ret_reading || reading->order > (*ret_reading)->order)
+            *ret_reading = reading;
+    }
+    if (*ret_reading || !rival) {
+        *ret_reading = *ret_reading ? *ret_reading : named;
+        return SLUICE_OK;
+    }
+    (void)pf_fail_private(err, SLUICE_USAGE, "an input fits several earlier imports",
+                          "%s: files of this name were imported as both %s and %s", input->path,
+                          imp_reading_name(named), imp_reading_name(rival));
+    pf_hint(err, "give it as TYPE=FILE");
+    return SLUICE_USAGE;
+}
+
+static sluice_status find_reading(imp_job *job, const co_load_input *input, const imp_reading **ret_reading,
+                                  sluice_error *err)
+{
+    const imp_record *record = &job->recall->record;
+    const uint64_t file = imp_file_hash(job, input->path);
+    const char *stem = imp_undated_stem(job, input->path);
+
+    *ret_reading = find_by_name(record, is_for, input->type[0] ? input->type : stem, file);
+    if (input->type[0] || (*ret_reading && (*ret_reading)->file == file))
+        return SLUICE_OK;
+    const imp_reading *of_name = *ret_reading;
+    *ret_reading = NULL;
+    PF_TRY(find_by_file(record, input, file, ret_reading, err));
+    if (!*ret_reading)
+        *ret_reading = of_name ? of_name : find_by_name(record, is_similar_to, stem, file);
+    return SLUICE_OK;
+}
+
+/* ---- its defaults ---- */
+
+/* Where inference would find the same name again, the stem stays, since it may also name the types of endpoints. */
+static void recall_name(imp_job *job, co_load_input *input, recalled_input *recalled)
+{
+    const imp_reading *reading = recalled->stored;
+    const char *name = imp_reading_name(reading), *undated = imp_undated_stem(job, input->path);
+
+    if (input->type[0] || !name)
+        return;
+    if (reading->name_was_given && reading->file == imp_file_hash(job, input->path))
+        input->type = name;
+    else if (strcmp(name, reading->name) != 0 || (!reading->name_is_label && strcmp(undated, name) != 0 &&
+                                                  strcmp(undated, imp_file_stem(job, input->path)) != 0))
+        recalled->stem = name;
+    else
+        recalled->stem = undated;
+}
+
+/* Only an import by type follows links. So a label that stands for one linked type is replaced by that type. */
+static sluice_status recall_linked_type(const imp_record *record, co_load_input *input, sluice_error *err)
+{
+    st_source *source = NULL;
+
+    if (!imp_is_label_name(input->type) || record->links.count == 0)
+        return SLUICE_OK;
+    PF_TRY(st_source_find(record->schema, input->type, ST_WANT_NODES, &source, err));
+    for (size_t i = 0; source && source->part_count == 1 && source->parts[0].whole && i < record->links.count; i++)
+        if (record->links.items[i].node == source->parts[0].type)
+            input->type = source->parts[0].type->name;
+    st_source_close(source);
+    return SLUICE_OK;
+}
+
+/* A file in another format keeps only the decisions that do not depend on it. */
+static void forget_syntax(imp_reading *reading, const char *format)
+{
+    const wk_dialect old = reading->dialect;
+
+    reading->dialect = (wk_dialect){.spelling = old.spelling};
+    if (!imp_is_one_of(format, strlen(format), "csv tsv") ||
+        !imp_is_one_of(reading->format, strlen(reading->format), "csv tsv") || old.format) {
+        reading->header = IMP_HEADER_UNKNOWN;
+        return;
+    }
+    reading->dialect = old;
+    reading->dialect.delimiter = 0;
+    reading->dialect.whitespace = reading->dialect.skip_initial_space = false;
+}
+
+static sluice_status recall_syntax(imp_job *job, co_load_input *input, imp_reading *reading, sluice_error *err)
+{
+    const char *format = imp_implied_format(input), *stated = job->options.dialect.format;
+    wk_dialect *defaults;
+
+    if (stated ? strncmp(stated, reading->dialect.format ? reading->dialect.format : reading->format, 3) != 0
+               : strcmp(format, reading->format) != 0)
+        forget_syntax(reading, stated ? stated : format);
+    imp_reading_override(reading, &job->options.dialect, imp_option(job, "header"));
+    IMP_NEW(job, defaults, 1);
+    *defaults = reading->dialect;
+    defaults->infers = job->options.dialect.infers;
+    defaults->header_first_only = reading->header == IMP_HEADER_FIRST;
+    input->defaults = defaults;
+    return SLUICE_OK;
+}
+
+/* ---- what the record cannot supply ---- */
+
+static bool has_input_for(const imp_recall *recall, const imp_reading *reading)
+{
+    for (uint32_t i = 0; i < recall->input_count; i++)
+        if (recall->inputs[i].stored && imp_have_same_target(recall->inputs[i].stored, reading))
+            return true;
+    return false;
+}
+
+/* Higher is better. Shared columns count first, and then a file name that contains the type's. */
+static uint32_t rate_fit(imp_job *job, const imp_table *table, const imp_reading *reading)
+{
+    const char *name = imp_reading_name(reading);
+    uint32_t shared = 0;
+
+    for (uint32_t i = 0; reading->type && i < table->count; i++)
+        shared += st_type_find_property(reading->type, imp_column_name(job, table, i)) >= 0;
+    return 2 * shared + (name && strcasestr(table->stem, name + (name[0] == ':')));
+}
+
+/* A renamed file would become a new type, while the old one keeps its rows. */
+static void warn_of_new_name(imp_job *job, const imp_table *table)
+{
+    const imp_record *record = &job->recall->record;
+    const co_load_input *input = &table->given;
+    const imp_reading *best = NULL;
+    uint32_t best_fit = 0;
+    char word[PF_WORD_BYTES];
+
+    if (input->type[0] || st_schema_find(record->schema, imp_file_stem(job, input->path)))
+        return;
+    for (size_t i = 0; i < record->readings.count; i++) {
+        const imp_reading *idle = &record->readings.items[i];
+        if (has_input_for(job->recall, idle))
+            continue;
+        const uint32_t fit = rate_fit(job, table, idle);
+        if (!best || fit > best_fit) {
+            best = idle;
+            best_fit = fit;
+        }
+    }
+    if (!best)
+        return;
+    const char *name = imp_reading_name(best);
+    op_note(job->call, "warning: %s: no earlier import has read a file of this name; %s", input->path,
+            name ? imp_format(job, "if it has the rows of %s, which has no input, write %s", name,
+                              pf_word(word, imp_format(job, "%s=%s", name, input->path)))
+                 : "if it replaces a file with labels, repeat that file's flags, which `sluice imports show` lists");
+}
+
+static bool is_chosen(const op_value *list, uint64_t first, uint64_t end, const char *item)
+{
+    const size_t length = strcspn(item, "=") + 1;
+
+    for (uint64_t i = first; i < end; i++)
+        if (strncmp(list->items[i], item, length) == 0)
+            return true;
+    return false;
+}
+
+static const char *name_of(const imp_table *table)
+{
+    return table->given.type[0] ? table->given.type : table->stem;
+}
+
+/* Such edges may also have another origin, and a sync would replace them, so they are only reported. */
+static void warn_of_unrecorded_links(imp_job *job, const st_type_def *node)
+{
+    const imp_record *record = &job->recall->record;
+    const op_value *links = imp_option(job, "link");
+    char word[PF_WORD_BYTES], source[PF_WORD_BYTES];
+
+    for (uint32_t i = 0; node && i < node->property_count; i++) {
+        const st_type_def *edges = imp_find_unrecorded_link(record, node, &node->properties[i]);
+        for (uint32_t t = 0; edges && t < job->table_count; t++)
+            edges = strcmp(name_of(&job->tables[t]), edges->name) == 0 ? NULL : edges;
+        if (!edges)
+            continue;
+        const char *column = imp_format(job, "%s.%s", node->name, node->properties[i].name);
+        const char *choice = imp_format(job, "%s=%s", column, record->schema->types[edges->to].name);
+        if (!is_chosen(links, 0, links->number, choice))
+            op_note(
+                job->call,
+                "warning: the graph remembers no link for the edges %s, so they stay as they are; if they come from "
+                "the column, add --link %s once, and otherwise run `sluice imports forget GRAPH %s`",
+                edges->name, pf_word(word, choice), pf_word(source, column));
+    }
+}
+
+sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+    imp_recall *recall;
+
+    if (!imp_option(job, "as-before")->given || !job->base || job->entries || job->exported)
+        return SLUICE_OK;
+    IMP_NEW(job, job->recall, 1);
+    recall = job->recall;
+    recall->input_count = (uint32_t)(job->inputs.length / sizeof *inputs);
+    IMP_NEW(job, recall->inputs, recall->input_count);
+    PF_TRY(read_record(job, &recall->record, err));
+    for (uint32_t i = 0; i < recall->input_count; i++) {
+        recalled_input *recalled = &recall->inputs[i];
+        recalled->type = inputs[i].type;
+        PF_TRY(recall_linked_type(&recall->record, &inputs[i], err));
+        PF_TRY(find_reading(job, &inputs[i], &recalled->stored, err));
+        if (!recalled->stored)
+            continue;
+        recalled->reading = *recalled->stored;
+        recall_name(job, &inputs[i], recalled);
+        PF_TRY(recall_syntax(job, &inputs[i], &recalled->reading, err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- choices ---- */
+
+/* The request's own choice for that name wins. */
+static sluice_status add_choice(imp_job *job, const char *field, const char *item, sluice_error *err)
+{
+    op_value *list = &job->recall->values[op_field_index(job->call->op, field)];
+    const char **items;
+
+    if (is_chosen(list, 0, list->number, item))
+        return SLUICE_OK;
+    IMP_NEW(job, items, list->number + 1);
+    for (uint64_t i = 0; i < list->number; i++)
+        items[i] = list->items[i];
+    items[list->number] = item;
+    *list = (op_value){.given = true, .items = items, .number = list->number + 1};
+    return SLUICE_OK;
+}
+
+static bool has_column(imp_job *job, const imp_table *table, const char *name)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (strcmp(imp_column_name(job, table, i), name) == 0)
+            return true;
+    return table->json; /* its columns are not known yet */
+}
+
+/* One choice covers all files of a name, so each of them must have the columns. */
+static bool all_have_columns(imp_job *job, const char *name, const char *const columns[2])
+{
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (strcmp(name_of(table), name) == 0 &&
+            !(has_column(job, table, columns[0]) && has_column(job, table, columns[1])))
+            return false;
+    return true;
+}
+
+static sluice_status recall_endpoints(imp_job *job, const imp_table *table, imp_stored_endpoints ends,
+                                      sluice_error *err)
+{
+    const char *name = ends.label ? ends.label : name_of(table);
+
+    if (imp_is_requested(job, "endpoints", table->stem))
+        return SLUICE_OK;
+    if (ends.columns[0] && !all_have_columns(job, name_of(table), ends.columns))
+        ends.columns[0] = ends.columns[1] = NULL;
+    if (!ends.types[0] && !ends.columns[0])
+        return SLUICE_OK;
+    job->recall->infers = true;
+    return add_choice(job, "endpoints",
+                      imp_format(job, "%s=%s", name, imp_endpoints_choice(&job->recall->record, &ends)), err);
+}
+
+static sluice_status recall_reading(imp_job *job, const imp_table *table, const imp_reading *reading, sluice_error *err)
+{
+    imp_recall *recall = job->recall;
+
+    for (size_t i = 0; i < reading->endpoints.count; i++)
+        PF_TRY(recall_endpoints(job, table, reading->endpoints.items[i], err));
+    for (size_t i = 0; i < reading->keyed.count; i++)
+        PF_TRY(add_choice(job, "key", imp_key_choice(&recall->record, reading->keyed.items[i].type), err));
+    for (size_t i = 0; i < reading->numbered.count; i++) {
+        const imp_stored_type *nodes = &reading->numbered.items[i];
+        PF_TRY(add_choice(job, "positions", imp_format(job, "%s=%u", nodes->type->name, nodes->first_position), err));
+    }
+    recall->infers |= reading->numbered.count > 0 || reading->implied.count > 0 || reading->creates_nodes ||
+                      reading->drops_duplicates;
+    if (reading->was_planned)
+        op_note(job->call,
+                "warning: %s: such a file was last imported with a plan, whose mappings are not remembered; "
+                "pass that --plan again",
+                table->given.path);
+    return SLUICE_OK;
+}
+
+static bool may_hold_nodes(const imp_job *job, const imp_table *table, const st_type_def *node)
+{
+    const imp_reading *stored = job->recall->inputs[table->number].stored;
+
+    if (stored && stored->type)
+        return stored->type == node;
+    return !table->given.type[0] || strcmp(table->given.type, node->name) == 0;
+}
+
+static sluice_status recall_link(imp_job *job, const imp_stored_link *link, sluice_error *err)
+{
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (may_hold_nodes(job, table, link->node)) {
+            job->recall->infers = true;
+            return add_choice(job, "link", imp_link_choice(&job->recall->record, link), err);
+        }
+    return SLUICE_OK;
+}
+
+sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
+{
+    imp_recall *recall = job->recall;
+
+    if (!recall || job->has_triples) /* RDF has no choices, and refuses those of tables */
+        return SLUICE_OK;
+    memcpy(recall->values, job->call->values, sizeof recall->values);
+    job->recalled = recall->values;
+    for (size_t i = 0; i < recall->record.links.count; i++)
+        PF_TRY(recall_link(job, &recall->record.links.items[i], err));
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        const recalled_input *input = &recall->inputs[table->number];
+        table->as_text |= input->reading.as_text && table->format != WK_FORMAT_CSV;
+        if (table > job->tables && input->stored == input[-1].stored && strcmp(name_of(table), name_of(table - 1)) == 0)
+            continue; /* another part */
+        if (input->stored)
+            PF_TRY(recall_reading(job, table, &input->reading, err));
+        else
+            warn_of_new_name(job, table);
+        warn_of_unrecorded_links(job, input->reading.type ? input->reading.type
+                                                          : st_schema_find(recall->record.schema, name_of(table)));
+    }
+    return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
+}
+
+/* ---- for inference ---- */
+
+static const imp_reading *reading_of(const imp_job *job, const imp_table *table)
+{
+    static const imp_reading none;
+    return job->recall ? &job->recall->inputs[table->number].reading : &none;
+}
+
+const char *imp_recalled_stem(const imp_job *job, const imp_table *table)
+{
+    const char *stem = job->recall ? job->recall->inputs[table->number].stem : NULL;
+    return stem ? stem : table->stem;
+}
+
+const char *imp_label_column(const imp_job *job, const imp_table *table)
+{
+    const char *stated = imp_option(job, "label")->text, *recalled = reading_of(job, table)->label;
+    return !recalled || (stated && imp_column_find(table, stated, 0) != IMP_NONE) ? stated : recalled;
+}
+
+bool imp_drops_duplicates(const imp_job *job, const imp_table *table)
+{
+    return imp_option(job, "drop-duplicates")->given || reading_of(job, table)->drops_duplicates;
+}
+
+bool imp_creates_nodes(const imp_job *job, const imp_table *table, const imp_type *node)
+{
+    const imp_reading *reading = reading_of(job, table);
+
+    return imp_option(job, "create-nodes")->given || reading->creates_nodes ||
+           (node ? !node->first && imp_stored_types_have(&reading->implied, node->name) : reading->implied.count > 0);
+}
+
+bool imp_states_delimiter(const imp_job *job, const imp_table *table)
+{
+    return job->options.dialect.delimiter || reading_of(job, table)->has_one_column;
+}
+
+bool imp_states_headers(const imp_job *job, const imp_table *table)
+{
+    return imp_option(job, "header")->given || reading_of(job, table)->header >= IMP_HEADER_EACH;
+}
+
+bool imp_shares_first_header(const imp_job *job, const imp_table *table)
+{
+    return job->options.dialect.header_first_only || reading_of(job, table)->header == IMP_HEADER_FIRST;
+}
+
+/* A later part may lack the header row, so it counts only if it begins like the first. */
+bool imp_had_header(const imp_job *job, const imp_table *table)
+{
+    const imp_table *first = job->tables;
+
+    if (reading_of(job, table)->header != IMP_HEADER_FOUND)
+        return false;
+    while (job->recall->inputs[first->number].stored != job->recall->inputs[table->number].stored)
+        first++;
+    return first->count > 0 && table->count > 0 && strcmp(first->columns[0].heading, table->columns[0].heading) == 0;
+}
+
+bool imp_is_recalled(const imp_job *job, const char *field, const char *item)
+{
+    const op_value *all = job->recalled ? &job->recalled[op_field_index(job->call->op, field)] : NULL;
+    return all && is_chosen(all, op_number(job->call, field), all->number, item);
+}
+
+uint32_t imp_count_recalled_links(const imp_job *job, const char *edges)
+{
+    uint32_t count = 0;
+
+    for (size_t i = 0; job->recall && i < job->recall->record.links.count; i++)
+        count += strcmp(job->recall->record.links.items[i].edges->name, edges) == 0;
+    return count;
+}
+
+bool imp_is_requested(imp_job *job, const char *field, const char *name)
+{
+    const op_value *list = op_arg(job->call, field);
+    return list->given && is_chosen(list, 0, list->number, imp_format(job, "%s=", name));
+}
+
+bool imp_recalls_inference(const imp_job *job)
+{
+    return job->recall && job->recall->infers;
+}
+
+const char *imp_requested_type(const imp_job *job, const imp_table *table)
+{
+    return job->recall ? job->recall->inputs[table->number].type : table->given.type;
+}
+
+const char *imp_renamed_link(const imp_job *job, const imp_table *table, const st_type_def *type, const char *heading)
+{
+    for (size_t i = 0; job->recall && type && i < job->recall->record.links.count; i++) {
+        const imp_stored_link *link = &job->recall->record.links.items[i];
+        if (link->node->table == type->table && strcmp(link->heading, heading) == 0 &&
+            imp_column_find(table, link->column->name, 0) == IMP_NONE)
+            return link->column->name;
+    }
+    return NULL;
+}
+
+const imp_record *imp_recalled_record(const imp_job *job)
+{
+    return job->recall ? &job->recall->record : NULL;
+}
+
+bool imp_was_recalled(const imp_job *job, const imp_table *table, const imp_reading *reading)
+{
+    const imp_reading *stored = job->recall ? job->recall->inputs[table->number].stored : NULL;
+
+    if (!stored || stored->file != reading->file || !stored->type != !reading->type)
+        return false;
+    return stored->type ? stored->type->table == reading->type->table : imp_have_same_target(stored, reading);
+}

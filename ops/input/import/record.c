@@ -1,0 +1,480 @@
+/*
+ * The notes of imports (record.h). Their texts are JSON objects, which docs/internals/format.md "Notes" describes. They name
+ * types and properties by id. Whatever refers to a dropped one is skipped.
+ */
+#include "ops/input/import/record.h"
+#include <inttypes.h>
+
+#define READING_KEY "input-"
+
+static const char *const header_names[] = {
+    [IMP_HEADER_FOUND] = "found", [IMP_HEADER_EACH] = "each", [IMP_HEADER_FIRST] = "first"};
+
+static const char *format(const imp_record *record, const char *fmt, ...) PF_PRINTF(2, 3);
+static const char *format(const imp_record *record, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    const char *text = pf_arena_vformat(record->arena, fmt, args);
+    va_end(args);
+    return text ? text : "";
+}
+
+sluice_status imp_stored_types_add(pf_arena *arena, imp_stored_types *types, imp_stored_type added, sluice_error *err)
+{
+    if (!added.type || imp_stored_types_have(types, added.type->name))
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(arena, types, 1, err));
+    types->items[types->count++] = added;
+    return SLUICE_OK;
+}
+
+bool imp_stored_types_have(const imp_stored_types *types, const char *name)
+{
+    for (size_t i = 0; i < types->count; i++)
+        if (strcmp(types->items[i].type->name, name) == 0)
+            return true;
+    return false;
+}
+
+const char *imp_reading_name(const imp_reading *reading)
+{
+    return reading->type && !reading->name_is_label ? reading->type->name : reading->name;
+}
+
+bool imp_have_same_target(const imp_reading *a, const imp_reading *b)
+{
+    if (a->type || b->type)
+        return a->type == b->type;
+    return a->name && b->name ? strcmp(a->name, b->name) == 0 : a->name == b->name;
+}
+
+void imp_reading_override(imp_reading *reading, const wk_dialect *stated, const op_value *header)
+{
+    wk_dialect *dialect = &reading->dialect;
+
+    if (stated->delimiter)
+        dialect->whitespace = dialect->skip_initial_space = false;
+    if (stated->quote || stated->no_quote) {
+        dialect->quote = 0;
+        dialect->no_quote = false;
+    }
+    if (stated->no_header)
+        reading->header = IMP_HEADER_UNKNOWN;
+    if (header->given) {
+        reading->header = header->number ? IMP_HEADER_FIRST : IMP_HEADER_EACH;
+        dialect->no_header = false;
+        dialect->columns = NULL;
+    }
+    imp_dialect_overlay(dialect, stated);
+}
+
+/* ---- reading ---- */
+
+static const char *text_of(const imp_record *record, const st_node *node)
+{
+    return node && node->kind == ST_NODE_STRING ? format(record, "%s", node->text) : NULL;
+}
+
+static const st_type_def *type_of(const imp_record *record, const st_node *id)
+{
+    uint64_t table;
+    return id && id->kind == ST_NODE_NUMBER && st_json_text_is_u64(id->text, &table)
+               ? st_schema_find_table(record->schema, table)
+               : NULL;
+}
+
+/* A referenced property that has got another type has another id, and is found by its name. */
+static const st_property *find_target(const st_type_def *node, const st_node *root)
+{
+    int at = st_type_find_property_id(node, op_member_number(root, "target"));
+
+    if (at < 0 && op_member_text(root, "target_name"))
+        at = st_type_find_property(node, op_member_text(root, "target_name"));
+    return at < 0 ? NULL : &node->properties[at];
+}
+
+typedef struct note_reader {
+    imp_record *record;
+    const st_note *note;
+} note_reader;
+
+static sluice_status read_link(void *context, const st_node *root, sluice_error *err)
+{
+    imp_record *record = ((const note_reader *)context)->record;
+    const st_note *note = ((const note_reader *)context)->note;
+    imp_stored_link link = {.node = st_schema_find_table(record->schema, note->table),
+                            .edges = type_of(record, op_member(root, "edges")),
+                            .heading = text_of(record, op_member(root, "column")),
+                            .form = text_of(record, op_member(root, "items"))};
+
+    if (!link.node || !note->property)
+        return SLUICE_OK;
+    link.column = &link.node->properties[st_type_find_property_id(link.node, note->property)];
+    if (!link.heading || !link.edges || !link.edges->edge || &record->schema->types[link.edges->from] != link.node ||
+        (op_member(root, "target") && !(link.target = find_target(&record->schema->types[link.edges->to], root)))) {
+        PF_TRY(PF_ARENA_RESERVE(record->arena, &record->unlinked, 1, err));
+        record->unlinked.items[record->unlinked.count++] = link.column;
+        return SLUICE_OK;
+    }
+    PF_TRY(PF_ARENA_RESERVE(record->arena, &record->links, 1, err));
+    record->links.items[record->links.count++] = link;
+    return SLUICE_OK;
+}
+
+static sluice_status read_types(const imp_record *record, const st_node *root, const char *name,
+                                imp_stored_types *types, uint32_t first_position, sluice_error *err)
+{
+    IMP_EACH (const st_node, id, op_member_first(root, name))
+        PF_TRY(imp_stored_types_add(record->arena, types, (imp_stored_type){type_of(record, id), first_position}, err));
+    return SLUICE_OK;
+}
+
+static sluice_status read_endpoints(const imp_record *record, const st_node *item, imp_reading *reading,
+                                    sluice_error *err)
+{
+    imp_stored_endpoints ends = {
+        .label = text_of(record, op_member(item, "label")),
+        .types = {type_of(record, op_member(item, "from")), type_of(record, op_member(item, "to"))},
+        .columns = {text_of(record, op_member(item, "from_column")), text_of(record, op_member(item, "to_column"))}};
+
+    if (!ends.types[0] || !ends.types[1])
+        ends.types[0] = ends.types[1] = NULL;
+    if (!ends.columns[0] || !ends.columns[1])
+        ends.columns[0] = ends.columns[1] = NULL;
+    if (!ends.types[0] && !ends.columns[0])
+        return SLUICE_OK;
+    PF_TRY(PF_ARENA_RESERVE(record->arena, &reading->endpoints, 1, err));
+    reading->endpoints.items[reading->endpoints.count++] = ends;
+    return SLUICE_OK;
+}
+
+static sluice_status read_decisions(const imp_record *record, const st_node *root, imp_reading *reading,
+                                    sluice_error *err)
+{
+    const char *header = op_member_text(root, "header");
+
+    reading->format = op_member_text(root, "format") ? format(record, "%s", op_member_text(root, "format")) : "";
+    PF_TRY(imp_dialect_read(op_member(root, "options"), record->arena, &reading->dialect, err));
+    for (imp_header_row row = IMP_HEADER_FOUND; header && row <= IMP_HEADER_FIRST; row++)
+        reading->header = strcmp(header, header_names[row]) == 0 ? row : reading->header;
+    reading->label = text_of(record, op_member(root, "label"));
+    reading->as_text = op_member_bool(root, "as_text");
+    reading->has_one_column = op_member_bool(root, "one_column");
+    reading->creates_nodes = op_member_bool(root, "create_nodes");
+    reading->drops_duplicates = op_member_bool(root, "drop_duplicates");
+    reading->was_planned = op_member_bool(root, "planned");
+    PF_TRY(read_types(record, root, "implied", &reading->implied, 0, err));
+    PF_TRY(read_types(record, root, "keyed", &reading->keyed, 0, err));
+    PF_TRY(read_types(record, root, "positions_0", &reading->numbered, 0, err));
+    PF_TRY(read_types(record, root, "positions_1", &reading->numbered, 1, err));
+    IMP_EACH (const st_node, item, op_member_first(root, "endpoints"))
+        PF_TRY(read_endpoints(record, item, reading, err));
+    return SLUICE_OK;
+}
+
+static sluice_status read_reading(void *context, const st_node *root, sluice_error *err)
+{
+    imp_record *record = ((const note_reader *)context)->record;
+    const st_note *note = ((const note_reader *)context)->note;
+    imp_reading reading = {.type = note->table ? st_schema_find_table(record->schema, note->table) : NULL,
+                           .file = strtoull(note->key + strlen(READING_KEY), NULL, 16),
+                           .order = op_member_number(root, "order"),
+                           .name = text_of(record, op_member(root, "name")),
+                           .name_is_label = op_member_bool(root, "name_is_label"),
+                           .name_was_given = op_member_bool(root, "name_was_given")};
+
+    if (reading.type && !reading.name)
+        return pf_fail(err, SLUICE_CORRUPT, "the record of an import lacks a name");
+    PF_TRY(read_types(record, root, "filled", &reading.filled, 0, err));
+    PF_TRY(read_decisions(record, root, &reading, err));
+    PF_TRY(PF_ARENA_RESERVE(record->arena, &record->readings, 1, err));
+    record->readings.items[record->readings.count++] = reading;
+    return SLUICE_OK;
+}
+
+static sluice_status read_notes(const st_view *view, bool with_readings, imp_record *record, sluice_error *err)
+{
+    st_notes notes;
+    sluice_status status = st_notes_read(view, record->schema, &notes, err);
+
+    for (size_t i = 0; i < notes.count && status == SLUICE_OK; i++) {
+        const st_note *note = &notes.items[i];
+        const bool is_link = strcmp(note->key, IMP_LINK_KEY) == 0;
+        if (is_link || (with_readings && strncmp(note->key, READING_KEY, strlen(READING_KEY)) == 0))
+            status = op_with_document(note->text, strlen(note->text), is_link ? read_link : read_reading,
+                                      &(note_reader){record, note}, err);
+    }
+    st_notes_free(&notes);
+    return status == SLUICE_OK && record->arena->failed ? pf_fail_memory(err) : status;
+}
+
+bool imp_has_links(const st_view *view)
+{
+    const st_table_entry *entry = st_view_table(view, ST_NOTES_TABLE);
+    return entry && strstr(entry->name, " " IMP_LINK_KEY " {\"");
+}
+
+sluice_status imp_record_read(const st_view *view, imp_record *record, sluice_error *err)
+{
+    return read_notes(view, true, record, err);
+}
+
+sluice_status imp_record_read_links(const st_view *view, imp_record *record, sluice_error *err)
+{
+    return read_notes(view, false, record, err);
+}
+
+const imp_stored_link *imp_find_link(const imp_record *record, const st_property *column)
+{
+    for (size_t i = 0; i < record->links.count; i++)
+        if (record->links.items[i].column == column)
+            return &record->links.items[i];
+    return NULL;
+}
+
+const st_type_def *imp_find_unrecorded_link(const imp_record *record, const st_type_def *node,
+                                            const st_property *column)
+{
+    const st_type_def *edges = st_schema_find(record->schema, format(record, "%s_%s", node->name, column->name));
+    bool is_unrecorded =
+        edges && edges->edge && &record->schema->types[edges->from] == node && !imp_find_link(record, column);
+
+    for (size_t i = 0; is_unrecorded && i < record->unlinked.count; i++)
+        is_unrecorded = record->unlinked.items[i] != column;
+    for (size_t i = 0; is_unrecorded && i < record->readings.count; i++)
+        is_unrecorded = record->readings.items[i].type != edges;
+    return is_unrecorded ? edges : NULL;
+}
+
+/* ---- writing. Members that are absent, false or empty are omitted. ---- */
+
+static void put_text(st_json *json, const char *name, const char *text)
+{
+    if (text)
+        op_put_text(json, name, text);
+}
+
+static void put_flag(st_json *json, const char *name, bool value)
+{
+    if (value)
+        op_put_bool(json, name, true);
+}
+
+static void put_types(st_json *json, const char *name, const imp_stored_types *types, uint32_t first_position)
+{
+    bool any = false;
+
+    for (size_t i = 0; i < types->count; i++) {
+        if (types->items[i].first_position != first_position)
+            continue;
+        if (!any)
+            op_put_array(json, name);
+        any = true;
+        st_json_unsigned(json, types->items[i].type->table);
+    }
+    if (any)
+        st_json_array_end(json);
+}
+
+static void put_endpoints(st_json *json, const imp_stored_endpoints *ends)
+{
+    st_json_object(json);
+    put_text(json, "label", ends->label);
+    for (int end = 0; end < 2; end++) {
+        if (ends->types[end])
+            op_put_number(json, end ? "to" : "from", ends->types[end]->table);
+        put_text(json, end ? "to_column" : "from_column", ends->columns[end]);
+    }
+    st_json_object_end(json);
+}
+
+static void put_decisions(st_json *json, const void *value)
+{
+    const imp_reading *reading = value;
+
+    op_put_text(json, "format", reading->format);
+    imp_dialect_put(json, &reading->dialect);
+    put_text(json, "header", header_names[reading->header]);
+    put_text(json, "label", reading->label);
+    put_flag(json, "as_text", reading->as_text);
+    put_flag(json, "one_column", reading->has_one_column);
+    put_flag(json, "create_nodes", reading->creates_nodes);
+    put_flag(json, "drop_duplicates", reading->drops_duplicates);
+    put_flag(json, "planned", reading->was_planned);
+    put_types(json, "implied", &reading->implied, 0);
+    put_types(json, "keyed", &reading->keyed, 0);
+    put_types(json, "positions_0", &reading->numbered, 0);
+    put_types(json, "positions_1", &reading->numbered, 1);
+    if (reading->endpoints.count == 0)
+        return;
+    op_put_array(json, "endpoints");
+    for (size_t i = 0; i < reading->endpoints.count; i++)
+        put_endpoints(json, &reading->endpoints.items[i]);
+    st_json_array_end(json);
+}
+
+static void put_reading(st_json *json, const void *value)
+{
+    const imp_reading *reading = value;
+
+    op_put_number(json, "order", reading->order);
+    put_text(json, "name", reading->name);
+    put_flag(json, "name_is_label", reading->name_is_label);
+    put_flag(json, "name_was_given", reading->name_was_given);
+    put_types(json, "filled", &reading->filled, 0);
+    put_decisions(json, reading);
+}
+
+static void put_link(st_json *json, const void *value)
+{
+    const imp_stored_link *link = value;
+
+    op_put_number(json, "edges", link->edges->table);
+    op_put_text(json, "column", link->heading);
+    put_text(json, "items", link->form);
+    if (!link->target)
+        return;
+    op_put_number(json, "target", link->target->id);
+    op_put_text(json, "target_name", link->target->name);
+}
+
+static sluice_status encode(const imp_record *record, void (*put)(st_json *json, const void *value), const void *value,
+                            const char **ret_text, sluice_error *err)
+{
+    pf_buffer text = {0};
+    st_json json;
+
+    st_json_begin(&json, &text);
+    st_json_object(&json);
+    put(&json, value);
+    st_json_object_end(&json);
+    const sluice_status status = st_json_end(&json, false, err);
+    *ret_text = status == SLUICE_OK ? format(record, "%.*s", (int)text.length, (const char *)text.data) : "";
+    pf_buffer_free(&text);
+    return status == SLUICE_OK && record->arena->failed ? pf_fail_memory(err) : status;
+}
+
+sluice_status imp_link_note(const imp_record *record, const imp_stored_link *link, st_note *ret_note, sluice_error *err)
+{
+    *ret_note = (st_note){link->node->table, link->column->id, IMP_LINK_KEY, ""};
+    return encode(record, put_link, link, &ret_note->text, err);
+}
+
+sluice_status imp_reading_note(const imp_record *record, const imp_reading *reading, st_note *ret_note,
+                               sluice_error *err)
+{
+    const char *key = format(record, READING_KEY "%016" PRIx64, reading->file);
+
+    if (!reading->type && reading->name) /* one file may be imported under several labels */
+        key = format(record, "%s-%016" PRIx64, key, pf_xxh64_of(reading->name, strlen(reading->name)));
+    *ret_note = (st_note){reading->type ? reading->type->table : 0, 0, key, ""};
+    return encode(record, put_reading, reading, &ret_note->text, err);
+}
+
+sluice_status imp_readings_agree(const imp_record *record, const imp_reading *a, const imp_reading *b, bool *ret_agree,
+                                 sluice_error *err)
+{
+    const char *one, *other;
+
+    PF_TRY(encode(record, put_decisions, a, &one, err));
+    PF_TRY(encode(record, put_decisions, b, &other, err));
+    *ret_agree = strcmp(one, other) == 0;
+    return SLUICE_OK;
+}
+
+/* ---- as flags ---- */
+
+const char *imp_link_choice(const imp_record *record, const imp_stored_link *link)
+{
+    const char *usual = format(record, "%s_%s", link->node->name, link->column->name);
+
+    return format(record, "%s.%s=%s%s%s%s", link->node->name, link->column->name,
+                  record->schema->types[link->edges->to].name,
+                  link->target ? format(record, ".%s", link->target->name) : "",
+                  link->form ? format(record, "[%s]", link->form) : "",
+                  strcmp(usual, link->edges->name) != 0 ? format(record, ":%s", link->edges->name) : "");
+}
+
+const char *imp_key_choice(const imp_record *record, const st_type_def *type)
+{
+    const char *choice = format(record, "%s=", type->name);
+
+    for (uint32_t i = 0; i < type->key_count; i++)
+        choice = format(record, "%s%s%s", choice, i ? "," : "", type->properties[type->key[i]].name);
+    return choice;
+}
+
+const char *imp_endpoints_choice(const imp_record *record, const imp_stored_endpoints *e)
+{
+    const char *ends[2];
+
+    for (int end = 0; end < 2; end++)
+        ends[end] = format(record, "%s%s%s", e->types[end] ? e->types[end]->name : "", e->columns[end] ? ":" : "",
+                           e->columns[end] ? e->columns[end] : "");
+    return format(record, "%s,%s", ends[0], ends[1]);
+}
+
+/* `value` may be NULL. */
+static const char *add_flag(const imp_record *record, const char *flags, const char *name, const char *value)
+{
+    char word[PF_WORD_BYTES];
+
+    return format(record, "%s%s--%s%s%s", flags, flags[0] ? " " : "", name, value ? " " : "",
+                  !value     ? ""
+                  : value[0] ? pf_word(word, value)
+                             : "''");
+}
+
+static const char *add_dialect_flags(const imp_record *record, const char *flags, const wk_dialect *d)
+{
+    const struct {
+        const char *name, *value;
+        bool is_set;
+    } rows[] = {
+        {"format", d->format, d->format},
+        {"delimiter", d->delimiter == '\t' ? "tab" : (char[]){d->delimiter, '\0'}, d->delimiter},
+        {"quote", (char[]){d->quote, '\0'}, d->quote || d->no_quote},
+        {"escape", (char[]){d->escape, '\0'}, d->escape},
+        {"null", d->null_token, d->null_token},
+        {"encoding", d->encoding, d->encoding},
+        {"skip-lines", format(record, "%" PRIu32, d->skip_lines), d->skip_lines},
+        {"comment", (char[]){d->comment, '\0'}, d->comment},
+        {"short-rows", NULL, d->short_rows},
+        {"date-format", d->spelling.date_format, d->spelling.date_format},
+        {"decimal-comma", NULL, d->spelling.decimal_comma},
+        {"no-header", NULL, d->no_header},
+        {"columns", d->columns, d->columns},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        flags = rows[i].is_set ? add_flag(record, flags, rows[i].name, rows[i].value) : flags;
+    return flags;
+}
+
+const char *imp_reading_flags(const imp_record *record, const imp_reading *reading)
+{
+    const st_type_def *type = reading->type;
+    const char *flags = "", *name = imp_reading_name(reading);
+
+    if (type && (!type->edge || type->identity == ST_EDGE_KEYED)) /* it is the schema's, but users look for it here */
+        flags = add_flag(record, flags, type->edge ? "edge-key" : "key", imp_key_choice(record, type));
+    flags = add_dialect_flags(record, flags, &reading->dialect);
+    if (reading->header != IMP_HEADER_UNKNOWN)
+        flags = add_flag(record, flags, "header", reading->header == IMP_HEADER_FIRST ? "first" : "each");
+    if (reading->label)
+        flags = add_flag(record, flags, "label", reading->label);
+    for (size_t i = 0; i < reading->endpoints.count; i++) {
+        const imp_stored_endpoints *ends = &reading->endpoints.items[i];
+        const char *edges = ends->label ? ends->label : name ? name : "FILE";
+        flags =
+            add_flag(record, flags, "endpoints", format(record, "%s=%s", edges, imp_endpoints_choice(record, ends)));
+    }
+    for (size_t i = 0; i < reading->numbered.count; i++)
+        flags = add_flag(record, flags, "positions",
+                         format(record, "%s=%" PRIu32, reading->numbered.items[i].type->name,
+                                reading->numbered.items[i].first_position));
+    if (reading->creates_nodes || reading->implied.count > 0)
+        flags = add_flag(record, flags, "create-nodes", NULL);
+    return reading->drops_duplicates ? add_flag(record, flags, "drop-duplicates", NULL) : flags;
+}

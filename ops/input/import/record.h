@@ -1,0 +1,125 @@
+/*
+ * What a branch remembers of its imports (docs/reference/importing.md#what-an-import-remembers): its links, and how the files
+ * of each name were read. Each is a note (store/state/notes.h). The columns of keys are not here, since the schema has them.
+ *
+ *   record.c       notes <-> these structs, and their flags
+ *   remember.c     an import -> the notes that its commit changes
+ *   recall.c       the record -> the defaults of an import with --as-before
+ *   stale_links.c  warnings for the writes that ignore a link
+ *
+ * Invariant: of a file's path, only a hash of its name is stored. Nothing that is stored names a file.
+ */
+#ifndef OPS_INPUT_IMPORT_RECORD_H
+#define OPS_INPUT_IMPORT_RECORD_H
+
+#include "ops/input/import/import.h"
+#include "store/state/notes.h"
+
+#define IMP_LINK_KEY       ST_NOTE_LINK
+#define IMP_FORGOTTEN_LINK "{}" /* its text, which keeps --as-before from suggesting the link */
+
+typedef struct imp_stored_link {
+    const st_type_def *node, *edges;
+    const st_property *column; /* of `node`, with the references */
+    const char *heading;       /* of that column in the file */
+    const st_property *target; /* of the other node type, to which they refer; NULL: its key */
+    const char *form;          /* of a list of references, as --link writes it; NULL */
+} imp_stored_link;
+
+typedef enum imp_header_row {
+    IMP_HEADER_UNKNOWN, /* or there is none: see wk_dialect.no_header */
+    IMP_HEADER_FOUND,   /* in the first file */
+    IMP_HEADER_EACH,    /* these two were stated by --header */
+    IMP_HEADER_FIRST
+} imp_header_row;
+
+typedef struct imp_stored_endpoints {
+    const char *label;           /* of the edges; NULL: all that the file has */
+    const st_type_def *types[2]; /* both NULL if the rows decide */
+    const char *columns[2];      /* likewise, if the names of the columns do */
+} imp_stored_endpoints;
+
+typedef struct imp_stored_type {
+    const st_type_def *type;
+    uint32_t first_position;
+} imp_stored_type;
+
+typedef struct imp_stored_types {
+    imp_stored_type *items;
+    size_t count, capacity;
+} imp_stored_types;
+
+typedef struct imp_reading { /* how the files of one name were read */
+    const st_type_def *type; /* of all their rows; NULL: several types or a label */
+    uint64_t file;           /* imp_file_hash */
+    uint64_t order;          /* a later reading has a higher one */
+    const char *name;        /* under which the rows were imported; NULL: their labels */
+    bool name_is_label;      /* so it stays when `type` is renamed */
+    bool name_was_given;     /* as NAME=FILE */
+    imp_stored_types filled; /* without `type`: the first few that got rows */
+
+    /* The decisions */
+    const char *format; /* that the name of the files implied */
+    wk_dialect dialect; /* only what overrides detection */
+    imp_header_row header;
+    const char *label; /* the column */
+    bool as_text;      /* see imp_table */
+    bool has_one_column, creates_nodes, drops_duplicates, was_planned;
+    imp_stored_types implied;  /* node types that were made from endpoints, even without creates_nodes */
+    imp_stored_types keyed;    /* node types whose key was stated, which settles what edges refer to */
+    imp_stored_types numbered; /* node types to whose rows the edges refer by position */
+    PF_ARRAY(imp_stored_endpoints) endpoints;
+} imp_reading;
+
+typedef struct imp_record { /* everything lies in the arena, or in the schema */
+    const st_schema *schema;
+    pf_arena *arena;
+    PF_ARRAY(imp_stored_link) links;
+    PF_ARRAY(const st_property *) unlinked; /* whose link was forgotten, or has lost its edges */
+    PF_ARRAY(imp_reading) readings;
+} imp_record;
+
+/* ---- record.c ---- */
+
+bool imp_has_links(const st_view *view); /* quick; it may also be true if there is none */
+/* Fills a record that has only its schema and arena. The schema may be a later one than the view's. */
+sluice_status imp_record_read(const st_view *view, imp_record *record, sluice_error *err);
+sluice_status imp_record_read_links(const st_view *view, imp_record *record, sluice_error *err);
+
+const imp_stored_link *imp_find_link(const imp_record *record, const st_property *column); /* NULL */
+/* The edges that are named as --link would name those of the column, if the record says nothing about either; NULL. Earlier
+ * releases recorded no link. */
+const st_type_def *imp_find_unrecorded_link(const imp_record *record, const st_type_def *node,
+                                            const st_property *column);
+
+/* Each makes a note in the record's arena. */
+sluice_status imp_link_note(const imp_record *record, const imp_stored_link *link, st_note *ret_note,
+                            sluice_error *err);
+sluice_status imp_reading_note(const imp_record *record, const imp_reading *reading, st_note *ret_note,
+                               sluice_error *err);
+sluice_status imp_readings_agree(const imp_record *record, const imp_reading *a, const imp_reading *b, bool *ret_agree,
+                                 sluice_error *err); /* in their decisions */
+
+/* Are they for the same type, the same label, or both for files with labels? */
+bool imp_have_same_target(const imp_reading *a, const imp_reading *b);
+const char *imp_reading_name(const imp_reading *reading); /* after any rename; NULL */
+/* Replaces the decisions about a file's syntax by those that a request states. */
+void imp_reading_override(imp_reading *reading, const wk_dialect *stated, const op_value *header);
+sluice_status imp_stored_types_add(pf_arena *arena, imp_stored_types *types, imp_stored_type added, sluice_error *err);
+bool imp_stored_types_have(const imp_stored_types *types, const char *name);
+
+/* These texts lie in the record's arena, and are "" without memory. */
+const char *imp_link_choice(const imp_record *record, const imp_stored_link *link);        /* the value of --link */
+const char *imp_key_choice(const imp_record *record, const st_type_def *type);             /* of --key or --edge-key */
+const char *imp_endpoints_choice(const imp_record *record, const imp_stored_endpoints *e); /* what follows TYPE= */
+const char *imp_reading_flags(const imp_record *record, const imp_reading *reading);       /* quoted for a shell */
+
+/* ---- remember.c ---- */
+
+const char *imp_undated_stem(imp_job *job, const char *path); /* imp_file_stem, also without a date and time */
+uint64_t imp_file_hash(imp_job *job, const char *path);       /* of that */
+const char *imp_implied_format(const co_load_input *input);   /* by its name, without compression */
+/* For co_load_options.annotate, with the imp_job of an import that has mappings, or of one that is loaded by label. */
+co_load_annotate_fn imp_remember_mapped, imp_remember_bound;
+
+#endif

@@ -1,0 +1,467 @@
+/*
+ * The notes that an import changes in its commit (record.h). They are computed under each plan, from the notes of its base.
+ *
+ * An import adds to the record and corrects it, but a flag that it omits stays: otherwise one run without --as-before would
+ * undo the first night's flags. Only `imports forget` removes a link or a flag.
+ *
+ * Invariants:
+ *   1. An import that repeats the recorded decisions for files of recorded names changes no note.
+ *   2. An import that changes no row and no type commits its notes only under --as-before, and not merely for a new file name.
+ *   3. A type has at most READINGS_MAX readings, and the branch at most UNTYPED_READINGS_MAX others. Parallel imports can exceed
+ *      that until the next one adds a reading.
+ */
+#include "ops/input/import/links.h"
+#include "ops/input/import/recall.h"
+#include "ops/input/import/record.h"
+#include "ops/input/rdf/triples.h"
+#include "platform/files/path.h"
+
+#define READINGS_MAX         8u
+#define UNTYPED_READINGS_MAX 256u
+#define FILLED_MAX           4u
+
+/* ---- the names of files ---- */
+
+static size_t count_digits(const char *text)
+{
+    return strspn(text, "0123456789");
+}
+
+/* The length of 2026-03-01, 2026_03_01 or 20260301 at the start of the text, with the time that follows it; else 0. */
+static size_t measure_date(const char *text)
+{
+    const size_t digits = count_digits(text);
+    const bool is_separated = digits == 4 && text[4] && strchr("-_.", text[4]) && count_digits(text + 5) == 2 &&
+                              text[7] == text[4] && count_digits(text + 8) == 2;
+    const char *month = text + 4 + is_separated, *day = month + 2 + is_separated;
+    size_t length = is_separated ? 10 : digits;
+
+    if ((!is_separated && digits != 8 && digits != 12 && digits != 14) || strncmp(text, "19", 2) < 0 ||
+        strncmp(text, "22", 2) >= 0 || strncmp(month, "01", 2) < 0 || strncmp(month, "12", 2) > 0 ||
+        strncmp(day, "01", 2) < 0 || strncmp(day, "31", 2) > 0)
+        return 0;
+    while (text[length] && strchr("T-_.:+ ", text[length]) && count_digits(text + length + 1) >= 2)
+        length += 1 + count_digits(text + length + 1);
+    return length + (text[length] == 'Z');
+}
+
+const char *imp_undated_stem(imp_job *job, const char *path)
+{
+    const char *name = pf_path_name(path);
+
+    for (const char *at = name; *at; at += count_digits(at) ? count_digits(at) : 1) {
+        const char *rest = at + measure_date(at);
+        if (rest == at)
+            continue;
+        if (at > name && strchr("-_. ", at[-1]))
+            at--;
+        else if (at == name && *rest && strchr("-_ ", *rest))
+            rest++;
+        if (at > name || (*rest && *rest != '.')) /* else the date is the entire name */
+            path = imp_format(job, "%.*s%s", (int)(at - path), path, rest);
+        break;
+    }
+    return imp_file_stem(job, path);
+}
+
+uint64_t imp_file_hash(imp_job *job, const char *path)
+{
+    const char *stem = imp_undated_stem(job, path);
+    return pf_xxh64_of(stem, strlen(stem));
+}
+
+const char *imp_implied_format(const co_load_input *input)
+{
+    wk_dialect resolved;
+    wk_format format;
+    wk_packing packing;
+
+    if (input->scratch && input->format && !input->source) /* a program's Arrow stream */
+        return "arrow";
+    return wk_dialect_resolve(&(wk_dialect){0}, input->path, &resolved, &format, &packing, NULL) == SLUICE_OK
+               ? resolved.format
+               : "";
+}
+
+/* ---- the decisions about some files ---- */
+
+typedef struct recording {
+    imp_job *job;
+    imp_record record; /* of the base, under the plan's schema */
+    st_delta *delta;
+    bool is_mapped;
+    bool changes_graph; /* the plan changes rows or types */
+    uint64_t order;     /* of the readings that it writes */
+    imp_reading *named; /* per table: only what identifies its reading */
+} recording;
+
+/* The plan's own schema has no ids. */
+static const st_type_def *stored_type(const recording *r, const char *name)
+{
+    return st_schema_find(r->record.schema, name);
+}
+
+static const imp_source *source_of(const recording *r, const imp_table *table)
+{
+    return r->is_mapped && r->job->inference && !r->job->entries ? &r->job->inference->sources[table->number] : NULL;
+}
+
+/* The only group of a file whose rows have no labels; NULL. */
+static const imp_group *find_plain_group(const imp_source *source)
+{
+    const imp_group *group = source && source->group_count == 1 ? source->groups[0] : NULL;
+    return group && (source->type || (!source->layout.mixed && source->layout.labels[group->edge] == IMP_NONE)) ? group
+                                                                                                                : NULL;
+}
+
+static imp_reading identify(const recording *r, const imp_table *table)
+{
+    const imp_group *group = find_plain_group(source_of(r, table));
+    imp_reading reading = {.file = imp_file_hash(r->job, table->given.path), .name_was_given = table->given.type[0]};
+
+    if (group) {
+        reading.name = group->type->name;
+        reading.type = stored_type(r, group->pairs ? group->pairs->name : reading.name);
+        reading.name_is_label = reading.type && strcmp(reading.type->name, reading.name) != 0;
+    } else if (r->job->entries && table->mapping_count > 0) {
+        reading.name = table->mappings[0].type->name;
+        reading.type = stored_type(r, reading.name);
+    } else if (table->given.type[0] || !r->is_mapped) {
+        reading.name = table->given.type[0] ? table->given.type : table->stem;
+        reading.type = stored_type(r, reading.name);
+    }
+    return reading;
+}
+
+static bool is_same_reading(const imp_reading *a, const imp_reading *b)
+{
+    return a->file == b->file && imp_have_same_target(a, b);
+}
+
+static const imp_table *end_of_tables(const recording *r)
+{
+    return r->job->tables + r->job->table_count;
+}
+
+/* The next table that belongs to the same reading, or their end. */
+static const imp_table *next_part(const recording *r, const imp_table *table)
+{
+    const imp_table *next = table + 1;
+
+    while (next < end_of_tables(r) && !is_same_reading(&r->named[next->number], &r->named[table->number]))
+        next++;
+    return next;
+}
+
+/* What detection has found in all parts alike becomes a default. Not so where the delimiter depends on runs of spaces or on
+ * skipped titles, since a stated delimiter would turn off their detection. */
+static void observe_syntax(const recording *r, const imp_table *first, const wk_dialect *stated, imp_reading *reading)
+{
+    const wk_dialect *found = &first->dialect;
+    wk_dialect *kept = &reading->dialect;
+    bool is_uniform = true, lacks_header = true, has_header_file = false;
+
+    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part)) {
+        const wk_dialect *own = &part->dialect;
+        is_uniform &= own->delimiter == found->delimiter && own->quote == found->quote && !own->whitespace &&
+                      own->skip_lines == stated->skip_lines && own->skip_initial_space == found->skip_initial_space;
+        lacks_header &= own->no_header;
+        has_header_file |= strcasestr(pf_path_name(part->given.path), "header.") != NULL;
+    }
+    is_uniform &= !has_header_file;
+    kept->delimiter = is_uniform ? found->delimiter : stated->delimiter;
+    kept->quote = is_uniform && found->quote != '"' ? found->quote : stated->quote;
+    kept->skip_initial_space = is_uniform && found->skip_initial_space;
+    reading->has_one_column = first->count == 1;
+    kept->no_header = lacks_header;
+    if (!lacks_header)
+        kept->columns = NULL;
+    if (lacks_header && is_uniform && found->columns) { /* an edge list with optional weights */
+        kept->columns = found->columns;
+        kept->short_rows |= found->short_rows;
+    }
+    if (!imp_states_headers(r->job, first))
+        reading->header = found->no_header || has_header_file ? IMP_HEADER_UNKNOWN : IMP_HEADER_FOUND;
+}
+
+static sluice_status add_endpoints(const recording *r, const imp_group *group, const char *label, const char *choice,
+                                   imp_reading *reading, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    const bool has_types = choice ? choice[0] != ':' : group->source->group_count == 1;
+    imp_stored_endpoints ends = {.label = label};
+    size_t at = 0;
+
+    for (int end = 0; end < 2; end++) {
+        if (has_types && group->pairs && !group->pairs->next)
+            ends.types[end] = stored_type(r, group->pairs->ends[end]->name);
+        if (!table->json || (choice && strchr(choice, ':')))
+            ends.columns[end] = imp_column_name(r->job, table, group->ends[end]);
+    }
+    if (!ends.types[0] || !ends.types[1])
+        ends.types[0] = ends.types[1] = NULL;
+    if (!ends.types[0] && !ends.columns[0])
+        return SLUICE_OK;
+    for (const char *own; at < reading->endpoints.count; at++)
+        if ((own = reading->endpoints.items[at].label) == label || (own && label && strcmp(own, label) == 0))
+            break;
+    PF_TRY(PF_ARENA_RESERVE(r->record.arena, &reading->endpoints, 1, err));
+    reading->endpoints.count += at == reading->endpoints.count;
+    reading->endpoints.items[at] = ends;
+    return SLUICE_OK;
+}
+
+/* Records what was chosen, and the columns that no usual pair of names would find again. */
+static sluice_status observe_endpoints(const recording *r, const imp_source *source, imp_reading *reading,
+                                       sluice_error *err)
+{
+    const char *of_file = imp_choice(r->job, "endpoints", source->table->stem);
+    const imp_group *first = NULL;
+    bool were_inferred = source->layout.pairs.count != 1 && !source->table->json;
+
+    for (uint32_t i = 0; i < source->group_count; i++) {
+        const imp_group *group = source->groups[i];
+        const char *own = group->edge ? imp_choice(r->job, "endpoints", group->type->name) : NULL;
+        if (own)
+            PF_TRY(add_endpoints(r, group, find_plain_group(source) ? NULL : group->type->name, own, reading, err));
+        else if (group->edge && !first)
+            first = group;
+        were_inferred &= group->edge && !own && memcmp(group->ends, first->ends, sizeof group->ends) == 0;
+    }
+    return first && (of_file || were_inferred) ? add_endpoints(r, first, NULL, of_file, reading, err) : SLUICE_OK;
+}
+
+static void observe_label(const recording *r, const imp_source *source, imp_reading *reading)
+{
+    const imp_table *table = source->table;
+    const char *stated = imp_label_column(r->job, table);
+    const uint32_t found = source->group_count > 0 ? source->layout.labels[source->groups[0]->edge] : IMP_NONE;
+
+    if (stated && imp_column_find(table, stated, 0) != IMP_NONE)
+        reading->label = stated;
+    else if (found != IMP_NONE && !source->type && !source->layout.mixed && !table->json)
+        reading->label = table->columns[found].name;
+}
+
+static sluice_status observe_mappings(const recording *r, const imp_table *table, imp_reading *reading,
+                                      sluice_error *err)
+{
+    pf_arena *arena = r->record.arena;
+
+    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
+        const st_type_def *type = stored_type(r, m->type->name);
+        if (!m->type->edge && imp_is_requested(r->job, "key", m->type->name))
+            PF_TRY(imp_stored_types_add(arena, &reading->keyed, (imp_stored_type){type, 0}, err));
+        if (m->if_missing)
+            PF_TRY(imp_stored_types_add(arena, &reading->implied, (imp_stored_type){type, 0}, err));
+        else if (!reading->type && reading->filled.count < FILLED_MAX)
+            PF_TRY(imp_stored_types_add(arena, &reading->filled, (imp_stored_type){type, 0}, err));
+        for (int end = 0; type && end < 2; end++) {
+            const imp_stored_type nodes = {&r->record.schema->types[end ? type->to : type->from],
+                                           m->first_position[end]};
+            if (m->by_position[end])
+                PF_TRY(imp_stored_types_add(arena, &reading->numbered, nodes, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
+/* Starts from the decisions of an earlier reading, with lists of its own. */
+static sluice_status inherit(const recording *r, const imp_reading *earlier, imp_reading *reading, sluice_error *err)
+{
+    if (strcmp(earlier->format, reading->format) == 0) {
+        reading->dialect = earlier->dialect;
+        reading->header = earlier->header;
+        reading->as_text = earlier->as_text;
+    }
+    reading->label = earlier->label;
+    reading->creates_nodes = earlier->creates_nodes;
+    reading->drops_duplicates = earlier->drops_duplicates;
+    for (size_t i = 0; i < earlier->keyed.count; i++)
+        PF_TRY(imp_stored_types_add(r->record.arena, &reading->keyed, earlier->keyed.items[i], err));
+    for (size_t i = 0; i < earlier->implied.count; i++)
+        PF_TRY(imp_stored_types_add(r->record.arena, &reading->implied, earlier->implied.items[i], err));
+    PF_TRY(PF_ARENA_RESERVE(r->record.arena, &reading->endpoints, earlier->endpoints.count, err));
+    for (size_t i = 0; i < earlier->endpoints.count; i++)
+        reading->endpoints.items[reading->endpoints.count++] = earlier->endpoints.items[i];
+    return SLUICE_OK;
+}
+
+/* `earlier` may be NULL. */
+static sluice_status observe(const recording *r, const imp_table *table, const imp_reading *earlier,
+                             imp_reading *reading, sluice_error *err)
+{
+    imp_job *job = r->job;
+    const co_load_input *given = &table->given;
+    wk_dialect stated = *co_load_dialect(&job->options, given);
+    const imp_source *source = source_of(r, table);
+
+    *reading = r->named[table->number];
+    reading->order = r->order;
+    reading->format = imp_implied_format(given);
+    if (earlier)
+        PF_TRY(inherit(r, earlier, reading, err));
+    if (stated.format) /* compression is detected */
+        stated.format = imp_format(job, "%.*s", (int)strcspn(stated.format, "."), stated.format);
+    if (table->format != WK_FORMAT_CSV)
+        stated = (wk_dialect){.format = stated.format,
+                              .encoding = table->json ? stated.encoding : NULL,
+                              .spelling.date_format = table->json ? stated.spelling.date_format : NULL};
+    imp_reading_override(reading, &stated, table->format == WK_FORMAT_CSV ? imp_option(job, "header") : &(op_value){0});
+    if (table->format == WK_FORMAT_CSV && !job->entries)
+        observe_syntax(r, table, &stated, reading);
+    reading->was_planned = job->entries;
+    if (job->has_triples) /* the name under which it is shown and forgotten */
+        return imp_stored_types_add(r->record.arena, &reading->filled,
+                                    (imp_stored_type){stored_type(r, RDF_NODE_TYPE), 0}, err);
+    if (!r->is_mapped)
+        return SLUICE_OK;
+    for (const imp_table *part = table; part < end_of_tables(r); part = next_part(r, part)) {
+        reading->as_text |= part->as_text && part->format != WK_FORMAT_CSV;
+        PF_TRY(observe_mappings(r, part, reading, err));
+        for (uint32_t i = 0; i < part->mapping_count; i++)
+            *(part->mappings[i].type->edge ? &reading->creates_nodes : &reading->drops_duplicates) |=
+                imp_option(job, part->mappings[i].type->edge ? "create-nodes" : "drop-duplicates")->given;
+    }
+    if (!source)
+        return SLUICE_OK;
+    observe_label(r, source, reading);
+    return observe_endpoints(r, source, reading, err);
+}
+
+/* ---- the patch ---- */
+
+/* Makes room for one more reading of this type. The oldest one stays, since it is probably that of the nightly job. */
+static sluice_status evict(recording *r, const st_type_def *type, sluice_error *err)
+{
+    for (;;) {
+        imp_reading *oldest = NULL, *second = NULL;
+        size_t count = 0;
+        for (size_t i = 0; i < r->record.readings.count; i++) {
+            imp_reading *reading = &r->record.readings.items[i];
+            if (reading->type != type)
+                continue;
+            count++;
+            if (!oldest || reading->order < oldest->order) {
+                second = oldest;
+                oldest = reading;
+            } else if (!second || reading->order < second->order) {
+                second = reading;
+            }
+        }
+        if (count < (type ? READINGS_MAX : UNTYPED_READINGS_MAX))
+            return SLUICE_OK;
+        st_note note;
+        PF_TRY(imp_reading_note(&r->record, second, &note, err));
+        note.text = "";
+        PF_TRY(st_notes_put(r->delta, &note, err));
+        *second = r->record.readings.items[--r->record.readings.count];
+    }
+}
+
+static const imp_reading *find_same(const recording *r, const imp_reading *like)
+{
+    for (size_t i = 0; like && i < r->record.readings.count; i++)
+        if (is_same_reading(&r->record.readings.items[i], like))
+            return &r->record.readings.items[i];
+    return NULL;
+}
+
+static sluice_status record_reading(recording *r, const imp_table *table, sluice_error *err)
+{
+    const imp_reading *same = find_same(r, &r->named[table->number]), *earlier = same;
+    imp_reading reading;
+    st_note note;
+    bool agrees = false;
+
+    for (size_t i = 0; !earlier && i < r->record.readings.count; i++)
+        earlier = imp_was_recalled(r->job, table, &r->record.readings.items[i]) ? &r->record.readings.items[i] : NULL;
+    PF_TRY(observe(r, table, earlier, &reading, err));
+    if (earlier)
+        PF_TRY(imp_readings_agree(&r->record, earlier, &reading, &agrees, err));
+    if (agrees && (same || !r->changes_graph))
+        return SLUICE_OK;
+    PF_TRY(imp_reading_note(&r->record, &reading, &note, err));
+    if (!same) {
+        PF_TRY(evict(r, reading.type, err));
+        PF_TRY(PF_ARENA_RESERVE(r->record.arena, &r->record.readings, 1, err));
+        r->record.readings.items[r->record.readings.count++] = reading;
+    }
+    return st_notes_put(r->delta, &note, err);
+}
+
+static sluice_status record_link(recording *r, const imp_table *table, const imp_mapping *mapping, const char *property,
+                                 sluice_error *err)
+{
+    const wk_name heading = imp_heading_of(table, mapping->keys[1]).name;
+    imp_stored_link link = {.edges = stored_type(r, mapping->type->name),
+                            .heading = imp_format(r->job, "%.*s", (int)heading.length, heading.text),
+                            .form = mapping->form ? imp_form_text(r->job, mapping->form) : NULL};
+    st_note note, old = {.text = ""};
+
+    link.node = link.edges ? &r->record.schema->types[link.edges->from] : NULL;
+    const st_type_def *other = link.edges ? &r->record.schema->types[link.edges->to] : NULL;
+    const int column = link.node ? st_type_find_property(link.node, property) : -1;
+    const int target = other && mapping->to_column ? st_type_find_property(other, mapping->to_column) : 0;
+    if (column < 0 || target < 0) /* another writer has changed the schema, so the plan is about to fail */
+        return SLUICE_OK;
+    link.column = &link.node->properties[column];
+    link.target = mapping->to_column ? &other->properties[target] : NULL;
+    const imp_stored_link *earlier = imp_find_link(&r->record, link.column);
+    const size_t at = earlier ? (size_t)(earlier - r->record.links.items) : r->record.links.count;
+    if (earlier)
+        PF_TRY(imp_link_note(&r->record, earlier, &old, err));
+    PF_TRY(imp_link_note(&r->record, &link, &note, err));
+    PF_TRY(PF_ARENA_RESERVE(r->record.arena, &r->record.links, 1, err));
+    r->record.links.count += at == r->record.links.count;
+    r->record.links.items[at] = link;
+    return strcmp(note.text, old.text) != 0 ? st_notes_put(r->delta, &note, err) : SLUICE_OK;
+}
+
+static sluice_status record_table(recording *r, const imp_table *table, sluice_error *err)
+{
+    bool is_first_part = true;
+
+    for (uint32_t i = table->number; i-- > 0 && is_first_part;)
+        is_first_part = !is_same_reading(&r->named[i], &r->named[table->number]);
+    if (is_first_part)
+        PF_TRY(record_reading(r, table, err));
+    for (uint32_t i = 0; r->is_mapped && i < table->mapping_count; i++) {
+        const char *property = imp_linked_property(r->job, table, &table->mappings[i]);
+        if (property)
+            PF_TRY(record_link(r, table, &table->mappings[i], property, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status remember(recording *r, const st_view *base, const st_schema *schema, sluice_error *err)
+{
+    imp_job *job = r->job;
+
+    r->changes_graph = r->delta->edit_count > 0 || st_delta_changes_schema(r->delta);
+    if ((!r->changes_graph && !imp_option(job, "as-before")->given) || job->exported)
+        return SLUICE_OK;
+    r->record = (imp_record){.schema = schema, .arena = &job->arena};
+    PF_TRY(imp_record_read(base, &r->record, err));
+    for (size_t i = 0; i < r->record.readings.count; i++)
+        r->order = r->record.readings.items[i].order >= r->order ? r->record.readings.items[i].order + 1 : r->order;
+    IMP_NEW(job, r->named, job->table_count);
+    for (uint32_t i = 0; i < job->table_count; i++)
+        r->named[i] = identify(r, &job->tables[i]);
+    for (uint32_t i = 0; i < job->table_count; i++)
+        if (!job->tables[i].schema) /* an export needs no flags */
+            PF_TRY(record_table(r, &job->tables[i], err));
+    return job->arena.failed ? pf_fail_memory(err) : SLUICE_OK;
+}
+
+sluice_status imp_remember_mapped(void *context, const st_view *base, const st_schema *schema, st_delta *delta,
+                                  sluice_error *err)
+{
+    return remember(&(recording){.job = context, .delta = delta, .is_mapped = true}, base, schema, err);
+}
+
+sluice_status imp_remember_bound(void *context, const st_view *base, const st_schema *schema, st_delta *delta,
+                                 sluice_error *err)
+{
+    return remember(&(recording){.job = context, .delta = delta}, base, schema, err);
+}

@@ -1,0 +1,300 @@
+/*
+ * The type of a column, from its values (worker/ingest/natural.h): the first type that is natural for all of them, or
+ * else the first possible one. Whatever that type drops from a value's text is reported.
+ */
+#include "ops/input/import/links.h"
+#include "ops/input/import/survey.h"
+#include "store/value/point.h"
+#include "store/value/scalar.h"
+#include "worker/ingest/remedies.h"
+#include <inttypes.h>
+
+#define BIT(n)       (1u << (n))
+#define INTEGERS     (BIT(ST_INT64) | BIT(ST_UINT64))
+#define NUMBERS      (INTEGERS | BIT(ST_FLOAT64))
+#define OTHERS_SHOWN 160 /* bytes of names after which a note lists no more */
+#define TAG_REACH    32  /* bytes of a JSON value that hold its first tag */
+#define TIMES        (BIT(ST_DATE) | BIT(ST_TIMESTAMP))
+
+bool imp_is_null_word(const wk_cell *cell)
+{
+    return (cell->kind == WK_CELL_BARE || cell->kind == WK_CELL_QUOTED) &&
+           wk_is_null_word(cell->text, cell->length, cell->kind == WK_CELL_QUOTED);
+}
+
+imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *cell)
+{
+    char shown[WK_SHOWN_ROOM];
+    return (imp_example){imp_format(job, "%s", wk_shown(cell->text, cell->length, shown)), table, table->line};
+}
+
+static bool has_digit(const wk_cell *cell)
+{
+    for (size_t i = 0; i < cell->length; i++)
+        if (cell->text[i] >= '0' && cell->text[i] <= '9')
+            return true;
+    return false;
+}
+
+static void add_nature(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
+{
+    wk_nature nature = wk_nature_of(&table->dialect.spelling, cell);
+
+    values->unnatural |= ~nature.natural;
+    values->impossible |= ~nature.possible;
+    values->kinds |= nature.nested ? BIT(WK_CELL_OBJECT) : 0;
+    for (unsigned i = 0; nature.changes >> i; i++)
+        if (nature.changes & BIT(i) && !values->changed[i])
+            values->changed[i] = imp_format(job, "%s:%" PRIu64 ": %s", table->given.path, table->line,
+                                            imp_example_of(job, table, cell).shown);
+    if (cell->kind == WK_CELL_LIST)
+        return;
+    if (nature.natural & ~BIT(ST_STRING)) {
+        values->typed++;
+        return;
+    }
+    /* A later word such as "unknown" rules out nothing: the note after the remedy names it. */
+    if (~values->useless && (!values->untyped.shown || has_digit(cell)))
+        values->useless = ~wk_find_remedies(cell->text, cell->length, ~values->useless);
+    if (!values->untyped.shown)
+        values->untyped = imp_example_of(job, table, cell);
+}
+
+void imp_values_detect_point(imp_values *values, const wk_cell *cell)
+{
+    static const char tag[] = "\"" ST_POINT_TAG "\"";
+
+    if (cell->kind >= WK_CELL_STORED && cell->length > 0 && (cell->text[0] == '{' || cell->text[0] == '['))
+        values->has_point |=
+            memmem(cell->text, cell->length < TAG_REACH ? cell->length : TAG_REACH, tag, strlen(tag)) != NULL;
+}
+
+void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
+{
+    if (cell->kind <= WK_CELL_NULL)
+        return;
+    imp_values_detect_point(values, cell);
+    values->count++;
+    values->empty += cell->length == 0;
+    values->kinds |= BIT(cell->kind);
+    if (cell->kind == WK_CELL_STORED && cell->length && !values->outlier)
+        values->outlier = cell->text[0] == '[' ? memmem(cell->text, cell->length, "null", 4) != NULL
+                                               : cell->length > 18 && st_parse_i64(cell->text, cell->length,
+                                                                                   &(int64_t){0}) != ST_PARSE_OK;
+    if (cell->kind == WK_CELL_STORED || cell->kind == WK_CELL_OBJECT)
+        return;
+    if (imp_is_null_word(cell))
+        values->null_words++;
+    else
+        add_nature(job, values, table, cell);
+    if (values->impossible == ~0u && !values->misfit.shown)
+        values->misfit = imp_example_of(job, table, cell);
+}
+
+void imp_values_declare(imp_values *values, st_type stored)
+{
+    values->unnatural |= ~BIT(stored);
+    values->impossible |= ~(BIT(stored) & INTEGERS ? NUMBERS : stored == ST_DATE ? TIMES : BIT(stored));
+}
+
+void imp_values_merge(imp_values *values, const imp_values *more)
+{
+    values->unnatural |= more->unnatural;
+    values->impossible |= more->impossible;
+    values->kinds |= more->kinds;
+    values->has_point |= more->has_point;
+    values->useless |= more->useless;
+    values->count += more->count;
+    values->empty += more->empty;
+    values->null_words += more->null_words;
+    values->typed += more->typed;
+    for (unsigned i = 0; i < WK_CHANGES; i++)
+        values->changed[i] = values->changed[i] ? values->changed[i] : more->changed[i];
+    if (!values->untyped.shown)
+        values->untyped = more->untyped;
+    if (values->impossible == ~0u && !values->misfit.shown)
+        values->misfit = more->misfit.shown ? more->misfit : values->untyped;
+}
+
+st_type imp_values_type(const imp_values *values)
+{
+    unsigned left = ~values->unnatural ? ~values->unnatural : ~values->impossible;
+    unsigned typed = left & ~BIT(ST_STRING);
+    st_type type = !left ? WK_UNTYPED : left == ~0u || !typed ? ST_STRING : (st_type)__builtin_ctz(typed);
+
+    if (values->kinds < BIT(WK_CELL_LIST))
+        return type;
+    return values->kinds == BIT(WK_CELL_LIST) && ~values->unnatural ? ST_LIST_OF(type) : ST_JSON;
+}
+
+/* ---- what the user and the loader are told ---- */
+
+static unsigned changes_of(const imp_property *property)
+{
+    unsigned changes = 0;
+    for (unsigned i = 0; i < WK_CHANGES; i++)
+        changes |= property->values.changed[i] ? BIT(i) : 0;
+    return changes & wk_changes_of(property->type);
+}
+
+static void report_string(imp_job *job, const imp_type *type, const imp_property *p)
+{
+    const imp_values *values = &p->values;
+    const imp_example *first = &values->untyped;
+    uint64_t odd = values->count - values->null_words - values->typed;
+    const char *hint = NULL;
+
+    if (first->shown && first->shown[0]) {
+        size_t length = strlen(first->shown) - 2;
+        bool csv = first->table->format == WK_FORMAT_CSV;
+        hint = wk_remedy_hint(~values->useless, csv);
+        if (csv && length > 2 && first->shown[1] == '\'' && first->shown[length] == '\'')
+            hint = "if single quotes enclose the values, add --quote \"'\"";
+    }
+    if (values->kinds & (BIT(WK_CELL_NUMBER) | BIT(WK_CELL_BOOL)))
+        hint = "its numbers and bools are stored as text";
+    if (first->shown && (hint || odd * (odd <= 3 ? 1 : 10) <= values->typed))
+        op_note(job->call, "%s:%" PRIu64 ": %s.%s is a string because of %s (%" PRIu64 " of %" PRIu64 " values)%s%s",
+                first->table->given.path, first->line, type->name, p->name, first->shown, odd, values->count,
+                hint ? "; " : "", hint ? hint : "");
+    else if (hint || (values->typed > 0 && odd == 0))
+        op_note(job->call, "%s.%s is a string, since no other type holds all its values%s%s", type->name, p->name,
+                hint ? "; " : "", hint ? hint : "");
+}
+
+static void report_separator(imp_job *job, const imp_type *type, const imp_property *p)
+{
+    const imp_example *first = &p->values.untyped;
+
+    if (p->type == ST_LIST_OF(ST_STRING) && !type->label_lists && first->shown &&
+        first->table->format == WK_FORMAT_CSV && first->table->dialect.quote != '\'' && strchr(first->shown, '|'))
+        op_note(job->call,
+                "%s:%" PRIu64 ": %s.%s: if | separates the items of %s, name the column %s:string[]{separator:|}",
+                first->table->given.path, first->line, type->name, p->name, first->shown, p->name);
+}
+
+/* One note for all columns of an import to which it applies, so that ordinary columns do not bury other notes. */
+typedef struct shared_note {
+    const char *type; /* of the column that it shows; NULL: there is none */
+    imp_property property;
+    const char *others;
+    uint32_t unlisted;
+} shared_note;
+
+struct imp_value_notes {
+    shared_note changes[WK_CHANGES], null_words;
+};
+
+/* Zeros mean more in a version or a code than in a measurement, so the note shows such a column. */
+static bool is_named_like_code(const imp_property *p)
+{
+    return strcasestr(p->name, "version") || strcasestr(p->name, "code") || strcasestr(p->name, "release") ||
+           strcasestr(p->name, "section") || imp_ends_in_id(p->name);
+}
+
+static void add_column(imp_job *job, shared_note *note, const char *type, const imp_property *p)
+{
+    const char *name = p->name;
+
+    if (!note->type || (is_named_like_code(p) && !is_named_like_code(&note->property))) {
+        const char *former = note->type;
+        name = note->property.name;
+        note->type = type;
+        note->property = *p;
+        type = former;
+    }
+    if (type && note->others && strlen(note->others) > OTHERS_SHOWN)
+        note->unlisted++;
+    else if (type)
+        note->others =
+            imp_format(job, "%s%s%s.%s", note->others ? note->others : "", note->others ? ", " : "", type, name);
+}
+
+static const char *list_others(imp_job *job, const shared_note *note)
+{
+    return !note->others ? ""
+                         : imp_format(job, " (likewise %s%s)", note->others,
+                                      note->unlisted ? imp_format(job, " and %u more", note->unlisted) : "");
+}
+
+static void report_change(imp_job *job, wk_change change, const shared_note *note)
+{
+    static const char *const effects[WK_CHANGES] = {[WK_CHANGE_ZEROS] = "loses its trailing zeros",
+                                                    [WK_CHANGE_DIGITS] = "is rounded",
+                                                    [WK_CHANGE_EXPONENT] = "is read as a number with an exponent",
+                                                    [WK_CHANGE_QUOTES] = "loses its quotes",
+                                                    [WK_CHANGE_OFFSET] = "is converted to UTC and loses its offset"};
+    const imp_property *p = &note->property;
+
+    op_note(job->call, "%s %s, since %s.%s is of type %s%s; to keep the text, %s", p->values.changed[change],
+            effects[change], note->type, p->name, st_type_name(p->type), list_others(job, note),
+            p->values.kinds < BIT(WK_CELL_STORED) ? imp_format(job, "name the column %s:string", p->name)
+            : st_type_has_items(p->type)          ? "make it json in a plan (import --plan-out)"
+                                         : "make it a string in a plan (import --plan-out), with \"as_text\": true");
+}
+
+void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property)
+{
+    op_note(job->call,
+            "warning: %s.%s has the type json, so each " ST_POINT_TAG " in it is stored as a map; for points, load the "
+            "rows as :LABEL=FILE with --points into an open graph that does not declare this property, such as a new "
+            "one from "
+            "`sluice init NEW --open`",
+            type, property);
+}
+
+void imp_report_values(imp_job *job, const imp_type *type, const imp_property *p)
+{
+    if (p->declared) {
+        report_separator(job, type, p);
+        return;
+    }
+    if (!job->value_notes && PF_ARENA_NEW(&job->arena, job->value_notes, 1, NULL) != SLUICE_OK) {
+        job->arena.failed = true;
+        return;
+    }
+    if (p->type == ST_STRING && !(p->link && p->link->form > IMP_FORM_ONE))
+        report_string(job, type, p);
+    if (p->type == ST_STRING && !job->schema_only && p->values.null_words > p->values.empty)
+        add_column(job, &job->value_notes->null_words, type->name, p);
+    for (unsigned i = 0; i < WK_CHANGES; i++)
+        if (changes_of(p) & BIT(i))
+            add_column(job, &job->value_notes->changes[i], type->name, p);
+}
+
+void imp_end_value_report(imp_job *job)
+{
+    const struct imp_value_notes *notes = job->value_notes;
+
+    for (unsigned i = 0; notes && i < WK_CHANGES; i++)
+        if (notes->changes[i].type)
+            report_change(job, (wk_change)i, &notes->changes[i]);
+    if (notes && notes->null_words.type)
+        op_note(job->call, "%s.%s keeps NULL, NA or \\N as text%s; --null WORD reads it as null",
+                notes->null_words.type, notes->null_words.property.name, list_others(job, &notes->null_words));
+    job->value_notes = NULL;
+}
+
+sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type,
+                                const uint8_t **ret_inferred, sluice_error *err)
+{
+    const imp_source *source = &job->inference->sources[table->number];
+    uint32_t ends = type->edge ? 2 : 0;
+    uint8_t *inferred;
+
+    IMP_NEW(job, inferred, ends + type->property_count + 1);
+    *ret_inferred = inferred;
+    for (uint32_t end = 0; end < ends; end++) {
+        const st_type_def *node = &job->schema->types[end ? type->to : type->from];
+        if (node->key_count == 1 && wk_changes_of(node->properties[node->key[0]].type))
+            inferred[end] = UINT8_MAX; /* endpoints get no notes */
+    }
+    for (uint32_t g = 0; g < source->group_count; g++)
+        IMP_EACH (const imp_property, p, source->groups[g]->type->known ? NULL : source->groups[g]->type->properties) {
+            int at = st_type_find_property(type, p->name);
+            /* Any value that the loader accepts as a string, a date or json is natural for that type. */
+            if (at >= 0 && !p->declared && (wk_changes_of(p->type) || st_type_has_items(p->type)))
+                inferred[ends + (uint32_t)at] = (uint8_t)(WK_INFERRED | changes_of(p));
+        }
+    return SLUICE_OK;
+}

@@ -1,0 +1,138 @@
+/*
+ * Evidence about a table that has neither a key nor endpoint columns by name: pairs of columns, and matrices.
+ */
+#include "ops/input/infer/questions.h"
+#include <strings.h>
+
+#define PAIRED 64u /* leading columns that are compared with each other */
+
+/* Equal but for one word or letter, such as gene_a and gene_b, x_id and y_id, or start_stop and end_stop. */
+static bool are_counterparts(const char *a, const char *b)
+{
+    static const char *const marks[][2] = {{"1", "2"},       {"a", "b"},       {"x_", "y_"},      {"from", "to"},
+                                           {"src", "dst"},   {"start", "end"}, {"left", "right"}, {"source", "target"},
+                                           {"head", "tail"}, {"pre", "post"},  {"orig", "dest"}};
+    size_t same = 0;
+
+    while (a[same] && a[same] == b[same])
+        same++;
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        for (size_t at = same - (same > 0); at <= same; at++) { /* pre and post share a letter */
+            size_t from = strlen(marks[i][0]), to = strlen(marks[i][1]);
+            if (strncasecmp(a + at, marks[i][0], from) == 0 && strncasecmp(b + at, marks[i][1], to) == 0 &&
+                strcmp(a + at + from, b + at + to) == 0 && strlen(a) > 2 && strncmp(a, "column", 6) != 0)
+                return true;
+        }
+    return false;
+}
+
+bool imp_find_named_pair(const imp_type *type, imp_property *ret_pair[2])
+{
+    uint32_t count = 0;
+
+    for (imp_property *a = type->properties; a && count++ < PAIRED; a = a->next)
+        IMP_EACH (imp_property, b, imp_is_key_type(a->type) ? a->next : NULL)
+            if (imp_is_key_type(b->type) &&
+                ((a->type == b->type && are_counterparts(a->name, b->name)) ||
+                 (a == type->properties && b == a->next && imp_is_one_of(b->name, strlen(b->name), "target dst")))) {
+                ret_pair[0] = a;
+                ret_pair[1] = b;
+                return true;
+            }
+    return false;
+}
+
+typedef struct overlap {
+    imp_property *const *pair;
+    uint32_t set; /* an entry's row_hash has a bit per column */
+    bool shared;
+} overlap;
+
+static sluice_status add_pair(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    overlap *o = group->work;
+    imp_table *table = group->source->table;
+    uint64_t hash = 0;
+
+    for (int end = 0; end < 2; end++) {
+        uint32_t column = imp_column_of(group, o->pair[end]);
+        imp_key *entry;
+        if (!imp_has_value(table, column) || table->cells[column].length == 0)
+            return SLUICE_OK;
+        PF_TRY(imp_key_set(in->job, &table->cells[column], ST_STRING, err));
+        PF_TRY(imp_key_get(in->job, o->set, &entry, err));
+        if (entry->hash != hash)
+            o->shared |= (entry->row_hash |= 1u << end) == 3;
+        hash = entry->hash;
+    }
+    table->stop = o->shared;
+    return SLUICE_OK;
+}
+
+sluice_status imp_share_values(imp_inference *in, const imp_type *type, imp_property *const pair[2], bool *ret_shared,
+                               sluice_error *err)
+{
+    overlap o = {pair, ++in->job->sets, false};
+
+    PF_TRY(imp_scan_type(in, type, add_pair, &o, err));
+    *ret_shared = o.shared;
+    return SLUICE_OK;
+}
+
+typedef struct square {
+    uint32_t row, names; /* names: 1 if the first column names the rows */
+    bool zero_diagonal, binary, named;
+} square;
+
+static bool is_digit(const wk_cell *cell, char digit)
+{
+    return imp_equals((wk_name){cell->text, cell->length}, (char[]){digit, 0}) ||
+           imp_equals((wk_name){cell->text, cell->length}, (char[]){digit, '.', '0', 0});
+}
+
+static sluice_status weigh_row(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    square *s = group->work;
+    const imp_table *table = group->source->table;
+    uint32_t diagonal = s->names + s->row++;
+
+    (void)in;
+    (void)err;
+    if (diagonal >= table->count)
+        return SLUICE_OK;
+    s->zero_diagonal &= is_digit(&table->cells[diagonal], '0');
+    s->named &= imp_equals((wk_name){table->cells[0].text, table->cells[0].length}, table->columns[diagonal].heading);
+    for (uint32_t i = 0; i < table->count; i++)
+        s->binary &= is_digit(&table->cells[i], '0') || is_digit(&table->cells[i], '1');
+    return SLUICE_OK;
+}
+
+sluice_status imp_is_matrix(imp_inference *in, const imp_type *type, bool *ret_matrix, sluice_error *err)
+{
+    const imp_table *table = type->first->source->table;
+    square s = {.names = table->count == type->rows + 1, .zero_diagonal = true, .binary = true, .named = true};
+
+    *ret_matrix = false;
+    if (type->rows < 3 || type->rows != type->first->rows || table->count != type->rows + s.names)
+        return SLUICE_OK;
+    for (uint32_t i = s.names; i < table->count; i++) {
+        const imp_property *p = type->first->fields[i].property;
+        if (!p || (p->values.count && p->type != ST_INT64 && p->type != ST_FLOAT64))
+            return SLUICE_OK;
+    }
+    PF_TRY(imp_scan_type(in, type, weigh_row, &s, err));
+    *ret_matrix = s.names ? s.named : s.zero_diagonal || s.binary || (table->dialect.no_header && type->rows > 4);
+    return SLUICE_OK;
+}
+
+bool imp_is_named_features(const imp_type *type)
+{
+    for (const char *word = type->first->source->table->stem; *word; word += *word == '_') {
+        size_t length = strcspn(word, "_");
+        if (imp_is_one_of(word, length,
+                          "feat feats features label labels attr attrs attributes embedding embeddings coords"))
+            return true;
+        word += length;
+    }
+    return false;
+}
