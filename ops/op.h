@@ -36,7 +36,6 @@ typedef struct op_def {
 
 extern const op_def *const op_all[];     /* ends with NULL */
 const op_def *op_find(const char *name); /* NULL: unknown */
-uint32_t op_position(const op_def *op);  /* in op_all */
 const char *op_name(const op_def *op, char name[OP_NAME_BYTES]);
 
 typedef struct op_input { /* of a load, given by the program rather than in the request */

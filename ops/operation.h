@@ -17,10 +17,8 @@ extern const op_field op_no_fields[];
 
 sluice_status op_open(op_call *call, pf_access access, sluice_error *err); /* sets call->graph */
 sluice_status op_pin(op_call *call, sluice_error *err); /* sets call->snapshot, by the fields "branch" and "at" */
-/* op_pin, and the type that the field "type" names (NULL if it is not given). */
-sluice_status op_pin_type(op_call *call, const st_type_def **ret_type, sluice_error *err);
-pf_id op_operation_id(const op_call *call);   /* the field "op-id", or a new id */
-wk_executor op_executor(const op_call *call); /* for a write in this process */
+pf_id op_operation_id(const op_call *call);             /* the field "op-id", or a new id */
+wk_executor op_executor(const op_call *call);           /* for a write in this process */
 /* Limits memory to the field "memory", if the call owns its process. */
 sluice_status op_limit_memory(const op_call *call, sluice_error *err);
 /* The same without a default. */

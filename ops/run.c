@@ -44,13 +44,6 @@ sluice_status op_pin(op_call *call, sluice_error *err)
                           : st_snapshot_open(call->graph, op_text(call, "branch"), at, &call->snapshot, err);
 }
 
-sluice_status op_pin_type(op_call *call, const st_type_def **ret_type, sluice_error *err)
-{
-    *ret_type = NULL;
-    PF_TRY(op_pin(call, err));
-    return op_given(call, "type") ? st_snapshot_type(call->snapshot, op_text(call, "type"), ret_type, err) : SLUICE_OK;
-}
-
 const char *op_branch(const op_call *call)
 {
     const char *name = op_text(call, op_field_index(call->op, "branch") >= 0 ? "branch" : "into");

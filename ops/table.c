@@ -17,14 +17,6 @@ const char *op_name(const op_def *op, char name[OP_NAME_BYTES])
     return name;
 }
 
-uint32_t op_position(const op_def *op)
-{
-    uint32_t position = 0;
-    while (op_all[position] && op_all[position] != op)
-        position++;
-    return position;
-}
-
 const op_def *op_find(const char *name)
 {
     char full[OP_NAME_BYTES];

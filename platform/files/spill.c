@@ -14,6 +14,7 @@
 #define BLOCKS_MAX  4096u
 #define PAGE        4096u
 #define RESERVE_MAX (UINT64_C(128) << 20) /* of the bound, for blocks that cannot spill */
+#define HEAP_BYTES  ((size_t)12 << 20)    /* of a work area, at most */
 
 static struct spilled {
     void *data;
@@ -139,4 +140,19 @@ void pf_spill_unmap(void *memory, size_t bytes)
 {
     if (memory)
         (void)munmap(memory, bytes);
+}
+
+sluice_status pf_work_area_new(size_t bytes, void **ret_area, sluice_error *err)
+{
+    if (bytes > HEAP_BYTES)
+        return pf_spill_map(bytes, ret_area, err);
+    return (*ret_area = calloc(bytes + 1, 1)) ? SLUICE_OK : pf_fail_memory(err);
+}
+
+void pf_work_area_free(void *area, size_t bytes)
+{
+    if (bytes > HEAP_BYTES)
+        pf_spill_unmap(area, bytes);
+    else
+        free(area);
 }

@@ -9,6 +9,7 @@
 #ifndef PLATFORM_FILES_SPILL_H
 #define PLATFORM_FILES_SPILL_H
 
+#include <sluice/error.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -27,6 +28,11 @@ void *pf_spill_block(size_t bytes, size_t held);
 void pf_spill_block_free(void *block, size_t bytes);
 /* Would so much more heap bring the process near its memory bound? */
 bool pf_spill_is_due(size_t bytes);
+
+/* Zeroed memory, which the caller frees with the same size. A large area is backed by a temporary file, so that no memory
+ * limit counts it. */
+sluice_status pf_work_area_new(size_t bytes, void **ret_area, sluice_error *err);
+void pf_work_area_free(void *area, size_t bytes); /* NULL allowed */
 
 /* For allocation.c. */
 extern unsigned pf_spilled_blocks;

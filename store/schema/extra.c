@@ -213,18 +213,6 @@ sluice_status st_extra_put(pf_buffer *json, const st_node *member, sluice_error 
     return pf_buffer_append_text(json, wrapped ? "}}" : "}", err);
 }
 
-sluice_status st_extra_reorder(pf_buffer *json, const st_extra *model, sluice_error *err)
-{
-    st_extra own;
-    sluice_status status = SLUICE_OK;
-    PF_TRY(st_extra_parse(st_bytes_of(json), &own, err));
-    json->length = 0;
-    for (const st_node *pair[2] = {0}; status == SLUICE_OK && st_extra_next_pair(model, &own, pair);)
-        status = pair[1] ? st_extra_put(json, pair[1], err) : SLUICE_OK;
-    st_tree_free(own.tree);
-    return status;
-}
-
 /* Of two different values, readers would see the column's, so the member goes. Of two equal ones it stays: `scan` shows
  * a number in both places, and only the member tells 3 from 3.0. */
 static sluice_status settle_member(const st_node *member, st_column_builder *column, uint64_t row, pf_buffer *both,

@@ -53,8 +53,6 @@ sluice_status st_extra_same(const st_node *a, const st_node *b, bool *ret_same, 
 
 /* Adds a member to a buffer that starts empty and always holds a complete value. */
 sluice_status st_extra_put(pf_buffer *json, const st_node *member, sluice_error *err);
-/* Gives such a buffer the order of `model`, with other members last, so that equal members are equal bytes. */
-sluice_status st_extra_reorder(pf_buffer *json, const st_extra *model, sluice_error *err);
 
 /* Leaves each property one value in `row`, the last of the builders of a type's layout. `column` is that of `_extra`. */
 sluice_status st_extra_settle(const st_type_def *type, st_column_builder *const *builders, uint32_t column,

@@ -6,11 +6,10 @@
  */
 #include "ops/input/bind/exchange.h"
 #include "coord/pool/phase.h"
-#include "platform/files/user_tree.h"
+#include "platform/files/spill.h"
 #include <stdio.h>
 
 #define FLUSH_BYTES       ((size_t)1 << 20)
-#define HEAP_BYTES        ((size_t)12 << 20) /* of a block, at most */
 #define PARTITION_ENTRIES (1u << 18)
 #define PARTITIONS_MAX    1024u
 #define CACHE_LINE        64u
@@ -118,21 +117,6 @@ sluice_status bind_files_remove(const wk_spool *spool, uint32_t binding, sluice_
 
     (void)snprintf(of.prefix, sizeof of.prefix, "b%u-", binding);
     return pf_list(spool->volume, spool->folder, remove_file, &of, err);
-}
-
-sluice_status bind_block_new(size_t bytes, void **ret_block, sluice_error *err)
-{
-    if (bytes > HEAP_BYTES)
-        return pf_spill_map(bytes, ret_block, err);
-    return (*ret_block = calloc(bytes + 1, 1)) ? SLUICE_OK : pf_fail_memory(err);
-}
-
-void bind_block_free(void *block, size_t bytes)
-{
-    if (bytes > HEAP_BYTES)
-        pf_spill_unmap(block, bytes);
-    else
-        free(block);
 }
 
 /* ---- lists ---- */
@@ -264,7 +248,7 @@ static sluice_status make_table(const gathering *all, bind_table *table, sluice_
     const bind_entries *end = all->ranges.items + all->ranges.count;
 
     table->bytes = head + all->count * sizeof(bind_entry);
-    PF_TRY(bind_block_new(table->bytes, &table->block, err));
+    PF_TRY(pf_work_area_new(table->bytes, &table->block, err));
     uint32_t *starts = (uint32_t *)table->block + 1;
     bind_entry *entries = (void *)((uint8_t *)table->block + head);
     starts[-1] = buckets;
@@ -316,7 +300,7 @@ sluice_status bind_lists_remove(const bind_exchange *lists, sluice_error *err)
 
 void bind_table_free(bind_table *table)
 {
-    bind_block_free(table->block, table->bytes);
+    pf_work_area_free(table->block, table->bytes);
     pf_unmap(&table->map);
 }
 

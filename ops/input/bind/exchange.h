@@ -43,10 +43,6 @@ sluice_status bind_file_map(const wk_spool *spool, uint32_t binding, const char 
                             sluice_error *err);
 sluice_status bind_files_remove(const wk_spool *spool, uint32_t binding, sluice_error *err);
 
-/* Zeroed memory. A large block is backed by a temporary file, so that no memory limit counts it. */
-sluice_status bind_block_new(size_t bytes, void **ret_block, sluice_error *err);
-void bind_block_free(void *block, size_t bytes); /* NULL allowed */
-
 /* ---- entries ---- */
 
 typedef struct bind_entry { /* what `kind` and the members after it mean depends on the list (binder.h) */

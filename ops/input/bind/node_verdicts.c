@@ -7,6 +7,7 @@
  * The verdicts of the rows are one file. Another has the grown schema, the texts and the verdicts of the inputs.
  */
 #include "ops/input/bind/verdicts.h"
+#include "platform/files/spill.h"
 #include "store/format/mix.h"
 
 #define LOOKAHEAD 12u /* claims whose cache misses overlap */
@@ -441,7 +442,7 @@ sluice_status bind_resolve_nodes(bind_state *binder, st_schema *schema, sluice_e
 
     if (binder->node_tasks == 0)
         return SLUICE_OK;
-    PF_TRY(bind_block_new(bytes, &block, err));
+    PF_TRY(pf_work_area_new(bytes, &block, err));
     all.verdicts = block;
     binder->fault.present = false;
     const sluice_status status = replay_all(&all, &head, err);
@@ -449,7 +450,7 @@ sluice_status bind_resolve_nodes(bind_state *binder, st_schema *schema, sluice_e
     imp_keys_clear(binder->job);
     pf_buffer_free(&head);
     bind_texts_free(&all.texts);
-    bind_block_free(block, bytes);
+    pf_work_area_free(block, bytes);
     free(all.of_inputs);
     pf_number_map_free(&all.questions);
     free(all.answers.items);

@@ -107,13 +107,6 @@ sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error
     return SLUICE_OK;
 }
 
-sluice_status imp_streams_expose(imp_job *job, sluice_error *err)
-{
-    for (imp_stream *stream = job->streams; stream; stream = stream->next)
-        stream->source.size = stream->flushed + stream->pending.length;
-    return imp_check_in(job, err);
-}
-
 sluice_status imp_streams_flush(imp_job *job, sluice_error *err)
 {
     for (imp_stream *stream = job->streams; stream; stream = stream->next) {

@@ -201,7 +201,6 @@ sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code
 
 sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error *err);
 sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t length, sluice_error *err);
-sluice_status imp_streams_expose(imp_job *job, sluice_error *err); /* their sources gain the bytes in memory */
 sluice_status imp_streams_flush(imp_job *job, sluice_error *err);
 
 /* ---- fetch.c ---- */

@@ -5,10 +5,10 @@
  * which they reserve space through a shared counter.
  */
 #include "coord/pool/memory.h"
-#include "ops/input/bind/exchange.h"
 #include "ops/input/rdf/triples.h"
 #include "ops/pool.h"
 #include "platform/files/shared_scratch.h"
+#include "platform/files/spill.h"
 #include "platform/volume/allowance.h"
 #include <inttypes.h>
 
@@ -24,14 +24,14 @@ sluice_status rdf_area_reserve(rdf_area *area, uint64_t size, sluice_error *err)
     if (size > SIZE_MAX / 2)
         return pf_fail_memory(err);
     const size_t rounded = (size_t)(size + size / 8); /* the next task may need a little more */
-    PF_TRY(bind_block_new(rounded, &area->bytes, err));
+    PF_TRY(pf_work_area_new(rounded, &area->bytes, err));
     area->size = rounded;
     return SLUICE_OK;
 }
 
 void rdf_area_free(rdf_area *area)
 {
-    bind_block_free(area->bytes, area->size);
+    pf_work_area_free(area->bytes, area->size);
     *area = (rdf_area){0};
 }
 
