@@ -18,6 +18,7 @@ option(SLUICE_COVERAGE "Give each test its own directory of coverage profiles" O
 option(SLUICE_FUZZ "Build the fuzz targets (Clang, with SLUICE_TESTS)" OFF)
 
 include(cmake/warnings.cmake)
+include(cmake/optimization.cmake)
 include(cmake/systems.cmake)
 if(WIN32)
   include(cmake/windows.cmake)

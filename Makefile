@@ -1,17 +1,18 @@
-# The usual words for what CMake and the scripts do.
+# The usual words for what CMake and the scripts do. JOBS sets the number of compilers, and DEBUG_INFO=ON adds variables and types
+# to the debugging information.
 PREFIX ?= /usr/local
-JOBS ?= 2
+DEBUG_INFO ?= OFF
 
 all:
-	cmake --preset release -DCMAKE_INSTALL_PREFIX=$(PREFIX) >/dev/null
-	ninja -C build/release -j$(JOBS)
+	cmake --preset release -DCMAKE_INSTALL_PREFIX=$(PREFIX) -DSLUICE_DEBUG_INFO=$(DEBUG_INFO) >/dev/null
+	scripts/lib/compile build/release
 
 install: all
 	cmake --install build/release
 
 package:
-	cmake --preset release -DCMAKE_INSTALL_PREFIX=/usr >/dev/null
-	ninja -C build/release -j$(JOBS)
+	cmake --preset release -DCMAKE_INSTALL_PREFIX=/usr -DSLUICE_DEBUG_INFO=$(DEBUG_INFO) >/dev/null
+	scripts/lib/compile build/release
 	cd build/release && cpack -G DEB
 
 test check:

@@ -1,13 +1,14 @@
 # Compiler settings shared by every target: strict warnings, hardening on, identical on GCC and Clang.
 option(SLUICE_WERROR "Treat warnings as errors (the development presets do)" OFF)
 option(SLUICE_UBSAN_MESSAGES "Describe undefined behaviour; else it is an illegal instruction at its line" OFF)
+option(SLUICE_DEBUG_INFO "Describe variables and types to a debugger; the presets describe only functions and lines" OFF)
 add_library(sluice_options INTERFACE)
 target_compile_definitions(sluice_options INTERFACE _GNU_SOURCE SLUICE_FAILPOINTS=$<BOOL:${SLUICE_FAILPOINTS}>)
 target_compile_options(sluice_options INTERFACE
   -Wall -Wextra $<$<BOOL:${SLUICE_WERROR}>:-Werror> -Wshadow -Wpointer-arith -Wcast-qual -Wwrite-strings -Wstrict-prototypes -Wmissing-prototypes
   -Wold-style-definition -Wundef -Wvla -Wformat=2 -Wconversion -Wno-sign-conversion -Wimplicit-fallthrough
   -Wswitch-enum -fno-common -fstack-protector-strong -fno-strict-aliasing
-  -fno-semantic-interposition)
+  -fno-semantic-interposition $<$<BOOL:${SLUICE_DEBUG_INFO}>:-g2>)
 target_include_directories(sluice_options INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 # Tests start thousands of processes, which need no relocation at fixed addresses. A release stays position-independent.
 if(SLUICE_SANITIZE OR (CMAKE_BUILD_TYPE STREQUAL Debug AND NOT WIN32))

@@ -32,6 +32,10 @@ else()
   set(CMAKE_INSTALL_RPATH $ORIGIN) # for libraries that are loaded on demand
   set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON)
   add_link_options(-s)
+  execute_process(COMMAND bash ${PROJECT_SOURCE_DIR}/../scripts/lib/jobs OUTPUT_VARIABLE jobs OUTPUT_STRIP_TRAILING_WHITESPACE
+    COMMAND_ERROR_IS_FATAL ANY)
+  set_property(GLOBAL PROPERTY JOB_POOLS compilers=${jobs}) # Ninja's default counts processors, but not memory
+  set(CMAKE_JOB_POOL_COMPILE compilers)
   message(STATUS "SLUICE_NATIVE=0 in the environment installs only the client, which needs none of what follows")
   foreach(name cytoscape codemirror)
     execute_process(COMMAND bash ${PROJECT_SOURCE_DIR}/../scripts/fetch-${name} ${${name}} RESULT_VARIABLE failed)
