@@ -46,16 +46,11 @@ if(TARGET sluice)
   list(APPEND script_environment SLUICE=$<TARGET_FILE:sluice>)
 endif()
 
-# Under a sanitizer, scripts/test asks for the sampled forms of sweeps (support/sample.h). The plan exempts some of them.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS plan.txt)
-file(STRINGS plan.txt unsampled REGEX "^[a-z].* full$")
-list(TRANSFORM unsampled REPLACE " .*" "")
-
 function(sluice_test area name) # COMMAND...
   set(timeout 900)
   if(DEFINED ENV{SLUICE_LONG})
     set(timeout 7200)
-  elseif(SLUICE_SANITIZE AND ${area}.${name} IN_LIST unsampled)
+  elseif(SLUICE_SANITIZE)
     set(timeout 2400) # a whole sweep under ASan, on a third of a processor
   endif()
   add_test(NAME ${area}.${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/lib/timed ${ARGN})
@@ -64,8 +59,6 @@ function(sluice_test area name) # COMMAND...
   if(SLUICE_COVERAGE) # one mapped file for each program that the test runs, which all of its processes share
     set_tests_properties(${area}.${name} PROPERTIES
       ENVIRONMENT_MODIFICATION LLVM_PROFILE_FILE=set:${PROJECT_BINARY_DIR}/profiles/${area}.${name}/%m%c.profraw)
-  elseif(${area}.${name} IN_LIST unsampled)
-    set_tests_properties(${area}.${name} PROPERTIES ENVIRONMENT_MODIFICATION SLUICE_TEST_SAMPLED=unset:)
   endif()
 endfunction()
 
@@ -192,16 +185,13 @@ if(NOT SLUICE_SANITIZE)
 endif()
 
 # What takes longest begins first, so that nothing long runs alone at the end.
-foreach(long cases.test_cases sabotage.test_sabotage log.test_log_crash sim.test_sim shm.test_instruction_kill
-        model.test_model serve.test_hosted serve.test_maintenance serve.test_api serve.test_api_access serve.test_api_command
-        serve.test_api_openapi matrix.test_matrix matrix.test_every_disk history.test_power load.test_memory load.test_full_disk
-        python.test_parts python.test_python install.test_install docs.test_transcripts s3.test_races s3.test_graph s3.test_soak
-        cli.test_modes cli.test_backup cli.test_salvage arrow.test_input read.test_many_fragments compat.test_stored compat.test_manuals
-        interop.test_arrow_input cypher.test_tck matrix.test_retries matrix.test_admission matrix.test_privacy serve.test_mcp
-        serve.test_pure_client serve.test_sights serve.test_sharing sim.test_bucket statements.test_statement_processes tree.test_rules
-        statements.test_admission explorer.test_browser elements.test_case_files elements.test_generated interop.test_round_trip)
-  if(TEST ${long})
-    set_tests_properties(${long} PROPERTIES COST 100)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tiers.txt)
+file(STRINGS tiers.txt rows REGEX "^[a-z]")
+foreach(row IN LISTS rows)
+  if(row MATCHES "^([^ ]+) +[^ ]+ +[^ ]+ +([0-9]+)")
+    if(TEST ${CMAKE_MATCH_1})
+      set_tests_properties(${CMAKE_MATCH_1} PROPERTIES COST ${CMAKE_MATCH_2})
+    endif()
   endif()
 endforeach()
 if(DEFINED ENV{SLUICE_LONG})

@@ -1,6 +1,6 @@
 """usage: python3 scripts/lib/changed_files.py FILE...
 
-Prints those files whose lint result may differ from that in the commit named in scripts/lib/linted-commit: the files
+Prints those files whose lint result may differ from that in the last linted commit (tests/passed.txt): the files
 that have changed since, and the C files that include one of them. It prints all files if a linter's settings have
 changed, or if the checkout lacks that commit.
 """
@@ -53,7 +53,8 @@ def affected(changed: Iterable[str], includes: Mapping[str, set[str]]) -> set[st
 
 
 def main(files: list[str]) -> None:
-    changed = changed_since((ROOT / "scripts/lib/linted-commit").read_text().strip())
+    (commit,) = re.findall(r"^lint (\w+)", (ROOT / "tests/passed.txt").read_text(), re.MULTILINE)
+    changed = changed_since(commit)
     if changed is not None and not any(map(SETTINGS.match, changed)):
         stale = affected(changed, {file: includes_of(file) for file in files if file.endswith((".c", ".h"))})
         files = [file for file in files if file in stale]

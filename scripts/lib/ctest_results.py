@@ -61,7 +61,9 @@ def cases_of(output: str) -> list[tuple[str, str]]:
 
 
 class Results:
-    def __init__(self, root: str, build: str) -> None:
+    def __init__(self, root: str, build: str, part: bool = False) -> None:
+        """With `part`, the run was a part of the suite, and test files that it did not run are not judged."""
+        self.part = part
         self.root, self.build = pathlib.Path(root).resolve(), pathlib.Path(build).resolve()
         self.rules = read_rules(self.root / SKIPS)
         self.log, report = self.build / "Testing/Temporary/LastTest.log", self.build / "results.xml"
@@ -103,7 +105,7 @@ class Results:
         path = pathlib.Path(file)
         test = f"{path.parts[1]}.{path.stem}"
         if test not in self.outputs:
-            return NOT_RUN
+            return "ok" if self.part else NOT_RUN
         program = self.build / "tests" / path.stem if path.suffix == ".c" else self.root / path
         if not re.search(f'^Command: .*"{re.escape(str(program))}"', self.outputs[test], re.MULTILINE):
             return "ran in another build or checkout"
@@ -115,17 +117,3 @@ class Results:
         if skipped := [case for case, outcome in cases if outcome == "skipped"]:
             return "excused" if all(self.excuse(test, case) for case in skipped) else "was skipped"
         return "ok" if cases or not name else NOT_RUN
-
-
-class SeveralResults:
-    """Builds that share the tests between them. With `part`, test files that none of them ran are not judged."""
-
-    def __init__(self, builds: list[Results], part: bool = False) -> None:
-        self.builds, self.part = builds, part
-
-    def verdict(self, reference: str) -> str:
-        """That of the first build that ran the test."""
-        if self.part and all(build.verdict(reference.partition(":")[0]) == NOT_RUN for build in self.builds):
-            return "ok"
-        verdicts = (build.verdict(reference) for build in self.builds)
-        return next((verdict for verdict in verdicts if verdict != NOT_RUN), NOT_RUN)

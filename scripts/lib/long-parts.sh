@@ -12,9 +12,9 @@ run_part() { # PART
 # The gate judges the tests that ran, and no longer excuses the cases that only a long form runs.
 long_forms() ( # NAME...
   export SLUICE_LONG=1
-  build_for "$preset" "$@" || return
+  build_for "$preset" "$group" "$@" || return
   [[ ! ${selected[*]} =~ bolt\.|frameworks\.|python\.test_embed ]] || scripts/setup --long || return
-  at_once=$((2 * jobs + 1)) run_tests "$preset" -R "$(any_of "${selected[@]}")" && scripts/contract-gate --part --results build/"$preset"
+  at_once=$((at_once * 2 / 3 + 1)) run_tests "$preset" -R "$(any_of "${selected[@]}")" && scripts/contract-gate --part --results build/"$preset"
 )
 
 clang_tests() { # scripts spend their time outside the compiled code
@@ -23,21 +23,29 @@ clang_tests() { # scripts spend their time outside the compiled code
   CC=clang build clang && run_tests clang -R "$(any_of "$tests")"
 }
 
-sanitized_tests() { # HALF: 0 or 1, of the tests whose full form CI does not run under ASan
-  local rest
-  configure asan && rest=$(planned unsanitized asan) || return
-  mapfile -t selected < <(sed -n "$(($1 + 1))~2p" <<<"$rest")
-  unsampled=yes test_only asan "${selected[@]}"
+sanitized_tests() { # QUARTER: 1 to 4
+  select_tests asan all || return
+  mapfile -t selected < <(printf '%s\n' "${selected[@]}" | sed -n "$1~4p")
+  unsampled=yes test_only asan all "${selected[@]}"
 }
 
-ceph_tests() { scripts/setup --long && SLUICE_TEST_S3=ceph at_once=$jobs test_only dev s3; }
+starved_tests() { # ten runs in a row, every second one with starved processes
+  local run command
+  build_for dev quick bolt serve || return
+  command=(ctest --test-dir build/dev --output-on-failure --no-tests=error -j"$at_once" -R "$(any_of "${selected[@]}")")
+  for run in 0 1 2 3 4; do
+    "${command[@]}" && SLUICE_SEED=$((SLUICE_SEED + run)) python3 -B tests/support/starve.py "${command[@]}" || return
+  done
+}
+
+ceph_tests() { scripts/setup --long && SLUICE_TEST_S3=ceph at_once=$jobs test_only dev all s3; }
 
 release_tests() { configure dev && compile dev sluice sluice_shared && JOBS=$jobs scripts/test-releases; }
 
-newest_tests() { build_for dev python interop && scripts/test-newest; }
+newest_tests() { build_for dev all python interop && scripts/test-newest; }
 
 unprivileged_tests() {
-  build_for dev cli.test_kill_random maintain.test_maintain_kill recovery.test_kills_under_pressure matrix.test_matrix &&
+  build_for dev all cli.test_kill_random maintain.test_maintain_kill recovery.test_kills_under_pressure matrix.test_matrix &&
     scripts/unprivileged ctest --test-dir build/dev --output-on-failure --no-tests=error -j"$jobs" -R "$(any_of "${selected[@]}")"
 }
 
@@ -45,25 +53,10 @@ with_mounts() { # COMMAND...
   if unshare --mount true 2>/dev/null; then "$@"; else echo "skipped: this part needs root and mounts"; fi
 }
 
-record_coverage() { # FORM [ctest arguments]: see scripts/lib/line_coverage.py
-  local status=0
-  rm -rf build/coverage/profiles
-  mkdir build/coverage/profiles
-  run_tests coverage "${@:2}" || status=$?
-  mv build/coverage/profiles "build/coverage/$1" && cp build/coverage/times.tsv "build/coverage/$1" && return $status
-}
-
-coverage() ( # of the named areas and tests; or of all, and then it writes tests/plan.txt
-  local sampling
+coverage() ( # of the named areas and tests, or of all
   export SLUICE_SEED=$fixed_seed LLVM_PROFILE_FILE=$PWD/build/coverage/build.profraw # each test has a file of its own
   unset CCACHE_BASEDIR CCACHE_NOHASHDIR # coverage is reported by the paths in the objects, which must be this checkout's
   scripts/setup --coverage || return
-  rm -rf build/coverage/{full,sampled}
-  if [ ${#names[@]} -gt 0 ]; then
-    build_for coverage "${names[@]}" && compile coverage sluice sluice_shared &&
-      record_coverage full -R "$(any_of "${selected[@]}")" && scripts/coverage
-    return
-  fi
-  build coverage && record_coverage full && sampling=$(planned sampling coverage | paste -sd'|') &&
-    SLUICE_TEST_SAMPLED=1 record_coverage sampled -R "$(any_of "$sampling")" && scripts/coverage && scripts/coverage --plan
+  rm -rf build/coverage/profiles
+  build coverage && test_only coverage "$group" "${names[@]}" && scripts/coverage
 )

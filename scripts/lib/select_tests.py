@@ -1,5 +1,8 @@
-"""usage: python3 scripts/lib/select_tests.py tests BUILD NAME...     the tests of these areas, tests or long parts
-       python3 scripts/lib/select_tests.py targets BUILD TEST...   the targets that these tests need
+"""usage: python3 scripts/lib/select_tests.py tests BUILD GROUP [NAME...]
+       python3 scripts/lib/select_tests.py targets BUILD TEST...
+
+The first form prints the tests of a group (tiers.py). With names, it prints only those of these areas, tests or long
+parts. The second prints the targets that tests need.
 
 BUILD must be configured, and need not be built. A script needs the command, the library, and each program of the build
 that it or a helper that it imports names.
@@ -12,7 +15,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-TESTS = Path(__file__).resolve().parents[2] / "tests"
+from tiers import TESTS, groups_of, read_tiers
+
 # Targets that a test, or each test of an area, needs without naming them.
 UNNAMED = {
     "install.test_install": "sluice_static|sluice_words",
@@ -98,13 +102,20 @@ def targets_of(build: Path, tests: list[str]) -> list[str]:
     return sorted(needed)
 
 
-def main(question: str, build: str, *names: str) -> None:
+def select_in_group(build: Path, group: str, *names: str) -> list[str]:
+    tests, rows = tests_of(build), read_tiers((TESTS / "tiers.txt").read_text())
+    if names:
+        tests = select(list(names), tests, read_parts((TESTS / "long.txt").read_text()))
+    return [test for test in tests if group in groups_of(unsharded(test), rows)]
+
+
+def main(question: str, build: str, *arguments: str) -> None:
     if question == "targets":
-        print(*targets_of(Path(build), list(names)), sep="\n")
+        print(*targets_of(Path(build), list(arguments)), sep="\n")
         return
     try:
-        print(*select(list(names), tests_of(Path(build)), read_parts((TESTS / "long.txt").read_text())), sep="\n")
-    except LookupError as error:
+        print(*select_in_group(Path(build), *arguments), sep="\n")
+    except (LookupError, ValueError) as error:
         sys.exit(f"test: {error}")
 
 

@@ -13,7 +13,7 @@ from unittest import mock
 ROOT = pathlib.Path(os.environ["SLUICE_SOURCE_DIR"])
 sys.path.insert(0, str(ROOT / "scripts/lib"))
 import capabilities  # noqa: E402
-from ctest_results import SKIPS, UNNAMED, WHOLE, Results, SeveralResults, read_rules  # noqa: E402
+from ctest_results import SKIPS, UNNAMED, WHOLE, Results, read_rules  # noqa: E402
 
 UNITTEST = '''import unittest
 class A(unittest.TestCase):
@@ -119,10 +119,11 @@ class Runs(unittest.TestCase):
 
     def test_a_long_part_must_prove_all_that_is_cited_of_its_own_files(self):
         with mock.patch.dict(os.environ, SLUICE_LONG="1"):
-            builds = [self.results("short: slow\n  x.test_c:skips\n")]
+            whole = self.results("short: slow\n  x.test_c:skips\n")
+            part = Results(self.root, self.build, part=True)
         for name, verdict in {"c.c:skips": "was skipped", "c.c:absent": "has not run", "elsewhere.sh": "ok"}.items():
-            self.assertEqual(SeveralResults(builds, part=True).verdict("tests/x/test_" + name), verdict)
-        self.assertEqual(SeveralResults(builds).verdict("tests/x/test_elsewhere.sh"), "has not run")
+            self.assertEqual(part.verdict("tests/x/test_" + name), verdict)
+        self.assertEqual(whole.verdict("tests/x/test_elsewhere.sh"), "has not run")
 
     def test_the_skip_list_names_tests_that_exist(self):
         for rule in read_rules(ROOT / SKIPS):

@@ -1,6 +1,6 @@
 /*
- * A sweep that is slow under a sanitizer has a sampled form, which takes only some of its steps. tests/plan.txt chooses
- * the form under ASan, and CI also runs the full form of every test.
+ * A sweep that is slow under a sanitizer has a sampled form, which takes only some of its steps. CI runs that form under
+ * ASan, and the full form in the ordinary build.
  */
 #ifndef TESTS_SUPPORT_SAMPLE_H
 #define TESTS_SUPPORT_SAMPLE_H
