@@ -11,6 +11,7 @@ install: all
 	cmake --install build/release
 
 package:
+	scripts/fetch-notices build/notices || echo "the package will lack the notices of bundled code: do not distribute it"
 	cmake --preset release -DCMAKE_INSTALL_PREFIX=/usr -DSLUICE_DEBUG_INFO=$(DEBUG_INFO) >/dev/null
 	scripts/lib/compile build/release
 	cd build/release && cpack -G DEB

@@ -50,7 +50,7 @@ function(sluice_test area name) # COMMAND...
   set(timeout 900)
   if(DEFINED ENV{SLUICE_LONG})
     set(timeout 7200)
-  elseif(SLUICE_SANITIZE)
+  elseif(DEFINED ENV{UNSAMPLED})
     set(timeout 2400) # a whole sweep under ASan, on a third of a processor
   endif()
   add_test(NAME ${area}.${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/lib/timed ${ARGN})

@@ -24,17 +24,16 @@ clang_tests() { # scripts spend their time outside the compiled code
 }
 
 sanitized_tests() { # QUARTER: 1 to 4
+  export UNSAMPLED=yes
   select_tests asan all || return
   mapfile -t selected < <(printf '%s\n' "${selected[@]}" | sed -n "$1~4p")
-  unsampled=yes test_only asan all "${selected[@]}"
+  test_only asan all "${selected[@]}"
 }
 
 starved_tests() { # ten runs in a row, every second one with starved processes
-  local run command
-  build_for dev quick bolt serve || return
-  command=(ctest --test-dir build/dev --output-on-failure --no-tests=error -j"$at_once" -R "$(any_of "${selected[@]}")")
+  local run
   for run in 0 1 2 3 4; do
-    "${command[@]}" && SLUICE_SEED=$((SLUICE_SEED + run)) python3 -B tests/support/starve.py "${command[@]}" || return
+    test_only dev quick bolt serve && SLUICE_SEED=$((SLUICE_SEED + run)) starved=yes test_only dev quick bolt serve || return
   done
 }
 

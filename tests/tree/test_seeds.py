@@ -23,6 +23,7 @@ ALLOWED = {
     "cli/test_skip.py": "the random bits of an operation id",
     "support/disk.py": "the name of a mount point",
     "tree/test_seeds.py": "the examples above",
+    "tree/test_tiers.py": "the commits of a scratch repository",
 }
 
 

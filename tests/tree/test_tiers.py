@@ -22,12 +22,12 @@ class Tiers(unittest.TestCase):
         self.assertEqual([row for row in rows if not fnmatch.filter(tests, row)], [], "correct tests/tiers.txt")
 
     def test_rows_give_groups(self):
-        rows = read_tiers("a.* quick asan - a parser\n\n# text\na.test_x slow tsan 7 threads\nsim.test_sim slow - 9\n")
+        rows = read_tiers("a.* quick asan - a parser\n\n# text\na.test_x slow tsan 7 threads\n")
         for test, groups in {
             "b.test_unlisted": "quick other",
             "a.test_y": "quick asan",
             "a.test_x": "slow other tsan",
-            "sim.test_sim": "slow asan",  # a C program
+            "sim.test_sim": "quick asan",  # a C program
         }.items():
             self.assertEqual(groups_of(test, rows), {"all", *groups.split()}, test)
 
@@ -73,7 +73,9 @@ class Passed(unittest.TestCase):
         self.commit("README.md", "text\n")
         self.assertTrue(self.passes("require", "sanitized"))
         self.assertFalse(self.passes("require", "lint"))
-        self.commit("a.c", "int b;\n")
+        (self.root / "new.c").write_text("int b;\n")
+        self.assertFalse(self.passes("require", "sanitized"))
+        self.commit("new.c", "int b;\n")
         self.assertFalse(self.passes("require", "sanitized"))
 
     def test_a_checkout_that_changed_during_the_check_is_not_recorded(self):
