@@ -15,7 +15,7 @@
 #include "adapters/query/statement.h"
 #include "platform/bytes.h"
 #include "platform/check.h"
-#include "platform/test_switch.h"
+#include "platform/test_clock.h"
 #include "store/graph/transaction.h"
 
 #define CLOCK_BYTES    8u
@@ -54,7 +54,7 @@ static void take_request(ad_writer *writer, const uint8_t *text, size_t length)
 static pf_deadline guest_deadline(st_graph *handle)
 {
     const int64_t limit_ms = GUEST_MS + (st_graph_in_bucket(handle) ? GUEST_FETCH_MS : 0);
-    return pf_deadline_in_ms(limit_ms * pf_test_switch("SLUICE_TEST_SLOWNESS", 1));
+    return (pf_deadline){pf_schedule_to_monotonic(pf_schedule_ns() + limit_ms * 1000000)};
 }
 
 bool ad_effect_scans(const qy_effect *effect)

@@ -3,6 +3,7 @@
 #include "coord/backup/background.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "platform/test_clock.h"
 
 #define DAY_US      (INT64_C(86400) * 1000000)
 #define RETRY_US    INT64_C(500000) /* before the first repetition of a sweep */
@@ -31,10 +32,15 @@ struct co_sweeper {
     bool has_reported_refusal;
 };
 
+static int64_t read_clock_us(void)
+{
+    return pf_schedule_is_held() ? pf_schedule_ns() / 1000 : pf_wall_us();
+}
+
 /* No pause exceeds a day, so a longer one means that the clock was set back. */
 static bool is_due(int64_t due_us)
 {
-    const int64_t now_us = pf_wall_us();
+    const int64_t now_us = read_clock_us();
     return due_us <= now_us || due_us - now_us > DAY_US;
 }
 
@@ -42,7 +48,7 @@ static int64_t back_off(int64_t pause_us, unsigned steps)
 {
     for (; steps > 0 && pause_us < DAY_US; steps--)
         pause_us *= PAUSE_RATIO;
-    return pf_wall_us() + (pause_us < DAY_US ? pause_us : DAY_US);
+    return read_clock_us() + (pause_us < DAY_US ? pause_us : DAY_US);
 }
 
 /* ---- the queue ---- */
@@ -67,7 +73,7 @@ static queued_sweep *find_or_add(co_sweeper *sweeper, const pf_id *key, int64_t 
 
 sluice_status co_sweeper_request(co_sweeper *sweeper, co_sweep *sweep, bool at_once, sluice_error *err)
 {
-    const int64_t due_us = pf_wall_us() + (at_once ? 0 : sweeper->interval_us);
+    const int64_t due_us = read_clock_us() + (at_once ? 0 : sweeper->interval_us);
     const sluice_status status = PF_ARRAY_RESERVE(&sweeper->waiting, sweeper->running.count + 1, err);
     if (status != SLUICE_OK) {
         co_garbage_free(&sweep->garbage);
@@ -132,7 +138,7 @@ static void note_versions(co_sweeper *sweeper, const pf_id *key, bool refused)
         sweeper->has_reported_refusal = true;
     } else if (pf_id_is_nil(key)) {
         sweeper->refusals = 0;
-        sweeper->survey_us = pf_wall_us() + DAY_US;
+        sweeper->survey_us = read_clock_us() + DAY_US;
     }
 }
 
@@ -183,6 +189,14 @@ void co_sweeper_advance(co_sweeper *sweeper, pf_deadline deadline)
         start_child(sweeper);
 }
 
+bool co_sweeper_is_busy(const co_sweeper *sweeper)
+{
+    for (size_t i = 0; i < sweeper->waiting.count; i++)
+        if (is_due(sweeper->waiting.items[i].due_us))
+            return true;
+    return sweeper->running.count > 0;
+}
+
 sluice_status co_sweeper_open(co_sweeper_hooks hooks, int64_t interval_ms, co_sweeper **ret_sweeper, sluice_error *err)
 {
     co_sweeper *sweeper = NULL;
@@ -190,7 +204,7 @@ sluice_status co_sweeper_open(co_sweeper_hooks hooks, int64_t interval_ms, co_sw
     PF_TRY(PF_NEW(sweeper, 1, err));
     sweeper->hooks = hooks;
     sweeper->interval_us = interval_ms * 1000;
-    sweeper->survey_us = pf_wall_us() + sweeper->interval_us;
+    sweeper->survey_us = read_clock_us() + sweeper->interval_us;
     *ret_sweeper = sweeper;
     return SLUICE_OK;
 }

@@ -41,6 +41,7 @@ sluice_status co_sweeper_open(co_sweeper_hooks hooks, int64_t interval_ms, co_sw
 sluice_status co_sweeper_request(co_sweeper *sweeper, co_sweep *sweep, bool at_once, sluice_error *err);
 /* Collects the results of a child that exits before the deadline, and then starts the sweeps that are due. */
 void co_sweeper_advance(co_sweeper *sweeper, pf_deadline deadline);
-void co_sweeper_close(co_sweeper *sweeper); /* kills the child; NULL allowed */
+bool co_sweeper_is_busy(const co_sweeper *sweeper); /* a sweep is running or due */
+void co_sweeper_close(co_sweeper *sweeper);         /* kills the child; NULL allowed */
 
 #endif

@@ -19,6 +19,7 @@
 #include "coord/backup/background.h"
 #include "coord/pool/supervisor.h"
 #include "host/base/config.h"
+#include "host/base/durations.h"
 #include "host/base/spool.h"
 #include "locks/oslock.h"
 #include "ops/document.h"
@@ -59,13 +60,11 @@
 #define HOST_DEATHS_MAX        250u /* of one job's runners, by kills from outside */
 #define HOST_FATES_MAX         3u   /* runners that look for what became of a job */
 #define HOST_FATE_MS           60000
-#define HOST_PROBE_MS          60000 /* between checks of an object store */
 #define HOST_BACKOFF_MS        50
 #define HOST_BACKOFF_MAX       10000
-#define HOST_PATIENCE_MS       600000 /* maintenance waits so long for places that others want, too */
-#define HOST_HTTP_MAX          64u    /* requests at a time */
-#define HOST_SAMPLES           150u   /* that are kept */
-#define HOST_RECENT            30u    /* steps that `status` tells */
+#define HOST_HTTP_MAX          64u  /* requests at a time */
+#define HOST_SAMPLES           150u /* that are kept */
+#define HOST_RECENT            30u  /* steps that `status` tells */
 #define HOST_SAMPLE_MS         2000
 #define HOST_GATES_SHOWN       64u  /* of a graph */
 #define HOST_EXITS             131u /* exit statuses that are counted */
@@ -155,8 +154,8 @@ typedef struct host_step { /* a job's part in a transaction (host/scheduler/tran
     pf_id transaction; /* its operation id */
     uint64_t keys[2];  /* of a first step: a hash of its actor, branch and text; one with its parameters too */
     bool resumes, at_head, wants_turn;
-    host_runner *home; /* that keeps the transaction, while it has this pid; or NULL */
-    int64_t home_pid, home_until_ns;
+    host_runner *home;               /* that keeps the transaction, while it has this pid; or NULL */
+    int64_t home_pid, home_until_ns; /* on the schedule clock */
 } host_step;
 
 typedef struct host_hold { /* of a write's reply, until the copy has the write (host/scheduler/copied.c) */
@@ -266,7 +265,7 @@ typedef struct host_maintenance {
     uint32_t branch;   /* which of those that are optimized */
     unsigned failures; /* in a row: each doubles the pause */
     bool not_kept;     /* the note of when the next round is due could not be written, and that was said */
-    int64_t next_ns;   /* 0: not planned yet */
+    int64_t next_ns;   /* on the schedule clock, like early_ns; 0: not planned yet */
     bool in_round, round_failed;
     bool changed;         /* the graph was written, or refused a write, since the last round began */
     int64_t busy_ns;      /* the running time of this round's jobs */
@@ -345,7 +344,7 @@ struct host_graph {
     bool pending;         /* not ready, because it has not been taken over (host/disk/pending.h) */
     bool deferred;        /* pending, but no attempt has failed: its requests wait (host/socket/park.c) */
     bool store_failed;    /* its object store failed or denied the last job that tried it */
-    int64_t probe_due_ns; /* when that store is checked next */
+    int64_t probe_due_ns; /* when that store is checked next, on the schedule clock */
     sluice_error problem; /* not ready: why */
     uint64_t device, inode;
     pf_volume *volume;
@@ -360,13 +359,13 @@ struct host_graph {
     uint32_t committing;                    /* running jobs of HOST_SMALL that commit */
     double recent_cpu_ns;                   /* host/scheduler/share.c, as are these: */
     bool outranked, throttled;
-    host_job *slow;    /* copies of its last slow statements, newest first, through `next` */
-    host_job *queue;   /* waiting, first in first out */
-    host_job *carrier; /* the running job that others of its group wait for; or NULL */
-    int64_t carrier_began_ns;
-    int64_t gather_until_ns; /* on an object store, the next group waits until then, */
-    uint32_t gather_count;   /* or until so many jobs wait */
-    host_runner *last_idle;  /* a hint: its caches are warm */
+    host_job *slow;           /* copies of its last slow statements, newest first, through `next` */
+    host_job *queue;          /* waiting, first in first out */
+    host_job *carrier;        /* the running job that others of its group wait for; or NULL */
+    int64_t carrier_began_ns; /* on the schedule clock, like the next */
+    int64_t gather_until_ns;  /* on an object store, the next group waits until then, */
+    uint32_t gather_count;    /* or until so many jobs wait */
+    host_runner *last_idle;   /* a hint: its caches are warm */
     uint32_t queued, running;
     uint32_t writing; /* of those that run, the ones that may change something */
     host_mode mode;   /* of its jobs: the configuration's, else the graph's own */
@@ -511,8 +510,8 @@ typedef struct host_backups { /* host/copier/schedule.c */
     co_background child;
     bool requested;
     unsigned failures; /* in a row */
-    int64_t due_ns;
-    int64_t ended_us; /* when the last one ended */
+    int64_t due_ns;    /* on the schedule clock */
+    int64_t ended_us;  /* when the last one ended */
     host_backup_report last;
     sluice_error error; /* of the last one */
 } host_backups;
@@ -525,7 +524,7 @@ typedef struct host_scrub_totals { /* since the host started */
 typedef struct host_space {          /* of the fullest disk that holds graphs (host/disk/space.h) */
     uint64_t free_bytes, size_bytes; /* size 0: not known */
     bool is_full, lacks_spares;
-    int64_t measure_ns, refill_ns; /* when each is next due */
+    int64_t measure_ns, refill_ns; /* when each is next due; the refill by the schedule clock */
 } host_space;
 
 /* The host's role towards its copy. Only a primary admits writes; a fenced host has lost its copy to a higher term. */
@@ -613,12 +612,6 @@ struct host_server {
 static inline bool host_is_guest(const host_server *host)
 {
     return !host->config_file;
-}
-
-/* A time within which short work is expected to end. Tests stretch it, so that a slow machine takes the same path. */
-static inline int64_t host_stretch(int64_t ns)
-{
-    return ns * pf_test_switch("SLUICE_TEST_SLOWNESS", 1);
 }
 
 static inline uint32_t host_workers_busy(const host_server *host)

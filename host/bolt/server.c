@@ -341,7 +341,7 @@ static void set_converting(bolt_session *session, bool converts)
 
 static bool is_over(int64_t since_ns, int64_t factor)
 {
-    return pf_monotonic_ns() - since_ns > factor * server.config->idle_seconds * INT64_C(1000000000);
+    return pf_schedule_between(since_ns, pf_monotonic_ns()) > factor * HOST_SECONDS(server.config->idle_seconds);
 }
 
 static bool is_revoked(connection *c)

@@ -6,8 +6,7 @@
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 
-#define LIST_NS  INT64_C(60000000000) /* between listings that nothing has requested, and after a failure */
-#define PAUSE_NS INT64_C(2000000)     /* at least, for each directory, so that many rewinds cause few counts */
+#define PAUSE_NS INT64_C(2000000) /* at least, for each directory, so that many rewinds cause few counts */
 
 typedef struct census_result {
     host_uncopied_total total;
@@ -126,9 +125,9 @@ void host_census_tick(host_server *host, int64_t now)
     if (co_background_await(&census->child, PF_AT_ONCE))
         take_result(host);
     if (census->child.is_running || host->draining || host->catalog_lost || now < census->earliest_ns ||
-        (now < census->due_ns && pf_wall_us() < census->expires_us))
+        (pf_schedule_at(now) < census->due_ns && pf_wall_us() < census->expires_us))
         return;
-    census->due_ns = now + LIST_NS;
+    census->due_ns = pf_schedule_at(now) + HOST_CENSUS_NS;
     census->expires_us = INT64_MAX;
     if (list_names(host, &error) != SLUICE_OK)
         note_failure(census, error.code);
@@ -146,6 +145,11 @@ host_uncopied_total host_census_total(const host_server *host)
     for (const host_graph *graph = host->graphs; graph && host->role == HOST_FENCED; graph = graph->next)
         total.commits += graph->copy.uncopied;
     return total;
+}
+
+bool host_census_is_busy(const host_server *host)
+{
+    return host->census && host->census->child.is_running;
 }
 
 void host_census_stop(host_server *host)

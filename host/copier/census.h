@@ -17,6 +17,7 @@ typedef struct host_uncopied_total {
 host_uncopied_total host_census_total(const host_server *host);
 void host_census_request(host_server *host); /* the directories or their retention may have changed */
 void host_census_tick(host_server *host, int64_t now);
+bool host_census_is_busy(const host_server *host); /* its child runs */
 void host_census_stop(host_server *host);
 
 #endif

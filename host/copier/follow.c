@@ -136,7 +136,7 @@ void host_follow_recopy(host_graph *graph)
 {
     host_followed *item = graph->copy.followed;
     item->home = HEAD_SLOT; /* so its copier opens the copy again */
-    item->tidy_ns = pf_monotonic_ns();
+    item->tidy_ns = pf_schedule_ns();
     host_follow_want(item, false);
     graph->copy.awaited = graph->copy.changes; /* a cleared copy must not wait for lag_seconds */
 }

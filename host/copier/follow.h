@@ -13,6 +13,7 @@ void host_follow_apply(host_server *host, const host_backup_config *old); /* at 
 void host_follow_refresh(host_server *host);                /* adopts a role that another process has stored */
 void host_follow_event(host_server *host, uint32_t number); /* of HOST_TAG_COPIER */
 void host_follow_turn(host_server *host);                   /* directly after graphs may have been freed */
+bool host_follow_is_busy(const host_server *host);          /* a task is running or due */
 int64_t host_follow_due(const host_server *host);           /* the time of its next turn */
 /* For a name that is not hosted: IO while a promotion might bring its graph back. */
 sluice_status host_follow_check_removed(const host_server *host, const char *name, sluice_error *err);

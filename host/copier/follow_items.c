@@ -4,8 +4,7 @@
 #include "host/scheduler/scheduler.h"
 #include "platform/s3/s3.h"
 
-#define SURVEY_NS  (3600000 * MS) /* after a start, each copy is tidied once within this time */
-#define POLL_SHARE 40             /* fingerprints take at most 1/40 of the supervisor's time */
+#define POLL_SHARE 40 /* fingerprints take at most 1/40 of the supervisor's time */
 
 static int by_key(const void *key, const void *item)
 {
@@ -86,7 +85,8 @@ void host_follow_link_graphs(host_server *host, int64_t now)
         if (number != item->number && item->graph && !item->graph->created) /* they may know its predecessor's path */
             host_follow_outdate_copiers(follow);
         if (number != item->number && number && reloaded && host->role != HOST_FENCED)
-            item->tidy_ns = earlier(item->tidy_ns, now + SURVEY_NS / 288 * (32 + item->key.bytes[15]));
+            item->tidy_ns =
+                earlier(item->tidy_ns, pf_schedule_at(now) + HOST_SURVEY_NS / 288 * (32 + item->key.bytes[15]));
         if ((number != item->number || reloaded) && (host->role == HOST_PRIMARY || (number && reloaded)))
             host_follow_want(item, true);
         item->number = number;

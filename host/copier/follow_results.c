@@ -5,8 +5,7 @@
 #include "host/scheduler/scheduler.h"
 #include "platform/check.h"
 
-#define RELIST_NS  (600000 * MS) /* between full checks of an archive that publishes no changes */
-#define CHANGES_MS 60000u        /* a change stays published so long, plus the lag */
+#define CHANGES_MS 60000u /* a change stays published so long, plus the lag */
 
 /* A standby whose cursor precedes `since` checks every key, so forgetting a change is always safe. */
 static void note_change(const host_server *host, const pf_id *key)
@@ -41,7 +40,7 @@ static void take_view(host_server *host, const host_copy_result *result, const c
         result->listed && host->role == HOST_STANDBY; /* a promotion that lost may have fetched entries */
     if (result->listed)
         follow->list_ns = pf_id_is_nil(&result->view.cursor.epoch) && host->role == HOST_STANDBY
-                              ? pf_monotonic_ns() + RELIST_NS
+                              ? pf_schedule_ns() + HOST_RELIST_NS
                               : NEVER;
     for (size_t at = 0; at < result->key_bytes; at += PF_ID_TEXT) {
         pf_id key;
@@ -71,7 +70,7 @@ static void head_ended(host_server *host, const host_copy_result *result, const 
     if (result->error.code == SLUICE_OK)
         take_view(host, result, keys);
     follow->head.wanted |= host->role == HOST_STANDBY;
-    follow->head.tidy_ns = follow->head.ended_ns + OWNER_NS;
+    follow->head.tidy_ns = pf_schedule_at(follow->head.ended_ns) + HOST_OWNER_CHECK_NS;
     if (result->fenced) { /* even if that could not be stored */
         follow->doubted = true;
         host_follow_change_role(host, HOST_FENCED);
@@ -89,7 +88,7 @@ static void withdrawal_ended(host_follow *follow, const host_copy_result *result
         return;
     follow->view = result->view;
     if (result->listed) /* a record that was damaged may be repaired without a published change */
-        follow->list_ns = pf_monotonic_ns() + RELIST_NS;
+        follow->list_ns = pf_schedule_ns() + HOST_RELIST_NS;
 }
 
 static void key_ended(host_server *host, host_followed *item, const copier_slot *slot, const host_copy_result *result)
@@ -128,7 +127,8 @@ static void key_ended(host_server *host, host_followed *item, const copier_slot 
         item->tidy_ns = NEVER;
     if (result->tidy_us) {
         const int64_t wait_us = earlier(result->tidy_us - pf_wall_us(), NEVER / 2000);
-        item->tidy_ns = earlier(item->tidy_ns, item->ended_ns + (wait_us > 1000000 ? wait_us : 1000000) * 1000);
+        item->tidy_ns =
+            earlier(item->tidy_ns, pf_schedule_at(item->ended_ns) + (wait_us > 1000000 ? wait_us : 1000000) * 1000);
     }
 }
 

@@ -19,9 +19,8 @@
 
 #define MS          INT64_C(1000000)
 #define NEVER       INT64_MAX
-#define LONG_NS     (500 * MS)   /* no other key waits for a task that has run so long */
-#define OWNER_NS    (60000 * MS) /* an idle primary checks so often that it is still the owner */
-#define QUIET_POLLS 30u          /* after so many without a change, a standby polls only once per lag */
+#define LONG_NS     (500 * MS) /* no other key waits for a task that has run so long */
+#define QUIET_POLLS 30u        /* after so many without a change, a standby polls only once per lag */
 
 enum { HEAD_SLOT, FIRST_REGULAR, FIRST_CHECKER = FIRST_REGULAR + 8, FIRST_SPARE = FIRST_CHECKER + 8, SLOTS = 32 };
 
@@ -38,7 +37,8 @@ typedef struct host_followed {
     sluice_status code; /* of the last failure, */
     char message[sizeof((sluice_error *)0)->message];
     uint32_t home; /* the slot of its last task; HEAD_SLOT if its next task must open the copy again */
-    int64_t began_ns, ended_ns, tidy_ns, due_ns;
+    int64_t began_ns, ended_ns, due_ns;
+    int64_t tidy_ns; /* on the schedule clock */
 } host_followed;
 
 typedef struct copier_slot {
@@ -71,7 +71,8 @@ typedef struct host_follow {
     bool relinks, relists, drained;
     unsigned quiet_polls; /* of a standby, in a row */
     size_t polled;        /* the next item */
-    int64_t pass_ns, poll_ns, relist_ns, list_ns, drain_ns;
+    int64_t pass_ns, poll_ns, relist_ns, drain_ns;
+    int64_t list_ns;   /* on the schedule clock */
     int64_t behind_ns; /* see host_follow_behind_since */
 } host_follow;
 

@@ -4,7 +4,6 @@
 #include "platform/check.h"
 
 #define DRAIN_NS (30000 * MS) /* an exit waits so long for the archive */
-#define IDLE_NS  (90000 * MS) /* a copier that has been idle so long exits */
 
 /* The archive must not hold two live graphs of one name. */
 static bool awaits_removal(const host_follow *follow, const host_followed *item)
@@ -29,11 +28,11 @@ static int64_t due_at(const host_server *host, const host_followed *item)
     if (item->failures > 2 && item->graph && item->graph->pending &&
         !item->graph->leaving) /* a retry may download much */
         return item->ended_ns + (100 * MS << earlier(item->failures, 6)) +
-               earlier(4 * (item->ended_ns - item->began_ns), OWNER_NS);
+               earlier(4 * (item->ended_ns - item->began_ns), HOST_OWNER_CHECK_NS);
     if (item->failures > 0)
         return item->ended_ns + (100 * MS << earlier(item->failures, is_awaited(item) || is_head ? 3 : 6));
     if (!is_behind(item))
-        return host->draining ? NEVER : item->tidy_ns;
+        return host->draining ? NEVER : pf_schedule_to_monotonic(item->tidy_ns);
     if (item->began_ns == 0 || is_awaited(item) ||
         (host->role == HOST_PRIMARY ? host->draining || (!is_head && !item->graph) : !is_head))
         return item->began_ns;
@@ -92,7 +91,7 @@ void host_follow_try_start(host_server *host, host_followed *item, int64_t now)
     const uint32_t number = (uint32_t)(slot - follow->slots);
     host_copy_task task = {.key = item->key,
                            .view = follow->view,
-                           .lists = now >= follow->list_ns,
+                           .lists = pf_schedule_at(now) >= follow->list_ns,
                            .reopens = number != item->home,
                            .retries = item->failures > 0,
                            .connected = follow->connected,
@@ -100,7 +99,7 @@ void host_follow_try_start(host_server *host, host_followed *item, int64_t now)
                            .awaited = is_awaited(item),
                            .withdraws = withdraws_first(host, item),
                            .closes = number >= FIRST_CHECKER,
-                           .tidies = now >= item->tidy_ns && !host->draining};
+                           .tidies = pf_schedule_at(now) >= item->tidy_ns && !host->draining};
     if (number == HEAD_SLOT && host->role == HOST_PRIMARY) {
         task.view = (host_view){follow->owner, follow->changes.since, follow->complete ? follow->listed_us : 0};
         task.changes = follow->changes.count;
@@ -196,7 +195,8 @@ static void pass(host_server *host, int64_t now)
     if (due_at(host, &follow->head) <= now)
         host_follow_try_start(host, &follow->head, now);
     for (size_t i = FIRST_REGULAR; i < SLOTS; i++)
-        if (!follow->slots[i].item && now - follow->slots[i].began_ns > (i < FIRST_CHECKER ? IDLE_NS : IDLE_NS / 10))
+        if (!follow->slots[i].item && pf_schedule_between(follow->slots[i].began_ns, now) >
+                                          (i < FIRST_CHECKER ? HOST_COPIER_IDLE_NS : HOST_COPIER_IDLE_NS / 10))
             host_copier_stop(host, &follow->slots[i].copier);
 }
 
@@ -222,6 +222,18 @@ void host_follow_turn(host_server *host)
         if (item && is_awaited(item) && due_at(host, item) <= now)
             host_follow_try_start(host, item, now);
     }
+}
+
+bool host_follow_is_busy(const host_server *host)
+{
+    const int64_t now = pf_monotonic_ns();
+    if (!is_on(host))
+        return false;
+    const host_follow *follow = host->follow;
+    for (size_t i = 0; i < follow->items.count; i++)
+        if (follow->items.items[i]->running || due_at(host, follow->items.items[i]) <= now)
+            return true;
+    return follow->relists || follow->head.running || due_at(host, &follow->head) <= now;
 }
 
 int64_t host_follow_due(const host_server *host)

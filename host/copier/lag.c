@@ -183,6 +183,11 @@ void host_lag_tick(host_server *host)
         start_child(host);
 }
 
+bool host_lag_is_busy(const host_server *host)
+{
+    return host->dating && host->dating->child.is_running;
+}
+
 void host_lag_stop(host_server *host)
 {
     if (host->dating)

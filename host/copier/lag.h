@@ -16,6 +16,7 @@
 /* In a copier: the copy has all commits of the graph at `path` from before this time. */
 void host_lag_note_round(const char *path, int64_t time_us);
 void host_lag_tick(host_server *host);
+bool host_lag_is_busy(const host_server *host); /* its child runs */
 void host_lag_stop(host_server *host);
 
 #endif

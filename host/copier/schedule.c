@@ -70,7 +70,7 @@ static void finish(host_server *host, const backup_result *result, int64_t now)
         pause_ns = every_ns - (pf_wall_us() - report->time_us) * 1000;
         own->failures = 0;
     }
-    own->due_ns = now + (pause_ns < every_ns ? pause_ns : every_ns);
+    own->due_ns = pf_schedule_at(now) + (pause_ns < every_ns ? pause_ns : every_ns);
     host_log(host->backup_failed ? "error" : "info", "backup-ended", "code=%s graphs=%llu failed=%llu bytes=%llu",
              sluice_status_name(own->error.code), (unsigned long long)report->graphs,
              (unsigned long long)report->failed, (unsigned long long)report->bytes);
@@ -114,7 +114,7 @@ void host_backups_tick(host_server *host, int64_t now)
     if (co_background_await(&own->child, PF_AT_ONCE))
         take_result(host, now);
     if (!own->child.is_running && !host->draining && host_follow_allows_backup(host) &&
-        (own->requested || (host->config.backup.every_seconds != 0 && now >= own->due_ns)))
+        (own->requested || (host->config.backup.every_seconds != 0 && pf_schedule_at(now) >= own->due_ns)))
         start(host, now);
     host_sweeps_tick(host);
     host_scrubs_tick(host, now);

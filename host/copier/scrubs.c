@@ -255,6 +255,11 @@ static void start_next_check(host_scrubs *scrubs)
         (void)start_check(scrubs, lists && scrubs->lead >= 0 ? LISTING : READING);
 }
 
+bool host_scrubs_are_busy(const host_server *host)
+{
+    return host->scrubs && host->scrubs->child.is_running;
+}
+
 void host_scrubs_tick(host_server *host, int64_t now)
 {
     if (host->role != HOST_PRIMARY || host->draining || !host->follow || !host->config.backup.lag_ms ||
@@ -275,7 +280,7 @@ void host_scrubs_tick(host_server *host, int64_t now)
         finish_check(scrubs, &result->report, result->finished ? result->status : SLUICE_INTERNAL);
         co_background_end(&scrubs->child);
     } else if (!scrubs->child.is_running &&
-               (double)(now - scrubs->checked_ns) / 1e9 >= seconds_of(host, scrubs->owed)) {
+               (double)pf_schedule_between(scrubs->checked_ns, now) / 1e9 >= seconds_of(host, scrubs->owed)) {
         start_next_check(scrubs);
     }
 }

@@ -14,6 +14,7 @@
 
 #include "host/base/host.h"
 
+bool host_scrubs_are_busy(const host_server *host); /* a check runs */
 void host_scrubs_tick(host_server *host, int64_t now);
 void host_scrubs_stop(host_server *host);
 

@@ -135,6 +135,11 @@ void host_sweeps_tick(host_server *host)
         co_sweeper_advance(host->sweeps->sweeper, PF_AT_ONCE);
 }
 
+bool host_sweeps_are_busy(const host_server *host)
+{
+    return host->sweeps && host->sweeps->sweeper && co_sweeper_is_busy(host->sweeps->sweeper);
+}
+
 void host_sweeps_stop(host_server *host)
 {
     if (host->sweeps)

@@ -13,7 +13,8 @@
 /* The keys of the sweep's garbage are given separately, and copied. */
 void host_sweeps_request(host_server *host, const co_sweep *sweep, const char *keys, size_t key_bytes, bool at_once);
 void host_sweeps_tick(host_server *host);
-void host_sweeps_stop(host_server *host); /* before the role or the destination changes */
+bool host_sweeps_are_busy(const host_server *host); /* a sweep is running or due */
+void host_sweeps_stop(host_server *host);           /* before the role or the destination changes */
 
 /* In a child whose `config` is set: opens the archive for writing. FENCED unless it is this host's. */
 sluice_status host_join_own_archive(host_transfer *transfer, sluice_error *err);

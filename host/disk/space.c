@@ -7,7 +7,6 @@
 
 #define FULL_BYTES (UINT64_C(64) << 20) /* a disk with less is full, */
 #define FULL_SHARE 10u                  /* unless that is more than a tenth of it */
-#define REFILL_MS  60000
 
 static bool is_full(pf_disk_space disk)
 {
@@ -52,7 +51,7 @@ void host_space_tick(host_server *host, int64_t now)
     host_space *space = &host->space;
     if (now >= space->measure_ns && !host_is_guest(host))
         measure_disks(host);
-    if (now < space->refill_ns || !host->catalog || host->catalog_lost)
+    if (pf_schedule_at(now) < space->refill_ns || !host->catalog || host->catalog_lost)
         return;
     sluice_status status = host_spares_refill(host->catalog, NULL);
     if (status == SLUICE_OK && (host->config.backup.lag_ms || host->role != HOST_PRIMARY))
@@ -60,5 +59,5 @@ void host_space_tick(host_server *host, int64_t now)
     if (status != SLUICE_OK && !space->lacks_spares)
         host_log("warn", "spares-not-kept", "code=%s", sluice_status_name(status));
     space->lacks_spares = status != SLUICE_OK;
-    space->refill_ns = pf_deadline_in_ms(REFILL_MS).monotonic_ns;
+    space->refill_ns = pf_schedule_ns() + HOST_REFILL_NS;
 }

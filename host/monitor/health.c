@@ -143,12 +143,12 @@ void host_stores_tick(host_server *host, int64_t now)
 {
     host_graph *due = NULL;
     for (host_graph *graph = host->graphs; graph && !host->probe && !host->draining; graph = graph->next)
-        if (graph->probe_due_ns <= now && graph->ready && !graph->leaving && pf_is_s3_url(graph->config.path) &&
-            (!due || graph->probe_due_ns < due->probe_due_ns))
+        if (graph->probe_due_ns <= pf_schedule_at(now) && graph->ready && !graph->leaving &&
+            pf_is_s3_url(graph->config.path) && (!due || graph->probe_due_ns < due->probe_due_ns))
             due = graph;
     if (!due)
         return;
-    due->probe_due_ns = pf_deadline_in_ms(HOST_PROBE_MS).monotonic_ns;
+    due->probe_due_ns = pf_schedule_ns() + HOST_PROBE_NS;
     if (host_graph_activate(host, due, HOST_IF_ROOM, NULL) == SLUICE_OK)
         host->probe = host_job_make_own(due, &(op_call){.op = &op_count_def});
     if (host->probe)

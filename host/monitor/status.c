@@ -72,8 +72,9 @@ static void put_maintenance(st_json *json, const host_graph *graph, int64_t now)
         st_json_number(json, own->last_us / 1000000);
     }
     put_number(json, "failures_in_a_row", own->failures);
-    if (own->next_ns > now && !own->job)
-        put_seconds(json, "next_in_seconds", own->next_ns - now);
+    const int64_t left_ns = own->next_ns - pf_schedule_at(now);
+    if (left_ns > 0 && !own->job)
+        put_seconds(json, "next_in_seconds", left_ns);
     st_json_object_end(json);
 }
 

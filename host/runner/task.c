@@ -23,7 +23,6 @@
 #include <string.h>
 
 #define ROW_PART           5u /* of a job's memory, as for a record of a load */
-#define TRIAL_NS           INT64_C(30000000)
 #define EXIT_INTERRUPTED   130
 #define QUERY_ENGINE_BYTES (UINT64_C(64) << 20)
 
@@ -207,12 +206,19 @@ static void relay_event(void *context, const char *json)
     (void)fflush(stderr);
 }
 
+static bool is_trial_over(co_host_task *task)
+{
+    if (pf_schedule_is_held()) /* processor time depends on the machine too */
+        return pf_schedule_between(task->began_ns, pf_monotonic_ns()) > HOST_TRIAL_NS;
+    const int64_t used_ns = pf_child_cpu_ns(&(pf_child){.pid = 0});
+    task->trial_end_ns = task->trial_end_ns ? task->trial_end_ns : used_ns + HOST_TRIAL_NS;
+    return used_ns > task->trial_end_ns;
+}
+
 static bool ends_trial(void *context)
 {
     co_host_task *task = context;
-    const int64_t used_ns = pf_child_cpu_ns(&(pf_child){.pid = 0});
-    task->trial_end_ns = task->trial_end_ns ? task->trial_end_ns : used_ns + host_stretch(TRIAL_NS);
-    task->proved_long = used_ns > task->trial_end_ns && pf_output_bytes(task->out) == 0;
+    task->proved_long = is_trial_over(task) && pf_output_bytes(task->out) == 0;
     return task->proved_long || pf_is_interrupted();
 }
 

@@ -32,6 +32,7 @@ struct co_host_task {
     unsigned stopped_seconds; /* a process of a pool that stands still for longer is ended; 0: never */
     bool looks;               /* do not run: find the outcome of earlier attempts, and set these */
     op_hosting hosting;
+    int64_t began_ns;     /* of its order */
     bool proved_long;     /* on trial */
     int64_t trial_end_ns; /* in processor time; 0: it has not begun */
     pf_output *out;

@@ -251,6 +251,7 @@ static int run(work_state *worker, const st_node *params)
                          .quota = worker->order.quota,
                          .memory = worker->order.memory,
                          .stopped_seconds = worker->order.stopped_seconds,
+                         .began_ns = worker->order.began_ns,
                          .hosting = {.deadline = worker->order.deadline,
                                      .kept = worker->graph ? &worker->kept : NULL,
                                      .has_turn = worker->order.has_turn,

@@ -20,6 +20,7 @@ typedef struct host_order {
     pf_id transaction;     /* the operation id of the one that it belongs to */
     pf_deadline deadline;  /* of a statement */
     int64_t arrived_ns;    /* it may run on any state that was current since then; INT64_MAX: only on the newest */
+    int64_t began_ns;      /* when the supervisor sent it */
     const op_def *command; /* a runner is a fork, so the address holds */
     uint32_t descriptors;
     uint32_t attempt, workers;
@@ -30,7 +31,7 @@ typedef struct host_order {
     bool looks; /* for what became of the job, instead of running it */
     char actor[HOST_ACTOR_BYTES];
 } host_order;
-_Static_assert(sizeof(host_order) == 192, "no padding is sent");
+_Static_assert(sizeof(host_order) == 200, "no padding is sent");
 
 typedef struct host_companion_order { /* before its request */
     uint64_t length;

@@ -18,8 +18,6 @@
  */
 #include "host/scheduler/scheduler.h"
 
-#define SLICE_NS INT64_C(100000000)
-
 /* Jobs of all graphs together stay below what there is: where shares would be too small to work with, jobs wait. One
  * may always run. */
 static bool has_memory(const host_server *host, const host_graph *graph)
@@ -35,14 +33,14 @@ static int64_t held_until(const host_job *job)
     const host_runner *home = host_step_home(job);
     const int64_t for_home = home && home->job ? job->step.home_until_ns : 0;
     const int64_t for_turn = host_turn_held_until(job), for_group = host_group_held_until(job);
-    const int64_t later = for_home > for_turn ? for_home : for_turn;
+    const int64_t later = pf_schedule_to_monotonic(for_home > for_turn ? for_home : for_turn);
     return later > for_group ? later : for_group;
 }
 
 /* Waits for others so long; then it has its turn among them. */
 static bool is_patient(const host_job *job, int64_t now)
 {
-    return job->low && now - job->submitted_ns < HOST_PATIENCE_MS * INT64_C(1000000);
+    return job->low && pf_schedule_between(job->submitted_ns, now) < HOST_PATIENCE_NS;
 }
 
 static bool may_take_extra_place(const host_server *host, const host_job *job)
@@ -105,7 +103,7 @@ static int64_t extra_place_from(const host_server *host, host_lane lane, int64_t
     uint32_t young = 0;
     int64_t first_old_ns = INT64_MAX;
     for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
-        int64_t old_ns = graph->started_ns[lane] + SLICE_NS;
+        int64_t old_ns = pf_schedule_to_monotonic(pf_schedule_at(graph->started_ns[lane]) + HOST_SLICE_NS);
         if (graph->in_lane[lane] == 0 || old_ns <= now)
             continue;
         young++;

@@ -15,14 +15,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PROBE_FAILED_MS 2000
-
 /* What the job shows of its graph's object store (host/monitor/health.c). */
 static void note_store(host_server *host, const host_job *job)
 {
     bool busy = job->code == SLUICE_WRITER_BUSY || job->code == SLUICE_QUEUE_FULL || job->code == SLUICE_CANCELLED;
     bool failed = job->of_store || (job == host->probe && job->code != SLUICE_OK && !busy);
-    int64_t soon_ns = pf_deadline_in_ms(PROBE_FAILED_MS).monotonic_ns;
+    int64_t soon_ns = pf_schedule_ns() + HOST_PROBE_FAILED_NS;
     host_graph *graph = job->graph;
     if (job == host->probe && graph->volume)
         host_home_read_id(graph->volume, &graph->id);
@@ -38,7 +36,7 @@ static void note_store(host_server *host, const host_job *job)
         host_log(failed ? "error" : "info", failed ? "store-failed" : "store-recovered", "graph=%u message=\"%s\"",
                  graph->number, job->reason);
     graph->store_failed = failed;
-    graph->probe_due_ns = pf_deadline_in_ms(failed ? PROBE_FAILED_MS : HOST_PROBE_MS).monotonic_ns;
+    graph->probe_due_ns = failed ? soon_ns : pf_schedule_ns() + HOST_PROBE_NS;
 }
 
 void host_job_end(host_server *host, host_job *job, int exit, const sluice_error *failed)

@@ -18,12 +18,9 @@
 #include "platform/s3/s3.h"
 #include <string.h>
 
-#define HOLD_NS       INT64_C(20000000)   /* outlasts a commit that compacts or starts a segment */
-#define SWAP_HOLD_NS  INT64_C(1000000000) /* the same on an object store */
-#define GATHER_PART   2                   /* of the last group's duration */
-#define GATHER_MAX_NS INT64_C(50000000)
-#define REQUEST_MAX   8192u /* bytes */
-#define GROUP_BYTES   ((size_t)128 << 10)
+#define GATHER_PART 2     /* of the last group's duration */
+#define REQUEST_MAX 8192u /* bytes */
+#define GROUP_BYTES ((size_t)128 << 10)
 
 uint64_t host_group_key(const host_job *job, const st_node *params)
 {
@@ -46,7 +43,7 @@ static int64_t held_for_swap_until(const host_graph *graph)
     if (graph->queued >= graph->config.queue)
         return 0;
     if (graph->carrier)
-        return graph->carrier_began_ns + SWAP_HOLD_NS;
+        return graph->carrier_began_ns + HOST_SWAP_HOLD_NS;
     return graph->queued < graph->gather_count ? graph->gather_until_ns : 0;
 }
 
@@ -56,10 +53,10 @@ int64_t host_group_held_until(const host_job *job)
     const host_graph *graph = job->graph;
     const host_job *carrier = graph->carrier;
     if (job->group && shares_swaps(graph))
-        return held_for_swap_until(graph);
+        return pf_schedule_to_monotonic(held_for_swap_until(graph));
     bool held = job->group && carrier && carrier->group == job->group && graph->queued <= graph->config.queue / 2 &&
                 graph->queued < HOST_COMPANIONS_MAX;
-    return held ? graph->carrier_began_ns + HOLD_NS : job->postponed_until_ns;
+    return held ? pf_schedule_to_monotonic(graph->carrier_began_ns + HOST_GROUP_HOLD_NS) : job->postponed_until_ns;
 }
 
 void host_group_gather(host_server *host, host_job *carrier, const host_runner *runner)
@@ -71,7 +68,7 @@ void host_group_gather(host_server *host, host_job *carrier, const host_runner *
     if (!carrier->group || graph->mode != HOST_OPTIMISTIC)
         return;
     graph->carrier = carrier;
-    graph->carrier_began_ns = pf_monotonic_ns();
+    graph->carrier_began_ns = pf_schedule_ns();
     for (host_job *job = graph->queue, *next; job && count < HOST_COMPANIONS_MAX && bytes < GROUP_BYTES; job = next) {
         next = job->queued_next;
         const host_runner *home = host_step_home(job);
@@ -93,13 +90,13 @@ void host_group_release(host_job *carrier)
     carrier->group = 0;
     if (graph->carrier != carrier)
         return;
-    const int64_t now = pf_monotonic_ns(), pause_ns = (now - graph->carrier_began_ns) / GATHER_PART;
+    const int64_t now = pf_schedule_ns(), pause_ns = (now - graph->carrier_began_ns) / GATHER_PART;
     uint32_t clients = graph->queued + 1;
     for (const host_job *job = carrier->companions; job; job = job->queued_next)
         clients++;
     graph->carrier = NULL;
     graph->gather_count = clients <= graph->config.queue && clients <= HOST_COMPANIONS_MAX + 1 ? clients : 0;
-    graph->gather_until_ns = now + (pause_ns < GATHER_MAX_NS ? pause_ns : GATHER_MAX_NS);
+    graph->gather_until_ns = now + (pause_ns < HOST_GATHER_MAX_NS ? pause_ns : HOST_GATHER_MAX_NS);
 }
 
 /* One that was in doubt before may be what kills its runners. */

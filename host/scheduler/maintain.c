@@ -49,7 +49,7 @@ const char *host_maintenance_state(const host_graph *graph, int64_t now)
         return own->job->state == HOST_WAITING ? "waiting" : "running";
     if (!has_schedule(&graph->config))
         return "off";
-    return own->failures > 0 && own->next_ns > now ? "backing-off" : "idle";
+    return own->failures > 0 && own->next_ns > pf_schedule_at(now) ? "backing-off" : "idle";
 }
 
 /* ---- gc and the continuous copy ---- */
@@ -147,7 +147,7 @@ static host_task next_task(const host_maintenance_config *wanted, host_task task
 
 static void plan_round(host_graph *graph)
 {
-    graph->maintenance.next_ns = pf_monotonic_ns() + (int64_t)host_maintenance_pause(graph) * SECOND_NS;
+    graph->maintenance.next_ns = pf_schedule_ns() + (int64_t)host_maintenance_pause(graph) * SECOND_NS;
 }
 
 static void keep_plan(host_graph *graph)
@@ -181,7 +181,7 @@ static void leave_round(host_graph *graph)
     own->in_round = own->round_failed = false;
     own->least_bytes = graph->disk_bytes;
     own->ended_ns = pf_monotonic_ns();
-    own->early_ns = own->ended_ns + ((SECOND_NS + own->busy_ns * EARLY_FACTOR) << doublings);
+    own->early_ns = pf_schedule_at(own->ended_ns) + ((HOST_EARLY_ROUND_NS + own->busy_ns * EARLY_FACTOR) << doublings);
     plan_round(graph);
 }
 
@@ -340,9 +340,12 @@ static bool is_due(const host_graph *graph, int64_t now)
 {
     const host_maintenance *own = &graph->maintenance;
     const int64_t pause_ns = (int64_t)graph->config.maintenance.every_seconds * SECOND_NS;
-    if (own->in_round || (own->changed && now >= own->early_ns && is_filling_up(graph)))
+    /* Measurements come at any time, so one alone starts no round while a test holds the clock. */
+    const bool may_begin_early =
+        pf_schedule_at(now) >= own->early_ns && pf_schedule_between(graph->disk_measured_ns, now) > 0;
+    if (own->in_round || (own->changed && may_begin_early && is_filling_up(graph)))
         return true;
-    return now >= own->next_ns + (is_dormant(graph) ? DORMANT_PAUSES * pause_ns : 0);
+    return pf_schedule_at(now) >= own->next_ns + (is_dormant(graph) ? DORMANT_PAUSES * pause_ns : 0);
 }
 
 static void start_task(host_server *host, host_graph *graph, int64_t now)

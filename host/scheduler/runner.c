@@ -10,8 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COSTLY_KIB     1024u /* open transactions that other jobs avoid, by their memory */
-#define COSTLY_MS      50u   /* or by the time of their replay */
+#define COSTLY_KIB     1024u /* open transactions that other jobs avoid, by their memory; or by HOST_COSTLY_NS */
 #define CROWDED_FACTOR 16u   /* times both, for a runner beyond max_jobs: each has its own caches of the graph */
 #define KEPT_PART      8u    /* of the host's memory, for the open transactions in idle runners */
 
@@ -115,7 +114,7 @@ static bool is_idle(const host_runner *runner, const host_graph *graph)
 
 static bool is_costly(const host_runner *runner, uint32_t factor)
 {
-    return runner->kept_kib > factor * COSTLY_KIB || runner->kept_ms > factor * COSTLY_MS;
+    return runner->kept_kib > factor * COSTLY_KIB || HOST_MILLISECONDS(runner->kept_ms) > factor * HOST_COSTLY_NS;
 }
 
 static bool has_free_seat(const host_graph *graph)
@@ -299,9 +298,9 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
         return pf_fail_memory(err);
     }
     order.companions = runner->orders.length - sizeof order - job->length - order.branches;
+    order.began_ns = runner->began_ns = runner->resumed_ns = pf_monotonic_ns();
     memcpy(runner->orders.data, &order, sizeof order);
     runner->state = HOST_RUNNER_BUSY;
-    runner->began_ns = runner->resumed_ns = pf_monotonic_ns();
     runner->kept_for = keeps ? job->command : NULL;
     runner->job = job;
     job->runner = runner;

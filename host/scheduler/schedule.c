@@ -17,7 +17,7 @@
 void host_schedule_keep(host_graph *graph)
 {
     host_maintenance *own = &graph->maintenance;
-    int64_t due_us = pf_wall_us() + (own->next_ns - pf_monotonic_ns()) / 1000;
+    int64_t due_us = pf_wall_us() + (own->next_ns - pf_schedule_ns()) / 1000;
     pf_buffer text = {0};
     pf_file *file = NULL;
     st_json json;
@@ -77,7 +77,7 @@ bool host_schedule_read(host_graph *graph)
     own->failures = (unsigned)(failures < FAILURES_MAX ? failures : FAILURES_MAX);
     uint64_t pause_us = host_maintenance_pause(graph) * 1000000;
     uint64_t left_us = due_us <= now_us ? 0 : due_us - now_us < pause_us ? due_us - now_us : pause_us;
-    own->next_ns = pf_monotonic_ns() + (int64_t)left_us * 1000;
+    own->next_ns = pf_schedule_ns() + (int64_t)left_us * 1000;
     return true;
 }
 

@@ -37,7 +37,7 @@ host_runner *host_step_home(const host_job *job);    /* the live runner that kee
 void host_step_ended(const host_job *job);           /* while it still has its runner */
 void host_turn_pass(host_graph *graph, int64_t now); /* before jobs are chosen */
 bool host_has_turn(const host_job *job);
-int64_t host_turn_held_until(const host_job *job); /* 0: it waits for no turn */
+int64_t host_turn_held_until(const host_job *job); /* on the schedule clock; 0: it waits for no turn */
 
 /* ---- region.c ---- */
 

@@ -3,7 +3,7 @@
  *
  * An unprivileged process can lower a priority but not raise it again, and priorities apply to processes, not to graphs. So in each
  * round the supervisor ranks the graphs by their recent processor time over their weight, and gives the processors to their runnable
- * jobs in that order. A job that gets none is paused with SIGSTOP, if it is older than a round. Shorter jobs are shared by their starts:
+ * jobs in that order. A job that gets none is paused with SIGSTOP, once it is long. Shorter jobs are shared by their starts:
  *
  *   outranked  jobs of higher rank want all processors. The graph gets no extra slot, and others' waiting jobs go first.
  *   throttled  long jobs alone do. It starts no small job.
@@ -60,7 +60,7 @@ static uint32_t collect_claims(host_server *host, int64_t now, claim *claims)
 {
     uint32_t count = 0;
     for (host_runner *runner = host->runners; runner < host->runners + HOST_RUNNERS_MAX; runner++) {
-        const bool is_busy = runner->state == HOST_RUNNER_BUSY, is_long = now - runner->began_ns >= ROUND_NS;
+        const bool is_busy = runner->state == HOST_RUNNER_BUSY;
         if (!is_busy && (runner->state != HOST_RUNNER_IDLE || runner->idle_since_ns < host->round_ns))
             continue;
         const int64_t total_ns = pf_child_cpu_ns(&runner->child);
@@ -69,7 +69,8 @@ static uint32_t collect_claims(host_server *host, int64_t now, claim *claims)
         runner->graph->recent_cpu_ns += (double)used_ns;
         if (!is_busy)
             continue;
-        if (runner->job->statement.timed && now - runner->began_ns >= host_stretch(ROUND_NS))
+        const bool is_long = pf_schedule_between(runner->began_ns, now) >= HOST_LONG_JOB_NS;
+        if (runner->job->statement.timed && is_long)
             host_job_lengthen(host, runner->job);
         const uint32_t threads = runner->stays ? 0 : (uint32_t)((2 * used_ns / (now - host->round_ns) + 1) / 2);
         if (threads > 0 || runner->paused || pf_child_is_runnable(&runner->child))

@@ -13,7 +13,6 @@
 #include <strings.h>
 
 #define SECOND_NS    INT64_C(1000000000)
-#define SLOW_NS      SECOND_NS
 #define SLOW_KEPT    16u   /* of each graph */
 #define MASKED_BYTES 1024u /* of a text */
 
@@ -108,7 +107,8 @@ void host_slow_trim(host_graph *graph, uint32_t count)
 void host_slow_note(const host_job *job)
 {
     const host_statement *statement = &job->statement;
-    if (!statement->timed || job->started_ns == 0 || job->ended_ns - job->submitted_ns < SLOW_NS)
+    if (!statement->timed || job->started_ns == 0 ||
+        pf_schedule_between(job->submitted_ns, job->ended_ns) < HOST_SLOW_NS)
         return;
     host_log("info", "slow-statement", "graph=%u command=%s fingerprint=%016" PRIx64 " ms=%" PRId64 " by=%s",
              job->graph->number, job->command->name, statement->fingerprint,

@@ -11,24 +11,18 @@
  * waits for the graph's turn before it reads. Other small commits of its branch then wait until it ends, or its turn does.
  * In the queued mode, the turn is thus its place in the order of writers.
  *
- * A turn has two limits: on its duration, and on each pause between its client's requests. Each is TURN_MS plus twice what the
+ * A turn has two limits: on its duration, and on each pause between its client's requests. Each is HOST_TURN_NS plus twice what the
  * loser took, up to a maximum. So a slow transaction gets its time, and a client that has vanished is not waited for as long.
+ * Durations and the times at which they end are on the schedule clock (host/base/durations.h).
  */
 #include "host/scheduler/scheduler.h"
 #include "platform/s3/s3.h"
 
-#define MILLISECOND_NS INT64_C(1000000)
-#define OPEN_MAX       256u
-#define LOSERS_MAX     128u
-#define HOME_NS        (50 * MILLISECOND_NS)  /* outlasts a commit */
-#define GROUP_NS       (100 * MILLISECOND_NS) /* a commit may run its statements again, which would delay its group */
-#define STORE_NS       (500 * MILLISECOND_NS) /* more for both on an object store, for its requests */
-#define SHARE_NS       (200 * MILLISECOND_NS) /* outlasts the swap of a group */
-#define TURN_MS        2000
-#define TURN_MAX       15                      /* times TURN_MS: half the longest timeout of the statements that wait */
-#define PAUSE_MAX      5                       /* times TURN_MS */
-#define LOSS_NS        (4000 * MILLISECOND_NS) /* for which each loss is remembered */
-#define LOSSES_MAX     15u
+#define OPEN_MAX   256u
+#define LOSERS_MAX 128u
+#define TURN_MAX   15 /* times HOST_TURN_NS: half the longest timeout of the statements that wait */
+#define PAUSE_MAX  5  /* times HOST_TURN_NS */
+#define LOSSES_MAX 15u
 
 enum { BY_TEXT, BY_PARAMETERS };
 
@@ -100,7 +94,7 @@ static loser *find_loser(struct host_transactions *all, uint64_t key)
 static uint32_t losses_of(struct host_transactions *all, uint64_t key)
 {
     const loser *found = find_loser(all, key);
-    return found->key == key && found->until_ns > pf_monotonic_ns() ? found->losses : 0;
+    return found->key == key && found->until_ns > pf_schedule_ns() ? found->losses : 0;
 }
 
 static int64_t longer(int64_t a, int64_t b)
@@ -120,8 +114,7 @@ static pace pace_of(struct host_transactions *all, uint64_t key)
 
 static int64_t turn_limit(int64_t taken_ns, int64_t most)
 {
-    const int64_t least_ns = host_stretch(pf_test_switch("SLUICE_TEST_TURN", TURN_MS) * MILLISECOND_NS);
-    return shorter(least_ns + 2 * taken_ns, most * least_ns);
+    return shorter(HOST_TURN_NS + 2 * taken_ns, most * HOST_TURN_NS);
 }
 
 /* It is remembered until an equally slow retry has lost too. */
@@ -130,8 +123,7 @@ static void add_loss(struct host_transactions *all, uint64_t key, pace taken)
     const uint32_t earlier = losses_of(all, key), losses = earlier + (earlier < LOSSES_MAX);
     const pace known = pace_of(all, key);
     const pace slowest = {longer(known.total_ns, taken.total_ns), longer(known.pause_ns, taken.pause_ns)};
-    *find_loser(all, key) =
-        (loser){key, losses, slowest, pf_monotonic_ns() + losses * host_stretch(LOSS_NS) + taken.total_ns};
+    *find_loser(all, key) = (loser){key, losses, slowest, pf_schedule_ns() + losses * HOST_LOSS_NS + taken.total_ns};
 }
 
 void host_step_admit(host_job *job)
@@ -142,7 +134,7 @@ void host_step_admit(host_job *job)
         (!graph->transactions && !(graph->transactions = calloc(1, sizeof *graph->transactions))))
         return;
     open_transaction *own = entry_of(graph->transactions, &step->transaction);
-    own->pause_ns = longer(own->pause_ns, job->submitted_ns - own->used_ns);
+    own->pause_ns = longer(own->pause_ns, pf_schedule_between(own->used_ns, job->submitted_ns));
     if (host_has_turn(job))
         graph->transactions->until_ns = graph->transactions->end_ns;
     if (step->kind == HOST_FIRST_STEP) {
@@ -155,16 +147,16 @@ void host_step_admit(host_job *job)
                            (losses_of(graph->transactions, step->keys[BY_PARAMETERS]) > 0 ||
                             losses_of(graph->transactions, step->keys[BY_TEXT]) > 1);
     }
-    const int64_t store_ns = pf_is_s3_url(graph->config.path) ? STORE_NS : 0;
+    const int64_t store_ns = pf_is_s3_url(graph->config.path) ? HOST_STORE_EXTRA_NS : 0;
     step->home = step->resumes ? own->home : NULL;
     step->home_pid = own->home_pid;
-    step->home_until_ns = job->submitted_ns + host_stretch(HOME_NS + store_ns) + 2 * own->spent_ns;
-    if (own->spent_ns > host_stretch(GROUP_NS + store_ns))
+    step->home_until_ns = pf_schedule_at(job->submitted_ns) + HOST_HOME_WAIT_NS + store_ns + 2 * own->spent_ns;
+    if (own->spent_ns > HOST_GROUP_WORK_NS + store_ns)
         job->group = 0;
     if (store_ns > 0 && step->kind < HOST_COMMIT && !step->resumes && !job->reads) {
         step->home = graph->transactions->last_home;
         step->home_pid = graph->transactions->last_home_pid;
-        step->home_until_ns = job->submitted_ns + host_stretch(SHARE_NS);
+        step->home_until_ns = pf_schedule_at(job->submitted_ns) + HOST_SHARE_WAIT_NS;
     }
 }
 
@@ -186,7 +178,7 @@ void host_step_ended(const host_job *job)
     own->began_ns = own->began_ns ? own->began_ns : job->started_ns;
     own->used_ns = job->ended_ns;
     if (host_has_turn(job))
-        all->until_ns = shorter(all->end_ns, job->ended_ns + all->pause_ns);
+        all->until_ns = shorter(all->end_ns, pf_schedule_at(job->ended_ns) + all->pause_ns);
     if (job->code == SLUICE_NOT_FOUND && step->resumes) { /* its client replays it */
         own->spent_ns = step->kind == HOST_COMMIT ? own->spent_ns : 0;
         return;
@@ -194,7 +186,7 @@ void host_step_ended(const host_job *job)
     if (job->code == SLUICE_OK && step->kind < HOST_COMMIT && job->runner) {
         own->home = job->runner;
         own->home_pid = job->runner->child.pid;
-        own->spent_ns += job->ended_ns - job->runner->began_ns;
+        own->spent_ns += pf_schedule_between(job->runner->began_ns, job->ended_ns);
         if (!job->reads) {
             all->last_home = own->home;
             all->last_home_pid = own->home_pid;
@@ -202,7 +194,7 @@ void host_step_ended(const host_job *job)
         return;
     }
     if (step->kind == HOST_COMMIT && job->code == SLUICE_WRITE_CONFLICT && own->keys[BY_TEXT]) {
-        const pace taken = {job->ended_ns - own->began_ns, own->pause_ns};
+        const pace taken = {pf_schedule_between(own->began_ns, job->ended_ns), own->pause_ns};
         add_loss(all, own->keys[BY_TEXT], taken);
         add_loss(all, own->keys[BY_PARAMETERS], taken);
     } else if (!host_has_turn(job) && losses_of(all, own->keys[BY_TEXT]) > 0) {
@@ -239,7 +231,7 @@ void host_turn_pass(host_graph *graph, int64_t now)
     struct host_transactions *all = graph->transactions;
     if (all && all->until_ns)
         all->held_ns = now;
-    if (!all || (all->until_ns > now && graph->queued < graph->config.queue))
+    if (!all || (all->until_ns > pf_schedule_at(now) && graph->queued < graph->config.queue))
         return;
     all->until_ns = 0;
     host_job *job = graph->queue;
@@ -252,7 +244,7 @@ void host_turn_pass(host_graph *graph, int64_t now)
     all->branch = job->branch;
     const pace expected = entry_of(all, &all->holder)->expected;
     all->pause_ns = turn_limit(expected.pause_ns, PAUSE_MAX);
-    all->until_ns = all->end_ns = now + turn_limit(expected.total_ns, TURN_MAX);
+    all->until_ns = all->end_ns = pf_schedule_at(now) + turn_limit(expected.total_ns, TURN_MAX);
 }
 
 int64_t host_turn_held_until(const host_job *job)

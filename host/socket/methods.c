@@ -521,6 +521,12 @@ static bool call_method(rpc_request *request, const char *method)
             return true;
         }
     }
+#if SLUICE_FAILPOINTS
+    if (strcmp(method, "await_rest") == 0 && host_is_owner(request->client)) {
+        host_rpc_await_rest(request);
+        return true;
+    }
+#endif
     const bool is_known = host_management_find(method) != NULL;
     if (is_known)
         manage(request, host_management_find(method));

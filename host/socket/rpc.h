@@ -51,6 +51,10 @@ sluice_status host_rpc_wait_for(const rpc_request *request, host_job *job, bool 
 /* True if the request must wait for its graph's takeover. Then it has set the client's `parked_on`. */
 bool host_rpc_park(const rpc_request *request, const char *method);
 
+/* ---- rest.c ---- */
+
+void host_rpc_await_rest(const rpc_request *request); /* only in builds with failpoints */
+
 /* ---- methods.c ---- */
 
 uint32_t host_rpc_count_descriptors(const rpc_request *request); /* that its parameters name */

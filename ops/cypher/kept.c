@@ -1,6 +1,6 @@
 /* See ops/cypher/kept.h. */
 #include "ops/cypher/kept.h"
-#include "platform/test_switch.h"
+#include "platform/test_clock.h"
 
 #define IDLE_MS 30000 /* bounds how long an abandoned one keeps history from gc */
 
@@ -19,7 +19,7 @@ void op_kept_put(op_kept *kept, op_kept_transaction item)
     }
     if (kept->count == OP_KEPT_MAX)
         co_transaction_close(remove_at(kept, 0).transaction);
-    item.used_ns = pf_monotonic_ns();
+    item.used_ns = pf_schedule_ns();
     kept->items[kept->count++] = item;
 }
 
@@ -38,13 +38,13 @@ bool op_kept_take(op_kept *kept, op_kept_transaction *item)
 
 void op_kept_trim(op_kept *kept, const pf_id *spared, uint64_t bytes)
 {
-    const int64_t idle_ns = pf_test_switch("SLUICE_TEST_KEPT_IDLE", IDLE_MS) * 1000000;
+    const int64_t idle_ns = IDLE_MS * INT64_C(1000000);
     for (uint32_t i = kept->count; i-- > 0;) {
         const op_kept_transaction *each = &kept->items[i];
         const size_t size = co_transaction_bytes(each->transaction);
         if (spared && pf_id_equal(&each->operation, spared))
             spared = NULL; /* an older one is of an earlier attempt */
-        else if (size > bytes || pf_monotonic_ns() - each->used_ns > idle_ns)
+        else if (size > bytes || pf_schedule_ns() - each->used_ns > idle_ns)
             co_transaction_close(remove_at(kept, i).transaction);
         else
             bytes -= size;

@@ -9,6 +9,7 @@
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
 #include "platform/process/thread.h"
+#include "platform/test_clock.h"
 #include "platform/volume/allowance.h"
 #include "query/inspect.h"
 #include "query/password.h"
@@ -232,7 +233,7 @@ static void renew_kept(const op_call *call, op_statement *statement)
 {
     op_kept_transaction *kept = &statement->kept;
     const bool is_first = kept->spent_ns == 0;
-    kept->spent_ns += pf_monotonic_ns() - call->began_ns;
+    kept->spent_ns += pf_schedule_between(call->began_ns, pf_monotonic_ns()) + 1; /* a held clock gives 0 */
     pf_random_bytes(&kept->id, sizeof kept->id);
     if (is_first && kept->spent_ns < CHEAP_NS && !call->hosting->has_turn &&
         co_transaction_access(kept->transaction) == QY_READS)
