@@ -14,6 +14,8 @@ long = unittest.skipUnless(os.environ.get("SLUICE_LONG"), "needs SLUICE_LONG, an
 
 
 class Clients(BoltTest):
+    real_time = True  # its clients run freely
+
     def output_of(self, *words: str, script: str = "") -> str:
         paths = {"NODE_PATH": CLIENTS + "/node_modules", "PYTHONPATH": CLIENTS + "/python", "HOME": self.folder}
         ran = subprocess.run(

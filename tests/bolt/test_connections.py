@@ -2,8 +2,8 @@
 
 import os
 import re
+import select
 import signal
-import time
 
 from bolting import (
     BEGIN,
@@ -104,17 +104,18 @@ class Connections(BoltTest):
         tasks = f"/proc/{self.gateway()}/task"
         threads = len(os.listdir(tasks))
         self.assertEqual([abandoned.ask(BEGIN, {})[0], abandoned.ask(RUN, "CREATE (:N)", {}, {})[0]], [SUCCESS] * 2)
+        jobs = self.graph_status("G")["done"] + 2  # the next statement, and the rollback
         self.assertEqual(unread.ask(RUN, "UNWIND range(1, 16) AS i RETURN $pad", {"pad": "x" * 900000}, {})[0], SUCCESS)
         unread.socket.sendall(message(PULL, {"n": -1}))
-        self.until("its job ends although no row is read", lambda: self.running() == 0)
+        self.await_rest()  # its job ends although no row is read
         self.assertEqual(revoked.ask(RUN, "RETURN 1", {}, {})[0], SUCCESS)
         self.configure_bolt("G", host={"workers": 1}, idle_seconds=1)
         self.reload()
         partial.socket.sendall(b"\0\7\xb3")
+        closing = [partial.socket, revoked.socket]
+        self.until("both are closed", lambda: len(select.select(closing, [], [], 0)[0]) == 2, step=0.005)
         self.assertEqual([partial.receive(), revoked.receive()], [CLOSED, CLOSED])
-        late = self.bare()  # waits out another idle period, since a commit that arrives before the expiry succeeds
-        late.socket.sendall(b"\0")
-        self.assertEqual(late.receive(), CLOSED)
+        self.until("it is rolled back", lambda: self.graph_status("G")["done"] == jobs, step=0.005)
         self.refused(abandoned.ask(COMMIT), b"TransactionTimedOut")
         self.assertEqual(abandoned.ask(RESET)[0], SUCCESS)
         self.until("three connections have ended", lambda: len(os.listdir(tasks)) == threads - 3)
@@ -129,7 +130,7 @@ class Connections(BoltTest):
         os.kill(self.gateway(), signal.SIGSTOP)
         self.until("the gateway has stopped", lambda: process_state(self.gateway()) == "T")
         client.socket.sendall(message(COMMIT))
-        time.sleep(3.1)
+        self.clock.advance(3.1)
         os.kill(self.gateway(), signal.SIGCONT)
         self.assertEqual(client.receive()[0], SUCCESS)
         self.end()

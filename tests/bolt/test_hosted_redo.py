@@ -20,6 +20,8 @@ RANK = "CALL algo.pageRank({snapshot: true}) YIELD node, score SET node.s = scor
 
 
 class HostedRedo(BoltTest):
+    real_time = True  # its clients run freely
+
     def race(self, rank: Callable[[], object], over_http: bool = False) -> None:
         self.assertEqual(self.say(self.start("init", "G", "--open")).code, 0)
         graph = self.enterContext(sluice.Graph.open(self.path("G")))  # a command would go through the host

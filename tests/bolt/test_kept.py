@@ -21,7 +21,7 @@ class Kept(BoltTest):
         gateway = int(re.findall(r"event=bolt-serving pid=(\d+)", self.read("log"))[-1])
         for pid in set(descendants(self.server.pid)) - {gateway}:
             os.kill(pid, signal.SIGKILL)
-            self.await_exit(pid)
+        self.await_rest()
 
     def test_each_ending_releases_the_transaction(self) -> None:
         self.host("G", idle_seconds=2)
@@ -33,7 +33,8 @@ class Kept(BoltTest):
                 self.assertEqual(client.ask(ending)[0], SUCCESS)
             elif ending == "close":
                 client.close()
-            self.until("it is rolled back", lambda n=count: [job["state"] for job in self.jobs()] == ["done"] * n)
+            step = 2 if ending == "idle" else 0
+            self.until("it is rolled back", lambda n=count: [job["state"] for job in self.jobs()] == ["done"] * n, step)
         self.assertEqual(self.command("query", "G", "MATCH (n) RETURN n"), [])
         self.end()
 

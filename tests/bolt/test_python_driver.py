@@ -16,7 +16,7 @@ from gateway import entry, free_port
 from neo4j.exceptions import AuthError, ClientError, Neo4jError, ServiceUnavailable, TransientError
 from neo4j.spatial import CartesianPoint, WGS84Point
 from neo4j.time import Date, DateTime, Duration, Time
-from support.program import main, process_state
+from support.program import main
 
 logging.getLogger("neo4j").setLevel(logging.CRITICAL)
 ROME = pytz.timezone("Europe/Rome")
@@ -300,7 +300,7 @@ class Driver(BoltTest):
             for runner in self.status(detail=True)["processes"]:  # one that keeps the transaction pins its state
                 with contextlib.suppress(ProcessLookupError):  # it may have exited since the status
                     os.kill(runner["pid"], signal.SIGKILL)
-                self.until("it has released its pin", lambda pid=runner["pid"]: process_state(pid) in ("", "Z"))
+            self.await_rest()
             for _ in range(2):
                 self.value(driver, create)
             self.command("gc", "G", "--keep", "1")
@@ -313,7 +313,7 @@ class Driver(BoltTest):
         self.assertEqual(self.code(driver, rows, n=1200, pad="x" * 1000), "Transaction.TransactionValidationFailed")
         with driver.session(fetch_size=1) as session:
             unfetched = session.run(rows, n=700, pad="x" * 1000)
-            self.until("its job ends before its rows are fetched", lambda: self.running() == 0)
+            self.await_rest()  # its job ends before its rows are fetched
             self.assertRaises(TransientError, self.value, driver, rows, n=700, pad="x" * 1000)
             self.assertEqual(len(list(unfetched)), 700)
         self.assertEqual(len(driver.execute_query(rows, n=700, pad="x" * 1000).records), 700)

@@ -15,6 +15,8 @@ PAY, PAID = "CREATE (p:Pay {u: randomUUID() + toString(datetime())}) RETURN p.u"
 
 
 class Retries(BoltTest):
+    real_time = True  # its clients run freely
+
     def driver(self, **options: Any) -> Any:
         url = f"bolt://127.0.0.1:{self.port}"
         driver = neo4j.GraphDatabase.driver(url, auth=("G", "G-admin"), telemetry_disabled=True, **options)

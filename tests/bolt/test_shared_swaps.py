@@ -67,6 +67,8 @@ def outcome_of(work, *arguments, **options):
 class SwapTest(BoltTest):
     """Swaps are slow, so that writes meet. `on_swap` gets each one's number, and returns its fault."""
 
+    real_time = True  # its clients run freely
+
     def setUp(self):
         super().setUp()
         store = shared_server()

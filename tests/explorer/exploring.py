@@ -43,6 +43,8 @@ class ExplorerTest(ApiTest):
 class PageTest(ExplorerTest):
     """All tests share the browser, so none may wait for the end of all child processes."""
 
+    real_time = True  # its clients run freely
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()

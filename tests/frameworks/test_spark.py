@@ -76,6 +76,8 @@ def start_spark(folder):
 
 
 class Spark(ApiTest):
+    real_time = True  # its clients run freely
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()

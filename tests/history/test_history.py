@@ -42,6 +42,7 @@ class Histories(ProgramTest):
 
 
 class Hosted(ServeTest):
+    real_time = True  # its clients run freely
     leaks = False  # as above
 
     def test_a_hosted_graph_with_embedded_writers_beside_it(self):

@@ -1,7 +1,6 @@
 """The work and the measurements that the tests of a copy's size and cost share."""
 
 import glob
-import time
 import xml.etree.ElementTree as ElementTree
 from collections.abc import Callable
 
@@ -40,7 +39,8 @@ class CopyTest(MachinesTest):
         self.act("merge t side --delete-source")
 
     def wait(self, what: str, condition: Callable[[], object]) -> None:
-        self.host.until(what, lambda: condition() or time.sleep(0.2))
+        """Polls while scrubs, tidying and sweeps go on."""
+        self.host.until(what, condition, step=0.4, pause=0.2)
 
     def cached(self, machine: Machine) -> list[str]:
         return glob.glob(machine.path("cache/*/objects/*"), include_hidden=True)

@@ -18,14 +18,15 @@ import os
 import re
 import shutil
 import signal
-import time
 
 import managed
 import sluice
+from support.clock import ClockTest
 from support.ports import free_port
-from support.program import TIMEOUT, descendants, end_of_orphans, process_state
+from support.program import descendants, end_of_orphans, process_state
 from support.s3 import S3Test, send, sign, without_aws
 from support.s3_proxy import FaultProxy
+from support.waiting import until
 
 
 def signal_each(pids, number):
@@ -36,10 +37,7 @@ def signal_each(pids, number):
 
 def await_states(pids, *states):
     """Waits until each process has one of these states, or has exited."""
-    deadline = time.monotonic() + TIMEOUT
-    while any(process_state(pid) not in ("", "Z", *states) for pid in pids):
-        assert time.monotonic() < deadline, {pid: process_state(pid) for pid in pids}
-        time.sleep(0.002)
+    until(f"{pids} in {states}", lambda: all(process_state(pid) in ("", "Z", *states) for pid in pids), 0.002)
 
 
 def print_warnings(machines):
@@ -58,6 +56,7 @@ class Machine(managed.ManagedTest):
         super().__init__()
         self.program, self.shapes, self.leaks = test.program, test.shapes, test.leaks
         self.addCleanup = test.addCleanup
+        self.make_clock = lambda: test.clock
         self.setUp()
         self.proxy = FaultProxy(test.server)
         self.addCleanup(self.proxy.close)
@@ -124,7 +123,7 @@ class Machine(managed.ManagedTest):
             self.kill()
 
 
-class MachinesTest(S3Test):
+class MachinesTest(S3Test, ClockTest):
     def setUp(self):
         super().setUp()
         self.addCleanup(lambda: self.assertEqual(end_of_orphans(), []))

@@ -10,7 +10,9 @@ import struct
 import tempfile
 import time
 
-from support.program import ProgramTest, TIMEOUT, end_of_orphans, process_state, workers
+from support.clock import ClockTest
+from support.program import TIMEOUT, end_of_orphans, process_state, workers
+from support.waiting import has_killed_children, until
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "v": "string?"}}}, "edges": {}}
 
@@ -63,7 +65,7 @@ class Connection:
         self.socket.close()
 
 
-class ServeTest(ProgramTest):
+class ServeTest(ClockTest):
     def setUp(self):
         super().setUp()
         self.server = None
@@ -137,15 +139,31 @@ class ServeTest(ProgramTest):
         connection.close()
         return answer
 
-    def until(self, what, condition):
-        """Waits for a state."""
-        deadline = time.monotonic() + TIMEOUT
-        while time.monotonic() < deadline:
+    def until(self, what, condition, step=0, pause=0.005):
+        """Polls while the supervisor runs. With `step`, each failed poll advances a held clock by so many seconds."""
+        def holds():
             if condition():
-                return
+                return True
             self.assertIsNone(self.server.poll(), self.read("log"))
-            time.sleep(0.005)
-        self.fail("it did not come to be: " + what)
+            if step and self.clock.held:
+                self.clock.advance(step)
+            return False
+
+        until(what, holds, pause)
+
+    def await_rest(self):
+        """Waits until the host has done all that is due (host/socket/rest.c), and has reaped what the test has killed."""
+        self.until("killed children are reaped", lambda: not has_killed_children(self.server.pid))
+        connection = self.connect()
+        answer = connection.ask("await_rest")
+        connection.close()
+        self.assertIn("result", answer)
+
+    def elapse(self, seconds):
+        """Lets a host at rest do the work that becomes due after so long."""
+        self.await_rest()
+        self.clock.advance(seconds)
+        self.await_rest()
 
     def end(self, signal_number=signal.SIGTERM, code=0):
         """Ends the supervisor and sees that nobody is left."""

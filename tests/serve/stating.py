@@ -6,6 +6,7 @@ import uuid
 from gateway import ROLES, ApiTest, entry
 
 ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH a + b AS c WHERE c < 0 "
+MOMENT = 0.125  # seconds, after which a statement is long, and its trial and the waits for it are over
 
 
 class Job:
@@ -54,7 +55,9 @@ class Transaction:
 
 
 class StatementTest(ApiTest):
-    def begin(self, env=None, workers=2, slowness=10, **graphs):
+    real_time = False  # in long forms too
+
+    def begin(self, env=None, workers=2, **graphs):
         """Hosts graphs with these settings. Each has the node P 1."""
         graphs = graphs or {"G": {}}
         self.graphs("G")
@@ -66,13 +69,22 @@ class StatementTest(ApiTest):
         ]
         api = {"listen": f"127.0.0.1:{self.port}", "tokens": [entry("operator", "operator")]}
         self.configure(*entries, api=api, workers=workers)
-        self.serve(env={"SLUICE_TEST_SLOWNESS": str(slowness), **(env or {})})
+        self.serve(env=env)
 
     def query(self, text, **request):
         return Job(self, text, **request).wait()
 
     def listed(self, job):
         return next(each for each in self.jobs() if each["job"] == job.id)
+
+    def await_state(self, job, state):
+        self.until(f"the job is {state}", lambda: self.listed(job)["state"] == state)
+
+    def fail_trial(self, job):
+        """Lets a statement prove long, so that it returns to the queue."""
+        self.await_state(job, "running")
+        self.clock.advance(MOMENT)
+        self.await_state(job, "queued")
 
     def runners(self, graph="G"):
         number = self.graph_status(graph)["number"]

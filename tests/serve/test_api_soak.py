@@ -29,6 +29,8 @@ VICTIMS = ("client", "runner", "gateway", "runner", "client", "supervisor")
 
 
 class Soak(ApiTest):
+    real_time = True  # its clients run freely
+
     def by_http(self, number, key, chance):
         """One attempt. Returns the result, or None if the outcome is unknown."""
         body = "".join(json.dumps({"op": "insert", "node": "W", "set": {"write": number}}) + "\n" for _ in range(ROWS))

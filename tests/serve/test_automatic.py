@@ -68,7 +68,7 @@ class Hosts(CopyTest):
 
     def poll(self, machine: Machine, what: str, condition: Callable[[], object]) -> None:
         try:
-            machine.until(what, lambda: condition() or time.sleep(0.05))
+            machine.until(what, condition, pause=0.05)
         except AssertionError:
             self.fail(f"no {what}:\n{health(machine)}{machine.read('log')}")
 

@@ -12,7 +12,6 @@ from gateway import Reply
 from machines import MachinesTest
 from serving import insert
 from support import disk
-from support.clock import Clock
 from support.program import TIMEOUT, main
 from test_health import gauge
 from test_lost_copy import write_until_copied
@@ -49,7 +48,7 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
             reply = machine.ask("GET", "count", graph="t", token=self.token)
             return bool(reply.status == 200 and reply.document["P"] == rows)
 
-        machine.until(f"it has {rows} rows", has_rows)
+        machine.until(f"it has {rows} rows", has_rows, step=0.01)  # so that scrubs run
 
     def test_a_bookmark_gets_no_stale_read_from_a_tenant_that_becomes_pending(self) -> None:
         self.begin()
@@ -77,7 +76,7 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         b.boot()
         a.boot("--standby")
         a.until("its rewind fails", lambda: f"copy-failed key={self.key}" in a.read("log"))
-        b.until("a pass", lambda: gauge(b, "scrub_last_pass_timestamp_seconds") > 0)
+        b.until("a pass", lambda: gauge(b, "scrub_last_pass_timestamp_seconds") > 0, step=0.01)
         self.assertEqual([gauge(b, f"scrub_{name}_total") for name in ("repairs", "failures")], [0, 0])
         b.run_host("restore", "--graph", "t", "--from", a.path("tenants"))
         write_until_copied(b, self.token, 5)
@@ -96,6 +95,7 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
         self.a.boot("--standby")
         self.a.until("its rewind fails", lambda: f"copy-failed key={self.key}" in self.a.read("log"))
         self.b.boot()
+        self.b.until("the repair", lambda: self.server.sizes(self.bucket, file), step=0.05, pause=0.05)
         await_gauge(self.a, 1)
         self.await_count(self.a, 2)
 
@@ -132,9 +132,6 @@ class CombinedFaults(MachinesTest):  # type: ignore[misc]
 
     def test_hosts_lag_behind_dropped_metadata(self) -> None:
         a, b = self.a, self.b
-        self.clock = Clock(self.path("clock"))
-        for machine in a, b:
-            machine.environment.update(self.clock.environment)
         self.begin()
         self.deny_tenant(b)
         self.drop_history(a, self.old, 10)

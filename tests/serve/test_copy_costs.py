@@ -18,6 +18,8 @@ MANUAL = Path(__file__).resolve().parents[2] / "docs/reference/copies.md"
 
 
 class Costs(CopyTest):
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def measure(self, work: Callable[[], None]) -> tuple[int, int, int, int]:
         """Returns the swaps, the other PUTs, the reads and the bytes sent. host.json is published by time."""
         requests: list[Request] = []

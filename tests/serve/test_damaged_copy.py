@@ -22,6 +22,8 @@ def changes_root(request: Request) -> bool:
 
 
 class DamagedCopy(MachinesTest):
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def setUp(self) -> None:
         super().setUp()
         self.a, self.b = self.host(), self.host()

@@ -11,7 +11,6 @@ from typing import Any
 import prometheus
 from managed import ManagedTest, sluice
 from serving import insert
-from support.clock import Clock
 from support.program import end_of_orphans, main
 from support.seeds import noise
 
@@ -32,11 +31,6 @@ OFF = {**dict.fromkeys(DEFAULTS, False), "weight": 1, "max_jobs": 4, "queue": 64
 
 
 class Defaults(ManagedTest):
-    def setUp(self) -> None:
-        super().setUp()
-        self.clock = Clock(self.path("clock"))
-        self.environment.update(self.clock.environment)
-
     def effective(self, name: str) -> Any:
         return self.operator.show(name)["effective"]
 
@@ -47,11 +41,12 @@ class Defaults(ManagedTest):
     def count_collections(self, name: str) -> int:
         return sum(self.graph_status(name)["maintenance"]["gc"].values())
 
-    def await_round(self, name: str, seconds: int = 1000) -> None:
-        self.until("a round is planned", lambda: "next_in_seconds" in self.graph_status(name)["maintenance"])
+    def run_round(self, name: str, seconds: int = 1000) -> None:
+        self.await_rest()
         before = self.count_collections(name)
         self.clock.skip(seconds)
-        self.until("gc has run", lambda: self.count_collections(name) > before)
+        self.await_rest()
+        self.assertGreater(self.count_collections(name), before)
 
     def overwrite(self, name: str, size: int = 100000) -> str:
         self.write("rows.csv", f"id,v\n1,{noise(size // 2).hex()}\n")
@@ -93,7 +88,7 @@ class Defaults(ManagedTest):
             self.write(folder + "/padding", bytes(9 * MIB))
             self.operator.update(name, quota="8M")
             for _ in range(4):
-                self.await_round(name)
+                self.run_round(name)
             self.assertEqual(self.graph_status(name)["maintenance"]["optimize"]["done"], 0, name)
             self.operator.remove(name)
         self.end()
@@ -131,7 +126,7 @@ class Defaults(ManagedTest):
         self.change_defaults("G", **DEFAULTS)
         expected = [DEFAULTS, {**DEFAULTS, "weight": 7}]
         self.assertEqual([self.effective("G"), self.effective("t")], expected)
-        self.await_round("edited")
+        self.run_round("edited")
         self.assertEqual(self.graph_status("edited")["maintenance"]["optimize"]["nothing"], 1)
         self.operator.remove("edited")
         self.end()
@@ -149,8 +144,8 @@ class Defaults(ManagedTest):
         tokens = {"kept": self.tenant("kept", retention=False), "t": self.tenant("t")}
         first = {name: [self.overwrite(name), self.overwrite(name)][0] for name in tokens}
         for seconds, rounds, expected in ((1000, 1, [200, 200]), (3600, 2, [200, 404])):
-            self.await_round("t", seconds)
-            self.until("both are collected", lambda n=rounds: self.count_collections("kept") == n)
+            self.run_round("t", seconds)
+            self.assertEqual(self.count_collections("kept"), rounds)
             replies = [self.ask("GET", "count", graph=name, token=tokens[name], at=first[name]) for name in tokens]
             self.assertEqual([reply.status for reply in replies], expected)
             self.assertEqual(self.graph_status("t")["maintenance"]["failures_in_a_row"], rounds)
@@ -174,7 +169,7 @@ class Defaults(ManagedTest):
 
             reader = {"SLUICE_TOKEN": self.operator.grant("t", "reader", role="read")["token"]}
             before = read_history()
-            self.await_round("t")
+            self.run_round("t")
             self.assertEqual(self.graph_status("t")["maintenance"]["gc"]["done"], 1)
             self.assertEqual(read_history(), before)
 
@@ -183,11 +178,11 @@ class Defaults(ManagedTest):
             graph.delete_branch("large")
             graph.delete_branch("merged")
             before = read_history()
-            self.await_round("t")
+            self.run_round("t")
             self.assertEqual(self.graph_status("t")["maintenance"]["gc"], {"done": 2, "nothing": 0, "failed": 0})
             self.assertEqual(read_history(), before)
             self.operator.update("t", maintenance={"gc": {"bytes": "1K"}})
-            self.await_round("t")
+            self.run_round("t")
             self.assertNotEqual(read_history(), before)
         self.assertEqual((self.count_collections("off"), self.graph_status("off")["maintenance"]["state"]), (0, "off"))
         self.end()
@@ -203,7 +198,7 @@ class Defaults(ManagedTest):
             graph.create_branch("abandoned")
             graph.query("CREATE (:P {id: 9, v: $v})", {"v": noise(MIB).hex()}, branch="abandoned")
             graph.delete_branch("abandoned")
-        self.until("a round is planned", lambda: "next_in_seconds" in self.graph_status("t")["maintenance"])
+        self.await_rest()
         self.clock.skip(1000)
         self.until("gc holds its claim", lambda: "sleep" in self.read(trace))
         collected = self.command("gc", "t", "--json", env={"SLUICE_SOCKET": self.socket_path})
@@ -243,7 +238,7 @@ class Defaults(ManagedTest):
         self.tenant("t", 1)
         entry = self.operator.show("t")["entry"]
         self.operator.remove("t")
-        self.until("its copy is deleted", lambda: entry not in "".join(os.listdir(self.path("bk/records"))))
+        self.until("its copy is deleted", lambda: entry not in "".join(os.listdir(self.path("bk/records"))), step=0.1)
         self.end()
         self.clock.skip(399 * DAY)
         self.restart("catalog.after_forget=killpool")

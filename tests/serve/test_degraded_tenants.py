@@ -445,6 +445,7 @@ class OneHost(MachinesTest):
             for file in files:
                 self.server.put(self.bucket, file, b"damaged")
             a.boot()
+            a.until("it is copied", lambda: a.status()["lag_seconds"] == 0, step=0.005)
             write_until_copied(a, token, row)
             self.assertEqual(a.run_host("verify").document["graphs"], 1)
 

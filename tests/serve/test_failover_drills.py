@@ -57,6 +57,7 @@ def watching(machine, watch):
 
 
 class Drills(MachinesTest):
+    real_time = True  # its clients run freely
     leaks = False
 
     def faulty_machine(self):

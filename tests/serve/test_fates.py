@@ -52,9 +52,12 @@ class Fates(ServeTest):
                 self.clean()
 
     def test_a_job_that_was_cancelled_too_late_says_that_it_did_commit(self):
-        self.configure({"path": "G", "deadline_seconds": 1})
+        self.configure({"path": "G", "deadline_seconds": 100})
         self.serve(env={"SLUICE_FAILPOINT": "publish.after_mark=stop"})
-        result = self.say(self.mutate(insert(1)))
+        client = self.mutate(insert(1))
+        self.stopped()
+        self.clock.skip(100)
+        result = self.say(client)
         self.assertEqual((result.code, result.error["code"], result.error["committed"]), (1, "TIMEOUT", True), result.err)
         self.assertEqual(self.keys(), [1])
         self.end()
@@ -74,11 +77,12 @@ class Fates(ServeTest):
         self.end()
 
     def test_what_looks_for_the_fate_of_a_job_may_die_too(self):
-        self.configure({"path": "G", "deadline_seconds": 1})
+        self.configure({"path": "G", "deadline_seconds": 100})
         self.serve(env={"SLUICE_FAILPOINT": "gates.after=stop"})
         client = self.mutate(insert(1))
         self.stopped()
         seen = set(workers(self.server.pid))
+        self.clock.skip(100)
         killed = 0
         while client.poll() is None:
             for pid in set(workers(self.server.pid)) - seen:

@@ -25,6 +25,8 @@ def path_of(machine: Machine) -> str:
 
 
 class Fencing(MachinesTest):
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def host(self, **backup: Any) -> Machine:
         return self.machine(**{"lag_seconds": 0.1, "acknowledge": "copied", "keep_removed": "0s", **backup})
 

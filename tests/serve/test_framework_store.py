@@ -22,6 +22,8 @@ ODD = "'}) DETACH DELETE n //" + "é" * 480
 
 
 class Stores(ApiTest):
+    real_time = True  # its clients run freely
+
     def store(self, address: str, token: str | None = None) -> Store:
         store = Store(address, SCHEMA, "test", token)
         self.addCleanup(store.close)

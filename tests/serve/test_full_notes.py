@@ -56,7 +56,7 @@ class FullNotes(ServeTest):
         self.assertIn("event=jobs-not-kept graph=1", self.read("log"))
         self.until("it says so", lambda: "event=maintenance-not-kept graph=1 code=NO_SPACE" in self.read("log"))
         before = self.looks()
-        self.until("rounds go on", lambda: self.looks() > before + 1)
+        self.until("rounds go on", lambda: self.looks() > before + 1, step=1)
         self.assertEqual(self.keys("disk/G"), [1])
         self.assertEqual(self.read("log").count("maintenance-not-kept"), 1)
 
@@ -70,7 +70,7 @@ class FullNotes(ServeTest):
         self.serve_full()  # what a killed one leaves on a full disk is no trouble for the next
         self.assertNotIn("jobs-interrupted", self.read("log"))
         self.give_back()
-        self.until("the next round is kept", lambda: os.path.exists(self.path("disk/G/cache/maintenance")))
+        self.until("the next round is kept", lambda: os.path.exists(self.path("disk/G/cache/maintenance")), step=1)
         self.assertEqual(self.say(self.mutate(insert(2), "disk/G", env={"SLUICE_SOCKET": self.socket_path})).code, 0)
         self.end()
         self.begin()

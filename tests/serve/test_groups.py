@@ -121,6 +121,7 @@ class Groups(ServeTest):
         self.graphs("G")
         self.hold(max_jobs=2)
         self.add(insert(1))
+        self.clock.advance(0.02)
         self.assertEqual(self.clients[1].receive()["result"]["exit"], 0)
         self.release()
         self.end()

@@ -47,6 +47,8 @@ def kept_full(small: disk.SmallDisk) -> Iterator[None]:
 
 
 class FullDisk(CopyTest):
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def small_machine(self, folder: str = "tenants", acknowledge: str = "copied") -> tuple[Machine, disk.SmallDisk]:
         if disk.possible():
             self.skipTest(disk.possible())
@@ -147,6 +149,8 @@ class Advice(unittest.TestCase):
 
 
 class Unreachable(CopyTest):
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def cut_off(self) -> None:
         os.rename(self.path("backup"), self.path("away"))
         self.write("backup", "")

@@ -116,7 +116,8 @@ class Backups(ManagedTest):
 
     def test_a_schedule_reports_failures_and_protects_the_backup_of_a_lost_directory(self):
         def settled():
-            self.until("the backup has ended", lambda: "event=backup-ended" in self.read("log"))
+            self.await_rest()
+            self.assertIn("event=backup-ended", self.read("log"))
             self.write("log", "")
             return self.operator.backup_status()
 
@@ -146,7 +147,7 @@ class Backups(ManagedTest):
             host={"directory": "tenants", "backup": {**BACKUP, "every_seconds": 1, "keep_removed": "0s"}}
         )
         self.reload()
-        self.until("the copy of b has expired", lambda: self.files("bk/records") == [".json"])
+        self.until("the copy of b has expired", lambda: self.files("bk/records") == [".json"], step=1)
         self.assertEqual(self.files("bk/graphs"), [""])
         self.end()
 

@@ -154,7 +154,7 @@ class Losses(ManagedTest):
         self.serve()
         self.until("the probe has failed", lambda: "lacks the graph" in self.health())
         self.command("init", address, "--schema", self.write("schema.json", SCHEMA))
-        self.until("the probe has succeeded", lambda: self.health() == "ok\n")
+        self.until("the probe has succeeded", lambda: self.health() == "ok\n", step=2)
         self.end()
 
     def test_a_limited_token_cannot_hide_its_branch(self):

@@ -13,7 +13,7 @@ ROWS, TEXT = 1000, "text" * 200
 
 class HostedCompression(ServeTest):  # type: ignore[misc]
     def is_compressed(self, graph: str) -> bool:
-        self.until("it is optimized", lambda: self.graph_status(graph)["maintenance"]["optimize"]["done"] == 1)
+        self.assertEqual(self.graph_status(graph)["maintenance"]["optimize"]["done"], 1)
         sizes = [path.stat().st_size for path in pathlib.Path(self.path(graph)).glob("tables/*/fragments/*")]
         return min(sizes) < ROWS * len(TEXT) / 4
 
@@ -30,6 +30,7 @@ class HostedCompression(ServeTest):  # type: ignore[misc]
             *({"path": name, "maintenance": configured if name == "configured" else usual} for name in names)
         )
         self.serve()
+        self.elapse(1)
         self.assertEqual([self.is_compressed(name) for name in names], [True, False, False])
         self.end()
 

@@ -13,6 +13,8 @@ CREATE = "CREATE RANGE INDEX by_v FOR (p:P) ON (p.v)"
 
 
 class HostedIndexes(ApiTest):
+    real_time = True  # it observes maintenance as the host schedules it
+
     def setUp(self) -> None:
         super().setUp()
         self.graphs("G")

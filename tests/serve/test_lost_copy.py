@@ -63,10 +63,10 @@ class LostCopy(MachinesTest):
         for name, settings in ("periodic", {}), ("continuous", {"lag_seconds": 0.1}):
             a, head = self.machine(destination=self.path(name), every_seconds=1, **settings), f"{name}/host.json"
             a.boot()
-            a.until("it is backed up", lambda a=a: "backup-ended code=OK" in a.read("log"))
+            a.until("it is backed up", lambda a=a: "backup-ended code=OK" in a.read("log"), step=0.005)
             os.rename(self.path(name), self.path(name + "-gone"))
             ended = a.read("log").count("backup-ended")  # the next may have begun before the loss
-            a.until("it tries again", lambda a=a, ended=ended: a.read("log").count("backup-ended") > ended + 1)
+            a.until("it tries again", lambda a=a, n=ended: a.read("log").count("backup-ended") > n + 1, step=0.005)
             self.assertEqual(os.path.exists(self.path(head)), name == "periodic", a.read("log"))
             a.end()
 

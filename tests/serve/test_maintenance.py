@@ -13,6 +13,8 @@ OFTEN = {"every_seconds": 1}
 
 
 class Maintenance(ServeTest):
+    real_time = True  # it observes maintenance as the host schedules it
+
     def setUp(self):
         super().setUp()
         self.graphs("G")

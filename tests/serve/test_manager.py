@@ -114,7 +114,7 @@ class Manager(ServeTest):
         self.write("c.json", kept.replace('"workers"', '"wrokers"'))
         self.server.send_signal(signal.SIGHUP)
         self.until("it was refused", lambda: "not-reloaded" in self.read("log"))
-        self.until("it has been looked after", lambda: "maintenance-ended" in self.read("log"))
+        self.until("it has been looked after", lambda: "maintenance-ended" in self.read("log"), step=1)
         self.end()
         log = self.read("log")
         for word in ("Geheim", "4711081547", "nowhere", "m0.jsonl", "/tmp"):

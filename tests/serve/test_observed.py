@@ -8,7 +8,6 @@ import signal
 import socket
 import struct
 import termios
-import time
 import unittest
 
 from serve import prometheus
@@ -47,10 +46,7 @@ class Observed(ServeTest):
         self.serve()
         self.say(self.mutate(insert(1)))
         show = lambda graph: self.say(self.start("show", graph, "main"))
-        deadline = time.monotonic() + 300
-        while "| 1 commits in 10 s\n  latency of jobs" not in show("G").out:
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.1)
+        self.until("the commit is shown", lambda: "| 1 commits in 10 s\n  latency of jobs" in show("G").out, pause=0.1)
         self.assertNotIn("| 1 commits", show("H").out)
         self.server.send_signal(signal.SIGSTOP)
         shown = show("G")

@@ -6,7 +6,7 @@ import signal
 
 import support.package  # noqa: F401
 import sluice  # isort: skip
-from stating import ENDLESS, Job, StatementTest, Transaction
+from stating import ENDLESS, MOMENT, Job, StatementTest, Transaction
 from support.program import main
 
 APPEND = "MATCH (p:P {id: 1}) SET p.v = p.v + 'x' RETURN p.v"
@@ -38,19 +38,23 @@ class OpenTransactions(StatementTest):
         self.end()
 
     def test_other_jobs_avoid_a_large_one_until_they_need_its_memory(self):
-        self.begin(slowness=1, G={"max_jobs": 2, "memory": "64M"})
+        self.begin(G={"max_jobs": 2, "memory": "64M"})
         large = "UNWIND range(2, 10) AS i CREATE (:P {id: i, v: reduce(s = 'a', k IN range(1, 21) | s + s)})"
         transactions = [Transaction(self) for _ in range(5)]  # one more than the graph can have runners
         for each in transactions:
             self.assertEqual(each.run(large), [])
         Job(self, ENDLESS + "RETURN c")
-        counts = [each.send("MATCH (p:P) RETURN count(p)").wait() for each in transactions]
+        counts = []
+        for each in transactions:
+            job = each.send("MATCH (p:P) RETURN count(p)")
+            self.clock.advance(MOMENT)  # its runner may be busy
+            counts.append(job.wait())
         self.assertIn([[10]], counts)
         self.assertGreaterEqual(counts.count("NOT_FOUND"), 2)
         self.end(signal.SIGKILL, -9)
 
     def test_a_loser_gets_a_turn(self):
-        self.begin(slowness=100, G={}, H={})  # a turn does not wait for a rival that has run long
+        self.begin(G={}, H={})
         loser, retry = Transaction(self), Transaction(self)
         self.assertEqual(
             [loser.run(APPEND), self.query(APPEND), loser.run("COMMIT")], [[["x"]], [["x"]], "WRITE_CONFLICT"]
@@ -77,10 +81,15 @@ class OpenTransactions(StatementTest):
         self.end()
 
     def test_an_abandoned_turn_ends(self):
-        self.begin(slowness=1)
+        self.begin()
         for value in ("x", "xx"):
             loser = Transaction(self)
-            self.assertEqual([loser.run(APPEND), self.query(APPEND)], [[[value]], [[value]]])
+            self.assertEqual(loser.run(APPEND), [[value]])
+            rival = Job(self, APPEND)
+            if value == "xx":
+                self.assertEqual(self.listed(rival)["state"], "queued")
+                self.clock.advance(2)
+            self.assertEqual(rival.wait(), [[value]])
             self.assertEqual(loser.run("COMMIT"), "WRITE_CONFLICT")
         self.end()
 

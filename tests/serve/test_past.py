@@ -10,11 +10,9 @@ import random
 import signal
 import tarfile
 import time
-from unittest import mock
 
 from machines import MachinesTest
 from serving import SCHEMA, insert
-from support.clock import Clock
 from support.program import main
 
 SECRET = "q7Zx-erase-4Kw"
@@ -35,6 +33,8 @@ def files(root):
 
 
 class InDirectory(MachinesTest):
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def destination(self):
         return self.path("backup")
 
@@ -94,9 +94,8 @@ class InDirectory(MachinesTest):
         self.host.write("c.json", json.dumps(config))
 
     def test_states_outlive_dropped_metadata(self) -> None:
-        clock = Clock(self.path("clock"))
-        with mock.patch.dict(os.environ, clock.environment):
-            self.begin(keep_seconds=3600)
+        clock = self.clock
+        self.begin(keep_seconds=3600)
         self.erase(1)
         clock.skip(31 * 86400)
         moments = []
@@ -269,6 +268,8 @@ class OnObjectStore(InDirectory):
 
 
 class Stored(MachinesTest):
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def test_the_first_format_restores(self):
         """The fixture never changes."""
         host = self.machine(destination="backup")

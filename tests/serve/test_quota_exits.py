@@ -3,11 +3,9 @@
 
 import itertools
 import re
-import time
 from collections.abc import Callable
 
 from managed import ManagedTest, sluice
-from support.clock import Clock
 from support.program import main
 from support.seeds import noise
 
@@ -16,10 +14,10 @@ SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int64
 
 
 class QuotaExits(ManagedTest):
+    real_time = True  # it observes maintenance as the host schedules it
+
     def setUp(self) -> None:
         super().setUp()
-        self.clock = Clock(self.path("clock"))
-        self.environment.update(self.clock.environment)
         self.manage(defaults={"quota": "8M"})
         self.numbers = itertools.count()
 
@@ -130,12 +128,11 @@ class QuotaExits(ManagedTest):
 
     def await_room(self) -> None:
         def retry() -> bool:
-            time.sleep(0.1)
             if not self.graph_status(self.name)["running"]:
                 self.clock.skip(2)
             return self.can_write()
 
-        self.until("the host makes room", retry)
+        self.until("the host makes room", retry, pause=0.1)
 
     def test_a_writer_needs_no_admin_under_a_retention(self) -> None:
         """Neither the schedule nor these thresholds would ever be reached."""

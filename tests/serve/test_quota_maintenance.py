@@ -11,7 +11,6 @@ from typing import Any
 import machines
 from managed import ManagedTest, sluice
 from steady_load import list_sizes
-from support.clock import Clock
 from support.program import TIMEOUT, descendants, main, process_state
 from support.seeds import noise
 
@@ -51,9 +50,9 @@ class Tenant:
 
 
 class Maintenance(ManagedTest):
+    real_time = True  # it observes maintenance as the host schedules it
+
     def begin(self, failpoint: str = "", eager: bool = False, **settings: object) -> Tenant:
-        self.clock = Clock(self.path("clock"))
-        self.environment.update(self.clock.environment)
         if eager:
             self.environment["SLUICE_TEST_EAGER_COMPACTION"] = "1"
         self.manage(failpoint=failpoint)
@@ -170,6 +169,8 @@ class Maintenance(ManagedTest):
 
 
 class WithCopy(machines.MachinesTest):
+    real_time = True  # it observes maintenance as the host schedules it
+
     def test_the_hint_works_under_a_retention_while_the_copy_is_slow(self) -> None:
         entered, released = threading.Event(), threading.Event()
 

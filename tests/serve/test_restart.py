@@ -31,7 +31,9 @@ class Restart(ServeTest):
             self.until("nobody of the killed one is left", lambda: process_state(pid) in ("", "Z"))
 
     def settled(self, count):
-        self.until("all is settled", lambda: len(self.jobs()) >= count and {job["state"] for job in self.jobs()} <= {"failed", "done"})
+        self.await_rest()
+        self.assertGreaterEqual(len(self.jobs()), count)
+        self.assertLessEqual({job["state"] for job in self.jobs()}, {"failed", "done"})
         return {job["operation_id"]: job for job in self.jobs()}
 
     def watch(self, job):
@@ -53,7 +55,7 @@ class Restart(ServeTest):
         clients = [self.write_key(1)]
         self.stopped()
         clients.append(self.write_key(2))
-        self.until("both stand still", lambda: [process_state(pid) for pid in workers(self.server.pid)].count("T") == 2)
+        self.until("both stand still", lambda: [process_state(pid) for pid in workers(self.server.pid)].count("T") == 2, step=0.02)
         clients.append(self.write_key(3))
         self.until("one waits", lambda: self.graph_status("G")["queued"] == 1)
         clients.append(self.start("load", "G", "P=p.csv", "--json", "--op-id", operation(4)))

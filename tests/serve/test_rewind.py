@@ -55,6 +55,8 @@ def negative_ids(machine: Any, path: str) -> Any:
 
 
 class Rewind(MachinesTest):  # type: ignore[misc]
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def begin(self, **backup: Any) -> None:
         """Two stopped machines. `old` and `new` are their paths of the tenant t, which only the first has."""
         self.a, self.b = (self.machine(lag_seconds=0.1, **backup) for _ in range(2))

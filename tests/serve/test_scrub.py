@@ -6,12 +6,10 @@ import os
 import re
 import shutil
 import threading
-import time
 from pathlib import Path
 
 from copy_work import CopyTest
-from support.clock import Clock
-from support.program import TIMEOUT, main
+from support.program import TIMEOUT, main, process_state, workers
 from support.s3_proxy import Request
 
 
@@ -25,14 +23,12 @@ class ScrubTest(CopyTest):
     def start_host(self, failpoint: str = "", **backup: object) -> None:
         self.begin(failpoint, **{"scrub_requests": 10**9, "keep_seconds": 3600, **backup})
         self.load()
-        if self.backup["scrub_requests"]:
-            self.await_rest()
-
-    def await_rest(self) -> None:
-        """A check that overlaps a change of tokens asks for a full round, which would restore a lost file before the
-        scrub misses it. The next check starts only after that round."""
-        for _ in range(2):
-            self.await_metric("scrub_requests", self.metric("scrub_requests") + 1)
+        self.host.await_rest()
+        if self.backup["scrub_requests"] and self.real_time:
+            # A check that overlaps a change of tokens asks for a full round, which would restore a lost file before
+            # the scrub misses it. The next check starts only after that round.
+            for _ in range(2):
+                self.await_metric("scrub_requests", self.metric("scrub_requests") + 1)
 
     def files(self, pattern: str) -> list[str]:
         return sorted(key for key in self.server.sizes(self.bucket) if re.search(pattern, key))
@@ -54,11 +50,11 @@ class ScrubTest(CopyTest):
         return sum(float(line.split()[-1]) for line in lines if line.startswith("sluice_" + name))
 
     def await_metric(self, name: str, least: float) -> None:
-        self.host.until(name, lambda: self.metric(name) >= least or time.sleep(0.05))
+        self.host.until(name, lambda: self.metric(name) >= least, step=0.05, pause=0.05)
 
     def await_sound_copy(self, name: str, least: float) -> None:
         self.await_metric(name, least)
-        self.host.until("the round", lambda: self.metric("copy_lag_seconds") == 0 or time.sleep(0.05))
+        self.host.until("the round", lambda: self.metric("copy_lag_seconds") == 0, step=0.05, pause=0.05)
         self.host.run_host("verify")
 
     def check_repairs(self, *losses: tuple[str, bool]) -> None:
@@ -74,11 +70,14 @@ class ScrubTest(CopyTest):
         self.commit()
         self.assertEqual(self.host.fetch("/healthz")[1][:3], "ok\n")
 
+    def has_stopped_child(self) -> bool:
+        return "T" in map(process_state, workers(self.host.server.pid))
+
     def stop_after_clearing(self, pattern: str, **backup: object) -> None:
         self.start_host("scrub.during_clear=stop", lag_seconds=3600, **backup)
         key = self.files(pattern)[0]
         self.put(key, flip(self.get(key), 40))
-        self.wait("the clearing", self.host.stopped)
+        self.wait("the clearing", self.has_stopped_child)
 
     def check_busy(self) -> None:
         for _ in range(20):
@@ -129,11 +128,10 @@ class OnS3(ScrubTest):
         self.host.kill()
         [key] = self.files("ROOT")
         self.put(key, flip(self.get(key), 0))
-        clock = Clock(self.path("clock"))
         del self.host.environment["SLUICE_TEST_SCRUB_REQUESTS"]
-        self.host.serve(env=clock.environment)
+        self.host.serve()
         self.wait("the failed round", lambda: "event=copy-failed" in self.host.read("log"))
-        clock.skip(121)
+        self.clock.skip(121)
         self.await_sound_copy("scrub_repairs", 1)
 
     def test_a_damaged_original_does_not_replace_the_copy(self) -> None:
@@ -160,7 +158,7 @@ class OnS3(ScrubTest):
 
         self.host.proxy.rule = hold_repair
         self.delete(key)
-        self.assertTrue(held.wait(TIMEOUT))
+        self.wait("the repair", held.is_set)
         self.commit()
         self.host.operator.remove("t")
         self.wait("the sweep", lambda: not self.files("graphs/|records/"))
@@ -173,7 +171,7 @@ class OnS3(ScrubTest):
         key = self.files("/fragments/")[0]
         content = self.get(key)
         self.delete(key)
-        self.wait("the repair", self.host.stopped)
+        self.wait("the repair", self.has_stopped_child)
         self.put(key, content)
         self.machine(**self.backup).run_host("restore", "--take-over")
         self.delete(key)

@@ -41,6 +41,7 @@ class Sharing(ServeTest):
         for graph in "GGGH":
             self.idle_upload(graph)
         self.until("both graphs upload", lambda: sum(self.graph_status(name)["running"] > 0 for name in "GH") == 2)
+        self.clock.advance(0.1)
         self.assertEqual(
             [self.submit("I", "count"), self.submit("I", "scan", type="P"), self.submit("G", "count")], ["OK"] * 3
         )
@@ -122,6 +123,7 @@ class Sharing(ServeTest):
                 process["command"] == "sql" and process_state(process["pid"]) == "T"
                 for process in self.status(detail=True)["processes"]
             ),
+            step=0.1,
         )
         self.end(signal.SIGKILL, -9)
 

@@ -96,6 +96,8 @@ class Repeated(threading.Thread):
 
 
 class Sights(ServeTest):
+    real_time = True  # its clients run freely
+
     def join(self, threads):
         for thread in threads:
             thread.ends = True

@@ -5,7 +5,7 @@ import os
 import signal
 import time
 
-from stating import ENDLESS, Job, StatementTest, Transaction
+from stating import ENDLESS, MOMENT, Job, StatementTest, Transaction
 from support.program import main
 
 
@@ -32,14 +32,18 @@ class SmallStatements(StatementTest):
         self.begin(G={"max_jobs": 2, "memory": "64M"})
         jobs = [Job(self, ENDLESS + end) for end in ("RETURN c", "CREATE (:P {id: c})")]
         jobs.append(Job(self, f"UNWIND range(1, 15000) AS c RETURN c UNION ALL {ENDLESS} RETURN c"))  # has early rows
-        late = Job(self, ENDLESS + "CREATE (:P {id: c})", timeout=3)
+        self.clock.advance(MOMENT)
+        self.fail_trial(jobs[2])
+        late = Job(self, ENDLESS + "CREATE (:P {id: c})", timeout=20)
+        self.fail_trial(late)
         self.assertEqual(self.query("CREATE (p:P {id: 2}) RETURN p.id"), [[2]])
+        self.clock.skip(20)
         self.assertEqual(late.wait(), "TIMEOUT")
         self.ok("POST", "mutate", '{"op": "delete", "node": "P", "key": 2}')
         self.assertEqual([self.listed(job)["state"] for job in jobs], ["running", "running", "queued"])
         self.assertEqual(self.status()["workers_busy"], 2)
         jobs[0].client.close()
-        self.until("the third one runs", lambda: self.listed(jobs[2])["state"] == "running")
+        self.await_state(jobs[2], "running")
         self.end(signal.SIGKILL, -9)
 
     def test_a_step_that_cannot_be_interrupted_is_killed_after_its_timeout(self):
@@ -51,7 +55,9 @@ class SmallStatements(StatementTest):
     def test_processor_time_follows_the_weights(self):
         self.begin(workers=1, G={"weight": 10}, H={})
         jobs = [Job(self, ENDLESS + "RETURN c"), Job(self, ENDLESS + "CREATE (:P {id: c})", "H")]
-        self.until("all run", lambda: all(self.listed(job)["state"] == "running" for job in jobs))
+        for job in jobs:
+            self.await_state(job, "running")
+            self.clock.advance(MOMENT)
         clocks = {name: [~pid << 3 | 2 for pid in self.runners(name)] for name in "GH"}
 
         def used(name):
@@ -107,6 +113,9 @@ class SmallStatements(StatementTest):
         _, runner = self.hold()
         jobs = [Job(self, start + "CREATE (:P {id: 2})") for start in (ENDLESS, "")]
         os.kill(runner, signal.SIGCONT)
+        self.fail_trial(jobs[1])  # with its carrier
+        self.await_state(jobs[0], "running")
+        self.clock.advance(MOMENT)
         self.assertEqual(jobs[1].wait(), [])
         self.assertEqual(self.listed(jobs[0])["state"], "running")
         self.end(signal.SIGKILL, -9)
@@ -145,7 +154,8 @@ class SmallStatements(StatementTest):
         text = ENDLESS + "/* secret */ RETURN 'secret', TRUE, 1.5e3, $p AS marker, \"" + "secret" * 300 + '"'
         masked = ENDLESS.replace("1, 100000", "?, ?").replace("0", "?") + "RETURN ?, ?, ?, $p AS marker, ?"
         request = self.send("POST", "query", token="G-write", query=text, params='{"p": "secret"}')
-        self.until("it is slow", lambda: any(job["seconds"] >= 1 for job in self.jobs()))
+        self.until("it runs", lambda: self.graph_status("G")["running"])
+        self.clock.advance(1)
         for member in ("jobs", "slow"):
             [job] = self.ask("GET", "jobs").document[member]
             self.assertEqual((job["statement"], job["actor"]), (masked, "G-write"))

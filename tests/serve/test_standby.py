@@ -35,6 +35,8 @@ def on_put(part, faults):
 
 
 class Standby(MachinesTest):
+    real_time = True  # the copy is tidied and checked meanwhile
+
     def pair(self, **backup):
         return [self.machine(lag_seconds=0.1, **backup) for _ in range(2)]
 

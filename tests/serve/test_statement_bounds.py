@@ -2,10 +2,9 @@
 """The length of a turn, the bounds on open transactions, and statements that may return to the queue."""
 
 import signal
-import time
 import uuid
 
-from stating import ENDLESS, Job, StatementTest, Transaction
+from stating import ENDLESS, MOMENT, Job, StatementTest, Transaction
 from support.program import main
 
 APPEND = "MATCH (p:P {id: 1}) SET p.v = p.v + 'x' RETURN p.v"
@@ -13,33 +12,33 @@ MIB = "reduce(s = 'a', k IN range(1, 20) | s + s)"
 
 
 class Bounds(StatementTest):
-    def lose(self, pause, count, turn_ms=300):
+    def lose(self, pause, count):
         """A transaction with these pauses loses. Returns its retry, which has the turn, and a write that waits."""
-        self.begin(slowness=1, env={"SLUICE_TEST_TURN": str(turn_ms)})
+        self.begin()
         loser, retry = Transaction(self), Transaction(self)
         self.assertEqual([loser.run(APPEND), self.query(APPEND)], [[["x"]], [["x"]]])
         for _ in range(count):
-            time.sleep(pause)
+            self.clock.advance(pause)
             loser.run("RETURN 1")
         self.assertEqual([loser.run("COMMIT"), retry.run(APPEND)], ["WRITE_CONFLICT", [["xx"]]])
         return retry, Job(self, APPEND)
 
     def test_a_turn_follows_the_duration_of_the_loser(self):
-        retry, rival = self.lose(2, 1, turn_ms=1000)
-        time.sleep(1.2)
+        retry, rival = self.lose(4, 1)
+        self.clock.advance(9)
+        self.assertEqual(self.listed(rival)["state"], "queued")
         self.assertEqual([retry.run("COMMIT"), rival.wait()], [[], [["xxx"]]])
         self.end()
 
     def test_an_idle_client_loses_a_long_turn(self):
-        retry, rival = self.lose(0.02, 80)
-        time.sleep(3)  # less than its turn, but more than any client may idle
-        self.assertNotEqual(self.listed(rival)["state"], "queued")
+        retry, rival = self.lose(1, 10)
+        self.clock.advance(11)  # less than its turn, but more than any client may idle
         self.assertEqual([rival.wait(), retry.run("COMMIT")], [[["xx"]], "WRITE_CONFLICT"])
         self.end()
 
     def test_the_turn_of_a_busy_client_ends(self):
         retry, rival = self.lose(0, 0)
-        self.until("the rival runs", lambda: retry.run("RETURN 1") and self.listed(rival)["state"] != "queued")
+        self.until("the rival runs", lambda: retry.run("RETURN 1") and self.listed(rival)["state"] != "queued", step=1)
         self.assertEqual(rival.wait(), [["xx"]])
         self.end()
 
@@ -49,11 +48,11 @@ class Bounds(StatementTest):
         self.assertEqual(transaction.run("COMMIT"), [])
 
     def test_an_idle_transaction_expires(self):
-        self.begin(env={"SLUICE_TEST_KEPT_IDLE": "0"})
+        self.begin()
         idle = Transaction(self)
-        self.assertEqual([idle.run(APPEND), self.query("MATCH (p:P) RETURN p.v")], [[["x"]], [[""]]])
-        if len(self.runners()) > 1:  # the read avoided a slow transaction, which its runner drops after an idle second
-            self.until("it expires", lambda: idle.run("RETURN 1") == "NOT_FOUND" or time.sleep(1.5))
+        self.assertEqual(idle.run(APPEND), [["x"]])
+        self.clock.advance(31)
+        self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [[""]])
         self.replay(idle)
         self.assertEqual(self.query("MATCH (p:P) RETURN p.v"), [["x"]])
         self.end()
@@ -77,7 +76,7 @@ class Bounds(StatementTest):
         self.end()
 
     def test_a_trial_does_not_change_arrow_types(self):
-        self.begin(slowness=100, G={"max_jobs": 1, "memory": "64M"})
+        self.begin(G={"max_jobs": 1, "memory": "64M"})
         text = f"UNWIND [1, 2, 'three'] AS v RETURN v, {MIB} AS filler"
 
         def run():
@@ -86,11 +85,16 @@ class Bounds(StatementTest):
 
         self.assertIn("CONSTRAINT_TYPE", run())
         Job(self, ENDLESS + "RETURN c")
+        self.clock.advance(MOMENT)
         self.assertIn("CONSTRAINT_TYPE", run())
         self.end(signal.SIGKILL, -9)
 
+
+class ProcessorTime(StatementTest):
+    real_time = True  # a finite statement could finish before the test has ended its trial
+
     def test_a_retry_that_returned_to_the_queue_reports_its_commit(self):
-        self.begin(slowness=1, G={"max_jobs": 1, "memory": "64M"})
+        self.begin(G={"max_jobs": 1, "memory": "64M"})
         text = ENDLESS.replace("100000", "2000") + "WITH count(c) AS n CREATE (:P {id: n}) RETURN n"
         operation = str(uuid.uuid4())
         first = Job(self, text, op_id=operation)

@@ -160,6 +160,9 @@ class Embedded(ProgramTest):
 class Hosted(machines.MachinesTest):
     """The host has its defaults, and gets no call for maintenance."""
 
+    def make_clock(self) -> Clock:
+        return CLOCK  # which is not held
+
     def setUp(self) -> None:
         super().setUp()
         host = {"defaults": DEFAULTS, "keep_removed": "1h"}
@@ -181,11 +184,7 @@ class Hosted(machines.MachinesTest):
         return graph
 
     def poll(self, what: str, condition: Callable[[], bool]) -> None:
-        def pause_and_check() -> bool:
-            time.sleep(0.05)
-            return condition()
-
-        self.primary.until(what, pause_and_check)
+        self.primary.until(what, condition, pause=0.05)
 
     def is_at_rest(self) -> bool:
         status = self.primary.status()

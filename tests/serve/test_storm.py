@@ -20,6 +20,8 @@ GRAPHS = ("A", "B", "C")
 
 
 class Storm(ServeTest):
+    real_time = True  # its clients run freely
+
     def write_all(self, graph, offset, acknowledged):
         """Keys one after the other; what fails is tried again under the same operation id, until it is acknowledged."""
         for number in range(WRITES):

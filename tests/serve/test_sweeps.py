@@ -40,7 +40,7 @@ class Plain(CopyTest):
 
         self.host.proxy.rule = hold_deletions
         garbage = self.make_garbage()
-        self.assertTrue(held.wait(TIMEOUT))
+        self.wait("the sweep", held.is_set)
         self.commit()
         self.host.tenant("u")
         self.load("u")
@@ -112,7 +112,7 @@ class Plain(CopyTest):
 
         self.host.proxy.rule = hold_listing
         self.host.operator.remove("t")
-        self.assertTrue(held.wait(TIMEOUT))
+        self.wait("the sweep", held.is_set)
         self.machine(**self.backup).run_host("restore", "--take-over")
         objects = set(self.server.sizes(self.bucket))
         released.set()
@@ -210,7 +210,7 @@ class Versioned(CopyTest):
         self.wait("the refusal", lambda: "copy-versions-kept" in self.host.read("log"))
         self.host.proxy.requests.clear()
         versions = len(self.old_versions())
-        self.wait("more heartbeats", lambda: len(self.old_versions()) > versions + 25)
+        self.host.until("more heartbeats", lambda: len(self.old_versions()) > versions + 25, step=0.2, pause=0.2)
         self.assertLessEqual(len(self.version_deletions()), 64)
         self.assertRegex(self.host.fetch("/healthz")[1], "^ok\n")
 

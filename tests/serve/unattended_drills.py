@@ -32,6 +32,7 @@ from serving import SCHEMA
 from support import disk
 from support.program import TIMEOUT
 from support.s3 import ON_CEPH
+from support.waiting import until
 
 import sluice
 
@@ -66,14 +67,12 @@ class Writer(threading.Thread):
 
 
 class UnattendedDrills(MachinesTest):  # type: ignore[misc]
+    real_time = True  # its clients run freely
     leaks = False
 
     def until(self, state: str, condition: Callable[[], object]) -> None:
         """Unlike a machine's, it does not require that any particular host runs."""
-        deadline = time.monotonic() + TIMEOUT
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, f"waited in vain until {state}")
-            time.sleep(0.05)
+        until(state, condition, pause=0.05)
 
     # ---- clients ----
 
