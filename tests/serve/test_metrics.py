@@ -102,6 +102,7 @@ class Metrics(ServeTest):
         self.start_serving("G", failpoint="prepare.after_plan=stop@1")
         first = self.mutate('{"op":"upsert","node":"P","key":1,"set":{"v":"a"}}\n')
         runner = self.stopped()
+        self.clock.advance(0.02)  # so the next one does not wait to join a group
         self.assertEqual(self.mutation('{"op":"upsert","node":"P","key":1,"set":{"v":"b"}}\n').code, 0)
         before = self.metrics()
         os.kill(runner, signal.SIGCONT)

@@ -86,7 +86,7 @@ class Health(Operated):
             self.assertNotRegex(reply.body.decode(), bucket + r"|127\.0\.0\.1")
         self.assertNotIn(bucket, self.read("log"))
         proxy.rule = lambda request: None
-        self.until("the probe succeeds", lambda: self.fetch("/healthz")[1] == "ok\n")
+        self.until("the probe succeeds", lambda: self.fetch("/healthz")[1] == "ok\n", step=2)
         self.assertEqual(self.count(), 0)
 
     def test_public_monitoring_has_metrics_and_health_but_no_page(self):
