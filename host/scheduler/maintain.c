@@ -341,8 +341,8 @@ static bool is_due(const host_graph *graph, int64_t now)
     const host_maintenance *own = &graph->maintenance;
     const int64_t pause_ns = (int64_t)graph->config.maintenance.every_seconds * SECOND_NS;
     /* Measurements come at any time, so one alone starts no round while a test holds the clock. */
-    const bool may_begin_early =
-        pf_schedule_at(now) >= own->early_ns && pf_schedule_between(graph->disk_measured_ns, now) > 0;
+    const bool awaits_step = pf_schedule_is_held() && pf_schedule_between(graph->disk_measured_ns, now) <= 0;
+    const bool may_begin_early = pf_schedule_at(now) >= own->early_ns && !awaits_step;
     if (own->in_round || (own->changed && may_begin_early && is_filling_up(graph)))
         return true;
     return pf_schedule_at(now) >= own->next_ns + (is_dormant(graph) ? DORMANT_PAUSES * pause_ns : 0);
