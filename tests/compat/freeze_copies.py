@@ -27,6 +27,8 @@ ROWS = {"kept": [1, 2, 3, 4], "revoked": None, "erased": None, "removed": None, 
 
 
 class Freezer(Copies):  # type: ignore[misc]
+    real_time = True  # the copy must be tidied, as in a release
+
     def documents(self, place: str) -> dict[str, Any]:
         """The copy's host.json and records, by path."""
         if place == "directory":

@@ -29,6 +29,8 @@ SETTINGS = {"retention": {"keep": 1000}, "quota": False}
 
 
 class Freezer(Copies):  # type: ignore[misc]
+    real_time = True  # the copy must be tidied, as in a release
+
     def diverge(self, old: Any, new: Any) -> dict[str, str]:
         """Leaves both hosts stopped, with an uncopied commit and a lost file. Returns the tokens."""
         old.boot()
