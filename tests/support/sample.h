@@ -1,6 +1,6 @@
 /*
- * A sweep that is slow under a sanitizer has a sampled form, which takes only some of its steps. CI runs that form under
- * ASan, and the full form in the ordinary build.
+ * A sweep that is slow under a sanitizer has a sampled form, which takes only some of its steps. scripts/test asks for that
+ * form under a sanitizer. CI runs the full form in the ordinary build.
  */
 #ifndef TESTS_SUPPORT_SAMPLE_H
 #define TESTS_SUPPORT_SAMPLE_H
