@@ -299,6 +299,7 @@ sluice_status op_run(op_call *call, sluice_error *err)
         op_send_receipt(call);
     }
     pf_buffer_free(&call->document);
+    pf_buffer_free(&call->warnings);
     if (!borrowed_snapshot)
         st_snapshot_close(call->snapshot);
     if (!borrowed_graph)

@@ -232,8 +232,11 @@ static sluice_status annotate(load_job *job, co_write *write, sluice_error *err)
 static sluice_status make_plan(void *context, co_write *write, sluice_error *err)
 {
     load_job *job = context;
+    const co_load_reads *reads = load_given(job)->spec->options->reads;
 
     job->older = write->delta.schema_identity;
+    if (reads)
+        PF_TRY(reads->check(reads->context, write->graph, write->base, err));
     if (job->given)
         PF_TRY(renew_binding(job, write, err));
     if (load_is_idle(job))
@@ -243,6 +246,8 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
         PF_TRY(job->given->spec->options->binder->check_limits(job, write->base, err));
     PF_TRY((job->wide ? plan_wide_rows : plan_staged_rows)(job, write, err));
     PF_TRY(annotate(job, write, err));
+    if (reads)
+        PF_TRY(reads->declare(reads->context, st_snapshot_view(write->base)->schema, &write->reads, err));
     if (job->layout)
         PF_TRY(job->given->spec->options->binder->add_reads(job, &write->reads, err));
     return job->given ? load_layout_note(job, &write->delta.commit.id, err) : SLUICE_OK;

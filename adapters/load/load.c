@@ -242,9 +242,11 @@ sluice_status load_spec_open(const co_load_options *options, load_spec *spec, sl
     }
     PF_TRY(find_piece(&spec->piece, err));
     PF_TRY(PF_NEW(spec->inputs, options->input_count, err));
-    PF_TRY(PF_NEW(spec->descriptors, options->input_count, err));
+    PF_TRY(PF_NEW(spec->descriptors, (size_t)options->input_count + 1, err));
     spec->job.descriptors = spec->descriptors;
     spec->job.descriptor_count = spec->input_count = options->input_count;
+    if (options->reads && options->reads->scratch)
+        spec->descriptors[spec->job.descriptor_count++] = pf_scratch_descriptor(options->reads->scratch);
     for (uint32_t i = 0; i < options->input_count; i++)
         PF_TRY(open_input(spec, i, err));
     load_spools_divide(spec);

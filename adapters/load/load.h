@@ -60,6 +60,16 @@ typedef struct co_load_moved {
     st_reach seen;          /* they were found in this state. READ_SET_CHANGED if the table has changed since */
 } co_load_moved;
 
+/* What the caller has read of the graph to make the inputs. Both functions run in the leader, for each plan. */
+typedef struct co_load_reads {
+    /* READ_SET_CHANGED if the inputs would be different in the state `base`. */
+    sluice_status (*check)(void *context, st_graph *graph, st_snapshot *base, sluice_error *err);
+    /* Adds reads that meet every commit after which `check` may fail. */
+    sluice_status (*declare)(void *context, const st_schema *schema, co_read_set *reads, sluice_error *err);
+    void *context;
+    const pf_scratch *scratch; /* that they read; NULL */
+} co_load_reads;
+
 /* Adds a patch of notes (store/state/notes.h) to the delta of a plan, which will have this schema. It runs in the leader. */
 typedef sluice_status co_load_annotate_fn(void *context, const st_view *base, const st_schema *schema, st_delta *delta,
                                           sluice_error *err);
@@ -103,6 +113,7 @@ typedef struct co_load_options {
     bool overwrites; /* the sync stands for an overwrite of the scopes, so it keeps no value */
     const co_load_moved *moved;
     uint32_t moved_count;
+    const co_load_reads *reads;    /* NULL: the inputs do not depend on the graph */
     co_load_annotate_fn *annotate; /* NULL: the notes stay */
     void *annotate_context;
     const char *message;

@@ -45,6 +45,7 @@ static const op_field fields[] = {
     {"link", 0, OP_LIST, "TYPE.COLUMN=TYPE", "make edges from foreign keys; =TYPE:NAME names them (repeatable)", 0},
     {"positions", 0, OP_LIST, "TYPE=FIRST", "edges give the row numbers of these nodes, from 0 or 1 (repeatable)", 0},
     {"create-nodes", 0, OP_FLAG, NULL, "create the nodes that edges refer to and no input lists", 0},
+    {"omit-dangling", 0, OP_FLAG, NULL, "keep a row whose link refers to no node, and omit only that edge", 0},
     {"drop-duplicates", 0, OP_FLAG, NULL, "load identical node rows once", 0},
     OP_LOAD_FIELDS,
     {"as-before", 0, OP_FLAG, NULL, "apply the links, formats and other decisions of the graph's earlier imports", 0},

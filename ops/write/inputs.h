@@ -7,6 +7,7 @@
 #include "adapters/load/load.h"
 #include "ops/compression.h"
 #include "ops/indexes.h"
+#include "ops/warning.h"
 
 /* clang-format off */
 #define OP_INPUT_FIELDS \
@@ -22,6 +23,7 @@
     {"skip-lines", 0, OP_NUMBER, "N", "lines above the table (default: detected)", 0}, \
     {"comment", 0, OP_BYTE, "C", "skip lines that start with this character", 0}, \
     {"short-rows", 0, OP_FLAG, NULL, "missing fields at the end of a row are empty", 0}, \
+    {"trim", 0, OP_FLAG, NULL, "remove the spaces around the fields of CSV", 0}, \
     {"date-format", 0, OP_TEXT, "F", "the format of dates and timestamps in CSV, such as %d/%m/%Y", 0}, \
     {"decimal-comma", 0, OP_FLAG, NULL, "numbers in CSV are written as 1,5", 0}, \
     {"no-header", 0, OP_FLAG, NULL, "files have no header row: the names come from --columns", 0}, \
@@ -51,6 +53,7 @@
     {"rejects", 0, OP_TEXT, "FILE", "write skipped rows as JSON Lines (default: report each on standard error)", \
      OP_OUTPUT}, \
     OP_DRY_RUN_FIELD, \
+    OP_STRICT_FIELDS, \
     {"compress", 0, OP_FLAG, NULL, "compress the stored data (zstd)", 0}, \
     OP_NO_COMPRESS_FIELD, \
     {"index", 0, OP_FLAG, NULL, "build the adjacency of the edges in the same commit, for fast traversals", 0}, \

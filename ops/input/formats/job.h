@@ -7,6 +7,7 @@
 
 #include "adapters/load/load_spec.h"
 #include "ops/operation.h"
+#include "ops/warning.h"
 #include "platform/arena.h"
 #include "platform/array.h"
 #include "platform/s3/s3_files.h"

@@ -35,6 +35,7 @@ static const struct option {
     {"skip_blank_rows", OPTION_FLAG, offsetof(wk_dialect, skip_blank_rows)},
     {"short_rows", OPTION_FLAG, offsetof(wk_dialect, short_rows)},
     {"skip_initial_space", OPTION_FLAG, offsetof(wk_dialect, skip_initial_space)},
+    {"trim", OPTION_FLAG, offsetof(wk_dialect, trim)},
     {"allow_nul", OPTION_FLAG, offsetof(wk_dialect, allow_nul)},
     {"matrix_rows", OPTION_COUNT, offsetof(wk_dialect, matrix_size[0])},
     {"matrix_columns", OPTION_COUNT, offsetof(wk_dialect, matrix_size[1])},

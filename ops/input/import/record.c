@@ -441,6 +441,7 @@ static const char *add_dialect_flags(const imp_record *record, const char *flags
         {"skip-lines", format(record, "%" PRIu32, d->skip_lines), d->skip_lines},
         {"comment", (char[]){d->comment, '\0'}, d->comment},
         {"short-rows", NULL, d->short_rows},
+        {"trim", NULL, d->trim},
         {"date-format", d->spelling.date_format, d->spelling.date_format},
         {"decimal-comma", NULL, d->spelling.decimal_comma},
         {"no-header", NULL, d->no_header},

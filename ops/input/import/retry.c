@@ -55,7 +55,7 @@ static bool is_ignored(const op_field *field, const op_value *value, digest_kind
 {
     const size_t length = strlen(field->name);
 
-    if (imp_is_one_of(field->name, length, "op-id workers memory message rejects"))
+    if (imp_is_one_of(field->name, length, "op-id workers memory message rejects strict allow"))
         return true;
     return kind == BY_CONTENT &&
            ((field->kind == OP_CHOICE && value->number == 0) ||

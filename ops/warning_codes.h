@@ -1,0 +1,66 @@
+/*
+ * Every warning of an import, a load, a merge, an undo or a change of schema (docs/reference/warnings.md).
+ *
+ * A code is stable: programs pass it to --allow, and find it in results. So a row is never renamed or removed. Its risk says
+ * what may have happened to the data, and --strict refuses every risk but OP_ADVICE.
+ */
+#ifndef OPS_WARNING_CODES_H
+#define OPS_WARNING_CODES_H
+
+typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
+
+/* X(identifier, code, risk, meaning) */
+/* clang-format off */
+#define OP_WARNINGS(X) \
+    /* Files */ \
+    X(FILE_SKIPPED, "file-skipped", ADVICE, "A file was found but not read, since it is a copy, a backup or no data.") \
+    X(FILES_OVERLAP, "files-overlap", MISREAD, "Two files that may hold the same rows were both read.") \
+    X(FILE_EMPTY, "file-empty", DROPPED, "No row of a file was loaded.") \
+    X(PART_SKIPPED, "part-skipped", DROPPED, "A part of a file that may hold data was not read.") \
+    X(METADATA_SKIPPED, "metadata-skipped", ADVICE, "A part of a file that holds no nodes or edges was not read.") \
+    X(COLUMN_IGNORED, "column-ignored", ADVICE, "--ignore-unknown has skipped a column.") \
+    X(FILE_CONVERTED, "file-converted", ADVICE, "A feature of a graph file is stored in another form.") \
+    X(EXPORT_MISMATCH, "export-mismatch", MISREAD, "The files of an export do not fit its schema, so types were inferred.") \
+    /* The decisions of an import */ \
+    X(HEADER_DOUBTFUL, "header-doubtful", MISREAD, "A first row of text was taken for data.") \
+    X(HEADER_BORROWED, "header-borrowed", ADVICE, "A file without a header row takes that of another.") \
+    X(KIND_DOUBTFUL, "kind-doubtful", MISREAD, "A table became nodes or edges against contrary signs.") \
+    X(ENDPOINTS_DOUBTFUL, "endpoints-doubtful", MISREAD, "Other columns or types may be the endpoints of some edges.") \
+    X(LINK_DOUBTFUL, "link-doubtful", MISREAD, "The values of a link fit another column or type better.") \
+    X(EDGES_SUGGESTED, "edges-suggested", ADVICE, "A column or a table of nodes could become edges.") \
+    X(KEYS_PADDED, "keys-padded", MISREAD, "Keys begin or end with spaces.") \
+    X(ONLY_LOOPS, "only-loops", MISREAD, "Every edge of a file leads from a node to itself.") \
+    X(UNCOUNTED, "uncounted", ADVICE, "A count of the result is missing.") \
+    /* The record of earlier imports */ \
+    X(READING_CHANGED, "reading-changed", MISREAD, "A file is read otherwise than by an earlier import.") \
+    X(READING_DOUBTFUL, "reading-doubtful", MISREAD, "A first import would read a file otherwise than the record does.") \
+    X(FILE_UNKNOWN, "file-unknown", MISREAD, "A file has a new name, while a remembered type has no input.") \
+    X(LINK_UNRECORDED, "link-unrecorded", ADVICE, "Edges look like those of a link, but the graph remembers none.") \
+    X(LINK_STALE, "link-stale", ADVICE, "The edges of a link may no longer agree with its column.") \
+    /* Values */ \
+    X(KEPT_AS_TEXT, "kept-as-text", ADVICE, "Values that could have another type are stored as text.") \
+    X(NUMBERS_AS_TEXT, "numbers-as-text", MISREAD, "A placeholder word makes text of numbers or times.") \
+    X(SPELLING_LOST, "spelling-lost", ADVICE, "A value is stored exactly, but not in the file's spelling.") \
+    X(VALUE_ROUNDED, "value-rounded", MISREAD, "A value is rounded, or looks as if another program has rounded it.") \
+    X(WORD_AS_NULL, "word-as-null", ADVICE, "A word such as NULL or NA is read as null.") \
+    X(POINT_AS_MAP, "point-as-map", MISREAD, "A point is stored as a map.") \
+    X(VALUE_UNFIT, "value-unfit", MISREAD, "A value does not fit its declared type.") \
+    /* Names and identities */ \
+    X(NAME_SIMILAR, "name-similar", MISREAD, "A new name resembles one that the graph has.") \
+    X(NAME_AMBIGUOUS, "name-ambiguous", MISREAD, "A name could mean a type or a label, and the choice affects other rows.") \
+    X(NAME_RESOLVED, "name-resolved", ADVICE, "A name was taken for a label or a relationship type.") \
+    X(PROPERTY_NEW, "property-new", ADVICE, "A column becomes a new property.") \
+    X(IDENTITY_DOUBTFUL, "identity-doubtful", UNITED, "A row was matched with a node although another unique value differs.") \
+    X(ROWS_MAY_REPEAT, "rows-may-repeat", ADVICE, "Rows are added to a type in which no key detects duplicates.") \
+    /* Stored rows */ \
+    X(VALUES_REMOVED, "values-removed", DROPPED, "Stored values or labels are removed because the input lacks them.") \
+    X(ROWS_SPARED, "rows-spared", ADVICE, "A sync does not cover some stored rows.") \
+    X(TYPES_MULTIPLY, "types-multiply", ADVICE, "Sets of labels have made many types.") \
+    X(INDEX_MISSING, "index-missing", ADVICE, "Index files were not built, so reads are slower.") \
+    X(REPEATED, "repeated", ADVICE, "The write was committed before, and its warnings are not repeated.")
+/* clang-format on */
+
+#define OP_WARNING_ENUM(identifier, ...) OP_WARN_##identifier,
+typedef enum op_warning { OP_WARNINGS(OP_WARNING_ENUM) OP_WARNING_COUNT } op_warning;
+
+#endif
