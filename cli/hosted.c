@@ -199,6 +199,17 @@ static sluice_status add_output(cli_handover *handover, co_call *connection, pf_
     return op_upload_open_output(&handover->upload, ret_output, err);
 }
 
+typedef struct connected_job {
+    co_call *connection;
+    const co_call_job *job;
+} connected_job;
+
+static sluice_status send_job(void *context, sluice_error *err)
+{
+    const connected_job *own = context;
+    return co_call_run(own->connection, own->job, &(bool){true}, err);
+}
+
 static sluice_status run_with_upload(cli_run *run, co_call *connection, cli_handover *handover, bool *ret_hosted,
                                      sluice_error *err)
 {
@@ -210,7 +221,7 @@ static sluice_status run_with_upload(cli_run *run, co_call *connection, cli_hand
     PF_TRY(op_upload_open(&run->call, &handover->upload, err));
     PF_GOTO(status, done, add_upload(handover, inputs, err));
     PF_GOTO(status, done, add_output(handover, connection, &output, err));
-    PF_GOTO(status, done, co_call_run(connection, &handover->job, &(bool){true}, err));
+    PF_GOTO(status, done, op_upload_send(&run->call, send_job, &(connected_job){connection, &handover->job}, err));
     run->served = true;
     if (output && (status = save_output(handover->output, output, err)) != SLUICE_OK)
         op_upload_explain(&run->call, err);

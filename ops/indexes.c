@@ -2,6 +2,7 @@
 #include "ops/indexes.h"
 #include "adapters/maintain/index_files.h"
 #include "coord/stages/fate.h"
+#include "ops/warning.h"
 #include "platform/process/thread.h"
 #include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
@@ -114,7 +115,7 @@ static void follow(op_call *call, own_files *own)
     /* Nothing needs the files if gc has expired the commit, or if its branch was deleted before this retry. */
     if (error.code == SLUICE_NOT_FOUND && (own || call->receipt.repeated))
         return;
-    op_note(call,
+    op_warn(call, OP_WARN_INDEX_MISSING,
             "warning: index files may be missing, which makes reads slower until `sluice index GRAPH` builds them: %s",
             error.text);
 }

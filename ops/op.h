@@ -91,7 +91,7 @@ struct op_call {
 
     /* Private */
     pf_buffer document;
-    pf_buffer warnings; /* ops/warning.h */
+    struct op_warnings *warnings; /* ops/warning.h */
     st_json json;
     int64_t began_ns, next_progress_ns;
     uint64_t rows_read, rows_expected;

@@ -9,6 +9,7 @@
 #include "ops/remote/remote.h"
 #include "ops/spell.h"
 #include "ops/waiting.h"
+#include "ops/warning.h"
 #include "platform/check.h"
 #include "platform/process/interruption.h"
 #include "platform/process/memory.h"
@@ -283,9 +284,12 @@ sluice_status op_run(op_call *call, sluice_error *err)
 {
     st_graph *borrowed_graph = call->graph;
     st_snapshot *borrowed_snapshot = call->snapshot;
+    op_warnings warnings;
     PF_TRY(validate(call, err));
     if (!call->graph && op_is_url(call->path))
         return op_run_remote(call, err);
+    PF_TRY(op_check_allowed_codes(call, err)); /* a newer host may know more */
+    op_warnings_open(call, &warnings);
     call->began_ns = pf_monotonic_ns();
     sluice_status status = run_reporting_waits(call, err);
     if (status != SLUICE_OK && err && err->code == SLUICE_OK)
@@ -299,7 +303,7 @@ sluice_status op_run(op_call *call, sluice_error *err)
         op_send_receipt(call);
     }
     pf_buffer_free(&call->document);
-    pf_buffer_free(&call->warnings);
+    op_warnings_close(call);
     if (!borrowed_snapshot)
         st_snapshot_close(call->snapshot);
     if (!borrowed_graph)

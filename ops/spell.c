@@ -3,7 +3,7 @@
  * Only declared fields are rewritten, and the word after one is its value only if the field accepts it.
  */
 #include "ops/spell.h"
-#include "ops/op.h"
+#include "ops/warning.h"
 #include "store/schema/open_hint.h"
 #include "store/schema/points.h"
 #include <stdio.h>
@@ -43,7 +43,8 @@ static bool take_value(field_reference *reference)
     op_value parsed = {0};
     if (length == 0 || snprintf(text, sizeof text, "%.*s", (int)length, word) >= (int)sizeof text)
         return false;
-    if (!quote && !names &&
+    const bool is_code = strcmp(field->value, "CODE") == 0 && op_is_warning_code(text);
+    if (!quote && !names && !is_code &&
         (field->kind == OP_TEXT || field->kind == OP_LIST || field->traits & OP_DERIVED ||
          op_parse_value(field, text, &parsed, NULL) != SLUICE_OK))
         return false;

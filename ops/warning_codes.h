@@ -2,7 +2,8 @@
  * Every warning of an import, a load, a merge, an undo or a change of schema (docs/reference/warnings.md).
  *
  * A code is stable: programs pass it to --allow, and find it in results. So a row is never renamed or removed. Its risk says
- * what may have happened to the data, and --strict refuses every risk but OP_ADVICE.
+ * what may have happened to the data, and --strict refuses every risk but OP_ADVICE. A meaning has no quotes or backslashes, since
+ * it is also sent as JSON in place of a text.
  */
 #ifndef OPS_WARNING_CODES_H
 #define OPS_WARNING_CODES_H
@@ -55,6 +56,20 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     /* Stored rows */ \
     X(VALUES_REMOVED, "values-removed", DROPPED, "Stored values or labels are removed because the input lacks them.") \
     X(ROWS_SPARED, "rows-spared", ADVICE, "A sync does not cover some stored rows.") \
+    X(FILTER_MIXED, "filter-mixed", MISREAD, "The filter of a sync passes over stored values of another kind.") \
+    /* Merges, undos, reverts and changes of schema */ \
+    X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added rows that may be the same, and all are kept.") \
+    X(LINK_MIXED, "link-mixed", MISREAD, "Merged rows have references that neither side had, so their edges may be wrong.") \
+    X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
+    X(VALUES_REMAIN, "values-remain", MISREAD, "Values stay under the name of a property that is renamed or dropped.") \
+    X(VALUES_FOLLOW, "values-follow", ADVICE, "Renaming or dropping a property also changes values outside its column.") \
+    X(MAP_AS_POINT, "map-as-point", MISREAD, "Restored maps become points.") \
+    X(RULES_CHANGED, "rules-changed", ADVICE, "A merge changes the merge rules of its target.") \
+    X(RULE_UNUSED, "rule-unused", ADVICE, "A merge rule names a property that the schema does not list.") \
+    X(ALREADY_UNDONE, "already-undone", ADVICE, "The commit was undone before, so nothing changes.") \
+    X(SCHEMA_KEPT, "schema-kept", ADVICE, "An undo keeps a change of the schema.") \
+    /* The graph */ \
+    X(STORAGE_DOUBTFUL, "storage-doubtful", ADVICE, "The directory of a new graph may not last as long as you expect.") \
     X(TYPES_MULTIPLY, "types-multiply", ADVICE, "Sets of labels have made many types.") \
     X(INDEX_MISSING, "index-missing", ADVICE, "Index files were not built, so reads are slower.") \
     X(REPEATED, "repeated", ADVICE, "The write was committed before, and its warnings are not repeated.")

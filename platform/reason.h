@@ -31,6 +31,7 @@
     X(KEY_EXISTS, "key_exists")                                                                                        \
     X(NO_ENDPOINT, "no_endpoint")                                                                                      \
     X(UNFIT_PROPERTY, "unfit_property")                                                                                \
+    X(STRICT, "strict")                                                                                                \
     X(VALIDATION, "validation")                                                                                        \
     X(STORE_REQUEST, "store_request")                                                                                  \
     X(STORE_SETUP, "store_setup")                                                                                      \

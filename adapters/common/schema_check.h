@@ -4,6 +4,7 @@
 #ifndef ADAPTERS_COMMON_SCHEMA_CHECK_H
 #define ADAPTERS_COMMON_SCHEMA_CHECK_H
 
+#include "adapters/common/warnings.h"
 #include "store/read/snapshot.h"
 #include "store/read/watch.h"
 #include "store/schema/label_changes.h"
@@ -36,7 +37,7 @@ typedef struct co_schema_plan {
     /* Of a plan that co_schema_plan_make has made (adapters/schema/schema_members.h); else zero: */
     st_label_changes label_changes;
     PF_ARRAY(co_schema_spilled) spilled;
-    pf_buffer notes; /* for the user, one on each line */
+    ad_warnings warnings;
 } co_schema_plan;
 
 /* Would existing rows have no value for this added property? */

@@ -18,6 +18,7 @@
  */
 #include "adapters/common/commit.h"
 #include "adapters/load/load_redo.h"
+#include "adapters/load/load_review.h"
 #include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
 #include "coord/effects.h"
@@ -240,7 +241,7 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
     if (job->given)
         PF_TRY(renew_binding(job, write, err));
     if (load_is_idle(job))
-        return SLUICE_OK;
+        return load_review_plan(job, err);
     PF_TRY(load_scoped_find(job->spec->options, write->base, &job->scoped, err));
     if (job->layout)
         PF_TRY(job->given->spec->options->binder->check_limits(job, write->base, err));
@@ -250,6 +251,7 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
         PF_TRY(reads->declare(reads->context, st_snapshot_view(write->base)->schema, &write->reads, err));
     if (job->layout)
         PF_TRY(job->given->spec->options->binder->add_reads(job, &write->reads, err));
+    PF_TRY(load_review_plan(job, err));
     return job->given ? load_layout_note(job, &write->delta.commit.id, err) : SLUICE_OK;
 }
 

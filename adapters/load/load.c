@@ -2,6 +2,7 @@
  * Loads as the command line calls them: inputs are opened and everything that is wrong with the request itself is said
  * before a process is forked; then the job runs, in a pool or here; then the attempt is ended.
  */
+#include "adapters/load/load_review.h"
 #include "adapters/load/sync/load_sync.h"
 #include "adapters/registry.h"
 #include "coord/stages/fate.h"
@@ -462,9 +463,7 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
                           co_load_result *ret_result, sluice_error *err)
 {
     ret_result->compared = spec->options->mode == CO_LOAD_SYNC;
-    ret_result->unknown = answer->unknown[0] ? strdup(answer->unknown) : NULL;
-    sluice_status status =
-        answer->unknown[0] && !ret_result->unknown ? pf_fail_memory(err) : list_types(spec, ret_result, err);
+    sluice_status status = list_types(spec, ret_result, err);
     if (status == SLUICE_OK && answer->job.receipt.committed)
         status = rows_of_commit(graph, spec, ret_result, err);
     /* A branch that it made may be deleted since, and collected: its receipt stays, the numbers of rows are gone. */
@@ -476,10 +475,8 @@ static sluice_status tell(st_graph *graph, const load_spec *spec, const load_ans
         status = rows_of_dry_run(spec, &spec->job.spool, ret_result, err);
     if (status == SLUICE_OK)
         status = find_steps(graph, spec->options, answer, ret_result, err);
-    if (status == SLUICE_OK && spec->options->mode == CO_LOAD_SYNC && !spec->options->overwrites)
-        status = load_sync_read_emptied(&spec->job.spool, &answer->outcome, &ret_result->emptied, err);
-    if (status == SLUICE_OK && spec->options->where)
-        status = load_sync_read_mixed(&spec->job.spool, &answer->outcome, ret_result, err);
+    if (status == SLUICE_OK)
+        status = load_read_doubts(spec, &spec->job.spool, answer, ret_result, err);
     if (status != SLUICE_OK)
         pf_output_discard(rejects);
     else if (spec->options->skip_bad_rows)
@@ -563,10 +560,12 @@ sluice_status load_run(st_graph *graph, load_spec *spec, co_load_result *ret_res
     status = co_job_run(&spec->job, &answer.job, &error);
     *ret_result = (co_load_result){answer.job.receipt, .superseded = answer.superseded, .seconds = spec->job.seconds,
                                    .memory_peak = spec->job.memory_peak};
-    if (status == SLUICE_OK)
+    if (status == SLUICE_OK) {
         status = (spec->options->binder ? tell_bound : tell)(graph, spec, &answer, rejects, ret_result, &error);
-    else
+    } else {
         pf_output_discard(rejects);
+        (void)load_report_refused(graph, spec, &(sluice_error){0}); /* the job's error names the first warning */
+    }
     if (status == SLUICE_OK && !answer.job.receipt.committed && !ret_result->declined)
         status = make_empty_branch(graph, spec, &answer, &error);
 done:

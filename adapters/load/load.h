@@ -74,6 +74,16 @@ typedef struct co_load_reads {
 typedef sluice_status co_load_annotate_fn(void *context, const st_view *base, const st_schema *schema, st_delta *delta,
                                           sluice_error *err);
 
+typedef struct co_load_plan co_load_plan; /* lasts for one call of these functions */
+/* Lets the caller refuse a plan because of its warnings, as ad_review does for writes that plan in the caller's process. */
+typedef struct co_load_review {
+    /* The leader, for each plan. An error ends the load without a commit. NULL: every plan may commit. */
+    sluice_status (*approve)(void *context, const co_load_plan *plan, sluice_error *err);
+    /* The owner, with the plan that was refused. */
+    sluice_status (*report)(void *context, const co_load_plan *plan, sluice_error *err);
+    void *context;
+} co_load_review;
+
 typedef struct co_load_options {
     const char *graph_path;
     st_graph *graph;    /* for co_load: that graph, open for writing; NULL: it opens it */
@@ -116,6 +126,10 @@ typedef struct co_load_options {
     const co_load_reads *reads;    /* NULL: the inputs do not depend on the graph */
     co_load_annotate_fn *annotate; /* NULL: the notes stay */
     void *annotate_context;
+    co_load_review review;
+    /* Removes the lines of co_load_result.emptied that are no loss, in the leader and in the owner. May be NULL. */
+    void (*filter_emptied)(void *context, char *lines);
+    void *filter_context;
     const char *message;
     const char *actor; /* NULL: "cli" */
     void *progress_context;
@@ -148,16 +162,21 @@ typedef struct co_load_result {
         uint64_t rejected, line;
         char text[640]; /* of the first one */
     } * bare;
-    char *unknown; /* the columns that ignore_unknown skipped, one on each line; NULL: none */
-    bool declined; /* by the binder; nothing was loaded */
-    bool compared; /* with the stored rows, as in a sync; then even the receipt of a dry run has all counts */
-    bool unlisted; /* repeated: what the first run left out is counted, and not named again */
+    char *unknown;   /* the columns that ignore_unknown skipped, one on each line; NULL: none */
+    bool is_planned; /* from co_load_describe, so it has no counts */
+    bool declined;   /* by the binder; nothing was loaded */
+    bool compared;   /* with the stored rows, as in a sync; then even the receipt of a dry run has all counts */
+    bool unlisted;   /* repeated: what the first run left out is counted, and not named again */
     char *emptied; /* sync: each NAME.PROPERTY that lost values because the input lacks it, one on each line; or NULL */
     char mixed[320];          /* sync: why --where passed over stored values of another kind; or empty */
     st_evolution steps;       /* of the schema, unless it is repeated */
     st_schema *older, *newer; /* which the steps point into */
 } co_load_result;
 void co_load_result_free(co_load_result *result); /* its insides; safe on a zeroed one */
+
+/* The members `unknown`, `emptied`, `mixed` and `bare`, as the result of this plan would have them. A binder reports its warnings.
+ * Free *ret_result also on failure. */
+sluice_status co_load_describe(const co_load_plan *plan, co_load_result *ret_result, sluice_error *err);
 
 /* The columns of a type, without its key, whose values a sync keeps in all rows. `_extra` counts if --keep names anything. */
 sluice_status co_load_count_kept(const co_load_options *options, const st_schema *schema, const st_type_def *type,

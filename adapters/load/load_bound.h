@@ -74,7 +74,8 @@ typedef struct load_binder {
     /* The leader, in each plan of a layout that is not empty: */
     sluice_status (*check_limits)(struct load_job *job, st_snapshot *base, sluice_error *err);
     sluice_status (*add_reads)(struct load_job *job, co_read_set *reads, sluice_error *err);
-    /* The owner: turns the counts by type into counts by the given names, and reports the warnings. */
+    /* The owner: reports the warnings, and turns the counts by type into counts by the given names. With result->is_planned
+     * it may also run in the leader, and must do only the former. */
     sluice_status (*report)(const struct load_binder *binder, const load_layout *layout, co_load_result *result,
                             sluice_error *err);
     void (*leave)(struct load_job *job); /* frees job->binding */

@@ -101,6 +101,9 @@ sluice_status load_outcome_put(const load_spec *spec, const wk_spool *spool, con
 /* The caller frees *ret_inputs; NULL: there is none. */
 sluice_status load_outcome_get(const load_spec *spec, const wk_spool *spool, const pf_id *commit,
                                load_outcome **ret_inputs, sluice_error *err);
+/* Sets result->bare, unless the outcome is another job's. */
+sluice_status load_find_bare(const load_spec *spec, const wk_spool *spool, const pf_id *commit, co_load_result *result,
+                             sluice_error *err);
 /* Opens the rejects file, before any work. */
 sluice_status load_rejects_open(const load_spec *spec, pf_output **ret_output, sluice_error *err);
 /* Writes down or says every row left out by the plan of this commit, closes the file, and fills the result. */

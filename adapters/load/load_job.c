@@ -4,6 +4,7 @@
  * The leader can die anywhere. Its successor finds the results of finished tasks in the attempt's directory, and its
  * commit, if there is one, by the operation id; its intent, if it was armed, by recovery at the barrier.
  */
+#include "adapters/load/load_review.h"
 #include "adapters/load/load_unused.h"
 #include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
@@ -120,13 +121,12 @@ static sluice_status lead(void *context, void *result, sluice_error *err)
         status = note_dry_rows(job, err);
     if (status != SLUICE_OK)
         co_write_stands(receipt, err);
-    answer->outcome = receipt->committed ? receipt->commit : job->outcome;
+    load_answer_plan(job, answer);
+    if (receipt->committed) /* perhaps by an earlier leader */
+        answer->outcome = receipt->commit;
     answer->request = job->request;
     answer->older = job->older;
     answer->superseded = receipt->repeated ? 0 : job->superseded;
-    answer->layout = load_layout_number(job);
-    for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
-        wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
 done:
     load_plan_drop(job);
     free(tables.items);

@@ -230,6 +230,17 @@ static sluice_status note_bare(const load_spec *spec, load_outcome *inputs, co_l
     return SLUICE_OK;
 }
 
+sluice_status load_find_bare(const load_spec *spec, const wk_spool *spool, const pf_id *commit, co_load_result *result,
+                             sluice_error *err)
+{
+    load_outcome *inputs = NULL;
+
+    PF_TRY(load_outcome_get(spec, spool, commit, &inputs, err));
+    const sluice_status status = inputs ? note_bare(spec, inputs, result, err) : SLUICE_OK;
+    free(inputs);
+    return status;
+}
+
 sluice_status load_rejects_tell(const load_spec *spec, const wk_spool *spool, const pf_id *commit, pf_output *output,
                                 co_load_result *result, sluice_error *err)
 {
@@ -249,7 +260,6 @@ sluice_status load_rejects_tell(const load_spec *spec, const wk_spool *spool, co
     for (const load_outcome *input = inputs; result->rejected > 0 && input < inputs + spec->input_count; input++)
         for (uint32_t c = 0; c < input->items; c++)
             PF_GOTO(status, done, tell_item(spool, input->plan, input->first_item + c, spec->options, output, err));
-    status = note_bare(spec, inputs, result, err);
 done:
     free(inputs);
     if (status == SLUICE_OK)

@@ -39,8 +39,8 @@ const char *co_merge_outcome_name(co_merge_outcome outcome)
 void co_merge_result_free(co_merge_result *result)
 {
     mrg_conflicts_drop(result);
-    pf_buffer_free(&result->remaining);
-    pf_buffer_free(&result->similar);
+    ad_warnings_free(&result->remaining);
+    ad_warnings_free(&result->similar);
 }
 
 /* ---- the source ---- */
@@ -108,8 +108,8 @@ static void drop_plan(mrg_job *job)
     mrg_conflicts_drop(job->result);
     job->result->inserted = job->result->updated = job->result->deleted = job->result->settled = 0;
     job->result->warning[0] = '\0';
-    pf_buffer_free(&job->result->remaining);
-    pf_buffer_free(&job->result->similar);
+    ad_warnings_free(&job->result->remaining);
+    ad_warnings_free(&job->result->similar);
     job->large = job->stages = job->is_reusable = false;
     job->fragments = job->attached_bytes = 0;
 }
@@ -326,7 +326,7 @@ sluice_status mrg_plan(void *context, co_write *write, sluice_error *err)
     PF_TRY(job->options->undo ? SLUICE_OK : capture_source(job, err));
     sluice_status status = (job->options->undo ? plan_undo : plan_until_current)(job, write, err);
     job->is_reusable = status == SLUICE_OK && job->large && job->base_count == 1 && !job->retyped && !job->aligned;
-    return status;
+    return status == SLUICE_OK ? ad_review_plan(&job->options->review, err) : status;
 }
 
 /* ---- the job ---- */

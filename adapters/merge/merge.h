@@ -8,6 +8,7 @@
 #ifndef ADAPTERS_MERGE_MERGE_H
 #define ADAPTERS_MERGE_MERGE_H
 
+#include "adapters/common/warnings.h"
 #include "coord/pool/fork.h"
 
 typedef enum co_merge_outcome { CO_MERGE_UP_TO_DATE, CO_MERGE_FAST_FORWARD, CO_MERGE_MERGED } co_merge_outcome;
@@ -62,6 +63,8 @@ typedef struct co_merge_options {
     pf_id operation; /* nil: none given */
     pf_id if_head;
     const char *message;
+    ad_review review;     /* reads the warnings in the result */
+    bool refuses_similar; /* the review does, so their advice need not assume a commit */
     st_watch watch;
     co_caller pool;
     struct mrg_undo *undo; /* set only by co_undo (undo.h) */
@@ -82,8 +85,8 @@ typedef struct co_merge_result {
     bool branch_deleted;
     char not_deleted[320]; /* when it was to be deleted: is the source there, and why */
     char warning[512];     /* about rows that could not be searched for twins; or empty */
-    pf_buffer similar;     /* warnings about rows that look alike but stay apart, each zero-terminated */
-    pf_buffer remaining;   /* warnings about changes of the schema, each zero-terminated */
+    ad_warnings similar;   /* about rows that look alike but stay apart */
+    ad_warnings remaining; /* all others */
 } co_merge_result;
 void co_merge_result_free(co_merge_result *result); /* its insides; safe on a zeroed one */
 

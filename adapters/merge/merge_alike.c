@@ -177,7 +177,8 @@ sluice_status mrg_advise(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], mrg_
 
 /* ---- warnings ---- */
 
-static sluice_status put_warning(const mrg_matcher *m, const suggestion *each, pf_buffer *out, sluice_error *err)
+static sluice_status describe_suggestion(const mrg_matcher *m, const suggestion *each, pf_buffer *out,
+                                         sluice_error *err)
 {
     static const char *const reasons[] = {
         [MRG_NO_PATTERN] = "they record no common MERGE",
@@ -196,25 +197,34 @@ static sluice_status put_warning(const mrg_matcher *m, const suggestion *each, p
     if (!m->edges && mrg_count_added(m->all, MRG_TARGET, true) > 0 && mrg_count_added(m->all, MRG_SOURCE, true) > 0)
         PF_TRY(pf_buffer_append_text(
             out, "their relationships may need pairing too, so try the option in a dry run first; ", err));
-    PF_TRY(pf_buffer_append_format(
-        out, err, "the option pair unites such rows%s: --pair ",
-        m->all->job->options->dry_run ? "" : " if you repeat the merge on a branch from the commit before it"));
+    const bool commits = !m->all->job->options->dry_run && !m->all->job->options->refuses_similar;
+    PF_TRY(pf_buffer_append_format(out, err, "the option pair unites such rows%s: --pair ",
+                                   commits ? " if you repeat the merge on a branch from the commit before it" : ""));
     return mrg_named_format(&each->pair, out, err);
+}
+
+static sluice_status put_warning(const mrg_matcher *m, const suggestion *each, ad_warnings *out, sluice_error *err)
+{
+    pf_buffer text = {0};
+    sluice_status status = describe_suggestion(m, each, &text, err);
+    if (status == SLUICE_OK)
+        status = ad_warn(out, AD_WARN_ROWS_SIMILAR, err, "%.*s", (int)text.length, (const char *)text.data);
+    pf_buffer_free(&text);
+    return status;
 }
 
 static sluice_status put_warnings(const mrg_matcher *m, sluice_error *err)
 {
     const mrg_advice *advice = m->advice;
-    pf_buffer *out = &m->all->job->result->similar;
+    ad_warnings *out = &m->all->job->result->similar;
     for (size_t i = 0; i < advice->suggestions.count; i++) {
         const suggestion *each = &advice->suggestions.items[i];
         if (each->is_fallback && suggests_label(advice, each->pair.names[0], false))
             continue;
         PF_TRY(put_warning(m, each, out, err));
-        PF_TRY(pf_buffer_append(out, "", 1, err));
     }
     static const char more[] = "both branches added further similar rows, which are listed once those above are paired";
-    return advice->has_more ? pf_buffer_append(out, more, sizeof more, err) : SLUICE_OK;
+    return advice->has_more ? ad_warn(out, AD_WARN_ROWS_SIMILAR, err, "%s", more) : SLUICE_OK;
 }
 
 /* ---- finding look-alikes ---- */

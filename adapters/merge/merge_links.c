@@ -269,11 +269,10 @@ static sluice_status settle_edges(following *all, sluice_error *err)
     PF_TRY(st_row_set_add_set(table->conceded, all->decided[MRG_SOURCE], err));
     if (!all->has_third_value)
         return SLUICE_OK;
-    return pf_buffer_append_format(
-        &all->job->result->remaining, err,
-        "some rows of %s now have references that neither side had, so their edges %s may be "
-        "wrong; `sluice import --as-before` with those rows updates both%c",
-        all->node->name, table->type->name, 0);
+    return ad_warn(&all->job->result->remaining, AD_WARN_LINK_MIXED, err,
+                   "some rows of %s now have references that neither side had, so their edges %s may be "
+                   "wrong; `sluice import --as-before` with those rows updates both",
+                   all->node->name, table->type->name);
 }
 
 sluice_status mrg_settle_links(mrg_job *job, const mrg_links *links, mrg_table *table, sluice_error *err)

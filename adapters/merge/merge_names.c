@@ -8,7 +8,8 @@
 
 #define KEY_HEAD "rdf:" /* and a letter for the role */
 
-static sluice_status compare_names(const st_notes *ours, const st_notes *theirs, pf_buffer *warnings, sluice_error *err)
+static sluice_status compare_names(const st_notes *ours, const st_notes *theirs, ad_warnings *warnings,
+                                   sluice_error *err)
 {
     const st_note *first = NULL;
     size_t count = 0;
@@ -21,11 +22,10 @@ static sluice_status compare_names(const st_notes *ours, const st_notes *theirs,
     }
     if (!first)
         return SLUICE_OK;
-    return pf_buffer_append_format(
-        warnings, err,
-        "the merge mixes different terms of RDF under one name (%zu in all): %s is %s in the "
-        "target, but %s in the source; an import of all files with --mode sync separates them%c",
-        count, first->key + strlen(KEY_HEAD) + 1, first->text, st_notes_find(theirs, first)->text, '\0');
+    return ad_warn(warnings, AD_WARN_TERMS_UNITED, err,
+                   "the merge mixes different terms of RDF under one name (%zu in all): %s is %s in the "
+                   "target, but %s in the source; an import of all files with --mode sync separates them",
+                   count, first->key + strlen(KEY_HEAD) + 1, first->text, st_notes_find(theirs, first)->text);
 }
 
 sluice_status mrg_warn_of_names(mrg_job *job, sluice_error *err)

@@ -21,12 +21,11 @@ static sluice_status warn_of_type(mrg_job *job, st_snapshot *changer, const st_s
         PF_TRY(schema_count_remaining(changer, stored, change, job->options->watch, &known, err));
     if (merged <= known)
         return SLUICE_OK;
-    PF_TRY(pf_buffer_append_format(&job->result->remaining, err,
-                                   "%s on one branch, but the merge leaves %" PRIu64 " values of %s in %s, which "
-                                   "shares a label with it; a statement with %s them",
-                                   step->text, merged, change->name, type->name,
-                                   change->new_name ? "SET and REMOVE renames" : "REMOVE drops"));
-    return pf_buffer_append(&job->result->remaining, "", 1, err);
+    return ad_warn(&job->result->remaining, AD_WARN_VALUES_REMAIN, err,
+                   "%s on one branch, but the merge leaves %" PRIu64 " values of %s in %s, which "
+                   "shares a label with it; a statement with %s them",
+                   step->text, merged, change->name, type->name,
+                   change->new_name ? "SET and REMOVE renames" : "REMOVE drops");
 }
 
 /* `evolution` leads from the schema of `other` to the merged one, so `changer` has made its steps. */

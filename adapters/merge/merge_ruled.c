@@ -131,7 +131,7 @@ sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err)
         return SLUICE_OK;
     return st_property_rules_equal(&st_snapshot_view(job->write->base)->schema->merge_rules, &merged->merge_rules)
                ? SLUICE_OK
-               : pf_buffer_append(&job->result->remaining, text, sizeof text, err);
+               : ad_warn(&job->result->remaining, AD_WARN_RULES_CHANGED, err, "%s", text);
 }
 
 /* ---- the rule of a property ---- */

@@ -314,7 +314,7 @@ static sluice_status warn_of_restored_maps(const mrg_job *job, sluice_error *err
     static const char warning[] = "the state before that commit " ST_RESTORED_MAP_WARNING;
     bool found = false;
     PF_TRY(st_find_point_maps(job->source.snapshot, st_snapshot_view(job->write->base)->schema, &found, err));
-    return found ? pf_buffer_append(&job->result->remaining, warning, sizeof warning, err) : SLUICE_OK;
+    return found ? ad_warn(&job->result->remaining, AD_WARN_MAP_AS_POINT, err, "%s", warning) : SLUICE_OK;
 }
 
 /* coord/stages/features.c checks the target. */

@@ -331,12 +331,10 @@ static sluice_status judge_updated(void *context, const mrg_meeting *meeting, sl
     if (!is_new || own.place == ST_NOWHERE || (updated && st_row_set_contains(updated, own.place)))
         return SLUICE_OK;
     search->has_warned = true;
-    PF_TRY(pf_buffer_append_format(
-        &all->job->result->similar, err,
-        "one branch changed a node of %s so that it matches a MERGE of the other, and both nodes are kept; "
-        "--pair unites only new rows, so delete one of them if they are the same",
-        all->schema->types[changed.type].name));
-    return pf_buffer_append(&all->job->result->similar, "", 1, err);
+    return ad_warn(&all->job->result->similar, AD_WARN_ROWS_SIMILAR, err,
+                   "one branch changed a node of %s so that it matches a MERGE of the other, and both nodes are kept; "
+                   "--pair unites only new rows, so delete one of them if they are the same",
+                   all->schema->types[changed.type].name);
 }
 
 static sluice_status match_updated(mrg_matcher *m, uint32_t side, sluice_error *err)

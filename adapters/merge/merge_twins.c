@@ -722,7 +722,7 @@ sluice_status mrg_find_twins(mrg_job *job, mrg_moves *moves, sluice_error *err)
     bool may_have_twins = false;
     for (uint32_t i = 0; i < mrg_schema(job)->type_count; i++)
         may_have_twins |= mrg_may_have_twins(&mrg_schema(job)->types[i]);
-    job->result->similar.length = 0; /* alignment may start again */
+    ad_warnings_free(&job->result->similar); /* alignment may start again */
     if (!may_have_twins)
         return SLUICE_OK;
     sluice_status status = begin_twins(job, &all, err);

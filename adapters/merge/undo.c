@@ -139,8 +139,8 @@ static sluice_status would_subtract_again(mrg_job *job, const st_history *target
     if (!*ret_would)
         return SLUICE_OK;
     pf_id_text(&earlier, text);
-    return pf_buffer_append_format(&job->result->remaining, err,
-                                   "commit %s has already undone it, and a sum is not reduced twice%c", text, 0);
+    return ad_warn(&job->result->remaining, AD_WARN_ALREADY_UNDONE, err,
+                   "commit %s has already undone it, and a sum is not reduced twice", text);
 }
 
 static sluice_status open_sides(mrg_job *job, const st_history *target, sluice_error *err)

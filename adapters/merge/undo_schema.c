@@ -207,7 +207,7 @@ sluice_status mrg_warn_of_kept_schema(mrg_job *job, sluice_error *err)
     const char *reason = undo->options->keeps_schema ? "undoing it needs the role admin" : "later commits may need it";
     for (const st_step *step = undo->changes.steps; step < undo->changes.steps + undo->changes.count; step++)
         if (undo->keeps_growth ? !mrg_schema(job)->open : stays_wide(job, step))
-            PF_TRY(pf_buffer_append_format(&job->result->remaining, err,
-                                           "this change of the schema stays, because %s: %s%c", reason, step->text, 0));
+            PF_TRY(ad_warn(&job->result->remaining, AD_WARN_SCHEMA_KEPT, err,
+                           "this change of the schema stays, because %s: %s", reason, step->text));
     return SLUICE_OK;
 }

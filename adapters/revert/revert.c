@@ -129,16 +129,27 @@ static sluice_status restore_schema(co_write *write, st_snapshot *target_rows, p
     return status;
 }
 
-sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
+static sluice_status list_warnings(const revert_job *job, const st_schema *current, sluice_error *err)
 {
-    revert_job *job = context;
+    ad_warnings *warnings = job->request->warnings;
+    bool has_point_maps = false;
+    if (!warnings)
+        return SLUICE_OK;
+    ad_warnings_free(warnings);
+    PF_TRY(st_find_point_maps(job->target, current, &has_point_maps, err));
+    if (!has_point_maps)
+        return SLUICE_OK;
+    return ad_warn(warnings, AD_WARN_MAP_AS_POINT, err, "that commit " ST_RESTORED_MAP_WARNING);
+}
+
+static sluice_status plan_restoring(revert_job *job, co_write *write, sluice_error *err)
+{
     if (!job->target)
         PF_TRY(st_snapshot_open(write->graph, job->request->branch, job->request->to, &job->target, err));
     const st_view *base = st_snapshot_view(write->base), *target = st_snapshot_view(job->target);
     pf_sha256 schema;
     PF_TRY(restore_schema(write, job->target, &schema, err));
-    if (job->request->ret_has_point_maps)
-        PF_TRY(st_find_point_maps(job->target, base->schema, job->request->ret_has_point_maps, err));
+    PF_TRY(list_warnings(job, base->schema, err));
     bool schema_moves = !pf_sha256_equal(&base->schema_identity, &schema);
     for (uint32_t i = 0; i < target->schema->type_count; i++)
         PF_TRY(revert_table(job, write, target->schema->types[i].table, err));
@@ -158,6 +169,13 @@ sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
     for (uint32_t i = 0; i < write->delta.edit_count; i++)
         PF_TRY(ad_gate_table(write, write->delta.edits[i].edit.table, true, err));
     return SLUICE_OK;
+}
+
+sluice_status revert_plan(void *context, co_write *write, sluice_error *err)
+{
+    revert_job *job = context;
+    PF_TRY(plan_restoring(job, write, err));
+    return ad_review_plan(&job->request->review, err);
 }
 
 static sluice_status digest_request(const co_revert_request *request, pf_sha256 *ret_digest, sluice_error *err)

@@ -7,6 +7,7 @@
 #ifndef ADAPTERS_REVERT_REVERT_H
 #define ADAPTERS_REVERT_REVERT_H
 
+#include "adapters/common/warnings.h"
 #include "coord/write.h"
 
 typedef struct co_revert_request {
@@ -19,7 +20,8 @@ typedef struct co_revert_request {
     const char *message;
     bool dry_run;                /* the receipt has the counts, and nothing is changed */
     const wk_executor *executor; /* NULL: one that is never cancelled */
-    bool *ret_has_point_maps;    /* do restored maps become points (store/schema/points.h)? NULL: not checked */
+    ad_warnings *warnings;       /* gets those of the last plan; NULL: none are sought */
+    ad_review review;
 } co_revert_request;
 
 /* NOT_FOUND and USAGE for the place as st_place_find says them. A branch that is in that state already gets no commit,

@@ -40,7 +40,7 @@ void co_schema_plan_free(co_schema_plan *plan)
     free(plan->steps);
     free(plan->label_changes.list.items);
     free(plan->spilled.items);
-    pf_buffer_free(&plan->notes);
+    ad_warnings_free(&plan->warnings);
     *plan = (co_schema_plan){0};
 }
 
@@ -312,9 +312,10 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
         writer->older = *older;
     }
     PF_TRY(plan_request(write->base, request, &plan, err));
-    if (request->notes) {
-        request->notes->length = 0;
-        PF_GOTO(status, done, pf_buffer_append(request->notes, plan.notes.data, plan.notes.length, err));
+    if (request->warnings) {
+        ad_warnings_free(request->warnings);
+        *request->warnings = plan.warnings;
+        plan.warnings = (ad_warnings){0};
     }
     if (plan.evolution.count == 0) {
         status = SLUICE_OK;
@@ -328,7 +329,7 @@ sluice_status schema_change_plan(void *context, co_write *write, sluice_error *e
     status = st_graph_store_schema(write->graph, plan.newer, &write->delta.new_schema, err);
 done:
     co_schema_plan_free(&plan);
-    return status;
+    return status == SLUICE_OK ? ad_review_plan(&request->review, err) : status;
 }
 
 static sluice_status digest_request(const co_schema_request *request, pf_sha256 *ret_digest, sluice_error *err)

@@ -43,7 +43,8 @@ typedef struct co_schema_request {
     const wk_executor *executor; /* NULL: one that is never cancelled */
     co_caller pool;              /* for rewriting, like the watch; both may be zero */
     st_watch watch;
-    pf_buffer *notes; /* gets those of the last plan; may be NULL */
+    ad_warnings *warnings; /* gets those of the last plan; may be NULL */
+    ad_review review;
 } co_schema_request;
 /* Plans and applies, as one commit; a file that changes nothing makes none. Refused steps fail with their own code;
  * USAGE when data would be lost that nobody allowed to. */

@@ -50,15 +50,15 @@ static sluice_status note_count(co_schema_plan *plan, const st_label_change *cha
     const char *text = plan->evolution.steps[change->step].text;
 
     if (count->following > 0)
-        PF_TRY(pf_buffer_append_format(&plan->notes, err, "%s, also for %" PRIu64 " values outside the columns of %s\n",
-                                       text, count->following, type->name));
+        PF_TRY(ad_warn(&plan->warnings, AD_WARN_VALUES_FOLLOW, err,
+                       "%s, also for %" PRIu64 " values outside the columns of %s", text, count->following,
+                       type->name));
     if (count->remaining == 0)
         return SLUICE_OK;
-    return pf_buffer_append_format(&plan->notes, err,
-                                   "warning: %s, but %" PRIu64
-                                   " values of %s remain outside the columns of %s, which shares "
-                                   "a label with it; a statement with SET or REMOVE changes them\n",
-                                   text, count->remaining, change->name, type->name);
+    return ad_warn(&plan->warnings, AD_WARN_VALUES_REMAIN, err,
+                   "%s, but %" PRIu64 " values of %s remain outside the columns of %s, which shares "
+                   "a label with it; a statement with SET or REMOVE changes them",
+                   text, count->remaining, change->name, type->name);
 }
 
 /* A step that is refused stays so. */
@@ -164,12 +164,11 @@ static sluice_status note_kept_columns(st_snapshot *base, co_schema_plan *plan, 
         if (count == 0)
             continue;
         const bool covers_type = change->own.count > 0 && st_scope_extent(&change->own, before) == ST_ALL_ROWS;
-        PF_TRY(pf_buffer_append_format(&plan->notes, err,
-                                       "warning: %s, but %" PRIu64
-                                       " values of %s remain in %s, which shares a label with it and has its own "
-                                       "column; %s changes them\n",
-                                       plan->evolution.steps[change->step].text, count, change->name, after->name,
-                                       covers_type ? "the same step in that type" : "a statement with SET or REMOVE"));
+        PF_TRY(ad_warn(&plan->warnings, AD_WARN_VALUES_REMAIN, err,
+                       "%s, but %" PRIu64 " values of %s remain in %s, which shares a label with it and has its own "
+                       "column; %s changes them",
+                       plan->evolution.steps[change->step].text, count, change->name, after->name,
+                       covers_type ? "the same step in that type" : "a statement with SET or REMOVE"));
     }
     return SLUICE_OK;
 }

@@ -7,7 +7,7 @@
 
 #include "adapters/common/schema_check.h"
 
-/* Sets plan->label_changes, plan->spilled and plan->notes, and adds the members that follow to the costs of their steps. */
+/* Sets plan->label_changes, plan->spilled and plan->warnings, and adds the members that follow to the costs of their steps. */
 sluice_status schema_members_judge(st_snapshot *base, co_schema_plan *plan, sluice_error *err);
 
 /* Counts the values under the change's old name, in a column or not, in the type's rows that share a label with its origin. */

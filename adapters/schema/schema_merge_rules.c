@@ -31,8 +31,8 @@ sluice_status schema_note_merge_rules(const st_schema *older, co_schema_plan *pl
     for (uint32_t i = 0; i < rules->count; i++)
         if (st_property_rules_get(&older->merge_rules, &rules->items[i]) == ST_SETTLE_NONE &&
             !st_property_rule_has_column(&rules->items[i], plan->newer))
-            PF_TRY(pf_buffer_append_format(
-                &plan->notes, err, "the schema does not list %s yet; its merge rule applies once it is written\n",
-                st_property_rule_subject(&rules->items[i], subject)));
+            PF_TRY(ad_warn(&plan->warnings, AD_WARN_RULE_UNUSED, err,
+                           "the schema does not list %s yet; its merge rule applies once it is written",
+                           st_property_rule_subject(&rules->items[i], subject)));
     return SLUICE_OK;
 }

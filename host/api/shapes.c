@@ -11,11 +11,12 @@
 #define LIST(item, more) "{rows:[" item "]" more ",warnings:[text]}"
 #define OPERATION "repeated:bool,operation_id:id,restarts?:int"
 #define CHANGES   "inserted:int,updated:int,deleted:int"
+#define WARNED    ",coded_warnings:[CodedWarning]"
 #define POSITION  "generation:int,index:int"
 #define COMMIT    "commit:id," POSITION ",parents:[id],kind:text,actor:?text,time:time,message:?text,operation_id:?id," CHANGES
 #define ROW_NAME  "key?:any,from?:any,to?:any,stored_in?:text,_row_id?:int"
 #define LOAD      "commit:?CommitRef,rows:{*:int}," CHANGES ",synced?:bool,emptied?:[text],rejected:int," OPERATION \
-                  ",superseded?:int,seconds:real,memory_peak:int,schema_changes?:[{" STEP "}]" \
+                  ",superseded?:int,seconds:real,memory_peak:int,schema_changes?:[{" STEP "}]" WARNED \
                   ",rejects?:[{input:text,line:int,code:text,text:text}],warnings?:[text]"
 #define STEP      "step:text,type:?text,property:?text,text:text"
 #define TYPE      "key?:<text|[text]>,properties?:{*:<text|Property>},unique?:[[text]],checks?:{*:Object}," \
@@ -37,6 +38,8 @@ static const struct {
     {"Relationship", "", "{id:text,type:text,start:text,end:text,properties:Row}",
      "A value in the rows of query. A path is an array of nodes and relationships in turn."},
     {"CommitRef", "", "{id:id," POSITION ",branch?:text}", NULL},
+    {"CodedWarning", "", "{code:text,risk:text,text:text}",
+     "risk is misread, united, dropped or advice. With strict=true, all but advice fail the write, unless allow has the code."},
     {"Reader", "", "{branch:?text,generation:int,head:int,pid?:int,process?:text}", NULL},
     {"Size", "", "{fragments:int,bytes:int,indexed:int}", NULL},
     {"Files", "", "{files:int,bytes:int}", NULL},
@@ -78,7 +81,7 @@ static const struct {
      "`if_same` shows that a load takes that field; `branch` is the one that a place such as draft~1 names"},
     {"Splits", "splits ", "{commit:id,splits:[text]}", "Pass each to scan as split, with the same type and branch"},
     {"Schema", "schema_show infer ", "{open?:bool,points?:bool,merge_rules?:{*:text},nodes?:{*:NodeType},edges?:{*:EdgeType}}", NULL},
-    {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text}", NULL},
+    {"SchemaPlan", "schema_plan ", "{steps:[{" STEP ",cost:text,rows:int,why:?text}],violation:?text" WARNED "}", NULL},
 
     /* History */
     {"Commit", "", "{" COMMIT "}", NULL},
@@ -108,15 +111,15 @@ static const struct {
     {"OpenLoad", "parts_begin parts_renew ", "{load:id,branch:text,operation_id:id}", NULL},
     {"StagedPart", "parts_stage ", "{result:id}", "Pass one result for each part to parts_commit"},
     {"EndedLoad", "parts_end ", "{load:id}", NULL},
-    {"ImportResult", "import ", "{" LOAD ",nodes:int,edges:int,unconnected:?int}", NULL},
+    {"ImportResult", "import ", "{" LOAD ",nodes:int,edges:int,unconnected:?int,dangling?:int}", NULL},
     {"Imports", "imports_show ", LIST("{name:text,kind:text,flags:text}", ""), NULL},
     {"ForgetResult", "imports_forget ", "{commit:?CommitRef,dry_run:bool," OPERATION "}", NULL},
     {"MergeResult", "merge ",
      "{outcome:text,commit:?CommitRef,source:?id," CHANGES ",settled?:int,branch_deleted?:bool,reason?:?text,"
-     "dry_run:bool," OPERATION "}", NULL},
-    {"RevertResult", "revert ", "{commit:?CommitRef," CHANGES ",dry_run:bool," OPERATION "}", NULL},
-    {"UndoResult", "undo ", "{commit:?CommitRef,undone:?id," CHANGES ",settled?:int,dry_run:bool," OPERATION "}", NULL},
-    {"SchemaCommit", "schema_open ", "{commit:?CommitRef," OPERATION "}", NULL},
+     "dry_run:bool," OPERATION WARNED "}", NULL},
+    {"RevertResult", "revert ", "{commit:?CommitRef," CHANGES ",dry_run:bool," OPERATION WARNED "}", NULL},
+    {"UndoResult", "undo ", "{commit:?CommitRef,undone:?id," CHANGES ",settled?:int,dry_run:bool," OPERATION WARNED "}", NULL},
+    {"SchemaCommit", "schema_open ", "{commit:?CommitRef," OPERATION WARNED "}", NULL},
     {"SchemaResult", "schema_apply ", "<SchemaCommit|SchemaPlan>", "With dry_run=true, the plan"},
     {"BranchResult", "branch_create branch_delete ",
      "{branch:text,incarnation?:int,commit:?CommitRef,dry_run:bool," OPERATION "}", NULL},

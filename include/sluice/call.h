@@ -30,7 +30,7 @@ typedef struct sluice_call_options {
     /* Receives the result in pieces, instead of *ret_result. Return false to stop with CANCELLED. */
     bool (*output)(void *context, const void *bytes, size_t length);
     /* A JSON object whose "event" is "progress", "reject", "note", "info" or, after a write that can commit,
-     * "receipt" (the members of sluice_receipt); valid during the call. */
+     * "receipt" (the members of sluice_receipt); valid during the call. The note of a write's warning has its "code". */
     void (*event)(void *context, const char *json);
     /* Polled during long work. Return true to stop with CANCELLED; a write that is already armed completes. */
     bool (*cancelled)(void *context);

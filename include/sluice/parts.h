@@ -45,8 +45,8 @@ sluice_status sluice_parts_stage(sluice_graph *graph, const char *ticket, uint64
 
 /* Checks keys, unique values, endpoints and cardinality over all parts, and makes one commit. `results` are in any
  * order. `request` may have "mode" (that of the parts), "on_error", "max_errors", "detach", "where", "max_deleted", "keep",
- * "compress", "index", "if_head" and "message"; these, `options` and *ret_result are as for sluice_call of "load". It also
- * reports the rows that the parts skipped. After a failure it may be called again, and commits at most once. */
+ * "compress", "index", "strict", "allow", "if_head" and "message"; these, `options` and *ret_result are as for sluice_call of
+ * "load". It also reports the rows that the parts skipped. After a failure it may be called again, and commits at most once. */
 sluice_status sluice_parts_commit(sluice_parts *parts, const char *const *results, size_t count, const char *request,
                                   const struct sluice_call_options *options, char **ret_result, sluice_error *err);
 

@@ -5,6 +5,7 @@
 #include "ops/hosting.h"
 #include "ops/indexes.h"
 #include "ops/pool.h"
+#include "ops/warning.h"
 #include "ops/write/merge_run.h"
 
 static const op_field fields[] = {
@@ -18,6 +19,7 @@ static const op_field fields[] = {
     {"pair", 0, OP_LIST, "LABEL[.P,...]", "unite restored and newer rows that agree in these properties (repeatable)",
      0},
     OP_DRY_RUN_FIELD,
+    OP_STRICT_FIELDS,
     OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     OP_NO_INDEX_FIELD,
@@ -47,6 +49,7 @@ static sluice_status report_undo(op_call *call, const co_merge_result *result, c
         op_put_number(json, "settled", result->settled);
     op_put_bool(json, "dry_run", op_given(call, "dry-run"));
     op_put_operation(call);
+    op_put_warnings(call);
     return op_end(call, err);
 }
 

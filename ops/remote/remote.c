@@ -214,6 +214,11 @@ static void explain_loss(const remote_call *remote, sluice_error *err)
     }
 }
 
+static sluice_status send_post(void *post, sluice_error *err)
+{
+    return pf_http_run(post, err);
+}
+
 static sluice_status exchange(remote_call *remote, sluice_error *err)
 {
     op_call *call = remote->call;
@@ -234,7 +239,7 @@ static sluice_status exchange(remote_call *remote, sluice_error *err)
                                    remote->post.part_count > 0 ? NULL : type, NULL};
     remote->post.url = (const char *)remote->url.data;
     remote->post.headers = headers;
-    sluice_status status = pf_http_run(&remote->post, err);
+    sluice_status status = op_upload_send(call, send_post, &remote->post, err);
     remote->post.headers = NULL;
     if (status == SLUICE_OK || remote->response.ended)
         status = op_response_end(&remote->response, err);

@@ -2,6 +2,7 @@
 #include "ops/remote/upload.h"
 #include "ops/input/import/survey.h"
 #include "ops/remote/protocol.h"
+#include <errno.h>
 #include <string.h>
 
 /* The plan has been read already, perhaps from a pipe. */
@@ -36,10 +37,23 @@ static sluice_status open_file(op_upload *upload, const co_load_input *given, sl
     return SLUICE_OK;
 }
 
+/* The host never learns how the files were found. Only it knows whether an earlier attempt has committed. */
+static sluice_status check_warnings(const op_call *call, sluice_error *err)
+{
+    const sluice_status status = op_warnings_check(call, err);
+
+    if (status != SLUICE_OK && err && op_given(call, "op-id") && !call->has_generated_id) {
+        pf_id_text(&op_arg(call, "op-id")->id, err->operation_id);
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    }
+    return status;
+}
+
 sluice_status op_upload_open(op_call *call, op_upload *upload, sluice_error *err)
 {
     imp_job *job = &upload->job;
     job->call = call;
+    op_warnings_open(call, &upload->warnings);
     PF_TRY(imp_list_inputs(job, true, op_takes_untyped(call), err));
     if (imp_option(job, "plan")->given) {
         PF_TRY(imp_plan_inputs(job, err));
@@ -57,6 +71,7 @@ sluice_status op_upload_open(op_call *call, op_upload *upload, sluice_error *err
         pf_hint(err, "combine the files, or load them in several commands");
         return SLUICE_RESOURCE_LIMIT;
     }
+    PF_TRY(check_warnings(call, err));
     IMP_NEW(job, upload->files, count);
     for (size_t i = 0; i < count; i++)
         PF_TRY(open_file(upload, &inputs[i], err));
@@ -81,6 +96,57 @@ sluice_status op_upload_open_output(const op_upload *upload, pf_output **ret_out
     return pf_output_open(path, PF_OUTPUT_SWAP, ret_output, err);
 }
 
+static int hold_result(void *held, const void *bytes, size_t length)
+{
+    return pf_buffer_append(held, bytes, length, NULL) == SLUICE_OK ? 0 : ENOMEM;
+}
+
+/* Our warnings precede the host's. The result of an older host has no list. */
+static sluice_status write_result(const op_call *call, const pf_buffer *result, sluice_error *err)
+{
+    static const char list[] = "\"" OP_WARNINGS_MEMBER "\":[";
+    const uint8_t *found = memmem(result->data, result->length, list, strlen(list));
+    const size_t head = found ? (size_t)(found - result->data) + strlen(list) : result->length;
+    pf_buffer items = {0};
+    st_json json;
+    sluice_status status;
+
+    PF_TRY(pf_output_write(call->out, result->data, head, err));
+    if (head == result->length)
+        return SLUICE_OK;
+    st_json_begin(&json, &items);
+    op_put_warning_items(call, &json);
+    PF_GOTO(status, done, st_json_end(&json, false, err));
+    if (result->data[head] != ']')
+        PF_GOTO(status, done, pf_buffer_append_text(&items, ",", err));
+    PF_GOTO(status, done, pf_output_write(call->out, items.data, items.length, err));
+    status = pf_output_write(call->out, result->data + head, result->length - head, err);
+done:
+    pf_buffer_free(&items);
+    return status;
+}
+
+sluice_status op_upload_send(op_call *call, op_upload_send_fn *send, void *context, sluice_error *err)
+{
+    pf_output *out = call->out, *holder = NULL;
+    pf_buffer result = {0};
+
+    if (op_warnings_mark(call) == 0 || call->each || !out)
+        return send(context, err);
+    PF_TRY(pf_output_open_sink(hold_result, &result, &holder, err));
+    call->out = holder;
+    sluice_status status = send(context, err);
+    call->out = out;
+    if (status == SLUICE_OK)
+        status = pf_output_close(holder, false, err);
+    else
+        pf_output_discard(holder);
+    if (status == SLUICE_OK && result.length > 0)
+        status = write_result(call, &result, err);
+    pf_buffer_free(&result);
+    return status;
+}
+
 void op_upload_explain(const op_call *call, sluice_error *err)
 {
     op_mark_committed(call, err);
@@ -94,6 +160,8 @@ void op_upload_close(op_upload *upload)
     for (uint32_t i = 0; i < upload->count; i++)
         pf_input_close(upload->files[i].input);
     pf_input_close(upload->plan.input);
+    if (upload->job.call)
+        op_warnings_close(upload->job.call);
     imp_close(&upload->job);
 }
 

@@ -61,14 +61,15 @@ sluice_status op_note_filesystem(op_call *call, sluice_error *err)
     PF_TRY(op_open(call, PF_READ, err));
     const pf_filesystem *filesystem = st_graph_filesystem(call->graph);
     if (strcmp(call->path, ":memory:") == 0)
-        op_note(call, "warning: :memory: is an ordinary directory here, and stays until you delete it; "
-                      "Python's Graph.temporary() makes a temporary graph");
+        op_warn(call, OP_WARN_STORAGE_DOUBTFUL,
+                "warning: :memory: is an ordinary directory here, and stays until you delete it; "
+                "Python's Graph.temporary() makes a temporary graph");
     if (filesystem->overlay)
-        op_note(call,
+        op_warn(call, OP_WARN_STORAGE_DOUBTFUL,
                 "the graph is on an overlay and is deleted when the container is removed: use a volume to keep it");
     else if (!filesystem->journal)
-        op_note(
-            call,
+        op_warn(
+            call, OP_WARN_STORAGE_DOUBTFUL,
             "the filesystem (%s) has no journal: after a power loss, check it (fsck) before the graph is opened again",
             filesystem->class_name);
     return SLUICE_OK;

@@ -1,9 +1,11 @@
 /*
  * load: files or Arrow streams as one commit, by a pool of workers if the call owns its process.
  */
+#include "adapters/load/load_spec.h"
 #include "ops/input/import/import.h"
 #include "ops/input/import/stale_links.h"
 #include "ops/write/inputs.h"
+#include "ops/write/review.h"
 #include "platform/process/watch.h"
 #include "store/schema/placement.h"
 
@@ -105,32 +107,62 @@ static void warn_of_emptied(op_call *call, const char *line, bool is_committed)
                    "warning: the input lacks %s, so the sync %s its stored values; --keep preserves a property, except "
                    "in changed rows without a key",
                    name, is_committed ? "removed" : "would remove");
-    op_note_with(call, "emptied", name, text);
+    op_warn_with(call, OP_WARN_VALUES_REMOVED, "emptied", name, text);
 }
 
-/* A load that leaves out all rows of a file is seldom what was meant. */
+/* Of a result, or of a plan. A warning with a risk may use only the members that co_load_describe sets. */
 static void warn(op_call *call, const co_load_result *result)
 {
     for (uint32_t i = 0; i < result->bare_count; i++) {
         const struct co_load_bare *bare = &result->bare[i];
-        op_note(call, "warning: no row of %s was loaded: all %llu are bad; the first is %s:%llu: %s", bare->path,
+        op_warn(call, OP_WARN_FILE_EMPTY,
+                "warning: no row of %s was loaded: all %llu are bad; the first is %s:%llu: %s", bare->path,
                 (unsigned long long)bare->rejected, bare->path, (unsigned long long)bare->line, bare->text);
     }
     for (const char *line = result->unknown; line && *line; line = strchr(line, '\n') + 1)
         if (*line == '"')
-            op_note(call, "--ignore-unknown skipped column %.*s", (int)strcspn(line, "\n"), line);
+            op_warn(call, OP_WARN_COLUMN_IGNORED, "--ignore-unknown skipped column %.*s", (int)strcspn(line, "\n"),
+                    line);
         else
-            op_note(call, "--ignore-unknown skipped further columns");
+            op_warn(call, OP_WARN_COLUMN_IGNORED, "--ignore-unknown skipped further columns");
     for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
         warn_of_emptied(call, line, result->receipt.committed);
     if (result->mixed[0])
-        op_note(call, "warning: %s; `scan --where` may show other rows than the sync covers", result->mixed);
+        op_warn(call, OP_WARN_FILTER_MIXED, "warning: %s; `scan --where` may show other rows than the sync covers",
+                result->mixed);
     if (result->older && result->newer && st_schema_is_multiplied(result->newer) &&
         !st_schema_is_multiplied(result->older))
-        op_note_with(call, "option", "shared_types", "warning: " ST_MULTIPLIED_WARNING);
+        op_warn_with(call, OP_WARN_TYPES_MULTIPLY, "option", "shared_types", "warning: " ST_MULTIPLIED_WARNING);
     if (result->unlisted && result->rejected > 0)
-        op_note(call, "this load was already committed, with %llu rows skipped; they are not listed again",
+        op_warn(call, OP_WARN_REPEATED,
+                "this load was already committed, with %llu rows skipped; they are not listed again",
                 (unsigned long long)result->rejected);
+}
+
+static sluice_status warn_of_plan(op_call *call, const void *plan, sluice_error *err)
+{
+    co_load_result planned;
+    const sluice_status status = co_load_describe(plan, &planned, err);
+
+    if (status == SLUICE_OK)
+        warn(call, &planned);
+    co_load_result_free(&planned);
+    return status;
+}
+
+static sluice_status approve_plan(void *call, const co_load_plan *plan, sluice_error *err)
+{
+    return op_warnings_try(call, warn_of_plan, plan, err);
+}
+
+static sluice_status report_refused(void *call, const co_load_plan *plan, sluice_error *err)
+{
+    return warn_of_plan(call, plan, err);
+}
+
+co_load_review op_load_review(op_call *call)
+{
+    return op_is_strict(call) ? (co_load_review){approve_plan, report_refused, call} : (co_load_review){0};
 }
 
 static void put_synced(st_json *json, const co_load_result *result)
@@ -162,6 +194,7 @@ st_json *op_load_begin_report(op_call *call, const co_load_result *result)
     op_put_operation(call);
     op_put_double(json, "seconds", result->seconds);
     op_put_number(json, "memory_peak", result->memory_peak);
+    op_put_warnings(call);
     /* The receipt of a dry run counts the checked rows as inserted; the document has them in "rows". */
     const bool is_dry_run = op_field_index(call->op, "dry-run") >= 0 && op_given(call, "dry-run");
     const bool inserts =
@@ -197,14 +230,42 @@ sluice_status op_load_options(op_call *call, co_load_options *ret_options, sluic
                           .rejects_path = op_text(call, "rejects"),
                           .operation = op_arg(call, "op-id")->id,
                           .if_head = op_arg(call, "if-head")->id,
+                          .review = op_load_review(call),
                           .message = op_text(call, "message")};
     PF_TRY(op_read_compression(call, &ret_options->compression, err));
     PF_TRY(check_request(call, err));
     return read_mode_options(call, ret_options, err);
 }
 
+/* If the lookup fails, the load reports why. */
+static bool may_be_committed(const op_call *call, const co_load_options *options)
+{
+    st_graph *graph = options->graph ? options->graph : call->graph, *opened = NULL;
+    bool found = false;
+
+    if (pf_id_is_nil(&options->operation))
+        return false;
+    sluice_status status = graph ? SLUICE_OK : op_graph_open(options->graph_path, PF_READ, &opened, NULL);
+    if (status == SLUICE_OK)
+        status = load_find_request(graph ? graph : opened, options, &found, &(pf_sha256){0}, NULL);
+    st_graph_close(opened);
+    return found || status != SLUICE_OK;
+}
+
+/* Spares the work of a load whose plan would be refused. A retry makes no plan, and returns its first commit. The warnings are
+ * those of the call that made the options, since the draft of a new graph is loaded through another. */
+static sluice_status check_earlier_warnings(const op_call *call, const co_load_options *options, sluice_error *err)
+{
+    const op_call *reviewer = options->review.approve ? options->review.context : call;
+
+    if (op_warnings_check(reviewer, NULL) == SLUICE_OK || may_be_committed(call, options))
+        return SLUICE_OK;
+    return op_warnings_check(reviewer, err);
+}
+
 sluice_status op_load_run(op_call *call, const co_load_options *options, co_load_result *ret_result, sluice_error *err)
 {
+    PF_TRY(check_earlier_warnings(call, options, err));
     if (call->owns_process) {
         pf_hold_interrupts();
         return co_load(options, ret_result, err);

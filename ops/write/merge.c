@@ -7,6 +7,7 @@
 #include "ops/input/import/stale_links.h"
 #include "ops/pool.h"
 #include "ops/write/merge_run.h"
+#include "ops/write/review.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
 #include "store/schema/labels.h"
@@ -25,6 +26,7 @@ static const op_field fields[] = {
      "unite new nodes or relationships that agree in these properties (repeatable)", 0},
     {"delete-source", 0, OP_FLAG, NULL, "delete the merged branch, unless it has changed since", 0},
     OP_DRY_RUN_FIELD,
+    OP_STRICT_FIELDS,
     OP_POOL_WORKERS_FIELD,
     OP_MEMORY_FIELD,
     OP_NO_INDEX_FIELD,
@@ -111,6 +113,7 @@ static sluice_status report_merge(op_call *call, const co_merge_result *result, 
     }
     op_put_bool(json, "dry_run", op_given(call, "dry-run"));
     op_put_operation(call);
+    op_put_warnings(call);
     return op_end(call, err);
 }
 
@@ -141,25 +144,20 @@ static void fill_sink(op_merge_sink *sink, sluice_status status, const co_merge_
     }
 }
 
-static void print_each(op_call *call, const pf_buffer *warnings)
+static sluice_status raise_warnings(op_call *call, const void *context, sluice_error *err)
 {
-    const char *texts = (const char *)warnings->data;
-    for (size_t at = 0; at < warnings->length; at += strlen(texts + at) + 1)
-        op_note(call, "warning: %s", texts + at);
-}
-
-static void print_warnings(op_call *call, const co_merge_result *result)
-{
-    print_each(call, &result->similar);
+    const co_merge_result *result = context;
+    PF_TRY(op_raise_listed(call, &result->similar, err));
     if (result->warning[0])
-        op_note(call, "warning: %s", result->warning);
-    print_each(call, &result->remaining);
+        op_warn(call, OP_WARN_ROWS_SIMILAR, "warning: %s", result->warning);
+    return op_raise_listed(call, &result->remaining, err);
 }
 
 sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_merge_result *result, sluice_error *err)
 {
     const uint64_t choice = op_number(call, "on-conflict");
     const bool by_property = choice > CO_MERGE_THEIRS;
+    op_review review = {.call = call, .raise = raise_warnings, .context = result};
     co_merge_options options = {.rule = (co_merge_rule)(by_property ? choice - CO_MERGE_THEIRS : choice),
                                 .by_property = by_property,
                                 .pairs = op_arg(call, "pair")->items,
@@ -169,6 +167,8 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
                                 .operation = op_arg(call, "op-id")->id,
                                 .if_head = op_arg(call, "if-head")->id,
                                 .message = op_text(call, "message"),
+                                .review = op_review_hook(&review),
+                                .refuses_similar = op_refuses(call, OP_WARN_ROWS_SIMILAR),
                                 .watch = op_watch_rows(call),
                                 .pool = op_caller(call),
                                 .dry_run = op_given(call, "dry-run")};
@@ -182,8 +182,8 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
     PF_TRY(op_open(call, PF_WRITE, err));
     sluice_status status =
         op_hint_at_memory(merge(call, &options, &executor, result, context, err), PF_SPILL_HINT, err);
+    status = op_review_end(&review, status, err);
     if (status == SLUICE_OK) {
-        print_warnings(call, result);
         call->receipt = result->receipt;
         call->receipt.inserted = result->inserted;
         call->receipt.updated = result->updated;

@@ -3,6 +3,7 @@
 #include "ops/input/import/stale_links.h"
 #include "ops/write/part_inputs.h"
 #include "ops/write/part_steps.h"
+#include "ops/write/review.h"
 
 static const op_field begin_fields[] = {
     OP_WRITE_BRANCH_FIELD,
@@ -111,6 +112,7 @@ sluice_status op_parts_commit(op_call *call, const op_staged_parts *parts, bool 
                                .index = op_given(call, "index"),
                                .if_head = op_arg(call, "if-head")->id,
                                .message = op_text(call, "message"),
+                               .review = op_load_review(call),
                                .progress_context = call,
                                .cancelled = call->cancelled ? op_on_cancelled : NULL};
     imp_job job = {.call = call};

@@ -3,7 +3,7 @@
  */
 #include "adapters/revert/revert.h"
 #include "ops/operation.h"
-#include "store/schema/points.h"
+#include "ops/write/review.h"
 
 static const op_field fields[] = {
     {"to", 0, OP_TEXT, "PLACE",
@@ -11,6 +11,7 @@ static const op_field fields[] = {
      OP_REQUIRED},
     OP_WRITE_BRANCH_FIELD,
     OP_DRY_RUN_FIELD,
+    OP_STRICT_FIELDS,
     OP_COMMIT_FIELDS,
     {0},
 };
@@ -18,9 +19,11 @@ static const op_field fields[] = {
 static sluice_status run_revert(op_call *call, sluice_error *err)
 {
     wk_executor executor = op_executor(call);
-    bool has_point_maps = false;
+    ad_warnings warnings = {0};
+    op_review review = {.call = call, .raise = op_raise_listed, .context = &warnings};
     co_revert_request request = {.executor = &executor,
-                                 .ret_has_point_maps = &has_point_maps,
+                                 .warnings = &warnings,
+                                 .review = op_review_hook(&review),
                                  .branch = op_text(call, "branch"),
                                  .to = op_text(call, "to"),
                                  .operation = op_operation_id(call),
@@ -31,15 +34,16 @@ static sluice_status run_revert(op_call *call, sluice_error *err)
                                  .dry_run = op_given(call, "dry-run")};
     co_receipt receipt = {0};
     PF_TRY(op_open(call, PF_WRITE, err));
-    PF_TRY(co_revert(call->graph, &request, &receipt, err));
+    const sluice_status status = op_review_end(&review, co_revert(call->graph, &request, &receipt, err), err);
+    ad_warnings_free(&warnings);
+    PF_TRY(status);
     call->receipt = receipt;
-    if (has_point_maps)
-        op_note(call, "warning: that commit " ST_RESTORED_MAP_WARNING);
     st_json *json = op_begin(call);
     op_put_commit(call);
     op_put_changes(call);
     op_put_bool(json, "dry_run", request.dry_run);
     op_put_operation(call);
+    op_put_warnings(call);
     return op_end(call, err);
 }
 

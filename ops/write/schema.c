@@ -5,6 +5,7 @@
 #include "adapters/schema/schema_change.h"
 #include "ops/indexes.h"
 #include "ops/pool.h"
+#include "ops/write/review.h"
 #include "platform/files/spill.h"
 #include "platform/process/watch.h"
 
@@ -15,6 +16,7 @@
     {"text", 0, OP_CONTENT, "TEXT", "the new schema itself, instead of a file", 0}, \
     {"merge-rule", 0, OP_LIST, "[LABEL.]P=RULE", \
      "instead of a file: store a rule as for merge --rule, or drop it with =none (repeatable)", 0}, \
+    OP_STRICT_FIELDS, \
     OP_MEMORY_FIELD
 /* clang-format on */
 
@@ -82,16 +84,8 @@ static sluice_status plan_document(op_call *call, const co_schema_plan *plan, co
     }
     st_json_array_end(json);
     st_json_named_text(json, "violation", violation);
+    op_put_warnings(call);
     return op_end(call, err);
-}
-
-static void print_notes(op_call *call, const pf_buffer *notes)
-{
-    for (size_t at = 0; at < notes->length;) {
-        const char *line = (const char *)notes->data + at, *end = memchr(line, '\n', notes->length - at);
-        op_note(call, "%.*s", (int)(end - line), line);
-        at += (size_t)(end - line) + 1;
-    }
 }
 
 static sluice_status plan_change(op_call *call, const char *file, sluice_error *err)
@@ -105,7 +99,8 @@ static sluice_status plan_change(op_call *call, const char *file, sluice_error *
             rules->number > 0 ? co_schema_plan_merge_rules(call->snapshot, rules->items, rules->number, &plan, err)
                               : co_schema_plan_make(call->snapshot, op_text(call, "text"), op_number(call, "text"),
                                                     file, &plan, err));
-    print_notes(call, &plan.notes);
+    PF_GOTO(status, done, op_raise_listed(call, &plan.warnings, err));
+    PF_GOTO(status, done, op_warnings_check(call, err));
     status = co_schema_plan_check(call->snapshot, &plan, op_watch_rows(call), &violation);
     if (status == SLUICE_OK || sluice_status_exit(status) == sluice_status_exit(SLUICE_CONSTRAINT_NULL))
         status = plan_document(call, &plan, status == SLUICE_OK ? NULL : violation.text, err);
@@ -130,6 +125,8 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
     const bool opens = call->op->fields == open_fields;
     wk_executor executor = op_executor(call);
     pf_sha256 expected;
+    ad_warnings warnings = {0};
+    op_review review = {.call = call, .raise = op_raise_listed, .context = &warnings};
     co_schema_request request = {.executor = &executor,
                                  .branch = op_text(call, "branch"),
                                  .opens = opens,
@@ -139,6 +136,8 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
                                  .operation_given = op_given(call, "op-id"),
                                  .if_head = op_arg(call, "if-head")->id,
                                  .message = op_text(call, "message"),
+                                 .warnings = &warnings,
+                                 .review = op_review_hook(&review),
                                  .pool = op_caller(call),
                                  .watch = op_watch_rows(call)};
     co_receipt receipt = {0};
@@ -157,17 +156,14 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
         PF_TRY(find_identity(call, op_text(call, "if-schema"), &expected, err));
         request.if_schema = &expected;
     }
-    pf_buffer notes = {0};
-    request.notes = &notes;
-    const sluice_status status = co_schema_apply(call->graph, &request, &receipt, err);
-    if (status == SLUICE_OK)
-        print_notes(call, &notes);
-    pf_buffer_free(&notes);
+    const sluice_status status = op_review_end(&review, co_schema_apply(call->graph, &request, &receipt, err), err);
+    ad_warnings_free(&warnings);
     PF_TRY(status);
     call->receipt = receipt;
     op_begin(call);
     op_put_commit(call);
     op_put_operation(call);
+    op_put_warnings(call);
     return op_end(call, err);
 }
 

@@ -26,8 +26,8 @@ from .parts import DistributedLoad, stage
 from .point import Point
 from .remote import connect
 from .result import Changes, Result, Row
-from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Finding, Hop,
-                      MergeReceipt, Neighbor, Receipt, Reject, Salvaged)
+from .results import (Branch, Change, Checkpoint, CodedWarning, Collected, Commit, Conflict, Copied, Difference, Finding,
+                      Hop, MergeReceipt, Neighbor, Receipt, Reject, Salvaged)
 from .snapshot import Snapshot
 from .table import Table
 from .tenants import Operator
@@ -37,4 +37,5 @@ __all__ = ["Branch", "Change", "Checkpoint", "Collected", "Commit", "Conflict", 
            "Graph", "Hop", "MergeConflict", "MergeReceipt", "Neighbor", "DistributedLoad", "Place", "Receipt", "Reject",
            "Salvaged", "Schema", "SluiceError", "Snapshot", "Source", "Table", "connect", "import_graph",
            "infer_schema", "salvage", "stage", "to_parquet", "version", "Changes", "Duration", "Node", "Path", "Point",
-           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview", "Operator", "Difference"]
+           "Relationship", "Result", "Row", "Temporal", "Transaction", "temporal", "preview", "Operator", "Difference",
+           "CodedWarning"]

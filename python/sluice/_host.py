@@ -17,6 +17,7 @@ from ._operation import WITH_ID, Operation, new_operation_id
 from ._sources import Input, upload_name
 from ._values import Document
 from .errors import SluiceError, advise, from_document, refusal
+from .results import CodedWarning
 
 
 class Spooled(NamedTuple):
@@ -60,8 +61,27 @@ def inputs_of_plan(path: str) -> list[Input]:
         raise refusal("INPUT_SYNTAX", "the plan is invalid", text=f"{path}: {error!r}") from None
 
 
+def _refuse_if_strict(operation: Operation) -> None:
+    """As the host would, which never learns how the files were found. Only it knows of an earlier attempt's commit."""
+    allow = operation.request.get("allow") or ()
+    allowed = [allow] if isinstance(allow, str) else allow
+    refused = next((each for each in operation.listing if each.risk != "advice" and each.code not in allowed), None)
+    if refused is None or not operation.request.get("strict"):
+        return
+    message = f"--strict refuses the warning {refused.code}"
+    may_be_retry = operation.idempotent
+    committed = None if may_be_retry else False
+    raise SluiceError({"code": "CONSTRAINT_CHECK", "reason": "strict", "message": message,
+                       "text": f"strict=True refuses the warning {refused.code}: {refused.text}",
+                       "hint": f"remove the cause; or, if the data is as you intend, add: allow='{refused.code}'",
+                       "committed": committed, "acknowledged": committed, "details": {"warning": refused.code},
+                       "operation_id": operation.request["op_id"] if may_be_retry else None})
+
+
 def _list_files(operation: Operation) -> list[Input]:
     def warn(text: str) -> None:
+        code, risk = ("files-overlap", "misread") if ": read, " in text else ("file-skipped", "advice")
+        operation.listing.append(CodedWarning(code, risk, text))
         operation.reported.add(len(operation.info))
         operation.info.append(f"warning: {text}")
         _paths.log(text)
@@ -69,6 +89,7 @@ def _list_files(operation: Operation) -> list[Input]:
     plan = operation.request.get("plan")
     paths = _paths.expand([(given.type, given.rows) for given in operation.inputs], warn,
                           operation.name == "import" or bool(plan), plan)
+    _refuse_if_strict(operation)
     return [given._replace(rows=rows) for number, given in enumerate(operation.inputs)
             for rows in paths.get(number, [given.rows])]
 

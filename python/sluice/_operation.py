@@ -9,12 +9,12 @@ import re
 import time
 import uuid
 import warnings
-from typing import IO, Any, Callable, Sequence
+from typing import IO, Any, Callable, Iterable, Sequence
 
 from ._paths import log
 from ._sources import Input
 from ._values import Document, from_microseconds
-from .results import Receipt, Reject
+from .results import CodedWarning, Receipt, Reject
 
 Progress = Callable[[int, int], Any]
 WITH_ID = ("load", "import", "mutate", "merge", "revert", "undo", "schema_apply", "optimize", "index",
@@ -29,6 +29,15 @@ class _GeneratedId(str):
 def new_operation_id() -> str:
     """A UUIDv7, which the host looks up faster than others."""
     return _GeneratedId(uuid.UUID(int=time.time_ns() // 10**6 << 80 | 7 << 76 | uuid.uuid4().int & (1 << 76) - 1))
+
+
+def names_field(names: str | Iterable[str] | None) -> str | list[str] | None:
+    """The value of a repeatable flag. It is None without names, so that an older host does not refuse the request."""
+    return names if names is None or isinstance(names, str) else list(names) or None
+
+
+def strict_fields(strict: bool, allow: str | Iterable[str] | None) -> Document:
+    return {"strict": bool(strict) or None, "allow": names_field(allow)}
 
 
 def log_stale_edges(text: str) -> None:
@@ -53,6 +62,7 @@ class Operation:
     info: list[str] = dataclasses.field(default_factory=list)  # decisions and warnings
     reported: set[int] = dataclasses.field(default_factory=set)  # the places in `info` of those that the user has
     read_schema: Callable[[], Document] | None = None  # of the graph that receives the inputs
+    listing: list[CodedWarning] = dataclasses.field(default_factory=list)  # of finding the files for a host
     label: str | None = None  # such as ":Doc", if a bare name was read as that
     receipt: Receipt = dataclasses.field(init=False, repr=False)  # of operations that commit
 
@@ -95,6 +105,12 @@ class Operation:
             if text.startswith("warning: ") and place not in self.reported:
                 logging.getLogger(logger).warning("%s", text.removeprefix("warning: "))
 
+    def receipt_with_warnings(self) -> Receipt:
+        """An older host's result has no coded warnings."""
+        coded = self.document.get("coded_warnings", ())
+        self.receipt.coded_warnings = tuple(CodedWarning(each["code"], each["risk"], each["text"]) for each in coded)
+        return self.receipt
+
     @property
     def writes(self) -> bool:
         if self.name == "query":  # the host decides; this errs only towards caution
@@ -117,7 +133,10 @@ class Operation:
 
     @property
     def document(self) -> Document:
-        return dict(json.loads(self.output))
+        document = dict(json.loads(self.output))
+        if self.listing and "coded_warnings" in document:
+            document["coded_warnings"][:0] = [each._asdict() for each in self.listing]
+        return document
 
     @property
     def lines(self) -> list[Document]:

@@ -162,6 +162,8 @@ def load(
     emptied: list[str] | None = None,
     workers: int | None = None,
     memory: int | str | None = None,
+    strict: bool = False,
+    allow: str | Sequence[str] = (),
     **flags: Any,
 ) -> Receipt:
     """Loads rows as one commit. Each name has a Dask frame or bag, a delayed value, a source of Graph.load, or a list.
@@ -213,6 +215,8 @@ def load(
             emptied=emptied,
             workers=workers,
             memory=memory,
+            strict=strict,
+            allow=allow,
             **shared,
         )
         try:

@@ -15,7 +15,7 @@ from ._call import Handle, c_text
 from ._dicts import Encoder
 from ._library import lib
 from ._local import Local, call_library, has_one_writer, rows_in_files
-from ._operation import Operation, Progress
+from ._operation import Operation, Progress, names_field, strict_fields
 from ._retries import LostResult, receipt_without_rows
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction, has_uncommitted_writes
@@ -96,6 +96,10 @@ def _choices(value: str | Mapping[str, Any] | Iterable[str]) -> list[str]:
     return [f"{name}={each if isinstance(each, (str, int)) else ','.join(each or ())}" for name, each in value.items()]
 
 
+def _identity_field(names: str | Iterable[str] | None) -> list[str] | None:
+    return [names] if isinstance(names, str) else list(names or ()) or None
+
+
 def schema_at(path: Path | Graph, request: Document) -> Document:
     """The schema of the branch that a request writes; empty if there is no such graph or branch yet."""
     branch = request.get("from" if request.get("create_branch") else "branch")
@@ -131,10 +135,11 @@ def _report_emptied(result: Document, emptied: list[str] | None) -> None:
 
 def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress | None = None,
                  rejects: list[Reject] | None = None, workers: int | None = None, operation: str | None = None,
-                 emptied: list[str] | None = None, **flags: Any) -> Document:
+                 emptied: list[str] | None = None, strict: bool = False, allow: str | Iterable[str] = (),
+                 **flags: Any) -> Document:
     """`sluice import`: infers the types of `data`, creates the graph at `path` if needed, and loads it.
 
-    `path` may also be an open or connected graph. `operation` and `emptied` are as for Graph.load.
+    `path` may also be an open or connected graph. `operation`, `emptied`, `strict` and `allow` are as for Graph.load.
     Each of `data` is a file, directory or glob, or typed sources as for Graph.load. Other arguments are the command's
     flags; repeatable ones take a list, one text, or a dict such as key={"City": "code"}.
     as_before=True applies the links and formats that the graph remembers (see Graph.imports).
@@ -145,9 +150,11 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
               ([Input("", os.fspath(source))] if isinstance(source, (str, os.PathLike)) else
                resolve(source))]
     request = {name.rstrip("_"): os.fspath(value) if isinstance(value, os.PathLike) else value
-               for name, value in _dialect(workers=workers or None, **flags).items()}
+               for name, value in _dialect(workers=workers or None, **strict_fields(strict, allow), **flags).items()}
     request.update({name: _choices(request[name]) for name in ("key", "edge_key", "endpoints", "link", "positions")
                     if request.get(name) is not None})
+    if "identify_by" in request:
+        request["identify_by"] = _identity_field(request["identify_by"])
     if operation is not None:
         request["op_id"] = operation
     job = Operation("import", request, inputs, None, progress, rejects, read_schema=lambda: schema_at(path, request))
@@ -489,7 +496,8 @@ class Graph:
              workers: int | None = None, memory: int | str | None = None, detach: bool = False,
              where: str | None = None, max_deleted: int | str | None = None, evolve: bool = False,
              schema_changes: list[str] | None = None, keep: str | Sequence[str] | None = None,
-             emptied: list[str] | None = None, **flags: Any) -> Receipt:
+             emptied: list[str] | None = None, strict: bool = False, allow: str | Iterable[str] = (),
+             identify_by: str | Iterable[str] = (), **flags: Any) -> Receipt:
         """Loads rows as one commit. Each type has a file, directory, glob, frame, Arrow stream, dicts, or a list.
 
         `progress` receives rows and bytes. on_error="skip" skips at most `max_errors` bad rows and appends them to
@@ -499,7 +507,9 @@ class Graph:
         would delete more than `max_deleted` rows (100, or "5%"). Of the properties that the input lacks, it keeps
         embeddings and those in `keep`; each other one that loses values is appended to `emptied`, or else logged.
         evolve=True changes the schema as the rows need, and appends each step to `schema_changes`.
-        Other arguments are the flags of `sluice load`. Warnings go to the logger `sluice.load`.
+        Warnings go to the logger `sluice.load`, and to the receipt's `coded_warnings`. With strict=True, a warning that
+        data may be misread, united or dropped fails the load, unless `allow` has its code.
+        Other arguments are the flags of `sluice load`, such as trim=True and identify_by="email".
         """
         skips = choice(on_error, ("fail", "skip")) == "skip"
         if max_errors is not None and max_errors < 1:
@@ -512,14 +522,14 @@ class Graph:
                          dry_run=bool(dry_run), progress=progress, on_error=on_error,
                          max_errors=max_errors if skips else None, rejects=rejects, create_branch=bool(create_branch),
                          from_=start if create_branch else None, index=bool(index), compress=bool(compress),
-                         workers=workers, memory=memory, evolve=bool(evolve),
-                         keep=keep if keep is None or isinstance(keep, str) else list(keep) or None, **dialect, **flags)
+                         workers=workers, memory=memory, evolve=bool(evolve), keep=names_field(keep),
+                         identify_by=_identity_field(identify_by), **strict_fields(strict, allow), **dialect, **flags)
         done.log_warnings("sluice.load")
         if mode == "sync":
             _report_emptied(done.document, emptied)
         if evolve and schema_changes is not None:
             schema_changes.extend(step["text"] for step in done.document["schema_changes"])
-        return done.receipt
+        return done.receipt_with_warnings()
 
     def embed(self, type: str, property: str, *, source: str | Sequence[str], using: Embedder, model: str,
               where: str | None = None, parameters: Mapping[str, Any] | None = None, batch_size: int = 256,
@@ -533,11 +543,15 @@ class Graph:
 
     def apply_schema(self, schema: Schema, *, allow_data_loss: bool = False, branch: str | None = None,
                      message: str | None = None, operation: str | None = None, if_head: str | None = None,
-                     workers: int | None = None, memory: int | str | None = None) -> Receipt:
-        """Changes the schema of a branch, as one commit. `workers` and `memory` apply if it must rewrite rows."""
+                     workers: int | None = None, memory: int | str | None = None, strict: bool = False,
+                     allow: str | Iterable[str] = ()) -> Receipt:
+        """Changes the schema of a branch, as one commit. `workers` and `memory` apply if it must rewrite rows.
+
+        `strict` and `allow` are as for load().
+        """
         return self._run("schema_apply", text=_decoded(schema_text(schema), "schema"), branch=branch, message=message,
                          allow_data_loss=bool(allow_data_loss), op_id=operation, if_head=if_head, workers=workers,
-                         memory=memory).receipt
+                         memory=memory, **strict_fields(strict, allow)).receipt_with_warnings()
 
     def open_schema(self, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
                     if_head: str | None = None, points: bool = False) -> Receipt:
@@ -574,7 +588,7 @@ class Graph:
             edit(schema)
             try:
                 return self._run("schema_apply", text=_decoded(schema_text(schema), "schema"), branch=branch,
-                                 message=message, if_schema=commit).receipt
+                                 message=message, if_schema=commit).receipt_with_warnings()
             except SluiceError as error:
                 if error.code != "READ_SET_CHANGED":
                     raise
@@ -633,16 +647,18 @@ class Graph:
         return Feed(self, branch, since)
 
     def revert(self, to: Place, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
-               if_head: str | None = None) -> Receipt:
-        """Publishes an older state as a new commit."""
-        done = self._run("revert", to=place(to), branch=branch, message=message, op_id=operation, if_head=if_head)
+               if_head: str | None = None, strict: bool = False, allow: str | Iterable[str] = ()) -> Receipt:
+        """Publishes an older state as a new commit. `strict` and `allow` are as for load()."""
+        done = self._run("revert", to=place(to), branch=branch, message=message, op_id=operation, if_head=if_head,
+                         **strict_fields(strict, allow))
         done.log_warnings("sluice.merge")
-        return done.receipt
+        return done.receipt_with_warnings()
 
     def undo(self, commit: Place, *, branch: str | None = None, on_conflict: str = "fail",
              rules: Mapping[str, str] | None = None, pair: str | Iterable[str] = (), dry_run: bool = False,
              message: str | None = None, operation: str | None = None, if_head: str | None = None,
-             workers: int | None = None, memory: int | str | None = None, progress: Progress | None = None) -> Receipt:
+             workers: int | None = None, memory: int | str | None = None, progress: Progress | None = None,
+             strict: bool = False, allow: str | Iterable[str] = ()) -> Receipt:
         """Reverses one commit and keeps the later ones, as a new commit, or raises MergeConflict.
 
         The options are those of merge(). "ours" is the branch as it is now, and "theirs" the state before `commit`.
@@ -650,7 +666,8 @@ class Graph:
         """
         return self._run_merge("undo", on_conflict, pair, rules, commit=place(commit), branch=branch,
                                dry_run=bool(dry_run), message=message, op_id=operation, if_head=if_head,
-                               workers=workers, memory=memory, progress=progress).receipt
+                               workers=workers, memory=memory, progress=progress,
+                               **strict_fields(strict, allow)).receipt_with_warnings()
 
     def branches(self) -> list[Branch]:
         """All branches."""
@@ -670,18 +687,22 @@ class Graph:
               message: str | None = None, operation: str | None = None, if_head: str | None = None,
               workers: int | None = None, memory: int | str | None = None,
               progress: Progress | None = None, dry_run: bool = False, pair: str | Iterable[str] = (),
-              rules: Mapping[str, str] | None = None) -> MergeReceipt:
+              rules: Mapping[str, str] | None = None, strict: bool = False,
+              allow: str | Iterable[str] = ()) -> MergeReceipt:
         """Merges a branch into another (default: main), as one commit, or raises MergeConflict.
 
         dry_run=True gives the same outcome, counts or conflicts, and changes nothing.
         `pair` names what identifies new rows without a declared key, such as "KNOWS" or "Person.name".
         `rules` settles properties that both sides changed, such as {"mentions": "sum", "Person.created": "min"}. The
         rules are "ours", "theirs", "min", "max" and "sum", and they override those of the target's schema.
+        `strict` and `allow` are as for load().
         """
         done = self._run_merge("merge", on_conflict, pair, rules, source=source, into=into, message=message,
                                op_id=operation, if_head=if_head, dry_run=bool(dry_run),
-                               delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress)
-        merged = MergeReceipt(done.document["outcome"], done.receipt, done.document.get("branch_deleted", False))
+                               delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress,
+                               **strict_fields(strict, allow))
+        merged = MergeReceipt(done.document["outcome"], done.receipt_with_warnings(),
+                              done.document.get("branch_deleted", False))
         merged.settled = done.document.get("settled", 0)
         return merged
 
@@ -712,7 +733,7 @@ class Graph:
         if not rules:
             raise ValueError("there is no rule to set")
         return self._run("schema_apply", text="", merge_rule=_rule_texts(rules), branch=branch, message=message,
-                         op_id=operation, if_head=if_head).receipt
+                         op_id=operation, if_head=if_head).receipt_with_warnings()
 
     def imports(self, *, branch: str | None = None, at: Place | None = None) -> list[Document]:
         """What import_graph(as_before=True) applies: dicts with a "name", a "kind" and the command's "flags"."""

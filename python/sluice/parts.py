@@ -18,7 +18,7 @@ from ._call import Call, Handle, c_text
 from ._library import ffi, lib, string
 from ._local import call_library, rows_in_files
 from ._location import HostedLocation, Location, is_hosted, locate
-from ._operation import Operation
+from ._operation import Operation, names_field, strict_fields
 from ._sources import Input, Sources, resolve
 from ._values import Document, Path, choice, to_json
 from .errors import SluiceError, refusal
@@ -166,6 +166,8 @@ class DistributedLoad:
         parts: int | None = None,
         workers: int | None = None,
         memory: int | str | None = None,
+        strict: bool = False,
+        allow: str | Iterable[str] = (),
     ) -> Receipt:
         """Checks the constraints over all parts and makes one commit. Takes one result for each part, in any order.
 
@@ -189,10 +191,10 @@ class DistributedLoad:
             "workers": workers,
             "memory": memory,
             **mode_fields(mode, on_error, max_errors),
+            **strict_fields(strict, allow),
         }
         request.update(detach=bool(detach), compress=bool(compress), no_compress=bool(no_compress),
-                       where=where, max_deleted=max_deleted,
-                       keep=keep if keep is None or isinstance(keep, str) else list(keep) or None)
+                       where=where, max_deleted=max_deleted, keep=names_field(keep))
         operation = Operation("load_commit", request, actor=actor, rejects=rejects)
         self._driver.check_open()
         if self._committed:
@@ -202,7 +204,7 @@ class DistributedLoad:
         operation.log_warnings("sluice.load")
         if mode == "sync":
             _report_emptied(operation.document, emptied)
-        return operation.receipt
+        return operation.receipt_with_warnings()
 
     def close(self) -> None:
         """Ends the load, and discards its parts unless it has committed them."""
@@ -217,7 +219,7 @@ class DistributedLoad:
 
 def check_flags(flags: dict[str, Any]) -> None:
     """Refuses the arguments of Graph.load that staging lacks, and removes those that ask for nothing."""
-    of_commit = ("where", "max_deleted", "keep", "emptied", "workers", "memory")
+    of_commit = ("where", "max_deleted", "keep", "emptied", "workers", "memory", "strict", "allow")
     for name in ("evolve", "schema_changes", "create_branch", "start", "dry_run", "if_same", *of_commit):
         value = flags.pop(name, None)
         if value is None or value is False:

@@ -7,9 +7,15 @@ import datetime
 from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 
 
-class Receipt(NamedTuple):
-    """What a write did. commit is None when there was nothing to do."""
+class CodedWarning(NamedTuple):
+    """A warning of a write. `allow` takes its code. Its risk is "misread", "united", "dropped" or "advice"."""
 
+    code: str
+    risk: str
+    text: str
+
+
+class _ReceiptFields(NamedTuple):
     commit: Optional[str]
     operation: Optional[str]
     generation: int
@@ -22,6 +28,14 @@ class Receipt(NamedTuple):
     repeated: bool
     acknowledged: bool
     restarts: int
+
+
+class Receipt(_ReceiptFields):
+    """What a write did. commit is None when there was nothing to do.
+
+    `coded_warnings` has the warnings of a load, merge, undo, revert or change of schema. It is not part of the tuple."""
+
+    coded_warnings: Tuple[CodedWarning, ...] = ()
 
 
 class Commit(NamedTuple):
@@ -53,6 +67,11 @@ class MergeReceipt(_MergeFields):
     `settled` counts the values that merge rules decided. It is not part of the tuple, which programs unpack."""
 
     settled: int = 0
+
+    @property
+    def coded_warnings(self) -> Tuple[CodedWarning, ...]:
+        """Those of its receipt."""
+        return self.receipt.coded_warnings
 
 
 class Difference(NamedTuple):

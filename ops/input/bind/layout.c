@@ -261,10 +261,12 @@ sluice_status bind_report(const load_binder *binder, const load_layout *layout, 
     imp_job *job = ((const bind_request *)binder)->job;
     const layout_state *state = layout->state;
 
-    for (co_result notes = state->notes; notes.length > 0 && job->call->event;)
-        job->call->event(job->call->context, (const char *)co_take(&notes).data);
+    for (co_result notes = state->notes; notes.length > 0;)
+        op_relay_note(job->call, (const char *)co_take(&notes).data);
     if (state->emptied.length > 0)
         PF_TRY(add_emptied(state, result, err));
+    if (result->is_planned)
+        return SLUICE_OK;
     job->inference = NULL;
     job->unconnected = UINT64_MAX;
     return count_by_name(job, state, result, err);

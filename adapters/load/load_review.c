@@ -1,0 +1,83 @@
+/* The review of a load's plan (load_review.h). */
+#include "adapters/load/load_review.h"
+#include "adapters/load/sync/load_sync.h"
+
+#define REFUSED_NOTE "refused" /* the load_answer of the plan */
+
+struct co_load_plan {
+    const load_spec *spec;     /* of the layout, if there is one */
+    const load_binder *binder; /* NULL without a layout */
+    const load_layout *layout;
+    const wk_spool *spool;
+    const load_answer *answer;
+};
+
+void load_answer_plan(const load_job *job, load_answer *answer)
+{
+    answer->outcome = job->outcome;
+    answer->layout = load_layout_number(job);
+    for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
+        wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
+}
+
+sluice_status load_read_doubts(const load_spec *spec, const wk_spool *spool, const load_answer *answer,
+                               co_load_result *result, sluice_error *err)
+{
+    const co_load_options *options = spec->options;
+
+    if (answer->unknown[0] && !(result->unknown = strdup(answer->unknown)))
+        return pf_fail_memory(err);
+    if (options->mode == CO_LOAD_SYNC && !options->overwrites)
+        PF_TRY(load_sync_read_emptied(spool, &answer->outcome, &result->emptied, err));
+    if (options->filter_emptied && result->emptied)
+        options->filter_emptied(options->filter_context, result->emptied);
+    if (options->where)
+        PF_TRY(load_sync_read_mixed(spool, &answer->outcome, result, err));
+    return options->skip_bad_rows ? load_find_bare(spec, spool, &answer->outcome, result, err) : SLUICE_OK;
+}
+
+sluice_status co_load_describe(const co_load_plan *plan, co_load_result *ret_result, sluice_error *err)
+{
+    *ret_result = (co_load_result){.is_planned = true};
+    if (plan->spec->input_count > 0)
+        PF_TRY(load_read_doubts(plan->spec, plan->spool, plan->answer, ret_result, err));
+    return plan->layout ? plan->binder->report(plan->binder, plan->layout, ret_result, err) : SLUICE_OK;
+}
+
+sluice_status load_review_plan(load_job *job, sluice_error *err)
+{
+    const co_load_options *options = load_given(job)->spec->options;
+    const bool is_declined = load_is_idle(job) && !job->layout; /* another reader gets the inputs */
+
+    if (!options->review.approve || is_declined)
+        return SLUICE_OK;
+    load_answer answer = {0};
+    load_answer_plan(job, &answer);
+    const co_load_plan plan = {job->spec, options->binder, job->layout, &job->runner.spool, &answer};
+    const sluice_status status = options->review.approve(options->review.context, &plan, err);
+    if (status != SLUICE_OK) /* without the note, the error alone names the warnings */
+        (void)co_note_put(&job->runner.spool, REFUSED_NOTE, 0, &answer, sizeof answer, NULL, NULL);
+    return status;
+}
+
+sluice_status load_report_refused(st_graph *graph, const load_spec *given, sluice_error *err)
+{
+    const co_load_options *options = given->options;
+    load_layout *layout = NULL;
+    load_answer answer;
+    bool found = false;
+    sluice_status status = SLUICE_OK;
+
+    if (options->review.approve && given->job.spool.volume)
+        PF_TRY(co_note_get(&given->job.spool, REFUSED_NOTE, 0, &answer, sizeof answer, &found, err));
+    if (!found)
+        return SLUICE_OK;
+    if (answer.layout != LOAD_NO_LAYOUT)
+        status = load_layout_open(given, NULL, graph, answer.layout, &layout, err);
+    if (status == SLUICE_OK) {
+        const co_load_plan plan = {layout ? &layout->spec : given, options->binder, layout, &given->job.spool, &answer};
+        status = options->review.report(options->review.context, &plan, err);
+    }
+    load_layout_close(options->binder, layout);
+    return status;
+}
