@@ -389,8 +389,8 @@ sluice_status bind_reader_get(bind_state *binder, uint32_t type, st_table_reader
 sluice_status bind_put_schema(const bind_state *binder, const st_schema *schema, pf_buffer *result, sluice_error *err);
 sluice_status bind_take_schema(co_result *result, st_schema **ret_schema, sluice_error *err);
 /* A warning. Of those about one subject, the load reports the first in order of the input. */
-#define BIND_WARN(binder, subject, ...)                                                                                \
-    ((binder)->note_key = (subject), op_note((binder)->job->call, __VA_ARGS__), (void)((binder)->note_key = 0))
+#define BIND_WARN(binder, code, subject, ...)                                                                                \
+    ((binder)->note_key = (subject), op_warn((binder)->job->call, code, __VA_ARGS__), (void)((binder)->note_key = 0))
 /* Inputs with one name share their subjects. `property` may be NULL. */
 uint64_t bind_subject(const bind_input *input, const char *topic, const char *property);
 

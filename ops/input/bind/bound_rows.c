@@ -186,7 +186,7 @@ static void warn_of_unused_directories(bind_state *binder)
         if ((!type || st_type_find_property(type, partition->name) < 0) &&
             bind_find_field(input, partition->name) == IMP_NONE &&
             imp_may_fill(binder->job, binder->base, input->name, partition->name))
-            BIND_WARN(binder, bind_subject(input, "directory", partition->name),
+            BIND_WARN(binder, OP_WARN_PART_SKIPPED, bind_subject(input, "directory", partition->name),
                       "warning: %s: the COLUMN=VALUE directories of \"%s\" fill no property in rows of %s, which has "
                       "no such column",
                       input->table->given.path, partition->name, type ? type->name : "a new type");
@@ -578,7 +578,7 @@ static void warn_of_added_scan(bind_state *binder)
 
     if (binder->exists || input->warned || !binder->base->open || !bind_cell(input, BIND_ID))
         return;
-    BIND_WARN(binder, bind_subject(input, "scan", NULL),
+    BIND_WARN(binder, OP_WARN_SPELLING_LOST, bind_subject(input, "scan", NULL),
               "warning: %s adds rows; a label's scan lacks time zones and some types, which `export` keeps",
               input->table->given.path);
     input->warned = true;

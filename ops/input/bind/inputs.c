@@ -139,10 +139,10 @@ static void report_new_name(bind_state *binder, const bind_input *input)
     if (input->only)
         return;
     if (!imp_is_label_name(input->name) && (nearest = st_schema_nearest(binder->base, input->name)))
-        op_note(binder->job->call, "warning: %s is new to the graph, which has %s", input->name, nearest);
+        op_warn(binder->job->call, OP_WARN_NAME_SIMILAR, "warning: %s is new to the graph, which has %s", input->name, nearest);
     if (input->edge && input->name[0] != '[' &&
         ((isupper((unsigned char)label[0]) && has_lower_case) || imp_column_find(input->table, "id", 0) != IMP_NONE))
-        op_note(binder->job->call,
+        op_warn(binder->job->call, OP_WARN_KIND_DOUBTFUL,
                 "warning: %s becomes a relationship type, since %s has endpoint columns; write [:%s] to confirm that, "
                 "or rename those columns to load nodes",
                 input->name, input->table->given.path, label);
@@ -159,25 +159,25 @@ static bool stands_for_label(const bind_state *binder, const bind_input *input)
 static void report_edge_label(bind_state *binder, const char *name)
 {
     if (bind_replaces(binder))
-        op_note(binder->job->call,
+        op_warn(binder->job->call, OP_WARN_NAME_AMBIGUOUS,
                 "warning: %s means [:%s] here, since the input has endpoints in other types; so the load also deletes "
                 "such relationships between nodes of any type if the input lacks them; write [:%s] to cover the same "
                 "relationships in every run",
                 name, name, name);
     else
-        op_note(binder->job->call, "%s means [:%s] here, since the input has endpoints in other types", name, name);
+        op_warn(binder->job->call, OP_WARN_NAME_RESOLVED, "%s means [:%s] here, since the input has endpoints in other types", name, name);
 }
 
 static void report_node_label(bind_state *binder, const char *name)
 {
     if (bind_replaces(binder))
-        op_note(binder->job->call,
+        op_warn(binder->job->call, OP_WARN_NAME_AMBIGUOUS,
                 "warning: %s means the label here, since the input has nodes of that label in other types; so the load "
                 "also deletes the label's nodes in those types if the input lacks them; write :%s to cover the same "
                 "nodes in every run",
                 name, name);
     else
-        op_note(binder->job->call, "%s means the label here, since the input has nodes of that label in other types",
+        op_warn(binder->job->call, OP_WARN_NAME_RESOLVED, "%s means the label here, since the input has nodes of that label in other types",
                 name);
 }
 

@@ -250,7 +250,7 @@ static sluice_status warn_of_namesake(bind_state *binder, const st_rule *rule, s
     pf_buffer_free(&other.key);
     field->has_namesake = other.type != NULL;
     if (field->has_namesake)
-        BIND_WARN(binder, bind_subject(input, "namesake", field->name),
+        BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(input, "namesake", field->name),
                   "warning: %s:%" PRIu64
                   ": %s of %s.%s is a %s here, so it does not match the node that has it as a %s; "
                   "give it in the stored kind, or convert the stored values with a statement",

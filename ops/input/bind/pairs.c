@@ -153,7 +153,7 @@ void bind_warn_of_discarding(bind_state *binder, const bind_input *earlier, uint
     if (field->is_discarded)
         return;
     field->is_discarded = true;
-    BIND_WARN(binder, bind_subject(earlier, "discarded", property),
+    BIND_WARN(binder, OP_WARN_VALUES_REMOVED, bind_subject(earlier, "discarded", property),
               "warning: %s and %s name the same %s of %s, and only the last row counts, so %s is not stored; load the "
               "two inputs one after the other",
               earlier->table->given.path, binder->input->table->given.path, earlier->edge ? "edge" : "node",

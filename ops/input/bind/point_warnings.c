@@ -9,7 +9,7 @@ void bind_warn_of_point_text(bind_state *binder, bind_field *field)
     const bind_input *input = binder->input;
 
     field->warned = true;
-    BIND_WARN(binder, bind_subject(input, "point text", field->name),
+    BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(input, "point text", field->name),
               "warning: %s:%" PRIu64
               ": a value of %s.%s is stored as a string; to store points, name the column %s:point",
               input->table->given.path, input->table->line, input->name, field->name, field->name);
@@ -53,11 +53,11 @@ static sluice_status check_point_tags(bind_state *binder, bind_field *field, slu
     st_tree_free(tree);
     field->warned |= lacks_points;
     if (lacks_points)
-        BIND_WARN(binder, bind_subject(input, "point map", field->name),
+        BIND_WARN(binder, OP_WARN_POINT_AS_MAP, bind_subject(input, "point map", field->name),
                   "warning: %s:%" PRIu64 ": %s.%s " ST_POINT_MAP_WARNING, input->table->given.path, input->table->line,
                   input->name, field->name);
     else if (field->warned)
-        BIND_WARN(binder, bind_subject(input, "point tag", field->name),
+        BIND_WARN(binder, OP_WARN_POINT_AS_MAP, bind_subject(input, "point tag", field->name),
                   "warning: %s:%" PRIu64 ": an invalid point in %s.%s is stored as a map; write it as "
                   "{\"$point\": \"SRID=4326;POINT(12.5 55.7)\"}, with the longitude first",
                   input->table->given.path, input->table->line, input->name, field->name);

@@ -244,7 +244,7 @@ static void warn_of_quotes(bind_state *binder, bind_field *field)
     const bind_input *input = binder->input;
 
     field->warned = true;
-    BIND_WARN(binder, bind_subject(input, "quotes", field->name),
+    BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(input, "quotes", field->name),
               "warning: %s:%" PRIu64
               ": a value of %s.%s is stored with its quotes; a scan writes this property as JSON, "
               "since it has several kinds, so edit its rows as JSON Lines",
@@ -278,7 +278,7 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column, sluice_error 
     if (field->warned || !is_odd(field))
         return SLUICE_OK;
     field->warned = true;
-    BIND_WARN(binder, bind_subject(input, "kind", field->name),
+    BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(input, "kind", field->name),
               "warning: %s:%" PRIu64 ": %s is read as %s, unlike other values of %s.%s; %s %s:string",
               table->given.path, table->line, wk_shown(cell->text, cell->length, shown), st_type_name(type),
               input->name, field->name,

@@ -230,7 +230,7 @@ static sluice_status read_element(reader *r, cursor *c, bool edge)
         PF_TRY(take_id(r, pairs, count, edge ? "source" : "id", line, &id));
     } else { /* GML allows it for a node without edges */
         id = (wk_name){digits, st_format_i64(--r->last_id, digits)};
-        imp_sink_note(r->sink, line, "nodes without an id get the keys -1, -2 and so on");
+        imp_sink_note(r->sink, OP_WARN_FILE_CONVERTED, line, "nodes without an id get the keys -1, -2 and so on");
     }
     if (edge) {
         r->source.length = 0;

@@ -46,6 +46,7 @@ struct reader {
     bool directed, mixed, any_numbers, infomap;
     bool aligned;    /* the last coordinates were in three padded columns, as Pajek itself writes them */
     bool wants_size; /* the next *Vertices belongs to a partition or the like */
+    bool has_values; /* a section of vertices, edges or their values has begun */
 };
 
 #define REFUSE(r, hint, ...) IMP_REFUSE((r)->sink, (r)->line, SLUICE_INPUT_SYNTAX, hint, __VA_ARGS__)
@@ -303,7 +304,7 @@ static sluice_status read_description(reader *r, bool delimited)
                 r->style = (shape || known) && strcspn(r->at, "\r\n") < NESTED_MAX ? r->word.text.text : NULL;
             styled = true;
             if (!delimited)
-                imp_sink_note(r->sink, r->line, "the words after a label without quotes are read as parameters");
+                imp_sink_note(r->sink, OP_WARN_READING_DOUBTFUL, r->line, "the words after a label without quotes are read as parameters");
             bool other_shape = odd && delimited && !known && !has(r, SHAPE) && !starts_with(r->word, NUMERIC);
             PF_TRY(shape || other_shape ? take(r, SHAPE) : take_parameter(r, false));
         }
@@ -382,7 +383,7 @@ static sluice_status read_neighbors(reader *r)
     for (bool first = true; has_word(r); first = false) {
         if (starts_with(r->word, "-")) {
             r->word.text = (wk_name){r->word.text.text + 1, r->word.text.length - 1};
-            imp_sink_note(r->sink, r->line, "the signs in lists of vertices are ignored");
+            imp_sink_note(r->sink, OP_WARN_FILE_CONVERTED, r->line, "the signs in lists of vertices are ignored");
         }
         PF_TRY(take_vertex(r, first ? &from : &to));
         if (!first) {
@@ -492,12 +493,17 @@ static sluice_status open_edges(reader *r)
             if (name)
                 *name = r->relation;
         } else {
-            imp_sink_note(r->sink, r->line, "a number in a section's header names a relation only after a colon");
+            imp_sink_note(r->sink, OP_WARN_METADATA_SKIPPED, r->line, "a number in a section's header names a relation only after a colon");
         }
         colon = is_one_of(r->word, ":");
         PF_TRY(advance(r));
     }
     return SLUICE_OK;
+}
+
+static void skip_line(reader *r, op_warning code)
+{
+    imp_sink_note(r->sink, code, r->line, "skipped titles, partitions, vectors and other lines outside the network");
 }
 
 static sluice_status open_section(reader *r)
@@ -532,6 +538,7 @@ static sluice_status open_section(reader *r)
     r->read_line = section->read_line;
     r->directed = section->directed;
     r->wants_size = section->sized;
+    r->has_values |= section->read_line || section->sized;
     r->relation = (word){0};
     r->cells = 0;
     if (!r->read_line)
@@ -553,7 +560,7 @@ static sluice_status read_lines(reader *r)
             PF_TRY(advance(r));
             PF_TRY(r->read_line(r));
         } else if (content) {
-            imp_sink_note(r->sink, r->line, "skipped titles, partitions, vectors and other lines outside the network");
+            skip_line(r, r->has_values && strchr(NUMERIC, *r->at) ? OP_WARN_PART_SKIPPED : OP_WARN_METADATA_SKIPPED);
         }
         r->at += strcspn(r->at, "\r\n");
         r->at += *r->at == '\r';

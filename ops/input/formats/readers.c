@@ -187,20 +187,20 @@ sluice_status imp_element_end(imp_sink *sink, imp_element *element, const char *
     return imp_stream_put(sink->out, element->record.data, element->record.length, sink->err);
 }
 
-void imp_sink_note(imp_sink *sink, uint64_t line, const char *text)
+void imp_sink_note(imp_sink *sink, op_warning code, uint64_t line, const char *text)
 {
     struct imp_sink_note *note = sink->notes;
 
-    while (note->text && strcmp(note->text, text) != 0)
+    while (note->text && (note->code != code || strcmp(note->text, text) != 0))
         note++;
     PF_ASSERT(note + 1 < sink->notes + sizeof sink->notes / sizeof *note);
     if (!note->text && line)
-        *note = (struct imp_sink_note){text, line};
+        *note = (struct imp_sink_note){text, line, code};
 }
 
 void imp_sink_skip(imp_sink *sink, uint64_t line)
 {
-    imp_sink_note(sink, line, "skipped markup other than the values of nodes and edges");
+    imp_sink_note(sink, OP_WARN_METADATA_SKIPPED, line, "skipped markup other than the values of nodes and edges");
 }
 
 bool imp_sink_implies(imp_sink *sink, unsigned bit, bool stated)
@@ -233,7 +233,7 @@ sluice_status imp_sink_anywhere(imp_sink *sink, wk_name name, uint32_t scope, bo
 
 bool imp_sink_join(imp_sink *sink, uint64_t line, bool other_direction)
 {
-    imp_sink_note(sink, line, "several graphs are joined into one, without their ids");
+    imp_sink_note(sink, OP_WARN_FILE_CONVERTED, line, "several graphs are joined into one, without their ids");
     return other_direction && (!sink->job->base || imp_sink_edge_property(sink, "directed"));
 }
 
@@ -280,9 +280,9 @@ static sluice_status run_reader(const struct reader *reader, imp_sink *sink)
     if (!sink->elements && !sink->table->schema)
         return IMP_REFUSE(sink, 1, SLUICE_INPUT_SYNTAX, NULL, "the file has no nodes or edges");
     if (sink->undirected)
-        op_note(call, "%s: each undirected edge is stored once, from source to target", path);
+        op_warn(call, OP_WARN_FILE_CONVERTED, "%s: each undirected edge is stored once, from source to target", path);
     for (const struct imp_sink_note *note = sink->notes; note->text; note++)
-        op_note(call, "%s:%llu: %s, from here on", path, (unsigned long long)note->line, note->text);
+        op_warn(call, note->code, "%s:%llu: %s, from here on", path, (unsigned long long)note->line, note->text);
     PF_TRY(imp_streams_flush(sink->job, sink->err));
     sink->table->input.source = sink->out->source;
     return SLUICE_OK;

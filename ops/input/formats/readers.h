@@ -35,6 +35,7 @@ typedef struct imp_sink {
     struct imp_sink_note {
         const char *text;
         uint64_t line;
+        op_warning code;
     } notes[8];
     uint8_t misfits[IMP_COLUMNS_MAX]; /* per column of xml.c: bits for the types that cannot hold its values */
     pf_buffer scratch;
@@ -55,8 +56,8 @@ sluice_status imp_element_begin(imp_sink *sink, imp_element *element, uint64_t l
 sluice_status imp_element_name(imp_sink *sink, imp_element *element, wk_name name, const char *type);
 sluice_status imp_element_end(imp_sink *sink, imp_element *element, const char *label); /* "": none */
 void imp_sink_skip(imp_sink *sink, uint64_t line);                                      /* 0: nothing is skipped */
-void imp_sink_note(imp_sink *sink, uint64_t line,
-                   const char *text); /* a constant; reported once, with its first line */
+/* `text` is a constant. It is reported once, with its first line. */
+void imp_sink_note(imp_sink *sink, op_warning code, uint64_t line, const char *text);
 /* Must the caller write the format's default for a property, because this element omits it and another states it?
  * `bit` identifies the property: IMP_WEIGHT, or a higher one of the reader's choice. */
 bool imp_sink_implies(imp_sink *sink, unsigned bit, bool stated);

@@ -56,7 +56,7 @@ void imp_check_partitions(imp_job *job)
                 continue;
             const bool known = schema && imp_may_fill(job, schema, input->type, partition->name);
             if (job->options.ignore_unknown || !known)
-                op_note_input(job->call, input->path,
+                op_warn_of_input(job->call, job->options.ignore_unknown ? OP_WARN_COLUMN_IGNORED : OP_WARN_PART_SKIPPED, input->path,
                               imp_format(job, "the COLUMN=VALUE directories of \"%s\" %s", partition->name,
                                          known ? "are skipped because of --ignore-unknown" : "fill no property"));
         }

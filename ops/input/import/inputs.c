@@ -79,14 +79,14 @@ static sluice_status add_file(void *context, const pf_found *found, sluice_error
     candidate file = {*list->given, *found, .columns = columns_of(job, path), .position = list->files.count};
 
     if (found->repeated) {
-        op_note_input(job->call, path, "skipped, another path leads to this directory");
+        op_warn_of_input(job->call, OP_WARN_FILE_SKIPPED, path, "skipped, another path leads to this directory");
         return SLUICE_OK;
     }
     if (searched && strcmp(pf_path_name(path), "_SUCCESS") == 0) /* Spark's marker, which has no content */
         return SLUICE_OK;
     if (found->listed && is_auxiliary(job, path)) {
         if (file.input.type[0])
-            op_note_input(job->call, path, "skipped, not a data file");
+            op_warn_of_input(job->call, OP_WARN_FILE_SKIPPED, path, "skipped, not a data file");
         else /* a published data set is expected to have some */
             op_on_info(job->call, imp_format(job, "%s: skipped, not a data file", path));
         return SLUICE_OK;
@@ -117,7 +117,7 @@ static void skip_leftovers(imp_job *job, candidate *files, size_t count)
         if (is_leftover(path) && has_data)
             file->skipped = "a backup or temporary file";
         else if (is_leftover(path) && file->found.listed)
-            op_note_input(job->call, path, "read, although it may be a backup or temporary file");
+            op_warn_of_input(job->call, OP_WARN_FILES_OVERLAP, path, "read, although it may be a backup or temporary file");
     }
 }
 
@@ -248,7 +248,7 @@ static void warn_of_namesakes(imp_job *job, const namesakes_list *pairs)
     for (size_t i = 0; i < pairs->count; i++) {
         const candidate *file = pairs->items[i].files[0], *original = pairs->items[i].files[1];
         if (!file->skipped && (i == 0 || pairs->items[i - 1].files[0] != file))
-            op_note_input(job->call, file->found.path,
+            op_warn_of_input(job->call, OP_WARN_FILES_OVERLAP, file->found.path,
                           imp_format(job, "read, since it is not a copy of %s", original->found.path));
     }
 }
@@ -370,7 +370,7 @@ static sluice_status list_files(listing *list, bool expand, bool untyped, sluice
     for (size_t i = 0; i < list->files.count; i++) {
         const candidate *file = &list->files.items[i];
         if (file->skipped)
-            op_note_input(job->call, file->found.path, imp_format(job, "skipped, %s", file->skipped));
+            op_warn_of_input(job->call, OP_WARN_FILE_SKIPPED, file->found.path, imp_format(job, "skipped, %s", file->skipped));
         else
             PF_TRY(pf_buffer_append(&job->inputs, &file->input, sizeof file->input, err));
     }

@@ -72,7 +72,7 @@ static sluice_status check_empty_files(const rdf_import *import, sluice_error *e
             return imp_fail(&job->tables[i], 0, SLUICE_CONSTRAINT_CHECK,
                             "if the input is complete, allow that with --max-deleted, such as --max-deleted 100%", err,
                             "the file has no triples, so the sync would delete all that it had");
-        op_note_input(job->call, job->tables[i].given.path, "the file has no triples");
+        op_warn_of_input(job->call, OP_WARN_FILE_EMPTY, job->tables[i].given.path, "the file has no triples");
     }
     return SLUICE_OK;
 }
@@ -392,14 +392,14 @@ static void report_terms(const rdf_import *import, selects_fn *selects, bool wit
         op_on_info(job->call, imp_format(job, "%s: %s", text, list));
 }
 
-static void warn_of(const rdf_import *import, rdf_finding finding, const char *text)
+static void warn_of(const rdf_import *import, op_warning code, rdf_finding finding, const char *text)
 {
     uint64_t line;
 
     if (finding.count == 0)
         return;
     const char *path = rdf_locate(import, finding.first, &line)->given.path;
-    op_note(import->job->call, "warning: %s:%" PRIu64 ": %s (%" PRIu64 " in all)", path, line, text, finding.count);
+    op_warn(import->job->call, code, "warning: %s:%" PRIu64 ": %s (%" PRIu64 " in all)", path, line, text, finding.count);
 }
 
 void rdf_report(imp_job *job)
@@ -413,9 +413,9 @@ void rdf_report(imp_job *job)
                                      count_terms(import, RDF_RELATIONSHIP)));
     report_terms(import, is_renamed, true, "names");
     report_terms(import, has_lists, false, "lists, in the nodes that have several values");
-    warn_of(import, import->malformed,
+    warn_of(import, OP_WARN_KEPT_AS_TEXT, import->malformed,
             "a literal stays text, since it is invalid for its datatype or would have to be rounded");
-    warn_of(import, import->named_graphs,
+    warn_of(import, OP_WARN_FILE_CONVERTED, import->named_graphs,
             "the name of a triple's graph is dropped, since all graphs are joined into one");
 }
 
