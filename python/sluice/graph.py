@@ -96,10 +96,6 @@ def _choices(value: str | Mapping[str, Any] | Iterable[str]) -> list[str]:
     return [f"{name}={each if isinstance(each, (str, int)) else ','.join(each or ())}" for name, each in value.items()]
 
 
-def _identity_field(names: str | Iterable[str] | None) -> list[str] | None:
-    return [names] if isinstance(names, str) else list(names or ()) or None
-
-
 def schema_at(path: Path | Graph, request: Document) -> Document:
     """The schema of the branch that a request writes; empty if there is no such graph or branch yet."""
     branch = request.get("from" if request.get("create_branch") else "branch")
@@ -151,10 +147,9 @@ def import_graph(path: Path | Graph, *data: Path | Sources, progress: Progress |
                resolve(source))]
     request = {name.rstrip("_"): os.fspath(value) if isinstance(value, os.PathLike) else value
                for name, value in _dialect(workers=workers or None, **strict_fields(strict, allow), **flags).items()}
-    request.update({name: _choices(request[name]) for name in ("key", "edge_key", "endpoints", "link", "positions")
+    request.update({name: _choices(request[name])
+                    for name in ("key", "edge_key", "endpoints", "link", "positions", "identify_by")
                     if request.get(name) is not None})
-    if "identify_by" in request:
-        request["identify_by"] = _identity_field(request["identify_by"])
     if operation is not None:
         request["op_id"] = operation
     job = Operation("import", request, inputs, None, progress, rejects, read_schema=lambda: schema_at(path, request))
@@ -523,7 +518,7 @@ class Graph:
                          max_errors=max_errors if skips else None, rejects=rejects, create_branch=bool(create_branch),
                          from_=start if create_branch else None, index=bool(index), compress=bool(compress),
                          workers=workers, memory=memory, evolve=bool(evolve), keep=names_field(keep),
-                         identify_by=_identity_field(identify_by), **strict_fields(strict, allow), **dialect, **flags)
+                         identify_by=names_field(identify_by), **strict_fields(strict, allow), **dialect, **flags)
         done.log_warnings("sluice.load")
         if mode == "sync":
             _report_emptied(done.document, emptied)

@@ -150,6 +150,34 @@ static void other_operations_lose_nothing(void **state)
         sweep(fixture, calls[i][0], calls[i][1], 101);
 }
 
+/* One warning is the binder's, and reaches the check as an event. */
+static void a_strict_write_stays_refused(void **state)
+{
+    const lib_fixture *fixture = *state;
+    char *path = test_path(fixture->folder, "open"), *rows = test_path(fixture->folder, "tags.csv"), request[4200];
+    const unsigned stride = getenv("SLUICE_LONG") ? 1 : 5 * SLOWER;
+    sluice_error err = {0};
+    sluice_graph *graph = NULL;
+    FILE *csv = fopen(rows, "w");
+    assert_true(csv && fputs("id\n1\n", csv) >= 0 && fclose(csv) == 0);
+    ASSERT_OK(sluice_create(path, "{\"open\":true}", strlen("{\"open\":true}"), SLUICE_OPTIMISTIC, &graph, &err));
+    sluice_close(graph);
+    ASSERT_OK(call(path, "query", "{\"query\":\"CREATE (:Tag)\"}", &err));
+    (void)snprintf(request, sizeof request, "{\"inputs\":[\"Tags=%s\"],\"strict\":true}", rows);
+    bool reached = true;
+    for (unsigned refused = 1 + (unsigned)(test_seed() % stride); reached; refused += stride) {
+        countdown = refused;
+        const sluice_status status = call(path, "load", request, &err);
+        reached = countdown == 0;
+        countdown = 0;
+        if (status != SLUICE_CONSTRAINT_CHECK && !(reached && status == SLUICE_RESOURCE_LIMIT))
+            fail_msg("allocation %u: %s %s", refused, sluice_status_name(status), err.text);
+    }
+    assert_string_equal(sluice_error_reason(&err), "strict");
+    free(rows);
+    free(path);
+}
+
 /* A listing reads the ref of a damaged branch again, to learn whether the branch was deleted meanwhile. */
 static void a_damaged_branch_stays_in_the_listings(void **state)
 {
@@ -180,6 +208,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_recovery_leaves_the_write_to_the_next, make_graph, lib_fixture_free),
         cmocka_unit_test_setup_teardown(other_operations_lose_nothing, make_graph, lib_fixture_free),
+        cmocka_unit_test_setup_teardown(a_strict_write_stays_refused, lib_fixture_make, lib_fixture_free),
         cmocka_unit_test_setup_teardown(a_damaged_branch_stays_in_the_listings, make_graph, lib_fixture_free)};
     if (sluice_set_allocator(&(sluice_allocator){NULL, allocate, reallocate, release}, NULL) != SLUICE_OK)
         return 1;

@@ -29,7 +29,6 @@ static void collect_note(void *context, const char *json)
     if (co_put(binder->note_sink, &subject, sizeof subject, NULL) != SLUICE_OK ||
         co_put(binder->note_sink, json, strlen(json) + 1, NULL) != SLUICE_OK)
         binder->job->arena.failed = true;
-    op_warnings_withdraw(binder->job->call, 0); /* so that a later task or binding can raise it again */
 }
 
 uint64_t bind_subject(const bind_input *input, const char *topic, const char *property)
@@ -249,7 +248,6 @@ void bind_state_free(load_job *job)
     if (!binder)
         return;
     close_binding(binder);
-    pf_buffer_free(&binder->job->call->warnings);
     pf_buffer_free(&binder->job->key);
     pf_buffer_free(&binder->job->datum.buffer);
     free(binder);
