@@ -288,8 +288,10 @@ sluice_status op_run(op_call *call, sluice_error *err)
     PF_TRY(validate(call, err));
     if (!call->graph && op_is_url(call->path))
         return op_run_remote(call, err);
-    PF_TRY(op_check_allowed_codes(call, err)); /* a newer host may know more */
-    op_warnings_open(call, &warnings);
+    if (!(call->op->traits & OP_SHORT)) {          /* those have no coded warnings, and should stay cheap */
+        PF_TRY(op_check_allowed_codes(call, err)); /* a newer host may know more */
+        op_warnings_open(call, &warnings);
+    }
     call->began_ns = pf_monotonic_ns();
     sluice_status status = run_reporting_waits(call, err);
     if (status != SLUICE_OK && err && err->code == SLUICE_OK)

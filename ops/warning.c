@@ -310,13 +310,13 @@ sluice_status op_warnings_check(const op_call *call, sluice_error *err)
     return SLUICE_CONSTRAINT_CHECK;
 }
 
-sluice_status op_warnings_try(op_call *call, op_raise_fn *raise, const void *context, sluice_error *err)
+sluice_status op_warnings_try(op_call *call, op_raise_fn *warn, const void *context, sluice_error *err)
 {
     const size_t mark = op_warnings_mark(call);
 
     PF_ALWAYS(call->warnings && !call->warnings->is_on_trial);
     call->warnings->is_on_trial = true;
-    sluice_status status = raise(call, context, err);
+    sluice_status status = warn(call, context, err);
     if (status == SLUICE_OK)
         status = op_warnings_check(call, err);
     op_warnings_withdraw(call, mark);

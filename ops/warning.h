@@ -59,8 +59,8 @@ bool op_refuses(const op_call *call, op_warning code);
 sluice_status op_warnings_check(const op_call *call, sluice_error *err);
 
 typedef sluice_status op_raise_fn(op_call *call, const void *context, sluice_error *err);
-/* op_warnings_check, as if `raise` had run. Its warnings are neither sent nor kept, so a forked leader may call this. */
-sluice_status op_warnings_try(op_call *call, op_raise_fn *raise, const void *context, sluice_error *err);
+/* op_warnings_check, as if `warn` had run. Its warnings are neither sent nor kept, so a forked leader may call this. */
+sluice_status op_warnings_try(op_call *call, op_raise_fn *warn, const void *context, sluice_error *err);
 
 /* ---- the life of a call ---- */
 

@@ -126,16 +126,16 @@ done:
     return status;
 }
 
-sluice_status op_upload_send(op_call *call, op_upload_send_fn *send, void *context, sluice_error *err)
+sluice_status op_upload_send(op_call *call, op_upload_send_fn *transmit, void *context, sluice_error *err)
 {
     pf_output *out = call->out, *holder = NULL;
     pf_buffer result = {0};
 
     if (op_warnings_mark(call) == 0 || call->each || !out)
-        return send(context, err);
+        return transmit(context, err);
     PF_TRY(pf_output_open_sink(hold_result, &result, &holder, err));
     call->out = holder;
-    sluice_status status = send(context, err);
+    sluice_status status = transmit(context, err);
     call->out = out;
     if (status == SLUICE_OK)
         status = pf_output_close(holder, false, err);

@@ -29,8 +29,8 @@ sluice_status op_upload_open(op_call *call, op_upload *upload, sluice_error *err
 /* Opens the file that op_output_path names, which keeps its old content until the output is closed. NULL if there is none. */
 sluice_status op_upload_open_output(const op_upload *upload, pf_output **ret_output, sluice_error *err);
 typedef sluice_status op_upload_send_fn(void *context, sluice_error *err);
-/* Runs `send`, which writes the host's result to call->out, and adds the warnings of the listing to that result. */
-sluice_status op_upload_send(op_call *call, op_upload_send_fn *send, void *context, sluice_error *err);
+/* Runs `transmit`, which writes the host's result to call->out, and adds the warnings of the listing to that result. */
+sluice_status op_upload_send(op_call *call, op_upload_send_fn *transmit, void *context, sluice_error *err);
 void op_upload_explain(const op_call *call,
                        sluice_error *err); /* adds the host's receipt to a failure to store the output */
 void op_upload_close(op_upload *upload);

@@ -157,7 +157,7 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
 {
     const uint64_t choice = op_number(call, "on-conflict");
     const bool by_property = choice > CO_MERGE_THEIRS;
-    op_review review = {.call = call, .raise = raise_warnings, .context = result};
+    op_review review = {.call = call, .warn = raise_warnings, .context = result};
     co_merge_options options = {.rule = (co_merge_rule)(by_property ? choice - CO_MERGE_THEIRS : choice),
                                 .by_property = by_property,
                                 .pairs = op_arg(call, "pair")->items,

@@ -20,7 +20,7 @@ static sluice_status run_revert(op_call *call, sluice_error *err)
 {
     wk_executor executor = op_executor(call);
     ad_warnings warnings = {0};
-    op_review review = {.call = call, .raise = op_raise_listed, .context = &warnings};
+    op_review review = {.call = call, .warn = op_raise_listed, .context = &warnings};
     co_revert_request request = {.executor = &executor,
                                  .warnings = &warnings,
                                  .review = op_review_hook(&review),

@@ -30,7 +30,7 @@ sluice_status op_raise_listed(op_call *call, const void *list, sluice_error *err
 static sluice_status approve_plan(void *context, sluice_error *err)
 {
     op_review *review = context;
-    const sluice_status status = op_warnings_try(review->call, review->raise, review->context, err);
+    const sluice_status status = op_warnings_try(review->call, review->warn, review->context, err);
 
     review->has_refused = status != SLUICE_OK;
     return status;
@@ -44,8 +44,8 @@ ad_review op_review_hook(op_review *review)
 sluice_status op_review_end(const op_review *review, sluice_status status, sluice_error *err)
 {
     if (status == SLUICE_OK)
-        return review->raise(review->call, review->context, err);
+        return review->warn(review->call, review->context, err);
     if (review->has_refused)
-        (void)review->raise(review->call, review->context, NULL); /* the refusal is the error */
+        (void)review->warn(review->call, review->context, NULL); /* the refusal is the error */
     return status;
 }

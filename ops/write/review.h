@@ -13,8 +13,8 @@
 
 typedef struct op_review {
     op_call *call;
-    op_raise_fn *raise;
-    const void *context; /* of `raise` */
+    op_raise_fn *warn;
+    const void *context; /* of `warn` */
     bool has_refused;
 } op_review;
 

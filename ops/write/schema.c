@@ -126,7 +126,7 @@ static sluice_status apply_change(op_call *call, const char *file, sluice_error 
     wk_executor executor = op_executor(call);
     pf_sha256 expected;
     ad_warnings warnings = {0};
-    op_review review = {.call = call, .raise = op_raise_listed, .context = &warnings};
+    op_review review = {.call = call, .warn = op_raise_listed, .context = &warnings};
     co_schema_request request = {.executor = &executor,
                                  .branch = op_text(call, "branch"),
                                  .opens = opens,

@@ -79,7 +79,12 @@ def _refuse_if_strict(operation: Operation) -> None:
 
 
 def _list_files(operation: Operation) -> list[Input]:
+    said: set[str] = set()
+
     def warn(text: str) -> None:
+        if text in said:
+            return
+        said.add(text)
         code, risk = ("files-overlap", "misread") if ": read, " in text else ("file-skipped", "advice")
         operation.listing.append(CodedWarning(code, risk, text))
         operation.reported.add(len(operation.info))

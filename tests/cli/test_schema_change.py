@@ -57,7 +57,7 @@ class SchemaChange(ProgramTest):
         return self.rows("Person", "G", *words)
 
     def test_the_same_schema_changes_nothing(self):
-        self.assertEqual(self.plan(), {"steps": [], "violation": None})
+        self.assertEqual(self.plan(), {"steps": [], "violation": None, "coded_warnings": []})
         self.assertIsNone(self.apply()["commit"])
         self.write("new.json", self.done("schema", "show", "G").out)
         self.assertIsNone(self.done("schema", "apply", "G", "new.json", "--json").document["commit"])

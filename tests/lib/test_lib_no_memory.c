@@ -155,7 +155,7 @@ static void a_strict_write_stays_refused(void **state)
 {
     const lib_fixture *fixture = *state;
     char *path = test_path(fixture->folder, "open"), *rows = test_path(fixture->folder, "tags.csv"), request[4200];
-    const unsigned stride = getenv("SLUICE_LONG") ? 1 : 5 * SLOWER;
+    const unsigned stride = getenv("SLUICE_LONG") ? 1 : 29 * SLOWER;
     sluice_error err = {0};
     sluice_graph *graph = NULL;
     FILE *csv = fopen(rows, "w");

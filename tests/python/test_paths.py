@@ -284,7 +284,7 @@ class Paths(ApiTest):
                 said = self.overwrite(self.graph, paths)
         except sluice.SluiceError as error:
             return error.code
-        return self.stored(), sorted(said)
+        return self.stored(), sorted(set(said))  # a call reports identical warnings once
 
 
 if __name__ == "__main__":

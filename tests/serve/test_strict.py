@@ -236,8 +236,8 @@ class Strict(ApiTest):
     def test_a_filter_over_values_of_several_kinds(self) -> None:
         graph = self.local()
         graph.query("CREATE CONSTRAINT FOR (m:M) REQUIRE m.id IS UNIQUE")
-        graph.query("CREATE (:M {id: 1, n: 1}), (:M {id: 2, n: 1.0})")
-        words = "load", "G", ":M=" + self.write("m.jsonl", '{"id": 3, "n": 1}'), "--mode", "sync", "--where", "n = 1"
+        graph.query("CREATE (:M {id: 1, n: 1}), (:M {id: 2, n: 'x'})")
+        words = "load", "G", ":M=" + self.write("m.jsonl", '{"id": 3, "n": 1}'), "--mode", "sync", "--where", "n != 5"
         before = graph.log()
         self.assertIn("[filter-mixed]", self.refused(4, *words, "--strict").err)
         self.assertEqual(graph.log(), before)
