@@ -243,6 +243,13 @@ class Strict(ApiTest):
         self.assertEqual(graph.log(), before)
         self.assertNotIn("[filter-mixed]", self.done(*words).err)
 
+    def test_a_sync_of_triples_may_drop_some_values_of_a_property(self) -> None:
+        triples = ['<e:a> <e:n> "1" .\n', '<e:a> <e:m> "2" .\n', '<e:b> <e:n> "3" .\n', '<e:b> <e:m> "4" .\n']
+        self.done("import", "R", self.write("t.nt", "".join(triples)), "--strict")
+        self.done("import", "R", self.write("t.nt", "".join(triples[:3])), "--mode", "sync", "--strict")
+        self.write("t.nt", triples[0] + triples[2])
+        self.assertIn("--allow values-removed", self.refused(4, "import", "R", "t.nt", "--mode", "sync", "--strict").err)
+
     def test_a_new_graph_is_not_created(self) -> None:
         self.assertIn("--allow files-overlap", self.refused(4, "import", "N", "P=rotated", "--strict").err)
         self.refused(8, "count", "N")
