@@ -26,8 +26,8 @@ from .parts import DistributedLoad, stage
 from .point import Point
 from .remote import connect
 from .result import Changes, Result, Row
-from .results import (Branch, Change, Checkpoint, CodedWarning, Collected, Commit, Conflict, Copied, Difference, Finding,
-                      Hop, MergeReceipt, Neighbor, Receipt, Reject, Salvaged)
+from .results import (Branch, Change, Checkpoint, CodedWarning, Collected, Commit, Conflict, Copied, Difference,
+                      Finding, Hop, MergeReceipt, Neighbor, Receipt, Reject, Salvaged)
 from .snapshot import Snapshot
 from .table import Table
 from .tenants import Operator

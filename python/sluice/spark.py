@@ -50,9 +50,9 @@ _Parsers = Mapping[str, Callable[[str], Any]]
 _COMMON: _Parsers = {"path": str, "type": str, "branch": str, "token": str, "ca_file": str}
 _READ: _Parsers = {**_COMMON, "at": str, "columns": _names, "where": str, "parameters": json.loads, "partitions": int}
 _WRITE: _Parsers = {**_COMMON, **dict.fromkeys(("mode", "operation", "message", "actor", "if_head", "on_error"), str),
-                    **dict.fromkeys(("index", "detach", "compress", "no_compress", "ignore_unknown", "strict"), _boolean),
+                    **dict.fromkeys(("index", "detach", "compress", "no_compress", "ignore_unknown"), _boolean),
                     "max_errors": int, "where": str, "max_deleted": str, "keep": _names, "workers": int,
-                    "memory": str, "allow": _names}
+                    "memory": str, "strict": _boolean, "allow": _names}
 
 
 def _parse(options: Mapping[str, str], parsers: _Parsers) -> dict[str, Any]:

@@ -166,10 +166,14 @@ static void a_strict_write_stays_refused(void **state)
     (void)snprintf(request, sizeof request, "{\"inputs\":[\"Tags=%s\"],\"strict\":true}", rows);
     bool reached = true;
     for (unsigned refused = 1 + (unsigned)(test_seed() % stride); reached; refused += stride) {
+        char *folder = test_folder_make(), *copy = test_path(folder, "g");
+        test_copy(path, copy); /* each failed load leaves a directory for gc, which costs the next one allocations */
         countdown = refused;
-        const sluice_status status = call(path, "load", request, &err);
+        const sluice_status status = call(copy, "load", request, &err);
         reached = countdown == 0;
         countdown = 0;
+        free(copy);
+        test_folder_remove(folder);
         if (status != SLUICE_CONSTRAINT_CHECK && !(reached && status == SLUICE_RESOURCE_LIMIT))
             fail_msg("allocation %u: %s %s", refused, sluice_status_name(status), err.text);
     }

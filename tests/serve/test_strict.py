@@ -139,7 +139,8 @@ class Strict(ApiTest):
             try:
                 done = call(write, branch, {**write.fields, **options})
             except sluice.SluiceError as error:
-                self.assertEqual((error.code, error.reason, error.committed), ("CONSTRAINT_CHECK", "strict", False), error)
+                self.assertEqual((error.code, error.reason, error.committed),
+                                 ("CONSTRAINT_CHECK", "strict", False), error)
                 self.assertIn(f"allow='{error.details['warning']}'", error.hint)
                 raise Refused(error.details["warning"]) from None
             if isinstance(done, dict):
@@ -248,7 +249,7 @@ class Strict(ApiTest):
         self.done("import", "R", self.write("t.nt", "".join(triples)), "--strict")
         self.done("import", "R", self.write("t.nt", "".join(triples[:3])), "--mode", "sync", "--strict")
         self.write("t.nt", triples[0] + triples[2])
-        self.assertIn("--allow values-removed", self.refused(4, "import", "R", "t.nt", "--mode", "sync", "--strict").err)
+        self.assertIn("[values-removed]", self.refused(4, "import", "R", "t.nt", "--mode", "sync", "--strict").err)
 
     def test_a_new_graph_is_not_created(self) -> None:
         self.assertIn("--allow files-overlap", self.refused(4, "import", "N", "P=rotated", "--strict").err)
