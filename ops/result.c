@@ -175,15 +175,6 @@ void op_note_with(op_call *call, const char *member, const char *value, const ch
     send_event(call, &event);
 }
 
-void op_note_input(op_call *call, const char *path, const char *text)
-{
-    char *line = NULL;
-    if (asprintf(&line, "warning: %s: %s", path, text) < 0)
-        return;
-    op_note_with(call, "input", path, line);
-    free(line);
-}
-
 void op_note_wait(op_call *call, const co_wait *wait)
 {
     op_event event;
