@@ -304,6 +304,21 @@ def _skip_copies(files: list[File], warn: Callable[[str], None]) -> None:
             warn(f"{file.path}: read, since it is not a copy of {compared.path}")
 
 
+def _order_namesakes(files: list[File]) -> None:
+    """The last row of a key wins an upsert, so namesakes exchange their places until the older is read first."""
+
+    def age(file: File) -> tuple[int, int]:
+        return file.status.st_mtime_ns if file.status else 0, -len(file.path)
+
+    places = collections.defaultdict(list)
+    for place, file in enumerate(files):
+        if file.regular and not file.skipped:
+            places[file.path.rpartition(".")[0] if file.name.endswith((".gz", ".zst")) else file.path].append(place)
+    for own in places.values():
+        for place, file in zip(own, sorted((files[place] for place in own), key=age)):
+            files[place] = file
+
+
 def _skip_repeats(files: list[File], planned: bool) -> None:
     def columns(file: File) -> bytes:
         return os.fsencode(re.findall(r"(?<![^/])((?:[^/=]*=[^/]*/)*)[^/]*\Z", file.path)[0])
@@ -331,6 +346,7 @@ def expand(
             own = [dataclasses.replace(each, argument=number, type=type) for each in found]
             _skip_leftovers(own, warn)
             _skip_copies(own, warn)
+            _order_namesakes(own)
             files += own
     _skip_repeats(files, planned)
     paths: dict[int, list[str]] = {file.argument: [] for file in files}

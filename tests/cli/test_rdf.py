@@ -8,6 +8,7 @@ import lzma
 import os
 import random
 import re
+import signal
 import subprocess
 
 from support.program import ProgramTest, main, seed_of_run
@@ -322,6 +323,27 @@ class Rdf(ProgramTest):
             self.imported(f"e:a e:{other} e:{other}", f'e:a e:n "{other}"', flags=["--mode", mode])
             self.assertEqual((self.nodes(), self.edges()), ({"a": {"n": other}, other: {}}, [f"a {other} {other}"]))
         self.clean()
+
+    def test_an_upsert_counts_the_facts_that_it_removes(self):
+        facts = ["e:a rdf:type e:A", "e:a rdf:type e:B", 'e:a e:v "x"', 'e:a e:v "y"', 'e:a e:at "10:00:01"^^xsd:time',
+                 'e:b e:v "2.5"^^xsd:double', 'e:b e:on "2020-01-31T10:00:00Z"^^xsd:dateTime', 'e:b e:n "41"']
+        self.init({"open": True, "nodes": {"Resource": {"key": "uri", "properties": {"uri": "string", "n": "int32?"}}}})
+        self.imported(*facts)
+        more = ["e:a rdf:type e:C", 'e:a e:v "z"', 'e:a e:at "11:00:01"^^xsd:time', 'e:b e:v "w"', 'e:c e:v "new"']
+        self.assertNotIn("removes", self.imported(*facts, *more, flags=["--mode", "upsert", "--dry-run"]).err)
+        said = self.imported(*more, "e:a rdf:type e:B", 'e:a e:v "y"', flags=["--mode", "upsert"]).err
+        self.assertRegex(said, r"in.nt:1: the upsert removes .* label A \(labels: 1, values: 3\).* together")
+
+    def test_a_sync_covers_a_predicate_that_another_import_adds_meanwhile(self):
+        self.imported('e:a e:v "1"', "e:a e:p e:b")
+        night = self.write("night.nt", triples('e:a e:v "2"', "e:a e:p e:b"))
+        sync = self.start("import", "G", night, "--mode", "sync", env={"SLUICE_FAILPOINT": "load.after_edits=stop@1"})
+        stopped = self.stopped_process(sync)
+        other = self.write("other.nt", triples('e:a e:v "3"', "e:b e:q e:a"))
+        self.assertEqual(self.finish(self.start("import", "G", other, "--mode", "upsert")).code, 0)
+        os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(sync).code, 0)
+        self.assertEqual((self.nodes()["a"], self.edges()), ({"v": "2"}, ["a p b"]))
 
     def test_names_stay_from_night_to_night(self):
         self.imported('e:a foaf:name "f"', 'e:a e:title "t"@en', "e:a foaf:knows e:a", "e:a rdf:type foaf:Person")

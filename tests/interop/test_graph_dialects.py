@@ -100,6 +100,7 @@ class Dialects(ProgramTest):
                 ["a b", "house", None],
             ),
             ("A title, or two\n*Description x\n*Vertices 3\n*Arcslist\n-1 -2 3", "Edge.to", [2, 3]),
+            ('*Date "1/2"\n*Author\nAnn\n*Vertices 2\n*Source x\n% y\n*Arcs\n1 2\n*End', "Edge.to", [2]),
             ("*Partition p\n*Vertices 2\n7\n7\n*Vertices 2\n*Links\n1 2", "Edge.to", [2]),
             ("*Vertices 2\n0 a\n7 b\n*Edges\n7 0", "Edge.to", [0]),
             ("*Vertices\n0 a 0.5\n1 b 2", "Node.weight", [0.5, 2]),
@@ -131,7 +132,8 @@ class Dialects(ProgramTest):
 
     def test_errors_name_the_word(self):
         for text, word in [
-            ("*Vertices 2\n*Events", "*Events"),
+            ("*Vertices 2\n*Events\nTI 1", "*Events"),
+            ("*Arc\n2 1\n*Vertices 2", "*Arc"),
             ("*Vertices 2\n*Arcs\n1 ann", '"ann"'),
             ("*Vertices 2\n*Arcs\n1 2 0,5", '"0,5"'),
             ("*Vertices 2\n*Arcs\n1 2 1 is married to", '"to"'),

@@ -163,6 +163,16 @@ class DeclaredFormats(ProgramTest):
             days.load({":E": self.csv(["from.k:datetime{timezone:+02:00}", "to.name"], ["2020-03-04", "b"])})
             self.assertEqual(self.take_edges(days), ["ab"])
 
+    def test_a_named_zone_needs_an_offset(self) -> None:
+        for is_open in False, True:
+            graph = self.graph(dated("timestamp", TIMES, ""), is_open)
+            for column in "from.k", "from":
+                headings = [column + ":datetime{timezone:Europe/Berlin}", "to.name"]
+                with self.assertRaisesRegex(sluice.SluiceError, "has no offset.*CONSTRAINT_TYPE"):
+                    graph.load({":E": self.csv(headings, ["2020-03-04T08:15:00", "b"])})
+                graph.load({":E": self.csv(headings, ["2020-03-04T09:15:00+01:00", "b"])})
+                self.assertEqual(self.take_edges(graph), ["ab"])
+
     def test_a_key_in_the_format_hides_a_unique_string(self) -> None:
         graph = self.graph(FORMATS[0], is_open=False)
         graph.query("CREATE (:D {k: $k, name: '2020-04-03'})", {"k": DAYS[2]})

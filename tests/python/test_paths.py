@@ -128,6 +128,16 @@ class Paths(ApiTest):
         sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync")
         check(self.take_warnings())
 
+    def test_the_older_of_two_namesakes_is_read_first(self) -> None:
+        ages = {"d/a.csv.gz": 1, "d/a.csv": 1, "d/b.csv": 1, "d/b.csv.gz": 2, "d/c.csv.zst": 1, "d/c.csv": 2,
+                "d/c.csv.gz": 3}
+        put(*ages)
+        for name, seconds in ages.items():
+            os.utime(name, (seconds, seconds))
+        self.graph.load({"P": "d"})
+        self.assertEqual([file for file, _ in self.stored()], list(ages))
+        self.assertEqual(_paths.expand([("P", "d")], [].append), {0: list(ages)})
+
     def test_an_older_or_truncated_copy_is_skipped(self) -> None:
         def pack(text: bytes, suffix: str) -> bytes:
             return gzip.compress(text) if suffix == "gz" else pyarrow.compress(text, "zstd", asbytes=True)

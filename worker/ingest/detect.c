@@ -210,6 +210,21 @@ static sluice_status matrix_market(const char *text, const char *size, const cha
     return SLUICE_OK;
 }
 
+/* Does the first row have tabs, and each of them next to a comma, a semicolon, a pipe or an end of the line? */
+static bool is_padded_with_tabs(const char *text)
+{
+    const char *end = text + strcspn(text, "\r\n");
+
+    for (const char *at = text; at < end; at++) {
+        const size_t blanks = strspn(at, " \t");
+        const bool is_inside = at > text && !strchr(",;|", at[-1]) && !strchr(",;|\r\n", at[blanks]);
+        if (is_inside && memchr(at, '\t', blanks))
+            return false;
+        at += blanks;
+    }
+    return text + strcspn(text, ",;|") < end && memchr(text, '\t', (size_t)(end - text));
+}
+
 /* The extension's delimiter wins if it splits the first row as well as any other. */
 static sluice_status choose_delimiter(const char *text, const char *name, wk_dialect *d, reading *best,
                                       sluice_error *err)
@@ -235,7 +250,7 @@ static sluice_status choose_delimiter(const char *text, const char *name, wk_dia
         *best = try_delimiter(text, d, ' ', true);
         return SLUICE_OK;
     }
-    for (const char *c = "\t;|,"; *c; c++) {
+    for (const char *c = d->trim && is_padded_with_tabs(text) ? ";|," : "\t;|,"; *c; c++) {
         reading other = try_delimiter(text, d, *c, true);
         if (*c == usual || !other.agreeing || other.agreeing < best->agreeing ||
             (first.fields > other.first.fields && !first.numbers))
@@ -313,12 +328,15 @@ static bool has_optional_weights(const char *text, const wk_dialect *d, char del
 }
 
 /* 'id','name': the first row is several fields, each in single quotes. */
-static bool has_single_quotes(const char *text)
+static bool has_single_quotes(const char *text, const wk_dialect *d)
 {
-    for (uint32_t fields = 1; *text == '\''; fields++) {
+    const char *padding = d->trim ? " " : "";
+
+    for (uint32_t fields = 1; *(text += strspn(text, padding)) == '\''; fields++) {
         text += 1 + strcspn(text + 1, "'\n");
         if (*text++ != '\'')
             return false;
+        text += strspn(text, padding);
         if (!*text || !strchr(",;|\t", *text))
             return fields > 1 && strchr("\r\n", *text);
         text++;
@@ -358,7 +376,7 @@ static sluice_status detect_rows(sample *s, const char *name, bool seekable, wk_
         return matrix_market(text, body, name, d, err);
     if (d->infers && !d->skip_lines && strncmp(top, "% bip ", 6) == 0) /* KONECT */
         return refuse_bipartite(name, 1, count_lines(text, body), "the graph is bipartite", err);
-    if (!d->quote_given && !d->no_quote && !d->no_header && d->delimiter != '\'' && has_single_quotes(body))
+    if (!d->quote_given && !d->no_quote && !d->no_header && d->delimiter != '\'' && has_single_quotes(body, d))
         d->quote = '\'';
     const char blank = strchr(body, '\t') ? '\t' : ' ';
     best = (reading){body, read_row(body, d, blank), 1};

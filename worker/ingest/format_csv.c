@@ -161,6 +161,16 @@ static void refuse_count(const wk_record *record, uint32_t wanted, wk_fault *fau
             wk_hint_line_end(fault);
 }
 
+/* Could --null make this cell of a number or a time null? That flag takes one word. */
+static bool may_be_placeholder(const wk_rows *rows, const wk_target *target, const wk_cell *cell)
+{
+    if (target->kind != WK_TARGET_COLUMN || wk_rows_is_key(rows, target->column) || rows->input->dialect->null_token ||
+        wk_is_null_word(cell->text, cell->length, false))
+        return false;
+    const st_type type = rows->columns->type->properties[target->column - rows->ends].type;
+    return st_type_is_number(type) || type == ST_DATE || type == ST_TIMESTAMP;
+}
+
 static sluice_status add_text(wk_rows *rows, const wk_target *target, const wk_cell *cell, wk_fault *fault,
                               sluice_error *err)
 {
@@ -177,7 +187,9 @@ static sluice_status add_text(wk_rows *rows, const wk_target *target, const wk_c
         if (!wk_rows_is_key(rows, target->column) && cell->length > 0)
             wk_hint(fault, "if this means null, --evolve allows nulls in the column");
     }
-    if (!quoted && wk_rows_may_be_null(rows, target))
+    if (!quoted && may_be_placeholder(rows, target, cell))
+        wk_hint_placeholder(cell->text, cell->length, !wk_rows_may_be_null(rows, target), fault);
+    else if (!quoted && wk_rows_may_be_null(rows, target))
         wk_hint_null(cell->text, cell->length, fault);
     return SLUICE_OK;
 }

@@ -1,10 +1,12 @@
 #include "worker/ingest/hints.h"
+#include "platform/files/path.h"
 #include "platform/reason.h"
 #include "worker/ingest/widen.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 void wk_hint(wk_fault *fault, const char *fmt, ...)
 {
@@ -23,27 +25,102 @@ void wk_hint_type(st_type type, wk_fault *fault)
         wk_hint(fault, "%s", st_type_hint(type));
 }
 
+bool wk_hint_spelling(const wk_spelling *spelling, bool in_heading, st_type type, const char *text, size_t length,
+                      wk_fault *fault)
+{
+    const bool has_point = length > 0 && memchr(text, '.', length);
+    const bool wants_comma = spelling->decimal_comma && st_type_is_number(type) && has_point;
+
+    if (wk_may_be_rounded(spelling, type, text, length))
+        wk_hint(fault, "a spreadsheet or another program may have rounded this number; export it again with all its "
+                       "digits");
+    else if (!wants_comma && !wk_spelling_applies(spelling, type))
+        return false;
+    else if (in_heading)
+        wk_hint(fault, "write it as the options in the column's heading declare, or correct those");
+    else if (st_type_is_number(type))
+        wk_hint(fault, "%s", WK_HINT_DECIMAL_COMMA);
+    else if (spelling->date_format)
+        wk_hint(fault, "--date-format '%s' applies to this file: write it in that format, or change the flag",
+                spelling->date_format);
+    else
+        return false;
+    return true;
+}
+
 void wk_hint_wider(const wk_spelling *spelling, st_type type, bool is_key, const char *text, size_t length,
                    wk_fault *fault)
 {
     st_converter scratch = {0};
     const st_type wider = wk_widened_type(spelling, type, text, length, &scratch);
-    const char *own = st_type_hint(type);
+    char own[sizeof fault->hint];
 
     st_converter_free(&scratch);
-    if (wider != type && (!is_key || wider == ST_INT64)) /* as wk_loosen */
-        wk_hint(fault, "%s%s--evolve gives the property the type %s", own ? own : "", own ? "; " : "",
-                st_type_name(wider));
+    if (wider == type || (is_key && wider != ST_INT64) /* as wk_loosen */ ||
+        wk_may_be_rounded(spelling, type, text, length))
+        return;
+    memcpy(own, fault->hint, sizeof own);
+    wk_hint(fault, "%s%s--evolve gives the property the type %s", own, own[0] ? "; " : "", st_type_name(wider));
 }
 
-void wk_hint_null(const char *text, size_t length, wk_fault *fault)
+static bool is_usual_placeholder(const char *text, size_t length)
 {
-    static const char *const words[] = {"NULL", "null", "Null", "\\N", "NA", "N/A",
+    static const char *const words[] = {"NULL", "null", "Null", "\\N", "NA", "N/A", "#N/A",
                                         "n/a",  "None", "nil",  "NaN", "-",  "?"};
 
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (strlen(words[i]) == length && memcmp(words[i], text, length) == 0)
-            wk_hint(fault, "if this means null, add: --null '%s'", words[i]);
+            return true;
+    return false;
+}
+
+void wk_hint_null(const char *text, size_t length, wk_fault *fault)
+{
+    if (is_usual_placeholder(text, length))
+        wk_hint(fault, "if this means null, add: --null '%.*s'", (int)length, text);
+}
+
+static bool is_one_word(const char *text, size_t length)
+{
+    for (size_t i = 0; i < length; i++)
+        if ((text[i] | 0x20) < 'a' || (text[i] | 0x20) > 'z')
+            return false;
+    return length > 0 && length <= WK_SHOWN_MAX;
+}
+
+void wk_hint_placeholder(const char *text, size_t length, bool is_required, wk_fault *fault)
+{
+    char own[sizeof fault->hint];
+
+    if (!is_one_word(text, length) && !is_usual_placeholder(text, length))
+        return;
+    memcpy(own, fault->hint, sizeof own);
+    if (is_required)
+        wk_hint(fault, "if this means null, add: --null '%.*s', with --evolve to allow nulls; otherwise %s",
+                (int)length, text, own);
+    else if (is_usual_placeholder(text, length))
+        wk_hint_null(text, length, fault);
+    else
+        wk_hint(fault, "if this means null, add: --null '%.*s'; otherwise %s", (int)length, text, own);
+}
+
+/* The length of a path without .gz or .zst. */
+static size_t unpacked_length(const char *path)
+{
+    const char *dot = strrchr(path, '.');
+
+    return dot && (strcasecmp(dot, ".gz") == 0 || strcasecmp(dot, ".zst") == 0) ? (size_t)(dot - path) : strlen(path);
+}
+
+void wk_hint_namesakes(const char *path, const char *other, wk_fault *fault)
+{
+    const size_t length = unpacked_length(path);
+    const char *name = pf_path_name(path), *extension = memrchr(name, '.', length - (size_t)(name - path));
+
+    if (strcmp(path, other) == 0 || length != unpacked_length(other) || memcmp(path, other, length) != 0)
+        return;
+    wk_hint(fault, "if one of these files is a stale copy, remove it, or give a pattern that omits it, such as *%s",
+            extension ? extension : name);
 }
 
 void wk_hint_quote(const char *text, size_t length, bool has_escape, wk_fault *fault)

@@ -7,17 +7,25 @@
 
 #include "worker/ingest/header.h"
 
-#define WK_HINT_UNCLOSED "close the quote; to include a quote in a value, quote the value and write the quote twice"
+#define WK_HINT_UNCLOSED      "close the quote; to include a quote in a value, quote the value and write the quote twice"
+#define WK_HINT_DECIMAL_COMMA "--decimal-comma applies to this file: write numbers as 1,5 or 1.234,5, or omit the flag"
 
 /* Sets the hint of a fault; what it shows of the input must be printable already (wk_shown). */
 void wk_hint(wk_fault *fault, const char *fmt, ...) PF_PRINTF(2, 3);
 /* Of a text that is no value of a type. */
 void wk_hint_type(st_type type, wk_fault *fault);
-/* Replaces that hint by one that names --evolve too, if a wider type holds the text. */
+/* Replaces that hint, and returns true, if a declared spelling refuses the text, or if its own is doubtful. */
+bool wk_hint_spelling(const wk_spelling *spelling, bool in_heading, st_type type, const char *text, size_t length,
+                      wk_fault *fault);
+/* Adds --evolve to the hint, if a wider type holds the text and its spelling is not doubtful. */
 void wk_hint_wider(const wk_spelling *spelling, st_type type, bool is_key, const char *text, size_t length,
                    wk_fault *fault);
 /* An unquoted text that was no value of its column: does it say that there is none? */
 void wk_hint_null(const char *text, size_t length, wk_fault *fault);
+/* The same in a column of numbers or times, where any single word may say so. The fault has the hint of its type. */
+void wk_hint_placeholder(const char *text, size_t length, bool is_required, wk_fault *fault);
+/* Two files have the same key. If they are NAME and NAME.gz or the like, the hint names a pattern for the first, which is read last. */
+void wk_hint_namesakes(const char *path, const char *other, wk_fault *fault);
 /* A field with text behind its closing quote. */
 void wk_hint_quote(const char *text, size_t length, bool has_escape, wk_fault *fault);
 /* A carriage return alone. */

@@ -350,6 +350,27 @@ done:
     return status;
 }
 
+static void hint_at_text(const wk_rows *rows, const wk_target *target, st_type type, const char *text, size_t length,
+                         wk_fault *fault)
+{
+    const wk_spelling *spelling = target->spelled ? &target->spelling : &rows->input->dialect->spelling;
+    const wk_format_ops *format = rows->input->format;
+    const bool is_text = format->has_header || format == &wk_jsonl_ops;
+    const char *flag = type > ST_UINT64 && is_text ? wk_spelling_hint(text, length, format->has_header) : NULL;
+    char own[sizeof fault->hint];
+
+    wk_hint_type(type, fault);
+    /* No other flag overrides a heading's options, and the one for decimal commas must not be suggested twice. */
+    if (wk_hint_spelling(spelling, target->spelled, type, text, length, fault) &&
+        (target->spelled || st_type_is_number(type)))
+        flag = NULL;
+    memcpy(own, fault->hint, sizeof own);
+    if (target->column >= rows->ends)
+        wk_hint_wider(spelling, type, wk_rows_is_key(rows, target->column), text, length, fault);
+    if (flag && own[0])
+        wk_hint(fault, "%s; %s", own, flag);
+}
+
 sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault,
                            sluice_error *err)
 {
@@ -379,16 +400,7 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
         return wk_rows_datum(rows, target, &slot, value, fault, err);
     }
     PF_TRY(wk_rows_reject(target, &error, fault, err));
-    wk_hint_type(slot.spec->type, fault);
-    if (target->column >= rows->ends)
-        wk_hint_wider(&rows->input->dialect->spelling, slot.spec->type, wk_rows_is_key(rows, target->column), text,
-                      length, fault);
-    const wk_format_ops *format = rows->input->format;
-    const char *flag = slot.spec->type > ST_UINT64 && (format->has_header || format == &wk_jsonl_ops)
-                           ? wk_spelling_hint(text, length, format->has_header)
-                           : NULL;
-    if (flag && st_type_hint(slot.spec->type))
-        wk_hint(fault, "%s; %s", st_type_hint(slot.spec->type), flag);
+    hint_at_text(rows, target, slot.spec->type, text, length, fault);
     return SLUICE_OK;
 }
 

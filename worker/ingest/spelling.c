@@ -97,22 +97,40 @@ static size_t join_zone(char *text, size_t length)
     return length - 1;
 }
 
-/* 3e+05, unless its last digits may have been rounded away: printf's %g keeps six, a spreadsheet shortens integers of
- * twelve digits or more, and a float64 has only fifteen for certain. */
-static size_t by_exponent(char *text, size_t length)
+/* The digits of an integer such as 3e+05. Its last ones may have been rounded away: printf's %g keeps six, a spreadsheet
+ * shortens integers of twelve digits or more, and a float64 has only fifteen for certain. */
+static size_t by_exponent(const wk_spelling *spelling, char *text, size_t length, bool *ret_rounded)
 {
+    char *comma = spelling->decimal_comma ? strchr(text, ',') : NULL;
     size_t written = 0;
     __int128 value;
     bool spreadsheet = strstr(text, "E+");
 
+    *ret_rounded = false;
+    if (comma)
+        *comma = '.';
     if (st_parse_decimal(text, length, 20, 0, &value) != ST_PARSE_OK)
         return 0;
     for (const char *at = text; (*at | 32) != 'e'; at++)
         written += *at >= (written ? '0' : '1');
     length = st_format_decimal(value, 0, text);
     size_t digits = length - (value < 0);
-    bool rounded = written < digits ? written >= 6 || (spreadsheet && digits >= 12) : digits > 15;
-    return rounded ? 0 : length;
+    *ret_rounded = written < digits ? written >= 6 || (spreadsheet && digits >= 12) : digits > 15;
+    return length;
+}
+
+bool wk_is_rounded_integer(const wk_spelling *spelling, const char *text, size_t length)
+{
+    char digits[WK_SPELLED_MAX];
+    bool rounded;
+
+    if (length == 0 || length >= sizeof digits || (!memchr(text, 'e', length) && !memchr(text, 'E', length)))
+        return false;
+    memcpy(digits, text, length);
+    digits[length] = '\0';
+    length = by_exponent(spelling, digits, length, &rounded);
+    return rounded && (st_parse_i64(digits, length, &(int64_t){0}) == ST_PARSE_OK ||
+                       st_parse_u64(digits, length, &(uint64_t){0}) == ST_PARSE_OK);
 }
 
 /* Where the integer part of a number ends, if `mark` separates its thousands; NULL. */
@@ -157,9 +175,9 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
         (length == 1 ? strchr("tT1fF0", *out) != NULL : strcmp(out, "True") == 0 || strcmp(out, "False") == 0))
         return put(out, strchr("tT1", *out) ? "true" : "false");
     if (type >= ST_INT32 && type <= ST_UINT64 && strpbrk(out, "eE")) {
-        if (point)
-            *point = '.';
-        return by_exponent(out, length);
+        bool rounded;
+        length = by_exponent(spelling, out, length, &rounded);
+        return rounded ? 0 : length;
     }
     if (type >= ST_INT32 && type <= ST_UINT64) /* not 1.000, which may be a thousand */
         return point && point[1] && strlen(point) != 4 && !point[1 + strspn(point + 1, "0")] ? (size_t)(point - out)

@@ -23,6 +23,8 @@ size_t wk_respell(const wk_spelling *spelling, st_type type, const char *text, s
  * such as CSV, which has no numbers and bools of its own. */
 sluice_status wk_parse_spelled(const wk_spelling *spelling, bool untyped, st_type type, st_text_style style,
                                st_datum text, st_datum_room *room, st_datum *ret_value, sluice_error *err);
+/* Is it an integer of 64 bits with an exponent, such as 4.00638E+12, that has no translation because it may have lost digits? */
+bool wk_is_rounded_integer(const wk_spelling *spelling, const char *text, size_t length);
 bool wk_date_format_is_valid(const char *format);
 /* In a column that is not text: \N, NULL or NA without quotes, or nothing within quotes. */
 bool wk_is_null_word(const char *text, size_t length, bool quoted);

@@ -6,7 +6,8 @@
 #include <iconv.h>
 #include <string.h>
 
-#define PIECE 16384u /* also the longest row that can count as blank */
+#define PIECE      16384u     /* also the longest row that can count as blank */
+#define BLANKS_MAX (1u << 20) /* that trimming holds back */
 
 typedef struct tidier {
     const wk_flow *flow;
@@ -14,6 +15,7 @@ typedef struct tidier {
     bool rewrites;
     iconv_t decoder;
     pf_buffer undecoded, out;
+    pf_buffer blanks; /* when trimming: those after a field's text, which are dropped unless more text follows */
     wk_lexer lexer;
     wk_lex_state state;
     uint64_t offset, lines, decoded_lines, rows, delimiters, wanted; /* wanted: fields per row; 0 before the first */
@@ -25,7 +27,7 @@ typedef struct tidier {
 static bool rewrites_rows(wk_format format, const wk_dialect *d)
 {
     return format == WK_FORMAT_CSV && (d->skip_lines || d->comment || d->cr_lines || d->whitespace ||
-                                       d->skip_blank_rows || d->short_rows || d->skip_initial_space);
+                                       d->skip_blank_rows || d->short_rows || d->skip_initial_space || d->trim);
 }
 
 bool wk_needs_tidying(wk_format format, const wk_dialect *dialect)
@@ -69,10 +71,31 @@ static sluice_status end_row(tidier *t, sluice_error *err)
     }
     PF_TRY(put(t, '\n', err));
     t->lines++;
-    t->delimiters = 0;
+    t->delimiters = t->blanks.length = 0;
     t->started = t->filled = t->dropping = t->gap = false;
     t->row = t->out.length;
     return t->out.length < PIECE ? SLUICE_OK : flush(t, err);
+}
+
+static sluice_status hold_blank(tidier *t, uint8_t byte, sluice_error *err)
+{
+    if (t->state == WK_LEX_RECORD_START || t->state == WK_LEX_FIELD_START)
+        return SLUICE_OK;
+    if (t->blanks.length < BLANKS_MAX)
+        return pf_buffer_append(&t->blanks, &byte, 1, err);
+    (void)pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "a field has too many spaces to trim",
+                          "%s: a field has more than %u consecutive spaces", t->flow->name, BLANKS_MAX);
+    pf_hint(err, "remove them, or put quotes around the field");
+    return SLUICE_RESOURCE_LIMIT;
+}
+
+/* Before a byte that is no blank. */
+static sluice_status release_blanks(tidier *t, uint8_t next, sluice_error *err)
+{
+    for (size_t i = 0; next != t->lexer.delimiter && i < t->blanks.length; i++)
+        PF_TRY(put(t, t->blanks.data[i], err));
+    t->blanks.length = 0;
+    return SLUICE_OK;
 }
 
 static sluice_status rewrite(tidier *t, uint8_t byte, sluice_error *err)
@@ -99,6 +122,10 @@ static sluice_status rewrite(tidier *t, uint8_t byte, sluice_error *err)
     }
     if (byte == ' ' && d->skip_initial_space && t->state == WK_LEX_FIELD_START)
         return SLUICE_OK;
+    if (d->trim && blank && byte != t->lexer.delimiter)
+        return hold_blank(t, byte, err);
+    if (t->blanks.length > 0)
+        PF_TRY(release_blanks(t, byte, err));
     if (t->gap)
         PF_TRY(put(t, t->lexer.delimiter, err));
     if ((t->braces = t->gap && byte == '{' && !d->no_quote && !d->escape)) /* NetworkX: 1 2 {'weight': 4} */
@@ -206,5 +233,6 @@ sluice_status wk_tidy(wk_packing packing, wk_format format, const wk_dialect *di
         (void)iconv_close(t.decoder);
     pf_buffer_free(&t.undecoded);
     pf_buffer_free(&t.out);
+    pf_buffer_free(&t.blanks);
     return status;
 }

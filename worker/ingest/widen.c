@@ -84,6 +84,8 @@ static bool fits(const value *v, st_type type)
     const st_datum text = length ? (st_datum){spelled, length} : (st_datum){v->text, v->length};
     st_datum parsed = {0};
 
+    if (length == 0 && st_type_is_number(type) && wk_spelling_applies(v->spelling, type))
+        return false; /* as in wk_parse_spelled, a number has no other form than the declared one */
     if (type == ST_FLOAT32 || (type == ST_FLOAT64 && !memchr(text.bytes, '.', text.length)))
         return st_datum_convert(v->scratch, ST_STRING, text, type, &parsed, NULL) == SLUICE_OK && parsed.bytes;
     return st_datum_parse(type, (st_text_style){0}, text.bytes, text.length, &v->scratch->room, &parsed, NULL) ==
@@ -121,4 +123,9 @@ st_type wk_widened_type(const wk_spelling *spelling, st_type type, const char *t
             return wider[i];
     }
     return type;
+}
+
+bool wk_may_be_rounded(const wk_spelling *spelling, st_type type, const char *text, size_t length)
+{
+    return type >= ST_INT32 && type <= ST_UINT64 && wk_is_rounded_integer(spelling, text, length);
 }

@@ -23,5 +23,8 @@ sluice_status wk_loosen(st_type_def *type, uint32_t index, st_type wanted, bool 
 /* The narrowest type that holds the text. `type` itself if it does, and also if none does. */
 st_type wk_widened_type(const wk_spelling *spelling, st_type type, const char *text, size_t length,
                         st_converter *scratch);
+/* Is `type` an integer type that refuses the text because such a spelling may have lost digits, as 4.00638E+12 has? Without that
+ * doubt, the type would hold it or become int64. */
+bool wk_may_be_rounded(const wk_spelling *spelling, st_type type, const char *text, size_t length);
 
 #endif

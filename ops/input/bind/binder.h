@@ -88,6 +88,7 @@ typedef struct bind_field { /* a column of an input */
     bool unread;                   /* the survey found its values irrelevant, by the schema at the start of the load */
     bool warned;                   /* in this task */
     bool has_namesake;             /* likewise, warned that a stored node has its value as another kind */
+    bool has_rounded;              /* likewise, warned of a number that may have lost digits */
     bool is_discarded;             /* in this task, by a later input of an upsert */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
     const char *member;            /* st_source_member of that */
@@ -142,6 +143,8 @@ typedef struct bind_input {
     PF_ARRAY(bind_field) fields;
     uint32_t columns[BIND_PROPERTY]; /* the first with each role; IMP_NONE */
     PF_ARRAY(const st_rule *) rules; /* the constraints that it has the properties of; a key first, then by column */
+    size_t identifying_rules;        /* so many of the first of them may identify a row's node */
+    const op_value *identify_by;     /* the properties that the request has chosen for that; NULL: any */
     uint64_t columns_hash;           /* of its source and the names of its properties */
     bind_texts members;              /* the names in its column `_extra`, if its rows are paired by their values */
     uint64_t new_members;            /* bit n - 1: member n is new, as in bind_field.is_new */
@@ -389,7 +392,7 @@ sluice_status bind_reader_get(bind_state *binder, uint32_t type, st_table_reader
 sluice_status bind_put_schema(const bind_state *binder, const st_schema *schema, pf_buffer *result, sluice_error *err);
 sluice_status bind_take_schema(co_result *result, st_schema **ret_schema, sluice_error *err);
 /* A warning. Of those about one subject, the load reports the first in order of the input. */
-#define BIND_WARN(binder, code, subject, ...)                                                                                \
+#define BIND_WARN(binder, code, subject, ...)                                                                          \
     ((binder)->note_key = (subject), op_warn((binder)->job->call, code, __VA_ARGS__), (void)((binder)->note_key = 0))
 /* Inputs with one name share their subjects. `property` may be NULL. */
 uint64_t bind_subject(const bind_input *input, const char *topic, const char *property);
@@ -452,7 +455,7 @@ sluice_status bind_open_inputs(bind_state *binder, sluice_error *err); /* after 
 void bind_close_inputs(bind_state *binder);
 /* The rows with the labels of the current input, which names a type. The binder owns the source. */
 sluice_status bind_open_own_labels(bind_state *binder, st_source **ret_source, sluice_error *err);
-/* 0 for a key, else by its leftmost column; IMP_NONE if the input lacks one. */
+/* 0 for a key, else by its leftmost column or its place in --identify-by; IMP_NONE if the input lacks a column. */
 uint32_t bind_rank_of(const bind_input *input, const st_rule *rule);
 
 /* ---- fields.c ---- */
@@ -483,6 +486,11 @@ sluice_status bind_check_kind(bind_state *binder, uint32_t column,
                               sluice_error *err); /* of a value that will be stored */
 /* Reads a CSV field as a string if it was read as something else, and the reverse. False if it cannot be both. */
 bool bind_reread_value(const bind_state *binder, uint32_t column);
+
+/* ---- placeholders.c ---- */
+
+/* The leader, once the inputs are open: warns of columns whose numbers stay text because of a few stored words. */
+sluice_status bind_check_placeholders(bind_state *binder, sluice_error *err);
 
 /* ---- stored_values.c ---- */
 

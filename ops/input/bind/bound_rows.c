@@ -12,6 +12,7 @@
 #include "store/schema/open_hint.h"
 #include "store/schema/pattern_ids.h"
 #include "worker/ingest/widen.h"
+#include <inttypes.h>
 
 #define EXTENT_BYTES  ((size_t)256 << 10)
 #define PENDING_BYTES ((size_t)8 << 20) /* of all segments */
@@ -405,6 +406,27 @@ static bool is_final(const bind_state *binder, const bind_value *value)
     return value->datum.bytes && (value->decoded || value->type == ST_INT64 || !binder->input->is_spelled);
 }
 
+/* For a float that the property's column does not take as it is. Among stored floats, such a spelling is ordinary. */
+static void warn_of_rounding(bind_state *binder, uint32_t column, st_type of)
+{
+    const bind_input *input = binder->input;
+    bind_field *field = &input->fields.items[column];
+    const wk_cell *cell = &input->table->cells[column];
+    const st_type stored = field->scanned ? field->scanned->type : of;
+    char shown[WK_SHOWN_ROOM];
+
+    if (field->has_rounded || field->value.kept || field->parts.typed || cell->kind == WK_CELL_STORED ||
+        !wk_may_be_rounded(&input->table->dialect.spelling, stored, cell->text, cell->length))
+        return;
+    field->has_rounded = true;
+    BIND_WARN(binder, OP_WARN_VALUE_ROUNDED, bind_subject(input, "rounded", field->name),
+              "warning: %s:%" PRIu64
+              ": %s is stored as a float among the integers of %s.%s, but a spreadsheet or another "
+              "program may have rounded it; export it again with all its digits, or name the column %s:double",
+              input->table->given.path, input->table->line, wk_shown(cell->text, cell->length, shown), input->name,
+              field->name, field->name);
+}
+
 static sluice_status put_property(bind_state *binder, segment *own, uint32_t column, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -444,6 +466,8 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
                            "column \"%s\": type %s has no such property", field->name, type->name);
     if (!binder->task->summary.needed)
         binder->task->summary.needed = needs_binder(binder, place, column);
+    if (value->type == ST_FLOAT64)
+        warn_of_rounding(binder, column, of);
     if (field->options && !value->datum.bytes && imp_is_null_word(cell))
         return put_tag(&own->pending, BIND_TAG_NULL, err);
     if (has_column || place->has_no_room)

@@ -72,11 +72,37 @@ static sluice_status need_of_label(const imp_job *job, const char *name, bind_ne
     return SLUICE_OK;
 }
 
+static bool identifies_nodes(const st_schema *schema, const char *property)
+{
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
+        for (uint32_t i = 0; st_rule_is_constraint(rule) && !rule->scope.edges && i < rule->count; i++)
+            if (strcmp(rule->properties[i], property) == 0)
+                return true;
+    return false;
+}
+
+static sluice_status check_identify_by(const imp_job *job, sluice_error *err)
+{
+    const op_value *chosen = imp_option(job, "identify-by");
+
+    for (uint64_t i = 0; job->base && i < chosen->number; i++) {
+        if (identifies_nodes(job->base, chosen->items[i]))
+            continue;
+        (void)pf_fail_private(err, SLUICE_USAGE, "a property that is to identify nodes is not unique",
+                              "--identify-by: no key or unique constraint of nodes has the property \"%s\"",
+                              chosen->items[i]);
+        pf_hint(err, "correct its name (case matters), or add a constraint with CREATE CONSTRAINT");
+        return SLUICE_USAGE;
+    }
+    return SLUICE_OK;
+}
+
 sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *err)
 {
     bool adds_type = false, may_add_type = false, binds_first = false;
 
     *ret_need = BIND_NEVER;
+    PF_TRY(check_identify_by(job, err));
     if (job->options.if_same_count > 0) /* it adds no element, and names types, keys and columns */
         return SLUICE_OK;
     for (uint32_t i = 0; job->base && i < job->options.input_count; i++) {

@@ -98,7 +98,8 @@ typedef enum reading {
     NO_VALUE,   /* the member is no value of the type in its declared format */
     SAME_VALUE, /* it is one, and means the same in the standard format */
     MISLEADING, /* there it means another */
-    ONLY_DECLARED
+    ONLY_DECLARED,
+    NO_OFFSET /* it is a local time in a named zone, so its instant is unknown */
 } reading;
 
 static bool parse_standard(st_type type, st_datum text, st_datum_room *room, st_datum *ret_value)
@@ -111,7 +112,7 @@ static bool format_applies(const bind_text_format *format, st_type type)
     return format && (wk_spelling_applies(&format->spelling, type) || (type == ST_TIMESTAMP && format->style.zone));
 }
 
-/* `type` is that of a date, a timestamp or a float. Unless the result is NO_VALUE, `text` gets the value's standard text. */
+/* `type` is that of a date, a timestamp or a float. If the member has a value, `text` gets its standard text. */
 static reading read_member(const bind_end_name *name, size_t i, st_type type, char text[WK_SPELLED_MAX])
 {
     const st_node *member = &name->members[i];
@@ -126,6 +127,9 @@ static reading read_member(const bind_end_name *name, size_t i, st_type type, ch
     const bool has_zone = type == ST_TIMESTAMP && format->style.zone; /* which applies to a standard text too */
     const st_datum spelled =
         length == 0 && has_zone ? (st_datum){member->text, member->length} : (st_datum){text, length};
+    if (has_zone &&
+        st_parse_timestamp_in(spelled.bytes, spelled.length, format->style.zone, &microseconds) == ST_PARSE_ZONE)
+        return NO_OFFSET;
     if (st_datum_parse(type, format->style, spelled.bytes, spelled.length, &rooms[0], &declared, NULL) != SLUICE_OK)
         return NO_VALUE;
     if (type == ST_TIMESTAMP) {
@@ -142,7 +146,20 @@ static bool is_misleading_as(const bind_end_name *name, size_t i, st_type type)
 {
     char text[WK_SPELLED_MAX];
 
-    return (type == ST_DATE || type == ST_TIMESTAMP) && read_member(name, i, type, text) == MISLEADING;
+    if (type != ST_DATE && type != ST_TIMESTAMP)
+        return false;
+    const reading found = read_member(name, i, type, text);
+    return found == MISLEADING || found == NO_OFFSET;
+}
+
+bool bind_lacks_offset(const bind_end_name *name)
+{
+    char text[WK_SPELLED_MAX];
+
+    for (size_t i = 0; i < name->object.count; i++)
+        if (read_member(name, i, ST_TIMESTAMP, text) == NO_OFFSET)
+            return true;
+    return false;
 }
 
 /* As a unique value is written, a text without a time stands for a date and not for a timestamp. */
@@ -289,7 +306,10 @@ static sluice_status search_respelled_values(bind_search *search, const bind_end
         const st_type types[] = {has_time != swaps ? ST_TIMESTAMP : ST_DATE, ST_TIMESTAMP, ST_FLOAT64};
         st_node member = written->members[i];
         for (const st_type *type = types; type < types + sizeof types / sizeof *types; type++) {
-            if (read_member(written, i, *type, texts[i]) == NO_VALUE)
+            const reading found = read_member(written, i, *type, texts[i]);
+            if (found == NO_OFFSET)
+                return SLUICE_OK;
+            if (found == NO_VALUE)
                 continue;
             member.text = texts[i];
             member.length = strlen(texts[i]);

@@ -9,6 +9,7 @@
 #include "ops/input/bind/window.h"
 #include "store/arrow/bits.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/hints.h"
 
 #define ENDPOINTS 1u /* their set among job->keys */
 
@@ -258,12 +259,17 @@ static sluice_status recall(bind_state *binder, const imp_key *entry, bind_eleme
     return bind_set_text(&node->key, binder->keys.data + entry->row_hash + sizeof length, length, err);
 }
 
-static sluice_status refuse_end(const bind_search *search, bind_role end, const wk_cell *cell, sluice_error *err)
+static sluice_status refuse_end(const bind_search *search, bind_role end, const bind_end_name *name, sluice_error *err)
 {
     const st_scope *scope = &search->among->scope;
     char shown[WK_SHOWN_ROOM];
 
-    (void)wk_shown(cell->text, cell->length, shown);
+    (void)wk_shown(name->cell->text, name->cell->length, shown);
+    if (!search->ambiguous && bind_lacks_offset(name))
+        return BIND_REFUSE(search->binder, SLUICE_CONSTRAINT_TYPE,
+                           "give each time its offset, or give the heading one, as in {timezone:+01:00}",
+                           "column %s: a time has no offset, and the heading names a time zone instead of one",
+                           word_of(end));
     if (search->ambiguous)
         return BIND_REFUSE(search->binder, SLUICE_CONSTRAINT_ENDPOINT,
                            "give the property or the label in the header row, as in from.name or :START_ID(Person)",
@@ -281,7 +287,7 @@ static sluice_status refuse_misspelled_key(bind_state *binder, bind_role end, co
 {
     char shown[WK_SHOWN_ROOM];
 
-    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, "write it with a decimal comma, as in 1,5",
+    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_TYPE, WK_HINT_DECIMAL_COMMA,
                        "column %s: %s is not a number in the declared format", word_of(end),
                        wk_shown(cell->text, cell->length, shown));
 }
@@ -324,7 +330,7 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
         return SLUICE_OK;
     }
     if (search.ambiguous || !node->type)
-        return refuse_end(&search, end, name.cell, err);
+        return refuse_end(&search, end, &name, err);
     if (bind_has_misspelled_key(binder, &name, node))
         return refuse_misspelled_key(binder, end, name.cell, err);
     node->type = st_schema_find_table(binder->verdicts->schema, node->type->table);

@@ -232,8 +232,9 @@ static void report_column(const bind_state *binder, const bind_field *field)
     imp_property property = {.name = field->name, .values = field->values, .type = field->type};
 
     if (field->by_cell && field->type != ST_STRING && field->values.null_words > field->values.empty)
-        op_warn(binder->job->call, OP_WARN_WORD_AS_NULL, "%s.%s reads NULL, NA or \\N as null; to keep the text, name the column %s:string",
-                name, field->name, field->name);
+        op_warn(binder->job->call, OP_WARN_WORD_AS_NULL,
+                "%s.%s reads NULL, NA or \\N as null; to keep the text, name the column %s:string", name, field->name,
+                field->name);
     if (!field->by_cell || field->type != ST_STRING || field->values.typed == 0) /* else bind_check_kind reports */
         imp_report_values(binder->job, &(imp_type){.name = name}, &property);
 }
@@ -395,8 +396,8 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     else
         field->needs_label = !known && !imp_evolves(binder->job) && binder->mode != CO_LOAD_DELETE;
     if (field->needs_label && !binder->job->as_loaded) /* an import reports its decisions */
-        op_warn(binder->job->call, OP_WARN_PROPERTY_NEW, "%s.%s is a new property; --ignore-unknown skips such columns", input->name,
-                field->name);
+        op_warn(binder->job->call, OP_WARN_PROPERTY_NEW, "%s.%s is a new property; --ignore-unknown skips such columns",
+                input->name, field->name);
     field->identifies = has_rule(binder, field->name) || (!input->edge && is_key_member(binder, field->name));
     if (field->role == BIND_PROPERTY && bind_has_point_heading(field))
         return bind_open_points(binder, field, err);

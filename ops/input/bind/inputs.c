@@ -139,7 +139,8 @@ static void report_new_name(bind_state *binder, const bind_input *input)
     if (input->only)
         return;
     if (!imp_is_label_name(input->name) && (nearest = st_schema_nearest(binder->base, input->name)))
-        op_warn(binder->job->call, OP_WARN_NAME_SIMILAR, "warning: %s is new to the graph, which has %s", input->name, nearest);
+        op_warn(binder->job->call, OP_WARN_NAME_SIMILAR, "warning: %s is new to the graph, which has %s", input->name,
+                nearest);
     if (input->edge && input->name[0] != '[' &&
         ((isupper((unsigned char)label[0]) && has_lower_case) || imp_column_find(input->table, "id", 0) != IMP_NONE))
         op_warn(binder->job->call, OP_WARN_KIND_DOUBTFUL,
@@ -165,7 +166,8 @@ static void report_edge_label(bind_state *binder, const char *name)
                 "relationships in every run",
                 name, name, name);
     else
-        op_warn(binder->job->call, OP_WARN_NAME_RESOLVED, "%s means [:%s] here, since the input has endpoints in other types", name, name);
+        op_warn(binder->job->call, OP_WARN_NAME_RESOLVED,
+                "%s means [:%s] here, since the input has endpoints in other types", name, name);
 }
 
 static void report_node_label(bind_state *binder, const char *name)
@@ -177,8 +179,8 @@ static void report_node_label(bind_state *binder, const char *name)
                 "nodes in every run",
                 name, name);
     else
-        op_warn(binder->job->call, OP_WARN_NAME_RESOLVED, "%s means the label here, since the input has nodes of that label in other types",
-                name);
+        op_warn(binder->job->call, OP_WARN_NAME_RESOLVED,
+                "%s means the label here, since the input has nodes of that label in other types", name);
 }
 
 static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)
@@ -204,17 +206,32 @@ static sluice_status open_source(bind_state *binder, bind_input *input, bool *re
 
 /* ---- constraints ---- */
 
+#define NOT_CHOSEN (IMP_NONE - 1) /* the rank of a rule that --identify-by omits */
+
+static uint32_t find_choice(const op_value *chosen, const char *property)
+{
+    for (uint32_t i = 0; i < chosen->number; i++)
+        if (strcmp(chosen->items[i], property) == 0)
+            return i;
+    return IMP_NONE;
+}
+
 uint32_t bind_rank_of(const bind_input *input, const st_rule *rule)
 {
     uint32_t first = IMP_NONE;
+    bool is_chosen = true;
 
     for (uint32_t i = 0; i < rule->count; i++) {
         const uint32_t column = bind_find_field(input, rule->properties[i]);
         if (column == IMP_NONE)
             return IMP_NONE;
-        first = column < first ? column : first;
+        const uint32_t place = input->identify_by ? find_choice(input->identify_by, rule->properties[i]) : column;
+        is_chosen &= place != IMP_NONE;
+        first = place < first ? place : first;
     }
-    return rule->kind == ST_RULE_KEY ? 0 : first + 1;
+    if (rule->kind == ST_RULE_KEY)
+        return 0;
+    return is_chosen ? first + 1 : NOT_CHOSEN;
 }
 
 /* A constraint of a single type applies to any input that may have rows there. */
@@ -239,6 +256,7 @@ static sluice_status list_rules(const bind_state *binder, bind_input *input, slu
         for (; at > 0 && bind_rank_of(input, input->rules.items[at - 1]) > bind_rank_of(input, rule); at--)
             input->rules.items[at] = input->rules.items[at - 1];
         input->rules.items[at] = rule;
+        input->identifying_rules += bind_rank_of(input, rule) != NOT_CHOSEN;
         if (binder->job->options.skip_bad_rows && !input->spread)
             PF_TRY(PF_NEW(input->spread, binder->base->rule_count, err));
         if (input->spread)
@@ -247,6 +265,18 @@ static sluice_status list_rules(const bind_state *binder, bind_input *input, slu
             input->fields.items[bind_find_field(input, rule->properties[i])].identifies = true;
     }
     return SLUICE_OK;
+}
+
+/* Otherwise an overwrite would silently replace every node, and other modes would refuse each row with a misleading hint. */
+static sluice_status check_identifying_rules(const bind_state *binder, const bind_input *input, sluice_error *err)
+{
+    if (input->identifying_rules > 0 || input->rules.count == 0 || input->columns[BIND_ID] != IMP_NONE ||
+        binder->mode == CO_LOAD_INSERT)
+        return SLUICE_OK;
+    return imp_fail(
+        input->table, 0, SLUICE_USAGE,
+        imp_format(binder->job, "add the column, or add: --identify-by %s", input->rules.items[0]->properties[0]), err,
+        "the input has no unique value of %s that was chosen to identify its nodes", input->name);
 }
 
 /* ---- one input ---- */
@@ -301,7 +331,10 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
     PF_TRY(bind_open_fields(binder, err));
     for (bind_role end = BIND_FROM; input->edge && end <= BIND_TO; end++)
         PF_TRY(bind_open_end(binder, end, err));
+    if (!input->edge && imp_option(binder->job, "identify-by")->given)
+        input->identify_by = imp_option(binder->job, "identify-by");
     PF_TRY(list_rules(binder, input, err));
+    PF_TRY(check_identifying_rules(binder, input, err));
     if (input->edge)
         choose_matching(binder, input);
     return SLUICE_OK;

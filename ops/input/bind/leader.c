@@ -203,6 +203,7 @@ static sluice_status open_binding(bind_state *binder, const st_view *base, const
     binder->leader->total.needed = !binder->request->binder.is_optional || binder->names_labels ||
                                    as_labels->length > 0 || warns_of_point_maps(binder);
     PF_TRY(PF_NEW(binder->leader->remaining, binder->input_count, err));
+    PF_TRY(bind_check_placeholders(binder, err));
     return take_own_notes(binder, err);
 }
 
@@ -260,7 +261,8 @@ sluice_status bind_lead(load_job *job, const st_snapshot *base, pf_buffer *layou
     const sluice_status status = bind_inputs(binder, st_snapshot_view(base), &as_labels, layout, err);
     pf_buffer_free(&as_labels);
     const bool needed = binder->leader ? binder->leader->total.needed : !binder->request->binder.is_optional;
-    if (status == SLUICE_OK || needed || !bind_blames_input(status) ||
+    const bool is_unknown_to_loader = status == SLUICE_USAGE && imp_option(binder->job, "identify-by")->given;
+    if (status == SLUICE_OK || needed || is_unknown_to_loader || !bind_blames_input(status) ||
         (status == SLUICE_INPUT_SYNTAX && has_header_without_id(binder)))
         return status;
     pf_error_clear(err);

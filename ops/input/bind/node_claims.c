@@ -3,6 +3,7 @@
  *
  * A node is identified by its `_id`; else by its key; else by the unique value that starts in the leftmost column. If that finds no
  * node, a sync tries the row's other unique values, since it would otherwise delete a node and create it again.
+ * With --identify-by, only the chosen unique values count, in the order of that option.
  *
  * The task's file has the claims. Its result is the number of second choices, and the texts.
  */
@@ -188,7 +189,7 @@ static sluice_status search_by_values(bind_state *binder, sluice_error *err)
     const uint32_t wanted_label = binder->task->summary.wants_label;
     size_t i = 0;
 
-    for (; i < input->rules.count &&
+    for (; i < input->identifying_rules &&
            (!own->search.by_value || bind_rank_of(input, rules[i]) == bind_rank_of(input, rules[i - 1]));
          i++)
         PF_TRY(bind_try_readings(binder, rules[i], has_node, own, err));
@@ -196,11 +197,11 @@ static sluice_status search_by_values(bind_state *binder, sluice_error *err)
         binder->task->summary.wants_label = wanted_label;
     if (own->search.ambiguous)
         return bind_refuse_several_nodes(binder, err);
-    if (binder->element.type || binder->mode != CO_LOAD_SYNC || i == input->rules.count ||
+    if (binder->element.type || binder->mode != CO_LOAD_SYNC || i == input->identifying_rules ||
         rules[0]->kind == ST_RULE_KEY)
         return SLUICE_OK;
     own->claim.is_second_choice = true;
-    for (; i < input->rules.count && !binder->element.type; i++)
+    for (; i < input->identifying_rules && !binder->element.type; i++)
         PF_TRY(bind_try_readings(binder, rules[i], has_node, own, err));
     own->claim.is_second_choice = binder->element.type != NULL;
     own->second_choices += own->claim.is_second_choice;

@@ -4,7 +4,7 @@
  * An upsert may name one node in several inputs. The node gets all their labels, but the loader takes only its last row. So a row
  * that would discard a value is refused if that was given under another name, and gets a warning if it came from another file.
  *
- * The verdicts of the rows are one file. Another has the grown schema, the texts and the verdicts of the inputs.
+ * The verdicts of the rows are one file. Another has the grown schema, the texts, and the doubts and verdicts of the inputs.
  */
 #include "ops/input/bind/verdicts.h"
 #include "platform/files/spill.h"
@@ -32,6 +32,7 @@ typedef struct replay {
     st_schema *schema;
     bind_texts texts;
     bind_verdict *verdicts, *of_inputs;
+    bind_doubt *doubts;
     pf_number_map questions; /* positions in `answers` */
     PF_ARRAY(placed) answers;
     /* Of the current task: */
@@ -158,6 +159,9 @@ static sluice_status take_second_choice(replay *all, const bind_node_claim *clai
     if (all->binder->job->key_count == before)
         return SLUICE_OK;
     *node = claim->stored;
+    bind_doubt *doubt = &all->doubts[all->binder->input - all->binder->inputs];
+    if (!all->binder->input->identify_by && doubt->rows++ == 0)
+        doubt->first_row = all->binder->row;
     return adopt_text(all, claim->stored.text, &node->text, err);
 }
 
@@ -399,12 +403,28 @@ static sluice_status list_named_nodes(replay *all, sluice_error *err)
     return SLUICE_OK;
 }
 
+static void join_doubts(replay *all)
+{
+    bind_doubt *first = all->doubts;
+
+    for (uint32_t i = 1; i < all->binder->input_count; i++) {
+        bind_doubt *own = &all->doubts[i];
+        if (all->binder->inputs[i].starts_name || first->rows == 0) {
+            first = own;
+            continue;
+        }
+        first->rows += own->rows;
+        own->rows = 0;
+    }
+}
+
 static sluice_status put_head(const replay *all, pf_buffer *head, sluice_error *err)
 {
     const bind_state *binder = all->binder;
 
     PF_TRY(bind_put_schema(binder, all->schema, head, err));
     PF_TRY(bind_texts_put(&all->texts, head, err));
+    PF_TRY(co_put(head, all->doubts, binder->input_count * sizeof *all->doubts, err));
     return co_put(head, all->of_inputs, binder->input_count * sizeof *all->of_inputs, err);
 }
 
@@ -422,6 +442,7 @@ static sluice_status replay_all(replay *all, pf_buffer *head, sluice_error *err)
     bind_state *binder = all->binder;
 
     PF_TRY(PF_NEW(all->of_inputs, binder->input_count, err));
+    PF_TRY(PF_NEW(all->doubts, binder->input_count, err));
     PF_TRY(list_named_nodes(all, err));
     for (uint32_t task = 0; task < binder->node_tasks; task++) {
         if (binder->claim_count > 0)
@@ -429,6 +450,7 @@ static sluice_status replay_all(replay *all, pf_buffer *head, sluice_error *err)
         PF_TRY(replay_task(all, task, err));
     }
     PF_TRY(write_file(binder, "verdicts", all->verdicts, binder->claim_count * sizeof *all->verdicts, err));
+    join_doubts(all);
     PF_TRY(put_head(all, head, err));
     return write_file(binder, "placed", head->data, head->length, err);
 }
@@ -452,6 +474,7 @@ sluice_status bind_resolve_nodes(bind_state *binder, st_schema *schema, sluice_e
     bind_texts_free(&all.texts);
     pf_work_area_free(block, bytes);
     free(all.of_inputs);
+    free(all.doubts);
     pf_number_map_free(&all.questions);
     free(all.answers.items);
     return status;
@@ -463,6 +486,8 @@ static sluice_status take_head(const bind_state *binder, co_result head, bind_ve
 {
     PF_TRY(bind_take_schema(&head, &verdicts->grown, err));
     PF_TRY(bind_texts_take(&head, &verdicts->texts, err));
+    PF_TRY(PF_NEW(verdicts->doubts, binder->input_count, err));
+    co_take_copy(&head, verdicts->doubts, binder->input_count * sizeof *verdicts->doubts);
     PF_TRY(PF_NEW(verdicts->of_inputs, binder->input_count, err));
     co_take_copy(&head, verdicts->of_inputs, binder->input_count * sizeof *verdicts->of_inputs);
     if (binder->claim_count == 0)
@@ -503,6 +528,7 @@ void bind_verdicts_free(bind_verdicts *verdicts)
     st_schema_free(verdicts->grown);
     bind_texts_free(&verdicts->texts);
     free(verdicts->of_inputs);
+    free(verdicts->doubts);
     pf_unmap(&verdicts->rows);
     free(verdicts);
 }

@@ -135,7 +135,8 @@ static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed st
         bind_warn_of_point_text(binder, field);
     if (!equal && member && member->kind == ST_NODE_OBJECT && field->value.type == ST_STRING &&
         binder->input->from_scan && !field->warned) {
-        BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(binder->input, "edited", field->name),
+        BIND_WARN(
+            binder, OP_WARN_VALUE_UNFIT, bind_subject(binder->input, "edited", field->name),
             "warning: %s: an edited value of %s.%s becomes a string; to keep its type, tag it in JSON Lines, as in "
             "{\"$duration\": \"P1D\"}",
             binder->input->table->given.path, binder->input->name, field->name);

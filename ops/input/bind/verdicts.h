@@ -41,11 +41,16 @@ typedef struct bind_node_name { /* the hash of an `_id` or a unique value */
     uint64_t given : 1;
 } bind_node_name;
 
+typedef struct bind_doubt { /* the rows of one name that took their second choice */
+    uint64_t rows, first_row;
+} bind_doubt;
+
 typedef struct bind_verdicts {
     const st_schema *schema; /* the base's, or `grown` */
     st_schema *grown;        /* by the tables of the nodes */
     bind_texts texts;
     bind_verdict *of_inputs; /* for those without claims */
+    bind_doubt *doubts;      /* per input; only that of `first_row` has them */
     pf_map rows;
 } bind_verdicts;
 

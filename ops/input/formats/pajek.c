@@ -304,7 +304,8 @@ static sluice_status read_description(reader *r, bool delimited)
                 r->style = (shape || known) && strcspn(r->at, "\r\n") < NESTED_MAX ? r->word.text.text : NULL;
             styled = true;
             if (!delimited)
-                imp_sink_note(r->sink, OP_WARN_READING_DOUBTFUL, r->line, "the words after a label without quotes are read as parameters");
+                imp_sink_note(r->sink, OP_WARN_READING_DOUBTFUL, r->line,
+                              "the words after a label without quotes are read as parameters");
             bool other_shape = odd && delimited && !known && !has(r, SHAPE) && !starts_with(r->word, NUMERIC);
             PF_TRY(shape || other_shape ? take(r, SHAPE) : take_parameter(r, false));
         }
@@ -493,7 +494,8 @@ static sluice_status open_edges(reader *r)
             if (name)
                 *name = r->relation;
         } else {
-            imp_sink_note(r->sink, OP_WARN_METADATA_SKIPPED, r->line, "a number in a section's header names a relation only after a colon");
+            imp_sink_note(r->sink, OP_WARN_METADATA_SKIPPED, r->line,
+                          "a number in a section's header names a relation only after a colon");
         }
         colon = is_one_of(r->word, ":");
         PF_TRY(advance(r));
@@ -504,6 +506,15 @@ static sluice_status open_edges(reader *r)
 static void skip_line(reader *r, op_warning code)
 {
     imp_sink_note(r->sink, code, r->line, "skipped titles, partitions, vectors and other lines outside the network");
+}
+
+/* Does an unknown section, such as *Date, only describe the network? Then it has no lines of its own, or only prose above the data. */
+static bool is_description(const reader *r)
+{
+    for (const char *at = r->at; *(at = next_line(at)) && *at != '*';)
+        if (r->has_values || strchr(NUMERIC "\"", *at))
+            return false;
+    return true;
 }
 
 static sluice_status open_section(reader *r)
@@ -527,6 +538,10 @@ static sluice_status open_section(reader *r)
     r->at += name.length;
     while (section->names && !imp_is_one_of(name.text, name.length, section->names))
         section++;
+    if (!section->names && is_description(r)) {
+        skip_line(r, OP_WARN_METADATA_SKIPPED);
+        return SLUICE_OK;
+    }
     if (!section->names)
         return REFUSE(r, "save the network with *Vertices, and *Arcs, *Edges, *Arcslist, *Edgeslist or *Matrix",
                       "the section %.*s is not supported", SHOWN(name));

@@ -260,7 +260,8 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
         return SLUICE_OK;
     const char *nulls = type[0] == 'l' ? "null" : type[0] == 'f' ? NULL_WORDS : NULL_WORDS " nan";
     if (!exact && !k->graphics && imp_is_one_of(value.text, value.length, nulls)) {
-        imp_sink_note(r->sink, OP_WARN_WORD_AS_NULL, f->element.line, "NaN, NA, None and null are read as null if their type lacks them");
+        imp_sink_note(r->sink, OP_WARN_WORD_AS_NULL, f->element.line,
+                      "NaN, NA, None and null are read as null if their type lacks them");
         return SLUICE_OK;
     }
     const bool list = r->gexf && type[0] == 'l';
@@ -783,8 +784,8 @@ static void settle_types(reader *r)
         r->sink->revised |= k->misfits != r->sink->misfits[k->column] && !is(k->type, fitting_type(r, k));
     for (const key *k = r->keys; k < r->keys + r->key_count && !r->sink->revised; k++)
         if (!is(k->type, fitting_type(r, k)))
-            op_warn(r->job->call, OP_WARN_VALUE_UNFIT, "%s: %s is declared as %s, but its values need %s", r->table->given.path, k->name,
-                    k->type, fitting_type(r, k));
+            op_warn(r->job->call, OP_WARN_VALUE_UNFIT, "%s: %s is declared as %s, but its values need %s",
+                    r->table->given.path, k->name, k->type, fitting_type(r, k));
 }
 
 static sluice_status parse(reader *r, const wk_source *source, sluice_error *err)

@@ -56,9 +56,10 @@ void imp_check_partitions(imp_job *job)
                 continue;
             const bool known = schema && imp_may_fill(job, schema, input->type, partition->name);
             if (job->options.ignore_unknown || !known)
-                op_warn_of_input(job->call, job->options.ignore_unknown ? OP_WARN_COLUMN_IGNORED : OP_WARN_PART_SKIPPED, input->path,
-                              imp_format(job, "the COLUMN=VALUE directories of \"%s\" %s", partition->name,
-                                         known ? "are skipped because of --ignore-unknown" : "fill no property"));
+                op_warn_of_input(job->call, job->options.ignore_unknown ? OP_WARN_COLUMN_IGNORED : OP_WARN_PART_SKIPPED,
+                                 input->path,
+                                 imp_format(job, "the COLUMN=VALUE directories of \"%s\" %s", partition->name,
+                                            known ? "are skipped because of --ignore-unknown" : "fill no property"));
         }
         previous = *input;
         if (job->options.ignore_unknown)

@@ -188,7 +188,8 @@ sluice_status imp_open_export(imp_job *job, sluice_error *err)
     job->inputs.length -= sizeof *inputs;
     const char *misfit = find_misfit(job, inputs, others, path, extension);
     if (misfit) {
-        op_warn(job->call, OP_WARN_EXPORT_MISMATCH, "warning: types and keys are inferred, not taken from the export's %s: %s", path, misfit);
+        op_warn(job->call, OP_WARN_EXPORT_MISMATCH,
+                "warning: types and keys are inferred, not taken from the export's %s: %s", path, misfit);
         st_schema_free(job->exported);
         job->exported = NULL;
     }
@@ -280,7 +281,8 @@ sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err
             if (schema->types[i].edge == edges && filled[i])
                 st_schema_show_type(&json, schema, &schema->types[i], &job->key);
             else if (schema->types[i].edge == edges)
-                op_warn(job->call, OP_WARN_FILE_SKIPPED, "the export's type %s is skipped: its file is no input", schema->types[i].name);
+                op_warn(job->call, OP_WARN_FILE_SKIPPED, "the export's type %s is skipped: its file is no input",
+                        schema->types[i].name);
         st_json_object_end(&json);
     }
     st_json_object_end(&json);

@@ -21,6 +21,7 @@ typedef struct candidate {
     const char *type;    /* as given, or the name that an import starts from */
     const char *columns; /* its directories named COLUMN=VALUE */
     size_t position;
+    int64_t modified_ns; /* of a local file that was compared with its namesake; else 0 */
     const char *skipped; /* the reason; NULL: it is read */
 } candidate;
 
@@ -117,7 +118,8 @@ static void skip_leftovers(imp_job *job, candidate *files, size_t count)
         if (is_leftover(path) && has_data)
             file->skipped = "a backup or temporary file";
         else if (is_leftover(path) && file->found.listed)
-            op_warn_of_input(job->call, OP_WARN_FILES_OVERLAP, path, "read, although it may be a backup or temporary file");
+            op_warn_of_input(job->call, OP_WARN_FILES_OVERLAP, path,
+                             "read, although it may be a backup or temporary file");
     }
 }
 
@@ -210,9 +212,13 @@ static sluice_status compare_namesakes(const imp_job *job, const namesakes *pair
         return SLUICE_OK;
     for (int i = 0; i < 2; i++) {
         const co_load_input *file = &pair->files[i]->input;
+        pf_input_identity identity = {0};
         PF_GOTO(status, done,
                 file->scratch ? pf_scratch_input(file->scratch, file->path, &sides[i].input, err)
                               : pf_input_open(file->path, &sides[i].input, err));
+        if (!file->scratch)
+            PF_GOTO(status, done, pf_input_identify(sides[i].input, &identity, err));
+        pair->files[i]->modified_ns = identity.modified_ns;
         flows[i] = (wk_flow){.context = &sides[i], .name = file->path, .take = take_bytes};
     }
     status = wk_unpack_compare(pair->packings, flows, ret_likeness, err);
@@ -249,7 +255,27 @@ static void warn_of_namesakes(imp_job *job, const namesakes_list *pairs)
         const candidate *file = pairs->items[i].files[0], *original = pairs->items[i].files[1];
         if (!file->skipped && (i == 0 || pairs->items[i - 1].files[0] != file))
             op_warn_of_input(job->call, OP_WARN_FILES_OVERLAP, file->found.path,
-                          imp_format(job, "read, since it is not a copy of %s", original->found.path));
+                             imp_format(job, "read, since it is not a copy of %s", original->found.path));
+    }
+}
+
+/* The last row of a key wins an upsert, so namesakes exchange their places until the older is read first. */
+static void order_namesakes(const namesakes_list *pairs)
+{
+    for (bool exchanged = true; exchanged;) {
+        exchanged = false;
+        for (size_t i = 0; i < pairs->count; i++) {
+            candidate *packed = pairs->items[i].files[0], *original = pairs->items[i].files[1];
+            const bool is_older = packed->modified_ns <= original->modified_ns;
+            const size_t position = packed->position;
+            if (packed->skipped || original->skipped || is_older == (position < original->position))
+                continue;
+            if (!can_be_read_twice(&packed->input) || !can_be_read_twice(&original->input))
+                continue; /* a pipe has no age, and its writer may rely on the order */
+            packed->position = original->position;
+            original->position = position;
+            exchanged = true;
+        }
     }
 }
 
@@ -264,8 +290,10 @@ static sluice_status skip_copies(imp_job *job, candidate *files, size_t count, s
         status = fetch_namesakes(job, files, count, &pairs, err);
     if (status == SLUICE_OK)
         status = skip_contained_namesakes(job, &pairs, err);
-    if (status == SLUICE_OK)
+    if (status == SLUICE_OK) {
         warn_of_namesakes(job, &pairs);
+        order_namesakes(&pairs);
+    }
     PF_ARRAY_FREE(&pairs);
     return status;
 }
@@ -370,7 +398,8 @@ static sluice_status list_files(listing *list, bool expand, bool untyped, sluice
     for (size_t i = 0; i < list->files.count; i++) {
         const candidate *file = &list->files.items[i];
         if (file->skipped)
-            op_warn_of_input(job->call, OP_WARN_FILE_SKIPPED, file->found.path, imp_format(job, "skipped, %s", file->skipped));
+            op_warn_of_input(job->call, OP_WARN_FILE_SKIPPED, file->found.path,
+                             imp_format(job, "skipped, %s", file->skipped));
         else
             PF_TRY(pf_buffer_append(&job->inputs, &file->input, sizeof file->input, err));
     }

@@ -26,13 +26,21 @@
 
 static sluice_status check_options(const imp_job *job, sluice_error *err)
 {
-    static const char *const for_tables[] = {"plan",  "plan-out", "key",       "endpoints",  "edge-key",
-                                             "label", "link",     "positions", "date-format"};
+    static const char *const for_tables[] = {"plan",  "plan-out", "key",       "endpoints",   "edge-key",
+                                             "label", "link",     "positions", "date-format", "identify-by"};
 
     for (size_t i = 0; i < sizeof for_tables / sizeof *for_tables; i++)
         if (imp_option(job, for_tables[i])->given)
             return pf_fail(err, SLUICE_USAGE, "--%s is for tables, and does not apply to RDF", for_tables[i]);
     return SLUICE_OK;
+}
+
+bool rdf_is_node_type(const st_type_def *type)
+{
+    if (!type || type->edge || type->shared || type->key_count != 1)
+        return false;
+    const st_property *key = &type->properties[type->key[0]];
+    return key->type == ST_STRING && strcmp(key->name, RDF_KEY) == 0;
 }
 
 sluice_status rdf_check_request(const imp_job *job, sluice_error *err)
@@ -50,9 +58,7 @@ sluice_status rdf_check_request(const imp_job *job, sluice_error *err)
                             "the labels of RDF come from rdf:type, so the file cannot be imported as %s",
                             table->given.type);
     }
-    if (!type ||
-        (!type->edge && !type->shared && type->key_count == 1 && type->properties[type->key[0]].type == ST_STRING &&
-         strcmp(type->properties[type->key[0]].name, RDF_KEY) == 0))
+    if (!type || rdf_is_node_type(type))
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE,
             "the graph's type " RDF_NODE_TYPE " cannot hold RDF, which needs nodes with the string key " RDF_KEY);
@@ -324,6 +330,7 @@ sluice_status rdf_plan(imp_job *job, sluice_error *err)
     PF_TRY(read_stored_keys(import, err));
     PF_TRY(rdf_group(import, err));
     PF_TRY(rdf_recall(import, rdf_choose_scopes, err));
+    PF_TRY(rdf_count_losses(import, err));
     imp_keys_clear(job);
     PF_TRY(plan_schema(import, err));
     free(import->shapes); /* each worker of the load would inherit these */
@@ -399,7 +406,24 @@ static void warn_of(const rdf_import *import, op_warning code, rdf_finding findi
     if (finding.count == 0)
         return;
     const char *path = rdf_locate(import, finding.first, &line)->given.path;
-    op_warn(import->job->call, code, "warning: %s:%" PRIu64 ": %s (%" PRIu64 " in all)", path, line, text, finding.count);
+    op_warn(import->job->call, code, "warning: %s:%" PRIu64 ": %s (%" PRIu64 " in all)", path, line, text,
+            finding.count);
+}
+
+static void warn_of_losses(const rdf_import *import)
+{
+    const struct rdf_losses *losses = &import->losses;
+    uint64_t line;
+
+    if (!losses->name)
+        return;
+    const char *path = rdf_locate(import, losses->first, &line)->given.path;
+    op_warn(import->job->call, OP_WARN_VALUES_REMOVED,
+            "warning: %s:%" PRIu64 ": the upsert removes stored facts that the input lacks, such as this resource's %s "
+            "(labels: %" PRIu64 ", values: %" PRIu64
+            "); if the triples of several files add up, import all those files "
+            "together",
+            path, line, losses->name, losses->labels, losses->values);
 }
 
 void rdf_report(imp_job *job)
@@ -417,6 +441,7 @@ void rdf_report(imp_job *job)
             "a literal stays text, since it is invalid for its datatype or would have to be rounded");
     warn_of(import, OP_WARN_FILE_CONVERTED, import->named_graphs,
             "the name of a triple's graph is dropped, since all graphs are joined into one");
+    warn_of_losses(import);
 }
 
 static sluice_status hash_given_properties(const rdf_import *import, pf_number_map *hashes, sluice_error *err)

@@ -112,6 +112,9 @@ static sluice_status review_note(const rdf_import *import, st_note note, st_delt
     const size_t at = pf_number_map_find(&import->by_hash, hash_in(&note));
     const rdf_term *term = at == PF_NO_POSITION ? NULL : &import->terms.items[at];
 
+    /* A sync or overwrite empties only the relationship types that it knew. Planned again, it covers this new one too. */
+    if (!term && note.key[strlen(KEY_HEAD)] == RDF_RELATIONSHIP && imp_replaces_types(import->job))
+        return rdf_fail_renamed(err);
     if (!term)
         return SLUICE_OK;
     if (!term->is_known && !term->was_displaced && strcmp(term->name, name_in(&note)) != 0)

@@ -164,12 +164,8 @@ static sluice_status take_node(reader *r, sluice_error *err)
     const size_t count = (size_t)rdf_take_number(&r->at);
     r->values.count = 0;
     PF_TRY(PF_ARRAY_RESERVE(&r->values, count, err));
-    for (; r->values.count < count; r->values.count++) {
-        rdf_value *value = &r->values.items[r->values.count];
-        value->term = (uint32_t)rdf_take_number(&r->at);
-        value->kind = (rdf_kind)*r->at++;
-        value->datum = rdf_take_bytes(&r->at);
-    }
+    for (; r->values.count < count; r->values.count++)
+        r->values.items[r->values.count] = rdf_take_value(&r->at);
     return SLUICE_OK;
 }
 

@@ -171,6 +171,11 @@ typedef struct rdf_import {
     bool forgets_names; /* that the inputs do not use */
     bool notes_scopes;  /* the commit replaces the notes of scopes.c */
     rdf_finding malformed, named_graphs;
+    struct rdf_losses { /* of stored nodes, in an upsert */
+        uint64_t labels, values;
+        uint64_t first;   /* the position of the first such node */
+        const char *name; /* of a label or property that it loses */
+    } losses;
     pf_arena arena;
 } rdf_import;
 
@@ -204,6 +209,7 @@ const imp_table *rdf_locate(const rdf_import *import, uint64_t position, uint64_
 
 /* ---- the steps ---- */
 
+bool rdf_is_node_type(const st_type_def *type); /* can it hold resources? NULL allowed */
 sluice_status rdf_parse(rdf_import *import, sluice_error *err);
 uint64_t rdf_hash_term(rdf_role role, wk_name iri, wk_name qualifier); /* a language or datatype, without its mark */
 sluice_status rdf_add_term(rdf_import *import, rdf_term term, sluice_error *err); /* or adds to its triples */
@@ -225,6 +231,7 @@ co_load_annotate_fn rdf_record_names;
 sluice_status rdf_fail_renamed(sluice_error *err);
 sluice_status rdf_name_terms(rdf_import *import, sluice_error *err);
 sluice_status rdf_group(rdf_import *import, sluice_error *err);
+sluice_status rdf_count_losses(rdf_import *import, sluice_error *err); /* after rdf_group */
 void rdf_stream_open(rdf_stream *stream); /* rows.c: sets its source and route, once it has all blocks */
 
 /* ---- records ---- */
@@ -269,6 +276,15 @@ static inline sluice_status rdf_reserve(pf_buffer *buffer, size_t text, sluice_e
 {
     const size_t most = text + 5 * RDF_NUMBER_MAX;
     return buffer->capacity - buffer->length >= most ? SLUICE_OK : pf_buffer_reserve(buffer, most, err);
+}
+
+static inline rdf_value rdf_take_value(const uint8_t **at) /* of a node */
+{
+    rdf_value value = {.term = (uint32_t)rdf_take_number(at)};
+
+    value.kind = (rdf_kind) * (*at)++;
+    value.datum = rdf_take_bytes(at);
+    return value;
 }
 
 static inline bool rdf_same_bytes(st_datum a, st_datum b)

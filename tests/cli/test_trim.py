@@ -1,0 +1,63 @@
+#!/usr/bin/env python3
+"""With --trim, a padded CSV file gives the same rows as the clean one, on every route."""
+
+import gzip
+import json
+import subprocess
+from typing import Any
+
+from support.program import ProgramTest, main
+
+PADDED = ' id | a  |b \r\n1 |  x  y |  " q ""| " \r\n   \r\n  2|   | ""\r\n3  |NA |z  '
+ROWS = [{"id": 1, "a": "x  y", "b": ' q "| '}, {"id": 2, "b": ""}, {"id": 3, "b": "z"}]
+FLAGS = ["--trim", "--null", "NA"]
+
+
+class Trim(ProgramTest):
+    def nodes(self, graph: str) -> list[Any]:
+        said = self.done("query", graph, "MATCH (p:P) RETURN properties(p) AS p ORDER BY p.id", "--format", "jsonl").out
+        return [json.loads(line)["p"] for line in said.splitlines()]
+
+    def test_each_delimiter_and_padding(self) -> None:
+        for number, (delimiter, padding) in enumerate([", ", "; ", "| ", "\t ", ",\t", ";\t"]):
+            with self.subTest(delimiter=delimiter, padding=padding):
+                table = str.maketrans({"|": delimiter, " ": padding})
+                self.done("import", f"G{number}", "P=" + self.write("p.txt", PADDED.translate(table)), *FLAGS)
+                wanted = [{name: value if name == "id" else str(value).translate(table) for name, value in row.items()}
+                          for row in ROWS]
+                self.assertEqual(self.nodes(f"G{number}"), wanted)
+
+    def test_each_route(self) -> None:
+        self.write("p.csv", PADDED)
+        self.write("p.csv.gz", gzip.compress(PADDED.encode("utf-16")))
+        self.done("init", "typed", "--infer", "P=p.csv", *FLAGS)
+        self.done("init", "open", "--open")
+        for graph, name in ("typed", "P"), ("open", ":P"):
+            for source in ["p.csv.gz"], ["-", "--delimiter", "|"]:
+                with subprocess.Popen(["cat", self.path("p.csv")], stdout=subprocess.PIPE) as pipe:
+                    self.done("load", graph, f"{name}={source[0]}", *source[1:], *FLAGS, "--mode", "overwrite",
+                              stdin=pipe.stdout)
+                self.assertEqual(self.nodes(graph), ROWS)
+
+    def test_single_quotes_and_comments(self) -> None:
+        self.done("import", "G", "P=" + self.write("p.csv", " 'id' , 'a' \n1 , 'x,y' \n  # note\n2,z\n3,z\n"), "--trim",
+                  "--comment", "#")
+        self.assertEqual([row["a"] for row in self.nodes("G")], ["x,y", "z", "z"])
+
+    def test_a_retry_must_repeat_the_flag(self) -> None:
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "string"}}}})
+        words = ["load", "G", "P=" + self.write("p.csv", "id\na \n"), "--op-id", "0b9f6c0e-3a57-4c1b-9a51-0d1c6f1f2a10"]
+        self.done(*words, "--trim")
+        self.done(*words, "--trim")
+        self.assertIn("IDEMPOTENCY_CONFLICT", self.run_program(*words).err)
+
+    def test_faults_are_still_reported(self) -> None:
+        self.init({"nodes": {"P": {"key": "id", "properties": {"id": "string"}}}})
+        for text, said in ('id\n \n"a" "b"\n', "p.csv:3:"), ("id\na" + " " * (2 << 20), "consecutive spaces"):
+            result = self.run_program("load", "G", "P=" + self.write("p.csv", text), "--trim")
+            self.assertNotEqual(result.code, 0)
+            self.assertIn(said, result.err)
+
+
+if __name__ == "__main__":
+    main()

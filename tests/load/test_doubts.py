@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+"""A load by label warns if it may unite two nodes or misread a column, and a stated choice settles the doubt."""
+
+import json
+from typing import Any
+
+from support.program import ProgramTest, main
+
+SMALL_TASKS = {"SLUICE_TEST_CHUNK": "4096", "SLUICE_TEST_BULK": "1"}
+
+
+class Doubts(ProgramTest):
+    def setUp(self) -> None:
+        super().setUp()
+        self.done("init", "G", "--open")
+        for name in "id", "desk":
+            self.ask(f"CREATE CONSTRAINT FOR (p:P) REQUIRE p.{name} IS UNIQUE")
+
+    def ask(self, text: str) -> list[Any]:
+        return [next(iter(json.loads(line).values())) for line in
+                self.done("query", "G", text, "--format", "jsonl").out.splitlines()]
+
+    def warnings(self, *texts: str, flags: str = "", name: str = ":P") -> list[str]:
+        inputs = [f"{name}=" + self.write(f"{i}.csv", text) for i, text in enumerate(texts)]
+        said: str = self.done("load", "G", *inputs, *flags.split(), env=SMALL_TASKS).err
+        return [line for line in said.splitlines() if "warning" in line]
+
+    def test_one_warning_counts_the_rows_that_a_later_unique_value_matches(self) -> None:
+        def staff(desks: range, renumbered: set[int]) -> str:
+            return "id,desk\n" + "".join(f"{i + 5000 * (i in renumbered)},D{i}\n" for i in desks)
+
+        self.warnings(staff(range(1500), set()))
+        self.assertEqual(self.warnings(staff(range(1501), set()).replace("D7\n", "X\n"), flags="--mode sync"), [])
+        [said] = self.warnings(staff(range(1000), {600, 999}), staff(range(1000, 1500), {1001}), flags="--mode sync")
+        self.assertRegex(said, r'0.csv:602: no node of :P has id "5600", .* with desk "D600", .*\(3 in all\)')
+
+    def test_a_value_that_a_remaining_node_gives_up_raises_no_doubt(self) -> None:
+        self.warnings("id,desk\n1,D1\n")
+        self.assertEqual(self.warnings("id,desk\n2,D1\n1,D2\n", flags="--mode sync"), [])
+
+    def test_the_chosen_properties_identify_in_their_own_order(self) -> None:
+        self.warnings("id,desk,name\n1,D1,Ann\n2,D2,Bo\n")
+        names = "MATCH (p) RETURN p.name ORDER BY p.id"
+        self.warnings("desk,id\nD1,2\nD2,1\n", flags="--mode upsert --identify-by id --identify-by desk")
+        self.assertEqual(self.ask(names), ["Ann", "Bo"])
+        self.warnings("id,desk\n1,D1\n2,D2\n", flags="--mode upsert --identify-by desk", name="P")
+        self.assertEqual(self.ask(names), ["Bo", "Ann"])
+
+    def test_a_choice_that_does_not_fit_is_refused(self) -> None:
+        self.warnings("id,desk\n1,D1\n")
+        desks = self.write("desks.csv", "desk\nD1\n")
+        for name, mode in (":P", "sync"), ("P", "overwrite"):
+            said = self.refused(2, "load", "G", f"{name}={desks}", "--mode", mode, "--identify-by", "id").err
+            self.assertIn("no unique value", said)
+        self.assertIn('"Desk"', self.refused(2, "load", "G", f":P={desks}", "--identify-by", "Desk").err)
+
+    def test_a_retry_must_repeat_the_choice(self) -> None:
+        words = ["load", "G", ":P=" + self.write("p.csv", "id,desk\n1,D1\n"), "--mode", "sync", "--op-id",
+                 "0b9f6c0e-3a57-4c1b-9a51-0d1c6f1f2a10"]
+        self.done(*words)
+        self.assertIn("IDEMPOTENCY_CONFLICT", self.run_program(*words, "--identify-by", "id").err)
+
+    def test_numbers_and_dates_that_outnumber_stored_words(self) -> None:
+        self.warnings("id,age,born,zip,name\n1,unknown,-,01067,Ann\n")
+        header = "id,age,born,zip,name\n"
+        rows = [f"{header}{i},{i},2020-01-0{i},2009{i},{name}\n" for i, name in ((2, "7"), (3, "Cy"))]
+        self.assertEqual(self.warnings(rows[0], flags="--dry-run"), [])
+        age, born = self.warnings(*rows)
+        self.assertRegex(age, '2 values of :P.age stay text, .*"unknown".* age:int')
+        self.assertIn("born:date", born)
+        self.assertEqual(self.ask("MATCH (p {id: 3}) RETURN p.age"), ["3"])
+        self.assertEqual(self.warnings("id,age:int,born:string\n" + "".join(f"{i},{i},{i}\n" for i in range(4, 9))), [])
+        self.assertEqual(self.ask("MATCH (p) WHERE p.age > 7 RETURN p.age"), [8])
+
+    def test_a_rounded_number_among_integers(self) -> None:
+        self.warnings("id,ean,mass\n1,4006381333931,0.5\n")
+        rows = "id,ean,mass\n1,4.00638E+12,4.00638E+12\n"
+        for name in ":P", "P":
+            [said] = self.warnings(rows, flags="--mode upsert --dry-run", name=name)
+            self.assertRegex(said, r'0.csv:2: "4.00638E\+12" is stored as a float .*P.ean')
+        self.assertEqual(self.warnings(rows.replace("4.00638E+12", "3e+05"), flags="--mode upsert --dry-run"), [])
+        self.assertEqual(self.warnings(rows.replace("ean", "ean:double"), flags="--mode upsert"), [])
+
+
+if __name__ == "__main__":
+    main()
