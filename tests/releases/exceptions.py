@@ -233,3 +233,15 @@ def a_reader_may_have_a_used_id(difference):
     return (earlier_uses(difference) and actions_of(difference) and "write" not in actions_of(difference)
             and (difference.old_outcomes[-1]["error"], difference.new_outcomes[-1]["error"])
             == ("IDEMPOTENCY_CONFLICT", None))
+
+
+# The text cases of import and load, which imports.py compares with 0.5.0
+
+
+class Correction(NamedTuple):
+    title: str  # of the case
+    command: str  # a regular expression that finds the commands which differ
+    reason: str  # what 0.5.0 did wrong
+
+
+IMPORT_CORRECTIONS: list[Correction] = []

@@ -10,6 +10,7 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from queue import SimpleQueue
 
+from releases import imports
 from releases.builds import TESTS, Build
 from releases.compare import Comparison
 from releases.exceptions import EXCEPTIONS
@@ -32,13 +33,17 @@ def seeds_from(text):
 
 def parse_options():
     parser = argparse.ArgumentParser(prog="scripts/test-releases", description=(
-        "Compares generated programs on the last releases and on a build. By default it runs the fixed seeds, and "
-        "new ones from SLUICE_SEED if that is set."))
+        "Compares generated programs on the last releases and on a build. By default it runs the fixed seeds, "
+        "new ones from SLUICE_SEED if that is set, and the text cases of import and load."))
     parser.add_argument("--build", metavar="NAME", help=(
         "the build under test: a release, or a source tree with build/dev (default: this one)"))
     parser.add_argument("--release", action="append", metavar="VERSION", help="compare only with this release")
     parser.add_argument("--seeds", type=seeds_from, metavar="A-B,C", help="run only these seeds")
     parser.add_argument("--program", type=Path, metavar="FILE", help="run this program, such as one that failed")
+    parser.add_argument("--imports", nargs="?", const="", metavar="TEXT", help=(
+        "run only the text cases of import and load, or those with TEXT in their file or title"))
+    parser.add_argument("--release-command", type=Path, metavar="FILE", help=(
+        f"with --imports: the command of {imports.RELEASE}, if it is built elsewhere"))
     parser.add_argument("--no-shrink", action="store_true", help="report failures without their programs")
     parser.add_argument("--releases", type=Path, default=TESTS.parent / "build/releases", metavar="DIR",
                         help="where the releases are built (default: build/releases)")
@@ -47,6 +52,8 @@ def parse_options():
     versions = [line.split()[0] for line in lines if not line.startswith("#")]
     if not set(options.release or ()) <= set(versions):
         parser.error(f"--release takes one of {', '.join(versions)}")
+    if options.release_command and options.imports is None:
+        parser.error("--release-command needs --imports")
     options.tree = options.releases / options.build if options.build in versions else options.build or TESTS.parent
     options.is_full_run = not (options.build or options.release or options.seeds or options.program)
     options.release = options.release or [version for version in versions if version != options.build]
@@ -152,11 +159,21 @@ def summarize(results, options):
     return bool(faults)
 
 
+def run_imports(options):
+    release = options.release_command or options.releases / imports.RELEASE / "build/dev/sluice"
+    return imports.compare_imports(release, Path(options.tree, "build/dev/sluice"), options.imports or "")
+
+
 def main():
     options = parse_options()
     with ExitStack() as stack:
         try:
-            return int((run_file if options.program else run_seeds)(options, stack))
+            if options.imports is not None:
+                return int(run_imports(options))
+            failed = (run_file if options.program else run_seeds)(options, stack)
+            if options.is_full_run:
+                failed |= run_imports(options)
+            return int(failed)
         except FileNotFoundError as error:
             return f"test-releases: {error}"
 
