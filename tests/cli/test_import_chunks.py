@@ -4,12 +4,14 @@
 Each command of a case (support/import_cases.py) gives the same exit status, messages, plan, record and rows in stored
 order with one process and with many chunks, and whether it probes or scans the stored keys. After an upsert or a sync,
 the order is not compared: those store their new rows before or among the updated ones, depending on the slices.
+Nor is it for RDF, whose triples are a set.
 
 The long form runs every case in all four combinations. Other runs take a sample, which SLUICE_SEED chooses, and two
 opposite combinations for each case. SLUICE_CASES=TEXT selects the cases whose file or title contains TEXT.
 """
 
 import os
+import re
 import shlex
 from pathlib import Path
 
@@ -19,6 +21,7 @@ from support.program import ProgramTest, main, seed_of_run, some
 SELECTED = os.environ.get("SLUICE_CASES")
 IS_COMPLETE = bool(os.environ.get("SLUICE_LONG") or SELECTED)
 STRIDE_OF_PASSES, STRIDE_OF_HINTS = 3, 32
+UNORDERED = re.compile(r"--mode (upsert|sync)|\.(nt|nq|ttl|trig)\b")
 ONE_PIECE = {"SLUICE_WORKERS": "1"}
 CHUNKS = {"SLUICE_TEST_BULK": "1", "SLUICE_TEST_CHUNK": "24", "SLUICE_WORKERS": "2"}
 OTHER_CHUNKS = {"SLUICE_TEST_BULK": "1", "SLUICE_TEST_CHUNK": "101", "SLUICE_WORKERS": "3"}
@@ -54,10 +57,10 @@ class ImportChunks(ProgramTest):
     def compare(self, case: Case, settings: dict[str, dict[str, str]]) -> None:
         lanes = [Lane(name, self.program, self.environment | more, Path(self.path(f"lane{number}")), with_plans=True)
                  for number, (name, more) in enumerate(settings.items())]
-        has_updates = False
+        is_unordered = False
         for words, graphs_before, outcomes in play(case, lanes):
-            has_updates = bool(graphs_before[0]) and (has_updates or "upsert" in words or "sync" in words)
-            expected, *others = map(without_order, outcomes) if has_updates else outcomes
+            is_unordered = bool((is_unordered and graphs_before[0]) or UNORDERED.search(" ".join(words)))
+            expected, *others = map(without_order, outcomes) if is_unordered else outcomes
             for lane, outcome in zip(lanes[1:], others):
                 where = f"`sluice {shlex.join(words)}`, as {lanes[0].name} (-) and as {lane.name} (+)"
                 self.assertEqual(expected.messages, outcome.messages, where)
