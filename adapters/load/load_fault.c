@@ -156,7 +156,7 @@ static sluice_status read_line(load_job *job, uint32_t item, uint64_t position, 
 
 /* "line 5", "line 5 of other.csv". */
 static sluice_status other_place(load_job *job, const wk_event *event, uint32_t input, char *ret_text, size_t room,
-                                 sluice_error *err)
+                                 const char **ret_path, sluice_error *err)
 {
     const wk_catalogue *rows = load_probe_rows(job, &job->plan.probes[event->probe]);
     load_origin other;
@@ -167,7 +167,7 @@ static sluice_status other_place(load_job *job, const wk_event *event, uint32_t 
         PF_TRY(read_line(job, event->other_item, event->other_position, &line, err));
     else
         PF_TRY(visit(job, other, take_line, &line, err));
-    const char *path = load_locate(job->spec, other.input, &line);
+    const char *path = *ret_path = load_locate(job->spec, other.input, &line);
     const bool same = other.input == input && !load_joins_files(job->spec, input);
     (void)snprintf(ret_text, room, "line %" PRIu64 "%s%s", line, same ? "" : " of ", same ? "" : path);
     return SLUICE_OK;
@@ -324,17 +324,21 @@ sluice_status load_fault_of_record(load_job *job, const wk_event *event, uint32_
     const wk_probe *probe = &job->plan.probes[event->probe];
     key_words words = {.job = job, .input = input, .plan = &probe->plan, .of_names = probe->of_names};
     char other[WK_FAULT_TEXT] = "";
+    const char *other_path = NULL;
 
     *ret_fault = (wk_fault){0};
     take_words(&words, record);
     if (event->has_other && !event->other_in_base)
-        PF_TRY(other_place(job, event, input, other, sizeof other, err));
+        PF_TRY(other_place(job, event, input, other, sizeof other, &other_path, err));
     ret_fault->argument = words.input;
     ret_fault->record = record->number;
     ret_fault->column = words.column;
     ret_fault->rule = probe->rule;
     ret_fault->line = record->line;
-    return say(job, event, &words, other, ret_fault, err);
+    PF_TRY(say(job, event, &words, other, ret_fault, err));
+    if (other_path && !ret_fault->hint[0])
+        wk_hint_namesakes(job->spec->inputs[input].path, other_path, ret_fault);
+    return SLUICE_OK;
 }
 
 typedef struct event_visit {

@@ -197,6 +197,7 @@ class ImportHints(ProgramTest):
 
     def test_every_hint_leads_to_the_right_graph(self):
         common, *cases = Path(__file__).with_name("import_hints.txt").read_text().split("\n== ")
+        cases += Path(__file__).with_name("load_hints.txt").read_text().split("\n== ")[1:]
         self.is_after_hint = False
         self.run_lines([*common.splitlines(), "$ import base p.csv e.csv"])
         for case in cases[::4] if SAMPLED else cases:
