@@ -5,7 +5,8 @@ set(hot_paths
   store/arrow store/edges store/format store/fragment store/index store/read store/search store/value
   query/algo query/graph query/run query/value query/vector
   worker adapters/mutate adapters/query/statement.c lib/handle.c
-  ops/cypher ops/output ops/input/bind/bound_format.c ops/input/import/summary.c ops/input/import/survey.c)
+  ops/cypher ops/output ops/input/bind/bound_format.c ops/input/import/summary.c
+  ops/input/import/groups.c)
 
 foreach(path ${hot_paths})
   if(NOT EXISTS ${PROJECT_SOURCE_DIR}/${path})

@@ -17,6 +17,7 @@
     X(MEMORY_LIMIT, "memory_limit")                                                                                    \
     X(HOST_MEMORY_LIMIT, "host_memory_limit")                                                                          \
     X(TIME_LIMIT, "time_limit")                                                                                        \
+    X(STALE_INPUT, "stale_input")                                                                                      \
     X(NO_GRAPH, "no_graph")                                                                                            \
     X(NO_BRANCH, "no_branch")                                                                                          \
     X(NO_COMMIT, "no_commit")                                                                                          \

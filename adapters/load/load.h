@@ -57,7 +57,6 @@ typedef struct co_load_limit {
 typedef struct co_load_moved {
     const char *type;
     struct st_row_set *ids; /* of the rows that it deletes */
-    st_reach seen;          /* they were found in this state. READ_SET_CHANGED if the table has changed since */
 } co_load_moved;
 
 /* What the caller has read of the graph to make the inputs. Both functions run in the leader, for each plan. */

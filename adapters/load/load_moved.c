@@ -1,13 +1,13 @@
 /*
  * The edges that a strict upsert deletes because their nodes get other ones (co_load_moved).
  *
- * The caller has compared the input with the edges of one state, and passes only the differences. They hold while the table is
- * as in that state. So each plan compares the two and reads the entire table, and none is redone in part.
+ * The caller has compared the input with the edges of one state, and passes only the differences. Its reads (co_load_reads) say
+ * whether they still hold. A plan that deletes edges by their ids is never redone in part.
  */
 #include "adapters/common/commit.h"
 #include "adapters/common/deletes.h"
 #include "adapters/load/load_upsert.h"
-#include "store/diff/diff.h"
+#include "platform/reason.h"
 
 static const co_load_moved *find_moved(const co_load_options *options, const st_type_def *type)
 {
@@ -49,38 +49,18 @@ sluice_status load_moved_get(load_job *job, const st_type_def *type, const st_ro
     return SLUICE_OK;
 }
 
-static sluice_status note_change(void *changed, const st_row_change *change, sluice_error *err)
-{
-    (void)err;
-    *(bool *)changed |= change->kind != ST_UPDATED;
-    return SLUICE_OK;
-}
-
+/* An edge with a key may have been deleted and inserted again, which changes only its id. */
 static sluice_status check_table(load_job *job, const co_load_moved *moved, sluice_error *err)
 {
-    const st_type_def *type = st_schema_find(st_snapshot_view(job->plan.stored)->schema, moved->type);
     const st_row_set *places = NULL;
-    st_snapshot *seen = NULL;
-    bool changed = false;
 
-    if (!type)
+    PF_TRY(load_moved_get(job, st_schema_find(job->payload.schema, moved->type), &places, err));
+    if (!places || st_row_set_count(places) == st_row_set_count(moved->ids))
         return SLUICE_OK;
-    sluice_status status = st_snapshot_open_commit(job->runner.graph, &moved->seen, &seen, err);
-    if (status == SLUICE_OK)
-        status =
-            st_diff_table_with(seen, job->plan.stored, type->table, &(st_diff_options){0}, note_change, &changed, err);
-    st_snapshot_close(seen);
-    if (status == SLUICE_OK && !changed) { /* an edge with a key may have been deleted and inserted again */
-        PF_TRY(load_moved_get(job, st_schema_find(job->payload.schema, moved->type), &places, err));
-        changed = places && st_row_set_count(places) != st_row_set_count(moved->ids);
-    }
-    if (status != SLUICE_NOT_FOUND && !changed) /* NOT_FOUND: gc has expired that state */
-        return status;
-    pf_error_clear(err);
     (void)pf_fail_private(err, SLUICE_READ_SET_CHANGED, "another commit changed the edges that this upsert moves",
                           "another commit has changed the edges %s, which this upsert moves", moved->type);
     pf_hint(err, "run it again");
-    return SLUICE_READ_SET_CHANGED;
+    return pf_with_reason(SLUICE_READ_SET_CHANGED, PF_REASON_STALE_INPUT, err);
 }
 
 sluice_status load_moved_check(load_job *job, sluice_error *err)

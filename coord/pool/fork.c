@@ -82,6 +82,8 @@ static sluice_status join(const void *spec, wk_executor *executor, void **ret_co
     co_runner *runner = &self->runner;
 
     *runner = (co_runner){.context = fork->tasks.context, .executor = executor, .scope = fork->scope};
+    if (!fork->graph)
+        return SLUICE_OK;
     PF_TRY(co_graph_open(self->graph_path, fork->write || fork->stores ? PF_WRITE : PF_READ, self->registry,
                          &runner->graph, err));
     if (!pf_id_equal(st_graph_id(runner->graph), st_graph_id(fork->graph)))
@@ -154,10 +156,11 @@ sluice_status co_fork_run(const co_caller *caller, const co_fork *fork, sluice_e
 
     pool.stopped_seconds = caller->stopped_seconds;
     pool.interrupted = &interrupted;
-    PF_TRY(co_graph_registry(fork->graph, &self.registry, err));
+    if (fork->graph)
+        PF_TRY(co_graph_registry(fork->graph, &self.registry, err));
     sluice_status status = co_memory_run(&job, caller->memory, pool.workers, &pool, &self, err);
     /* A write is cancelled even after its last task, since its commit is still to come. */
-    if (status == SLUICE_CANCELLED || (interrupted && fork->write)) {
+    if (status == SLUICE_CANCELLED || (interrupted && (fork->write || fork->precedes_write))) {
         pf_error_clear(err);
         return fail_cancelled(err);
     }

@@ -41,10 +41,11 @@ sluice_status co_write_tasks(co_write *write, const co_caller *caller, st_watch 
 
 typedef struct co_fork {
     co_tasks tasks;
-    st_graph *graph;
+    st_graph *graph;        /* NULL: the tasks need none */
     st_snapshot *base;      /* may be NULL */
     const co_write *write;  /* NULL: a read, which has no attempt, so the runner stores no results */
     bool stores;            /* a read whose tasks store derived files, so workers open the graph for writing */
+    bool precedes_write;    /* a read whose caller goes on to write */
     co_pool_options pool;   /* `workers` and the progress callback */
     const int *descriptors; /* that the tasks use */
     uint32_t descriptor_count;

@@ -89,6 +89,7 @@ st_json *op_load_begin_report(op_call *call, const co_load_result *result); /* o
 struct imp_job;
 /* Runs a load without a plan, whose inputs may name labels. */
 sluice_status op_load_listed(struct imp_job *job, co_load_result *result, sluice_error *err);
+sluice_status op_load_planned(struct imp_job *job, co_load_result *result, sluice_error *err); /* after imp_open */
 sluice_status op_load_report(op_call *call, const co_load_result *result, sluice_error *err);
 sluice_status op_load_evolving(op_call *call, const co_load_options *options, sluice_error *err); /* with its report */
 sluice_status op_note_filesystem(op_call *call, sluice_error *err); /* opens a new graph, and warns of its risks */

@@ -274,13 +274,14 @@ sluice_status op_load_run(op_call *call, const co_load_options *options, co_load
     return co_load_inline(call->graph, options, ret_result, err);
 }
 
-static sluice_status read_inputs(imp_job *job, sluice_error *err)
+static sluice_status read_and_load(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    if (!op_given(job->call, "plan"))
-        return imp_list_inputs(job, !job->call->hosted, false, err);
-    PF_TRY(imp_open(job, true, err));
-    PF_TRY(imp_plan_bind(job, err));
-    return imp_split(job, err);
+    if (op_given(job->call, "plan")) {
+        PF_TRY(imp_open(job, true, err));
+        return op_load_planned(job, result, err);
+    }
+    PF_TRY(imp_list_inputs(job, !job->call->hosted, false, err));
+    return op_load_listed(job, result, err);
 }
 
 static sluice_status read_condition(const op_call *call, co_load_options *options, sluice_error *err)
@@ -305,8 +306,7 @@ static sluice_status run_load(op_call *call, sluice_error *err)
     PF_TRY(read_condition(call, &job.options, err));
     if (op_given(call, "evolve"))
         return op_load_evolving(call, &job.options, err);
-    PF_GOTO(status, done, read_inputs(&job, err));
-    status = op_given(call, "plan") ? imp_load_split(&job, &result, err) : op_load_listed(&job, &result, err);
+    status = read_and_load(&job, &result, err);
     imp_hint_at_links(&job, status, err);
     if (status != SLUICE_OK)
         goto done;

@@ -3,6 +3,7 @@
  * SIGBUS later. In builds with failpoints, SLUICE_TEST_BULK spills every block that may.
  */
 #include "platform/files/spill.h"
+#include "platform/files/shared_scratch.h"
 #include "platform/files/user_tree.h"
 #include "platform/process/memory.h"
 #include "platform/volume/allowance.h"
@@ -132,6 +133,16 @@ sluice_status pf_spill_map(size_t bytes, void **ret_memory, sluice_error *err)
     pf_scratch_close(file);
     if (error_number)
         return pf_fail_errno(err, error_number, "a temporary file in TMPDIR");
+    *ret_memory = memory;
+    return SLUICE_OK;
+}
+
+sluice_status pf_scratch_map(const pf_scratch *scratch, size_t bytes, void **ret_memory, sluice_error *err)
+{
+    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, pf_scratch_descriptor(scratch), 0);
+
+    if (memory == MAP_FAILED)
+        return pf_fail_errno(err, errno, "a temporary file in TMPDIR");
     *ret_memory = memory;
     return SLUICE_OK;
 }

@@ -92,7 +92,8 @@ sluice_status bind_scan_chunk(bind_state *binder, imp_table *table, uint32_t chu
     table->row = 0;
     if (table->document && chunk > 0) /* the first task reads all of it */
         return SLUICE_OK;
-    return imp_scan_run(&(imp_scan){binder->job, table, IMP_ALL_ROWS, each, context, all, &view, shows_records}, err);
+    return imp_scan_run(
+        &(imp_scan){binder->job, table, IMP_ALL_ROWS, each, context, all, &view, .shows_records = shows_records}, err);
 }
 
 sluice_status bind_reader_get(bind_state *binder, uint32_t type, st_table_reader **ret_reader, sluice_error *err)

@@ -1,5 +1,5 @@
 /*
- * The resources of an import: its open files, its memory, and streams that share one scratch file.
+ * The resources of an import: its request, its open files and its memory.
  */
 #include "ops/input/formats/job.h"
 #include "platform/check.h"
@@ -9,15 +9,14 @@
 #include "store/schema/labels.h"
 #include <stdio.h>
 
-#define PENDING_MAX  ((size_t)4 << 20)
-#define PENDING_EACH 128u /* more for each stream, since a flush takes a system call for each */
-
 const char *imp_format(imp_job *job, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
     const char *text = pf_arena_vformat(&job->arena, fmt, args);
     va_end(args);
+    if (text && job->task && PF_ARRAY_PUSH(&job->task->texts, NULL, text) != SLUICE_OK)
+        job->arena.failed = true;
     return text ? text : "";
 }
 
@@ -62,68 +61,13 @@ sluice_status imp_check_in(const imp_job *job, sluice_error *err)
     return op_check_cancelled(job->call, err);
 }
 
-/* ---- streams ---- */
-
-typedef struct extent {
-    uint64_t end, file_end; /* in the stream, in the scratch file */
-} extent;
-
-static sluice_status read_stream(void *context, uint64_t offset, void *bytes, size_t length, size_t *ret_got,
-                                 sluice_error *err)
+sluice_status imp_advance(imp_job *job, uint64_t rows, sluice_error *err)
 {
-    const imp_stream *stream = context;
-    const extent *extents = (const void *)stream->extents.data;
-    size_t count = stream->extents.length / sizeof *extents, at = 0, got;
-
-    for (size_t high = count; at < high;) {
-        size_t middle = (at + high) / 2;
-        if (extents[middle].end <= offset)
-            at = middle + 1;
-        else
-            high = middle;
-    }
-    for (*ret_got = 0; at < count && length > 0; at++, offset += got, length -= got, *ret_got += got) {
-        uint64_t left = extents[at].end - offset;
-        PF_TRY(pf_scratch_read_at(stream->job->scratch, extents[at].file_end - left, (char *)bytes + *ret_got,
-                                  left < length ? left : length, &got, err));
-    }
-    return SLUICE_OK;
-}
-
-sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error *err)
-{
-    imp_stream *stream;
-    if (!job->scratch)
-        PF_TRY(pf_scratch_open(&job->scratch, err));
-    IMP_NEW(job, stream, 1);
-    *stream = (imp_stream){.next = job->streams, .job = job, .source = {.context = stream, .read = read_stream}};
-    *ret_stream = job->streams = stream;
-    job->stream_count++;
-    return SLUICE_OK;
-}
-
-sluice_status imp_streams_flush(imp_job *job, sluice_error *err)
-{
-    for (imp_stream *stream = job->streams; stream; stream = stream->next) {
-        if (stream->pending.length == 0)
-            continue;
-        PF_TRY(pf_scratch_append(job->scratch, stream->pending.data, stream->pending.length, err));
-        stream->source.size += stream->pending.length;
-        pf_buffer_free(&stream->pending);
-        extent added = {stream->source.size, pf_scratch_bytes(job->scratch)};
-        PF_TRY(pf_buffer_append(&stream->extents, &added, sizeof added, err));
-    }
-    job->pending = 0;
+    if (job->task)
+        job->call->advance(job->call->context, rows, 0);
+    else
+        PF_TRY(op_progress(job->call, &(op_work){.unit = "rows", .done = job->rows_read += rows}, err));
     return imp_check_in(job, err);
-}
-
-sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t length, sluice_error *err)
-{
-    PF_TRY(pf_buffer_append(&stream->pending, bytes, length, err));
-    stream->job->pending += length;
-    return stream->job->pending < PENDING_MAX + stream->job->stream_count * PENDING_EACH
-               ? SLUICE_OK
-               : imp_streams_flush(stream->job, err);
 }
 
 /* ---- inputs ---- */
@@ -178,14 +122,13 @@ void imp_close(imp_job *job)
     imp_forget_moves(job);
     for (uint32_t i = 0; i < job->table_count; i++)
         imp_table_close(&job->tables[i]);
-    for (imp_stream *stream = job->streams; stream; stream = stream->next) {
-        pf_buffer_free(&stream->pending);
-        pf_buffer_free(&stream->extents);
-    }
     imp_keys_clear(job);
     load_spec_close(&job->spec);
-    pf_scratch_close(job->scratch);
+    imp_streams_close(job);
+    st_snapshot_close(job->seen);
     pf_s3_files_close(&job->s3);
+    for (size_t i = 0; i < job->copies.count; i++)
+        pf_scratch_close(job->copies.items[i]);
     st_tree_free(job->tree);
     st_schema_free(job->schema);
     imp_forget_steps(job);

@@ -10,7 +10,9 @@
 #include "ops/warning.h"
 #include "platform/arena.h"
 #include "platform/array.h"
+#include "platform/number_map.h"
 #include "platform/s3/s3_files.h"
+#include "store/format/mix.h"
 #include "store/fragment/key.h"
 #include "store/schema/evolve.h"
 #include "worker/ingest/natural.h"
@@ -31,10 +33,12 @@
 typedef struct imp_job imp_job;
 
 typedef struct imp_stream { /* bytes in the job's scratch file */
-    struct imp_stream *next;
+    struct imp_stream *next, *next_pending;
     imp_job *job;
     pf_buffer pending, extents;
     wk_source source; /* what was flushed */
+    bool
+        is_log; /* its order does not matter, and its readers also take `pending`. So it needs no file while it is short */
 } imp_stream;
 
 typedef struct imp_column {
@@ -56,6 +60,7 @@ typedef struct imp_table {
     wk_format format;
     wk_input input;
     void *state;
+    imp_stream *unpacked; /* the copy of a compressed file or a stream; NULL */
     bool json;            /* of any layout: columns are added as records name them */
     bool envelope;        /* JSON: members of "data", "properties" and endpoints are columns */
     bool as_text;         /* JSON: numbers and bools may fill string properties */
@@ -79,6 +84,10 @@ typedef struct imp_table {
     sluice_error *doubt;                /* the open question about its header row or delimiter; NULL */
     const char *doubted;                /* the field that answers it */
     const struct imp_table *next_owner; /* see list_owners in headers.c */
+    bool has_text_for_data;             /* its first row is all text, and was taken for data */
+    wk_chunk *chunks;                   /* once a pass has divided it (passes/pass.c); else NULL */
+    uint32_t chunk_count;
+    uint64_t chunk_bytes;
 
     /* The current row of a scan */
     wk_cell *cells;
@@ -112,7 +121,9 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     uint32_t target_field; /* the heading "to", or that of a node's key; IMP_NONE */
     char form;             /* of the references in that field (ops/input/import/links.h); 0: it is taken as it is */
     const char *to_column; /* of the target, that they refer to; NULL: its key */
+    bool omits_dangling;   /* a reference to no node makes no edge, and is no error */
     struct imp_lookup *lookup;
+    uint32_t link_rows; /* in an upsert, the set of the rows with this link (link_upsert.c); 0: it is none */
     imp_stream *stream; /* NULL: the loader reads the table itself */
 } imp_mapping;
 
@@ -122,6 +133,40 @@ typedef struct imp_key {
     uint64_t table : 24, line : 40;
     uint64_t row_hash;
 } imp_key;
+
+typedef struct imp_key_table { /* with linear probing */
+    imp_key *slots;
+    uint64_t room; /* 0, or a power of two */
+} imp_key_table;
+
+typedef struct imp_key_layer { /* the keys that workers have added in one pass (passes/collect.c) */
+    struct imp_key_layer *older;
+    uint32_t number; /* from 1 */
+    uint64_t sets;   /* see imp_set_bit */
+    imp_key_table *ranges;
+    uint32_t range_count;
+    char *file; /* mapped: the ranges, and the texts of their entries */
+    size_t bytes;
+} imp_key_layer;
+
+typedef struct imp_key_overlay { /* see imp_keys_overlay */
+    struct imp_key_overlay *outer;
+    imp_key_table keys; /* that the job had before */
+    uint64_t count, sets;
+    pf_buffer texts; /* of the new entries */
+} imp_key_overlay;
+
+typedef struct imp_flushed { /* bytes that a worker has added to a stream */
+    imp_stream *stream;
+    uint64_t offset, length;
+} imp_flushed;
+
+typedef struct imp_task {         /* what a worker has made for the caller so far (passes/tasks.h) */
+    PF_ARRAY(const char *) texts; /* of imp_format */
+    PF_ARRAY(imp_flushed) flushed;
+    pf_buffer tallies, saved;
+    pf_number_map tallied; /* their addresses */
+} imp_task;
 
 struct imp_job {
     op_call *call;
@@ -135,7 +180,6 @@ struct imp_job {
     st_schema *base;         /* of the graph; NULL: there is none */
     pf_sha256 digest;        /* of an import that has an operation id */
     bool repeats;            /* that id has a receipt */
-    bool merged;             /* which is that of an older release's merge */
     st_schema *schema;       /* of the plan, with the graph's types */
     st_schema *grown;        /* --evolve: the graph's types, loosened; else NULL */
     st_schema *exported;     /* of the export whose files are the inputs; else NULL */
@@ -149,28 +193,46 @@ struct imp_job {
     struct imp_inquiry *inquiry; /* of imp_decide */
     op_value *assumed;           /* the request, with the answers that imp_decide assumes */
     struct imp_recall *recall;   /* what --as-before applies (ops/input/import/recall.h); NULL: nothing */
+    struct imp_record *record;   /* of earlier imports, once something has needed it; NULL */
     st_schema *recalled_schema;  /* into which that points */
     const op_value *recalled;    /* the request, with the choices of `recall` */
     const char *summary;         /* of imp_summarize, like the next two */
     uint64_t loaded[2];          /* nodes, edges */
     uint64_t unconnected;        /* UINT64_MAX: not counted */
     uint64_t missing_nodes;      /* that imp_split made from endpoints */
+    uint64_t dangling;           /* references for which it made no edge */
     const st_node **entries;     /* of a given plan, per table */
 
     pf_buffer request, inputs, key;
     pf_s3_files s3;
+    PF_ARRAY(pf_scratch *) copies; /* of streams whose head was needed before they were opened */
     load_spec spec;
-    st_labels shared_labels; /* of the edges that go to shared types */
-    st_labels shared_nodes;  /* the first labels of the nodes that do */
-    st_graph *graph;         /* for reading */
+    st_labels shared_labels;                /* of the edges that go to shared types */
+    st_labels shared_nodes;                 /* the first labels of the nodes that do */
+    st_graph *graph;                        /* for reading */
+    struct imp_reads *reads;                /* of the graph's rows (passes/stored.h); NULL: none yet */
+    st_snapshot *seen;                      /* the state in which they were read */
+    bool has_probes;                        /* some of them are */
+    PF_ARRAY(struct imp_stored *) included; /* by set */
+    const char *seen_path;                  /* of its graph */
+    struct imp_taken_texts *taken_texts;    /* see imp_take_text */
+    imp_task *task;                         /* NULL unless this process is a worker of a pass */
+    struct imp_collector *collector;        /* of the running pass */
+    uint64_t rows_read;                     /* by all passes */
     pf_scratch *scratch;
-    imp_stream *streams;
+    uint64_t scratch_bytes;
+    _Atomic uint64_t *shared_bytes; /* replaces that while workers run; else NULL */
+    imp_stream *streams, *pending_streams;
     size_t stream_count;
     size_t pending; /* bytes that streams hold in memory */
     struct imp_lookup *lookups;
     struct imp_value_notes *value_notes;
     imp_key *keys;
-    uint64_t key_count, key_room;
+    uint64_t key_count, key_room, key_sets;
+    imp_key_layer *layers; /* the newest */
+    imp_key_overlay *overlay;
+    char *key_texts;
+    size_t key_text_bytes, key_text_room;
     uint32_t sets;
     st_datum_room datum;
     pf_arena arena; /* `failed` also tells that imp_format has returned "" */
@@ -188,7 +250,9 @@ const op_value *imp_option(const imp_job *job, const char *name); /* not given, 
 bool imp_replaces_types(
     const imp_job *job); /* the rows of the imported types are only those of the inputs afterwards */
 sluice_status imp_need_all_rows(const imp_job *job, sluice_error *err); /* fails if job->sampled */
+/* The present state, for its schema or notes. Rows are read through passes/stored.h, which records the reads. */
 sluice_status imp_snapshot(imp_job *job, st_snapshot **ret_snapshot, sluice_error *err);
+sluice_status imp_advance(imp_job *job, uint64_t rows, sluice_error *err); /* reports progress; imp_check_in */
 sluice_status imp_read_base(imp_job *job, sluice_error *err); /* again, after another writer has changed the schema */
 sluice_status imp_write_file(imp_job *job, const char *field, const pf_buffer *text, sluice_error *err);
 
@@ -199,9 +263,15 @@ const char *imp_format(imp_job *job, const char *fmt, ...) PF_PRINTF(2, 3); /* "
 sluice_status imp_fail(const imp_table *table, uint64_t line, sluice_status code, const char *hint, sluice_error *err,
                        const char *fmt, ...) PF_PRINTF(6, 7);
 
+/* ---- streams.c ---- */
+
+sluice_status imp_scratch_open(imp_job *job, sluice_error *err); /* unless it is open */
 sluice_status imp_stream_new(imp_job *job, imp_stream **ret_stream, sluice_error *err);
 sluice_status imp_stream_put(imp_stream *stream, const void *bytes, size_t length, sluice_error *err);
 sluice_status imp_streams_flush(imp_job *job, sluice_error *err);
+sluice_status imp_streams_flush_all(imp_job *job, sluice_error *err); /* also short logs */
+sluice_status imp_stream_extend(imp_flushed added, sluice_error *err);
+void imp_streams_close(imp_job *job);
 
 /* ---- fetch.c ---- */
 
@@ -211,6 +281,10 @@ sluice_status imp_fetch_inputs(imp_job *job, sluice_error *err);
 
 /* ---- table.c, json.c ---- */
 
+/* A table is opened in three steps. The second is for a `spooled` file, and writes its plain bytes to table->unpacked. A
+ * worker may take it if the file is regular. */
+sluice_status imp_table_begin(imp_job *job, imp_table *table, const load_input *file, sluice_error *err);
+sluice_status imp_table_unpack(imp_job *job, imp_table *table, const load_input *file, sluice_error *err);
 sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *file, sluice_error *err);
 void imp_table_close(imp_table *table);
 wk_dialect imp_extracted_dialect(const imp_table *table);
@@ -228,15 +302,23 @@ typedef struct imp_scan {
     bool with_malformed;        /* otherwise such a row is an error, or skipped under --on-error skip */
     const wk_chunk_view *chunk; /* only the records of this chunk of the table's file; NULL: all */
     bool shows_records;         /* table->record is always as a rejects file shows it */
+    uint64_t first_row;         /* the rows before the chunk, from which table->row counts on */
+    bool reports_progress;
 } imp_scan;
 sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err);
 sluice_status imp_fail_row(const imp_table *table, sluice_error *err); /* with table->fault */
 sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, sluice_error *err);
 /* Each record after the header row, as the loader reads it, until `each` sets table->stop. */
-sluice_status imp_each_record(imp_job *job, imp_table *table, const wk_input *input, const wk_columns *columns,
-                              wk_record_fn *each, void *context, sluice_error *err);
+sluice_status imp_each_record(const imp_scan *scan, const wk_columns *columns, wk_record_fn *each, void *context,
+                              sluice_error *err);
 sluice_status imp_json_open(imp_table *table, sluice_error *err);
 sluice_status imp_json_scan(const imp_scan *scan, sluice_error *err);
+
+/* Of the current row. Sums of such hashes compare sets of rows, in whatever order they are read. */
+static inline uint64_t imp_hash_place(const imp_table *table)
+{
+    return st_mix(((uint64_t)table->number << 40) + table->row) | 1;
+}
 
 static inline bool imp_has_value(const imp_table *table, uint32_t column)
 {
@@ -265,15 +347,25 @@ sluice_status imp_key_add(imp_job *job, uint32_t set, imp_key **ret_new, sluice_
 sluice_status imp_key_get(imp_job *job, uint32_t set, imp_key **ret_entry, sluice_error *err); /* old or new */
 sluice_status imp_key_insert(imp_job *job, imp_key key, imp_key **ret_entry,
                              sluice_error *err); /* likewise, by its digest */
-/* Each row that the graph has of a type, if any: the endpoints of edges, or the key of nodes and then `property`, which may be NULL. */
-typedef sluice_status imp_stored_fn(imp_job *job, void *context, const st_batch *batch, uint64_t row,
-                                    sluice_error *err);
-sluice_status imp_scan_stored(imp_job *job, const char *type, const char *property, imp_stored_fn *each, void *context,
-                              sluice_error *err);
-sluice_status imp_key_of_stored(imp_job *job, const st_column *members, uint32_t count, uint64_t row,
-                                sluice_error *err); /* sets job->key */
-sluice_status imp_keys_of_graph(imp_job *job, const char *type, uint32_t set, sluice_error *err);
+sluice_status imp_key_put(imp_job *job, imp_key key, imp_key **ret_entry, bool *ret_is_new, sluice_error *err);
 void imp_keys_clear(imp_job *job);
+static inline uint64_t imp_set_bit(uint32_t set) /* in a mask, which lets a lookup skip tables */
+{
+    return UINT64_C(1) << set % 64;
+}
+static inline uint32_t imp_key_range(const imp_key *key, uint32_t range_count)
+{
+    return (uint32_t)((key->hash >> 32) * range_count >> 32);
+}
+/* Gives an entry a text, in place of its `table` and `line`. It stays valid until another is kept. */
+sluice_status imp_key_keep_text(imp_job *job, imp_key *entry, wk_name text, sluice_error *err);
+const char *imp_key_text(const imp_job *job, const imp_key *entry);
+/* Until it is removed, an overlay takes all new and changed entries, and the others are only read. A worker needs one, since it
+ * shares large tables with the caller. */
+void imp_keys_overlay(imp_job *job, imp_key_overlay *overlay);
+void imp_keys_remove_overlay(imp_job *job);
+/* Before the overlay's entries become a range of a layer: their texts will lie at this offset of its file. */
+void imp_keys_move_texts(imp_job *job, uint32_t layer, uint64_t offset);
 
 /* ---- words.c. `words` are separated by spaces and match in any case. ---- */
 
@@ -283,6 +375,11 @@ bool imp_has_word(const wk_heading *heading, const char *words);
 bool imp_equals(wk_name name, const char *text);
 wk_heading imp_heading_of(const imp_table *table, uint32_t column); /* without its envelope */
 const char *imp_valid_name(imp_job *job, wk_name text);
+/* Names match as in a load: but for case, spaces, "_" and "-". */
+bool imp_column_resembles(const imp_table *table, uint32_t column, const char *name);
+uint32_t imp_match_column(const imp_table *table, const char *name); /* the exact one, or else the only one; IMP_NONE */
+bool imp_is_padded(const char *text, size_t length);                 /* with a space or a tab at either end */
+bool imp_has_padded_heading(const imp_table *table);
 const char *imp_file_stem(imp_job *job, const char *path); /* without extensions and part numbers */
 wk_heading imp_split_heading(const imp_column *column, const char *text);
 

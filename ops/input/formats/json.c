@@ -195,8 +195,8 @@ static sluice_status scan_sections(json_reader *r, st_tokens *tokens, sluice_err
         }
     }
     if (count)
-        op_note(r->scan->job->call, "%s:%llu: skipped %s%s, which %s", table->given.path, (unsigned long long)line,
-                skipped,
+        op_warn(r->scan->job->call, OP_WARN_METADATA_SKIPPED, "%s:%llu: skipped %s%s, which %s", table->given.path,
+                (unsigned long long)line, skipped,
                 count > listed ? imp_format(r->scan->job, " and %llu more", (unsigned long long)(count - listed)) : "",
                 count > 1 ? "are not arrays of objects" : "is not an array of objects");
     return SLUICE_OK;

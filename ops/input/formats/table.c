@@ -11,6 +11,9 @@
 #include "worker/ingest/tidy.h"
 #include <stdlib.h>
 
+#define PROGRESS_ROWS 4096u
+#define EARLY_PIECE   65536u /* bytes per read, before the inputs are open */
+
 /* ---- columns ---- */
 
 uint32_t imp_column_find(const imp_table *table, const char *name, uint32_t start)
@@ -106,28 +109,33 @@ static sluice_status give(void *context, const void *bytes, size_t length, sluic
     return imp_stream_put(((unpacking *)context)->to, bytes, length, err);
 }
 
+sluice_status imp_table_begin(imp_job *job, imp_table *table, const load_input *file, sluice_error *err)
+{
+    table->stem = imp_file_stem(job, file->path);
+    table->format = file->format;
+    table->dialect = file->dialect;
+    table->dialect.header_first_only = false; /* headers.c gives later files their columns */
+    table->input = (wk_input){.dialect = &table->dialect, .state = &table->state, .source = load_file_source(file)};
+    return file->spooled ? imp_stream_new(job, &table->unpacked, err) : SLUICE_OK;
+}
+
 /* A compressed file or a stream is read once; the loader gets the same copy. */
-static sluice_status unpack(imp_job *job, imp_table *table, const load_input *file, sluice_error *err)
+sluice_status imp_table_unpack(imp_job *job, imp_table *table, const load_input *file, sluice_error *err)
 {
     unpacking u = {.from = file->file, .source = table->input.source};
     wk_packing packing = file->packing;
     wk_flow flow = {.context = &u, .name = pf_input_name(file->file), .take = take, .give = give};
 
-    PF_TRY(imp_stream_new(job, &u.to, err));
     if (!pf_input_is_regular(file->file) && table->format != WK_FORMAT_ARROW) { /* detection needs a copy */
+        PF_TRY(imp_stream_new(job, &u.to, err));
         PF_TRY(wk_unpack(packing, &flow, err));
         PF_TRY(imp_streams_flush(job, err));
         u = (unpacking){.from = file->file, .source = u.to->source};
         packing = WK_PACKING_NONE;
         PF_TRY(wk_detect(&u.source, flow.name, job->entries, &packing, &table->format, &table->dialect, err));
-        PF_TRY(imp_stream_new(job, &u.to, err));
     }
-    PF_TRY(wk_tidy(packing, table->format, &table->dialect, &flow, err));
-    PF_TRY(imp_streams_flush(job, err));
-    table->input.source = u.to->source;
-    table->given.source = &u.to->source;
-    table->given.scratch = job->scratch;
-    return SLUICE_OK;
+    u.to = table->unpacked;
+    return wk_tidy(packing, table->format, &table->dialect, &flow, err);
 }
 
 /* An XML file may declare an encoding that its reader lacks. */
@@ -157,13 +165,13 @@ sluice_status imp_table_open(imp_job *job, imp_table *table, const load_input *f
 {
     wk_fault fault = {0};
 
-    table->stem = imp_file_stem(job, file->path);
-    table->format = file->format;
-    table->dialect = file->dialect;
-    table->dialect.header_first_only = false; /* headers.c gives later files their columns */
-    table->input = (wk_input){.dialect = &table->dialect, .state = &table->state, .source = load_file_source(file)};
-    if (file->spooled)
-        PF_TRY(unpack(job, table, file, err));
+    if (table->unpacked) {
+        PF_TRY(imp_scratch_open(job, err));
+        PF_TRY(imp_streams_flush(job, err));
+        table->input.source = table->unpacked->source;
+        table->given.source = &table->unpacked->source;
+        table->given.scratch = job->scratch;
+    }
     table->json = table->format == WK_FORMAT_JSONL;
     PF_TRY(convert(job, table, file, err));
     wk_input_prepare(&table->input, table->format);
@@ -229,14 +237,24 @@ static sluice_status read_view(imp_job *job, imp_table *table, const wk_chunk_vi
     return status;
 }
 
-sluice_status imp_each_record(imp_job *job, imp_table *table, const wk_input *input, const wk_columns *columns,
-                              wk_record_fn *each, void *context, sluice_error *err)
+sluice_status imp_each_record(const imp_scan *scan, const wk_columns *columns, wk_record_fn *each, void *context,
+                              sluice_error *err)
 {
+    imp_job *job = scan->job;
+    imp_table *table = scan->table;
+    const wk_input *input = &table->input;
     wk_boundaries whole = {.bytes = input->source.size}; /* the input as one chunk */
     wk_chunk place;
     wk_shape shape;
-    wk_chunk_view view = {input, columns, input->mark, &place, .piece = job->spec.piece};
+    wk_chunk_view view = {input, columns, input->mark, &place,
+                          .piece = job->spec.inputs ? job->spec.piece : EARLY_PIECE};
 
+    if (scan->chunk) {
+        view = *scan->chunk;
+        view.input = input;
+        view.columns = columns;
+        return read_view(job, table, &view, view.place->records, each, context, err);
+    }
     whole.lanes[WK_LEX_RECORD_START].first = input->mark;
     PF_TRY(input->format->join(input, &whole, 1, &place, &shape, err));
     return read_view(job, table, &view, IMP_ALL_ROWS, each, context, err);
@@ -252,6 +270,8 @@ sluice_status imp_scan_deliver(const imp_scan *scan, const wk_fault *fault, slui
         return SLUICE_OK;
     if (table->json && table->row % 4096 == 1)
         PF_TRY(imp_check_in(scan->job, err));
+    if (scan->reports_progress && table->row % PROGRESS_ROWS == 0)
+        PF_TRY(imp_advance(scan->job, PROGRESS_ROWS, err));
     if (table->partitions)
         PF_TRY(imp_fill_partitions(scan->job, table, err));
     if (!fault->present || scan->with_malformed)
@@ -310,24 +330,12 @@ static sluice_status read_cells(void *context, wk_record *record, sluice_error *
     return imp_scan_deliver(r->scan, &r->fault, err);
 }
 
-static sluice_status scan_cells(const imp_scan *scan, const wk_columns *columns, sluice_error *err)
-{
-    cell_reader reader = {.scan = scan};
-
-    if (!scan->chunk)
-        return imp_each_record(scan->job, scan->table, &scan->table->input, columns, read_cells, &reader, err);
-    wk_chunk_view view = *scan->chunk;
-    view.input = &scan->table->input;
-    view.columns = columns;
-    return read_view(scan->job, scan->table, &view, view.place->records, read_cells, &reader, err);
-}
-
 sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err)
 {
     imp_table *table = scan->table;
     sluice_status status;
 
-    table->row = 0;
+    table->row = scan->first_row;
     table->stop = table->truncated = false;
     if (table->json) {
         status = imp_json_scan(scan, err);
@@ -340,7 +348,7 @@ sluice_status imp_scan_run(const imp_scan *scan, sluice_error *err)
             columns.mapping.targets[i] =
                 (wk_target){table->columns[i].stored == WK_UNREADABLE ? WK_TARGET_IGNORE : WK_TARGET_COLUMN,
                             .name = (char *)(uintptr_t)table->columns[i].name}; /* borrowed */
-        status = scan_cells(scan, &columns, err);
+        status = imp_each_record(scan, &columns, read_cells, &(cell_reader){.scan = scan}, err);
         free(columns.mapping.targets);
     }
     for (uint32_t i = 0; i < table->count; i++)

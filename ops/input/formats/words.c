@@ -5,6 +5,8 @@
 #include "platform/files/path.h"
 #include <strings.h>
 
+#define VALID_NAME_MAX 200u /* bytes */
+
 bool imp_is_one_of(const char *text, size_t length, const char *words)
 {
     for (size_t size; *words; words += size + (words[size] == ' ')) {
@@ -48,13 +50,13 @@ wk_heading imp_heading_of(const imp_table *table, uint32_t column)
     return imp_split_heading(&table->columns[column], text);
 }
 
-const char *imp_valid_name(imp_job *job, wk_name text)
+/* Returns its length. */
+static size_t make_valid(wk_name text, char name[VALID_NAME_MAX])
 {
-    char name[201];
     size_t length = 0;
     bool utf8 = st_utf8_is_valid(text.text, text.length);
 
-    for (size_t i = 0; i < text.length && length < sizeof name - 1; i++) {
+    for (size_t i = 0; i < text.length && length < VALID_NAME_MAX; i++) {
         uint8_t c = (uint8_t)text.text[i];
         bool bad = c < ' ' || c == 0x7F || strchr("/\\=:", c) || (c > 0x7F && !utf8);
         if (length > 0 || !(bad || strchr(" _.~@", c)))
@@ -62,7 +64,61 @@ const char *imp_valid_name(imp_job *job, wk_name text)
     }
     while (length > 0 && (name[length - 1] == ' ' || !st_utf8_is_valid(name, length)))
         length--;
+    return length;
+}
+
+const char *imp_valid_name(imp_job *job, wk_name text)
+{
+    char name[VALID_NAME_MAX];
+    const size_t length = make_valid(text, name);
+
     return imp_format(job, "%.*s", (int)length, name);
+}
+
+typedef enum likeness { UNLIKE, LOOSELY_EQUAL, EQUAL } likeness;
+
+static likeness compare_heading(const imp_table *table, uint32_t column, const char *name)
+{
+    char text[VALID_NAME_MAX];
+    const wk_name heading = imp_heading_of(table, column).name, valid = {text, make_valid(heading, text)};
+
+    if (imp_equals(valid, name) || strcmp(table->columns[column].name, name) == 0)
+        return EQUAL;
+    return valid.length > 0 && (wk_is_loosely(&heading, name) || wk_is_loosely(&valid, name)) ? LOOSELY_EQUAL : UNLIKE;
+}
+
+bool imp_column_resembles(const imp_table *table, uint32_t column, const char *name)
+{
+    return compare_heading(table, column, name) != UNLIKE;
+}
+
+uint32_t imp_match_column(const imp_table *table, const char *name)
+{
+    uint32_t found = IMP_NONE, count = 0;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        const likeness like = compare_heading(table, i, name);
+        if (like == EQUAL)
+            return i;
+        if (like == LOOSELY_EQUAL) {
+            found = i;
+            count++;
+        }
+    }
+    return count == 1 ? found : IMP_NONE;
+}
+
+bool imp_is_padded(const char *text, size_t length)
+{
+    return length > 0 && (text[0] == ' ' || text[0] == '\t' || text[length - 1] == ' ' || text[length - 1] == '\t');
+}
+
+bool imp_has_padded_heading(const imp_table *table)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (imp_is_padded(table->columns[i].heading, strlen(table->columns[i].heading)))
+            return true;
+    return false;
 }
 
 /* As Spark, Dask, Hive, DuckDB, polars and pyarrow name the parts of a table, whose name is then its directory's. */

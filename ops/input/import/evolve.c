@@ -27,17 +27,16 @@ bool imp_may_round(const imp_job *job)
 sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *name, bool *ret_may, sluice_error *err)
 {
     const int at = st_type_find_property(type, name);
-    st_snapshot *snapshot = NULL;
+    st_snapshot *seen;
 
     *ret_may = false;
     if (at < 0 || !(imp_evolves(job) || (job->base->open && st_property_has_index_or_tuple(type, (uint32_t)at))) ||
         type->properties[at].type != ST_STRING || !type->properties[at].nullable ||
         !st_property_is_inferred(&type->properties[at]))
         return SLUICE_OK;
-    PF_TRY(imp_snapshot(job, &snapshot, err));
-    const sluice_status status = st_column_is_provisional(snapshot, type->table, name, false, ret_may, err);
-    st_snapshot_close(snapshot);
-    return status;
+    PF_TRY(imp_see(job, &seen, err));
+    PF_TRY(imp_record_read_of(job, type->name, name, IMP_FOR_SPEED, &(uint32_t){0}, err));
+    return st_column_is_provisional(seen, type->table, name, false, ret_may, err);
 }
 
 sluice_status imp_find_provisional(imp_job *job, sluice_error *err)
@@ -60,7 +59,10 @@ static sluice_status retype(imp_job *job, st_schema *schema, const st_type_def *
 
     if (wanted != ST_STRING && st_property_may_retype(schema, type, at, wanted))
         PF_TRY(imp_may_retype(job, type, type->properties[at].name, &may, err));
-    return may ? st_schema_retype_property(schema, type->table, at, wanted, err) : SLUICE_OK;
+    if (!may)
+        return SLUICE_OK;
+    PF_TRY(imp_record_read_of(job, type->name, type->properties[at].name, IMP_ON_ALL, &(uint32_t){0}, err));
+    return st_schema_retype_property(schema, type->table, at, wanted, err);
 }
 
 static st_type_def *find_type(st_schema *schema, const char *name)
@@ -85,7 +87,8 @@ static sluice_status add_property(st_schema *schema, const st_type_def *type, co
 typedef struct target { /* a type of the graph that a group's rows may go to */
     struct target *next;
     st_type_def *type;
-    int *properties; /* per column; -1: none */
+    int *properties;   /* per column; -1: none */
+    bool *has_rounded; /* per property: a warning has quoted such a value */
     st_converter *scratch;
 } target;
 
@@ -100,23 +103,56 @@ static bool needs_null(const imp_job *job, const imp_table *table, const st_prop
     return property->type != ST_STRING && imp_is_null_word(cell);
 }
 
-static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *err)
+/* A spreadsheet shows a long code as 4.00638E+12, and saves it so. */
+static sluice_status note_rounded(imp_inference *in, const imp_table *table, const target *to, uint32_t column,
+                                  sluice_error *err)
+{
+    imp_job *job = in->job;
+    const st_type_def *stored = &job->base->types[to->type - job->grown->types];
+    const st_property *property = &stored->properties[to->properties[column]];
+    const wk_cell *cell = &table->cells[column];
+    bool *is_noted = &to->has_rounded[to->properties[column]];
+
+    if (*is_noted || to->type->properties[to->properties[column]].type == property->type ||
+        !wk_may_be_rounded(&table->dialect.spelling, property->type, cell->text, cell->length))
+        return SLUICE_OK;
+    PF_TRY(imp_require_caller(job, err));
+    *is_noted = true;
+    return imp_add_finding(
+        in, OP_WARN_VALUE_ROUNDED,
+        imp_format(job,
+                   "%s:%llu: %s looks like an integer that a spreadsheet has rounded, and makes floats "
+                   "of %s.%s; if so, export the column as text or with all its digits",
+                   table->given.path, (unsigned long long)table->line, imp_example_of(job, table, cell).shown,
+                   stored->name, property->name),
+        err);
+}
+
+static sluice_status fit_cell(imp_inference *in, const imp_group *group, const target *to, uint32_t column,
+                              sluice_error *err)
 {
     const imp_table *table = group->source->table;
+    const st_property *property = &to->type->properties[to->properties[column]];
+    const wk_cell *cell = &table->cells[column];
+    const bool is_plain = cell->kind > WK_CELL_NULL && !group->fields[column].suffix[0];
+    const st_type wanted =
+        is_plain ? wk_widened_type(&table->dialect.spelling, property->type, cell->text, cell->length, to->scratch)
+                 : property->type;
+    const bool allows_null = !property->nullable && needs_null(in->job, table, property, cell);
 
+    if (wanted != property->type || allows_null) {
+        PF_TRY(imp_require_caller(in->job, err));
+        PF_TRY(wk_loosen(to->type, (uint32_t)to->properties[column], wanted, allows_null, err));
+    }
+    return is_plain ? note_rounded(in, table, to, column, err) : SLUICE_OK;
+}
+
+static sluice_status fit_row(imp_inference *in, imp_group *group, sluice_error *err)
+{
     IMP_EACH (const target, to, group->work)
-        for (uint32_t i = 0; i < table->count; i++) {
-            if (to->properties[i] < 0)
-                continue;
-            const st_property *property = &to->type->properties[to->properties[i]];
-            const wk_cell *cell = &table->cells[i];
-            const bool plain = cell->kind > WK_CELL_NULL && !group->fields[i].suffix[0];
-            PF_TRY(wk_loosen(
-                to->type, (uint32_t)to->properties[i],
-                plain ? wk_widened_type(&table->dialect.spelling, property->type, cell->text, cell->length, to->scratch)
-                      : property->type,
-                !property->nullable && needs_null(in->job, table, property, cell), err));
-        }
+        for (uint32_t i = 0; i < group->source->table->count; i++)
+            if (to->properties[i] >= 0)
+                PF_TRY(fit_cell(in, group, to, i, err));
     return SLUICE_OK;
 }
 
@@ -136,6 +172,7 @@ static sluice_status add_target(imp_inference *in, imp_group *group, st_schema *
     *to = (target){group->work, type, .scratch = scratch};
     group->work = to;
     IMP_NEW(in->job, to->properties, table->count + 1);
+    IMP_NEW(in->job, to->has_rounded, known + 1);
     for (uint32_t i = 0; i < table->count; i++) {
         const imp_property *property = group->fields[i].property;
         const bool stored = property && property->end < 0 && !property->dropped;
@@ -197,7 +234,7 @@ sluice_status imp_find_growth(imp_inference *in, sluice_error *err)
     IMP_EACH (const imp_type, node, in->types)
         if (node->known && node->implied)
             PF_TRY(allow_bare_nodes(job, find_type(job->grown, node->name), err));
-    sluice_status status = imp_scan_groups(in, in->limit, fit_row, err);
+    sluice_status status = imp_scan_groups(in, in->limit, &(imp_group_pass){.each = fit_row}, err);
     st_converter_free(&scratch);
     for (uint32_t i = 0; i < job->base->type_count && status == SLUICE_OK; i++)
         if (has_changed(&job->base->types[i], &job->grown->types[i]))

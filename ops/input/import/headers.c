@@ -86,6 +86,16 @@ static bool has_header_word(const imp_job *job, const imp_table *table)
     return names_endpoints(job, table);
 }
 
+bool imp_names_columns(const imp_job *job, const imp_table *table)
+{
+    uint32_t usual = 0;
+
+    while (usual < table->count &&
+           imp_is_one_of(table->columns[usual].heading, strlen(table->columns[usual].heading), HEADER_WORDS))
+        usual++;
+    return usual == table->count || names_endpoints(job, table);
+}
+
 static sluice_status collect_values(void *context, imp_table *table, sluice_error *err)
 {
     evidence *e = context;
@@ -294,6 +304,16 @@ static sluice_status weigh_first_row(evidence *e, imp_table *table, verdict *ret
     return SLUICE_OK;
 }
 
+static bool is_all_text(const imp_table *table)
+{
+    for (uint32_t i = 0; i < table->count; i++) {
+        const wk_cell cell = first_cell(table, i);
+        if (wk_nature_of(&table->dialect.spelling, &cell).typed)
+            return false;
+    }
+    return true;
+}
+
 /* `has_sibling`: another file of its type has a header row that would fit. */
 static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibling, bool *ret_header, sluice_error *err)
 {
@@ -302,7 +322,8 @@ static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibli
 
     PF_TRY(weigh_first_row(e, table, &found, err));
     *ret_header = found != IS_DATA;
-    if (found != IS_DOUBTFUL || job->schema_only)
+    table->has_text_for_data = found == IS_DATA && is_all_text(table);
+    if (found != IS_DOUBTFUL || job->schema_only || imp_remembers_header(job, table))
         return SLUICE_OK;
     sluice_error question = {0};
     (void)imp_fail(table, 1, SLUICE_INPUT_SYNTAX,
@@ -488,8 +509,8 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
         const imp_table *sibling = nameless ? find_sibling(job, table, end) : NULL;
         if (!sibling)
             continue;
-        op_note(job->call, "%s has no header row, so it takes that of %s%s", table->given.path, sibling->given.path,
-                job->schema_only ? "; load it with --header first" : "");
+        op_warn(job->call, OP_WARN_HEADER_BORROWED, "%s has no header row, so it takes that of %s%s", table->given.path,
+                sibling->given.path, job->schema_only ? "; load it with --header first" : "");
         PF_TRY(borrow_header(job, table, sibling, err));
     }
     return SLUICE_OK;

@@ -53,9 +53,9 @@ sluice_status imp_find_steps(imp_job *job, sluice_error *err);
 
 /* ---- retry.c ---- */
 
-/* Looks up the operation id, and sets job->options.request. Call it after each imp_read_base. */
-sluice_status imp_identify(imp_job *job, sluice_error *err);
-/* Only sets it, even without an operation id: a generated one can be retried too. */
+typedef enum imp_digest_kind { IMP_BY_CONTENT, IMP_BY_PATH } imp_digest_kind;
+sluice_status imp_digest_request(imp_job *job, imp_digest_kind kind, sluice_error *err); /* sets job->options.request */
+/* The same by content, unless the caller has set it. A generated operation id can be retried too. */
 sluice_status imp_digest_inputs(imp_job *job, sluice_error *err);
 /* The first receipt of an import that has no plan. */
 sluice_status imp_repeat(imp_job *job, co_load_result *result, sluice_error *err);
@@ -75,6 +75,7 @@ void imp_plan_put_options(st_json *json, const imp_table *table);
 /* The "options" of a plan's input, which the record of an import also has. Reading copies texts into the arena. */
 void imp_dialect_put(st_json *json, const wk_dialect *dialect);
 sluice_status imp_dialect_read(const st_node *object, pf_arena *arena, wk_dialect *dialect, sluice_error *err);
+bool imp_dialects_are_equal(const wk_dialect *a, const wk_dialect *b); /* one is a copy of the other, perhaps changed */
 void imp_dialect_overlay(wk_dialect *dialect, const wk_dialect *stated); /* copies those that are set */
 sluice_status imp_plan_bind(imp_job *job, sluice_error *err);
 sluice_status imp_plan_indent(const imp_job *job, pf_buffer *text, sluice_error *err);

@@ -23,7 +23,7 @@ typedef struct audit {
     st_row_cursor rows[TABLES]; /* in `probed` */
     int column;                 /* of the nodes */
     int referenced;             /* of the targets; -1: a key that is not one column */
-    bool refers_to_key;
+    bool refers_to_key, only_targets;
     char form;
     bool is_stale;
 
@@ -218,7 +218,7 @@ static sluice_status examine_tables(audit *a, sluice_error *err)
 
     for (int i = 0; i < TABLES; i++)
         PF_TRY(st_table_reader_get(a->probed, a->types[i]->table, &a->rows[i].reader, err));
-    for (int i = 0; i < TABLES; i++)
+    for (int i = a->only_targets ? TARGETS : 0; i < TABLES; i++)
         if (i != TARGETS || (!a->refers_to_key && a->referenced >= 0))
             PF_TRY(st_diff_table(a->before, a->after, a->types[i]->table, examine_change, &tables[i], err));
     return SLUICE_OK;
@@ -266,12 +266,12 @@ static sluice_status open_earlier(audit *a, st_graph *graph, const st_reach *par
 }
 
 sluice_status imp_audit_link(st_graph *graph, const co_receipt *commit, const st_reach *source,
-                             const imp_stored_link *link, bool *ret_is_stale, sluice_error *err)
+                             const imp_stored_link *link, bool only_targets, bool *ret_is_stale, sluice_error *err)
 {
     const st_reach place = {commit->incarnation, commit->generation, commit->index};
     const st_reach parent = commit->index > 0 ? (st_reach){place.incarnation, place.generation, place.index - 1}
                                               : (st_reach){place.incarnation, place.generation - 1, ST_INDEX_LAST};
-    audit a = {0};
+    audit a = {.only_targets = only_targets};
     sluice_status status;
 
     PF_GOTO(status, done, st_snapshot_open_commit(graph, &place, &a.after, err));

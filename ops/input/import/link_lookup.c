@@ -2,13 +2,14 @@
  * Finds the key of the node that has a given value in another column, so that edges can refer to nodes by that column.
  *
  * A lookup holds the nodes as they will be after the import: the rows of the inputs, and the stored rows that those do not
- * replace. It reads one snapshot. If another writer deletes a node meanwhile, the loader refuses its edges as usual.
+ * replace. The values that are sought among the stored rows are part of the import's read set (passes/stored.h).
+ *
+ * A link that omits dangling references has a lookup too, even if it refers to the key.
  */
 #include "ops/input/import/links.h"
 #include "ops/input/import/survey.h"
-#include "platform/files/user_tree.h"
 
-#define FIRST_ROOM 65536u
+enum { HAS_NO_TEXT, HAS_KEY_TEXT }; /* the tags of mentions */
 
 imp_lookup imp_lookup_make(imp_job *job, const char *node, const char *column, st_type type, st_type key_type)
 {
@@ -20,70 +21,58 @@ imp_lookup imp_lookup_make(imp_job *job, const char *node, const char *column, s
     return lookup;
 }
 
-/* Appends job->key, which ends in a zero byte. The texts grow with the number of rows, so they are in a temporary file. */
-static sluice_status keep_key(const imp_job *job, imp_lookup *lookup, sluice_error *err)
+sluice_status imp_lookup_combine(imp_job *job, void *context, imp_key *entry, bool is_new, const imp_mention *mention,
+                                 sluice_error *err)
 {
-    if (lookup->length + job->key.length > lookup->room) {
-        const size_t room = 2 * (lookup->length + job->key.length) + FIRST_ROOM;
-        void *keys = NULL;
-        PF_TRY(pf_spill_map(room, &keys, err));
-        if (lookup->keys)
-            memcpy(keys, lookup->keys, lookup->length);
-        pf_spill_unmap(lookup->keys, lookup->room);
-        lookup->keys = keys;
-        lookup->room = room;
-    }
-    memcpy(lookup->keys + lookup->length, job->key.data, job->key.length);
-    lookup->length += job->key.length;
-    return SLUICE_OK;
+    (void)context;
+    if (!is_new && entry->row_hash != mention->key.row_hash)
+        entry->row_hash = IMP_SEVERAL;
+    return is_new && mention->tag == HAS_KEY_TEXT ? imp_key_keep_text(job, entry, mention->text, err) : SLUICE_OK;
 }
 
 /* `value` has been digested, and job->key is the key of its node. */
-static sluice_status add_entry(imp_job *job, imp_lookup *lookup, imp_key value, sluice_error *err)
+static sluice_status add_entry(imp_job *job, const imp_lookup *lookup, imp_key value, sluice_error *err)
 {
-    const uint64_t node = imp_key_digest(job, 0).hash | 1;
-    imp_key *entry;
+    imp_mention mention = {.key = value};
 
-    PF_TRY(imp_key_insert(job, value, &entry, err));
-    if (entry->row_hash) {
-        entry->row_hash = entry->row_hash == node ? node : IMP_SEVERAL;
-        return SLUICE_OK;
+    mention.key.row_hash = imp_key_digest(job, 0).hash | 1;
+    if (lookup->keeps_keys) {
+        mention.tag = HAS_KEY_TEXT;
+        mention.text = (wk_name){(const char *)job->key.data, job->key.length - 1};
     }
-    entry->row_hash = node;
-    entry->line = lookup->length & 0xFFFFFFFFFF;
-    return lookup->keeps_keys ? keep_key(job, lookup, err) : SLUICE_OK;
+    return imp_collect(job, &mention, err);
 }
 
-sluice_status imp_lookup_add(imp_job *job, imp_lookup *lookup, const wk_cell *value, const wk_cell *key,
+sluice_status imp_lookup_add(imp_job *job, const imp_lookup *lookup, const wk_cell *value, const wk_cell *key,
                              sluice_error *err)
 {
-    imp_key *added;
-
     if (key->kind <= WK_CELL_NULL || (value->kind == WK_CELL_ABSENT && job->options.mode == CO_LOAD_UPSERT))
         return SLUICE_OK; /* an upsert keeps the stored value */
     PF_TRY(imp_key_set(job, value, lookup->type, err));
     const imp_key digest = imp_key_digest(job, lookup->set);
     PF_TRY(imp_key_set(job, key, lookup->key_type, err));
     if (lookup->listed)
-        PF_TRY(imp_key_add(job, lookup->listed, &added, err));
+        PF_TRY(imp_collect(job, &(imp_mention){.key = imp_key_digest(job, lookup->listed)}, err));
     return value->kind > WK_CELL_NULL ? add_entry(job, lookup, digest, err) : SLUICE_OK;
 }
 
-static sluice_status add_stored_row(imp_job *job, void *context, const st_batch *batch, uint64_t row, sluice_error *err)
+static sluice_status add_stored_row(imp_job *job, void *context, const imp_stored_row *row, sluice_error *err)
 {
-    imp_lookup *lookup = context;
+    const imp_lookup *lookup = context;
 
-    if (!st_column_datum(&batch->columns[1], row).bytes)
+    if (!st_column_datum(&row->columns[1], row->row).bytes)
         return SLUICE_OK;
-    PF_TRY(imp_key_of_stored(job, &batch->columns[1], 1, row, err));
+    PF_TRY(imp_key_of_stored(job, &row->columns[1], 1, row->row, err));
     const imp_key digest = imp_key_digest(job, lookup->set);
-    PF_TRY(imp_key_of_stored(job, batch->columns, 1, row, err));
+    PF_TRY(imp_key_of_stored(job, row->columns, 1, row->row, err));
     return lookup->listed && imp_key_find(job, lookup->listed) ? SLUICE_OK : add_entry(job, lookup, digest, err);
 }
 
 sluice_status imp_lookup_add_stored(imp_job *job, imp_lookup *lookup, sluice_error *err)
 {
-    return imp_scan_stored(job, lookup->node, lookup->column, add_stored_row, lookup, err);
+    const imp_stored column = {lookup->node, lookup->column, IMP_ON_SOUGHT, add_stored_row,
+                               .combiner = {lookup, .combine = imp_lookup_combine}};
+    return imp_include_stored(job, lookup->set, &column, err);
 }
 
 /* ---- the lookups of a plan ---- */
@@ -115,40 +104,56 @@ static sluice_status add_row(void *context, imp_table *table, sluice_error *err)
     return SLUICE_OK;
 }
 
+static uint64_t count_filling_rows(void *context, const imp_table *table)
+{
+    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+        if (source_of(m, ((const filling *)context)->lookup) != IMP_NONE)
+            return IMP_ALL_ROWS;
+    return 0;
+}
+
+static sluice_status read_filling_rows(void *context, imp_piece *piece, sluice_error *err)
+{
+    piece->scan.each = add_row;
+    piece->scan.context = context;
+    return imp_scan_run(&piece->scan, err);
+}
+
 static sluice_status fill(imp_job *job, imp_lookup *lookup, const st_type_def *node, sluice_error *err)
 {
     bool has_input = false;
 
-    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        bool has_column = false;
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
             if (m->type == node && m->as_is)
                 return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, NULL, err,
                                 "edges refer to %s.%s, so its mapping needs \"columns\"", node->name, lookup->column);
             has_input |= m->type == node;
-            has_column |= source_of(m, lookup) != IMP_NONE;
         }
-        if (has_column)
-            PF_TRY(imp_scan_run(
-                &(imp_scan){job, table, IMP_ALL_ROWS, add_row, &(filling){job, lookup}, .with_malformed = false}, err));
-    }
+    PF_TRY(imp_pass_run(job,
+                        &(imp_pass){&(filling){job, lookup}, count_filling_rows, read_filling_rows,
+                                    .combiner.combine = imp_lookup_combine},
+                        err));
     return has_input && imp_replaces_types(job) && !node->shared ? SLUICE_OK : imp_lookup_add_stored(job, lookup, err);
 }
 
 static sluice_status open_lookup(imp_job *job, imp_mapping *mapping, sluice_error *err)
 {
     const st_type_def *node = &job->schema->types[mapping->type->to];
-    const st_property *column = &node->properties[st_type_find_property(node, mapping->to_column)];
+    const st_property *column =
+        &node->properties[mapping->to_column ? (uint32_t)st_type_find_property(node, mapping->to_column)
+                                             : node->key[0]];
 
     IMP_EACH (imp_lookup, lookup, job->lookups)
-        if (lookup->node == node->name && lookup->column == column->name) {
+        if (lookup->node == node->name && lookup->column == column->name &&
+            (lookup->keeps_keys || !mapping->to_column)) {
             mapping->lookup = lookup;
             return SLUICE_OK;
         }
     IMP_NEW(job, mapping->lookup, 1);
     *mapping->lookup = imp_lookup_make(job, node->name, column->name, column->type,
                                        node->key_count ? node->properties[node->key[0]].type : ST_STRING);
-    mapping->lookup->keeps_keys = true;
+    mapping->lookup->keeps_keys = mapping->to_column != NULL;
     mapping->lookup->next = job->lookups;
     job->lookups = mapping->lookup;
     return fill(job, mapping->lookup, node, err);
@@ -156,25 +161,19 @@ static sluice_status open_lookup(imp_job *job, imp_mapping *mapping, sluice_erro
 
 sluice_status imp_lookups_open(imp_job *job, sluice_error *err)
 {
+    job->lookups = NULL;
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
         for (imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
-            if (m->to_column)
+            if (m->to_column || m->omits_dangling)
                 PF_TRY(open_lookup(job, m, err));
     return SLUICE_OK;
-}
-
-void imp_lookups_close(imp_job *job)
-{
-    IMP_EACH (const imp_lookup, lookup, job->lookups)
-        pf_spill_unmap(lookup->keys, lookup->room);
-    job->lookups = NULL;
 }
 
 /* ---- the targets of a row ---- */
 
 typedef struct resolving {
     imp_job *job;
-    const imp_lookup *lookup;
+    const imp_mapping *mapping;
     const char *column; /* of the reference */
     imp_target_fn *each;
     void *context;
@@ -183,15 +182,20 @@ typedef struct resolving {
 static sluice_status resolve(void *context, const wk_cell *item, sluice_error *err)
 {
     const resolving *r = context;
-    const imp_lookup *lookup = r->lookup;
+    const imp_lookup *lookup = r->mapping->lookup;
+    const imp_key *entry;
     char shown[WK_SHOWN_ROOM];
 
     if (!lookup)
         return r->each(r->context, item, NULL, err);
     PF_TRY(imp_key_set(r->job, item, lookup->type, err));
-    const imp_key *entry = imp_key_find(r->job, lookup->set);
+    PF_TRY(imp_key_seek(r->job, lookup->set, &entry, err));
+    if (!entry && r->mapping->omits_dangling)
+        return r->each(r->context, NULL, NULL, err);
+    if (entry && !r->mapping->to_column)
+        return r->each(r->context, item, NULL, err);
     if (entry && entry->row_hash != IMP_SEVERAL) {
-        const char *key = lookup->keys + entry->line;
+        const char *key = imp_key_text(r->job, entry);
         return r->each(r->context, &(wk_cell){WK_CELL_QUOTED, key, strlen(key)}, NULL, err);
     }
     wk_fault fault = {0};
@@ -206,12 +210,12 @@ sluice_status imp_each_target(imp_job *job, const imp_table *table, const imp_ma
 {
     const st_type_def *node = mapping->type->edge ? &job->schema->types[mapping->type->to] : mapping->type;
     const uint32_t column = mapping->sources[mapping->target_field];
-    resolving r = {job, mapping->to_column ? mapping->lookup : NULL, table->columns[column].name, each, context};
+    resolving r = {job, mapping, table->columns[column].name, each, context};
     imp_items items = {mapping->form ? mapping->form : (char)IMP_FORM_ONE, ST_STRING, "id", resolve, &r};
 
-    if (r.lookup) {
-        items.type = r.lookup->type;
-        items.member = r.lookup->column;
+    if (mapping->lookup) {
+        items.type = mapping->lookup->type;
+        items.member = mapping->lookup->column;
     } else if (node->key_count == 1) {
         items.type = node->properties[node->key[0]].type;
         items.member = node->properties[node->key[0]].name;

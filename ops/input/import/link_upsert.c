@@ -2,34 +2,40 @@
  * An upsert deletes nothing, so it would keep the edge of a reference that a row no longer has. Such an upsert is refused.
  * With --as-before it moves the edge instead: the load deletes the stale edges, and gets only those that the graph lacks.
  *
- * For each edge type that links fill, the inputs' rows and their edges go into two sets. A stored edge is stale if its
- * source is among those rows and the edge is not.
+ * For each edge type that links fill, the inputs' rows go into a set, and their edges into another that counts them. A stored
+ * edge is stale if its source is among those rows, and the inputs have fewer such edges than the graph.
  */
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 
-/* The last two skip each row whose key a later one repeats. */
-typedef enum link_pass { ADD_ALL_ROWS, ADD_LAST_ROWS, WRITE_NEW_EDGES } link_pass;
+#define IDS_STEP 4096u
+
+/* All but the first skip each row whose key a later one repeats. */
+typedef enum link_pass { ADD_ALL_ROWS, ADD_LAST_ROWS, PROBE_SOURCES, WRITE_NEW_EDGES } link_pass;
+
+typedef enum mention_kind { SOURCE, LINKED_ROW, EDGE, SINGLE_EDGE, STORED_EDGE } mention_kind; /* a mention's tag */
 
 typedef struct link_check {
     imp_job *job;
     const st_type_def *type;
-    uint32_t sources;             /* set of keys; an entry has the place of its row */
-    uint32_t edges;               /* set of pairs of keys */
+    uint32_t sources;             /* set of keys; an entry has the place of its last row, whose number is row_hash */
+    uint32_t edges;               /* set of pairs of keys; row_hash counts them */
     const st_column_spec *target; /* the edges' second column */
     st_column_builder *composite; /* for one value of it, if that is a composite key; else NULL */
+    imp_stored stored;
+    imp_example refused; /* the first row whose old edge would stay */
+    bool has_repeated_rows;
 
     /* If edges move */
-    st_row_set *stale;        /* the ids of those to delete; NULL: none may be */
-    uint32_t present;         /* set of the pairs that the graph or the load has */
-    bool has_superseded_rows; /* with other references than the last row of their key */
+    imp_stream *stale; /* the ids of those to delete; NULL: none may be */
+    uint32_t present;  /* like `edges`, of the graph */
+    uint32_t written;
 
-    /* Of the mapping that is being read */
+    /* Of the row that is being read */
     link_pass pass;
     const imp_table *table;
     const imp_mapping *mapping;
-    uint32_t rows;    /* set of keys; row_hash is the `targets` of the last row with that key */
-    imp_key source;   /* of the current row */
+    imp_key source;
     uint64_t targets; /* the sum of their hashes */
 } link_check;
 
@@ -57,15 +63,16 @@ static st_type key_type(const imp_job *job, uint32_t node)
     return type->properties[type->key[0]].type;
 }
 
-static sluice_status refuse(const link_check *check, const imp_table *table, uint64_t line, sluice_error *err)
+static sluice_status refuse(const link_check *check, sluice_error *err)
 {
+    const imp_table *table = check->refused.table;
     const char *columns = "";
 
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
         if (m->type == check->type && imp_linked_property(check->job, table, m))
             columns =
                 imp_format(check->job, "%s%s%s", columns, columns[0] ? " or " : "", table->columns[m->keys[1]].name);
-    return imp_fail(table, line, SLUICE_CONSTRAINT_CARDINALITY,
+    return imp_fail(table, check->refused.line, SLUICE_CONSTRAINT_CARDINALITY,
                     check->job->recall || check->job->entries || check->job->options.skip_bad_rows
                         ? "--mode sync replaces such edges, given all rows; or give each row once, and first delete "
                           "its old edge with `load --mode delete`"
@@ -110,84 +117,200 @@ static sluice_status set_target_key(const link_check *check, const wk_cell *key,
     return imp_key_of_stored(check->job, &parsed, 1, 0, err);
 }
 
-static sluice_status add_edge(void *context, const wk_cell *key, const wk_fault *fault, sluice_error *err)
-{
-    link_check *check = context;
-    imp_key *added;
+/* ---- the sets ---- */
 
-    if (fault) /* imp_split has rejected it */
-        return SLUICE_OK;
-    PF_TRY(set_target_key(check, key, err));
-    check->targets += imp_key_digest(check->job, 0).hash | 1;
-    PF_TRY(append_source(check->job, &check->source, err));
-    PF_TRY(imp_key_add(check->job, check->pass == WRITE_NEW_EDGES ? check->present : check->edges, &added, err));
-    return added && check->pass == WRITE_NEW_EDGES ? write_edge(check, key, err) : SLUICE_OK;
+static void note_refused(link_check *check, const imp_key *place, uint64_t row)
+{
+    const imp_example at = {"", &check->job->tables[place->table], place->line, row};
+
+    if (imp_example_precedes(&at, &check->refused))
+        check->refused = at;
 }
 
-static sluice_status add_row(void *context, imp_table *table, sluice_error *err)
+static uint64_t count_edges(const imp_job *job, imp_key edge, uint32_t set)
+{
+    edge.set = set;
+    const imp_key *entry = imp_key_lookup(job, &edge);
+    return entry ? entry->row_hash : 0;
+}
+
+static sluice_status combine(imp_job *job, void *context, imp_key *entry, bool is_new, const imp_mention *mention,
+                             sluice_error *err)
 {
     link_check *check = context;
-    imp_job *job = check->job;
-    const imp_mapping *mapping = check->mapping;
-    imp_key *entry;
 
-    for (const imp_condition *c = mapping->where; c < mapping->where + mapping->where_count; c++)
-        if (c->value->kind == ST_NODE_STRING &&
-            !imp_equals((wk_name){table->cells[c->column].text, table->cells[c->column].length}, c->value->text))
-            return SLUICE_OK; /* a row of another type */
-    if (!imp_has_value(table, mapping->keys[0]) || table->cells[mapping->keys[1]].kind == WK_CELL_ABSENT)
-        return SLUICE_OK;
-    PF_TRY(imp_key_set(job, &table->cells[mapping->keys[0]], key_type(job, check->type->from), err));
-    check->source = imp_key_digest(job, check->rows);
-    PF_TRY(imp_key_get(job, check->sources, &entry, err));
-    if (check->pass != ADD_ALL_ROWS && (entry->table != table->number || entry->line != table->line))
-        return SLUICE_OK;
-    entry->table = table->number & 0xFFFFFF;
-    entry->line = table->line & 0xFFFFFFFFFF;
-    check->targets = 0;
-    if (mapping->form || !imp_selects(job, table, mapping))
-        PF_TRY(imp_each_target(job, table, mapping, add_edge, check, err));
-    else /* the empty text is a key too */
-        PF_TRY(add_edge(check, &table->cells[mapping->keys[1]], NULL, err));
-    PF_TRY(imp_key_insert(job, check->source, &entry, err));
-    const bool differs = entry->row_hash && entry->row_hash != check->targets;
-    if (differs && !check->stale)
-        return refuse(check, table, table->line, err);
-    check->has_superseded_rows |= differs;
-    entry->row_hash = check->targets;
+    switch ((mention_kind)mention->tag) {
+    case LINKED_ROW:
+        check->has_repeated_rows |= !is_new;
+        if (entry->row_hash != mention->key.row_hash && !check->stale)
+            note_refused(check, &mention->key, mention->row);
+        *entry = mention->key;
+        break;
+    case SOURCE:
+        *entry = mention->key;
+        break;
+    case EDGE:
+        entry->row_hash++;
+        break;
+    case SINGLE_EDGE:
+        entry->row_hash += entry->row_hash == 0;
+        break;
+    case STORED_EDGE:
+        if (++entry->row_hash > count_edges(job, mention->key, check->edges))
+            return imp_stream_put(check->stale, &mention->row, sizeof mention->row, err);
+    }
     return SLUICE_OK;
 }
 
-static sluice_status check_stored_edge(imp_job *job, void *context, const st_batch *batch, uint64_t row,
-                                       sluice_error *err)
+static sluice_status declare_findings(imp_job *job, void *context, sluice_error *err)
 {
-    const link_check *check = context;
-    imp_key *added;
+    link_check *check = context;
 
-    PF_TRY(imp_key_of_stored(job, batch->columns, 1, row, err));
+    PF_TRY(imp_tally(job, &check->has_repeated_rows, sizeof(bool), imp_merge_flags, err));
+    return imp_tally(job, &check->refused, sizeof check->refused, imp_merge_example, err);
+}
+
+static sluice_status check_stored_edge(imp_job *job, void *context, const imp_stored_row *row, sluice_error *err)
+{
+    link_check *check = context;
+
+    PF_TRY(imp_key_of_stored(job, row->columns, 1, row->row, err));
     const imp_key *found = imp_key_find(job, check->sources);
     if (!found)
         return SLUICE_OK;
     const imp_key source = *found;
-    PF_TRY(imp_key_of_stored(job, &batch->columns[1], 1, row, err));
+    PF_TRY(imp_key_of_stored(job, &row->columns[1], 1, row->row, err));
     PF_TRY(append_source(job, &source, err));
+    if (check->stale)
+        return imp_collect(job, &(imp_mention){imp_key_digest(job, check->present), row->id, .tag = STORED_EDGE}, err);
     if (imp_key_find(job, check->edges))
-        return check->stale ? imp_key_add(job, check->present, &added, err) : SLUICE_OK;
-    return check->stale ? st_row_set_add(check->stale, batch->row_ids[row], err)
-                        : refuse(check, &job->tables[source.table], source.line, err);
-}
-
-/* Gives the loader the stream that the next pass over this mapping writes, instead of that of imp_split. */
-static sluice_status replace_stream(link_check *check, imp_mapping *mapping, sluice_error *err)
-{
-    co_load_input *input = (void *)check->job->inputs.data;
-
-    while (input->source != &mapping->stream->source)
-        input++;
-    PF_TRY(imp_stream_new(check->job, &mapping->stream, err));
-    input->source = &mapping->stream->source;
+        return SLUICE_OK;
+    PF_TRY(declare_findings(job, check, err));
+    note_refused(check, &source, source.row_hash);
     return SLUICE_OK;
 }
+
+/* ---- the rows of the inputs ---- */
+
+static sluice_status write_if_new(link_check *check, const wk_cell *key, sluice_error *err)
+{
+    imp_job *job = check->job;
+    const imp_key edge = imp_key_digest(job, 0);
+    const uint64_t wanted = count_edges(job, edge, check->edges), present = count_edges(job, edge, check->present);
+    bool is_new = false;
+
+    if (wanted > present)
+        PF_TRY(imp_rank_mention(job, check->table, check->written, (uint32_t)(wanted - present) & INT32_MAX, &is_new,
+                                err));
+    return is_new ? write_edge(check, key, err) : SLUICE_OK;
+}
+
+static sluice_status add_edge(void *context, const wk_cell *key, const wk_fault *fault, sluice_error *err)
+{
+    link_check *check = context;
+
+    (void)fault;
+    if (!key) /* imp_split has rejected or counted it */
+        return SLUICE_OK;
+    PF_TRY(set_target_key(check, key, err));
+    check->targets += imp_key_digest(check->job, 0).hash | 1;
+    PF_TRY(append_source(check->job, &check->source, err));
+    if (check->pass == WRITE_NEW_EDGES)
+        return write_if_new(check, key, err);
+    const bool is_single = check->type->identity == ST_EDGE_KEYED || check->mapping->distinct;
+    return imp_collect(check->job,
+                       &(imp_mention){imp_key_digest(check->job, check->edges), .tag = is_single ? SINGLE_EDGE : EDGE},
+                       err);
+}
+
+static bool has_link_value(const imp_table *table, const imp_mapping *mapping)
+{
+    for (const imp_condition *c = mapping->where; c < mapping->where + mapping->where_count; c++)
+        if (c->value->kind == ST_NODE_STRING &&
+            !imp_equals((wk_name){table->cells[c->column].text, table->cells[c->column].length}, c->value->text))
+            return false; /* a row of another type */
+    return imp_has_value(table, mapping->keys[0]) && table->cells[mapping->keys[1]].kind != WK_CELL_ABSENT;
+}
+
+/* job->key is the key of the row. */
+static sluice_status add_edges(link_check *check, sluice_error *err)
+{
+    const imp_mapping *mapping = check->mapping;
+
+    check->source = imp_key_digest(check->job, 0);
+    check->targets = 0;
+    if (mapping->form || mapping->omits_dangling || !imp_selects(check->job, check->table, mapping))
+        return imp_each_target(check->job, check->table, mapping, add_edge, check, err);
+    return add_edge(check, &check->table->cells[mapping->keys[1]], NULL, err); /* the empty text is a key too */
+}
+
+/* The files of one link share a set, so that a row in two of them is compared with itself. */
+static sluice_status add_linked_row(link_check *check, sluice_error *err)
+{
+    imp_mention mention = imp_mention_of(check->job, check->table, check->sources);
+
+    if (!check->stored.is_probed)
+        PF_TRY(imp_stored_seek(check->job, &check->stored, err));
+    PF_TRY(add_edges(check, err));
+    mention.tag = SOURCE;
+    mention.key.row_hash = mention.row;
+    PF_TRY(imp_collect(check->job, &mention, err));
+    mention.tag = LINKED_ROW;
+    mention.key.set = check->mapping->link_rows;
+    mention.key.row_hash = check->targets;
+    return imp_collect(check->job, &mention, err);
+}
+
+static sluice_status read_row(void *context, imp_table *table, sluice_error *err)
+{
+    link_check *check = context;
+
+    check->table = table;
+    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
+        if (m->type != check->type || !m->link_rows || !has_link_value(table, m))
+            continue;
+        check->mapping = m;
+        PF_TRY(imp_key_set(check->job, &table->cells[m->keys[0]], key_type(check->job, check->type->from), err));
+        if (check->pass == ADD_ALL_ROWS) {
+            PF_TRY(add_linked_row(check, err));
+            continue;
+        }
+        const imp_key *last = imp_key_find(check->job, check->sources);
+        if (!last || last->table != table->number || last->row_hash != table->row)
+            continue;
+        if (check->pass == PROBE_SOURCES)
+            return imp_stored_seek(check->job, &check->stored, err);
+        PF_TRY(add_edges(check, err));
+    }
+    return SLUICE_OK;
+}
+
+static uint64_t count_linked_rows(void *context, const imp_table *table)
+{
+    for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++)
+        if (m->type == ((const link_check *)context)->type && m->link_rows)
+            return IMP_ALL_ROWS;
+    return 0;
+}
+
+static sluice_status read_piece(void *context, imp_piece *piece, sluice_error *err)
+{
+    piece->scan.each = read_row;
+    piece->scan.context = context;
+    return imp_scan_run(&piece->scan, err);
+}
+
+static sluice_status read_rows(link_check *check, link_pass pass, sluice_error *err)
+{
+    check->pass = pass;
+    PF_TRY(imp_pass_run(check->job,
+                        &(imp_pass){check, count_linked_rows, read_piece,
+                                    .combiner = {check, combine, declare_findings, .ranks = pass == WRITE_NEW_EDGES}},
+                        err));
+    return check->refused.shown ? refuse(check, err) : SLUICE_OK;
+}
+
+/* ---- one type of edges ---- */
 
 /* Is it a link whose references are the endpoints? A plan may also give a composite key's members, or positions of rows
  * without a key. */
@@ -195,28 +318,6 @@ static bool is_comparable_link(imp_job *job, const imp_table *table, const imp_m
 {
     return imp_linked_property(job, table, m) &&
            (job->schema->types[m->type->to].key_count == 1 || (m->count == 2 && !m->by_position[1]));
-}
-
-static sluice_status read_rows(link_check *check, link_pass pass, sluice_error *err)
-{
-    imp_job *job = check->job;
-
-    check->pass = pass;
-    check->mapping = NULL;
-    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        for (imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
-            if (m->type != check->type || !is_comparable_link(job, table, m))
-                continue;
-            /* The files of one link share a set, so that a row in two of them is compared with itself. */
-            if (!check->mapping || check->mapping->keys[1] != m->keys[1])
-                check->rows = ++job->sets;
-            check->mapping = m;
-            check->table = table;
-            if (pass == WRITE_NEW_EDGES)
-                PF_TRY(replace_stream(check, m, err));
-            PF_TRY(imp_scan_run(&(imp_scan){job, table, IMP_ALL_ROWS, add_row, check, .with_malformed = false}, err));
-        }
-    return SLUICE_OK;
 }
 
 /* Does each row of the inputs say what all its edges of this type are? Not if it may be skipped, or if another column or file
@@ -242,15 +343,54 @@ static bool can_move(imp_job *job, const st_type_def *type)
     return has_links;
 }
 
-static sluice_status begin_move(imp_job *job, const st_type_def *type, co_load_moved *moved, sluice_error *err)
+/* Sets link_rows in the type's mappings. False if it has no link. */
+static bool mark_links(imp_job *job, const st_type_def *type)
 {
-    st_snapshot *snapshot = NULL;
+    const imp_mapping *previous = NULL;
 
-    PF_TRY(imp_snapshot(job, &snapshot, err));
-    const st_view *view = st_snapshot_view(snapshot);
-    *moved = (co_load_moved){.type = type->name, .seen = {view->incarnation, view->generation, view->index}};
-    st_snapshot_close(snapshot);
-    return st_row_set_new(&moved->ids, err);
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
+            if (m->type != type || !is_comparable_link(job, table, m))
+                continue;
+            m->link_rows = previous && previous->keys[1] == m->keys[1] ? previous->link_rows : ++job->sets;
+            previous = m;
+        }
+    return previous != NULL;
+}
+
+/* Gives the loader the streams that the next pass writes, instead of those of imp_split. */
+static sluice_status replace_streams(const link_check *check, sluice_error *err)
+{
+    imp_job *job = check->job;
+    co_load_input *input = (void *)job->inputs.data;
+
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        for (imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++, input++) {
+            if (m->type != check->type)
+                continue;
+            PF_ASSERT(input->source == &m->stream->source);
+            PF_TRY(imp_stream_new(job, &m->stream, err));
+            input->source = &m->stream->source;
+        }
+    return SLUICE_OK;
+}
+
+static sluice_status list_stale_edges(const link_check *check, co_load_moved *moved, sluice_error *err)
+{
+    const wk_source *source = &check->stale->source;
+    uint64_t ids[IDS_STEP];
+
+    *moved = (co_load_moved){.type = check->type->name};
+    PF_TRY(st_row_set_new(&moved->ids, err));
+    check->job->options.moved_count++;
+    PF_TRY(imp_streams_flush(check->job, err));
+    for (uint64_t at = 0; at < source->size; at += sizeof ids) {
+        const size_t length = source->size - at < sizeof ids ? (size_t)(source->size - at) : sizeof ids;
+        PF_TRY(wk_source_read(source, at, ids, length, err));
+        for (size_t i = 0; i < length / sizeof *ids; i++)
+            PF_TRY(st_row_set_add(moved->ids, ids[i], err));
+    }
+    return SLUICE_OK;
 }
 
 /* `moved` is room for the job's list. */
@@ -258,32 +398,40 @@ static sluice_status compare_edges(link_check *check, co_load_moved *moved, slui
 {
     imp_job *job = check->job;
 
-    if (can_move(job, check->type)) {
-        PF_TRY(begin_move(job, check->type, &moved[job->options.moved_count], err));
-        check->stale = moved[job->options.moved_count++].ids;
-    }
+    check->stored = (imp_stored){check->type->name, NULL, IMP_ON_SOUGHT, check_stored_edge,
+                                 .combiner = {check, .combine = combine}};
+    PF_TRY(imp_stored_open(job, &check->stored, err));
+    if (can_move(job, check->type))
+        PF_TRY(imp_stream_new(job, &check->stale, err));
     PF_TRY(read_rows(check, ADD_ALL_ROWS, err));
-    if (check->has_superseded_rows) {
+    if (check->has_repeated_rows) {
         check->edges = ++job->sets;
         PF_TRY(read_rows(check, ADD_LAST_ROWS, err));
     }
-    if (check->mapping)
-        PF_TRY(imp_scan_stored(job, check->type->name, NULL, check_stored_edge, check, err));
+    PF_TRY(check->stored.is_probed ? read_rows(check, PROBE_SOURCES, err) : imp_stored_scan(job, &check->stored, err));
+    if (check->refused.shown)
+        return refuse(check, err);
     if (!check->stale)
         return SLUICE_OK;
+    PF_TRY(list_stale_edges(check, &moved[job->options.moved_count], err));
+    PF_TRY(replace_streams(check, err));
     PF_TRY(read_rows(check, WRITE_NEW_EDGES, err));
     return imp_streams_flush(job, err);
 }
 
 static sluice_status check_type(imp_job *job, const st_type_def *type, co_load_moved *moved, sluice_error *err)
 {
-    link_check check = {
-        .job = job, .type = type, .sources = job->sets + 1, .edges = job->sets + 2, .present = job->sets + 3};
+    link_check check = {job,
+                        type,
+                        .sources = job->sets + 1,
+                        .edges = job->sets + 2,
+                        .present = job->sets + 3,
+                        .written = job->sets + 4};
     st_column_spec *columns = NULL;
     uint32_t count = 0;
     sluice_status status = SLUICE_OK;
 
-    job->sets += 3;
+    job->sets += 4;
     PF_TRY(st_type_columns(job->schema, type, &columns, &count, err));
     check.target = &columns[1];
     if (check.target->type == ST_STRUCT)
@@ -306,9 +454,8 @@ sluice_status imp_check_links(imp_job *job, sluice_error *err)
     job->options.moved = moved;
     sluice_status status = imp_lookups_open(job, err);
     for (uint32_t i = 0; i < job->schema->type_count && status == SLUICE_OK; i++)
-        if (job->schema->types[i].edge)
+        if (job->schema->types[i].edge && mark_links(job, &job->schema->types[i]))
             status = check_type(job, &job->schema->types[i], moved, err);
-    imp_lookups_close(job);
     imp_keys_clear(job);
     return status;
 }

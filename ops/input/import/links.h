@@ -14,6 +14,7 @@
 #define OPS_INPUT_IMPORT_LINKS_H
 
 #include "ops/input/import/import.h"
+#include "ops/input/passes/stored.h"
 
 /* ---- link_items.c ---- */
 
@@ -45,21 +46,21 @@ typedef struct imp_lookup {
     st_type type, key_type;
     uint32_t set;
     uint32_t listed; /* the set of keys whose stored values the inputs replace; 0: there are none */
-    bool keeps_keys; /* an entry's `line` is then the offset of the key's text */
-    char *keys;
-    size_t length, room;
+    bool keeps_keys; /* the key is then the text of an entry */
 } imp_lookup;
 
 imp_lookup imp_lookup_make(imp_job *job, const char *node, const char *column, st_type type, st_type key_type);
-sluice_status imp_lookup_add(imp_job *job, imp_lookup *lookup, const wk_cell *value, const wk_cell *key,
+/* In a pass with the combine function below. */
+sluice_status imp_lookup_add(imp_job *job, const imp_lookup *lookup, const wk_cell *value, const wk_cell *key,
                              sluice_error *err);
+sluice_status imp_lookup_combine(imp_job *job, void *context, imp_key *entry, bool is_new, const imp_mention *mention,
+                                 sluice_error *err);
 sluice_status imp_lookup_add_stored(imp_job *job, imp_lookup *lookup, sluice_error *err); /* after the inputs' rows */
 
-/* Gives each mapping with a to_column its lookup, which is valid until imp_keys_clear. imp_lookups_close follows, also on failure. */
+/* Gives each mapping that needs one its lookup, which is valid until imp_keys_clear. */
 sluice_status imp_lookups_open(imp_job *job, sluice_error *err);
-void imp_lookups_close(imp_job *job);
 
-/* `key` is NULL if the reference fits no single node, and `fault` then says why. */
+/* `key` is NULL if the reference fits no single node, and `fault` then says why, unless the mapping omits such references. */
 typedef sluice_status imp_target_fn(void *context, const wk_cell *key, const wk_fault *fault, sluice_error *err);
 /* Each node that the current row refers to under a mapping, which has a target column. It may change job->key. */
 sluice_status imp_each_target(imp_job *job, const imp_table *table, const imp_mapping *mapping, imp_target_fn *each,

@@ -191,7 +191,7 @@ const char *imp_column_name(imp_job *job, const imp_table *table, uint32_t colum
 /* A load cannot choose, and `from` is what a scan writes. It makes no nodes, but years may happen to be keys. */
 void imp_warn_of_second_pair(imp_job *job, const imp_table *table, const imp_column_pairs *pairs)
 {
-    op_note(job->call,
+    op_warn(job->call, OP_WARN_ENDPOINTS_DOUBTFUL,
             "warning: %s: the endpoints are the columns %s and %s, not %s and %s; `import --endpoints` can choose",
             table->given.path, imp_column_name(job, table, pairs->ends[0][0]),
             imp_column_name(job, table, pairs->ends[0][1]), imp_column_name(job, table, pairs->ends[1][0]),

@@ -2,6 +2,7 @@
  * Opens the inputs of an import as tables, and finds their header rows and partitions.
  */
 #include "ops/input/import/recall.h"
+#include "ops/input/passes/pass.h"
 #include "platform/files/path.h"
 
 /* The loader knows JSON only as lines; json.c finds the actual layout. */
@@ -45,6 +46,10 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
     for (uint32_t i = 0; i < count; i++) {
         job->tables[i] = (imp_table){.given = inputs[i], .number = i};
         pf_input_park(job->spec.inputs[i].file); /* the loader opens it again */
+        PF_TRY(imp_table_begin(job, &job->tables[i], &job->spec.inputs[i], err));
+    }
+    PF_TRY(imp_unpack_tables(job, err));
+    for (uint32_t i = 0; i < count; i++) {
         PF_TRY(imp_table_open(job, &job->tables[i], &job->spec.inputs[i], err));
         job->tables[i].stem = imp_recalled_stem(job, &job->tables[i]);
         if (i > 0)
@@ -54,8 +59,8 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
         if (table->format != table[-1].format && strncmp(table->given.path, table[-1].given.path,
                                                          (size_t)(pf_path_name(table->given.path) - table->given.path) +
                                                              strcspn(pf_path_name(table->given.path), ".") + 1) == 0)
-            op_note(job->call, "warning: %s and %s may hold the same rows; both are read", table[-1].given.path,
-                    table->given.path);
+            op_warn(job->call, OP_WARN_FILES_OVERLAP, "warning: %s and %s may hold the same rows; both are read",
+                    table[-1].given.path, table->given.path);
     if (job->exported ||
         (job->as_loaded && !imp_option(job, "evolve")->given && !job->options.dialect.header_first_only))
         return SLUICE_OK;

@@ -80,12 +80,21 @@ void imp_dialect_put(st_json *json, const wk_dialect *dialect)
     st_json_object_end(json);
 }
 
+static const size_t sizes[] = {[OPTION_BYTE] = sizeof(char),
+                               [OPTION_FLAG] = sizeof(bool),
+                               [OPTION_TEXT] = sizeof(const char *),
+                               [OPTION_COUNT] = sizeof(uint32_t)};
+
+bool imp_dialects_are_equal(const wk_dialect *a, const wk_dialect *b)
+{
+    for (const struct option *option = options; option->name; option++)
+        if (memcmp((const char *)a + option->offset, (const char *)b + option->offset, sizes[option->kind]) != 0)
+            return false;
+    return true;
+}
+
 void imp_dialect_overlay(wk_dialect *dialect, const wk_dialect *stated)
 {
-    static const size_t sizes[] = {[OPTION_BYTE] = sizeof(char),
-                                   [OPTION_FLAG] = sizeof(bool),
-                                   [OPTION_TEXT] = sizeof(const char *),
-                                   [OPTION_COUNT] = sizeof(uint32_t)};
     static const wk_dialect unset;
 
     for (const struct option *option = options; option->name; option++) {
@@ -476,6 +485,11 @@ static sluice_status bind_references(imp_job *job, const st_node *node, imp_mapp
     const st_node *items = op_member(node, "items"), *column = op_member(node, "to_column");
     const st_type_def *type = mapping->type, *target = type->edge ? &job->schema->types[type->to] : NULL;
 
+    mapping->omits_dangling = op_member_bool(node, "omit_dangling");
+    if (mapping->omits_dangling && (!target || target->key_count != 1 || mapping->target_field == IMP_NONE ||
+                                    mapping->by_endpoints || mapping->by_position[1]))
+        return refuse(job, op_member(node, "omit_dangling"),
+                      "it needs a column \"to\" that refers to nodes of one type, whose key has one column", err);
     if (!items && !column)
         return SLUICE_OK;
     mapping->form = items ? imp_form_parse((wk_name){items->text, items->length}) : (char)IMP_FORM_ONE;
@@ -502,12 +516,19 @@ static bool needs_columns(const imp_job *job, const imp_table *table)
 static sluice_status bind_mapping(imp_job *job, imp_table *table, const st_node *node, imp_mapping *mapping,
                                   sluice_error *err)
 {
-    static const member members[] = {{"type", ST_NODE_STRING, true},         {"columns", ST_NODE_OBJECT, false},
-                                     {"where", ST_NODE_OBJECT, false},       {"labels", ST_NODE_STRING, false},
-                                     {"distinct", ST_NODE_BOOL, false},      {"if_missing", ST_NODE_BOOL, false},
-                                     {"by_endpoints", ST_NODE_BOOL, false},  {"from_position", ST_NODE_NUMBER, false},
-                                     {"to_position", ST_NODE_NUMBER, false}, {"items", ST_NODE_STRING, false},
-                                     {"to_column", ST_NODE_STRING, false},   {0}};
+    static const member members[] = {{"type", ST_NODE_STRING, true},
+                                     {"columns", ST_NODE_OBJECT, false},
+                                     {"where", ST_NODE_OBJECT, false},
+                                     {"labels", ST_NODE_STRING, false},
+                                     {"distinct", ST_NODE_BOOL, false},
+                                     {"if_missing", ST_NODE_BOOL, false},
+                                     {"by_endpoints", ST_NODE_BOOL, false},
+                                     {"from_position", ST_NODE_NUMBER, false},
+                                     {"to_position", ST_NODE_NUMBER, false},
+                                     {"items", ST_NODE_STRING, false},
+                                     {"to_column", ST_NODE_STRING, false},
+                                     {"omit_dangling", ST_NODE_BOOL, false},
+                                     {0}};
 
     PF_TRY(check_object(job, node, members, err));
     *mapping = (imp_mapping){st_schema_find(job->schema, op_member_text(node, "type")),

@@ -1,7 +1,7 @@
 /* See ops/input/import/recall.h. */
 #include "ops/input/import/recall.h"
 #include "coord/stages/fate.h"
-#include "ops/input/import/record.h"
+#include "ops/input/import/syntax.h"
 #include "store/labels/source.h"
 
 typedef struct recalled_input {
@@ -9,6 +9,7 @@ typedef struct recalled_input {
     const char *stem;    /* instead of the file's; NULL */
     imp_reading reading; /* with what the request overrides; zeroed if none fits */
     const imp_reading *stored;
+    bool is_detected; /* its syntax is not the reading's */
 } recalled_input;
 
 typedef struct imp_recall {
@@ -179,8 +180,14 @@ static void forget_syntax(imp_reading *reading, const char *format)
     reading->dialect.whitespace = reading->dialect.skip_initial_space = false;
 }
 
-static sluice_status recall_syntax(imp_job *job, co_load_input *input, imp_reading *reading, sluice_error *err)
+static bool is_csv(const char *format)
 {
+    return imp_is_one_of(format, strcspn(format, "."), "csv tsv");
+}
+
+static sluice_status recall_syntax(imp_job *job, co_load_input *input, recalled_input *recalled, sluice_error *err)
+{
+    imp_reading *reading = &recalled->reading;
     const char *format = imp_implied_format(input), *stated = job->options.dialect.format;
     wk_dialect *defaults;
 
@@ -193,7 +200,9 @@ static sluice_status recall_syntax(imp_job *job, co_load_input *input, imp_readi
     defaults->infers = job->options.dialect.infers;
     defaults->header_first_only = reading->header == IMP_HEADER_FIRST;
     input->defaults = defaults;
-    return SLUICE_OK;
+    if (input->format || input->source || !is_csv(defaults->format ? defaults->format : format))
+        return SLUICE_OK;
+    return imp_choose_syntax(job, input, reading, defaults, &recalled->is_detected, err);
 }
 
 /* ---- what the record cannot supply ---- */
@@ -241,7 +250,8 @@ static void warn_of_new_name(imp_job *job, const imp_table *table)
     if (!best)
         return;
     const char *name = imp_reading_name(best);
-    op_note(job->call, "warning: %s: no earlier import has read a file of this name; %s", input->path,
+    op_warn(job->call, OP_WARN_FILE_UNKNOWN, "warning: %s: no earlier import has read a file of this name; %s",
+            input->path,
             name ? imp_format(job, "if it has the rows of %s, which has no input, write %s", name,
                               pf_word(word, imp_format(job, "%s=%s", name, input->path)))
                  : "if it replaces a file with labels, repeat that file's flags, which `sluice imports show` lists");
@@ -278,8 +288,8 @@ static void warn_of_unrecorded_links(imp_job *job, const st_type_def *node)
         const char *column = imp_format(job, "%s.%s", node->name, node->properties[i].name);
         const char *choice = imp_format(job, "%s=%s", column, record->schema->types[edges->to].name);
         if (!is_chosen(links, 0, links->number, choice))
-            op_note(
-                job->call,
+            op_warn(
+                job->call, OP_WARN_LINK_UNRECORDED,
                 "warning: the graph remembers no link for the edges %s, so they stay as they are; if they come from "
                 "the column, add --link %s once, and otherwise run `sluice imports forget GRAPH %s`",
                 edges->name, pf_word(word, choice), pf_word(source, column));
@@ -297,7 +307,7 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
     recall = job->recall;
     recall->input_count = (uint32_t)(job->inputs.length / sizeof *inputs);
     IMP_NEW(job, recall->inputs, recall->input_count);
-    PF_TRY(read_record(job, &recall->record, err));
+    PF_TRY(read_record(job, job->record = &recall->record, err));
     for (uint32_t i = 0; i < recall->input_count; i++) {
         recalled_input *recalled = &recall->inputs[i];
         recalled->type = inputs[i].type;
@@ -307,7 +317,7 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
             continue;
         recalled->reading = *recalled->stored;
         recall_name(job, &inputs[i], recalled);
-        PF_TRY(recall_syntax(job, &inputs[i], &recalled->reading, err));
+        PF_TRY(recall_syntax(job, &inputs[i], recalled, err));
     }
     return SLUICE_OK;
 }
@@ -330,22 +340,38 @@ static sluice_status add_choice(imp_job *job, const char *field, const char *ite
     return SLUICE_OK;
 }
 
-static bool has_column(imp_job *job, const imp_table *table, const char *name)
+static bool has_column(const imp_table *table, const char *name)
 {
-    for (uint32_t i = 0; i < table->count; i++)
-        if (strcmp(imp_column_name(job, table, i), name) == 0)
-            return true;
-    return table->json; /* its columns are not known yet */
+    return table->json /* its columns are not known yet */ || imp_match_column(table, name) != IMP_NONE;
 }
 
 /* One choice covers all files of a name, so each of them must have the columns. */
 static bool all_have_columns(imp_job *job, const char *name, const char *const columns[2])
 {
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        if (strcmp(name_of(table), name) == 0 &&
-            !(has_column(job, table, columns[0]) && has_column(job, table, columns[1])))
+        if (strcmp(name_of(table), name) == 0 && !(has_column(table, columns[0]) && has_column(table, columns[1])))
             return false;
     return true;
+}
+
+/* A request that repeats the types of the endpoints, and names no columns, gets the remembered ones. */
+static sluice_status complete_choice(imp_job *job, const char *name, const imp_stored_endpoints *ends,
+                                     sluice_error *err)
+{
+    op_value *list = &job->recall->values[op_field_index(job->call->op, "endpoints")];
+    const char **items;
+
+    if (!ends->types[0] || !ends->columns[0])
+        return SLUICE_OK;
+    const char *types = imp_format(job, "%s=%s,%s", name, ends->types[0]->name, ends->types[1]->name);
+    IMP_NEW(job, items, list->number + 1);
+    for (uint64_t i = 0; i < list->number; i++) {
+        items[i] = list->items[i];
+        if (strcmp(items[i], types) == 0)
+            items[i] = imp_format(job, "%s=%s", name, imp_endpoints_choice(&job->recall->record, ends));
+    }
+    list->items = items;
+    return SLUICE_OK;
 }
 
 static sluice_status recall_endpoints(imp_job *job, const imp_table *table, imp_stored_endpoints ends,
@@ -353,10 +379,11 @@ static sluice_status recall_endpoints(imp_job *job, const imp_table *table, imp_
 {
     const char *name = ends.label ? ends.label : name_of(table);
 
-    if (imp_is_requested(job, "endpoints", table->stem))
-        return SLUICE_OK;
     if (ends.columns[0] && !all_have_columns(job, name_of(table), ends.columns))
         ends.columns[0] = ends.columns[1] = NULL;
+    PF_TRY(complete_choice(job, name, &ends, err));
+    if (imp_is_requested(job, "endpoints", table->stem))
+        return SLUICE_OK;
     if (!ends.types[0] && !ends.columns[0])
         return SLUICE_OK;
     job->recall->infers = true;
@@ -379,7 +406,7 @@ static sluice_status recall_reading(imp_job *job, const imp_table *table, const 
     recall->infers |= reading->numbered.count > 0 || reading->implied.count > 0 || reading->creates_nodes ||
                       reading->drops_duplicates;
     if (reading->was_planned)
-        op_note(job->call,
+        op_warn(job->call, OP_WARN_READING_CHANGED,
                 "warning: %s: such a file was last imported with a plan, whose mappings are not remembered; "
                 "pass that --plan again",
                 table->given.path);
@@ -447,7 +474,12 @@ const char *imp_recalled_stem(const imp_job *job, const imp_table *table)
 const char *imp_label_column(const imp_job *job, const imp_table *table)
 {
     const char *stated = imp_option(job, "label")->text, *recalled = reading_of(job, table)->label;
-    return !recalled || (stated && imp_column_find(table, stated, 0) != IMP_NONE) ? stated : recalled;
+
+    if (!recalled || (stated && imp_column_find(table, stated, 0) != IMP_NONE))
+        return stated;
+    const uint32_t column =
+        imp_column_find(table, recalled, 0) == IMP_NONE ? imp_match_column(table, recalled) : IMP_NONE;
+    return column == IMP_NONE ? recalled : table->columns[column].name;
 }
 
 bool imp_drops_duplicates(const imp_job *job, const imp_table *table)
@@ -478,8 +510,44 @@ bool imp_shares_first_header(const imp_job *job, const imp_table *table)
     return job->options.dialect.header_first_only || reading_of(job, table)->header == IMP_HEADER_FIRST;
 }
 
-/* A later part may lack the header row, so it counts only if it begins like the first. */
-bool imp_had_header(const imp_job *job, const imp_table *table)
+static bool resembles_property(const st_type_def *type, const imp_table *table, uint32_t column)
+{
+    for (uint32_t i = 0; i < type->property_count; i++)
+        if (imp_column_resembles(table, column, type->properties[i].name))
+            return true;
+    return false;
+}
+
+bool imp_is_remembered_column(const imp_job *job, const imp_reading *reading, const imp_table *table, uint32_t column)
+{
+    const imp_record *record = &job->recall->record;
+    const wk_heading heading = imp_heading_of(table, column);
+    bool is_known = imp_has_word(&heading, "ID START_ID END_ID LABEL TYPE") ||
+                    (reading->label && imp_column_resembles(table, column, reading->label));
+    imp_column_pairs pairs = {0};
+
+    for (size_t i = 0; i < reading->endpoints.count; i++)
+        for (int end = 0; end < 2 && reading->endpoints.items[i].columns[0]; end++)
+            is_known |= imp_column_resembles(table, column, reading->endpoints.items[i].columns[end]);
+    for (size_t i = 0; i < record->links.count; i++)
+        is_known |= record->links.items[i].node == reading->type &&
+                    imp_column_resembles(table, column, record->links.items[i].heading);
+    for (uint32_t i = 0; i < record->schema->type_count && !is_known; i++)
+        if (!reading->type || reading->type == &record->schema->types[i])
+            is_known = resembles_property(&record->schema->types[i], table, column);
+    if (!is_known && (!reading->type || reading->type->edge))
+        imp_find_pairs(job, table, &pairs);
+    for (uint32_t i = 0; i < pairs.count; i++)
+        is_known |= pairs.ends[i][0] == column || pairs.ends[i][1] == column;
+    return is_known;
+}
+
+bool imp_is_detected_again(const imp_job *job, const imp_table *table)
+{
+    return job->recall && job->recall->inputs[table->number].is_detected;
+}
+
+bool imp_remembers_header(const imp_job *job, const imp_table *table)
 {
     const imp_table *first = job->tables;
 
@@ -487,7 +555,20 @@ bool imp_had_header(const imp_job *job, const imp_table *table)
         return false;
     while (job->recall->inputs[first->number].stored != job->recall->inputs[table->number].stored)
         first++;
+    /* A later part may lack the header row, so it counts only if it begins like the first. */
     return first->count > 0 && table->count > 0 && strcmp(first->columns[0].heading, table->columns[0].heading) == 0;
+}
+
+/* One name may be a value by chance. */
+bool imp_had_header(const imp_job *job, const imp_table *table)
+{
+    uint32_t known = 0;
+
+    if (reading_of(job, table)->header != IMP_HEADER_FOUND)
+        return false;
+    for (uint32_t i = 0; i < table->count && known < 2; i++)
+        known += imp_is_remembered_column(job, reading_of(job, table), table, i);
+    return known == 2 || (known == 1 && imp_remembers_header(job, table));
 }
 
 bool imp_is_recalled(const imp_job *job, const char *field, const char *item)
@@ -511,6 +592,40 @@ bool imp_is_requested(imp_job *job, const char *field, const char *name)
     return list->given && is_chosen(list, 0, list->number, imp_format(job, "%s=", name));
 }
 
+bool imp_requests_endpoint_columns(imp_job *job, const char *name)
+{
+    const op_value *list = op_arg(job->call, "endpoints");
+    const char *prefix = imp_format(job, "%s=", name);
+
+    for (uint64_t i = 0; i < list->number; i++)
+        if (strncmp(list->items[i], prefix, strlen(prefix)) == 0 && strchr(list->items[i] + strlen(prefix), ':'))
+            return true;
+    return false;
+}
+
+void imp_hint_at_remembered_flags(imp_job *job, sluice_error *err)
+{
+    const wk_spelling *stated = &job->options.dialect.spelling;
+    char word[PF_WORD_BYTES];
+
+    for (uint32_t i = 0; err && job->recall && i < job->recall->input_count; i++) {
+        const imp_reading *reading = &job->recall->inputs[i].reading;
+        const wk_spelling *own = &reading->dialect.spelling;
+        const char *flag = NULL;
+        if (own->decimal_comma && !stated->decimal_comma && strstr(err->hint, "--decimal-comma applies"))
+            flag = "--decimal-comma";
+        else if (own->date_format && !stated->date_format &&
+                 strstr(err->hint, imp_format(job, "--date-format '%s' applies", own->date_format)))
+            flag = "--date-format";
+        if (!flag || !strstr(err->text, job->tables[i].given.path))
+            continue;
+        pf_hint(err, "%s",
+                imp_format(job, "%s; %s is remembered from an earlier import, until `sluice imports forget GRAPH %s`",
+                           err->hint, flag, pf_word(word, imp_forgettable_name(reading))));
+        return;
+    }
+}
+
 bool imp_recalls_inference(const imp_job *job)
 {
     return job->recall && job->recall->infers;
@@ -525,8 +640,8 @@ const char *imp_renamed_link(const imp_job *job, const imp_table *table, const s
 {
     for (size_t i = 0; job->recall && type && i < job->recall->record.links.count; i++) {
         const imp_stored_link *link = &job->recall->record.links.items[i];
-        if (link->node->table == type->table && strcmp(link->heading, heading) == 0 &&
-            imp_column_find(table, link->column->name, 0) == IMP_NONE)
+        if (link->node->table == type->table && wk_is_loosely(&(wk_name){heading, strlen(heading)}, link->heading) &&
+            imp_match_column(table, link->column->name) == IMP_NONE)
             return link->column->name;
     }
     return NULL;
@@ -535,6 +650,26 @@ const char *imp_renamed_link(const imp_job *job, const imp_table *table, const s
 const imp_record *imp_recalled_record(const imp_job *job)
 {
     return job->recall ? &job->recall->record : NULL;
+}
+
+sluice_status imp_find_earlier_reading(imp_job *job, const imp_table *table, const char *name,
+                                       const imp_reading **ret_reading, sluice_error *err)
+{
+    if (job->recall) {
+        *ret_reading = job->recall->inputs[table->number].stored;
+        return SLUICE_OK;
+    }
+    if (!job->record) {
+        IMP_NEW(job, job->record, 1);
+        PF_TRY(read_record(job, job->record, err));
+    }
+    *ret_reading = find_by_name(job->record, is_for, name, imp_file_hash(job, table->given.path));
+    return SLUICE_OK;
+}
+
+const imp_record *imp_earlier_record(const imp_job *job)
+{
+    return job->record;
 }
 
 bool imp_was_recalled(const imp_job *job, const imp_table *table, const imp_reading *reading)

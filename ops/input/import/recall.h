@@ -28,7 +28,18 @@ bool imp_creates_nodes(const imp_job *job, const imp_table *table, const imp_typ
 bool imp_states_delimiter(const imp_job *job, const imp_table *table); /* even if that leaves one column */
 bool imp_states_headers(const imp_job *job, const imp_table *table);   /* as --header does */
 bool imp_shares_first_header(const imp_job *job, const imp_table *table);
-bool imp_had_header(const imp_job *job, const imp_table *table); /* an earlier import found one in such a file */
+bool imp_remembers_header(const imp_job *job, const imp_table *table); /* an earlier import found one in such a file */
+bool imp_had_header(const imp_job *job, const imp_table *table);       /* and this first row has some of its names */
+bool imp_is_remembered_column(const imp_job *job, const struct imp_reading *reading, const imp_table *table,
+                              uint32_t column);
+bool imp_is_detected_again(const imp_job *job, const imp_table *table); /* the remembered syntax does not fit it */
+
+/* ---- the record, also without --as-before ---- */
+
+/* The reading that an import with --as-before uses for the table, whose rows have this name; NULL. */
+sluice_status imp_find_earlier_reading(imp_job *job, const imp_table *table, const char *name,
+                                       const struct imp_reading **ret_reading, sluice_error *err);
+const struct imp_record *imp_earlier_record(const imp_job *job); /* in which that lies */
 
 /* ---- what the record has added ---- */
 
@@ -37,7 +48,10 @@ const struct imp_record *imp_recalled_record(const imp_job *job); /* NULL withou
 bool imp_is_recalled(const imp_job *job, const char *field, const char *item);
 uint32_t imp_count_recalled_links(const imp_job *job, const char *edges); /* that fill this type */
 bool imp_is_requested(imp_job *job, const char *field, const char *name); /* the request itself has --FIELD NAME=... */
-bool imp_recalls_inference(const imp_job *job);                           /* a choice that only inference can follow */
+bool imp_requests_endpoint_columns(imp_job *job, const char *name);       /* and that is --endpoints with columns */
+/* Adds to the hint of a refused value that the flag which it names is remembered. */
+void imp_hint_at_remembered_flags(imp_job *job, sluice_error *err);
+bool imp_recalls_inference(const imp_job *job); /* a choice that only inference can follow */
 const char *imp_requested_type(const imp_job *job, const imp_table *table); /* of TYPE=FILE; else "" */
 bool imp_was_recalled(const imp_job *job, const imp_table *table, const struct imp_reading *reading); /* of any state */
 /* The present name of a linked property that has been renamed, if the table has its column under the old one; NULL. */

@@ -42,6 +42,27 @@ const char *imp_reading_name(const imp_reading *reading)
     return reading->type && !reading->name_is_label ? reading->type->name : reading->name;
 }
 
+const char *imp_forgettable_name(const imp_reading *reading)
+{
+    if (reading->type)
+        return reading->type->name;
+    if (reading->name)
+        return reading->name;
+    return reading->filled.count > 0 ? reading->filled.items[0].type->name : "TYPE";
+}
+
+const imp_stored_endpoints *imp_find_endpoint_columns(const imp_reading *reading, const char *label)
+{
+    const imp_stored_endpoints *found = NULL;
+
+    for (size_t i = 0; i < reading->endpoints.count; i++) {
+        const imp_stored_endpoints *ends = &reading->endpoints.items[i];
+        if (ends->label ? strcmp(ends->label, label) == 0 : !found)
+            found = ends;
+    }
+    return found && found->columns[0] ? found : NULL;
+}
+
 bool imp_have_same_target(const imp_reading *a, const imp_reading *b)
 {
     if (a->type || b->type)
@@ -53,6 +74,9 @@ void imp_reading_override(imp_reading *reading, const wk_dialect *stated, const 
 {
     wk_dialect *dialect = &reading->dialect;
 
+    reading->has_stated_delimiter |= stated->delimiter != 0;
+    reading->has_stated_quote |= stated->quote != 0;
+    reading->has_stated_columns |= stated->columns != NULL;
     if (stated->delimiter)
         dialect->whitespace = dialect->skip_initial_space = false;
     if (stated->quote || stated->no_quote) {
@@ -136,7 +160,8 @@ static sluice_status read_endpoints(const imp_record *record, const st_node *ite
     imp_stored_endpoints ends = {
         .label = text_of(record, op_member(item, "label")),
         .types = {type_of(record, op_member(item, "from")), type_of(record, op_member(item, "to"))},
-        .columns = {text_of(record, op_member(item, "from_column")), text_of(record, op_member(item, "to_column"))}};
+        .columns = {text_of(record, op_member(item, "from_column")), text_of(record, op_member(item, "to_column"))},
+        .are_stated = op_member_bool(item, "stated")};
 
     if (!ends.types[0] || !ends.types[1])
         ends.types[0] = ends.types[1] = NULL;
@@ -173,6 +198,19 @@ static sluice_status read_decisions(const imp_record *record, const st_node *roo
     return SLUICE_OK;
 }
 
+/* Release 0.5.0 recorded none of this. It stored a delimiter in any case, and a quote mostly if that was stated. */
+static void read_origins(const st_node *root, imp_reading *reading)
+{
+    const bool is_recorded = op_member(root, "padded") != NULL;
+
+    if (is_recorded)
+        reading->padding = op_member_bool(root, "padded") ? IMP_PADDED : IMP_UNPADDED;
+    reading->has_stated_delimiter = op_member_bool(root, "stated_delimiter");
+    reading->has_stated_quote = is_recorded ? op_member_bool(root, "stated_quote") : reading->dialect.quote != 0;
+    reading->has_stated_columns =
+        is_recorded ? op_member_bool(root, "stated_columns") : reading->dialect.columns != NULL;
+}
+
 static sluice_status read_reading(void *context, const st_node *root, sluice_error *err)
 {
     imp_record *record = ((const note_reader *)context)->record;
@@ -188,6 +226,7 @@ static sluice_status read_reading(void *context, const st_node *root, sluice_err
         return pf_fail(err, SLUICE_CORRUPT, "the record of an import lacks a name");
     PF_TRY(read_types(record, root, "filled", &reading.filled, 0, err));
     PF_TRY(read_decisions(record, root, &reading, err));
+    read_origins(root, &reading);
     PF_TRY(PF_ARENA_RESERVE(record->arena, &record->readings, 1, err));
     record->readings.items[record->readings.count++] = reading;
     return SLUICE_OK;
@@ -286,6 +325,7 @@ static void put_endpoints(st_json *json, const imp_stored_endpoints *ends)
             op_put_number(json, end ? "to" : "from", ends->types[end]->table);
         put_text(json, end ? "to_column" : "from_column", ends->columns[end]);
     }
+    put_flag(json, "stated", ends->are_stated);
     st_json_object_end(json);
 }
 
@@ -324,6 +364,10 @@ static void put_reading(st_json *json, const void *value)
     put_flag(json, "name_was_given", reading->name_was_given);
     put_types(json, "filled", &reading->filled, 0);
     put_decisions(json, reading);
+    op_put_bool(json, "padded", reading->padding == IMP_PADDED);
+    put_flag(json, "stated_delimiter", reading->has_stated_delimiter);
+    put_flag(json, "stated_quote", reading->has_stated_quote);
+    put_flag(json, "stated_columns", reading->has_stated_columns);
 }
 
 static void put_link(st_json *json, const void *value)
@@ -372,14 +416,41 @@ sluice_status imp_reading_note(const imp_record *record, const imp_reading *read
     return encode(record, put_reading, reading, &ret_note->text, err);
 }
 
+static sluice_status encode_decisions(const imp_record *record, imp_reading reading, const char **ret_text,
+                                      sluice_error *err)
+{
+    const imp_stored_endpoints *endpoints = reading.endpoints.items;
+
+    PF_TRY(PF_ARENA_NEW(record->arena, reading.endpoints.items, reading.endpoints.count + 1, err));
+    for (size_t i = 0; i < reading.endpoints.count; i++) {
+        reading.endpoints.items[i] = endpoints[i];
+        reading.endpoints.items[i].are_stated = false;
+    }
+    return encode(record, put_decisions, &reading, ret_text, err);
+}
+
 sluice_status imp_readings_agree(const imp_record *record, const imp_reading *a, const imp_reading *b, bool *ret_agree,
                                  sluice_error *err)
 {
     const char *one, *other;
 
-    PF_TRY(encode(record, put_decisions, a, &one, err));
-    PF_TRY(encode(record, put_decisions, b, &other, err));
+    PF_TRY(encode_decisions(record, *a, &one, err));
+    PF_TRY(encode_decisions(record, *b, &other, err));
     *ret_agree = strcmp(one, other) == 0;
+    return SLUICE_OK;
+}
+
+sluice_status imp_readings_are_equal(const imp_record *record, const imp_reading *a, imp_reading b, bool *ret_equal,
+                                     sluice_error *err)
+{
+    const char *one, *other;
+
+    b.order = a->order;
+    b.filled = a->filled;
+    b.name_was_given = a->name_was_given;
+    PF_TRY(encode(record, put_reading, a, &one, err));
+    PF_TRY(encode(record, put_reading, &b, &other, err));
+    *ret_equal = a->padding != IMP_PADDING_UNKNOWN && strcmp(one, other) == 0;
     return SLUICE_OK;
 }
 

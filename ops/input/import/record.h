@@ -4,7 +4,7 @@
  *
  *   record.c       notes <-> these structs, and their flags
  *   remember.c     an import -> the notes that its commit changes
- *   recall.c       the record -> the defaults of an import with --as-before
+ *   recall.c       the record -> the defaults of an import with --as-before (syntax.c)
  *   stale_links.c  warnings for the writes that ignore a link
  *
  * Invariant: of a file's path, only a hash of its name is stored. Nothing that is stored names a file.
@@ -36,8 +36,15 @@ typedef enum imp_header_row {
 typedef struct imp_stored_endpoints {
     const char *label;           /* of the edges; NULL: all that the file has */
     const st_type_def *types[2]; /* both NULL if the rows decide */
-    const char *columns[2];      /* likewise, if the names of the columns do */
+    const char *columns[2];      /* likewise, if their names are conventional */
+    bool are_stated;             /* the columns, by --endpoints */
 } imp_stored_endpoints;
+
+typedef enum imp_padding { /* do the names or the values of CSV have spaces around them, which are kept? */
+                           IMP_PADDING_UNKNOWN, /* in a record of release 0.5.0 */
+                           IMP_UNPADDED,
+                           IMP_PADDED
+} imp_padding;
 
 typedef struct imp_stored_type {
     const st_type_def *type;
@@ -69,6 +76,10 @@ typedef struct imp_reading { /* how the files of one name were read */
     imp_stored_types keyed;    /* node types whose key was stated, which settles what edges refer to */
     imp_stored_types numbered; /* node types to whose rows the edges refer by position */
     PF_ARRAY(imp_stored_endpoints) endpoints;
+
+    /* How they came about */
+    imp_padding padding;
+    bool has_stated_delimiter, has_stated_quote, has_stated_columns;
 } imp_reading;
 
 typedef struct imp_record { /* everything lies in the arena, or in the schema */
@@ -99,10 +110,15 @@ sluice_status imp_reading_note(const imp_record *record, const imp_reading *read
                                sluice_error *err);
 sluice_status imp_readings_agree(const imp_record *record, const imp_reading *a, const imp_reading *b, bool *ret_agree,
                                  sluice_error *err); /* in their decisions */
+sluice_status imp_readings_are_equal(const imp_record *record, const imp_reading *a, imp_reading b, bool *ret_equal,
+                                     sluice_error *err); /* also in how those came about */
 
 /* Are they for the same type, the same label, or both for files with labels? */
 bool imp_have_same_target(const imp_reading *a, const imp_reading *b);
-const char *imp_reading_name(const imp_reading *reading); /* after any rename; NULL */
+const char *imp_reading_name(const imp_reading *reading);     /* after any rename; NULL */
+const char *imp_forgettable_name(const imp_reading *reading); /* for `imports forget` */
+/* Those for the edges with this label, if they name columns; NULL. */
+const imp_stored_endpoints *imp_find_endpoint_columns(const imp_reading *reading, const char *label);
 /* Replaces the decisions about a file's syntax by those that a request states. */
 void imp_reading_override(imp_reading *reading, const wk_dialect *stated, const op_value *header);
 sluice_status imp_stored_types_add(pf_arena *arena, imp_stored_types *types, imp_stored_type added, sluice_error *err);

@@ -2,7 +2,7 @@
  * The notes that an import changes in its commit (record.h). They are computed under each plan, from the notes of its base.
  *
  * An import adds to the record and corrects it, but a flag that it omits stays: otherwise one run without --as-before would
- * undo the first night's flags. Only `imports forget` removes a link or a flag.
+ * undo the first night's flags. A guess never replaces a stated choice, and another spelling of a name replaces nothing. Only `imports forget` removes a link or a flag.
  *
  * Invariants:
  *   1. An import that repeats the recorded decisions for files of recorded names changes no note.
@@ -169,10 +169,17 @@ static void observe_syntax(const recording *r, const imp_table *first, const wk_
         has_header_file |= strcasestr(pf_path_name(part->given.path), "header.") != NULL;
     }
     is_uniform &= !has_header_file;
-    kept->delimiter = is_uniform ? found->delimiter : stated->delimiter;
-    kept->quote = is_uniform && found->quote != '"' ? found->quote : stated->quote;
-    kept->skip_initial_space = is_uniform && found->skip_initial_space;
+    if (!reading->has_stated_delimiter) {
+        kept->delimiter = is_uniform ? found->delimiter : stated->delimiter;
+        kept->skip_initial_space = is_uniform && found->skip_initial_space;
+    }
+    if (!reading->has_stated_quote)
+        kept->quote = is_uniform && found->quote != '"' ? found->quote : stated->quote;
     reading->has_one_column = first->count == 1;
+    if (lacks_header && reading->header != IMP_HEADER_UNKNOWN) /* one file has lost its header row */
+        return;
+    if (!lacks_header && reading->has_stated_columns && !imp_states_headers(r->job, first))
+        return;
     kept->no_header = lacks_header;
     if (!lacks_header)
         kept->columns = NULL;
@@ -184,18 +191,48 @@ static void observe_syntax(const recording *r, const imp_table *first, const wk_
         reading->header = found->no_header || has_header_file ? IMP_HEADER_UNKNOWN : IMP_HEADER_FOUND;
 }
 
+static bool has_columns(const imp_table *table, const imp_stored_endpoints *ends)
+{
+    return ends->columns[0] && imp_match_column(table, ends->columns[0]) != IMP_NONE &&
+           imp_match_column(table, ends->columns[1]) != IMP_NONE;
+}
+
+/* Does a choice of columns outlast the guess that was made for this file? */
+static bool outlasts_guess(const imp_table *table, const imp_stored_endpoints *ends)
+{
+    return ends->are_stated || has_columns(table, ends);
+}
+
+/* The columns that another reading of the same edges remembers, and that this file has too; NULL. */
+static const imp_stored_endpoints *find_known_columns(const recording *r, const imp_reading *reading,
+                                                      const imp_group *group)
+{
+    for (size_t i = 0; reading->type && i < r->record.readings.count; i++) {
+        const imp_reading *other = &r->record.readings.items[i];
+        const imp_stored_endpoints *ends =
+            other->type == reading->type ? imp_find_endpoint_columns(other, group->type->name) : NULL;
+        if (ends && has_columns(group->source->table, ends))
+            return ends;
+    }
+    return NULL;
+}
+
 static sluice_status add_endpoints(const recording *r, const imp_group *group, const char *label, const char *choice,
                                    imp_reading *reading, sluice_error *err)
 {
     const imp_table *table = group->source->table;
     const bool has_types = choice ? choice[0] != ':' : group->source->group_count == 1;
-    imp_stored_endpoints ends = {.label = label};
+    const bool has_flat_rows =
+        !table->json || (find_plain_group(group->source) && group->source->layout.pairs.count != 1);
+    imp_stored_endpoints ends = {.label = label,
+                                 .are_stated = imp_requests_endpoint_columns(r->job, group->type->name) ||
+                                               imp_requests_endpoint_columns(r->job, table->stem)};
     size_t at = 0;
 
     for (int end = 0; end < 2; end++) {
         if (has_types && group->pairs && !group->pairs->next)
             ends.types[end] = stored_type(r, group->pairs->ends[end]->name);
-        if (!table->json || (choice && strchr(choice, ':')))
+        if (has_flat_rows || (choice && strchr(choice, ':')))
             ends.columns[end] = imp_column_name(r->job, table, group->ends[end]);
     }
     if (!ends.types[0] || !ends.types[1])
@@ -205,6 +242,12 @@ static sluice_status add_endpoints(const recording *r, const imp_group *group, c
     for (const char *own; at < reading->endpoints.count; at++)
         if ((own = reading->endpoints.items[at].label) == label || (own && label && strcmp(own, label) == 0))
             break;
+    const imp_stored_endpoints *earlier =
+        at < reading->endpoints.count ? &reading->endpoints.items[at] : find_known_columns(r, reading, group);
+    if (!ends.are_stated && earlier && outlasts_guess(table, earlier)) {
+        memcpy(ends.columns, earlier->columns, sizeof ends.columns);
+        ends.are_stated = earlier->are_stated;
+    }
     PF_TRY(PF_ARENA_RESERVE(r->record.arena, &reading->endpoints, 1, err));
     reading->endpoints.count += at == reading->endpoints.count;
     reading->endpoints.items[at] = ends;
@@ -217,8 +260,10 @@ static sluice_status observe_endpoints(const recording *r, const imp_source *sou
 {
     const char *of_file = imp_choice(r->job, "endpoints", source->table->stem);
     const imp_group *first = NULL;
-    bool were_inferred = source->layout.pairs.count != 1 && !source->table->json;
+    bool were_inferred = source->layout.pairs.count != 1 && (!source->table->json || find_plain_group(source));
 
+    if (source->table->dialect.no_header && reading->header != IMP_HEADER_UNKNOWN && !source->table->dialect.columns)
+        return SLUICE_OK; /* the file has lost its header row, and the next will have it again */
     for (uint32_t i = 0; i < source->group_count; i++) {
         const imp_group *group = source->groups[i];
         const char *own = group->edge ? imp_choice(r->job, "endpoints", group->type->name) : NULL;
@@ -237,6 +282,8 @@ static void observe_label(const recording *r, const imp_source *source, imp_read
     const char *stated = imp_label_column(r->job, table);
     const uint32_t found = source->group_count > 0 ? source->layout.labels[source->groups[0]->edge] : IMP_NONE;
 
+    if (reading->label && !imp_option(r->job, "label")->given && imp_match_column(table, reading->label) != IMP_NONE)
+        return;
     if (stated && imp_column_find(table, stated, 0) != IMP_NONE)
         reading->label = stated;
     else if (found != IMP_NONE && !source->type && !source->layout.mixed && !table->json)
@@ -273,6 +320,10 @@ static sluice_status inherit(const recording *r, const imp_reading *earlier, imp
         reading->dialect = earlier->dialect;
         reading->header = earlier->header;
         reading->as_text = earlier->as_text;
+        reading->has_one_column = earlier->has_one_column;
+        reading->has_stated_delimiter = earlier->has_stated_delimiter;
+        reading->has_stated_quote = earlier->has_stated_quote;
+        reading->has_stated_columns = earlier->has_stated_columns;
     }
     reading->label = earlier->label;
     reading->creates_nodes = earlier->creates_nodes;
@@ -287,13 +338,58 @@ static sluice_status inherit(const recording *r, const imp_reading *earlier, imp
     return SLUICE_OK;
 }
 
+static bool has_part_detected_again(const recording *r, const imp_table *first)
+{
+    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part))
+        if (imp_is_detected_again(r->job, part))
+            return true;
+    return false;
+}
+
+static imp_padding observe_padding(const recording *r, const imp_table *first)
+{
+    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part))
+        if (part->format == WK_FORMAT_CSV &&
+            (imp_has_padded_heading(part) || (source_of(r, part) && imp_find_padded_field(source_of(r, part)))))
+            return IMP_PADDED;
+    return IMP_UNPADDED;
+}
+
+/* The flags that apply to this format. */
+static wk_dialect limit_to_format(imp_job *job, const imp_table *table, wk_dialect stated)
+{
+    if (stated.format) /* compression is detected */
+        stated.format = imp_format(job, "%.*s", (int)strcspn(stated.format, "."), stated.format);
+    if (table->format == WK_FORMAT_CSV)
+        return stated;
+    return (wk_dialect){.format = stated.format,
+                        .encoding = table->json ? stated.encoding : NULL,
+                        .spelling.date_format = table->json ? stated.spelling.date_format : NULL};
+}
+
+/* A syntax that had to be detected again is an exception, and is not recorded. */
+static void observe_dialect(const recording *r, const imp_table *table, imp_reading *reading)
+{
+    imp_job *job = r->job;
+    const wk_dialect used = limit_to_format(job, table, *co_load_dialect(&job->options, &table->given));
+    const wk_dialect stated =
+        table->given.defaults && !job->entries ? limit_to_format(job, table, job->options.dialect) : used;
+    const bool is_csv = table->format == WK_FORMAT_CSV, is_exception = has_part_detected_again(r, table);
+
+    if (!is_exception)
+        imp_dialect_overlay(&reading->dialect, &used);
+    imp_reading_override(reading, &stated, is_csv ? imp_option(job, "header") : &(op_value){0});
+    if (is_csv && !job->entries && !is_exception)
+        observe_syntax(r, table, &used, reading);
+    reading->padding = observe_padding(r, table);
+}
+
 /* `earlier` may be NULL. */
 static sluice_status observe(const recording *r, const imp_table *table, const imp_reading *earlier,
                              imp_reading *reading, sluice_error *err)
 {
     imp_job *job = r->job;
     const co_load_input *given = &table->given;
-    wk_dialect stated = *co_load_dialect(&job->options, given);
     const imp_source *source = source_of(r, table);
 
     *reading = r->named[table->number];
@@ -301,15 +397,7 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
     reading->format = imp_implied_format(given);
     if (earlier)
         PF_TRY(inherit(r, earlier, reading, err));
-    if (stated.format) /* compression is detected */
-        stated.format = imp_format(job, "%.*s", (int)strcspn(stated.format, "."), stated.format);
-    if (table->format != WK_FORMAT_CSV)
-        stated = (wk_dialect){.format = stated.format,
-                              .encoding = table->json ? stated.encoding : NULL,
-                              .spelling.date_format = table->json ? stated.spelling.date_format : NULL};
-    imp_reading_override(reading, &stated, table->format == WK_FORMAT_CSV ? imp_option(job, "header") : &(op_value){0});
-    if (table->format == WK_FORMAT_CSV && !job->entries)
-        observe_syntax(r, table, &stated, reading);
+    observe_dialect(r, table, reading);
     reading->was_planned = job->entries;
     if (job->has_triples) /* the name under which it is shown and forgotten */
         return imp_stored_types_add(r->record.arena, &reading->filled,
@@ -379,6 +467,8 @@ static sluice_status record_reading(recording *r, const imp_table *table, sluice
     PF_TRY(observe(r, table, earlier, &reading, err));
     if (earlier)
         PF_TRY(imp_readings_agree(&r->record, earlier, &reading, &agrees, err));
+    if (agrees && same && r->changes_graph)
+        PF_TRY(imp_readings_are_equal(&r->record, same, reading, &agrees, err));
     if (agrees && (same || !r->changes_graph))
         return SLUICE_OK;
     PF_TRY(imp_reading_note(&r->record, &reading, &note, err));
@@ -409,6 +499,8 @@ static sluice_status record_link(recording *r, const imp_table *table, const imp
     link.target = mapping->to_column ? &other->properties[target] : NULL;
     const imp_stored_link *earlier = imp_find_link(&r->record, link.column);
     const size_t at = earlier ? (size_t)(earlier - r->record.links.items) : r->record.links.count;
+    if (earlier && wk_is_loosely(&heading, earlier->heading))
+        link.heading = earlier->heading;
     if (earlier)
         PF_TRY(imp_link_note(&r->record, earlier, &old, err));
     PF_TRY(imp_link_note(&r->record, &link, &note, err));

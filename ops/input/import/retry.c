@@ -2,14 +2,8 @@
  * What identifies an import under its operation id.
  *
  * A load is identified by the bytes that it parses. Those of an import depend on its plan, and so on the graph, which the first
- * attempt changes. So an import has a digest of its own, of its options and its files as they were given. Receipts that releases up
- * to 0.3.0 stored have another:
- *
- *   | the first attempt                        | its receipt has                        |
- *   | `load --evolve` without a plan           | the load's digest                      |
- *   | any other, and a load by label           | the digest BY_CONTENT                  |
- *   | up to 0.3.0, added types or rewrote rows | the digest BY_PATH; it was a merge     |
- *   | up to 0.3.0, any other                   | the load's digest                      |
+ * attempt changes. So an import has a digest of its own, of its options and its files as they were given. The receipts of earlier
+ * releases have others (ops/write/import_released.c).
  */
 #include "ops/input/import/recall.h"
 #include "ops/write/inputs.h"
@@ -17,8 +11,6 @@
 #include <stdlib.h>
 
 #define DIGEST_STEP ((size_t)256 << 10)
-
-typedef enum digest_kind { BY_CONTENT, BY_PATH } digest_kind;
 
 static sluice_status digest_source(pf_sha256_stream *stream, const wk_source *source, sluice_error *err)
 {
@@ -51,19 +43,19 @@ static void digest_name(imp_job *job, pf_sha256_stream *stream, const imp_table 
     }
 }
 
-static bool is_ignored(const op_field *field, const op_value *value, digest_kind kind)
+static bool is_ignored(const op_field *field, const op_value *value, imp_digest_kind kind)
 {
     const size_t length = strlen(field->name);
 
     if (imp_is_one_of(field->name, length, "op-id workers memory message rejects strict allow"))
         return true;
-    return kind == BY_CONTENT &&
+    return kind == IMP_BY_CONTENT &&
            ((field->kind == OP_CHOICE && value->number == 0) ||
             imp_is_one_of(field->name, length,
                           "inputs plan branch evolve compress no-compress index no-index dry-run"));
 }
 
-static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error *err)
+sluice_status imp_digest_request(imp_job *job, imp_digest_kind kind, sluice_error *err)
 {
     op_call request = {.op = job->call->op};
     pf_sha256_stream *stream = NULL;
@@ -84,7 +76,7 @@ static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error
     if (job->entries)
         pf_sha256_add(stream, job->plan.data, job->plan.length);
     for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++) {
-        if (kind == BY_CONTENT)
+        if (kind == IMP_BY_CONTENT)
             digest_name(job, stream, &job->tables[i]);
         status = digest_source(stream, &job->tables[i].input.source, err);
     }
@@ -96,27 +88,8 @@ static sluice_status digest_request(imp_job *job, digest_kind kind, sluice_error
 sluice_status imp_digest_inputs(imp_job *job, sluice_error *err)
 {
     if (!job->options.request || job->options.request == &job->digest)
-        return digest_request(job, BY_CONTENT, err);
+        return imp_digest_request(job, IMP_BY_CONTENT, err);
     job->digest = *job->options.request; /* the caller's, as that of a load in parts */
-    return SLUICE_OK;
-}
-
-sluice_status imp_identify(imp_job *job, sluice_error *err)
-{
-    pf_sha256 first;
-
-    if (pf_id_is_nil(&job->options.operation))
-        return SLUICE_OK;
-    if (!job->as_loaded && !job->options.request)
-        PF_TRY(digest_request(job, BY_CONTENT, err));
-    if (job->base)
-        PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
-    if (!job->repeats || pf_sha256_equal(&first, &job->digest))
-        return SLUICE_OK;
-    PF_TRY(digest_request(job, BY_PATH, err));
-    job->merged = pf_sha256_equal(&first, &job->digest);
-    if (!job->merged)
-        job->options.request = NULL;
     return SLUICE_OK;
 }
 

@@ -212,6 +212,7 @@ static sluice_status claim_key(imp_inference *in, imp_group *group, sluice_error
     const uint32_t column = imp_column_of(group, group->type->key[0]);
     sharer *s = group->work;
 
+    PF_TRY(imp_require_caller(in->job, err)); /* a label that has lost one key claims no further ones */
     if (!s->fits || !imp_has_value(group->source->table, column))
         return SLUICE_OK;
     PF_TRY(imp_key_set(in->job, &group->source->table->cells[column], group->type->key[0]->type, err));
@@ -236,7 +237,7 @@ static sluice_status share_nodes(imp_inference *in, st_labels *labels, sluice_er
         IMP_EACH (imp_group, group, type->first)
             group->work = group->type == type ? s : group->work;
     }
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, claim_key, err));
+    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, &(imp_group_pass){.each = claim_key}, err));
     IMP_EACH (const imp_group, group, in->groups)
         if (group->work && ((const sharer *)group->work)->fits)
             PF_TRY(st_labels_add(&job->shared_nodes, group->type->name, err));
@@ -306,9 +307,10 @@ static sluice_status list_scopes(imp_job *job, co_load_options *options, sluice_
 
 sluice_status imp_load_split(imp_job *job, co_load_result *result, sluice_error *err)
 {
-    co_load_options options = job->options;
     st_snapshot *snapshot = NULL;
 
+    imp_pass_reads_to_load(job);
+    co_load_options options = job->options;
     if (job->base && (options.mode == CO_LOAD_OVERWRITE || options.mode == CO_LOAD_SYNC))
         PF_TRY(list_scopes(job, &options, err));
     if (options.scopes && options.mode == CO_LOAD_OVERWRITE) {

@@ -3,7 +3,8 @@
  *
  * Every kind of write is judged alike, after its commit. The commit's change sets show which links it may have broken, without
  * reading a row, and an audit of the changed rows (link_audit.h) then confirms that. A write that changes both a column and its
- * edges is trusted, so that programs which maintain them pay for no audit. A merge of two changed states is not trusted, since each
+ * edges is trusted, so that programs which maintain them pay for no audit. Only the rows that refer to a changed target are
+ * examined even then. A merge of two changed states is not trusted, since each
  * side may be consistent and their combination not.
  */
 #include "ops/input/import/stale_links.h"
@@ -67,9 +68,11 @@ static const char *judge(const judged_commit *judged, const finished_write *writ
     const co_load_result *load = write->load;
     const st_changes *changes = judged->changes;
     const uint64_t node = link->node->table, target = record->schema->types[link->edges->to].table;
+    const bool changes_targets =
+        changes && link->target && has_change(changes, target, ST_SPACE_ROW_UPDATED, link->target);
 
-    if (find_rows(load, link->edges))
-        return NULL;
+    if (find_rows(load, link->edges)) /* for the rows that it has, but others may refer to those targets */
+        return changes_targets ? "did not update all of" : NULL;
     if (!changes)
         return find_rows(load, link->node) && find_rows(load, link->node)->rows > 0 ? "would not update" : NULL;
     const bool edits_edges = has_edit(judged, link->edges->table);
@@ -80,8 +83,7 @@ static const char *judge(const judged_commit *judged, const finished_write *writ
     if (edits_edges && has_change(changes, target, ST_SPACE_KEY_DELETED, NULL))
         return "deleted some of";
     const bool changes_references = has_change(changes, node, ST_SPACE_KEY_INSERTED, NULL) ||
-                                    has_change(changes, node, ST_SPACE_ROW_UPDATED, link->column) ||
-                                    (link->target && has_change(changes, target, ST_SPACE_ROW_UPDATED, link->target));
+                                    has_change(changes, node, ST_SPACE_ROW_UPDATED, link->column) || changes_targets;
     return changes_references && (load || !edits_edges) ? "did not update" : NULL;
 }
 
@@ -123,7 +125,9 @@ static sluice_status warn_of_links(const finished_write *write, const imp_record
         const imp_stored_link *link = &record->links.items[i];
         bool is_stale = verdicts[i];
         if (is_stale && write->receipt->committed)
-            PF_GOTO(status, done, imp_audit_link(write->graph, write->receipt, &source, link, &is_stale, err));
+            PF_GOTO(status, done,
+                    imp_audit_link(write->graph, write->receipt, &source, link, find_rows(write->load, link->edges),
+                                   &is_stale, err));
         if (!is_stale)
             continue;
         count++;
@@ -212,7 +216,7 @@ static void note_stale_links(op_call *call, const finished_write *write)
     for (const char *text = NULL; (text = imp_next_warning(&warnings, text));) {
         char line[WARNING_BYTES];
         (void)snprintf(line, sizeof line, "warning: %s", text);
-        op_note_with(call, "stale", "edges", line);
+        op_warn_with(call, OP_WARN_LINK_STALE, "stale", "edges", line);
     }
     pf_buffer_free(&warnings);
 }

@@ -1,16 +1,12 @@
 /*
- * The first pass of inference: sorts rows into groups, names their types, and gives each type its properties.
+ * Names the types of the groups that the survey has found (groups.c), and gives each type its properties.
  */
 #include "ops/input/import/survey.h"
 #include "ops/input/import/recall.h"
 #include "store/schema/scope.h"
-#include "worker/ingest/arrow_floats.h"
 #include "worker/ingest/arrow_input.h"
 
-#define GROUPS_MAX     4096u      /* of a table */
-#define FIELDS_MAX     (1u << 20) /* columns of all groups */
-#define ALIKE_MAX      32u  /* more columns with one heading are named by position alone, which bounds the search */
-#define LAYOUT_COLUMNS 512u /* JSON members that first appear after so many are plain properties */
+#define ALIKE_MAX 32u /* more columns with one heading are named by position alone, which bounds the search */
 
 /* ---- types and properties ---- */
 
@@ -70,6 +66,16 @@ uint32_t imp_column_of(const imp_group *group, const imp_property *property)
     return IMP_NONE;
 }
 
+const imp_field *imp_find_padded_field(const imp_source *source)
+{
+    for (uint32_t g = 0; g < source->group_count; g++)
+        for (const imp_field *field = source->groups[g]->fields;
+             field < source->groups[g]->fields + source->table->count; field++)
+            if (field->property && field->property->type == ST_STRING && field->padded * 2 > field->values.count)
+                return field;
+    return NULL;
+}
+
 bool imp_is_stored(const imp_property *property)
 {
     return property->end < 0 && !property->dropped && property->name[0] != '_';
@@ -107,284 +113,6 @@ bool imp_stores_column(const st_type_def *edges, const char *name)
             return true;
     }
     return st_type_find_property(edges, name) >= 0;
-}
-
-/* ---- groups ---- */
-
-/* Is the current row an edge? *ret_by_section: its section says so, whatever its members are called. */
-static bool is_edge_row(const imp_table *table, const imp_layout *layout, bool *ret_by_section)
-{
-    const wk_cell *section = imp_has_value(table, layout->section) ? &table->cells[layout->section] : NULL;
-
-    if ((*ret_by_section = section && imp_is_one_of(section->text, section->length, IMP_NODE_NAMES)))
-        return false;
-    if (section && imp_is_one_of(section->text, section->length, IMP_EDGE_NAMES " relationship"))
-        for (uint32_t i = 0; i < layout->pairs.count; i++)
-            *ret_by_section |= imp_has_value(table, layout->pairs.ends[i][0]);
-    return *ret_by_section || (layout->mixed ? imp_has_value(table, layout->ends[1]) : layout->ends[1] != IMP_NONE);
-}
-
-static sluice_status fit_fields(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    const imp_table *table = group->source->table;
-    const imp_field *old = group->fields;
-
-    if (group->room >= table->count)
-        return SLUICE_OK;
-    if ((in->fields += table->room) > FIELDS_MAX)
-        return imp_fail(table, table->line, SLUICE_RESOURCE_LIMIT, "TYPE=FILE keeps labels as a property", err,
-                        "too many combinations of labels and columns");
-    IMP_NEW(in->job, group->fields, table->room);
-    if (old)
-        memcpy(group->fields, old, group->room * sizeof *old);
-    group->room = table->room;
-    return SLUICE_OK;
-}
-
-static sluice_status add_group(imp_inference *in, imp_source *source, bool edge, wk_cell label, sluice_error *err)
-{
-    const imp_table *table = source->table;
-    imp_group *group, **old = source->groups;
-    uint32_t count = source->group_count;
-
-    if (count == GROUPS_MAX)
-        return imp_fail(table, table->line, SLUICE_RESOURCE_LIMIT, "TYPE=FILE keeps labels as a property", err,
-                        "more than %u different labels", GROUPS_MAX);
-    if (label.length > 4096 || !st_utf8_is_valid(label.text, label.length) || memchr(label.text, 0, label.length))
-        return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, NULL, err,
-                        "the label is not UTF-8 text of at most 4096 bytes");
-    if ((count & (count - 1)) == 0) {
-        IMP_NEW(in->job, source->groups, 2 * count + 1);
-        if (count)
-            memcpy(source->groups, old, count * sizeof *old);
-    }
-    IMP_NEW(in->job, group, 1);
-    label.text = imp_format(in->job, "%.*s", (int)label.length, label.text);
-    label.length = strlen(label.text);
-    *group = (imp_group){.source = source, .edge = edge, .label = label};
-    source->groups[source->group_count++] = group;
-    return SLUICE_OK;
-}
-
-static sluice_status group_of_row(imp_inference *in, imp_source *source, imp_group **ret_group, sluice_error *err)
-{
-    const imp_table *table = source->table;
-    const imp_layout *layout = &source->layout;
-    bool by_section, edge = is_edge_row(table, layout, &by_section);
-    const wk_cell *section =
-        layout->sectioned && imp_has_value(table, layout->section) ? &table->cells[layout->section] : NULL;
-    uint32_t column = source->type ? IMP_NONE : layout->labels[edge];
-    wk_cell label = imp_has_value(table, column) ? table->cells[column] : (wk_cell){WK_CELL_NULL, "", 0};
-    imp_key *added;
-
-    if (source->group_count && !layout->mixed && column == IMP_NONE) {
-        *ret_group = source->groups[0];
-        return SLUICE_OK;
-    }
-    if (edge && table->shared && label.kind != WK_CELL_NULL)
-        label = (wk_cell){WK_CELL_BARE, "shared", strlen("shared")};
-    PF_TRY(imp_key_set(in->job, &label, ST_STRING, err));
-    PF_TRY(pf_buffer_append(&in->job->key, (bool[]){edge, label.kind == WK_CELL_NULL}, 2 * sizeof(bool), err));
-    if (section)
-        PF_TRY(imp_key_append(in->job, section, ST_STRING, err));
-    const imp_key *found = imp_key_find(in->job, source->set);
-    if (!found) {
-        PF_TRY(imp_key_add(in->job, source->set, &added, err));
-        added->row_hash = source->group_count;
-        found = added;
-        PF_TRY(add_group(in, source, edge, label, err));
-    }
-    *ret_group = source->groups[found->row_hash];
-    if (section && !(*ret_group)->section) {
-        (*ret_group)->section = imp_format(in->job, "%.*s", (int)section->length, section->text);
-        (*ret_group)->by_section = by_section;
-    }
-    return SLUICE_OK;
-}
-
-/* Do all groups store the column as a list in a type of the graph? The survey begins without groups. */
-static bool stays_a_list(const imp_source *source, uint32_t column)
-{
-    for (uint32_t i = 0; i < source->group_count; i++) {
-        const imp_group *group = source->groups[i];
-        const imp_property *property = group->fields[column].property;
-        if (!group->type || !group->type->known || !property || !st_type_has_items(property->type))
-            return false;
-    }
-    return true;
-}
-
-/* Printing the floats of a vector would take far longer than loading it. A list of finite numbers tells inference nothing
- * that its column's type does not. */
-static sluice_status scan_without_floats(const imp_scan *scan, const imp_source *source, sluice_error *err)
-{
-    const imp_layout *layout = &source->layout;
-    imp_column *columns = scan->table->columns;
-    const uint32_t count = scan->table->json ? 0 : scan->table->count;
-    wk_floats *floats = calloc((size_t)count + 1, sizeof *floats);
-
-    if (!floats)
-        return pf_fail_memory(err);
-    for (uint32_t i = 0; i < count; i++) {
-        const st_type type = floats[i].type = columns[i].stored;
-        const bool shapes_row = i == layout->labels[0] || i == layout->labels[1] || i == layout->ends[0] ||
-                                i == layout->ends[1] || i == layout->kind || i == layout->section;
-        if (!shapes_row && stays_a_list(source, i) && st_type_has_items(type) &&
-            (st_type_item(type) == ST_FLOAT32 || st_type_item(type) == ST_FLOAT64))
-            columns[i].floats = &floats[i];
-    }
-    const sluice_status status = imp_scan_run(scan, err);
-    for (uint32_t i = 0; i < count; i++) {
-        columns[i].floats = NULL;
-        pf_buffer_free(&floats[i].room.buffer);
-    }
-    free(floats);
-    return status;
-}
-
-typedef struct group_scan {
-    imp_inference *in;
-    imp_source *source;
-    imp_group_fn *each;
-    uint32_t columns; /* that the table had before this row */
-    bool restart;
-} group_scan;
-
-static sluice_status visit_row(void *context, imp_table *table, sluice_error *err)
-{
-    group_scan *s = context;
-    imp_group *group;
-
-    PF_TRY(group_of_row(s->in, s->source, &group, err));
-    if (!group->rows || table->count != s->columns) { /* the survey saw no such row */
-        PF_TRY(imp_need_all_rows(s->in->job, err));
-        return imp_fail(table, table->line, SLUICE_INPUT_CHANGED, NULL, err, "the file changed while it was read");
-    }
-    return group->work ? s->each(s->in, group, err) : SLUICE_OK;
-}
-
-sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, imp_group_fn *each, sluice_error *err)
-{
-    for (imp_source *source = in->sources; source < in->sources + in->job->table_count; source++) {
-        group_scan s = {in, source, each, .columns = source->table->count};
-        bool wanted = false;
-        for (uint32_t i = 0; i < source->group_count; i++)
-            wanted |= source->groups[i]->work != NULL;
-        if (wanted)
-            PF_TRY(scan_without_floats(
-                &(imp_scan){in->job, source->table, limit, visit_row, &s, .with_malformed = false}, source, err));
-    }
-    return SLUICE_OK;
-}
-
-sluice_status imp_scan_type(imp_inference *in, const imp_type *type, imp_group_fn *each, void *work, sluice_error *err)
-{
-    IMP_EACH (imp_group, group, in->groups)
-        group->work = type && group->type == type ? work : NULL;
-    return imp_scan_groups(in, in->limit, each, err);
-}
-
-/* A later JSON record may change what the columns mean; the survey of the table then starts again. */
-static bool update_layout(group_scan *s, const imp_table *table)
-{
-    imp_layout *layout = &s->source->layout, before = *layout;
-
-    if (table->json && !table->given.type[0] && layout->ends[0] != IMP_NONE)
-        layout->mixed |= table->cells[layout->ends[0]].kind == WK_CELL_ABSENT &&
-                         table->cells[layout->ends[1]].kind == WK_CELL_ABSENT;
-    if (table->row == 1 || layout->mixed != before.mixed || (table->count != s->columns && s->columns < LAYOUT_COLUMNS))
-        imp_find_layout(s->in->job, table, layout);
-    s->columns = table->count;
-    bool by_section, edge = is_edge_row(table, layout, &by_section);
-    layout->sectioned |= by_section && (layout->pairs.count > 1 || edge != imp_has_value(table, layout->ends[1]));
-    return memcmp(layout, &before, sizeof before) != 0;
-}
-
-static sluice_status survey_row(void *context, imp_table *table, sluice_error *err)
-{
-    group_scan *s = context;
-    imp_group *group;
-
-    if (update_layout(s, table)) {
-        s->restart = table->stop = true;
-        return SLUICE_OK;
-    }
-    PF_TRY(group_of_row(s->in, s->source, &group, err));
-    uint32_t kind = s->source->layout.kind;
-    if (!group->edge && imp_has_value(table, kind) &&
-        imp_is_one_of(table->cells[kind].text, table->cells[kind].length, "relationship edge"))
-        return imp_fail(table, table->line, SLUICE_INPUT_SYNTAX, "endpoints belong in start and end, or from and to",
-                        err, "this record is marked as an edge, but has no endpoints");
-    PF_TRY(fit_fields(s->in, group, err));
-    group->rows++;
-    for (uint32_t i = 0; i < table->count; i++) {
-        imp_values_add(s->in->job, &group->fields[i].values, table, &table->cells[i]);
-        group->fields[i].nulls += table->cells[i].kind == WK_CELL_NULL;
-    }
-    uint32_t label = s->source->layout.labels[group->edge];
-    if (label != IMP_NONE && !group->edge)
-        PF_TRY(imp_note_labels(s->in->job, group, &table->cells[label], err));
-    if (imp_has_value(table, label)) {
-        const wk_cell *cell = &table->cells[label];
-        s->source->other_labels |= s->source->type && !imp_equals((wk_name){cell->text, cell->length}, s->source->type);
-        s->source->label_lists |= cell->kind < WK_CELL_LIST && memchr(cell->text, ';', cell->length);
-    }
-    return SLUICE_OK;
-}
-
-/* The type that a header gives all rows: :ID{label:T}, or :ID(T) in a file called T, where labels are subtypes. */
-static const char *header_type(imp_job *job, const imp_table *table)
-{
-    for (uint32_t i = 0; i < table->count; i++) {
-        wk_heading heading = imp_heading_of(table, i);
-        if (!imp_has_word(&heading, "ID"))
-            continue;
-        const char *label = heading.options.length ? strstr(heading.options.text, "label:") : NULL;
-        const char *name = imp_valid_name(job, label ? (wk_name){label + 6, strcspn(label + 6, ",}")} : heading.space);
-        if (name[0] && (label || imp_is_similar(name, table->stem)))
-            return name;
-    }
-    return NULL;
-}
-
-static sluice_status survey_table(imp_inference *in, imp_source *source, imp_table *table, sluice_error *err)
-{
-    group_scan s = {.in = in, .source = source};
-
-    *source = (imp_source){table, .layout = {.labels = {IMP_NONE, IMP_NONE}, .kind = IMP_NONE},
-                           .type = table->given.type[0] ? table->given.type : header_type(in->job, table)};
-    imp_find_layout(in->job, table, &source->layout);
-    do {
-        s.restart = false;
-        source->group_count = 0;
-        source->set = ++in->job->sets;
-        /* The labels of nodes are never guessed from a sample, but the other tables need not wait for that. */
-        bool labelled = source->layout.labels[0] != IMP_NONE && source->layout.ends[0] == IMP_NONE;
-        PF_TRY(scan_without_floats(
-            &(imp_scan){in->job, table, labelled ? IMP_ALL_ROWS : in->limit, survey_row, &s, .with_malformed = false},
-            source, err));
-    } while (s.restart);
-    in->job->sampled |= table->sampled = table->truncated;
-    if (table->row > 0 && source->group_count == 0)
-        return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, "without --on-error skip, the first one is reported", err,
-                        "all rows are malformed");
-    if (table->json && table->row == 1 && !source->type && imp_column_find(table, "nodes", 0) != IMP_NONE)
-        return imp_fail(
-            table, 1, SLUICE_INPUT_SYNTAX,
-            "a document needs --format json, and its nodes in an array of objects; TYPE=FILE loads it as one row", err,
-            "the only record looks like a whole graph");
-    if (table->json && !source->type && imp_column_find(table, "outE", 0) != IMP_NONE)
-        return imp_fail(table, 0, SLUICE_INPUT_SYNTAX, "export the graph as GraphML; TYPE=FILE loads the nodes alone",
-                        err, "the edges are nested in their nodes (GraphSON), which is not supported");
-    bool edge = source->layout.ends[0] != IMP_NONE;
-    if (source->group_count == 0 && (source->type || (table->count && source->layout.labels[edge] == IMP_NONE)))
-        PF_TRY(add_group(in, source, edge, (wk_cell){WK_CELL_NULL, "", 0}, err));
-    for (uint32_t i = 0; i < source->group_count; i++) {
-        PF_TRY(fit_fields(in, source->groups[i], err));
-        *in->last_group = source->groups[i];
-        in->last_group = &source->groups[i]->next;
-    }
-    return SLUICE_OK;
 }
 
 /* ---- columns ---- */
@@ -502,6 +230,21 @@ static const char *key_of_ids(imp_job *job, const imp_group *group, uint32_t col
     return has_edges && strcmp(key, name) == 0 ? key : NULL;
 }
 
+/* As a load matches it: the only property that has this name but for case, spaces, "_" and "-", unless another column has it too.
+ * NULL if there is none. */
+static const char *match_property(const imp_table *table, uint32_t column, const st_type_def *type)
+{
+    const char *found = NULL;
+    uint32_t count = 0;
+
+    for (const st_property *each = type->properties; each < type->properties + type->property_count; each++)
+        if (!st_property_is_hidden(each) && imp_column_resembles(table, column, each->name)) {
+            found = each->name;
+            count++;
+        }
+    return count == 1 && imp_match_column(table, found) == column ? found : NULL;
+}
+
 static const char *property_name(imp_job *job, const imp_group *group, uint32_t column)
 {
     const imp_table *table = group->source->table;
@@ -532,6 +275,11 @@ static const char *property_name(imp_job *job, const imp_group *group, uint32_t 
     for (uint32_t i = 0; known && i < known->property_count && st_type_find_property(known, name) < 0; i++)
         if (st_ascii_is(name, strlen(name), known->properties[i].name))
             name = known->properties[i].name;
+    const st_type_def *stored = group->edge && !known ? imp_stored_edges(job, group->type->name) : known;
+    const char *respelled =
+        stored && st_type_find_property(stored, name) < 0 ? match_property(table, column, stored) : NULL;
+    if (respelled)
+        name = respelled;
     if (!name[0])
         name = is_id ? "id" : is_label ? "label" : generated_name(job, group, column, "column");
     const char *key = key_of_ids(job, group, column);
@@ -569,6 +317,8 @@ bool imp_is_new_column(imp_job *job, const imp_table *table, const st_type_def *
     for (const st_property *each = type->properties; each < type->properties + type->property_count; each++)
         if (st_ascii_is(name, strlen(name), each->name))
             return false;
+    if (match_property(table, column, type))
+        return false;
     imp_find_layout(job, table, &layout);
     return !layout.mixed && !has_role(&layout, column);
 }
@@ -596,7 +346,7 @@ static void note_point_text(imp_job *job, const char *type, const char *name, co
     const char *points =
         heading->array ? imp_format(job, "[p IN n.%s | point(p)]", name) : imp_format(job, "point(n.%s)", name);
 
-    op_note(job->call,
+    op_warn(job->call, OP_WARN_KEPT_AS_TEXT,
             "%s.%s keeps its points as text%s; to store points instead, run `sluice init NEW --open` and "
             "`sluice load NEW :%s=FILE`",
             type, name,
@@ -798,32 +548,6 @@ sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err)
     return SLUICE_OK;
 }
 
-sluice_status imp_survey(imp_inference *in, sluice_error *err)
-{
-    imp_job *job = in->job;
-
-    in->last_group = &in->groups;
-    IMP_NEW(job, in->sources, job->table_count);
-    for (uint32_t i = 0; job->base && i < job->base->type_count; i++) {
-        imp_type *type;
-        PF_TRY(imp_type_get(in, job->base->types[i].name, job->base->types[i].edge, &type, err));
-        type->known = &job->base->types[i];
-    }
-    for (uint32_t i = 0; i < job->table_count; i++)
-        PF_TRY(survey_table(in, &in->sources[i], &job->tables[i], err));
-    if (!in->groups && job->table_count)
-        return imp_fail(job->tables, 0, SLUICE_USAGE, "TYPE=FILE names the type of a file without rows", err,
-                        "there are no records to infer types from");
-    IMP_EACH (imp_group, group, in->groups) {
-        memcpy(group->ends, group->source->layout.ends, sizeof group->ends);
-        if (group->source->group_count > 1 && group->source->table->sampled)
-            PF_TRY(imp_need_all_rows(job, err));
-    }
-    if (!job->sampled)
-        in->limit = IMP_ALL_ROWS;
-    return SLUICE_OK;
-}
-
 void imp_note_unmapped(imp_job *job)
 {
     for (const imp_table *table = job->tables; job->options.ignore_unknown && table < job->tables + job->table_count;
@@ -832,6 +556,21 @@ void imp_note_unmapped(imp_job *job)
             const imp_column *column = &table->columns[i];
             bool unwanted = job->entries ? !column->ignored : column->stored == WK_UNREADABLE || job->schema_only;
             if (unwanted && !column->used_at)
-                op_note(job->call, "%s: --ignore-unknown skips column \"%s\"", table->given.path, column->heading);
+                op_warn(job->call, OP_WARN_COLUMN_IGNORED, "%s: --ignore-unknown skips column \"%s\"",
+                        table->given.path, column->heading);
         }
+}
+
+sluice_status imp_add_finding(imp_inference *in, op_warning code, const char *text, sluice_error *err)
+{
+    PF_TRY(PF_ARENA_RESERVE(&in->job->arena, &in->findings, 1, err));
+    in->findings.items[in->findings.count++] = (imp_finding_note){code, text};
+    return SLUICE_OK;
+}
+
+void imp_report_findings(imp_job *job)
+{
+    for (size_t i = 0; job->inference && i < job->inference->findings.count; i++)
+        op_warn(job->call, job->inference->findings.items[i].code, "warning: %s",
+                job->inference->findings.items[i].text);
 }

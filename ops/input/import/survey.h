@@ -8,13 +8,16 @@
 #define OPS_INPUT_IMPORT_SURVEY_H
 
 #include "ops/input/import/import.h"
+#include "ops/input/passes/pass.h"
+#include "ops/input/passes/stored.h"
 
-#define IMP_PAIRS_MAX 8u
+#define IMP_PAIRS_MAX  8u
+#define IMP_MANY_WORDS 2u
 
 typedef struct imp_example { /* a value, for messages */
     const char *shown;
     const imp_table *table;
-    uint64_t line;
+    uint64_t line, row;
 } imp_example;
 
 typedef struct imp_values {         /* what the values of a column rule out; zero: no value yet */
@@ -25,7 +28,9 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     bool has_point;      /* some value begins with the tag of a point */
     imp_example untyped; /* the first plain text */
     imp_example misfit;  /* the first value that left no type possible */
+    uint64_t word;       /* the hash of `untyped`, which is odd; IMP_MANY_WORDS once another plain text has occurred */
     uint64_t useless;    /* the remedies (worker/ingest/remedies.h) that some plain text with digits rules out */
+    uint64_t useless_first;          /* and that `untyped` does */
     const char *changed[WK_CHANGES]; /* the first value of each kind, after its place */
 } imp_values;
 
@@ -50,21 +55,18 @@ typedef struct imp_type {
     bool implied;   /* endpoints that no input lists become its nodes */
     bool keyed;     /* edges: by their endpoints and `key`; set once the endpoints are known */
     bool referenced, keeps_label, label_lists;
-    bool shared;         /* edges of many labels */
-    bool shares_nodes;   /* of many labels */
-    bool has_row_labels; /* its mappings fill _labels */
+    bool shared;          /* edges of many labels */
+    bool shares_nodes;    /* of many labels */
+    bool has_padded_keys; /* which has been reported */
+    bool has_row_labels;  /* its mappings fill _labels */
     uint64_t rows;
     imp_property *properties, *key[ST_KEY_MEMBERS_MAX]; /* the key may be _row_id, which is not stored */
     uint32_t property_count, key_count;
     uint32_t set;       /* of its keys; 0: not read */
     const char *no_key; /* why it has none */
     unsigned candidate; /* the next name to try for its key */
-    bool key_failed, graph_read;
-    bool numbered; /* edges give the positions of its rows */
+    bool numbered;      /* edges give the positions of its rows */
     uint32_t first_position;
-    uint64_t conflicts;   /* rows that repeat a key of their own file, with other values */
-    imp_example repeated; /* the message about its first repeated key */
-    bool repeats_differ;
     const imp_property *predicate; /* the middle of three columns that look like triples; NULL */
     bool joins_listed_nodes;       /* the other two hold keys of other types */
     struct imp_lookup *lookups;    /* of the columns that links were compared with */
@@ -104,6 +106,7 @@ typedef struct imp_source { /* a table under inference */
     uint32_t group_count, set;
     bool other_labels; /* than `type` */
     bool label_lists;  /* some row has several labels */
+    bool is_surveyed;
 } imp_source;
 
 typedef struct imp_pair {
@@ -114,7 +117,9 @@ typedef struct imp_pair {
 
 typedef struct imp_field { /* a column within a group */
     imp_values values;
-    uint64_t nulls; /* explicit ones */
+    uint64_t nulls;  /* explicit ones */
+    uint64_t padded; /* values with a space at either end */
+    imp_example first_padded;
     imp_property *property;
     const char *suffix; /* of its heading in the plan; NULL: it is not loaded */
 } imp_field;
@@ -147,6 +152,11 @@ typedef struct imp_group {
     void *work;                   /* of the running step */
 } imp_group;
 
+typedef struct imp_finding_note { /* a warning that waits for the report, since a later round may decide otherwise */
+    op_warning code;
+    const char *text;
+} imp_finding_note;
+
 typedef struct imp_inference {
     imp_job *job;
     uint64_t limit; /* of rows per table */
@@ -154,11 +164,13 @@ typedef struct imp_inference {
     imp_group *groups, **last_group;
     imp_type *types;
     imp_link *links; /* of --link */
+    PF_ARRAY(imp_finding_note) findings;
     uint32_t type_count;
     uint64_t fields;
-    uint64_t probed;  /* rows whose endpoints were compared with keys */
-    bool has_triples; /* some table raises the question whether it holds them */
-    bool again;       /* types are now shared or endpoints changed, so inference must start again */
+    uint64_t probed;    /* rows whose endpoints were compared with keys */
+    uint32_t new_pairs; /* since the types were last counted */
+    bool has_triples;   /* some table raises the question whether it holds them */
+    bool again;         /* types are now shared or endpoints changed, so inference must start again */
 } imp_inference;
 
 /* names.c */
@@ -174,16 +186,23 @@ const char *imp_choice(const imp_job *job, const char *field, const char *type);
 
 /* headers.c */
 sluice_status imp_find_headers(imp_job *job, sluice_error *err);
+bool imp_names_columns(const imp_job *job,
+                       const imp_table *table); /* its headings name endpoints, or are all usual names */
 
 /* values.c */
 bool imp_is_null_word(const wk_cell *cell);
 imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *cell);
+bool imp_example_precedes(const imp_example *one, const imp_example *other); /* any precedes none */
+imp_merge_fn imp_merge_example;                                              /* keeps the one in the first row */
 void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell);
 void imp_values_detect_point(imp_values *values, const wk_cell *cell); /* only that part of imp_values_add */
 void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property); /* which has the type json */
 void imp_values_declare(imp_values *values, st_type stored);
-void imp_values_merge(imp_values *values, const imp_values *more);
-st_type imp_values_type(const imp_values *values); /* WK_UNTYPED: only as text */
+void imp_values_merge(imp_values *values, const imp_values *more); /* of another file or column */
+/* Adds the values of later rows, as if imp_values_add had got them. Their texts may be a worker's (imp_take_text). */
+void imp_values_append(imp_job *job, imp_values *values, const imp_values *later);
+bool imp_values_may_append(const imp_values *values, const imp_values *later); /* else the misfit is not known */
+st_type imp_values_type(const imp_values *values);                             /* WK_UNTYPED: only as text */
 /* Notes that many columns share are held back for imp_end_value_report, which prints each once. */
 void imp_report_values(imp_job *job, const imp_type *type, const imp_property *property);
 void imp_end_value_report(imp_job *job);
@@ -191,15 +210,27 @@ void imp_end_value_report(imp_job *job);
 sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_type_def *type,
                                 const uint8_t **ret_inferred, sluice_error *err);
 
-/* survey.c */
-void imp_note_unmapped(imp_job *job); /* the columns that --ignore-unknown keeps from the loader */
+/* groups.c */
 sluice_status imp_survey(imp_inference *in, sluice_error *err);
-sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err); /* to the groups of one kind */
-/* Each row of the groups whose `work` is set. */
+
 typedef sluice_status imp_group_fn(imp_inference *in, imp_group *group, sluice_error *err);
-sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, imp_group_fn *each, sluice_error *err);
-/* Each row of a node type, with `work`; of a sample, only its rows. */
-sluice_status imp_scan_type(imp_inference *in, const imp_type *type, imp_group_fn *each, void *work, sluice_error *err);
+typedef struct imp_group_pass { /* over the rows of the groups whose `work` is set (passes/pass.h) */
+    imp_group_fn *each;         /* row */
+    imp_group_fn *declare;      /* calls imp_tally for what `each` changes in a group's rows; may be NULL */
+    imp_combiner combiner;
+    /* After the last row of each piece, with the combiner's context; may be NULL. */
+    sluice_status (*finish)(imp_inference *in, void *context, sluice_error *err);
+} imp_group_pass;
+sluice_status imp_scan_groups(imp_inference *in, uint64_t limit, const imp_group_pass *pass, sluice_error *err);
+/* The rows of a node type, with `work`; of a sample, only its rows. */
+sluice_status imp_scan_type(imp_inference *in, const imp_type *type, const imp_group_pass *pass, void *work,
+                            sluice_error *err);
+
+/* survey.c */
+sluice_status imp_add_finding(imp_inference *in, op_warning code, const char *text, sluice_error *err);
+void imp_report_findings(imp_job *job);
+void imp_note_unmapped(imp_job *job); /* the columns that --ignore-unknown keeps from the loader */
+sluice_status imp_assign_types(imp_inference *in, bool edges, sluice_error *err); /* to the groups of one kind */
 imp_type *imp_type_find(const imp_inference *in, const char *name, bool edge);
 sluice_status imp_type_get(imp_inference *in, const char *name, bool edge, imp_type **ret_type, sluice_error *err);
 imp_property *imp_property_find(const imp_type *type, const char *name);
@@ -211,7 +242,8 @@ bool imp_stores_column(const st_type_def *edges, const char *name);         /* a
 /* In a table that names this type: would an import take the column for a property `name` that the type lacks? */
 bool imp_is_new_column(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t column,
                        const char *name);
-bool imp_is_stored(const imp_property *property); /* it is no endpoint, and not dropped or hidden */
+const imp_field *imp_find_padded_field(const imp_source *source); /* in which most values are padded text; NULL */
+bool imp_is_stored(const imp_property *property);                 /* it is no endpoint, and not dropped or hidden */
 bool imp_is_nullable(const imp_type *type, const imp_property *property);
 
 /* labels.c */

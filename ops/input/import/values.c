@@ -25,7 +25,29 @@ bool imp_is_null_word(const wk_cell *cell)
 imp_example imp_example_of(imp_job *job, const imp_table *table, const wk_cell *cell)
 {
     char shown[WK_SHOWN_ROOM];
-    return (imp_example){imp_format(job, "%s", wk_shown(cell->text, cell->length, shown)), table, table->line};
+    return (imp_example){imp_format(job, "%s", wk_shown(cell->text, cell->length, shown)), table, table->line,
+                         table->row};
+}
+
+bool imp_example_precedes(const imp_example *one, const imp_example *other)
+{
+    if (!one->shown || !other->shown)
+        return one->shown != NULL;
+    return one->table != other->table ? one->table < other->table : one->row < other->row;
+}
+
+static imp_example take_example(imp_job *job, imp_example example)
+{
+    example.shown = imp_take_text(job, example.shown);
+    return example;
+}
+
+void imp_merge_example(imp_job *job, void *total, const void *before, const void *after, size_t size)
+{
+    (void)before;
+    (void)size;
+    if (imp_example_precedes(after, total))
+        *(imp_example *)total = take_example(job, *(const imp_example *)after);
 }
 
 static bool has_digit(const wk_cell *cell)
@@ -34,6 +56,13 @@ static bool has_digit(const wk_cell *cell)
         if (cell->text[i] >= '0' && cell->text[i] <= '9')
             return true;
     return false;
+}
+
+static uint64_t join_words(uint64_t one, uint64_t other)
+{
+    if (!one || !other)
+        return one | other;
+    return one == other ? one : IMP_MANY_WORDS;
 }
 
 static void add_nature(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell)
@@ -53,11 +82,15 @@ static void add_nature(imp_job *job, imp_values *values, const imp_table *table,
         values->typed++;
         return;
     }
+    if (values->word != IMP_MANY_WORDS)
+        values->word = join_words(values->word, pf_xxh64_of(cell->text, cell->length) | 1);
     /* A later word such as "unknown" rules out nothing: the note after the remedy names it. */
-    if (~values->useless && (!values->untyped.shown || has_digit(cell)))
+    if (~values->useless && has_digit(cell))
         values->useless = ~wk_find_remedies(cell->text, cell->length, ~values->useless);
-    if (!values->untyped.shown)
-        values->untyped = imp_example_of(job, table, cell);
+    if (values->untyped.shown)
+        return;
+    values->useless_first = ~wk_find_remedies(cell->text, cell->length, UINT64_MAX);
+    values->untyped = imp_example_of(job, table, cell);
 }
 
 void imp_values_detect_point(imp_values *values, const wk_cell *cell)
@@ -97,23 +130,50 @@ void imp_values_declare(imp_values *values, st_type stored)
     values->impossible |= ~(BIT(stored) & INTEGERS ? NUMBERS : stored == ST_DATE ? TIMES : BIT(stored));
 }
 
-void imp_values_merge(imp_values *values, const imp_values *more)
+static void add_counts(imp_values *values, const imp_values *more)
 {
     values->unnatural |= more->unnatural;
     values->impossible |= more->impossible;
     values->kinds |= more->kinds;
     values->has_point |= more->has_point;
     values->useless |= more->useless;
+    values->word = join_words(values->word, more->word);
     values->count += more->count;
     values->empty += more->empty;
     values->null_words += more->null_words;
     values->typed += more->typed;
+}
+
+void imp_values_merge(imp_values *values, const imp_values *more)
+{
+    add_counts(values, more);
+    values->useless |= more->useless_first;
     for (unsigned i = 0; i < WK_CHANGES; i++)
         values->changed[i] = values->changed[i] ? values->changed[i] : more->changed[i];
     if (!values->untyped.shown)
         values->untyped = more->untyped;
     if (values->impossible == ~0u && !values->misfit.shown)
         values->misfit = more->misfit.shown ? more->misfit : values->untyped;
+}
+
+bool imp_values_may_append(const imp_values *values, const imp_values *later)
+{
+    return values->misfit.shown || !values->impossible || (values->impossible | later->impossible) != ~0u;
+}
+
+void imp_values_append(imp_job *job, imp_values *values, const imp_values *later)
+{
+    add_counts(values, later);
+    values->outlier |= later->outlier;
+    for (unsigned i = 0; i < WK_CHANGES; i++)
+        if (!values->changed[i])
+            values->changed[i] = imp_take_text(job, later->changed[i]);
+    if (!values->untyped.shown) {
+        values->untyped = take_example(job, later->untyped);
+        values->useless_first = later->useless_first;
+    }
+    if (!values->misfit.shown)
+        values->misfit = take_example(job, later->misfit);
 }
 
 st_type imp_values_type(const imp_values *values)
@@ -137,6 +197,23 @@ static unsigned changes_of(const imp_property *property)
     return changes & wk_changes_of(property->type);
 }
 
+/* Is one unquoted word all that keeps the values from having another type? */
+static bool is_placeholder(const imp_values *values)
+{
+    const char *shown = values->untyped.shown;
+
+    return shown && values->typed > 0 && values->word != IMP_MANY_WORDS && values->kinds == BIT(WK_CELL_BARE) &&
+           !strpbrk(shown, "0123456789\\") && !strstr(shown, "...");
+}
+
+static const char *suggest_null(imp_job *job, const imp_example *word)
+{
+    char quoted[PF_WORD_BYTES];
+    const char *text = imp_format(job, "%.*s", (int)strlen(word->shown) - 2, word->shown + 1);
+
+    return imp_format(job, "if that means no value, add --null %s", pf_word(quoted, text));
+}
+
 static void report_string(imp_job *job, const imp_type *type, const imp_property *p)
 {
     const imp_values *values = &p->values;
@@ -153,12 +230,17 @@ static void report_string(imp_job *job, const imp_type *type, const imp_property
     }
     if (values->kinds & (BIT(WK_CELL_NUMBER) | BIT(WK_CELL_BOOL)))
         hint = "its numbers and bools are stored as text";
+    const bool has_placeholder = !hint && is_placeholder(values);
+    if (has_placeholder)
+        hint = suggest_null(job, first);
+    const op_warning code = has_placeholder ? OP_WARN_NUMBERS_AS_TEXT : OP_WARN_KEPT_AS_TEXT;
     if (first->shown && (hint || odd * (odd <= 3 ? 1 : 10) <= values->typed))
-        op_note(job->call, "%s:%" PRIu64 ": %s.%s is a string because of %s (%" PRIu64 " of %" PRIu64 " values)%s%s",
+        op_warn(job->call, code,
+                "%s:%" PRIu64 ": %s.%s is a string because of %s (%" PRIu64 " of %" PRIu64 " values)%s%s",
                 first->table->given.path, first->line, type->name, p->name, first->shown, odd, values->count,
                 hint ? "; " : "", hint ? hint : "");
     else if (hint || (values->typed > 0 && odd == 0))
-        op_note(job->call, "%s.%s is a string, since no other type holds all its values%s%s", type->name, p->name,
+        op_warn(job->call, code, "%s.%s is a string, since no other type holds all its values%s%s", type->name, p->name,
                 hint ? "; " : "", hint ? hint : "");
 }
 
@@ -168,7 +250,7 @@ static void report_separator(imp_job *job, const imp_type *type, const imp_prope
 
     if (p->type == ST_LIST_OF(ST_STRING) && !type->label_lists && first->shown &&
         first->table->format == WK_FORMAT_CSV && first->table->dialect.quote != '\'' && strchr(first->shown, '|'))
-        op_note(job->call,
+        op_warn(job->call, OP_WARN_KEPT_AS_TEXT,
                 "%s:%" PRIu64 ": %s.%s: if | separates the items of %s, name the column %s:string[]{separator:|}",
                 first->table->given.path, first->line, type->name, p->name, first->shown, p->name);
 }
@@ -226,8 +308,9 @@ static void report_change(imp_job *job, wk_change change, const shared_note *not
                                                     [WK_CHANGE_OFFSET] = "is converted to UTC and loses its offset"};
     const imp_property *p = &note->property;
 
-    op_note(job->call, "%s %s, since %s.%s is of type %s%s; to keep the text, %s", p->values.changed[change],
-            effects[change], note->type, p->name, st_type_name(p->type), list_others(job, note),
+    op_warn(job->call, change == WK_CHANGE_DIGITS ? OP_WARN_VALUE_ROUNDED : OP_WARN_SPELLING_LOST,
+            "%s %s, since %s.%s is of type %s%s; to keep the text, %s", p->values.changed[change], effects[change],
+            note->type, p->name, st_type_name(p->type), list_others(job, note),
             p->values.kinds < BIT(WK_CELL_STORED) ? imp_format(job, "name the column %s:string", p->name)
             : st_type_has_items(p->type)          ? "make it json in a plan (import --plan-out)"
                                          : "make it a string in a plan (import --plan-out), with \"as_text\": true");
@@ -235,7 +318,7 @@ static void report_change(imp_job *job, wk_change change, const shared_note *not
 
 void imp_warn_of_point_maps(imp_job *job, const char *type, const char *property)
 {
-    op_note(job->call,
+    op_warn(job->call, OP_WARN_POINT_AS_MAP,
             "warning: %s.%s has the type json, so each " ST_POINT_TAG " in it is stored as a map; for points, load the "
             "rows as :LABEL=FILE with --points into an open graph that does not declare this property, such as a new "
             "one from "
@@ -270,7 +353,7 @@ void imp_end_value_report(imp_job *job)
         if (notes->changes[i].type)
             report_change(job, (wk_change)i, &notes->changes[i]);
     if (notes && notes->null_words.type)
-        op_note(job->call, "%s.%s keeps NULL, NA or \\N as text%s; --null WORD reads it as null",
+        op_warn(job->call, OP_WARN_KEPT_AS_TEXT, "%s.%s keeps NULL, NA or \\N as text%s; --null WORD reads it as null",
                 notes->null_words.type, notes->null_words.property.name, list_others(job, &notes->null_words));
     job->value_notes = NULL;
 }

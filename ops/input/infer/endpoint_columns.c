@@ -13,13 +13,19 @@
 #include "store/value/scalar.h"
 #include <strings.h>
 
+#define WORDS_AHEAD 100u /* of the dates, after which columns hold no periods */
+
 enum { FEW_KEYS, SOME_KEYS, ONLY_KEYS }; /* coarse scores, so that a few missing nodes decide nothing */
 
 typedef struct contest {
     imp_column_pairs pairs;
     uint64_t scores[IMP_PAIRS_MAX];
-    bool periods; /* the first pair holds years and dates, and otherwise only words such as "present" */
-    uint64_t dates, words;
+    bool periods;           /* the first pair holds years and dates, and otherwise only words such as "present" */
+    const imp_table *table; /* while that is examined, like the rest */
+    uint64_t limit;
+    struct period_counts {
+        uint64_t dates, words, others;
+    } counts;
     bool hold_keys; /* all pairs that are left have the score ONLY_KEYS */
 } contest;
 
@@ -49,11 +55,11 @@ static bool follow_option(imp_job *job, imp_group *group, const char *choice)
         choice += (size_t)end + strcspn(choice + end, ":,");
         if (*choice != ':')
             continue;
-        const wk_name wanted = {choice + 1, strcspn(choice + 1, ",")};
-        for (uint32_t next = 0; !imp_equals(wanted, imp_column_name(job, group->source->table, ends[end]));
-             ends[end] = next++)
-            if (next == group->source->table->count)
-                return false;
+        const char *wanted = imp_format(job, "%.*s", (int)strcspn(choice + 1, ","), choice + 1);
+        if (strcmp(wanted, imp_column_name(job, group->source->table, ends[end])) != 0)
+            ends[end] = imp_match_column(group->source->table, wanted);
+        if (ends[end] == IMP_NONE)
+            return false;
         named = true;
     }
     if (ends[0] != ends[1])
@@ -79,8 +85,8 @@ static void count_period(contest *c, const char *at, const char *end)
             others += at - part < 3 || !imp_is_one_of(part, 3, "jan feb mar apr may jun jul aug sep oct nov dec");
         }
     }
-    ++*(numbers ? &c->dates : &c->words);
-    c->periods &= !numbers || (years == 1 && large == 1 && numbers <= 3 && !others);
+    ++*(numbers ? &c->counts.dates : &c->counts.words);
+    c->counts.others += numbers && !(years == 1 && large == 1 && numbers <= 3 && !others);
 }
 
 static sluice_status find_periods(void *context, imp_table *table, sluice_error *err)
@@ -93,21 +99,42 @@ static sluice_status find_periods(void *context, imp_table *table, sluice_error 
         if (cell->length == 0 || imp_is_null_word(cell))
             continue;
         if (wk_nature_of(&table->dialect.spelling, cell).natural & 1u << ST_TIMESTAMP)
-            c->dates++;
+            c->counts.dates++;
         else
             count_period(c, cell->text, cell->text + cell->length);
     }
-    table->stop = !c->periods || c->words > c->dates + 100;
+    table->stop = c->counts.others > 0 || c->counts.words > c->counts.dates + WORDS_AHEAD;
     return SLUICE_OK;
 }
 
-/* Sets c->periods. */
-static sluice_status check_periods(imp_inference *in, imp_table *table, contest *c, sluice_error *err)
+static uint64_t count_examined(void *context, const imp_table *table)
 {
-    c->periods = true;
-    c->dates = c->words = 0;
-    PF_TRY(imp_scan_run(&(imp_scan){in->job, table, in->limit, find_periods, c, .with_malformed = false}, err));
-    c->periods &= c->dates >= c->words;
+    const contest *c = context;
+    return table == c->table ? c->limit : 0;
+}
+
+/* Whether words end the pass depends on the dates before them, and a worker may not know them all. */
+static sluice_status read_periods(void *context, imp_piece *piece, sluice_error *err)
+{
+    contest *c = context;
+    imp_job *job = piece->scan.job;
+    const uint64_t words = c->counts.words;
+
+    PF_TRY(imp_tally(job, &c->counts, sizeof c->counts, imp_merge_counts, err));
+    piece->scan.each = find_periods;
+    piece->scan.context = c;
+    PF_TRY(imp_scan_run(&piece->scan, err));
+    return c->counts.words > words && c->counts.words > c->counts.dates ? imp_require_caller(job, err) : SLUICE_OK;
+}
+
+/* Sets c->periods. */
+static sluice_status check_periods(imp_inference *in, const imp_table *table, contest *c, sluice_error *err)
+{
+    c->table = table;
+    c->limit = in->limit;
+    c->counts = (struct period_counts){0};
+    PF_TRY(imp_pass_run(in->job, &(imp_pass){c, count_examined, .read = read_periods}, err));
+    c->periods = c->counts.others == 0 && c->counts.dates >= c->counts.words;
     return SLUICE_OK;
 }
 
@@ -116,16 +143,22 @@ static sluice_status count_keys(imp_inference *in, imp_group *group, sluice_erro
     contest *c = group->work;
 
     for (uint32_t i = 0; i < 2 * c->pairs.count; i++) {
-        bool found = false;
+        const imp_key *found = NULL;
         IMP_EACH (const imp_type, node, in->types)
             if (!found && node->key_count == 1) {
                 PF_TRY(imp_key_set(in->job, &group->source->table->cells[c->pairs.ends[i / 2][i % 2]],
                                    node->key[0]->type, err));
-                found = imp_key_find(in->job, node->set) != NULL;
+                PF_TRY(imp_key_seek(in->job, node->set, &found, err));
             }
-        c->scores[i / 2] += found;
+        c->scores[i / 2] += found != NULL;
     }
     return SLUICE_OK;
+}
+
+static sluice_status declare_scores(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    contest *c = group->work;
+    return imp_tally(in->job, c->scores, sizeof c->scores, imp_merge_counts, err);
 }
 
 static sluice_status weigh_values(imp_inference *in, imp_group *group, contest *c, sluice_error *err)
@@ -139,10 +172,10 @@ static sluice_status weigh_values(imp_inference *in, imp_group *group, contest *
     }
     keep_best(c);
     IMP_EACH (imp_type, node, in->types)
-        PF_TRY(imp_read_graph_keys(in, node, err));
+        PF_TRY(imp_read_graph_keys(in, node, IMP_ON_SOUGHT, err));
     IMP_EACH (imp_group, other, in->groups)
         other->work = other == group ? c : NULL;
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, count_keys, err));
+    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, &(imp_group_pass){count_keys, .declare = declare_scores}, err));
     for (uint32_t i = 0; i < c->pairs.count; i++) {
         const uint64_t keys = c->scores[i];
         c->scores[i] = keys * 10 >= 2 * group->rows * 9 ? ONLY_KEYS : keys >= group->rows ? SOME_KEYS : FEW_KEYS;

@@ -7,9 +7,10 @@
 #include "ops/input/infer/questions.h"
 #include "ops/input/infer/type_list.h"
 
-#define PROBED_ROWS  64u
-#define COUNTED_ROWS 2048u /* the types are counted after so many, and after each doubling */
-#define PROBED_BYTES 16384u
+#define PROBED_ROWS   64u
+#define COUNTED_ROWS  2048u /* after so many, the types are counted once for each COUNTED_PAIRS new pairs */
+#define COUNTED_PAIRS 64u
+#define PROBED_BYTES  16384u
 
 typedef struct candidate {
     imp_type *node;
@@ -254,16 +255,20 @@ static sluice_status read_key(imp_job *job, const imp_table *table, const candid
     return status;
 }
 
-static sluice_status add_pair(imp_job *job, imp_group *group, imp_type *from, imp_type *to, sluice_error *err)
+static sluice_status add_pair(imp_inference *in, imp_group *group, imp_type *from, imp_type *to, sluice_error *err)
 {
+    imp_job *job = in->job;
     imp_pair **at = &group->pairs;
+
     for (uint32_t count = 0; *at; at = &(*at)->next)
         if ((*at)->ends[0] == from && (*at)->ends[1] == to)
             return SLUICE_OK;
         else if (++count == ST_SCHEMA_TYPES_MAX)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the inputs have more than %u types", ST_SCHEMA_TYPES_MAX);
+    PF_TRY(imp_require_caller(job, err));
     IMP_NEW(job, *at, 1);
     **at = (imp_pair){.ends = {from, to}};
+    in->new_pairs++;
     return SLUICE_OK;
 }
 
@@ -271,7 +276,7 @@ static sluice_status add_pair(imp_job *job, imp_group *group, imp_type *from, im
 typedef struct probe_batch {
     struct probed_row {
         imp_group *group;
-        uint64_t line;
+        uint64_t line, number;
         bool has_value[2];
         size_t lengths[2];
     } rows[PROBED_ROWS];
@@ -282,9 +287,10 @@ typedef struct probe_batch {
 } probe_batch;
 
 /* Consumes the row's keys and texts. */
-static sluice_status count_hits(imp_job *job, const struct probed_row *row, const imp_key **key, const char **text,
+static sluice_status count_hits(imp_inference *in, const struct probed_row *row, const imp_key **key, const char **text,
                                 sluice_error *err)
 {
+    imp_job *job = in->job;
     imp_type *nodes[2] = {0};
 
     for (int end = 0; end < 2; end++) {
@@ -301,25 +307,13 @@ static sluice_status count_hits(imp_job *job, const struct probed_row *row, cons
             e->missing =
                 imp_example_of(job, row->group->source->table, &(wk_cell){.text = *text, .length = row->lengths[end]});
             e->missing.line = row->line;
+            e->missing.row = row->number;
         }
         *text += row->lengths[end];
         if (e->count == 1)
             nodes[end] = e->candidates->node;
     }
-    return nodes[0] && nodes[1] ? add_pair(job, row->group, nodes[0], nodes[1], err) : SLUICE_OK;
-}
-
-static sluice_status finish_batch(imp_job *job, probe_batch *batch, sluice_error *err)
-{
-    const imp_key *key = (const imp_key *)(const void *)batch->keys.data;
-    const char *text = batch->texts.data ? (const char *)batch->texts.data : "";
-
-    imp_keys_prefetch(job, key, batch->keys.length / sizeof *key);
-    for (uint32_t i = 0; i < batch->count; i++)
-        PF_TRY(count_hits(job, &batch->rows[i], &key, &text, err));
-    batch->count = 0;
-    batch->keys.length = batch->texts.length = 0;
-    return SLUICE_OK;
+    return nodes[0] && nodes[1] ? add_pair(in, row->group, nodes[0], nodes[1], err) : SLUICE_OK;
 }
 
 /* While each endpoint is a key of exactly one type, every pair that was found becomes a type. */
@@ -332,21 +326,58 @@ static bool has_final_pairs(const imp_inference *in)
     return true;
 }
 
+static sluice_status finish_batch(imp_inference *in, void *context, sluice_error *err)
+{
+    probe_batch *batch = context;
+    const imp_key *key = (const imp_key *)(const void *)batch->keys.data;
+    const char *text = batch->texts.data ? (const char *)batch->texts.data : "";
+
+    imp_keys_prefetch(in->job, key, batch->keys.length / sizeof *key);
+    for (uint32_t i = 0; i < batch->count && !batch->enough; i++) {
+        const uint32_t pairs = in->new_pairs;
+        in->probed++;
+        PF_TRY(count_hits(in, &batch->rows[i], &key, &text, err));
+        if (in->new_pairs == pairs || in->new_pairs < COUNTED_PAIRS || in->probed < COUNTED_ROWS ||
+            !has_final_pairs(in))
+            continue;
+        in->new_pairs = 0;
+        PF_TRY(imp_count_types(in, &batch->enough, err));
+    }
+    batch->count = 0;
+    batch->keys.length = batch->texts.length = 0;
+    return SLUICE_OK;
+}
+
+static void merge_hits(imp_job *job, void *total, const void *before, const void *after, size_t size)
+{
+    (void)job;
+    for (size_t i = 0; i < size / sizeof(candidate); i++)
+        ((candidate *)total)[i].hits += ((const candidate *)after)[i].hits - ((const candidate *)before)[i].hits;
+}
+
+static sluice_status declare_endpoints(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    for (endpoint *e = group->endpoints; e < group->endpoints + 2; e++) {
+        PF_TRY(imp_tally(in->job, e->candidates, e->count * sizeof *e->candidates, merge_hits, err));
+        PF_TRY(imp_tally(in->job, &e->found, sizeof e->found, imp_merge_counts, err));
+        PF_TRY(imp_tally(in->job, &e->shared, sizeof e->shared, imp_merge_flags, err));
+        PF_TRY(imp_tally(in->job, &e->missing, sizeof e->missing, imp_merge_example, err));
+    }
+    return imp_tally(in->job, &in->probed, sizeof in->probed, imp_merge_counts, err);
+}
+
 static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error *err)
 {
     imp_table *table = group->source->table;
     probe_batch *batch = group->work;
 
-    in->probed++;
-    if (!batch->enough && in->probed >= COUNTED_ROWS && (in->probed & (in->probed - 1)) == 0 && has_final_pairs(in))
-        PF_TRY(imp_count_types(in, &batch->enough, err));
     if (batch->enough) {
         table->stop = true;
         return SLUICE_OK;
     }
     struct probed_row *row = &batch->rows[batch->count++];
 
-    *row = (struct probed_row){.group = group, .line = table->line};
+    *row = (struct probed_row){.group = group, .line = table->line, .number = table->row};
     for (int end = 0; end < 2; end++) {
         const endpoint *e = &group->endpoints[end];
         if (!(row->has_value[end] = imp_has_value(table, group->ends[end])))
@@ -356,20 +387,25 @@ static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error
         PF_TRY(pf_buffer_append(&batch->texts, cell->text, cell->length, err));
         for (const candidate *c = e->candidates; c < e->candidates + e->count; c++) {
             PF_TRY(read_key(in->job, table, c, err));
-            imp_key key = imp_key_digest(in->job, c->node->set);
+            imp_key key;
+            PF_TRY(imp_key_prepare(in->job, c->node->set, &key, err));
             PF_TRY(pf_buffer_append(&batch->keys, &key, sizeof key, err));
         }
     }
     bool full = batch->count == PROBED_ROWS || batch->keys.length + batch->texts.length > PROBED_BYTES;
-    return full ? finish_batch(in->job, batch, err) : SLUICE_OK;
+    return full ? finish_batch(in, batch, err) : SLUICE_OK;
 }
 
 /* The groups whose `work` is the batch. */
 static sluice_status probe_groups(imp_inference *in, probe_batch *batch, sluice_error *err)
 {
-    sluice_status status = imp_scan_groups(in, in->limit, probe_row, err);
-    if (status == SLUICE_OK)
-        status = finish_batch(in->job, batch, err);
+    const imp_group_pass pass = {probe_row, declare_endpoints, .combiner.context = batch, .finish = finish_batch};
+
+    IMP_EACH (imp_group, group, in->groups) /* so that the first row of each file need not go back to the caller */
+        if (group->work && group->rows > 0 && group->endpoints[0].count + group->endpoints[1].count == 2)
+            PF_TRY(
+                add_pair(in, group, group->endpoints[0].candidates->node, group->endpoints[1].candidates->node, err));
+    const sluice_status status = imp_scan_groups(in, in->limit, &pass, err);
     pf_buffer_free(&batch->keys);
     pf_buffer_free(&batch->texts);
     return status == SLUICE_OK && batch->enough ? imp_find_sharing(in, err) : status;
@@ -540,7 +576,8 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
         group->work = needs_probe(in->job, group) ? batch : NULL;
         for (int end = 0; group->work && end < 2; end++)
             for (uint32_t i = 0; i < group->endpoints[end].count; i++)
-                PF_TRY(imp_read_graph_keys(in, group->endpoints[end].candidates[i].node, err));
+                PF_TRY(imp_read_graph_keys(in, group->endpoints[end].candidates[i].node,
+                                           group->endpoints[end].count == 1 ? IMP_LIKE_LOADER : IMP_ON_SOUGHT, err));
     }
     PF_TRY(probe_groups(in, batch, err));
     if (in->again)
@@ -560,8 +597,8 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
     PF_TRY(probe_groups(in, batch, err)); /* the pairs that occur among the remaining candidates */
     IMP_EACH (imp_group, group, in->groups) {
         if (group->edge && !group->pairs)
-            PF_TRY(add_pair(in->job, group, group->endpoints[0].candidates->node, group->endpoints[1].candidates->node,
-                            err));
+            PF_TRY(
+                add_pair(in, group, group->endpoints[0].candidates->node, group->endpoints[1].candidates->node, err));
     }
     IMP_EACH (imp_type, node, in->types)
         PF_TRY(imp_unify_endpoints(in, node, err));

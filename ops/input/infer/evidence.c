@@ -56,17 +56,30 @@ static sluice_status add_pair(imp_inference *in, imp_group *group, sluice_error 
 
     for (int end = 0; end < 2; end++) {
         uint32_t column = imp_column_of(group, o->pair[end]);
-        imp_key *entry;
         if (!imp_has_value(table, column) || table->cells[column].length == 0)
             return SLUICE_OK;
         PF_TRY(imp_key_set(in->job, &table->cells[column], ST_STRING, err));
-        PF_TRY(imp_key_get(in->job, o->set, &entry, err));
-        if (entry->hash != hash)
-            o->shared |= (entry->row_hash |= 1u << end) == 3;
-        hash = entry->hash;
+        imp_mention mention = imp_mention_of(in->job, table, o->set);
+        mention.tag = 1u << end;
+        if (mention.key.hash != hash)
+            PF_TRY(imp_collect(in->job, &mention, err));
+        hash = mention.key.hash;
     }
     table->stop = o->shared;
     return SLUICE_OK;
+}
+
+static sluice_status add_column_bit(imp_job *job, void *context, imp_key *entry, bool is_new,
+                                    const imp_mention *mention, sluice_error *err)
+{
+    (void)job, (void)is_new, (void)err;
+    ((overlap *)context)->shared |= (entry->row_hash |= mention->tag) == 3;
+    return SLUICE_OK;
+}
+
+static sluice_status declare_overlap(imp_job *job, void *context, sluice_error *err)
+{
+    return imp_tally(job, &((overlap *)context)->shared, sizeof(bool), imp_merge_flags, err);
 }
 
 sluice_status imp_share_values(imp_inference *in, const imp_type *type, imp_property *const pair[2], bool *ret_shared,
@@ -74,7 +87,8 @@ sluice_status imp_share_values(imp_inference *in, const imp_type *type, imp_prop
 {
     overlap o = {pair, ++in->job->sets, false};
 
-    PF_TRY(imp_scan_type(in, type, add_pair, &o, err));
+    PF_TRY(imp_scan_type(in, type, &(imp_group_pass){add_pair, .combiner = {&o, add_column_bit, declare_overlap}}, &o,
+                         err));
     *ret_shared = o.shared;
     return SLUICE_OK;
 }
@@ -94,10 +108,9 @@ static sluice_status weigh_row(imp_inference *in, imp_group *group, sluice_error
 {
     square *s = group->work;
     const imp_table *table = group->source->table;
-    uint32_t diagonal = s->names + s->row++;
 
-    (void)in;
-    (void)err;
+    PF_TRY(imp_require_caller(in->job, err)); /* it has no more rows than columns */
+    const uint32_t diagonal = s->names + s->row++;
     if (diagonal >= table->count)
         return SLUICE_OK;
     s->zero_diagonal &= is_digit(&table->cells[diagonal], '0');
@@ -120,7 +133,7 @@ sluice_status imp_is_matrix(imp_inference *in, const imp_type *type, bool *ret_m
         if (!p || (p->values.count && p->type != ST_INT64 && p->type != ST_FLOAT64))
             return SLUICE_OK;
     }
-    PF_TRY(imp_scan_type(in, type, weigh_row, &s, err));
+    PF_TRY(imp_scan_type(in, type, &(imp_group_pass){.each = weigh_row}, &s, err));
     *ret_matrix = s.names ? s.named : s.zero_diagonal || s.binary || (table->dialect.no_header && type->rows > 4);
     return SLUICE_OK;
 }

@@ -62,12 +62,19 @@ static sluice_status count_keys(imp_inference *in, imp_group *group, sluice_erro
 
     for (int end = 0; end < 2; end++)
         IMP_EACH (const imp_type, node, in->types) {
+            const imp_key *found;
             if (node->edge || node->key_count != 1)
                 continue;
             PF_TRY(imp_key_set(in->job, &group->source->table->cells[group->ends[end]], node->key[0]->type, err));
-            keys[end] += imp_key_find(in->job, node->set) != NULL;
+            PF_TRY(imp_key_seek(in->job, node->set, &found, err));
+            keys[end] += found != NULL;
         }
     return SLUICE_OK;
+}
+
+static sluice_status declare_keys(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    return imp_tally(in->job, group->work, 2 * sizeof(uint64_t), imp_merge_counts, err);
 }
 
 static sluice_status refers_to_nodes(imp_inference *in, imp_group *group, bool *ret_refers, sluice_error *err)
@@ -75,10 +82,10 @@ static sluice_status refers_to_nodes(imp_inference *in, imp_group *group, bool *
     uint64_t keys[2] = {0, 0};
 
     IMP_EACH (imp_type, node, in->types)
-        PF_TRY(imp_read_graph_keys(in, node, err));
+        PF_TRY(imp_read_graph_keys(in, node, IMP_ON_SOUGHT, err));
     IMP_EACH (imp_group, other, in->groups)
         other->work = other == group ? keys : NULL;
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, count_keys, err));
+    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, &(imp_group_pass){count_keys, .declare = declare_keys}, err));
     *ret_refers = keys[0] * 2 >= group->rows || keys[1] * 2 >= group->rows;
     return SLUICE_OK;
 }
@@ -151,11 +158,12 @@ static sluice_status examine(imp_inference *in, imp_group *group, const char *ty
                                   pf_word(word, imp_format(job, "%s=%s", type, name_of(job, group, id))));
         return SLUICE_OK;
     }
-    table->why_nodes = imp_format(job,
-                                  "%s became nodes, since %s is unique and %s and %s have no value in common; if its "
-                                  "rows are edges, add --endpoints %s",
-                                  table->given.path, name_of(job, group, id), from, to,
-                                  pf_word(word, imp_format(job, "%s=FROM_TYPE,TO_TYPE", type)));
+    table->why_nodes =
+        imp_format(job,
+                   "warning: %s became nodes, since %s is unique and %s and %s have no value in common; if its "
+                   "rows are edges, add --endpoints %s",
+                   table->given.path, name_of(job, group, id), from, to,
+                   pf_word(word, imp_format(job, "%s=FROM_TYPE,TO_TYPE", type)));
     in->again = true;
     return SLUICE_OK;
 }

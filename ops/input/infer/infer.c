@@ -220,6 +220,9 @@ static void put_link_mappings(imp_job *job, st_json *json, const imp_group *grou
         op_put_text(json, "items", imp_form_text(job, link->form));
     if (link->column)
         op_put_text(json, "to_column", link->column);
+    if (imp_option(job, "omit-dangling")->given && link->target->key_count == 1 &&
+        imp_is_stored(link->target->key[0]) && (link->column || !link->target->implied))
+        op_put_bool(json, "omit_dangling", true);
     op_put_object(json, "columns");
     op_put_text(json, "from", columns[key].name);
     op_put_text(json, "to", columns[column].name);
@@ -365,7 +368,7 @@ static void report_unmatched(imp_job *job, const imp_group *group, int end)
     const char *name = group->unmatched[end]->name, *other = group->pairs->ends[!end]->name;
     char word[PF_WORD_BYTES];
 
-    op_note(job->call,
+    op_warn(job->call, OP_WARN_ENDPOINTS_DOUBTFUL,
             "warning: %s: column %s: no value is a key of %s, and --create-nodes adds them all to %s; if they are "
             "another kind of node, import into a new graph with --endpoints %s",
             table->given.path, table->columns[group->ends[end]].name, name, name,
@@ -385,7 +388,7 @@ static void report_doubts(imp_inference *in)
     IMP_EACH (const imp_group, group, in->groups) {
         const char *doubt = group->edge ? group->doubt : group->source->table->why_nodes;
         if (doubt && (group->edge || group == group->source->groups[0]))
-            op_note(in->job->call, "%s", doubt);
+            op_warn(in->job->call, OP_WARN_KIND_DOUBTFUL, "%s", doubt);
         for (int end = 0; end < 2; end++)
             if (group->unmatched[end])
                 report_unmatched(in->job, group, end);
@@ -422,6 +425,7 @@ void imp_report(imp_job *job)
     imp_report_point_maps(job);
     imp_end_value_report(job);
     report_doubts(in);
+    imp_report_findings(job);
 }
 
 /* ---- options ---- */
@@ -502,6 +506,7 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     PF_TRY(imp_imply_replaced(in, err));
     PF_TRY(imp_find_edge_keys(in, err));
     PF_TRY(imp_find_growth(in, err));
+    PF_TRY(imp_check_decisions(in, err));
     imp_plan_begin(job, &json);
     for (uint32_t i = 0; i < job->table_count; i++)
         put_input(in, &json, &in->sources[i]);
@@ -521,6 +526,7 @@ sluice_status imp_infer_schema(imp_job *job, sluice_error *err)
     PF_TRY(imp_split(job, err));
     PF_TRY(imp_check_rows(job, err));
     if (job->remapped)
-        op_note(job->call, "these files need a mapping to fit the schema: load them with `import`");
+        op_warn(job->call, OP_WARN_FILE_CONVERTED,
+                "these files need a mapping to fit the schema: load them with `import`");
     return SLUICE_OK;
 }

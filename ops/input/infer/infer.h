@@ -3,14 +3,17 @@
  *
  *   import/names.c    conventions: what the names of files and columns mean
  *   import/headers.c  which files have a header row or an envelope
- *   import/survey.c   rows -> groups -> types with properties (values.c)
- *   nodes.c           keys; tables that turn out to be edges
+ *   import/groups.c   rows -> groups
+ *   import/survey.c   groups -> types with properties (values.c)
+ *   nodes.c           keys (node_keys.c); tables that turn out to be edges
  *   import/labels.c   the labels of node types and of their rows
  *   endpoints.c       the node types that edges join
  *   link_search.h     edges that properties imply
  *   import/sharing.c  shared types, for too many labels
  *   edge_keys.c       the keys of edges
  *   import/evolve.c   what the types of the graph must allow
+ *   checks.c          signs that the result is not what the user meant
+ *   compare.c         what differs from earlier imports
  *   infer.c           the plan's text, and the report
  */
 #ifndef OPS_INPUT_INFER_INFER_H
@@ -31,11 +34,26 @@ sluice_status imp_infer_schema(imp_job *job, sluice_error *err);
 
 /* nodes.c */
 sluice_status imp_find_nodes(imp_inference *in, sluice_error *err);
-sluice_status imp_read_keys(imp_inference *in, sluice_error *err); /* of every node type that has no set yet */
-sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err); /* adds them to its set */
+sluice_status imp_take_next_key(imp_inference *in, imp_type *type, sluice_error *err); /* that is named like one */
+typedef struct imp_repeats {    /* of a type's keys; each example is a message */
+    imp_example any, other_row; /* the first ones; the latter has other values than the key's first row */
+    uint64_t conflicts;         /* rows that repeat a key of their own file, with other values */
+} imp_repeats;
+sluice_status imp_ask_about_repeats(imp_job *job, const imp_type *type, const imp_repeats *repeats, sluice_error *err);
 /* The flags that make edges of a type's triples, quoted for a shell. */
 const char *imp_triple_flags(imp_inference *in, const imp_type *type);
 bool imp_names_type(const imp_property *property, const imp_type *node);
+
+/* node_keys.c */
+sluice_status imp_read_keys(imp_inference *in, sluice_error *err); /* of every node type that has no set yet */
+/* Includes the stored ones in its set (imp_key_seek). */
+sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, imp_reliance reliance, sluice_error *err);
+
+/* checks.c */
+sluice_status imp_check_decisions(imp_inference *in, sluice_error *err); /* calls imp_add_finding */
+
+/* compare.c */
+sluice_status imp_compare_with_record(imp_inference *in, sluice_error *err); /* likewise */
 
 /* false_edges.c */
 sluice_status imp_find_false_edges(imp_inference *in, sluice_error *err); /* may set in->again */

@@ -10,7 +10,7 @@ typedef enum spelling { PLAIN = 1, AS_FLOAT = 2, OTHER = 4 } spelling;
 typedef struct census {
     const imp_property *property; /* of nodes; or: */
     const imp_type *node;         /* whose endpoints are read */
-    uint32_t set;
+    uint32_t set;                 /* 0: only the spellings are wanted */
     unsigned spellings;
     imp_example twice; /* a number that occurs in both spellings */
 } census;
@@ -51,13 +51,18 @@ static sluice_status count_property(imp_inference *in, imp_group *group, sluice_
     return SLUICE_OK;
 }
 
+static sluice_status declare_spellings(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    return imp_tally(in->job, &((census *)group->work)->spellings, sizeof(unsigned), imp_merge_flags, err);
+}
+
 sluice_status imp_holds_integers(imp_inference *in, const imp_type *type, const imp_property *property,
                                  bool *ret_integers, sluice_error *err)
 {
     census c = {.property = property};
 
     if (!in->job->schema_only && !type->known && !property->declared && property->type == ST_FLOAT64)
-        PF_TRY(imp_scan_type(in, type, count_property, &c, err));
+        PF_TRY(imp_scan_type(in, type, &(imp_group_pass){count_property, .declare = declare_spellings}, &c, err));
     *ret_integers = c.spellings && !(c.spellings & OTHER);
     return SLUICE_OK;
 }
@@ -74,24 +79,46 @@ static sluice_status count_endpoints(imp_inference *in, imp_group *group, sluice
 
     for (int end = 0; end < 2; end++) {
         const wk_cell *cell = &table->cells[group->ends[end]];
-        imp_key *entry;
         if (!leads_to(group, end, c->node) || cell->kind <= WK_CELL_NULL)
             continue;
         spelling found = spelling_of(table, cell);
         c->spellings |= found;
-        if (found == OTHER || c->twice.shown)
+        if (found == OTHER || !c->set)
             continue;
         PF_TRY(imp_key_set(in->job, cell, ST_INT64, err));
-        PF_TRY(imp_key_get(in->job, c->set, &entry, err));
-        if ((entry->row_hash |= found) == (PLAIN | AS_FLOAT))
-            c->twice = imp_example_of(in->job, table, cell);
+        imp_mention mention = imp_mention_of(in->job, table, c->set);
+        mention.tag = found;
+        mention.text = (wk_name){cell->text, cell->length};
+        mention.row = 2 * table->row + (uint64_t)end;
+        PF_TRY(imp_collect(in->job, &mention, err));
     }
     return SLUICE_OK;
 }
 
+static sluice_status add_spelling(imp_job *job, void *context, imp_key *entry, bool is_new, const imp_mention *mention,
+                                  sluice_error *err)
+{
+    census *c = context;
+    imp_example at = {"", &job->tables[mention->key.table], mention->key.line, mention->row};
+    char shown[WK_SHOWN_ROOM];
+
+    (void)is_new, (void)err;
+    if ((entry->row_hash |= mention->tag) == (PLAIN | AS_FLOAT) && imp_example_precedes(&at, &c->twice)) {
+        at.shown = imp_format(job, "%s", wk_shown(mention->text.text, mention->text.length, shown));
+        c->twice = at;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status declare_twice(imp_job *job, void *context, sluice_error *err)
+{
+    return imp_tally(job, &((census *)context)->twice, sizeof(imp_example), imp_merge_example, err);
+}
+
 sluice_status imp_unify_endpoints(imp_inference *in, imp_type *node, sluice_error *err)
 {
-    census c = {.node = node, .set = ++in->job->sets};
+    census c = {.node = node};
+    const imp_group_pass pass = {count_endpoints, declare_spellings, .combiner = {&c, add_spelling, declare_twice}};
 
     if (!node->implied || node->first || node->known || node->key[0]->type != ST_STRING)
         return SLUICE_OK;
@@ -109,10 +136,13 @@ sluice_status imp_unify_endpoints(imp_inference *in, imp_type *node, sluice_erro
             group->work = &c;
         }
     }
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, count_endpoints, err));
+    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, &pass, err));
     if (!(c.spellings & OTHER) && (c.spellings & AS_FLOAT || floats))
         node->key[0]->type = ST_INT64;
-    else if (c.twice.shown)
+    c.set = ++in->job->sets;
+    if (c.spellings == (PLAIN | AS_FLOAT | OTHER))
+        PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, &pass, err));
+    if (c.twice.shown)
         return imp_ask(in->job, c.twice.table, c.twice.line, SLUICE_CONSTRAINT_ENDPOINT,
                        "write each node one way, or keep both by naming the columns like source:string", err,
                        "the endpoint %s also occurs in another spelling, such as 2 and 2.0, and would be two nodes, "

@@ -210,18 +210,24 @@ static sluice_status ask_for_nodes(imp_job *job, const imp_link *link, const imp
     const char *node = link->target->name, *value = trial->missing.shown;
     const char *counts = imp_format(job, "%llu of %llu references", (unsigned long long)trial->misses,
                                     (unsigned long long)trial->hits + trial->misses);
+    const bool is_sync = job->options.mode == CO_LOAD_SYNC;
+    const char *or_omit = is_sync ? ", or --omit-dangling to keep the rows without such edges" : imp_or_skip(job);
 
     if (link->column)
-        return ask(job, link, &trial->missing,
-                   imp_format(job, "add the missing nodes, which need their own keys%s", imp_or_skip(job)),
-                   imp_format(job, "there is no %s whose %s is %s (%s)", node, link->column, value, counts), err);
-    PF_TRY(ask(job, link, &trial->missing,
-               trial->hits
-                   ? imp_format(job, "add the missing nodes, or --create-nodes to make them%s", imp_or_skip(job))
-                   : "no column of the target has these values: check its type, or add the missing nodes; "
-                     "--create-nodes makes them",
-               imp_format(job, "there is no %s with the key %s (%s)", node, value, counts), err));
-    return trial->hits ? imp_answer(job, IMP_SUGGESTED, "create-nodes", NULL, NULL, err) : SLUICE_OK;
+        PF_TRY(ask(job, link, &trial->missing,
+                   imp_format(job, "add the missing nodes, which need their own keys%s", or_omit),
+                   imp_format(job, "there is no %s whose %s is %s (%s)", node, link->column, value, counts), err));
+    else
+        PF_TRY(ask(job, link, &trial->missing,
+                   trial->hits ? imp_format(job, "add the missing nodes, or --create-nodes to make them%s", or_omit)
+                               : "no column of the target has these values: check its type, or add the missing nodes; "
+                                 "--create-nodes makes them",
+                   imp_format(job, "there is no %s with the key %s (%s)", node, value, counts), err));
+    if (!trial->hits || (link->column && !is_sync))
+        return SLUICE_OK;
+    /* In a sync, the target's file says which nodes there are. */
+    const bool omits = is_sync && (link->column || link->target->first);
+    return imp_answer(job, IMP_SUGGESTED, omits ? "omit-dangling" : "create-nodes", NULL, NULL, err);
 }
 
 /* Edges end at keys, so a target without one takes the column that the link refers to. */
@@ -255,6 +261,24 @@ static sluice_status survey_item(void *context, const wk_cell *item, sluice_erro
     return SLUICE_OK;
 }
 
+/* Only what decides the type of the key. */
+static void merge_types(imp_job *job, void *total, const void *before, const void *after, size_t size)
+{
+    imp_values *values = total;
+    const imp_values *found = after;
+
+    (void)job, (void)before, (void)size;
+    values->unnatural |= found->unnatural;
+    values->impossible |= found->impossible;
+    values->kinds |= found->kinds;
+}
+
+static sluice_status declare_items(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    const imp_link *link = group->work;
+    return imp_tally(in->job, &link->target->key[0]->values, sizeof(imp_values), merge_types, err);
+}
+
 static sluice_status survey_items(imp_inference *in, imp_group *group, sluice_error *err)
 {
     const imp_link *link = group->work;
@@ -275,7 +299,7 @@ static sluice_status choose_key_type(imp_inference *in, imp_link *link, sluice_e
     if (integers)
         imp_values_declare(&key->values, ST_INT64);
     else
-        PF_TRY(imp_scan_type(in, link->source, survey_items, link, err));
+        PF_TRY(imp_scan_type(in, link->source, &(imp_group_pass){survey_items, .declare = declare_items}, link, err));
     const st_type type = imp_values_type(&key->values);
     if (type != ST_FLOAT64 || key->type != ST_INT64) /* imp_unify_endpoints has decided */
         key->type = type == ST_INT64 || type == ST_UINT64 ? type : ST_STRING;
@@ -301,6 +325,13 @@ static bool is_plain(const imp_job *job, const imp_link *link)
 {
     return !link->column && !link->form && link->target->key_count == 1 && !link->target->implied &&
            link->property->type == link->target->key[0]->type && !creates_targets(job, link);
+}
+
+/* So is a link whose column and form the record names. */
+static bool is_settled_by_record(const imp_job *job, const imp_link *link)
+{
+    return link->form && link->source->known && link->target->known && link->target->key_count == 1 &&
+           imp_is_recalled(job, "link", link->option) && !link->target->implied && !creates_targets(job, link);
 }
 
 /* If the graph has this link and the flag names no column, the link refers to the same column as before. */
@@ -333,14 +364,19 @@ static bool may_match_by_chance(const imp_link *link, const imp_lookup *other)
     return other->type != ST_STRING && other->key_type != ST_STRING && !strstr(link->property->name, other->column);
 }
 
+static bool expects_missing_nodes(const imp_job *job)
+{
+    return job->options.skip_bad_rows || imp_option(job, "omit-dangling")->given;
+}
+
 /* Another column fits better than the key. If the request provides for missing keys, the references may be just that. */
 static bool may_be_missing_keys(const imp_job *job, const imp_link *link, const imp_finding *found, bool is_stored)
 {
     if (!found->stated.lookup)
         return false;
     if (is_stored)
-        return job->options.skip_bad_rows || creates_targets(job, link);
-    return job->options.skip_bad_rows && (found->stated.hits || may_match_by_chance(link, found->other.lookup));
+        return expects_missing_nodes(job) || creates_targets(job, link);
+    return expects_missing_nodes(job) && (found->stated.hits || may_match_by_chance(link, found->other.lookup));
 }
 
 static void warn_of_column(imp_job *job, imp_link *link, const imp_trial *other)
@@ -367,6 +403,8 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
         link->form = link->label ? IMP_FORM_ONE : IMP_FORM_NONE;
         return SLUICE_OK;
     }
+    if (job->sampled && is_settled_by_record(job, link))
+        return SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
     PF_TRY(imp_search_link(in, link, IMP_ALL_ROWS, &found, err));
     const imp_trial *trial = &found.stated;
@@ -404,7 +442,7 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
         return create_targets(in, link, &found, err);
     /* A writer ahead of this one may add the nodes to the graph, so the loader decides. */
     const bool may_appear = node->known && !node->first && !link->column && (trial->hits || is_plain(job, link));
-    return trial->misses && !job->options.skip_bad_rows && !may_appear ? ask_for_nodes(job, link, trial, err)
+    return trial->misses && !expects_missing_nodes(job) && !may_appear ? ask_for_nodes(job, link, trial, err)
                                                                        : SLUICE_OK;
 }
 
@@ -487,5 +525,5 @@ void imp_report_link(imp_job *job, const imp_link *link)
                imp_format(job, "%s: edges from %s to %s%s%s%s", link->name, link->source->name, link->target->name,
                           link->column ? " by its " : "", link->column ? link->column : "", each));
     if (link->warning)
-        op_note(job->call, "%s", link->warning);
+        op_warn(job->call, OP_WARN_LINK_DOUBTFUL, "%s", link->warning);
 }

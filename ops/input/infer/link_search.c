@@ -59,7 +59,8 @@ static sluice_status fill_lookups(imp_inference *in, imp_type *node, imp_lookup 
         node->known && node->key_count == 1 && !(node->first && !node->shares_nodes && imp_replaces_types(in->job));
 
     if (node->lookups != filled)
-        PF_TRY(imp_scan_type(in, node, add_node, &filled, err));
+        PF_TRY(
+            imp_scan_type(in, node, &(imp_group_pass){add_node, .combiner.combine = imp_lookup_combine}, &filled, err));
     for (imp_lookup *lookup = node->lookups; keeps_stored_rows && lookup != filled; lookup = lookup->next)
         PF_TRY(imp_lookup_add_stored(in->job, lookup, err));
     return SLUICE_OK;
@@ -96,7 +97,7 @@ sluice_status imp_find_lookup(imp_inference *in, imp_type *node, const char *col
     if (column || !node->set || node->numbered)
         return fill_lookups(in, node, filled, err);
     lookup->set = node->set; /* the keys have been read */
-    return imp_read_graph_keys(in, node, err);
+    return imp_read_graph_keys(in, node, IMP_LIKE_LOADER, err);
 }
 
 static sluice_status list_column(imp_job *job, imp_type *node, const char *name, const imp_lookup **lookups,
@@ -148,8 +149,7 @@ static sluice_status find_reference(imp_job *job, const imp_lookup *lookup, cons
     if (!lookup)
         return SLUICE_OK;
     PF_TRY(imp_key_set(job, cell, lookup->type, err));
-    *ret_entry = imp_key_find(job, lookup->set);
-    return SLUICE_OK;
+    return imp_key_seek(job, lookup->set, ret_entry, err);
 }
 
 static sluice_status count_item(void *context, const wk_cell *item, sluice_error *err)
@@ -166,7 +166,7 @@ static sluice_status count_item(void *context, const wk_cell *item, sluice_error
     }
     trial->hits++;
     trial->ambiguous += entry->row_hash == IMP_SEVERAL;
-    trial->digest = trial->digest * 1000003 + entry->row_hash;
+    trial->digest += st_mix(entry->row_hash) * imp_hash_place(run->table);
     return SLUICE_OK;
 }
 
@@ -210,6 +210,32 @@ static sluice_status try_row(imp_inference *in, imp_group *group, sluice_error *
     return SLUICE_OK;
 }
 
+static void merge_trials(imp_job *job, void *total, const void *before, const void *after, size_t size)
+{
+    for (size_t i = 0; i < size / sizeof(imp_trial); i++) {
+        imp_trial *trial = (imp_trial *)total + i;
+        const imp_trial *old = (const imp_trial *)before + i, *found = (const imp_trial *)after + i;
+        if (trial->is_strict && trial->misses) /* it has ended in an earlier piece */
+            continue;
+        trial->hits += found->hits - old->hits;
+        trial->misses += found->misses - old->misses;
+        trial->ambiguous += found->ambiguous - old->ambiguous;
+        trial->digest += found->digest - old->digest;
+        trial->cells += found->cells - old->cells;
+        trial->lists += found->lists - old->lists;
+        trial->splits_a_key |= found->splits_a_key;
+        trial->has_empty_text |= found->has_empty_text;
+        imp_merge_example(job, &trial->missing, NULL, &found->missing, 0);
+        imp_merge_example(job, &trial->list, NULL, &found->list, 0);
+    }
+}
+
+static sluice_status declare_trials(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    const trial_run *run = group->work;
+    return imp_tally(in->job, run->trials, run->count * sizeof *run->trials, merge_trials, err);
+}
+
 sluice_status imp_run_trials(imp_inference *in, const imp_type *type, imp_trial *trials, uint32_t count, uint64_t limit,
                              sluice_error *err)
 {
@@ -217,7 +243,8 @@ sluice_status imp_run_trials(imp_inference *in, const imp_type *type, imp_trial 
 
     IMP_EACH (imp_group, group, in->groups)
         group->work = count && group->type == type ? &run : NULL;
-    return imp_scan_groups(in, limit < in->limit ? limit : in->limit, try_row, err);
+    return imp_scan_groups(in, limit < in->limit ? limit : in->limit,
+                           &(imp_group_pass){try_row, .declare = declare_trials}, err);
 }
 
 /* ---- the search ---- */

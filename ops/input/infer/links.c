@@ -169,7 +169,7 @@ static sluice_status search_further(imp_inference *in, candidate *c, sluice_erro
 static sluice_status find_links_of(imp_inference *in, imp_type *type, candidates *found, sluice_error *err)
 {
     IMP_EACH (imp_property, p, type->properties)
-        IMP_EACH (imp_type, node, p == type->key[0] ? NULL : in->types)
+        IMP_EACH (imp_type, node, p == type->key[0] || p->link ? NULL : in->types)
             if (!node->edge && node->key_count == 1 && node->key[0]->name[0] != '_')
                 PF_TRY(consider(in, (imp_link){.source = type, .target = node, .property = p}, found, err));
     PF_TRY(imp_run_trials(in, type, found->trials, found->trial_count, IMP_ALL_ROWS, err));
@@ -218,11 +218,11 @@ void imp_suggest_link(imp_job *job, const imp_link *link)
     if (link->missing) {
         kind = imp_format(job, "%s, although %llu of %llu references match no node", kind,
                           (unsigned long long)link->missing, (unsigned long long)link->references);
-        const char *without_nodes = job->options.mode == CO_LOAD_SYNC ? "the missing nodes and " : "--on-error skip ";
+        const char *without_nodes = job->options.mode == CO_LOAD_SYNC ? "--omit-dangling " : "--on-error skip ";
         remedy = link->column ? without_nodes : "--create-nodes ";
     }
-    op_note(job->call, "%s.%s looks like %s; for edges, add %s%s", link->source->name, link->property->name, kind,
-            remedy, imp_link_flag(job, link));
+    op_warn(job->call, OP_WARN_EDGES_SUGGESTED, "%s.%s looks like %s; for edges, add %s%s", link->source->name,
+            link->property->name, kind, remedy, imp_link_flag(job, link));
 }
 
 void imp_suggest_edges(imp_inference *in, const imp_type *type)
@@ -242,8 +242,9 @@ void imp_suggest_edges(imp_inference *in, const imp_type *type)
             ends[ids - 1] = p;
     }
     if (type->predicate && type->predicate->type == ST_STRING) {
-        op_note(in->job->call, "%s became nodes; if its rows are triples of subject, label and object, add %s",
-                type->name, imp_triple_flags(in, type));
+        op_warn(in->job->call, OP_WARN_EDGES_SUGGESTED,
+                "%s became nodes; if its rows are triples of subject, label and object, add %s", type->name,
+                imp_triple_flags(in, type));
         return;
     }
     IMP_EACH (const imp_group, group, in->groups)
@@ -257,6 +258,7 @@ void imp_suggest_edges(imp_inference *in, const imp_type *type)
             !imp_is_key_type(ends[0]->type) || (type->key_count && type->property_count > 3))
             return;
     }
-    op_note(in->job->call, "%s became nodes; if its rows are edges, add --endpoints %s", type->name,
+    op_warn(in->job->call, OP_WARN_EDGES_SUGGESTED, "%s became nodes; if its rows are edges, add --endpoints %s",
+            type->name,
             pf_word(word, imp_format(in->job, "%s=FROM_TYPE:%s,TO_TYPE:%s", type->name, ends[0]->name, ends[1]->name)));
 }

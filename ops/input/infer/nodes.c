@@ -31,7 +31,7 @@ bool imp_names_type(const imp_property *property, const imp_type *node)
 
 typedef enum leaning { TO_NEITHER, TO_NODES, TO_EDGES } leaning; /* what the data supports; edges: among one type */
 
-/* Answers the question whether these rows are nodes or edges. `ends` is needed unless they lean to nodes. */
+/* Answers the question whether these rows are nodes or edges. `ends` is needed if they lean to edges. */
 static sluice_status answer_kind(imp_job *job, const imp_type *type, leaning to, imp_property *const ends[2],
                                  sluice_error *err)
 {
@@ -41,7 +41,9 @@ static sluice_status answer_kind(imp_job *job, const imp_type *type, leaning to,
         return imp_answer(job, IMP_SUGGESTED, "endpoints", type->name,
                           imp_format(job, "Node:%s,Node:%s", ends[0]->name, ends[1]->name), err);
     PF_TRY(imp_answer(job, IMP_BLANK, "endpoints", type->name,
-                      imp_format(job, "FROM_TYPE:%s,TO_TYPE:%s", ends[0]->name, ends[1]->name), err));
+                      imp_format(job, "FROM_TYPE:%s,TO_TYPE:%s", ends[0] ? ends[0]->name : "COLUMN",
+                                 ends[1] ? ends[1]->name : "COLUMN"),
+                      err));
     return imp_answer(job, IMP_ASSUMED, "key", type->name, "", err);
 }
 
@@ -107,7 +109,8 @@ static sluice_status ask_kind(imp_inference *in, const imp_type *type, leaning t
     char word[PF_WORD_BYTES];
 
     if (in->job->schema_only) {
-        op_note(in->job->call, "warning: %s may hold edges, not nodes: %s", table->given.path, cause);
+        op_warn(in->job->call, OP_WARN_KIND_DOUBTFUL, "warning: %s may hold edges, not nodes: %s", table->given.path,
+                cause);
         return SLUICE_OK;
     }
     if (type->predicate && type->predicate->type == ST_STRING && to != TO_NODES)
@@ -135,8 +138,7 @@ static sluice_status fit_as_key(imp_inference *in, const imp_type *type, imp_pro
     return SLUICE_OK;
 }
 
-/* Takes the next column that is named like a key. */
-static sluice_status next_key(imp_inference *in, imp_type *type, sluice_error *err)
+sluice_status imp_take_next_key(imp_inference *in, imp_type *type, sluice_error *err)
 {
     static const char *const names[] = {"id", "key", NULL, "node_id", "slug", "uuid", "identifier"};
     imp_job *job = in->job;
@@ -214,7 +216,7 @@ static sluice_status choose_key(imp_inference *in, imp_type *type, sluice_error 
         return add_key(type, property, err);
     if (chosen || type->known || type->key_count)
         return SLUICE_OK;
-    PF_TRY(next_key(in, type, err));
+    PF_TRY(imp_take_next_key(in, type, err));
     type->undecided = !type->key_count && type->properties;
     if (!type->undecided)
         return SLUICE_OK;
@@ -226,69 +228,23 @@ static sluice_status choose_key(imp_inference *in, imp_type *type, sluice_error 
                : SLUICE_OK;
 }
 
-static uint64_t hash_row(const imp_table *table)
+sluice_status imp_ask_about_repeats(imp_job *job, const imp_type *type, const imp_repeats *repeats, sluice_error *err)
 {
-    uint64_t hash = 0;
-    for (uint32_t i = 0; i < table->count; i++)
-        hash = hash * 1000003 + pf_xxh64_of(table->cells[i].text, table->cells[i].length);
-    return hash;
-}
-
-/* May the type do without this key, rather than fail? */
-static bool is_tentative(const imp_job *job, const imp_type *type)
-{
-    return type->undecided || (job->schema_only && type->candidate > 0);
-}
-
-static sluice_status repeated_key(imp_job *job, imp_type *type, const imp_table *table, uint32_t column,
-                                  sluice_error *err)
-{
-    const imp_key *first = imp_key_find(job, type->set);
-    bool exact = first->row_hash == hash_row(table), same = first->table == table->number;
-    char shown[WK_SHOWN_ROOM];
-
-    if ((exact && imp_drops_duplicates(job, table)) ||
-        (!is_tentative(job, type) &&
-         (job->options.skip_bad_rows || job->options.mode == CO_LOAD_UPSERT || type->known)))
-        return SLUICE_OK;
-    type->conflicts += same && !exact;
-    if (type->repeated.shown && (exact || type->repeats_differ))
-        return SLUICE_OK;
-    const char *name = table->columns[column].name, *of = same ? "" : " of ";
-    const char *place = imp_format(job, "line %" PRIu64 "%s%s", (uint64_t)first->line, of,
-                                   same ? "" : job->tables[first->table].given.path);
-    wk_shown(table->cells[column].text, table->cells[column].length, shown);
-    type->key_failed = is_tentative(job, type);
-    if (!type->no_key)
-        type->no_key = imp_format(job, "column %s has %s twice, on %s and line %" PRIu64 "%s%s", name, shown, place,
-                                  table->line, of, same ? "" : table->given.path);
-    if (is_tentative(job, type))
-        return SLUICE_OK;
-    type->repeats_differ = !exact;
-    type->repeated = (imp_example){imp_format(job, "column %s: the key %s is already on %s", name, shown, place), table,
-                                   table->line};
-    return job->schema_only ? imp_fail(table, table->line, SLUICE_KEY_CONFLICT, NULL, err, "%s", type->repeated.shown)
-                            : SLUICE_OK;
-}
-
-/* A few repeats are faults in the data, which only the user can judge. A column with many is no key. */
-static sluice_status ask_about_repeats(imp_job *job, imp_type *type, sluice_error *err)
-{
-    const imp_example first = type->repeated;
-    bool no_key = type->candidate && type->conflicts * 2 >= type->rows;
+    const bool differ = repeats->other_row.shown != NULL;
+    const imp_example *first = differ ? &repeats->other_row : &repeats->any;
+    const bool no_key = type->candidate && repeats->conflicts * 2 >= type->rows;
     char word[PF_WORD_BYTES];
 
-    type->repeated.shown = NULL;
     pf_word(word, type->name);
     PF_TRY(imp_ask(
-        job, first.table, first.line, SLUICE_KEY_CONFLICT,
-        !type->repeats_differ ? "the rows are identical: add --drop-duplicates"
+        job, first->table, first->line, SLUICE_KEY_CONFLICT,
+        !differ ? "the rows are identical: add --drop-duplicates"
         : no_key
             ? imp_format(job, "many rows repeat it: --key %s=A,B chooses other columns, and --key %s= none", word, word)
             : imp_format(job, "--on-error skip keeps the first row of each key; --key %s=COLUMN chooses another key",
                          word),
-        err, "%s", first.shown));
-    if (!type->repeats_differ)
+        err, "%s", first->shown));
+    if (!differ)
         return imp_answer(job, IMP_SUGGESTED, "drop-duplicates", NULL, NULL, err);
     /* In userId,id,rating, the id is that of the rated item. */
     imp_property *ends[2] = {leading(type), type->key[0]};
@@ -296,75 +252,6 @@ static sluice_status ask_about_repeats(imp_job *job, imp_type *type, sluice_erro
         no_key && (imp_find_named_pair(type, ends) || (ends[0]->next == ends[1] && imp_ends_in_id(ends[0]->name)));
     return no_key ? answer_kind(job, type, may_join ? TO_NEITHER : TO_NODES, ends, err)
                   : imp_answer(job, IMP_BLANK, "key", type->name, "COLUMN", err);
-}
-
-static sluice_status add_row_key(imp_inference *in, imp_group *group, sluice_error *err)
-{
-    imp_job *job = in->job;
-    imp_type *type = group->type;
-    const imp_table *table = group->source->table;
-    const uint32_t *columns = group->work;
-    imp_key *added;
-
-    job->key.length = 0;
-    for (uint32_t i = 0; i < type->key_count; i++) {
-        if (!imp_has_value(table, columns[i])) /* the loader reports it */
-            return SLUICE_OK;
-        PF_TRY(imp_key_append(job, &table->cells[columns[i]], type->key[i]->type, err));
-    }
-    if (job->key.length + 3 > ST_KEY_BYTES_MAX && is_tentative(job, type) && !type->key_failed) {
-        type->key_failed = true;
-        type->no_key = imp_format(job, "a value of column %s exceeds the key length limit (%u bytes)",
-                                  type->key[0]->name, ST_KEY_BYTES_MAX);
-    }
-    PF_TRY(imp_key_add(job, type->set, &added, err));
-    if (!added)
-        return type->key_failed ? SLUICE_OK : repeated_key(job, type, table, columns[0], err);
-    added->table = table->number & 0xFFFFFF;
-    added->line = table->line & 0xFFFFFFFFFF;
-    added->row_hash = hash_row(table);
-    return SLUICE_OK;
-}
-
-sluice_status imp_read_keys(imp_inference *in, sluice_error *err)
-{
-    bool again = false;
-    uint64_t rows = 0;
-
-    IMP_EACH (imp_group, group, in->groups) {
-        uint32_t *columns = NULL;
-        if (!group->edge && group->type->key_count && !group->type->set) {
-            rows += group->type->undecided ? 0 : group->rows; /* which may have few distinct keys */
-            IMP_NEW(in->job, columns, group->type->key_count);
-            for (uint32_t i = 0; i < group->type->key_count; i++)
-                columns[i] = imp_column_of(group, group->type->key[i]);
-        }
-        group->work = columns;
-    }
-    IMP_EACH (imp_type, type, in->types)
-        if (type->key_count && !type->set)
-            type->set = ++in->job->sets;
-    PF_TRY(imp_keys_reserve(in->job, rows, err));
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, add_row_key, err));
-    IMP_EACH (imp_type, type, in->types) {
-        if (type->repeated.shown)
-            PF_TRY(ask_about_repeats(in->job, type, err));
-        if (!type->key_failed)
-            continue;
-        type->key_failed = false;
-        PF_TRY(next_key(in, type, err));
-        again |= type->key_count > 0;
-        type->set = type->key_count ? 0 : type->set;
-    }
-    return again ? imp_read_keys(in, err) : imp_end_step(in->job, err);
-}
-
-sluice_status imp_read_graph_keys(imp_inference *in, imp_type *type, sluice_error *err)
-{
-    bool needed = type->known && type->key_count && !type->graph_read &&
-                  !(type->first && !type->shares_nodes && imp_replaces_types(in->job));
-    type->graph_read = true;
-    return needed ? imp_keys_of_graph(in->job, type->name, type->set, err) : SLUICE_OK;
 }
 
 /* ---- tables that are edges ---- */
@@ -377,7 +264,10 @@ static sluice_status make_edges(imp_inference *in, imp_type *type, imp_property 
     IMP_EACH (imp_group, group, in->groups)
         for (int end = 0; group->type == type && end < 2; end++) {
             group->edge = true;
-            if ((group->ends[end] = imp_column_of(group, ends[end])) == IMP_NONE || ends[0] == ends[1])
+            group->ends[end] = imp_column_of(group, ends[end]);
+            if (group->ends[end] == IMP_NONE && ends[end]) /* this file spells it otherwise */
+                group->ends[end] = imp_match_column(group->source->table, ends[end]->name);
+            if (group->ends[end] == IMP_NONE || ends[0] == ends[1])
                 return imp_fail(group->source->table, 0, SLUICE_INPUT_SYNTAX, NULL, err,
                                 "an endpoint column of %s is missing", type->name);
             group->source->layout.labels[1] = group->source->layout.labels[0];
@@ -397,16 +287,35 @@ static imp_property *skip_label(const imp_type *type, imp_property *property)
     return property && label != IMP_NONE && type->first->fields[label].property == property ? property->next : property;
 }
 
+/* The property of a column that has this name, or one like it; NULL. */
+static imp_property *match_endpoint(const imp_type *type, const char *name)
+{
+    imp_property *exact = imp_property_find(type, name);
+    const uint32_t column = exact ? IMP_NONE : imp_match_column(type->first->source->table, name);
+
+    return column == IMP_NONE ? exact : type->first->fields[column].property;
+}
+
+/* Takes the columns that `choice` names, and otherwise the first two. JSON may lack the remembered ones (compare.c warns). */
 static sluice_status edges_by_choice(imp_inference *in, imp_type *type, const char *choice, sluice_error *err)
 {
-    imp_property *first = skip_label(type, leading(type)),
-                 *ends[2] = {first, first ? skip_label(type, first->next) : NULL};
+    imp_job *job = in->job;
+    imp_property *first = skip_label(type, leading(type));
+    imp_property *const by_position[2] = {first, first ? skip_label(type, first->next) : NULL};
+    imp_property *ends[2] = {by_position[0], by_position[1]};
+    const bool is_recalled = imp_recalled_record(job) && !imp_requests_endpoint_columns(job, type->name) &&
+                             !imp_requests_endpoint_columns(job, type->first->source->table->stem);
 
     for (int end = 0; end < 2 && choice; end++, choice = strchr(choice, ',')) {
         choice += end;
         choice += strcspn(choice, ":,");
-        if (*choice == ':')
-            PF_TRY(find_chosen(in->job, type, choice + 1, &ends[end], err));
+        if (*choice != ':')
+            continue;
+        ends[end] = match_endpoint(type, imp_format(job, "%.*s", (int)strcspn(choice + 1, ","), choice + 1));
+        if (!ends[end] && is_recalled)
+            return make_edges(in, type, by_position, err);
+        if (!ends[end])
+            PF_TRY(find_chosen(job, type, choice + 1, &ends[end], err));
     }
     return make_edges(in, type, ends, err);
 }
@@ -440,16 +349,25 @@ static sluice_status probe_row(imp_inference *in, imp_group *group, sluice_error
 
     for (uint32_t i = 0; i < PROBED && p->properties[i]; i++) {
         uint32_t column = imp_column_of(group, p->properties[i]);
-        bool foreign = false;
+        const imp_key *entry = NULL;
         if (!imp_has_value(table, column) || !imp_is_key_type(p->properties[i]->type))
             continue;
         PF_TRY(imp_key_set(in->job, &table->cells[column], p->properties[i]->type, err));
         p->own[i] += imp_key_find(in->job, group->type->set) != NULL;
         IMP_EACH (const imp_type, node, in->types)
-            foreign = foreign || (node != group->type && node->key_count == 1 && imp_key_find(in->job, node->set));
-        p->foreign[i] += foreign;
+            if (!entry && node != group->type && node->key_count == 1)
+                PF_TRY(imp_key_seek(in->job, node->set, &entry, err));
+        p->foreign[i] += entry != NULL;
     }
     return SLUICE_OK;
+}
+
+static sluice_status declare_probe(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    probe *p = group->work;
+
+    PF_TRY(imp_tally(in->job, p->foreign, sizeof p->foreign, imp_merge_counts, err));
+    return imp_tally(in->job, p->own, sizeof p->own, imp_merge_counts, err);
 }
 
 /* column1 and column2, f0 and f1, userA and userB, u and v. */
@@ -575,6 +493,22 @@ static sluice_status decide_keyless(imp_inference *in, imp_type *type, const pro
     return ask_about_columns(in, type, p, alike ? TO_NEITHER : TO_NODES, alone, pair, "they have no key", err);
 }
 
+/* Asks about a table whose first two columns hold keys of other types. Its own key may do so by chance, so it is offered as an
+ * endpoint only if nothing names it a key, and no other column could take its place. */
+static sluice_status ask_about_keys(imp_inference *in, const imp_type *type, const probe *p, const char *cause,
+                                    sluice_error *err)
+{
+    const imp_property *key = type->key_count == 1 ? type->key[0] : NULL;
+    imp_property *pair[2] = {NULL, NULL};
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < PROBED && p->properties[i] && count < 2; i++)
+        if (p->properties[i] != key && (i < 2 || p->foreign[i] == type->rows))
+            pair[count++] = p->properties[i];
+    const bool is_named_key = key && (key != p->properties[0] || imp_refers_to(key->name, type->name));
+    return ask_kind(in, type, TO_NEITHER, count == 2 || is_named_key ? pair : p->properties, cause, err);
+}
+
 static sluice_status refuse_matrix(imp_inference *in, const imp_type *type, sluice_error *err)
 {
     char word[PF_WORD_BYTES];
@@ -610,12 +544,12 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     if (matrix)
         return refuse_matrix(in, type, err);
     IMP_EACH (imp_type, node, in->types) {
-        PF_TRY(imp_read_graph_keys(in, node, err));
+        PF_TRY(imp_read_graph_keys(in, node, IMP_ON_SOUGHT, err));
         alone &= node == type || !node->key_count || (node->known && strcmp(node->name, "Node") == 0);
     }
     IMP_EACH (const imp_group, group, in->groups)
         alone &= !group->edge || !type->key_count;
-    PF_TRY(imp_scan_type(in, type, probe_row, &p, err));
+    PF_TRY(imp_scan_type(in, type, &(imp_group_pass){probe_row, .declare = declare_probe}, &p, err));
     PF_TRY(imp_find_predicate(in, type, p.properties, err));
     type->joins_listed_nodes = p.foreign[0] * 2 > type->rows && p.foreign[2] * 2 > type->rows;
     bool twins = are_twins(p.properties[0], p.properties[1]) && !in->job->schema_only;
@@ -624,7 +558,7 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     /* Small integers are keys of something by accident, so the names of their columns must agree. */
     bool referring = are_references(in, type, p.properties);
     if (contained && numbers && (in->job->schema_only || (!referring && !(twins && (!type->key_count || p.own[1])))))
-        return ask_kind(in, type, TO_NEITHER, p.properties, "its first two columns hold keys of other types", err);
+        return ask_about_keys(in, type, &p, "its first two columns hold keys of other types", err);
     bool edges = contained || (twins && alone && (p.own[1] || (!type->key_count && numbers)));
     if (edges && twins && numbers && imp_is_named_features(type))
         return ask_kind(in, type, strcasestr(type->first->source->table->stem, "node") ? TO_NODES : TO_NEITHER,
@@ -648,8 +582,7 @@ static sluice_status decide_by_values(imp_inference *in, imp_type *type, sluice_
     if (!type->key_count)
         return decide_keyless(in, type, &p, alone, err);
     return p.foreign[0] * 10 >= type->rows * 9 && p.foreign[1] * 2 >= type->rows
-               ? ask_kind(in, type, TO_NEITHER, p.properties,
-                          "most values of its first two columns are keys of other types", err)
+               ? ask_about_keys(in, type, &p, "most values of its first two columns are keys of other types", err)
                : SLUICE_OK;
 }
 

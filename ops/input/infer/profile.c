@@ -22,20 +22,41 @@ static sluice_status add_row(imp_inference *in, imp_group *group, sluice_error *
 
     p->profile->rows++;
     for (uint32_t i = 0; i < p->count; i++) {
-        imp_key *entry;
         if (!imp_has_value(table, p->columns[i]) || table->cells[p->columns[i]].length == 0 ||
             imp_is_null_word(&table->cells[p->columns[i]]))
             continue;
         PF_TRY(imp_key_set(in->job, &table->cells[p->columns[i]], ST_STRING, err));
-        PF_TRY(imp_key_get(in->job, p->set, &entry, err));
-        if (entry->row_hash & 1u << i)
-            continue;
-        entry->row_hash |= 1u << i;
-        for (uint32_t other = 0; other < p->count; other++)
-            if (entry->row_hash & 1u << other)
-                p->profile->common[other][i] = ++p->profile->common[i][other];
+        imp_mention mention = imp_mention_of(in->job, table, p->set);
+        mention.tag = i;
+        PF_TRY(imp_collect(in->job, &mention, err));
     }
     return SLUICE_OK;
+}
+
+static sluice_status count_value(imp_job *job, void *context, imp_key *entry, bool is_new, const imp_mention *mention,
+                                 sluice_error *err)
+{
+    const profiling *p = context;
+    const uint32_t column = mention->tag;
+
+    (void)job, (void)is_new, (void)err;
+    if (entry->row_hash & 1u << column)
+        return SLUICE_OK;
+    entry->row_hash |= 1u << column;
+    for (uint32_t other = 0; other < p->count; other++)
+        if (entry->row_hash & 1u << other)
+            p->profile->common[other][column] = ++p->profile->common[column][other];
+    return SLUICE_OK;
+}
+
+static sluice_status declare_profile(imp_job *job, void *context, sluice_error *err)
+{
+    return imp_tally(job, ((const profiling *)context)->profile, sizeof(imp_profile), imp_merge_counts, err);
+}
+
+static sluice_status declare_rows(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    return declare_profile(in->job, group->work, err);
 }
 
 sluice_status imp_profile_columns(imp_inference *in, const imp_group *group, const uint32_t *columns, uint32_t count,
@@ -47,7 +68,9 @@ sluice_status imp_profile_columns(imp_inference *in, const imp_group *group, con
     *ret_profile = (imp_profile){0};
     IMP_EACH (imp_group, other, in->groups)
         other->work = other == group ? &p : NULL;
-    return imp_scan_groups(in, limit < in->limit ? limit : in->limit, add_row, err);
+    return imp_scan_groups(in, limit < in->limit ? limit : in->limit,
+                           &(imp_group_pass){add_row, declare_rows, .combiner = {&p, count_value, declare_profile}},
+                           err);
 }
 
 static sluice_status profile_properties(imp_inference *in, const imp_type *type, imp_property *const *properties,

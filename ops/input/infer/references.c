@@ -20,7 +20,7 @@ typedef struct column_fit {
 typedef struct node_scan {
     column_fit *fits; /* ends with a zeroed one */
     uint32_t endpoints;
-    uint64_t *row; /* among all node rows */
+    uint32_t count;
 } node_scan;
 
 typedef struct search {
@@ -31,39 +31,75 @@ typedef struct search {
     const column_fit *best, *rival;
 } search;
 
-static sluice_status add_endpoints(imp_inference *in, imp_group *group, sluice_error *err)
+/* ---- the endpoints ---- */
+
+static sluice_status mention_endpoints(imp_inference *in, imp_group *group, sluice_error *err)
 {
-    search *s = group->work;
+    const search *s = group->work;
     const imp_table *table = group->source->table;
 
-    for (int end = 0; end < 2; end++) {
-        imp_key *entry;
-        uint64_t position = 0;
+    for (uint32_t end = 0; end < 2; end++) {
         if (!imp_has_value(table, group->ends[end]))
             continue;
         PF_TRY(imp_key_set(in->job, &table->cells[group->ends[end]], ST_INT64, err));
-        PF_TRY(imp_key_get(in->job, s->set, &entry, err));
-        if (entry->row_hash & 1u << end)
-            continue;
-        entry->row_hash |= 1u << end;
-        s->distinct[end]++;
-        s->has_text[end] |=
-            st_parse_u64((const char *)in->job->key.data, in->job->key.length - 1, &position) != ST_PARSE_OK;
-        s->least[end] = position < s->least[end] ? position : s->least[end];
-        s->most[end] = position > s->most[end] ? position : s->most[end];
+        imp_mention mention = imp_mention_of(in->job, table, s->set);
+        mention.tag = end;
+        mention.text = (wk_name){(const char *)in->job->key.data, in->job->key.length - 1};
+        PF_TRY(imp_collect(in->job, &mention, err));
     }
     return SLUICE_OK;
 }
+
+static void extend_range(search *s, uint32_t end, uint64_t least, uint64_t most)
+{
+    s->least[end] = least < s->least[end] ? least : s->least[end];
+    s->most[end] = most > s->most[end] ? most : s->most[end];
+}
+
+static sluice_status count_endpoint(imp_job *job, void *context, imp_key *entry, bool is_new,
+                                    const imp_mention *mention, sluice_error *err)
+{
+    search *s = context;
+    const uint32_t end = mention->tag;
+    uint64_t position = 0;
+
+    (void)job, (void)is_new, (void)err;
+    if (entry->row_hash & 1u << end)
+        return SLUICE_OK;
+    entry->row_hash |= 1u << end;
+    s->distinct[end]++;
+    s->has_text[end] |= st_parse_u64(mention->text.text, mention->text.length, &position) != ST_PARSE_OK;
+    extend_range(s, end, position, position);
+    return SLUICE_OK;
+}
+
+static void merge_search(imp_job *job, void *total, const void *before, const void *after, size_t size)
+{
+    search *s = total;
+    const search *found = after;
+
+    (void)job, (void)size;
+    for (uint32_t end = 0; end < 2; end++) {
+        s->distinct[end] += found->distinct[end] - ((const search *)before)->distinct[end];
+        s->has_text[end] |= found->has_text[end];
+        extend_range(s, end, found->least[end], found->most[end]);
+    }
+}
+
+static sluice_status declare_search(imp_job *job, void *context, sluice_error *err)
+{
+    return imp_tally(job, context, sizeof(search), merge_search, err);
+}
+
+/* ---- the columns of nodes ---- */
 
 static sluice_status count_hits(imp_inference *in, imp_group *group, sluice_error *err)
 {
     const node_scan *scan = group->work;
     const imp_table *table = group->source->table;
 
-    ++*scan->row;
     for (uint32_t i = 0; i < table->count; i++) {
         column_fit *fit = scan->fits;
-        imp_key *added;
         while (fit->node && fit->property != group->fields[i].property)
             fit++;
         if (!fit->node || fit->repeats || !imp_has_value(table, i))
@@ -74,11 +110,42 @@ static sluice_status count_hits(imp_inference *in, imp_group *group, sluice_erro
             continue;
         fit->hits[0] += found->row_hash & 1;
         fit->hits[1] += found->row_hash >> 1;
-        fit->digest += (found->hash | 1) * *scan->row;
-        PF_TRY(imp_key_add(in->job, fit->set, &added, err));
-        fit->repeats = !added;
+        fit->digest += (found->hash | 1) * imp_hash_place(table);
+        imp_mention mention = imp_mention_of(in->job, table, fit->set);
+        mention.tag = (uint32_t)(fit - scan->fits);
+        PF_TRY(imp_collect(in->job, &mention, err));
     }
     return SLUICE_OK;
+}
+
+static sluice_status note_repeat(imp_job *job, void *context, imp_key *entry, bool is_new, const imp_mention *mention,
+                                 sluice_error *err)
+{
+    (void)job, (void)entry, (void)err;
+    ((const node_scan *)context)->fits[mention->tag].repeats |= !is_new;
+    return SLUICE_OK;
+}
+
+static void merge_fits(imp_job *job, void *total, const void *before, const void *after, size_t size)
+{
+    for (size_t i = 0; i < size / sizeof(column_fit); i++) {
+        column_fit *fit = (column_fit *)total + i;
+        const column_fit *old = (const column_fit *)before + i, *found = (const column_fit *)after + i;
+        imp_merge_counts(job, fit->hits, old->hits, found->hits, sizeof fit->hits);
+        fit->digest += found->digest - old->digest;
+        fit->repeats |= found->repeats;
+    }
+}
+
+static sluice_status declare_fits(imp_job *job, void *context, sluice_error *err)
+{
+    const node_scan *scan = context;
+    return imp_tally(job, scan->fits, scan->count * sizeof *scan->fits, merge_fits, err);
+}
+
+static sluice_status declare_hits(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    return declare_fits(in->job, group->work, err);
 }
 
 static bool is_searched(const imp_reference *reference, const imp_type *node)
@@ -105,18 +172,18 @@ static void weigh(search *s, const column_fit *fit)
     }
 }
 
-static sluice_status search_columns(imp_inference *in, search *s, imp_type *node, uint64_t *row, sluice_error *err)
+static sluice_status search_columns(imp_inference *in, search *s, imp_type *node, sluice_error *err)
 {
-    node_scan scan = {.endpoints = s->set, .row = row};
-    uint32_t count = 0;
+    node_scan scan = {.endpoints = s->set};
+    const imp_group_pass pass = {count_hits, declare_hits, .combiner = {&scan, note_repeat, declare_fits}};
 
     IMP_NEW(in->job, scan.fits, node->property_count + 1);
     IMP_EACH (const imp_property, p, node->properties)
         if (imp_is_key_type(p->type) && !imp_is_nullable(node, p) && p->name[0] != '_' && !strchr(p->name, ',') &&
-            !(node->key_count == 1 && node->key[0] == p) && count < 64)
-            scan.fits[count++] = (column_fit){node, p, .set = ++in->job->sets};
-    PF_TRY(imp_scan_type(in, count ? node : NULL, count_hits, &scan, err));
-    for (uint32_t i = 0; i < count; i++)
+            !(node->key_count == 1 && node->key[0] == p) && scan.count < 64)
+            scan.fits[scan.count++] = (column_fit){node, p, .set = ++in->job->sets};
+    PF_TRY(imp_scan_type(in, scan.count ? node : NULL, &pass, &scan, err));
+    for (uint32_t i = 0; i < scan.count; i++)
         weigh(s, &scan.fits[i]);
     return SLUICE_OK;
 }
@@ -185,7 +252,7 @@ sluice_status imp_number_rows(imp_inference *in, sluice_error *err)
                                    "--positions %s: expected TYPE=0 or TYPE=1, for nodes that come from one file or "
                                    "array and have at most one key column; %s",
                                    item, imp_list_types(in, false, name));
-        node->numbered = node->graph_read = true;
+        node->numbered = true;
         node->first_position = first[1] == '1';
         node->set = ++in->job->sets;
         for (uint64_t row = 0; row < node->rows; row++) {
@@ -279,7 +346,6 @@ sluice_status imp_find_reference(imp_inference *in, const imp_reference *referen
     imp_job *job = in->job;
     search s = {reference, ++job->sets, .least = {UINT64_MAX, UINT64_MAX}};
     bool unmatched = reference->found * 10 <= reference->group->rows, any = false;
-    uint64_t row = 0;
 
     *ret_found = false;
     IMP_EACH (const imp_type, node, in->types)
@@ -289,12 +355,13 @@ sluice_status imp_find_reference(imp_inference *in, const imp_reference *referen
     PF_TRY(imp_need_all_rows(job, err));
     IMP_EACH (imp_group, group, in->groups)
         group->work = group == reference->group ? &s : NULL;
-    PF_TRY(imp_scan_groups(in, IMP_ALL_ROWS, add_endpoints, err));
+    PF_TRY(imp_scan_groups(
+        in, IMP_ALL_ROWS, &(imp_group_pass){mention_endpoints, .combiner = {&s, count_endpoint, declare_search}}, err));
     if (s.distinct[reference->end] == 0)
         return SLUICE_OK;
     IMP_EACH (imp_type, node, in->types)
         if (is_searched(reference, node))
-            PF_TRY(search_columns(in, &s, node, &row, err));
+            PF_TRY(search_columns(in, &s, node, err));
     numbering positions = search_positions(in, &s);
     bool complete = s.best && s.best->hits[reference->end] == s.distinct[reference->end];
     if (s.best &&

@@ -7,6 +7,7 @@
  */
 #include "coord/pool/memory.h"
 #include "ops/input/import/import.h"
+#include "ops/input/passes/stored.h"
 #include "ops/input/rdf/triples.h"
 #include "platform/process/memory.h"
 #include "store/schema/labels.h"

@@ -1,0 +1,383 @@
+/* See ops/input/import/syntax.h. */
+#include "ops/input/import/syntax.h"
+#include "ops/input/import/recall.h"
+#include "worker/ingest/text.h"
+#include "worker/ingest/tidy.h"
+#include <inttypes.h>
+
+#define HEAD_BYTES    65536u /* as many as detection sees */
+#define COMPARED_ROWS 200u
+
+enum { UNREADABLE = -1, PADDED_NAME = 1, CLEAN_NAME = 2 }; /* the parts of a score */
+
+/* ---- the head of a file ---- */
+
+typedef struct head { /* as a table. It must not be moved */
+    imp_table table;
+    wk_source file;
+    uint64_t taken;
+    pf_buffer text;
+    wk_memory_source memory;
+} head;
+
+static sluice_status take_bytes(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
+{
+    head *h = context;
+
+    PF_TRY(h->file.read(h->file.context, h->taken, bytes, length < HEAD_BYTES ? length : HEAD_BYTES, ret_got, err));
+    h->taken += *ret_got;
+    return SLUICE_OK;
+}
+
+static sluice_status keep_bytes(void *context, const void *bytes, size_t length, sluice_error *err)
+{
+    head *h = context;
+
+    PF_TRY(pf_buffer_append(&h->text, bytes, length, err));
+    return h->text.length >= HEAD_BYTES ? SLUICE_CANCELLED : SLUICE_OK;
+}
+
+/* close_head follows, also on failure. */
+static sluice_status open_head(imp_job *job, const load_input *file, const wk_dialect *dialect, head *h,
+                               sluice_error *err)
+{
+    imp_table *table = &h->table;
+    const wk_flow flow = {h, file->path, take_bytes, keep_bytes};
+    wk_fault fault = {0};
+    wk_packing packing;
+
+    *h = (head){.table.given.path = file->path, .file = load_file_source(file)};
+    PF_TRY(wk_dialect_resolve(dialect, file->path, &table->dialect, &table->format, &packing, err));
+    PF_TRY(wk_detect(&h->file, file->path, false, &packing, &table->format, &table->dialect, err));
+    if (table->format != WK_FORMAT_CSV || table->dialect.rival)
+        return pf_fail(err, SLUICE_INPUT_SYNTAX, "the file has no certain delimiter");
+    const sluice_status status = wk_tidy(packing, table->format, &table->dialect, &flow, err);
+    if (status != SLUICE_CANCELLED)
+        PF_TRY(status);
+    while (status == SLUICE_CANCELLED && h->text.length > 0 && h->text.data[h->text.length - 1] != '\n')
+        h->text.length--;
+    h->memory = (wk_memory_source){h->text.data, h->text.length};
+    table->input =
+        (wk_input){.dialect = &table->dialect, .state = &table->state, .source = wk_source_of_memory(&h->memory)};
+    wk_input_prepare(&table->input, table->format);
+    PF_TRY(wk_text_begin(&table->input.source, &table->input.mark, &fault, err));
+    return fault.present ? pf_fail(err, fault.code, "the file is no text") : imp_table_describe(job, table, err);
+}
+
+static void close_head(head *h)
+{
+    imp_table_close(&h->table);
+    pf_buffer_free(&h->text);
+}
+
+/* A dialect that does not fit the file is no error here. */
+static sluice_status fail_unless_misfit(sluice_status status, const sluice_error *cause, sluice_error *err)
+{
+    if (status != SLUICE_CANCELLED && status != SLUICE_RESOURCE_LIMIT)
+        return SLUICE_OK;
+    if (err)
+        *err = *cause;
+    return status;
+}
+
+/* ---- how well a dialect fits ---- */
+
+typedef struct choice {
+    imp_job *job;
+    const load_input *file;
+    const imp_reading *reading;
+} choice;
+
+typedef struct fit {
+    int score;
+    bool is_exact;      /* every column has a remembered name */
+    bool names_columns; /* the first row reads like a header row */
+} fit;
+
+static sluice_status find_malformed(void *context, imp_table *table, sluice_error *err)
+{
+    (void)err;
+    *(bool *)context |= table->fault != NULL;
+    return SLUICE_OK;
+}
+
+static sluice_status rate_table(const choice *c, imp_table *table, fit *ret_fit, sluice_error *err)
+{
+    bool is_malformed = false;
+    fit found = {.is_exact = true, .names_columns = imp_names_columns(c->job, table)};
+
+    if (table->dialect.columns) /* the names prove nothing */
+        PF_TRY(imp_scan_run(&(imp_scan){c->job, table, 1, find_malformed, &is_malformed, .with_malformed = true}, err));
+    if (is_malformed || (table->count == 1 && !c->reading->has_one_column))
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < table->count; i++) {
+        const char *heading = table->columns[i].heading;
+        const bool is_clean = c->reading->padding != IMP_UNPADDED || !imp_is_padded(heading, strlen(heading));
+        const bool is_known = imp_is_remembered_column(c->job, c->reading, table, i);
+        if (is_known)
+            found.score += is_clean ? CLEAN_NAME : PADDED_NAME;
+        found.is_exact &= is_known && is_clean;
+    }
+    *ret_fit = found;
+    return SLUICE_OK;
+}
+
+static sluice_status rate(const choice *c, const wk_dialect *dialect, fit *ret_fit, sluice_error *err)
+{
+    sluice_error cause = {0};
+    head h;
+    sluice_status status = open_head(c->job, c->file, dialect, &h, &cause);
+
+    *ret_fit = (fit){.score = UNREADABLE};
+    if (status == SLUICE_OK)
+        status = rate_table(c, &h.table, ret_fit, &cause);
+    close_head(&h);
+    return fail_unless_misfit(status, &cause, err);
+}
+
+/* ---- the other dialects. Each keeps the request's own flags. ---- */
+
+static void forget_delimiter(wk_dialect *dialect)
+{
+    dialect->delimiter = 0;
+    dialect->whitespace = dialect->skip_initial_space = false;
+}
+
+static void forget_layout(wk_dialect *dialect)
+{
+    forget_delimiter(dialect);
+    dialect->quote = 0;
+    dialect->skip_lines = 0;
+}
+
+static void forget_encoding(wk_dialect *dialect)
+{
+    forget_layout(dialect);
+    dialect->encoding = NULL;
+    dialect->no_quote = false;
+}
+
+static void trim_fields(wk_dialect *dialect)
+{
+    forget_layout(dialect);
+    dialect->trim = true;
+}
+
+/* From the smallest change to the largest, since the first of the best wins. */
+static void (*const changes[])(wk_dialect *dialect) = {forget_delimiter, forget_layout, forget_encoding, trim_fields};
+
+static wk_dialect with_request(const imp_job *job, wk_dialect dialect)
+{
+    imp_dialect_overlay(&dialect, &job->options.dialect);
+    return dialect;
+}
+
+static sluice_status find_best(const choice *c, wk_dialect *dialect, fit *best, sluice_error *err)
+{
+    const wk_dialect remembered = *dialect;
+
+    PF_TRY(rate(c, dialect, best, err));
+    for (size_t i = 0; i < sizeof changes / sizeof *changes && !best->is_exact; i++) {
+        wk_dialect other = remembered;
+        fit found;
+        changes[i](&other);
+        other = with_request(c->job, other);
+        PF_TRY(rate(c, &other, &found, err));
+        if (found.score > best->score) {
+            *dialect = other;
+            *best = found;
+        }
+    }
+    return SLUICE_OK;
+}
+
+/* Such files had no header row. One that has exactly the remembered names is skipped; any other stays a row. */
+static sluice_status find_new_header(const choice *c, wk_dialect *dialect, sluice_error *err)
+{
+    wk_dialect headed = *dialect;
+    fit found;
+
+    headed.no_header = false;
+    headed.columns = NULL;
+    PF_TRY(rate(c, &headed, &found, err));
+    if (found.is_exact && c->reading->has_stated_columns)
+        *dialect = headed;
+    else if (found.names_columns)
+        op_warn(
+            c->job->call, OP_WARN_READING_DOUBTFUL,
+            "warning: %s: the first row is read as data, as before, but a first import would take it for the header "
+            "row; add --header each if it is one, and otherwise --no-header",
+            c->file->path);
+    return SLUICE_OK;
+}
+
+/* ---- what a first import would read ---- */
+
+typedef struct comparison {
+    imp_job *job;
+    const char **values; /* by row and column, under the record's dialect; NULL: the row is malformed */
+    uint32_t columns;
+    const char *difference; /* the first, as a message; NULL */
+} comparison;
+
+static const char *show_cell(imp_job *job, const imp_table *table, uint32_t column)
+{
+    return imp_format(job, "%.*s", (int)table->cells[column].length, table->cells[column].text);
+}
+
+static sluice_status keep_values(void *context, imp_table *table, sluice_error *err)
+{
+    comparison *c = context;
+
+    (void)err;
+    for (uint32_t i = 0; i < table->count && !table->fault; i++)
+        c->values[(table->row - 1) * c->columns + i] = show_cell(c->job, table, i);
+    return SLUICE_OK;
+}
+
+static sluice_status compare_values(void *context, imp_table *table, sluice_error *err)
+{
+    comparison *c = context;
+
+    (void)err;
+    for (uint32_t i = 0; i < table->count && !table->fault && !c->difference; i++) {
+        const char *kept = c->values[(table->row - 1) * c->columns + i];
+        const wk_cell *cell = &table->cells[i];
+        if (!kept || imp_equals((wk_name){cell->text, cell->length}, kept) ||
+            !st_utf8_is_valid(cell->text, cell->length))
+            continue;
+        const char *before = imp_example_of(c->job, table, &(wk_cell){WK_CELL_BARE, kept, strlen(kept)}).shown;
+        c->difference = imp_format(
+            c->job, "%s:%" PRIu64 ": column %s: the remembered syntax reads %s, but a first import would read %s",
+            table->given.path, table->line, table->columns[i].name, before, imp_example_of(c->job, table, cell).shown);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status compare_heads(const choice *c, const wk_dialect dialects[2], head heads[2], comparison *found,
+                                   sluice_error *err)
+{
+    for (int i = 0; i < 2; i++)
+        PF_TRY(open_head(c->job, c->file, &dialects[i], &heads[i], err));
+    if ((found->columns = heads[0].table.count) != heads[1].table.count)
+        return SLUICE_OK;
+    IMP_NEW(c->job, found->values, (size_t)COMPARED_ROWS * found->columns);
+    for (int i = 0; i < 2; i++) {
+        const imp_scan scan = {c->job, &heads[i].table,       COMPARED_ROWS, i ? compare_values : keep_values,
+                               found,  .with_malformed = true};
+        PF_TRY(imp_scan_run(&scan, err));
+    }
+    return SLUICE_OK;
+}
+
+static bool has_padded_names(const choice *c, const wk_dialect *dialect)
+{
+    head h;
+    const bool is_padded =
+        open_head(c->job, c->file, dialect, &h, NULL) == SLUICE_OK && imp_has_padded_heading(&h.table);
+
+    close_head(&h);
+    return is_padded;
+}
+
+/* The remembered dialect, without what was only detected. An encoding was stated, but it no longer fits a file that is UTF-8. */
+static wk_dialect dialect_of_first_import(const choice *c, wk_dialect dialect)
+{
+    if (!c->reading->has_stated_delimiter)
+        forget_delimiter(&dialect);
+    if (!c->reading->has_stated_quote)
+        dialect.quote = 0;
+    dialect.encoding = NULL;
+    return with_request(c->job, dialect);
+}
+
+static sluice_status warn_of_other_values(const choice *c, const wk_dialect *dialect, sluice_error *err)
+{
+    const wk_dialect dialects[2] = {*dialect, dialect_of_first_import(c, *dialect)};
+    const bool may_differ = dialect->skip_initial_space || dialect->quote != dialects[1].quote ||
+                            dialect->encoding != dialects[1].encoding ||
+                            (c->reading->padding == IMP_PADDING_UNKNOWN && has_padded_names(c, dialect));
+    comparison found = {.job = c->job};
+    sluice_error cause = {0};
+    head heads[2] = {0};
+    char word[PF_WORD_BYTES];
+
+    if (!may_differ)
+        return SLUICE_OK;
+    const sluice_status status = compare_heads(c, dialects, heads, &found, &cause);
+    close_head(&heads[0]);
+    close_head(&heads[1]);
+    if (found.difference)
+        op_warn(c->job->call, OP_WARN_READING_DOUBTFUL,
+                "warning: %s; state the file's syntax with --delimiter, --quote, --encoding or --trim, or run `sluice "
+                "imports "
+                "forget GRAPH %s`",
+                found.difference, pf_word(word, imp_forgettable_name(c->reading)));
+    return fail_unless_misfit(status, &cause, err);
+}
+
+/* ---- the choice ---- */
+
+static sluice_status choose(const choice *c, wk_dialect *dialect, bool *ret_is_detected, sluice_error *err)
+{
+    const wk_dialect remembered = *dialect;
+    fit best;
+
+    PF_TRY(find_best(c, dialect, &best, err));
+    if (dialect->no_header && !c->job->options.dialect.no_header)
+        PF_TRY(find_new_header(c, dialect, err));
+    *ret_is_detected = !imp_dialects_are_equal(dialect, &remembered);
+    return *ret_is_detected ? SLUICE_OK : warn_of_other_values(c, dialect, err);
+}
+
+static sluice_status copy_stream(imp_job *job, co_load_input *input, pf_input **stream, sluice_error *err)
+{
+    pf_scratch **copy;
+    char bytes[HEAD_BYTES];
+
+    PF_TRY(PF_ARENA_RESERVE(&job->arena, &job->copies, 1, err));
+    copy = &job->copies.items[job->copies.count];
+    PF_TRY(pf_scratch_open(copy, err));
+    job->copies.count++;
+    for (size_t got = 1; got > 0;) {
+        PF_TRY(imp_check_in(job, err));
+        PF_TRY(pf_input_read(*stream, bytes, sizeof bytes, &got, err));
+        PF_TRY(pf_scratch_append(*copy, bytes, got, err));
+    }
+    input->scratch = *copy;
+    pf_input_close(*stream);
+    *stream = NULL;
+    return pf_scratch_input(*copy, input->path, stream, err);
+}
+
+static bool is_given_twice(const imp_job *job, const co_load_input *input)
+{
+    const co_load_input *inputs = (const void *)job->inputs.data;
+
+    for (size_t i = 0; i < job->inputs.length / sizeof *inputs; i++)
+        if (&inputs[i] != input && strcmp(inputs[i].path, input->path) == 0)
+            return true;
+    return false;
+}
+
+sluice_status imp_choose_syntax(imp_job *job, co_load_input *input, const imp_reading *reading, wk_dialect *dialect,
+                                bool *ret_is_detected, sluice_error *err)
+{
+    load_input file = {.path = input->path, .is_copy = input->scratch != NULL};
+    sluice_status status = SLUICE_OK;
+
+    *ret_is_detected = false;
+    PF_TRY(input->scratch ? pf_scratch_input(input->scratch, input->path, &file.file, err)
+                          : pf_input_open(input->path, &file.file, err));
+    if (!pf_input_is_regular(file.file)) {
+        if (is_given_twice(job, input)) /* which the loader refuses */
+            goto done;
+        PF_GOTO(status, done, copy_stream(job, input, &file.file, err));
+        file.is_copy = true;
+    }
+    PF_GOTO(status, done, pf_input_identify(file.file, &file.identity, err));
+    status = choose(&(choice){job, &file, reading}, dialect, ret_is_detected, err);
+done:
+    pf_input_close(file.file);
+    return status;
+}

@@ -1,0 +1,135 @@
+/*
+ * Examines the decisions of inference for signs that the graph will not be the one that the user means. It changes none of them,
+ * and each warning names the option that does.
+ */
+#include "ops/input/import/links.h"
+#include "ops/input/import/recall.h"
+#include "ops/input/infer/questions.h"
+#include <inttypes.h>
+
+#define LOOPS_AT_LEAST 2u
+
+/* ---- keys with spaces around them ---- */
+
+static bool is_text_key(const imp_type *node)
+{
+    return node->key_count > 1 || (node->key_count == 1 && node->key[0]->type == ST_STRING);
+}
+
+/* Does the column hold text by which nodes are identified or found? */
+static bool holds_text_keys(const imp_group *group, const imp_property *property)
+{
+    const imp_link *link = property->link;
+
+    if (property->end >= 0)
+        return group->pairs && is_text_key(group->pairs->ends[property->end]);
+    if (link && link->form <= IMP_FORM_ONE && link->target->implied)
+        return is_text_key(link->target);
+    for (uint32_t i = 0; !group->edge && i < group->type->key_count; i++)
+        if (group->type->key[i] == property)
+            return property->type == ST_STRING;
+    return false;
+}
+
+/* One warning for each type. */
+static sluice_status check_padding(imp_inference *in, const imp_group *group, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+
+    for (uint32_t i = 0; i < table->count && !group->type->has_padded_keys; i++) {
+        const imp_field *field = &group->fields[i];
+        if (!field->padded || !field->property || !holds_text_keys(group, field->property))
+            continue;
+        group->type->has_padded_keys = true;
+        const bool may_trim = table->format == WK_FORMAT_CSV && !table->dialect.trim;
+        PF_TRY(imp_add_finding(
+            in, OP_WARN_KEYS_PADDED,
+            imp_format(in->job,
+                       "%s:%" PRIu64 ": column %s: the key %s has spaces around it, so it names another node "
+                       "than without them; %s",
+                       table->given.path, field->first_padded.line, table->columns[i].name, field->first_padded.shown,
+                       may_trim ? "--trim removes them" : "remove them in the file"),
+            err));
+    }
+    return SLUICE_OK;
+}
+
+/* ---- edges that are all loops ---- */
+
+static sluice_status find_other_edge(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    imp_table *table = group->source->table;
+    const wk_cell *from = &table->cells[group->ends[0]], *to = &table->cells[group->ends[1]];
+
+    (void)in, (void)err;
+    if (from->length != to->length || (from->length > 0 && memcmp(from->text, to->text, from->length) != 0))
+        *(bool *)group->work = true;
+    table->stop = *(bool *)group->work;
+    return SLUICE_OK;
+}
+
+static sluice_status declare_other_edge(imp_inference *in, imp_group *group, sluice_error *err)
+{
+    return imp_tally(in->job, group->work, sizeof(bool), imp_merge_flags, err);
+}
+
+static bool may_have_loops(const imp_group *group)
+{
+    return group->pairs && !group->pairs->next && group->pairs->ends[0] == group->pairs->ends[1] &&
+           group->pairs->ends[0]->key_count <= 1 && group->source->group_count == 1;
+}
+
+/* The first row of a table usually settles it, and starting workers would take longer. */
+static sluice_status check_loops(imp_inference *in, const imp_type *type, sluice_error *err)
+{
+    const imp_group_pass pass = {find_other_edge, .declare = declare_other_edge};
+    bool has_other_edge = type->rows < LOOPS_AT_LEAST;
+    char word[PF_WORD_BYTES];
+
+    IMP_EACH (imp_group, group, in->groups) {
+        has_other_edge |= group->type == type && !may_have_loops(group);
+        group->work = group == type->first ? &has_other_edge : NULL;
+    }
+    if (!has_other_edge)
+        PF_TRY(imp_scan_groups(in, IMP_FIRST_ROWS, &pass, err));
+    if (!has_other_edge) {
+        PF_TRY(imp_need_all_rows(in->job, err));
+        PF_TRY(imp_scan_type(in, type, &pass, &has_other_edge, err));
+    }
+    if (has_other_edge)
+        return SLUICE_OK;
+    const imp_table *table = type->first->source->table;
+    return imp_add_finding(
+        in, OP_WARN_ONLY_LOOPS,
+        imp_format(in->job,
+                   "%s: every edge leads from a node to itself, since %s and %s are equal in each row; if other "
+                   "columns are the endpoints, add --endpoints %s",
+                   table->given.path, table->columns[type->first->ends[0]].name,
+                   table->columns[type->first->ends[1]].name,
+                   pf_word(word, imp_format(in->job, "%s=:COLUMN,:COLUMN", type->name))),
+        err);
+}
+
+/* ---- all checks ---- */
+
+sluice_status imp_check_decisions(imp_inference *in, sluice_error *err)
+{
+    imp_job *job = in->job;
+
+    if (job->schema_only)
+        return SLUICE_OK;
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (table->has_text_for_data && !table->dialect.columns)
+            PF_TRY(imp_add_finding(in, OP_WARN_HEADER_DOUBTFUL,
+                                   imp_format(job,
+                                              "%s: the first row is only text, but is read as data; if it names the "
+                                              "columns, add --header each, and otherwise --no-header",
+                                              table->given.path),
+                                   err));
+    IMP_EACH (const imp_group, group, in->groups)
+        PF_TRY(check_padding(in, group, err));
+    IMP_EACH (const imp_type, type, in->types)
+        if (type->edge && type->first)
+            PF_TRY(check_loops(in, type, err));
+    return imp_compare_with_record(in, err);
+}

@@ -1,0 +1,203 @@
+/*
+ * Compares the decisions of inference with the record of earlier imports (import/record.h), and warns where a file now means
+ * something else. It does so without --as-before too, since such an import writes into the same types. It changes no decision, and
+ * says nothing about a choice that the request states.
+ */
+#include "ops/input/import/recall.h"
+#include "ops/input/import/record.h"
+#include "ops/input/infer/infer.h"
+#include <inttypes.h>
+
+typedef struct comparison {
+    imp_inference *in;
+    imp_job *job;
+    const imp_source *source;
+    const imp_table *table;
+    const imp_reading *earlier;
+} comparison;
+
+static sluice_status warn(const comparison *c, const char *text, sluice_error *err)
+{
+    return imp_add_finding(c->in, OP_WARN_READING_CHANGED, imp_format(c->job, "%s: %s", c->table->given.path, text),
+                           err);
+}
+
+static bool is_recalling(const comparison *c)
+{
+    return imp_option(c->job, "as-before")->given;
+}
+
+/* ---- endpoints ---- */
+
+static bool has_conventional_endpoints(const imp_group *group)
+{
+    const imp_column_pairs *pairs = &group->source->layout.pairs;
+
+    for (uint32_t i = 0; i < pairs->count; i++)
+        if (memcmp(pairs->ends[i], group->ends, sizeof group->ends) == 0)
+            return true;
+    return false;
+}
+
+static const char *endpoints_flag(const comparison *c, const imp_group *group, const char *from, const char *to)
+{
+    char word[PF_WORD_BYTES];
+
+    return imp_format(c->job, "--endpoints %s",
+                      pf_word(word, imp_format(c->job, "%s=:%s,:%s", group->type->name, from, to)));
+}
+
+/* The record names no columns if their names were conventional. Older records name none for JSON either. */
+static bool had_conventional_endpoints(const comparison *c, const imp_group *group)
+{
+    const imp_reading *earlier = c->earlier;
+    const bool is_json = strncmp(earlier->format, "json", 4) == 0 || c->table->json;
+
+    if (!earlier->type || !earlier->type->edge || earlier->was_planned || earlier->dialect.no_header ||
+        group->source->group_count > 1)
+        return false;
+    return earlier->padding != IMP_PADDING_UNKNOWN || !is_json;
+}
+
+static sluice_status compare_endpoints(const comparison *c, const imp_group *group, sluice_error *err)
+{
+    imp_job *job = c->job;
+    const imp_stored_endpoints *before = imp_find_endpoint_columns(c->earlier, group->type->name);
+    const char *from = imp_column_name(job, c->table, group->ends[0]),
+               *to = imp_column_name(job, c->table, group->ends[1]);
+    const char *now = imp_format(job, "the edges %s lead from column %s to %s", group->type->name, from, to);
+
+    if (imp_requests_endpoint_columns(job, group->type->name) || imp_requests_endpoint_columns(job, c->table->stem) ||
+        group->rows == 0)
+        return SLUICE_OK;
+    if (!before) {
+        if (has_conventional_endpoints(group) || !had_conventional_endpoints(c, group))
+            return SLUICE_OK;
+        return warn(c,
+                    imp_format(job,
+                               "%s, but before, the names of the columns gave the direction; state it with %s or %s",
+                               now, endpoints_flag(c, group, from, to), endpoints_flag(c, group, to, from)),
+                    err);
+    }
+    const uint32_t ends[2] = {imp_match_column(c->table, before->columns[0]),
+                              imp_match_column(c->table, before->columns[1])};
+    const char *both = imp_format(job, "%s, but before from %s to %s", now, before->columns[0], before->columns[1]);
+    if (memcmp(ends, group->ends, sizeof ends) == 0)
+        return SLUICE_OK;
+    if (ends[0] != IMP_NONE && ends[1] != IMP_NONE)
+        return warn(c,
+                    imp_format(job, "%s; to read them as before, add %s", both,
+                               endpoints_flag(c, group, imp_column_name(job, c->table, ends[0]),
+                                              imp_column_name(job, c->table, ends[1]))),
+                    err);
+    if (has_conventional_endpoints(group) && !is_recalling(c))
+        return SLUICE_OK;
+    return warn(c,
+                imp_format(job, "%s; state the direction with %s or %s", both, endpoints_flag(c, group, from, to),
+                           endpoints_flag(c, group, to, from)),
+                err);
+}
+
+/* ---- the type ---- */
+
+/* The same file would fill a new type beside the one that has its earlier rows. */
+static sluice_status compare_type(const comparison *c, const imp_group *group, sluice_error *err)
+{
+    imp_job *job = c->job;
+    const st_type_def *before = c->earlier->type;
+    const char *name = group->pairs ? group->pairs->name : group->type->name;
+    char word[PF_WORD_BYTES];
+
+    if (!before || !before->edge || group->rows == 0 || c->source->group_count > 1 || st_schema_find(job->base, name) ||
+        (!is_recalling(c) && c->earlier->file != imp_file_hash(job, c->table->given.path)) ||
+        imp_is_requested(job, "endpoints", group->type->name) || imp_is_requested(job, "key", group->type->name))
+        return SLUICE_OK;
+    IMP_EACH (const imp_pair, pair, group->pairs)
+        if (strcmp(pair->name, before->name) == 0)
+            return SLUICE_OK;
+    const st_type_def *types = imp_earlier_record(job)->schema->types;
+    const char *choice =
+        imp_format(job, "%s=%s:COLUMN,%s:COLUMN", group->type->name, types[before->from].name, types[before->to].name);
+    return warn(
+        c,
+        imp_format(job,
+                   "its rows make the new type %s, but before they were the edges %s from %s to %s; to add them "
+                   "there, add --endpoints %s",
+                   name, before->name, types[before->from].name, types[before->to].name, pf_word(word, choice)),
+        err);
+}
+
+/* ---- the file ---- */
+
+static sluice_status compare_header(const comparison *c, sluice_error *err)
+{
+    const wk_dialect *dialect = &c->table->dialect;
+
+    if (c->table->format != WK_FORMAT_CSV || !dialect->no_header || dialect->columns ||
+        c->job->options.dialect.no_header || c->earlier->header == IMP_HEADER_UNKNOWN)
+        return SLUICE_OK;
+    return warn(c,
+                "it has no header row, so its columns are taken by position, but before they were taken by name; "
+                "name them with --no-header --columns A,B",
+                err);
+}
+
+static sluice_status compare_label(const comparison *c, sluice_error *err)
+{
+    const char *label = c->earlier->label;
+
+    if (!label || !is_recalling(c) || c->table->row == 0 || imp_option(c->job, "label")->given ||
+        imp_match_column(c->table, label) != IMP_NONE)
+        return SLUICE_OK;
+    return warn(c,
+                imp_format(c->job,
+                           "it lacks the column %s, which gave each row its type before; if that has another name "
+                           "now, add --label COLUMN",
+                           label),
+                err);
+}
+
+static sluice_status compare_padding(const comparison *c, sluice_error *err)
+{
+    const imp_field *field = imp_find_padded_field(c->source);
+
+    if (!field || c->earlier->padding != IMP_UNPADDED || c->table->format != WK_FORMAT_CSV || c->table->dialect.trim ||
+        c->job->options.dialect.delimiter)
+        return SLUICE_OK;
+    return warn(c,
+                imp_format(c->job,
+                           "most values of column %s have spaces around them, like %s on line %" PRIu64
+                           ", but before they had none; --trim removes them",
+                           field->property->name, field->first_padded.shown, field->first_padded.line),
+                err);
+}
+
+static sluice_status compare_source(const comparison *c, sluice_error *err)
+{
+    PF_TRY(compare_header(c, err));
+    PF_TRY(compare_label(c, err));
+    PF_TRY(compare_padding(c, err));
+    for (uint32_t i = 0; i < c->source->group_count; i++) {
+        const imp_group *group = c->source->groups[i];
+        if (group->edge)
+            PF_TRY(compare_endpoints(c, group, err));
+        PF_TRY(compare_type(c, group, err));
+    }
+    return SLUICE_OK;
+}
+
+sluice_status imp_compare_with_record(imp_inference *in, sluice_error *err)
+{
+    imp_job *job = in->job;
+
+    if (!job->base || job->repeats) /* the record may be that of the first attempt, or a later one */
+        return SLUICE_OK;
+    for (const imp_source *source = in->sources; source < in->sources + job->table_count; source++) {
+        comparison c = {in, job, source, source->table, .earlier = NULL};
+        const char *name = source->group_count == 1 ? source->groups[0]->type->name : source->table->stem;
+        PF_TRY(imp_find_earlier_reading(job, source->table, name, &c.earlier, err));
+        if (c.earlier)
+            PF_TRY(compare_source(&c, err));
+    }
+    return SLUICE_OK;
+}

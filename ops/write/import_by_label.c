@@ -1,0 +1,117 @@
+/*
+ * Loads and imports whose inputs may name labels instead of types (ops/input/bind/bind.h).
+ */
+#include "coord/recovery/recovery.h"
+#include "ops/input/import/record.h"
+#include "ops/outcome.h"
+#include "ops/write/import_steps.h"
+#include "ops/write/inputs.h"
+#include "store/bucket/bucket.h"
+
+void imp_use_copies(imp_job *job)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        if (!job->spec.inputs[i].spooled)
+            continue;
+        inputs[i] = job->tables[i].given;
+        inputs[i].dialect = job->tables[i].input.dialect;
+        inputs[i].format = NULL;
+    }
+}
+
+static sluice_status load_as_given(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    return op_load_run(job->call, &job->options, result, err);
+}
+
+sluice_status imp_open_for_loader(imp_job *job, sluice_error *err)
+{
+    if (job->tables)
+        return SLUICE_OK;
+    PF_TRY(imp_open_tables(job, err));
+    imp_use_copies(job);
+    return SLUICE_OK;
+}
+
+bool imp_names_label(const imp_job *job)
+{
+    for (uint32_t i = 0; i < job->table_count; i++)
+        if (imp_is_label_name(job->tables[i].given.type))
+            return true;
+    return false;
+}
+
+static sluice_status bind_and_load(imp_job *job, bind_need need, imp_load_fn *by_type, co_load_result *result,
+                                   sluice_error *err)
+{
+    PF_TRY(imp_open_for_loader(job, err));
+    if (need == BIND_IF_REFUSED)
+        return imp_load_as_type_or_label(job, by_type, result, err);
+    imp_choose_record(job, imp_remember_bound);
+    PF_TRY(bind_load(job, need, result, err));
+    if (!result->declined)
+        return SLUICE_OK;
+    imp_forget_failure(job, result, err);
+    return by_type(job, result, err);
+}
+
+sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
+{
+    pf_sha256 first;
+    bind_need need;
+
+    PF_TRY(bind_find_need(job, &need, err));
+    if (need == BIND_NEVER)
+        return by_type(job, result, err);
+    PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
+    if (job->repeats)
+        return imp_repeat_by_name(job, &first, by_type, result, err);
+    const sluice_status status = bind_and_load(job, need, by_type, result, err);
+    /* The first attempt may have committed meanwhile, also through the recovery that this one has run. Its digest depends on
+     * whether it was bound. */
+    if (need == BIND_ALWAYS || pf_id_is_nil(&job->options.operation) ||
+        (status != SLUICE_IDEMPOTENCY_CONFLICT && status != SLUICE_NOT_FOUND && !imp_blames_input(status, err)))
+        return status;
+    PF_TRY(st_bucket_refresh(st_graph_volume(job->graph), err));
+    PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
+    if (!job->repeats)
+        return status;
+    imp_forget_failure(job, result, err);
+    return imp_repeat_by_name(job, &first, by_type, result, err);
+}
+
+/* Opens the graph, and reads the schema that decides whether the names of the inputs mean types or labels. */
+static sluice_status open_base(imp_job *job, sluice_error *err)
+{
+    op_call *call = job->call;
+
+    PF_TRY(call->owns_process ? op_graph_open(call->path, PF_WRITE, &job->graph, err) : op_open(call, PF_WRITE, err));
+    job->options.graph = job->graph = job->graph ? job->graph : call->graph;
+    const sluice_status status = imp_read_base(job, err);
+    if (status != SLUICE_NOT_FOUND || job->options.create_branch)
+        return status;
+    /* A load that was creating the branch may have died after its commit. Recovery then gives the branch its name. */
+    PF_TRY(co_branch_settle(job->graph, 0, pf_deadline_in_ms(CO_WAIT_MS), err));
+    return imp_read_base(job, err);
+}
+
+sluice_status op_load_listed(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    sluice_error opening = {0};
+
+    job->as_loaded = job->schema_only = true;
+    const sluice_status opened = open_base(job, &opening);
+    if (op_may_be_transient(opened)) { /* the loader might get further, and would take every name for a type */
+        if (err)
+            *err = opening;
+        return opened;
+    }
+    if (opened != SLUICE_OK)
+        return load_as_given(job, result, err);             /* it reports the cause, after any fault of the request */
+    st_bucket_set_fresh(st_graph_volume(job->graph), true); /* the next snapshot only prepares the write */
+    const sluice_status status = imp_load_by_name(job, load_as_given, result, err);
+    st_bucket_set_fresh(st_graph_volume(job->graph), false);
+    return status;
+}

@@ -1,0 +1,94 @@
+/*
+ * An import into a graph that exists. It is one load, whose commit also changes the schema (adapters/load/load_evolve.c). So a
+ * schema becomes visible only together with its rows, and a wrong guess is never stored.
+ */
+#include "ops/input/import/again.h"
+#include "ops/table.h"
+#include "ops/write/import_steps.h"
+#include "platform/reason.h"
+#include "store/schema/open_hint.h"
+#include "store/schema/placement.h"
+
+#define NAMES_SHOWN 64 /* bytes of type names after which a message lists no more */
+
+sluice_status imp_check_opening(const imp_job *job, sluice_error *err)
+{
+    if (imp_option(job, "shared-types")->given && job->base && job->base->type_count > 0 &&
+        !(job->base->open && st_schema_has_shared_nodes(job->base))) {
+        pf_fail(err, SLUICE_USAGE, "--shared-types cannot change a graph that already has types");
+        pf_hint(err, "import into a new graph, or add \"shared_types\": true to this one's schema with `schema apply`");
+        return SLUICE_USAGE;
+    }
+    if (!imp_option(job, "open")->given || !job->base || job->base->open || job->base->type_count == 0)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "--open cannot open a graph that already has types");
+    pf_hint(err, "open it first with " ST_OPEN_COMMAND "`, which checks the stored rows as `schema apply` does");
+    return SLUICE_USAGE;
+}
+
+/* Lists the keyless types among the inputs that have rows: an insert cannot tell those from the new ones. */
+static sluice_status find_keyless(imp_job *job, const char **ret_filled, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    sluice_status status = SLUICE_OK;
+
+    PF_TRY(imp_snapshot(job, &snapshot, err));
+    for (uint32_t t = 0; t < job->schema->type_count && status == SLUICE_OK; t++) {
+        const st_type_def *type = &job->schema->types[t];
+        const st_type_def *known = st_schema_find(st_snapshot_view(snapshot)->schema, type->name);
+        uint64_t rows = 0;
+        bool loaded = false, keyed = type->edge ? type->identity == ST_EDGE_KEYED : type->key_count > 0;
+        for (uint32_t i = 0; !keyed && i < job->options.input_count; i++)
+            loaded |= strcmp(job->options.inputs[i].type, type->name) == 0;
+        for (uint32_t i = 0; i < job->options.moved_count; i++)
+            loaded &= strcmp(job->options.moved[i].type, type->name) != 0;
+        if (loaded && known)
+            status = st_snapshot_count(snapshot, known, &rows, err);
+        if (rows && strlen(*ret_filled) < NAMES_SHOWN)
+            *ret_filled = imp_format(job, "%s%s%s", *ret_filled, **ret_filled ? ", " : "", type->name);
+    }
+    st_snapshot_close(snapshot);
+    return status;
+}
+
+/* The loader's hint does not know the flags of an import. */
+static void offer_to_create_nodes(imp_job *job, sluice_error *err)
+{
+    if (err && job->call->op == &op_import_def && job->inference && !op_given(job->call, "create-nodes") &&
+        pf_error_is(err, PF_REASON_NO_ENDPOINT))
+        pf_hint(err, "%s",
+                imp_format(job, "--create-nodes makes the missing nodes; otherwise %s",
+                           err->hint[0] ? err->hint : "add them to the input"));
+}
+
+sluice_status imp_load_with_schema(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    PF_TRY(imp_find_steps(job, err));
+    PF_TRY(imp_load_split(job, result, err));
+    imp_summarize(job, job->schema->type_count > job->base->type_count ? job->call->path : NULL, job->options.branch,
+                  result);
+    return SLUICE_OK;
+}
+
+sluice_status imp_load_existing_graph(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    static const char overwrite[] = "--mode overwrite replaces all rows of the imported types, whatever their source, "
+                                    "and --mode sync writes only the differences";
+    const char *filled = "", *spared = NULL;
+    sluice_status status;
+
+    if (job->options.mode != CO_LOAD_OVERWRITE && job->options.mode != CO_LOAD_SYNC)
+        PF_TRY(find_keyless(job, &filled, err));
+    PF_TRY(imp_check_labels(job, &spared, err));
+    status = imp_load_with_schema(job, result, err);
+    if (status == SLUICE_CONSTRAINT_ENDPOINT)
+        offer_to_create_nodes(job, err);
+    if (status == SLUICE_OK && spared)
+        op_warn(job->call, OP_WARN_ROWS_SPARED, "warning: %s", spared);
+    if (status == SLUICE_OK && filled[0] && !result->receipt.repeated)
+        op_warn(job->call, OP_WARN_ROWS_MAY_REPEAT,
+                "warning: rows are added to those of %s, where no key detects duplicates; %s", filled, overwrite);
+    if (status == SLUICE_KEY_CONFLICT && filled[0] && err && err->hint[0])
+        pf_hint(err, "%s; %s", err->hint, overwrite);
+    return status;
+}

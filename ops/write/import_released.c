@@ -1,0 +1,105 @@
+/*
+ * What an import or a load does only because programs of earlier releases rely on it. A new design would have none of this.
+ *
+ *   - Their receipts have other digests, and a retry must still find its first commit:
+ *
+ *       | the first attempt                        | its receipt has                          |
+ *       | `load --evolve` without a plan           | the load's digest                        |
+ *       | any other, and a load by label           | the digest BY_CONTENT (import/retry.c)   |
+ *       | up to 0.3.0, added types or rewrote rows | the digest BY_PATH; it was a merge       |
+ *       | up to 0.3.0, any other                   | the load's digest                        |
+ *
+ *   - The bare name of a label adds a type of that name, and means the label only if that fails.
+ *   - `load --evolve` accepts every input that `load` does, even one that inference would refuse.
+ */
+#include "ops/input/import/record.h"
+#include "ops/input/infer/infer.h"
+#include "ops/write/import_steps.h"
+#include "ops/write/inputs.h"
+
+/* ---- receipts ---- */
+
+sluice_status imp_identify(imp_job *job, co_load_result *result, bool *ret_is_done, sluice_error *err)
+{
+    pf_sha256 first;
+
+    if (pf_id_is_nil(&job->options.operation))
+        return SLUICE_OK;
+    if (!job->as_loaded && !job->options.request)
+        PF_TRY(imp_digest_request(job, IMP_BY_CONTENT, err));
+    if (job->base)
+        PF_TRY(load_find_request(job->graph, &job->options, &job->repeats, &first, err));
+    if (!job->repeats || pf_sha256_equal(&first, &job->digest))
+        return SLUICE_OK;
+    PF_TRY(imp_digest_request(job, IMP_BY_PATH, err));
+    if ((*ret_is_done = pf_sha256_equal(&first, &job->digest)))
+        return imp_repeat(job, result, err);
+    job->options.request = NULL;
+    return SLUICE_OK;
+}
+
+sluice_status imp_repeat_by_name(imp_job *job, const pf_sha256 *first, imp_load_fn *by_type, co_load_result *result,
+                                 sluice_error *err)
+{
+    const bool by_label = imp_names_label(job);
+
+    if (!job->as_loaded && !by_label)
+        return by_type(job, result, err);
+    PF_TRY(imp_open_for_loader(job, err));
+    PF_TRY(imp_digest_inputs(job, err));
+    if (by_label || pf_sha256_equal(first, &job->digest))
+        return imp_repeat(job, result, err);
+    job->options.request = NULL;
+    return by_type(job, result, err);
+}
+
+/* ---- the bare name of a label ---- */
+
+/* The one choice that follows a refusal, because released programs rely on both of its outcomes (BIND_IF_REFUSED). */
+sluice_status imp_load_as_type_or_label(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
+{
+    job->has_fallback = true;
+    const sluice_status status = by_type(job, result, err);
+
+    if (!imp_blames_input(status, err))
+        return status;
+    const char *refusal = imp_format(job, "%s", err ? err->text : sluice_status_name(status));
+    imp_forget_failure(job, result, err);
+    imp_choose_record(job, imp_remember_bound);
+    PF_TRY(bind_load(job, BIND_IF_REFUSED, result, err));
+    op_warn(job->call, OP_WARN_NAME_RESOLVED,
+            "warning: the name means the label, since no new type could take the rows (%s); write a colon before the "
+            "label, as in :NAME=FILE, to get the same meaning in every run and to skip that attempt",
+            refusal);
+    return SLUICE_OK;
+}
+
+/* ---- load --evolve ---- */
+
+static sluice_status load_unchanged(imp_job *job, co_load_result *result, sluice_error *err)
+{
+    if (job->base)
+        PF_TRY(imp_guard_values(job, job->base, err));
+    return op_load_run(job->call, &job->options, result, err);
+}
+
+/* Most inputs fit the schema, so instead of a sample it tries them as they are. */
+sluice_status imp_decide_growth(imp_job *job, bool samples, co_load_result *result, bool *ret_is_done,
+                                sluice_error *err)
+{
+    sluice_error cause = {0};
+
+    job->sampled = samples && job->base;
+    if ((*ret_is_done = samples || !job->base || job->repeats))
+        return load_unchanged(job, result, err);
+    const sluice_status status = imp_infer(job, false, err);
+    if (!imp_blames_input(status, err) || !imp_loads_once(job) || !imp_detects_misfits(job))
+        return status;
+    *ret_is_done = true;
+    const sluice_status unchanged = load_unchanged(job, result, &cause); /* a writer ahead may add the endpoints */
+    if (imp_blames_input(unchanged, &cause))
+        return status;
+    if (err)
+        *err = cause;
+    return unchanged;
+}
