@@ -36,6 +36,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(READING_CHANGED, "reading-changed", MISREAD, "A file is read otherwise than by an earlier import.") \
     X(READING_DOUBTFUL, "reading-doubtful", MISREAD, "A first import would read a file otherwise than the record does.") \
     X(FILE_UNKNOWN, "file-unknown", MISREAD, "A file has a new name, while a remembered type has no input.") \
+    X(ENDPOINTS_UNRECORDED, "endpoints-unrecorded", ADVICE, "An earlier release did not record the endpoint members of JSON.") \
     X(LINK_UNRECORDED, "link-unrecorded", ADVICE, "Edges look like those of a link, but the graph remembers none.") \
     X(LINK_STALE, "link-stale", ADVICE, "The edges of a link may no longer agree with its column.") \
     /* Values */ \

@@ -60,7 +60,7 @@ typedef struct import_run {
     /* Of earlier attempts */
     sluice_error failure; /* the last */
     size_t warnings;      /* the mark before the first */
-    uint64_t reported;    /* the hash of the plan whose report stands; 0 */
+    uint64_t reported;    /* the hash of the plan that was last reported, or 0 */
     unsigned conflicts;
     uint64_t missing_nodes;
 } import_run;
@@ -100,7 +100,7 @@ void imp_choose_record(imp_job *job, co_load_annotate_fn *remember)
     job->options.annotate_context = job;
 }
 
-/* The report then follows them, so that it does not scroll away. A strict import needs its warnings before the load. */
+/* Skipped rows that are printed would scroll the report away, so it follows them. A strict import needs its warnings before the load. */
 static bool reports_after_rejects(const imp_job *job)
 {
     return job->options.skip_bad_rows && !job->options.rejects_path && !op_is_strict(job->call);
@@ -283,7 +283,8 @@ static bool has_stale_reads(const import_run *run)
     return pf_error_is(&run->failure, PF_REASON_STALE_INPUT) && pf_id_is_nil(&run->job->options.if_head);
 }
 
-/* Parallel imports may each create some of the same nodes. That ends by itself, so it does not count. */
+/* Parallel imports may each create some of the same nodes. An attempt that has fewer to create than the last has made
+ * progress, so it does not count as a conflict. */
 static sluice_status read_graph_again(import_run *run, sluice_error *err)
 {
     imp_job *job = run->job;

@@ -3,6 +3,7 @@
  * schema becomes visible only together with its rows, and a wrong guess is never stored.
  */
 #include "ops/input/import/again.h"
+#include "ops/input/passes/stored.h"
 #include "ops/table.h"
 #include "ops/write/import_steps.h"
 #include "platform/reason.h"
@@ -47,7 +48,7 @@ static sluice_status find_keyless(imp_job *job, const char **ret_filled, sluice_
         if (rows && strlen(*ret_filled) < NAMES_SHOWN)
             *ret_filled = imp_format(job, "%s%s%s", *ret_filled, **ret_filled ? ", " : "", type->name);
     }
-    st_snapshot_close(snapshot);
+    imp_close_unread(snapshot);
     return status;
 }
 

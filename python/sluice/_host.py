@@ -85,7 +85,7 @@ def _list_files(operation: Operation) -> list[Input]:
         if text in said:
             return
         said.add(text)
-        code, risk = ("files-overlap", "misread") if ": read, " in text else ("file-skipped", "advice")
+        code, risk = ("files-overlap", "misread") if isinstance(text, _paths.Overlap) else ("file-skipped", "advice")
         operation.listing.append(CodedWarning(code, risk, text))
         operation.reported.add(len(operation.info))
         operation.info.append(f"warning: {text}")
@@ -93,7 +93,7 @@ def _list_files(operation: Operation) -> list[Input]:
 
     plan = operation.request.get("plan")
     paths = _paths.expand([(given.type, given.rows) for given in operation.inputs], warn,
-                          operation.name == "import" or bool(plan), plan)
+                          operation.name == "import" or bool(plan), plan, operation.request.get("mode") == "upsert")
     _refuse_if_strict(operation)
     return [given._replace(rows=rows) for number, given in enumerate(operation.inputs)
             for rows in paths.get(number, [given.rows])]

@@ -41,6 +41,10 @@ _LINE_ENDS = b"\r\n"
 MARK = "/./"  # the directories named COLUMN=VALUE after it fill properties
 
 
+class Overlap(str):
+    """A warning that a file was read although another may hold the same rows. Every other is of a skipped file."""
+
+
 @dataclasses.dataclass
 class File:
     path: str
@@ -208,7 +212,7 @@ def _skip_leftovers(files: list[File], warn: Callable[[str], None]) -> None:
         if _LEFTOVER.search(file.name) and has_data:
             file.skipped = "a backup or temporary file"
         elif _LEFTOVER.search(file.name) and file.listed:
-            warn(f"{file.path}: read, although it may be a backup or temporary file")
+            warn(Overlap(f"{file.path}: read, although it may be a backup or temporary file"))
 
 
 class _PackedFile(io.FileIO):
@@ -301,7 +305,7 @@ def _skip_copies(files: list[File], warn: Callable[[str], None]) -> None:
                 file.skipped = f"{kind} copy of {original.path}"
                 break
         if compared and not file.skipped:
-            warn(f"{file.path}: read, since it is not a copy of {compared.path}")
+            warn(Overlap(f"{file.path}: read, since it is not a copy of {compared.path}"))
 
 
 def _order_namesakes(files: list[File]) -> None:
@@ -336,7 +340,11 @@ def _skip_repeats(files: list[File], planned: bool) -> None:
 
 
 def expand(
-    sources: Iterable[tuple[str, object]], warn: Callable[[str], None], planned: bool = False, plan: str | None = None
+    sources: Iterable[tuple[str, object]],
+    warn: Callable[[str], None],
+    planned: bool = False,
+    plan: str | None = None,
+    upserts: bool = False,
 ) -> dict[int, list[str]]:
     """For the position of each path among pairs of a type and a source, the files to read in its place."""
     files: list[File] = []
@@ -346,7 +354,8 @@ def expand(
             own = [dataclasses.replace(each, argument=number, type=type) for each in found]
             _skip_leftovers(own, warn)
             _skip_copies(own, warn)
-            _order_namesakes(own)
+            if upserts:  # the order is part of the digest that a retry must repeat
+                _order_namesakes(own)
             files += own
     _skip_repeats(files, planned)
     paths: dict[int, list[str]] = {file.argument: [] for file in files}

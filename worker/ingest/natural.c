@@ -85,6 +85,20 @@ static bool is_rounded(const number *n)
     return error > 0.55L || error < -0.55L; /* the margin covers the rounding of these steps */
 }
 
+/* numpy writes 19 digits, as in 1.000000000000000056e-01. They are those of a float64, so nothing is lost. */
+static bool is_printed_float(const char *text, size_t length, const number *n)
+{
+    char printed[48];
+    double value;
+
+    if (n->whole != 1 || n->mantissa == length || length >= sizeof printed ||
+        st_parse_f64(text, length, &value) != ST_PARSE_OK)
+        return false;
+    (void)snprintf(printed, sizeof printed, "%.*e", (int)n->fraction, value);
+    return memcmp(printed, text, n->sign + 1) == 0 &&
+           memcmp(printed + n->sign + 2, text + n->sign + 2, n->fraction) == 0;
+}
+
 static unsigned integer_types(const char *text, size_t length)
 {
     size_t sign = text[0] == '-';
@@ -118,7 +132,7 @@ static wk_nature of_number(const char *text, size_t length, const number *n, boo
     nature.natural = BIT(ST_FLOAT64);
     bool padded = !declared && n->mantissa == length && n->fraction > 1 && text[length - 1] == '0';
     nature.changes = (padded ? BIT(WK_CHANGE_ZEROS) : 0) | (bare_exponent ? BIT(WK_CHANGE_EXPONENT) : 0) |
-                     (is_rounded(n) ? BIT(WK_CHANGE_DIGITS) : 0);
+                     (is_rounded(n) && !is_printed_float(text, length, n) ? BIT(WK_CHANGE_DIGITS) : 0);
     /* R writes the integer 100000 as 1e+05, since that is shorter. */
     size_t size = n->mantissa < length && text[n->mantissa] == 'e' && text[n->mantissa + 1] == '+'
                       ? wk_respell(&(wk_spelling){0}, ST_INT64, text, length, spelled)

@@ -22,18 +22,32 @@
 
 /* ---- guards ---- */
 
-/* Empty parts are usual, so a load in parts needs rows only in some input of the type. */
-static bool has_rows(const load_job *job, uint32_t input)
+static bool file_has_rows(const load_job *job, uint32_t input)
 {
-    for (uint32_t i = 0; load_splits_files(job->spec) && i < job->spec->input_count; i++)
+    for (uint32_t i = 0; i < job->spec->input_count; i++)
         if (job->spec->inputs[i].path == job->spec->inputs[input].path && load_input_records(job, i) > 0)
             return true;
-    if (!load_commits_parts(job))
-        return load_input_records(job, input) > 0;
+    return false;
+}
+
+static bool type_has_rows(const load_job *job, uint32_t input)
+{
     for (uint32_t i = 0; i < job->catalogue.count; i++)
         if (job->catalogue.items[i].table == job->spec->inputs[input].table && job->catalogue.items[i].records > 0)
             return true;
     return false;
+}
+
+/* Empty parts are usual in a load in parts. So is a file from which an import extracts no rows for one of its types. Both need
+ * rows only in some input of the type. */
+static bool has_rows(const load_job *job, uint32_t input)
+{
+    if (load_splits_files(job->spec) && file_has_rows(job, input))
+        return true;
+    if (load_commits_parts(job))
+        return type_has_rows(job, input);
+    return load_input_records(job, input) > 0 || (job->spec->options->inputs[input].remap.extracted &&
+                                                  file_has_rows(job, input) && type_has_rows(job, input));
 }
 
 static sluice_status refuse_empty(const load_job *job, uint32_t input, sluice_error *err)

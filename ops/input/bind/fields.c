@@ -197,6 +197,35 @@ static void warn_of_similar_rule(const bind_state *binder, const bind_field *fie
                         input->name, field->name, rule->properties[i]);
 }
 
+/* A respelled column would become a second property. One with a constraint has its own warning. */
+static void warn_of_similar_property(const bind_state *binder, const bind_field *field)
+{
+    const bind_input *input = binder->input;
+
+    for (uint32_t part = 0; part < input->source->part_count; part++) {
+        const st_type_def *type = input->source->parts[part].type;
+        for (const st_property *each = type->properties; each < type->properties + type->property_count; each++)
+            if (!st_property_is_hidden(each) && wk_is_loosely(&field->parts.name, each->name) &&
+                !has_rule(binder, each->name) && imp_column_find(input->table, each->name, 0) == IMP_NONE)
+                op_warn(binder->job->call, OP_WARN_NAME_SIMILAR,
+                        "warning: %s.%s is a new property beside %s; rename the column if it means that one",
+                        input->name, field->name, each->name);
+    }
+}
+
+static void warn_of_similar_names(const bind_state *binder, const bind_field *field)
+{
+    warn_of_similar_rule(binder, field);
+    warn_of_similar_property(binder, field);
+}
+
+static void warn_of_padded_keys(const bind_state *binder, const imp_column *column)
+{
+    op_warn(binder->job->call, OP_WARN_KEYS_PADDED,
+            "warning: %s: column %s: the key %s has spaces around it, so it names another node than without them; %s",
+            binder->input->table->given.path, column->name, column->padded, IMP_TRIM_HINT);
+}
+
 /* Other names stand for types, which convert. The output of `scan` has no tags. */
 static bool is_literal(const bind_input *input)
 {
@@ -392,13 +421,15 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
     if (!known && !adds_property(binder, input, column))
         field->role = BIND_PASSED;
     else if (!known && !input->source->type)
-        warn_of_similar_rule(binder, field);
+        warn_of_similar_names(binder, field);
     else
         field->needs_label = !known && !imp_evolves(binder->job) && binder->mode != CO_LOAD_DELETE;
     if (field->needs_label && !binder->job->as_loaded) /* an import reports its decisions */
         op_warn(binder->job->call, OP_WARN_PROPERTY_NEW, "%s.%s is a new property; --ignore-unknown skips such columns",
                 input->name, field->name);
     field->identifies = has_rule(binder, field->name) || (!input->edge && is_key_member(binder, field->name));
+    if (field->identifies && input->table->columns[column].padded)
+        warn_of_padded_keys(binder, &input->table->columns[column]);
     if (field->role == BIND_PROPERTY && bind_has_point_heading(field))
         return bind_open_points(binder, field, err);
     field->heading = imp_format(binder->job, "%s%s", field->name, field->heading + field->parts.name.length);

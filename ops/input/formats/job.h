@@ -28,6 +28,7 @@
 #define IMP_NONE                    UINT32_MAX /* instead of a column */
 #define IMP_ALL_ROWS                UINT64_MAX
 #define IMP_UNLISTED_MAX            1000000u /* nodes that a file may declare without listing them, plus one per byte */
+#define IMP_TRIM_HINT               "--trim removes them outside quotes"
 #define IMP_PLAN_FORMAT             "sluice-plan/1"
 
 typedef struct imp_job imp_job;
@@ -37,17 +38,18 @@ typedef struct imp_stream { /* bytes in the job's scratch file */
     imp_job *job;
     pf_buffer pending, extents;
     wk_source source; /* what was flushed */
-    bool
-        is_log; /* its order does not matter, and its readers also take `pending`. So it needs no file while it is short */
+    /* Its order does not matter, and its readers also take `pending`. So it needs no file while it is short. */
+    bool is_log;
 } imp_stream;
 
 typedef struct imp_column {
     const char *heading; /* as in the file */
     const char *name;    /* in a plan: the heading, made unique; "columnN" without one */
     st_type stored;
-    bool plain;       /* a colon in the heading is part of the name */
-    bool ignored;     /* by the plan */
-    uint64_t used_at; /* the last row in which a mapping read it */
+    bool plain;         /* a colon in the heading is part of the name */
+    bool ignored;       /* by the plan */
+    const char *padded; /* if most of its first values are text with spaces around it: one of them, quoted; else NULL */
+    uint64_t used_at;   /* the last row in which a mapping read it */
 
     struct wk_floats *floats; /* if set, a scan puts lists there where it can, and leaves their cells' text empty */
 } imp_column;
@@ -127,6 +129,7 @@ typedef struct imp_mapping { /* rows of a table -> rows of a type */
     imp_stream *stream; /* NULL: the loader reads the table itself */
 } imp_mapping;
 
+/* An entry of a set of keys. Its user may keep anything in the last three members, which by default describe the first row. */
 typedef struct imp_key {
     uint64_t hash;
     uint32_t check, set; /* set 0: a free slot */
@@ -212,9 +215,9 @@ struct imp_job {
     st_graph *graph;                        /* for reading */
     struct imp_reads *reads;                /* of the graph's rows (passes/stored.h); NULL: none yet */
     st_snapshot *seen;                      /* the state in which they were read */
-    bool has_probes;                        /* some of them are */
+    bool has_probes;                        /* some of those reads probe an index */
     PF_ARRAY(struct imp_stored *) included; /* by set */
-    const char *seen_path;                  /* of its graph */
+    const char *seen_path;                  /* of the graph in which `seen` lies */
     struct imp_taken_texts *taken_texts;    /* see imp_take_text */
     imp_task *task;                         /* NULL unless this process is a worker of a pass */
     struct imp_collector *collector;        /* of the running pass */
@@ -378,10 +381,15 @@ const char *imp_valid_name(imp_job *job, wk_name text);
 /* Names match as in a load: but for case, spaces, "_" and "-". */
 bool imp_column_resembles(const imp_table *table, uint32_t column, const char *name);
 uint32_t imp_match_column(const imp_table *table, const char *name); /* the exact one, or else the only one; IMP_NONE */
-bool imp_is_padded(const char *text, size_t length);                 /* with a space or a tab at either end */
-bool imp_has_padded_heading(const imp_table *table);
-const char *imp_file_stem(imp_job *job, const char *path); /* without extensions and part numbers */
+const char *imp_file_stem(imp_job *job, const char *path);           /* without extensions and part numbers */
 wk_heading imp_split_heading(const imp_column *column, const char *text);
+
+/* ---- padding.c ---- */
+
+bool imp_is_padded(const char *text, size_t length); /* with a space or a tab at either end */
+bool imp_has_padded_heading(const imp_table *table);
+sluice_status imp_mark_padded_columns(imp_job *job, imp_table *table, sluice_error *err); /* of CSV */
+uint32_t imp_find_padded_column(const imp_table *table);                                  /* IMP_NONE */
 
 /* ---- partitions.c ---- */
 

@@ -108,19 +108,6 @@ uint32_t imp_match_column(const imp_table *table, const char *name)
     return count == 1 ? found : IMP_NONE;
 }
 
-bool imp_is_padded(const char *text, size_t length)
-{
-    return length > 0 && (text[0] == ' ' || text[0] == '\t' || text[length - 1] == ' ' || text[length - 1] == '\t');
-}
-
-bool imp_has_padded_heading(const imp_table *table)
-{
-    for (uint32_t i = 0; i < table->count; i++)
-        if (imp_is_padded(table->columns[i].heading, strlen(table->columns[i].heading)))
-            return true;
-    return false;
-}
-
 /* As Spark, Dask, Hive, DuckDB, polars and pyarrow name the parts of a table, whose name is then its directory's. */
 static bool is_part_name(const char *name)
 {

@@ -116,7 +116,7 @@ sluice_status imp_check_labels(imp_job *job, const char **ret_warning, sluice_er
         return SLUICE_OK;
     PF_TRY(imp_snapshot(job, &snapshot, err));
     sluice_status status = find_spared(job, snapshot, &names, &empty, err);
-    st_snapshot_close(snapshot);
+    imp_close_unread(snapshot);
     PF_TRY(status);
     if (empty && !job->options.max_deleted.text)
         return imp_fail(empty, 0, SLUICE_CONSTRAINT_CHECK,

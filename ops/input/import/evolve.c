@@ -35,7 +35,7 @@ sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *
         !st_property_is_inferred(&type->properties[at]))
         return SLUICE_OK;
     PF_TRY(imp_see(job, &seen, err));
-    PF_TRY(imp_record_read_of(job, type->name, name, IMP_FOR_SPEED, &(uint32_t){0}, err));
+    PF_TRY(imp_record_read_of(job, type->name, name, IMP_FOR_ADVICE, &(uint32_t){0}, err));
     return st_column_is_provisional(seen, type->table, name, false, ret_may, err);
 }
 

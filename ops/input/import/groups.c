@@ -443,7 +443,7 @@ static taken_group take_group(co_result *saved)
     return taken;
 }
 
-/* Not if one of the piece's rows is to be named in a message that depends on the rows before it. */
+/* The groups of a piece cannot be appended if a message must name one of its rows, and the earlier rows decide which. */
 static sluice_status may_append_groups(const imp_inference *in, const imp_source *source, const saved_source *head,
                                        co_result groups, bool *ret_may, sluice_error *err)
 {

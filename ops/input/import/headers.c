@@ -335,6 +335,32 @@ static sluice_status decide_header(evidence *e, imp_table *table, bool has_sibli
     return defer(job, table, "header", &question, err);
 }
 
+static sluice_status set_header(imp_job *job, imp_table *table, bool has_header, sluice_error *err)
+{
+    table->dialect.no_header = !has_header;
+    return imp_table_describe(job, table, err);
+}
+
+/* Earlier files had no header row, so this first row stays data. */
+static sluice_status check_for_new_header(evidence *e, imp_table *table, sluice_error *err)
+{
+    verdict found;
+
+    PF_TRY(weigh_first_row(e, table, &found, err));
+    if (found != IS_DATA && is_all_text(table))
+        imp_warn_of_new_header(e->job, table->given.path);
+    return set_header(e->job, table, false, err);
+}
+
+void imp_warn_of_new_header(imp_job *job, const char *path)
+{
+    op_warn(
+        job->call, OP_WARN_READING_DOUBTFUL,
+        "warning: %s: the first row is read as data, as before, but it may be a header row; add --header each if it is "
+        "one, and otherwise --no-header",
+        path);
+}
+
 static sluice_status find_envelope(void *context, imp_table *table, sluice_error *err)
 {
     const imp_job *job = context;
@@ -481,6 +507,8 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
         if (table->format == WK_FORMAT_CSV)
             PF_TRY(check_delimiter(job, table, !table->dialect.no_header && header_owner(job, owners, table) == table,
                                    err));
+        if (table->format == WK_FORMAT_CSV && imp_had_no_header(job, table)) /* until check_for_new_header */
+            PF_TRY(set_header(job, table, true, err));
         if (table->json) {
             PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_envelope, job, .with_malformed = true}, err));
             table->count = 0;
@@ -492,6 +520,8 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
         if (!table->doubt)
             PF_TRY(collect_table(&e, table, err));
     for (imp_table *table = job->tables; table < end; table++) {
+        if (table->format == WK_FORMAT_CSV && imp_had_no_header(job, table))
+            PF_TRY(check_for_new_header(&e, table, err));
         if (table->format != WK_FORMAT_CSV || table->dialect.no_header || table->doubt)
             continue;
         const imp_table *owner = header_owner(job, owners, table);
@@ -500,9 +530,8 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
             PF_TRY(borrow_header(job, table, owner, err));
         else if (!imp_states_headers(job, table) && !imp_had_header(job, table))
             PF_TRY(decide_header(&e, table, find_sibling(job, table, table) != NULL, &header, err));
-        table->dialect.no_header |= !header;
         if (!header)
-            PF_TRY(imp_table_describe(job, table, err));
+            PF_TRY(set_header(job, table, false, err));
     }
     for (imp_table *table = job->tables; table < end; table++) {
         bool nameless = table->format == WK_FORMAT_CSV && table->dialect.no_header && !table->dialect.columns;

@@ -292,7 +292,8 @@ static sluice_status skip_copies(imp_job *job, candidate *files, size_t count, s
         status = skip_contained_namesakes(job, &pairs, err);
     if (status == SLUICE_OK) {
         warn_of_namesakes(job, &pairs);
-        order_namesakes(&pairs);
+        if (job->options.mode == CO_LOAD_UPSERT) /* the order is part of the digest that a retry must repeat */
+            order_namesakes(&pairs);
     }
     PF_ARRAY_FREE(&pairs);
     return status;

@@ -10,7 +10,7 @@
 
 #define IDS_STEP 4096u
 
-/* All but the first skip each row whose key a later one repeats. */
+/* The last row of a key wins an upsert. So every pass after ADD_ALL_ROWS skips the rows whose key occurs again later. */
 typedef enum link_pass { ADD_ALL_ROWS, ADD_LAST_ROWS, PROBE_SOURCES, WRITE_NEW_EDGES } link_pass;
 
 typedef enum mention_kind { SOURCE, LINKED_ROW, EDGE, SINGLE_EDGE, STORED_EDGE } mention_kind; /* a mention's tag */
@@ -303,10 +303,11 @@ static sluice_status read_piece(void *context, imp_piece *piece, sluice_error *e
 static sluice_status read_rows(link_check *check, link_pass pass, sluice_error *err)
 {
     check->pass = pass;
-    PF_TRY(imp_pass_run(check->job,
-                        &(imp_pass){check, count_linked_rows, read_piece,
-                                    .combiner = {check, combine, declare_findings, .ranks = pass == WRITE_NEW_EDGES}},
-                        err));
+    PF_TRY(imp_pass_run(
+        check->job,
+        &(imp_pass){check, count_linked_rows, read_piece,
+                    .combiner = {check, combine, declare_findings, .counts = true, .ranks = pass == WRITE_NEW_EDGES}},
+        err));
     return check->refused.shown ? refuse(check, err) : SLUICE_OK;
 }
 
@@ -399,7 +400,7 @@ static sluice_status compare_edges(link_check *check, co_load_moved *moved, slui
     imp_job *job = check->job;
 
     check->stored = (imp_stored){check->type->name, NULL, IMP_ON_SOUGHT, check_stored_edge,
-                                 .combiner = {check, .combine = combine}};
+                                 .combiner = {check, combine, .counts = true}};
     PF_TRY(imp_stored_open(job, &check->stored, err));
     if (can_move(job, check->type))
         PF_TRY(imp_stream_new(job, &check->stale, err));

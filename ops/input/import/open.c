@@ -66,5 +66,8 @@ sluice_status imp_open_tables(imp_job *job, sluice_error *err)
         return SLUICE_OK;
     if (!job->entries)
         PF_TRY(imp_find_headers(job, err));
+    for (imp_table *table = job->tables; !job->schema_only && table < job->tables + count; table++)
+        if (table->format == WK_FORMAT_CSV && !table->dialect.trim)
+            PF_TRY(imp_mark_padded_columns(job, table, err));
     return imp_find_partitions(job, err);
 }

@@ -52,7 +52,7 @@ static sluice_status read_record(imp_job *job, imp_record *record, sluice_error 
         PF_TRY(imp_snapshot(job, &snapshot, err));
     status = imp_record_read(earlier ? earlier : st_snapshot_view(snapshot), record, err);
     st_view_free(earlier);
-    st_snapshot_close(snapshot);
+    imp_close_unread(snapshot);
     return status;
 }
 
@@ -413,6 +413,20 @@ static sluice_status recall_reading(imp_job *job, const imp_table *table, const 
     return SLUICE_OK;
 }
 
+static void warn_of_new_padding(imp_job *job, const imp_table *table, const imp_reading *reading)
+{
+    const uint32_t column = imp_find_padded_column(table);
+
+    if (column == IMP_NONE || reading->padding == IMP_PADDED || job->options.dialect.delimiter)
+        return;
+    op_warn(
+        job->call, OP_WARN_READING_CHANGED,
+        "warning: %s: column %s has spaces around its values, as in %s, which earlier files %s; --trim removes them, "
+        "and --delimiter keeps them without this warning",
+        table->given.path, table->columns[column].name, table->columns[column].padded,
+        reading->padding == IMP_UNPADDED ? "did not have" : "may not have had");
+}
+
 static bool may_hold_nodes(const imp_job *job, const imp_table *table, const st_type_def *node)
 {
     const imp_reading *stored = job->recall->inputs[table->number].stored;
@@ -445,6 +459,8 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         const recalled_input *input = &recall->inputs[table->number];
         table->as_text |= input->reading.as_text && table->format != WK_FORMAT_CSV;
+        if (input->stored)
+            warn_of_new_padding(job, table, &input->reading);
         if (table > job->tables && input->stored == input[-1].stored && strcmp(name_of(table), name_of(table - 1)) == 0)
             continue; /* another part */
         if (input->stored)
@@ -482,6 +498,11 @@ const char *imp_label_column(const imp_job *job, const imp_table *table)
     return column == IMP_NONE ? recalled : table->columns[column].name;
 }
 
+bool imp_omits_dangling(const imp_job *job, const imp_table *table)
+{
+    return imp_option(job, "omit-dangling")->given || reading_of(job, table)->omits_dangling;
+}
+
 bool imp_drops_duplicates(const imp_job *job, const imp_table *table)
 {
     return imp_option(job, "drop-duplicates")->given || reading_of(job, table)->drops_duplicates;
@@ -512,6 +533,8 @@ bool imp_shares_first_header(const imp_job *job, const imp_table *table)
 
 static bool resembles_property(const st_type_def *type, const imp_table *table, uint32_t column)
 {
+    if (st_type_find_property(type, table->columns[column].name) >= 0)
+        return true;
     for (uint32_t i = 0; i < type->property_count; i++)
         if (imp_column_resembles(table, column, type->properties[i].name))
             return true;
@@ -542,9 +565,21 @@ bool imp_is_remembered_column(const imp_job *job, const imp_reading *reading, co
     return is_known;
 }
 
+bool imp_has_stated_endpoints(const imp_job *job, const imp_table *table, const char *label)
+{
+    const imp_stored_endpoints *ends = imp_find_endpoint_columns(reading_of(job, table), label);
+    return ends && ends->are_stated;
+}
+
 bool imp_is_detected_again(const imp_job *job, const imp_table *table)
 {
     return job->recall && job->recall->inputs[table->number].is_detected;
+}
+
+bool imp_had_no_header(const imp_job *job, const imp_table *table)
+{
+    const imp_reading *reading = reading_of(job, table);
+    return reading->dialect.no_header && !reading->has_stated_no_header && !table->dialect.columns;
 }
 
 bool imp_remembers_header(const imp_job *job, const imp_table *table)
@@ -559,7 +594,7 @@ bool imp_remembers_header(const imp_job *job, const imp_table *table)
     return first->count > 0 && table->count > 0 && strcmp(first->columns[0].heading, table->columns[0].heading) == 0;
 }
 
-/* One name may be a value by chance. */
+/* A first row of data may hold one remembered name by chance. So one suffices only if the first file begins with it too. */
 bool imp_had_header(const imp_job *job, const imp_table *table)
 {
     uint32_t known = 0;
@@ -619,9 +654,11 @@ void imp_hint_at_remembered_flags(imp_job *job, sluice_error *err)
             flag = "--date-format";
         if (!flag || !strstr(err->text, job->tables[i].given.path))
             continue;
-        pf_hint(err, "%s",
-                imp_format(job, "%s; %s is remembered from an earlier import, until `sluice imports forget GRAPH %s`",
-                           err->hint, flag, pf_word(word, imp_forgettable_name(reading))));
+        pf_hint(err,
+                "%s is remembered from an earlier import: write the value in that way, or run `sluice imports forget "
+                "GRAPH %s` "
+                "and repeat the flags that still apply",
+                flag, pf_word(word, imp_forgettable_name(reading)));
         return;
     }
 }
@@ -663,7 +700,11 @@ sluice_status imp_find_earlier_reading(imp_job *job, const imp_table *table, con
         IMP_NEW(job, job->record, 1);
         PF_TRY(read_record(job, job->record, err));
     }
-    *ret_reading = find_by_name(job->record, is_for, name, imp_file_hash(job, table->given.path));
+    const uint64_t file = imp_file_hash(job, table->given.path);
+    *ret_reading = find_by_name(job->record, is_for, name, file);
+    for (size_t i = 0; !*ret_reading && i < job->record->readings.count; i++) /* a file with labels has no name */
+        if (job->record->readings.items[i].file == file && !job->record->readings.items[i].name)
+            *ret_reading = &job->record->readings.items[i];
     return SLUICE_OK;
 }
 

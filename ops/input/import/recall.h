@@ -22,6 +22,7 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err); /* once the t
 
 const char *imp_recalled_stem(const imp_job *job, const imp_table *table); /* of a table that was just opened */
 const char *imp_label_column(const imp_job *job, const imp_table *table);  /* NULL */
+bool imp_omits_dangling(const imp_job *job, const imp_table *table);
 bool imp_drops_duplicates(const imp_job *job, const imp_table *table);
 /* Do the table's edges create missing nodes of this type? NULL: of any. */
 bool imp_creates_nodes(const imp_job *job, const imp_table *table, const imp_type *node);
@@ -32,6 +33,9 @@ bool imp_remembers_header(const imp_job *job, const imp_table *table); /* an ear
 bool imp_had_header(const imp_job *job, const imp_table *table);       /* and this first row has some of its names */
 bool imp_is_remembered_column(const imp_job *job, const struct imp_reading *reading, const imp_table *table,
                               uint32_t column);
+bool imp_had_no_header(const imp_job *job, const imp_table *table); /* as an earlier import has detected */
+bool imp_has_stated_endpoints(const imp_job *job, const imp_table *table,
+                              const char *label);                       /* their columns, earlier */
 bool imp_is_detected_again(const imp_job *job, const imp_table *table); /* the remembered syntax does not fit it */
 
 /* ---- the record, also without --as-before ---- */

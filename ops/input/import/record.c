@@ -76,7 +76,7 @@ void imp_reading_override(imp_reading *reading, const wk_dialect *stated, const 
 
     reading->has_stated_delimiter |= stated->delimiter != 0;
     reading->has_stated_quote |= stated->quote != 0;
-    reading->has_stated_columns |= stated->columns != NULL;
+    reading->has_stated_no_header |= stated->no_header;
     if (stated->delimiter)
         dialect->whitespace = dialect->skip_initial_space = false;
     if (stated->quote || stated->no_quote) {
@@ -187,6 +187,7 @@ static sluice_status read_decisions(const imp_record *record, const st_node *roo
     reading->as_text = op_member_bool(root, "as_text");
     reading->has_one_column = op_member_bool(root, "one_column");
     reading->creates_nodes = op_member_bool(root, "create_nodes");
+    reading->omits_dangling = op_member_bool(root, "omit_dangling");
     reading->drops_duplicates = op_member_bool(root, "drop_duplicates");
     reading->was_planned = op_member_bool(root, "planned");
     PF_TRY(read_types(record, root, "implied", &reading->implied, 0, err));
@@ -198,7 +199,7 @@ static sluice_status read_decisions(const imp_record *record, const st_node *roo
     return SLUICE_OK;
 }
 
-/* Release 0.5.0 recorded none of this. It stored a delimiter in any case, and a quote mostly if that was stated. */
+/* Release 0.5.0 recorded none of this. It detected single quotes and missing header rows, but hardly ever names for columns. */
 static void read_origins(const st_node *root, imp_reading *reading)
 {
     const bool is_recorded = op_member(root, "padded") != NULL;
@@ -206,9 +207,10 @@ static void read_origins(const st_node *root, imp_reading *reading)
     if (is_recorded)
         reading->padding = op_member_bool(root, "padded") ? IMP_PADDED : IMP_UNPADDED;
     reading->has_stated_delimiter = op_member_bool(root, "stated_delimiter");
-    reading->has_stated_quote = is_recorded ? op_member_bool(root, "stated_quote") : reading->dialect.quote != 0;
-    reading->has_stated_columns =
-        is_recorded ? op_member_bool(root, "stated_columns") : reading->dialect.columns != NULL;
+    reading->has_stated_quote =
+        is_recorded ? op_member_bool(root, "stated_quote") : reading->dialect.quote && reading->dialect.quote != '\'';
+    reading->has_stated_no_header =
+        is_recorded ? op_member_bool(root, "stated_no_header") : reading->dialect.columns != NULL;
 }
 
 static sluice_status read_reading(void *context, const st_node *root, sluice_error *err)
@@ -340,6 +342,7 @@ static void put_decisions(st_json *json, const void *value)
     put_flag(json, "as_text", reading->as_text);
     put_flag(json, "one_column", reading->has_one_column);
     put_flag(json, "create_nodes", reading->creates_nodes);
+    put_flag(json, "omit_dangling", reading->omits_dangling);
     put_flag(json, "drop_duplicates", reading->drops_duplicates);
     put_flag(json, "planned", reading->was_planned);
     put_types(json, "implied", &reading->implied, 0);
@@ -367,7 +370,7 @@ static void put_reading(st_json *json, const void *value)
     op_put_bool(json, "padded", reading->padding == IMP_PADDED);
     put_flag(json, "stated_delimiter", reading->has_stated_delimiter);
     put_flag(json, "stated_quote", reading->has_stated_quote);
-    put_flag(json, "stated_columns", reading->has_stated_columns);
+    put_flag(json, "stated_no_header", reading->has_stated_no_header);
 }
 
 static void put_link(st_json *json, const void *value)
@@ -548,5 +551,7 @@ const char *imp_reading_flags(const imp_record *record, const imp_reading *readi
                                 reading->numbered.items[i].first_position));
     if (reading->creates_nodes || reading->implied.count > 0)
         flags = add_flag(record, flags, "create-nodes", NULL);
+    if (reading->omits_dangling)
+        flags = add_flag(record, flags, "omit-dangling", NULL);
     return reading->drops_duplicates ? add_flag(record, flags, "drop-duplicates", NULL) : flags;
 }

@@ -71,7 +71,7 @@ typedef struct imp_reading { /* how the files of one name were read */
     imp_header_row header;
     const char *label; /* the column */
     bool as_text;      /* see imp_table */
-    bool has_one_column, creates_nodes, drops_duplicates, was_planned;
+    bool has_one_column, creates_nodes, omits_dangling, drops_duplicates, was_planned;
     imp_stored_types implied;  /* node types that were made from endpoints, even without creates_nodes */
     imp_stored_types keyed;    /* node types whose key was stated, which settles what edges refer to */
     imp_stored_types numbered; /* node types to whose rows the edges refer by position */
@@ -79,7 +79,7 @@ typedef struct imp_reading { /* how the files of one name were read */
 
     /* How they came about */
     imp_padding padding;
-    bool has_stated_delimiter, has_stated_quote, has_stated_columns;
+    bool has_stated_delimiter, has_stated_quote, has_stated_no_header;
 } imp_reading;
 
 typedef struct imp_record { /* everything lies in the arena, or in the schema */

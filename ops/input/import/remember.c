@@ -176,9 +176,10 @@ static void observe_syntax(const recording *r, const imp_table *first, const wk_
     if (!reading->has_stated_quote)
         kept->quote = is_uniform && found->quote != '"' ? found->quote : stated->quote;
     reading->has_one_column = first->count == 1;
-    if (lacks_header && reading->header != IMP_HEADER_UNKNOWN) /* one file has lost its header row */
+    if (lacks_header && reading->header != IMP_HEADER_UNKNOWN &&
+        !reading->has_stated_no_header) /* one file has lost its header row */
         return;
-    if (!lacks_header && reading->has_stated_columns && !imp_states_headers(r->job, first))
+    if (!lacks_header && reading->has_stated_no_header && !imp_states_headers(r->job, first))
         return;
     kept->no_header = lacks_header;
     if (!lacks_header)
@@ -222,8 +223,6 @@ static sluice_status add_endpoints(const recording *r, const imp_group *group, c
 {
     const imp_table *table = group->source->table;
     const bool has_types = choice ? choice[0] != ':' : group->source->group_count == 1;
-    const bool has_flat_rows =
-        !table->json || (find_plain_group(group->source) && group->source->layout.pairs.count != 1);
     imp_stored_endpoints ends = {.label = label,
                                  .are_stated = imp_requests_endpoint_columns(r->job, group->type->name) ||
                                                imp_requests_endpoint_columns(r->job, table->stem)};
@@ -232,7 +231,9 @@ static sluice_status add_endpoints(const recording *r, const imp_group *group, c
     for (int end = 0; end < 2; end++) {
         if (has_types && group->pairs && !group->pairs->next)
             ends.types[end] = stored_type(r, group->pairs->ends[end]->name);
-        if (has_flat_rows || (choice && strchr(choice, ':')))
+        if (!table->json || !imp_has_named_endpoints(group) ||
+            (find_plain_group(group->source) && group->source->layout.pairs.count > 1) ||
+            (choice && strchr(choice, ':')))
             ends.columns[end] = imp_column_name(r->job, table, group->ends[end]);
     }
     if (!ends.types[0] || !ends.types[1])
@@ -260,18 +261,22 @@ static sluice_status observe_endpoints(const recording *r, const imp_source *sou
 {
     const char *of_file = imp_choice(r->job, "endpoints", source->table->stem);
     const imp_group *first = NULL;
-    bool were_inferred = source->layout.pairs.count != 1 && (!source->table->json || find_plain_group(source));
+    const bool is_labelled_json =
+        source->table->json && !find_plain_group(source); /* its labels may have different members */
+    bool were_inferred = source->layout.pairs.count != 1 && !is_labelled_json;
 
     if (source->table->dialect.no_header && reading->header != IMP_HEADER_UNKNOWN && !source->table->dialect.columns)
         return SLUICE_OK; /* the file has lost its header row, and the next will have it again */
     for (uint32_t i = 0; i < source->group_count; i++) {
         const imp_group *group = source->groups[i];
         const char *own = group->edge ? imp_choice(r->job, "endpoints", group->type->name) : NULL;
-        if (own)
-            PF_TRY(add_endpoints(r, group, find_plain_group(source) ? NULL : group->type->name, own, reading, err));
+        if (own || (group->edge && is_labelled_json && !imp_has_named_endpoints(group)))
+            PF_TRY(add_endpoints(r, group, find_plain_group(source) ? NULL : group->type->name, own ? own : of_file,
+                                 reading, err));
         else if (group->edge && !first)
             first = group;
-        were_inferred &= group->edge && !own && memcmp(group->ends, first->ends, sizeof group->ends) == 0;
+        were_inferred =
+            were_inferred && group->edge && !own && memcmp(group->ends, first->ends, sizeof group->ends) == 0;
     }
     return first && (of_file || were_inferred) ? add_endpoints(r, first, NULL, of_file, reading, err) : SLUICE_OK;
 }
@@ -299,6 +304,7 @@ static sluice_status observe_mappings(const recording *r, const imp_table *table
         const st_type_def *type = stored_type(r, m->type->name);
         if (!m->type->edge && imp_is_requested(r->job, "key", m->type->name))
             PF_TRY(imp_stored_types_add(arena, &reading->keyed, (imp_stored_type){type, 0}, err));
+        reading->omits_dangling |= m->omits_dangling && !r->job->entries;
         if (m->if_missing)
             PF_TRY(imp_stored_types_add(arena, &reading->implied, (imp_stored_type){type, 0}, err));
         else if (!reading->type && reading->filled.count < FILLED_MAX)
@@ -313,6 +319,11 @@ static sluice_status observe_mappings(const recording *r, const imp_table *table
     return SLUICE_OK;
 }
 
+static bool is_csv(const char *format)
+{
+    return imp_is_one_of(format, strlen(format), "csv tsv");
+}
+
 /* Starts from the decisions of an earlier reading, with lists of its own. */
 static sluice_status inherit(const recording *r, const imp_reading *earlier, imp_reading *reading, sluice_error *err)
 {
@@ -323,10 +334,14 @@ static sluice_status inherit(const recording *r, const imp_reading *earlier, imp
         reading->has_one_column = earlier->has_one_column;
         reading->has_stated_delimiter = earlier->has_stated_delimiter;
         reading->has_stated_quote = earlier->has_stated_quote;
-        reading->has_stated_columns = earlier->has_stated_columns;
+        reading->has_stated_no_header = earlier->has_stated_no_header;
+        reading->padding = earlier->padding;
+    } else if (is_csv(reading->format) && !earlier->dialect.no_header) {
+        reading->header = IMP_HEADER_FOUND; /* its columns had names */
     }
     reading->label = earlier->label;
     reading->creates_nodes = earlier->creates_nodes;
+    reading->omits_dangling = earlier->omits_dangling;
     reading->drops_duplicates = earlier->drops_duplicates;
     for (size_t i = 0; i < earlier->keyed.count; i++)
         PF_TRY(imp_stored_types_add(r->record.arena, &reading->keyed, earlier->keyed.items[i], err));
@@ -349,8 +364,7 @@ static bool has_part_detected_again(const recording *r, const imp_table *first)
 static imp_padding observe_padding(const recording *r, const imp_table *first)
 {
     for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part))
-        if (part->format == WK_FORMAT_CSV &&
-            (imp_has_padded_heading(part) || (source_of(r, part) && imp_find_padded_field(source_of(r, part)))))
+        if (part->format == WK_FORMAT_CSV && (imp_has_padded_heading(part) || imp_find_padded_column(part) != IMP_NONE))
             return IMP_PADDED;
     return IMP_UNPADDED;
 }
@@ -374,14 +388,15 @@ static void observe_dialect(const recording *r, const imp_table *table, imp_read
     const wk_dialect used = limit_to_format(job, table, *co_load_dialect(&job->options, &table->given));
     const wk_dialect stated =
         table->given.defaults && !job->entries ? limit_to_format(job, table, job->options.dialect) : used;
-    const bool is_csv = table->format == WK_FORMAT_CSV, is_exception = has_part_detected_again(r, table);
+    const bool is_delimited = table->format == WK_FORMAT_CSV, is_exception = has_part_detected_again(r, table);
 
     if (!is_exception)
         imp_dialect_overlay(&reading->dialect, &used);
-    imp_reading_override(reading, &stated, is_csv ? imp_option(job, "header") : &(op_value){0});
-    if (is_csv && !job->entries && !is_exception)
+    imp_reading_override(reading, &stated, is_delimited ? imp_option(job, "header") : &(op_value){0});
+    if (is_delimited && !job->entries && !is_exception)
         observe_syntax(r, table, &used, reading);
-    reading->padding = observe_padding(r, table);
+    if (is_delimited || reading->padding == IMP_PADDING_UNKNOWN)
+        reading->padding = observe_padding(r, table);
 }
 
 /* `earlier` may be NULL. */
@@ -395,6 +410,10 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
     *reading = r->named[table->number];
     reading->order = r->order;
     reading->format = imp_implied_format(given);
+    if (earlier && is_csv(earlier->format) && !earlier->dialect.format && !is_csv(reading->format) &&
+        !job->options.dialect.format &&
+        !job->options.dialect.encoding) /* one dump in another format must not erase the flags */
+        reading->format = earlier->format;
     if (earlier)
         PF_TRY(inherit(r, earlier, reading, err));
     observe_dialect(r, table, reading);

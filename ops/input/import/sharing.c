@@ -316,7 +316,7 @@ sluice_status imp_load_split(imp_job *job, co_load_result *result, sluice_error 
     if (options.scopes && options.mode == CO_LOAD_OVERWRITE) {
         PF_TRY(imp_snapshot(job, &snapshot, err));
         const sluice_status status = co_load_limit_overwrite(&options, snapshot, err);
-        st_snapshot_close(snapshot);
+        imp_close_unread(snapshot);
         PF_TRY(status);
     }
     return op_load_run(job->call, &options, result, err);

@@ -66,14 +66,14 @@ uint32_t imp_column_of(const imp_group *group, const imp_property *property)
     return IMP_NONE;
 }
 
-const imp_field *imp_find_padded_field(const imp_source *source)
+bool imp_has_named_endpoints(const imp_group *group)
 {
-    for (uint32_t g = 0; g < source->group_count; g++)
-        for (const imp_field *field = source->groups[g]->fields;
-             field < source->groups[g]->fields + source->table->count; field++)
-            if (field->property && field->property->type == ST_STRING && field->padded * 2 > field->values.count)
-                return field;
-    return NULL;
+    const imp_column_pairs *pairs = &group->source->layout.pairs;
+
+    for (uint32_t i = 0; i < pairs->count; i++)
+        if (memcmp(pairs->ends[i], group->ends, sizeof group->ends) == 0)
+            return true;
+    return false;
 }
 
 bool imp_is_stored(const imp_property *property)

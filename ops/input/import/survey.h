@@ -187,7 +187,8 @@ const char *imp_choice(const imp_job *job, const char *field, const char *type);
 /* headers.c */
 sluice_status imp_find_headers(imp_job *job, sluice_error *err);
 bool imp_names_columns(const imp_job *job,
-                       const imp_table *table); /* its headings name endpoints, or are all usual names */
+                       const imp_table *table);              /* its headings name endpoints, or are all usual names */
+void imp_warn_of_new_header(imp_job *job, const char *path); /* in a file that is read without one, as remembered */
 
 /* values.c */
 bool imp_is_null_word(const wk_cell *cell);
@@ -242,8 +243,8 @@ bool imp_stores_column(const st_type_def *edges, const char *name);         /* a
 /* In a table that names this type: would an import take the column for a property `name` that the type lacks? */
 bool imp_is_new_column(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t column,
                        const char *name);
-const imp_field *imp_find_padded_field(const imp_source *source); /* in which most values are padded text; NULL */
-bool imp_is_stored(const imp_property *property);                 /* it is no endpoint, and not dropped or hidden */
+bool imp_has_named_endpoints(const imp_group *group); /* the names of those columns give the direction */
+bool imp_is_stored(const imp_property *property);     /* it is no endpoint, and not dropped or hidden */
 bool imp_is_nullable(const imp_type *type, const imp_property *property);
 
 /* labels.c */

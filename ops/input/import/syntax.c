@@ -12,17 +12,17 @@ enum { UNREADABLE = -1, PADDED_NAME = 1, CLEAN_NAME = 2 }; /* the parts of a sco
 
 /* ---- the head of a file ---- */
 
-typedef struct head { /* as a table. It must not be moved */
+typedef struct file_head { /* as a table. It must not be moved */
     imp_table table;
     wk_source file;
     uint64_t taken;
     pf_buffer text;
     wk_memory_source memory;
-} head;
+} file_head;
 
 static sluice_status take_bytes(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
 {
-    head *h = context;
+    file_head *h = context;
 
     PF_TRY(h->file.read(h->file.context, h->taken, bytes, length < HEAD_BYTES ? length : HEAD_BYTES, ret_got, err));
     h->taken += *ret_got;
@@ -31,14 +31,14 @@ static sluice_status take_bytes(void *context, void *bytes, size_t length, size_
 
 static sluice_status keep_bytes(void *context, const void *bytes, size_t length, sluice_error *err)
 {
-    head *h = context;
+    file_head *h = context;
 
     PF_TRY(pf_buffer_append(&h->text, bytes, length, err));
     return h->text.length >= HEAD_BYTES ? SLUICE_CANCELLED : SLUICE_OK;
 }
 
 /* close_head follows, also on failure. */
-static sluice_status open_head(imp_job *job, const load_input *file, const wk_dialect *dialect, head *h,
+static sluice_status open_head(imp_job *job, const load_input *file, const wk_dialect *dialect, file_head *h,
                                sluice_error *err)
 {
     imp_table *table = &h->table;
@@ -46,7 +46,7 @@ static sluice_status open_head(imp_job *job, const load_input *file, const wk_di
     wk_fault fault = {0};
     wk_packing packing;
 
-    *h = (head){.table.given.path = file->path, .file = load_file_source(file)};
+    *h = (file_head){.table.given.path = file->path, .file = load_file_source(file)};
     PF_TRY(wk_dialect_resolve(dialect, file->path, &table->dialect, &table->format, &packing, err));
     PF_TRY(wk_detect(&h->file, file->path, false, &packing, &table->format, &table->dialect, err));
     if (table->format != WK_FORMAT_CSV || table->dialect.rival)
@@ -64,7 +64,7 @@ static sluice_status open_head(imp_job *job, const load_input *file, const wk_di
     return fault.present ? pf_fail(err, fault.code, "the file is no text") : imp_table_describe(job, table, err);
 }
 
-static void close_head(head *h)
+static void close_head(file_head *h)
 {
     imp_table_close(&h->table);
     pf_buffer_free(&h->text);
@@ -82,32 +82,48 @@ static sluice_status fail_unless_misfit(sluice_status status, const sluice_error
 
 /* ---- how well a dialect fits ---- */
 
-typedef struct choice {
+typedef struct syntax_choice {
     imp_job *job;
     const load_input *file;
     const imp_reading *reading;
-} choice;
+} syntax_choice;
 
-typedef struct fit {
+typedef struct dialect_fit {
     int score;
-    bool is_exact;      /* every column has a remembered name */
+    bool is_exact;    /* every column has a remembered name */
+    bool has_padding; /* in the values of some column */
+    bool uses_quotes;
     bool names_columns; /* the first row reads like a header row */
-} fit;
+} dialect_fit;
 
-static sluice_status find_malformed(void *context, imp_table *table, sluice_error *err)
+typedef struct row_signs {
+    bool is_first_malformed, has_quotes;
+} row_signs;
+
+static sluice_status examine_row(void *context, imp_table *table, sluice_error *err)
 {
+    row_signs *signs = context;
+
     (void)err;
-    *(bool *)context |= table->fault != NULL;
+    signs->is_first_malformed |= table->fault && table->row == 1;
+    for (uint32_t i = 0; i < table->count && !table->fault; i++)
+        signs->has_quotes |= table->cells[i].kind == WK_CELL_QUOTED;
     return SLUICE_OK;
 }
 
-static sluice_status rate_table(const choice *c, imp_table *table, fit *ret_fit, sluice_error *err)
+static sluice_status rate_table(const syntax_choice *c, imp_table *table, dialect_fit *ret_fit, sluice_error *err)
 {
-    bool is_malformed = false;
-    fit found = {.is_exact = true, .names_columns = imp_names_columns(c->job, table)};
+    row_signs signs = {0};
+    dialect_fit found = {.is_exact = true, .names_columns = imp_names_columns(c->job, table)};
 
-    if (table->dialect.columns) /* the names prove nothing */
-        PF_TRY(imp_scan_run(&(imp_scan){c->job, table, 1, find_malformed, &is_malformed, .with_malformed = true}, err));
+    if (table->dialect.columns || table->dialect.quote_given)
+        PF_TRY(
+            imp_scan_run(&(imp_scan){c->job, table, COMPARED_ROWS, examine_row, &signs, .with_malformed = true}, err));
+    if (imp_has_padded_heading(table))
+        PF_TRY(imp_mark_padded_columns(c->job, table, err));
+    found.uses_quotes = signs.has_quotes;
+    found.has_padding = imp_find_padded_column(table) != IMP_NONE;
+    const bool is_malformed = table->dialect.columns && signs.is_first_malformed; /* stated names fit any file */
     if (is_malformed || (table->count == 1 && !c->reading->has_one_column))
         return SLUICE_OK;
     for (uint32_t i = 0; i < table->count; i++) {
@@ -122,13 +138,13 @@ static sluice_status rate_table(const choice *c, imp_table *table, fit *ret_fit,
     return SLUICE_OK;
 }
 
-static sluice_status rate(const choice *c, const wk_dialect *dialect, fit *ret_fit, sluice_error *err)
+static sluice_status rate(const syntax_choice *c, const wk_dialect *dialect, dialect_fit *ret_fit, sluice_error *err)
 {
     sluice_error cause = {0};
-    head h;
+    file_head h;
     sluice_status status = open_head(c->job, c->file, dialect, &h, &cause);
 
-    *ret_fit = (fit){.score = UNREADABLE};
+    *ret_fit = (dialect_fit){.score = UNREADABLE};
     if (status == SLUICE_OK)
         status = rate_table(c, &h.table, ret_fit, &cause);
     close_head(&h);
@@ -172,16 +188,19 @@ static wk_dialect with_request(const imp_job *job, wk_dialect dialect)
     return dialect;
 }
 
-static sluice_status find_best(const choice *c, wk_dialect *dialect, fit *best, sluice_error *err)
+static sluice_status find_best(const syntax_choice *c, wk_dialect *dialect, dialect_fit *best, sluice_error *err)
 {
     const wk_dialect remembered = *dialect;
 
     PF_TRY(rate(c, dialect, best, err));
     for (size_t i = 0; i < sizeof changes / sizeof *changes && !best->is_exact; i++) {
         wk_dialect other = remembered;
-        fit found;
+        dialect_fit found;
         changes[i](&other);
         other = with_request(c->job, other);
+        if (other.trim && !remembered.trim &&
+            !best->has_padding) /* a space in the header row says nothing about values */
+            continue;
         PF_TRY(rate(c, &other, &found, err));
         if (found.score > best->score) {
             *dialect = other;
@@ -192,33 +211,29 @@ static sluice_status find_best(const choice *c, wk_dialect *dialect, fit *best, 
 }
 
 /* Such files had no header row. One that has exactly the remembered names is skipped; any other stays a row. */
-static sluice_status find_new_header(const choice *c, wk_dialect *dialect, sluice_error *err)
+static sluice_status find_new_header(const syntax_choice *c, wk_dialect *dialect, sluice_error *err)
 {
     wk_dialect headed = *dialect;
-    fit found;
+    dialect_fit found;
 
     headed.no_header = false;
     headed.columns = NULL;
     PF_TRY(rate(c, &headed, &found, err));
-    if (found.is_exact && c->reading->has_stated_columns)
+    if (found.is_exact && dialect->columns)
         *dialect = headed;
-    else if (found.names_columns)
-        op_warn(
-            c->job->call, OP_WARN_READING_DOUBTFUL,
-            "warning: %s: the first row is read as data, as before, but a first import would take it for the header "
-            "row; add --header each if it is one, and otherwise --no-header",
-            c->file->path);
+    else if (found.names_columns || found.score > 0)
+        imp_warn_of_new_header(c->job, c->file->path);
     return SLUICE_OK;
 }
 
 /* ---- what a first import would read ---- */
 
-typedef struct comparison {
+typedef struct value_diff {
     imp_job *job;
     const char **values; /* by row and column, under the record's dialect; NULL: the row is malformed */
     uint32_t columns;
     const char *difference; /* the first, as a message; NULL */
-} comparison;
+} value_diff;
 
 static const char *show_cell(imp_job *job, const imp_table *table, uint32_t column)
 {
@@ -227,7 +242,7 @@ static const char *show_cell(imp_job *job, const imp_table *table, uint32_t colu
 
 static sluice_status keep_values(void *context, imp_table *table, sluice_error *err)
 {
-    comparison *c = context;
+    value_diff *c = context;
 
     (void)err;
     for (uint32_t i = 0; i < table->count && !table->fault; i++)
@@ -237,7 +252,7 @@ static sluice_status keep_values(void *context, imp_table *table, sluice_error *
 
 static sluice_status compare_values(void *context, imp_table *table, sluice_error *err)
 {
-    comparison *c = context;
+    value_diff *c = context;
 
     (void)err;
     for (uint32_t i = 0; i < table->count && !table->fault && !c->difference; i++) {
@@ -254,8 +269,8 @@ static sluice_status compare_values(void *context, imp_table *table, sluice_erro
     return SLUICE_OK;
 }
 
-static sluice_status compare_heads(const choice *c, const wk_dialect dialects[2], head heads[2], comparison *found,
-                                   sluice_error *err)
+static sluice_status compare_heads(const syntax_choice *c, const wk_dialect dialects[2], file_head heads[2],
+                                   value_diff *found, sluice_error *err)
 {
     for (int i = 0; i < 2; i++)
         PF_TRY(open_head(c->job, c->file, &dialects[i], &heads[i], err));
@@ -270,9 +285,9 @@ static sluice_status compare_heads(const choice *c, const wk_dialect dialects[2]
     return SLUICE_OK;
 }
 
-static bool has_padded_names(const choice *c, const wk_dialect *dialect)
+static bool has_padded_names(const syntax_choice *c, const wk_dialect *dialect)
 {
-    head h;
+    file_head h;
     const bool is_padded =
         open_head(c->job, c->file, dialect, &h, NULL) == SLUICE_OK && imp_has_padded_heading(&h.table);
 
@@ -281,7 +296,7 @@ static bool has_padded_names(const choice *c, const wk_dialect *dialect)
 }
 
 /* The remembered dialect, without what was only detected. An encoding was stated, but it no longer fits a file that is UTF-8. */
-static wk_dialect dialect_of_first_import(const choice *c, wk_dialect dialect)
+static wk_dialect dialect_of_first_import(const syntax_choice *c, wk_dialect dialect)
 {
     if (!c->reading->has_stated_delimiter)
         forget_delimiter(&dialect);
@@ -291,15 +306,15 @@ static wk_dialect dialect_of_first_import(const choice *c, wk_dialect dialect)
     return with_request(c->job, dialect);
 }
 
-static sluice_status warn_of_other_values(const choice *c, const wk_dialect *dialect, sluice_error *err)
+static sluice_status warn_of_other_values(const syntax_choice *c, const wk_dialect *dialect, sluice_error *err)
 {
     const wk_dialect dialects[2] = {*dialect, dialect_of_first_import(c, *dialect)};
     const bool may_differ = dialect->skip_initial_space || dialect->quote != dialects[1].quote ||
                             dialect->encoding != dialects[1].encoding ||
                             (c->reading->padding == IMP_PADDING_UNKNOWN && has_padded_names(c, dialect));
-    comparison found = {.job = c->job};
+    value_diff found = {.job = c->job};
     sluice_error cause = {0};
-    head heads[2] = {0};
+    file_head heads[2] = {0};
     char word[PF_WORD_BYTES];
 
     if (!may_differ)
@@ -318,16 +333,19 @@ static sluice_status warn_of_other_values(const choice *c, const wk_dialect *dia
 
 /* ---- the choice ---- */
 
-static sluice_status choose(const choice *c, wk_dialect *dialect, bool *ret_is_detected, sluice_error *err)
+static sluice_status choose(const syntax_choice *c, wk_dialect *dialect, bool *ret_is_detected, sluice_error *err)
 {
     const wk_dialect remembered = *dialect;
-    fit best;
+    dialect_fit best;
 
     PF_TRY(find_best(c, dialect, &best, err));
-    if (dialect->no_header && !c->job->options.dialect.no_header)
+    if (dialect->quote && !c->reading->has_stated_quote &&
+        !best.uses_quotes) /* it was detected, and this file lacks it */
+        dialect->quote = 0;
+    if (c->reading->has_stated_no_header && dialect->no_header && !c->job->options.dialect.no_header)
         PF_TRY(find_new_header(c, dialect, err));
     *ret_is_detected = !imp_dialects_are_equal(dialect, &remembered);
-    return *ret_is_detected ? SLUICE_OK : warn_of_other_values(c, dialect, err);
+    return warn_of_other_values(c, dialect, err);
 }
 
 static sluice_status copy_stream(imp_job *job, co_load_input *input, pf_input **stream, sluice_error *err)
@@ -376,7 +394,7 @@ sluice_status imp_choose_syntax(imp_job *job, co_load_input *input, const imp_re
         file.is_copy = true;
     }
     PF_GOTO(status, done, pf_input_identify(file.file, &file.identity, err));
-    status = choose(&(choice){job, &file, reading}, dialect, ret_is_detected, err);
+    status = choose(&(syntax_choice){job, &file, reading}, dialect, ret_is_detected, err);
 done:
     pf_input_close(file.file);
     return status;

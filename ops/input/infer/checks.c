@@ -48,7 +48,7 @@ static sluice_status check_padding(imp_inference *in, const imp_group *group, sl
                        "%s:%" PRIu64 ": column %s: the key %s has spaces around it, so it names another node "
                        "than without them; %s",
                        table->given.path, field->first_padded.line, table->columns[i].name, field->first_padded.shown,
-                       may_trim ? "--trim removes them" : "remove them in the file"),
+                       may_trim ? IMP_TRIM_HINT : "remove them in the file"),
             err));
     }
     return SLUICE_OK;
@@ -86,6 +86,9 @@ static sluice_status check_loops(imp_inference *in, const imp_type *type, sluice
     bool has_other_edge = type->rows < LOOPS_AT_LEAST;
     char word[PF_WORD_BYTES];
 
+    if (imp_requests_endpoint_columns(in->job, type->name) ||
+        imp_has_stated_endpoints(in->job, type->first->source->table, type->name))
+        return SLUICE_OK;
     IMP_EACH (imp_group, group, in->groups) {
         has_other_edge |= group->type == type && !may_have_loops(group);
         group->work = group == type->first ? &has_other_edge : NULL;

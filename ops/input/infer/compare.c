@@ -6,7 +6,6 @@
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
 #include "ops/input/infer/infer.h"
-#include <inttypes.h>
 
 typedef struct comparison {
     imp_inference *in;
@@ -29,16 +28,6 @@ static bool is_recalling(const comparison *c)
 
 /* ---- endpoints ---- */
 
-static bool has_conventional_endpoints(const imp_group *group)
-{
-    const imp_column_pairs *pairs = &group->source->layout.pairs;
-
-    for (uint32_t i = 0; i < pairs->count; i++)
-        if (memcmp(pairs->ends[i], group->ends, sizeof group->ends) == 0)
-            return true;
-    return false;
-}
-
 static const char *endpoints_flag(const comparison *c, const imp_group *group, const char *from, const char *to)
 {
     char word[PF_WORD_BYTES];
@@ -47,16 +36,33 @@ static const char *endpoints_flag(const comparison *c, const imp_group *group, c
                       pf_word(word, imp_format(c->job, "%s=:%s,:%s", group->type->name, from, to)));
 }
 
-/* The record names no columns if their names were conventional. Older records name none for JSON either. */
-static bool had_conventional_endpoints(const comparison *c, const imp_group *group)
+/* The record names no columns if their names gave the direction. Release 0.5.0 recorded none for JSON either. */
+static sluice_status compare_unnamed_endpoints(const comparison *c, const imp_group *group, const char *now,
+                                               const char *flags, sluice_error *err)
 {
     const imp_reading *earlier = c->earlier;
     const bool is_json = strncmp(earlier->format, "json", 4) == 0 || c->table->json;
 
-    if (!earlier->type || !earlier->type->edge || earlier->was_planned || earlier->dialect.no_header ||
-        group->source->group_count > 1)
-        return false;
-    return earlier->padding != IMP_PADDING_UNKNOWN || !is_json;
+    if (imp_has_named_endpoints(group) || earlier->was_planned || earlier->dialect.no_header ||
+        !imp_stored_edges(c->job, group->type->name))
+        return SLUICE_OK;
+    if (earlier->padding == IMP_PADDING_UNKNOWN && is_json) {
+        if (group->pairs->ends[0] != group->pairs->ends[1]) /* another order makes another type */
+            return SLUICE_OK;
+        return imp_add_finding(
+            c->in, OP_WARN_ENDPOINTS_UNRECORDED,
+            imp_format(c->job,
+                       "%s: %s, and an earlier release did not record which columns it used; state the "
+                       "direction with %s",
+                       c->table->given.path, now, flags),
+            err);
+    }
+    if (!earlier->type || !earlier->type->edge || c->source->group_count > 1)
+        return SLUICE_OK;
+    return warn(
+        c,
+        imp_format(c->job, "%s, but before, the names of the columns gave the direction; state it with %s", now, flags),
+        err);
 }
 
 static sluice_status compare_endpoints(const comparison *c, const imp_group *group, sluice_error *err)
@@ -70,15 +76,10 @@ static sluice_status compare_endpoints(const comparison *c, const imp_group *gro
     if (imp_requests_endpoint_columns(job, group->type->name) || imp_requests_endpoint_columns(job, c->table->stem) ||
         group->rows == 0)
         return SLUICE_OK;
-    if (!before) {
-        if (has_conventional_endpoints(group) || !had_conventional_endpoints(c, group))
-            return SLUICE_OK;
-        return warn(c,
-                    imp_format(job,
-                               "%s, but before, the names of the columns gave the direction; state it with %s or %s",
-                               now, endpoints_flag(c, group, from, to), endpoints_flag(c, group, to, from)),
-                    err);
-    }
+    const char *either =
+        imp_format(job, "%s or %s", endpoints_flag(c, group, from, to), endpoints_flag(c, group, to, from));
+    if (!before)
+        return compare_unnamed_endpoints(c, group, now, either, err);
     const uint32_t ends[2] = {imp_match_column(c->table, before->columns[0]),
                               imp_match_column(c->table, before->columns[1])};
     const char *both = imp_format(job, "%s, but before from %s to %s", now, before->columns[0], before->columns[1]);
@@ -90,12 +91,9 @@ static sluice_status compare_endpoints(const comparison *c, const imp_group *gro
                                endpoints_flag(c, group, imp_column_name(job, c->table, ends[0]),
                                               imp_column_name(job, c->table, ends[1]))),
                     err);
-    if (has_conventional_endpoints(group) && !is_recalling(c))
+    if (imp_has_named_endpoints(group) && !is_recalling(c))
         return SLUICE_OK;
-    return warn(c,
-                imp_format(job, "%s; state the direction with %s or %s", both, endpoints_flag(c, group, from, to),
-                           endpoints_flag(c, group, to, from)),
-                err);
+    return warn(c, imp_format(job, "%s; state the direction with %s", both, either), err);
 }
 
 /* ---- the type ---- */
@@ -134,7 +132,7 @@ static sluice_status compare_header(const comparison *c, sluice_error *err)
     const wk_dialect *dialect = &c->table->dialect;
 
     if (c->table->format != WK_FORMAT_CSV || !dialect->no_header || dialect->columns ||
-        c->job->options.dialect.no_header || c->earlier->header == IMP_HEADER_UNKNOWN)
+        c->job->options.dialect.no_header || c->earlier->dialect.no_header || c->earlier->was_planned)
         return SLUICE_OK;
     return warn(c,
                 "it has no header row, so its columns are taken by position, but before they were taken by name; "
@@ -157,26 +155,10 @@ static sluice_status compare_label(const comparison *c, sluice_error *err)
                 err);
 }
 
-static sluice_status compare_padding(const comparison *c, sluice_error *err)
-{
-    const imp_field *field = imp_find_padded_field(c->source);
-
-    if (!field || c->earlier->padding != IMP_UNPADDED || c->table->format != WK_FORMAT_CSV || c->table->dialect.trim ||
-        c->job->options.dialect.delimiter)
-        return SLUICE_OK;
-    return warn(c,
-                imp_format(c->job,
-                           "most values of column %s have spaces around them, like %s on line %" PRIu64
-                           ", but before they had none; --trim removes them",
-                           field->property->name, field->first_padded.shown, field->first_padded.line),
-                err);
-}
-
 static sluice_status compare_source(const comparison *c, sluice_error *err)
 {
     PF_TRY(compare_header(c, err));
     PF_TRY(compare_label(c, err));
-    PF_TRY(compare_padding(c, err));
     for (uint32_t i = 0; i < c->source->group_count; i++) {
         const imp_group *group = c->source->groups[i];
         if (group->edge)

@@ -220,7 +220,7 @@ static void put_link_mappings(imp_job *job, st_json *json, const imp_group *grou
         op_put_text(json, "items", imp_form_text(job, link->form));
     if (link->column)
         op_put_text(json, "to_column", link->column);
-    if (imp_option(job, "omit-dangling")->given && link->target->key_count == 1 &&
+    if (imp_omits_dangling(job, group->source->table) && link->target->key_count == 1 &&
         imp_is_stored(link->target->key[0]) && (link->column || !link->target->implied))
         op_put_bool(json, "omit_dangling", true);
     op_put_object(json, "columns");

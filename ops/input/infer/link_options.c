@@ -347,7 +347,7 @@ static sluice_status follow_stored_link(imp_job *job, imp_link *link, bool *ret_
         return SLUICE_OK;
     PF_TRY(imp_snapshot(job, &snapshot, err));
     const sluice_status status = imp_record_read_links(st_snapshot_view(snapshot), &record, err);
-    st_snapshot_close(snapshot);
+    imp_close_unread(snapshot);
     PF_TRY(status);
     const imp_stored_link *stored = imp_find_link(&record, &node->properties[column]);
     const st_type_def *edges =
@@ -364,9 +364,9 @@ static bool may_match_by_chance(const imp_link *link, const imp_lookup *other)
     return other->type != ST_STRING && other->key_type != ST_STRING && !strstr(link->property->name, other->column);
 }
 
-static bool expects_missing_nodes(const imp_job *job)
+static bool expects_missing_nodes(const imp_job *job, const imp_link *link)
 {
-    return job->options.skip_bad_rows || imp_option(job, "omit-dangling")->given;
+    return job->options.skip_bad_rows || imp_omits_dangling(job, link->source->first->source->table);
 }
 
 /* Another column fits better than the key. If the request provides for missing keys, the references may be just that. */
@@ -375,8 +375,8 @@ static bool may_be_missing_keys(const imp_job *job, const imp_link *link, const 
     if (!found->stated.lookup)
         return false;
     if (is_stored)
-        return expects_missing_nodes(job) || creates_targets(job, link);
-    return expects_missing_nodes(job) && (found->stated.hits || may_match_by_chance(link, found->other.lookup));
+        return expects_missing_nodes(job, link) || creates_targets(job, link);
+    return expects_missing_nodes(job, link) && (found->stated.hits || may_match_by_chance(link, found->other.lookup));
 }
 
 static void warn_of_column(imp_job *job, imp_link *link, const imp_trial *other)
@@ -442,8 +442,8 @@ static sluice_status settle(imp_inference *in, imp_link *link, sluice_error *err
         return create_targets(in, link, &found, err);
     /* A writer ahead of this one may add the nodes to the graph, so the loader decides. */
     const bool may_appear = node->known && !node->first && !link->column && (trial->hits || is_plain(job, link));
-    return trial->misses && !expects_missing_nodes(job) && !may_appear ? ask_for_nodes(job, link, trial, err)
-                                                                       : SLUICE_OK;
+    return trial->misses && !expects_missing_nodes(job, link) && !may_appear ? ask_for_nodes(job, link, trial, err)
+                                                                             : SLUICE_OK;
 }
 
 sluice_status imp_list_links(imp_inference *in, sluice_error *err)

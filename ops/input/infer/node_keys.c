@@ -190,7 +190,8 @@ static sluice_status list_unread(imp_inference *in, key_reading *reading, sluice
 sluice_status imp_read_keys(imp_inference *in, sluice_error *err)
 {
     key_reading reading;
-    imp_group_pass pass = {mention_key, declare_group, .combiner = {&reading, note_repeat, declare_faults}};
+    imp_group_pass pass = {mention_key, declare_group,
+                           .combiner = {&reading, note_repeat, declare_faults, .counts = true}};
     bool again = false;
 
     PF_TRY(list_unread(in, &reading, err));

@@ -5,6 +5,8 @@
  *   2. One task for each range reads its part of every block, in the order of the first tasks, and combines the mentions in a
  *      hash table of its own. The tables go to another file, which the caller maps as a layer of its keys.
  *
+ * A task omits the repetitions of recent mentions that cannot matter. So the blocks stay small where few keys occur in many rows.
+ *
  * A block begins with the offset of each range within it, and that of its end.
  */
 #include "ops/input/passes/collect.h"
@@ -16,6 +18,7 @@
 #define RANGE_BYTES     (UINT64_C(2) << 20) /* of input, whose keys make a table that stays in the cache */
 #define RANGES_MAX      1024u
 #define TABLE_ALIGNMENT 64u
+#define RECENT_SLOTS    16384u
 #define RANK_TAG        0x80000000u /* in the tag of imp_rank_mention, whose other bits are its quota */
 
 typedef enum collecting { AT_ONCE, IN_BLOCKS, REPLAYING } collecting;
@@ -25,6 +28,12 @@ typedef struct stored_mention { /* its text follows, padded to 8 bytes */
     uint64_t row;
     uint32_t tag, length;
 } stored_mention;
+
+typedef struct recent_mention {
+    uint64_t hash, row_hash;
+    uint32_t check, set, tag;
+    uint32_t run, count; /* the run of a task, in this process, that has seen it so often */
+} recent_mention;
 
 typedef struct shared_files {
     _Atomic uint64_t block_bytes, layer_bytes;
@@ -49,6 +58,8 @@ typedef struct imp_collector {
     uint32_t range_count;
     pf_buffer *pending; /* per range */
     size_t pending_bytes;
+    recent_mention *recent; /* by hash */
+    uint32_t runs;
     PF_ARRAY(uint64_t) blocks; /* their offsets */
     pf_scratch *block_file, *layer_file;
     pf_shared_memory memory;
@@ -57,7 +68,8 @@ typedef struct imp_collector {
 
 /* ---- combining ---- */
 
-/* An entry has the place of its last early mention: table, row, and in row_hash the ordinal, above which is the count. */
+/* The entry holds the place of the last early mention: its table, its row in `line`, and its number within that row in the lower
+ * half of `row_hash`. The upper half counts the early mentions. */
 static bool rank(imp_key *entry, bool is_new, const imp_mention *mention)
 {
     const uint64_t count = is_new ? 0 : entry->row_hash >> 32;
@@ -122,8 +134,28 @@ static size_t measure_mention(size_t text_length)
     return sizeof(stored_mention) + (text_length + 7) / 8 * 8;
 }
 
+static bool is_needless(imp_collector *self, const imp_mention *mention)
+{
+    const imp_key *key = &mention->key;
+    const bool is_ranked = mention->tag & RANK_TAG;
+    const uint64_t row_hash = is_ranked ? 0 : key->row_hash;
+
+    if (self->combiner->counts && !is_ranked)
+        return false;
+    recent_mention *recent = &self->recent[(key->hash + mention->tag) % RECENT_SLOTS];
+    if (recent->run != self->runs || recent->hash != key->hash || recent->check != key->check ||
+        recent->set != key->set || recent->tag != mention->tag || recent->row_hash != row_hash)
+        *recent = (recent_mention){key->hash, row_hash, key->check, key->set, mention->tag, self->runs, 0};
+    if (recent->count == (is_ranked ? mention->tag & ~RANK_TAG : 2))
+        return true;
+    recent->count++;
+    return false;
+}
+
 static sluice_status add_to_block(imp_collector *self, const imp_mention *mention, sluice_error *err)
 {
+    if (is_needless(self, mention))
+        return SLUICE_OK;
     pf_buffer *pending = &self->pending[imp_key_range(&mention->key, self->range_count)];
     const size_t length = measure_mention(mention->text.length);
 
@@ -223,6 +255,7 @@ static sluice_status run_task(void *context, uint32_t index, sluice_error *err)
     const size_t before = self->blocks.count;
 
     self->table = NULL;
+    self->runs++;
     PF_TRY(self->tasks->run(self->tasks->context, index, err));
     PF_TRY(write_block(self, err));
     if (!task)
@@ -383,6 +416,7 @@ static sluice_status collect_by_range(imp_collector *self, uint64_t bytes, sluic
 
     self->range_count = ranges < RANGES_MAX ? (uint32_t)ranges : RANGES_MAX;
     PF_TRY(PF_NEW(self->pending, self->range_count, err));
+    PF_TRY(PF_NEW(self->recent, RECENT_SLOTS, err));
     PF_TRY(pf_scratch_open(&self->block_file, err));
     PF_TRY(pf_shared_memory_make(sizeof(shared_files), &self->memory, err));
     PF_TRY(collect_and_combine(self, &failure, err));
@@ -415,6 +449,7 @@ sluice_status imp_collect_run(imp_job *job, const imp_tasks *tasks, const imp_co
     for (uint32_t i = 0; self.pending && i < self.range_count; i++)
         pf_buffer_free(&self.pending[i]);
     free(self.pending);
+    free(self.recent);
     PF_ARRAY_FREE(&self.blocks);
     pf_scratch_close(self.block_file);
     pf_scratch_close(self.layer_file);

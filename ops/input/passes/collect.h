@@ -5,6 +5,7 @@
  * process it gets them at once. With workers it gets them after the last task, and different keys in any order. So:
  *
  *   - A task must not look up a set to which it adds.
+ *   - Unless it `counts`, a combine function may get only the first two mentions that have the same key, tag and row_hash.
  *   - The tallies of a combine function must not depend on the order of different keys. Examples are compared by their rows.
  */
 #ifndef OPS_INPUT_PASSES_COLLECT_H
@@ -25,6 +26,7 @@ typedef struct imp_combiner {
     sluice_status (*combine)(imp_job *job, void *context, imp_key *entry, bool is_new, const imp_mention *mention,
                              sluice_error *err);
     sluice_status (*declare)(imp_job *job, void *context, sluice_error *err); /* calls imp_tally for it; may be NULL */
+    bool counts;                                                              /* every repeated mention matters */
     bool ranks;                                                               /* the tasks call imp_rank_mention */
     uint64_t expected; /* distinct keys, if that is known; else 0 */
 } imp_combiner;

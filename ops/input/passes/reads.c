@@ -76,21 +76,32 @@ sluice_status imp_record_sought(imp_job *job, uint32_t read, const imp_key *valu
     return imp_stream_put(job->reads->sought, &(uint64_t){hash_sought(read, value)}, sizeof(uint64_t), err);
 }
 
-void imp_assert_reads_recorded(const imp_job *job)
+static bool checks_reads(void)
 {
 #if SLUICE_FAILPOINTS
     const char *checks = getenv("SLUICE_CHECK_READS");
+    return checks && strcmp(checks, "1") == 0;
+#else
+    return false;
+#endif
+}
 
-    for (uint32_t i = 0; checks && strcmp(checks, "1") == 0 && job->seen && i < job->seen->reader_count; i++) {
+void imp_assert_reads_recorded(const imp_job *job)
+{
+    for (uint32_t i = 0; checks_reads() && job->seen && i < job->seen->reader_count; i++) {
         const st_table_reader *reader = job->seen->readers[i];
         bool is_recorded = !reader;
         for (size_t at = 0; !is_recorded && job->reads && at < job->reads->columns.count; at++)
             is_recorded = strcmp(job->reads->columns.items[at].type, reader->type->name) == 0;
         PF_ALWAYS(is_recorded);
     }
-#else
-    (void)job;
-#endif
+}
+
+void imp_close_unread(st_snapshot *snapshot)
+{
+    for (uint32_t i = 0; snapshot && checks_reads() && i < snapshot->reader_count; i++)
+        PF_ALWAYS(!snapshot->readers[i]);
+    st_snapshot_close(snapshot);
 }
 
 void imp_forget_reads(imp_job *job)
@@ -267,7 +278,7 @@ static sluice_status compare_states(comparison *all, st_graph *graph, const st_r
     PF_TRY(st_snapshot_open_commit(graph, &reads->seen, &all->states[EARLIER], err));
     PF_TRY(st_snapshot_open_commit(graph, base, &all->states[LATER], err));
     for (all->read = 0; all->read < reads->columns.count && !all->stale; all->read++)
-        if (reads->columns.items[all->read].reliance != IMP_FOR_SPEED)
+        if (reads->columns.items[all->read].reliance != IMP_FOR_ADVICE)
             PF_TRY(compare_column(all, err));
     return all->changed_values > 0 ? search_log(all, err) : SLUICE_OK;
 }
@@ -336,6 +347,10 @@ void imp_pass_reads_to_load(imp_job *job)
         imp_forget_reads(job);
         return;
     }
+    for (uint32_t i = 0; i < job->seen->reader_count;
+         i++) /* the load's workers would inherit what the probes have unpacked */
+        if (job->seen->readers[i])
+            st_reader_drop_unpacked(job->seen->readers[i]);
     st_snapshot_close_readers(job->seen);
     reads->seen = place_of(job->seen);
     reads->for_load = (co_load_reads){check_reads, declare_reads, job, job->scratch};

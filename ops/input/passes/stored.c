@@ -3,6 +3,8 @@
  * inputs decides between the two, and the answers are the same.
  */
 #include "ops/input/passes/stored.h"
+#include "store/fragment/unpacked.h"
+#include "store/read/cell.h"
 #include "store/read/row_cursor.h"
 #include "store/state/layout.h"
 
@@ -218,33 +220,36 @@ static sluice_status find_places(probe *p, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status visit_place(const probe *p, st_row_cursor *cursor, uint64_t place, sluice_error *err)
+static sluice_status visit_place(const probe *p, uint64_t place, sluice_error *err)
 {
     const imp_stored *stored = p->stored;
     st_column columns[ST_KEY_MEMBERS_MAX + 1];
     imp_stored_row row = {columns, .count = stored->column_count};
+    st_row_at at;
 
     PF_TRY(st_place_row_id(p->reader, place, &row.id, err));
-    PF_TRY(st_row_cursor_load(cursor, place, err));
-    row.row = cursor->row;
+    PF_TRY(st_table_reader_fragment(p->reader, (uint32_t)(place >> 32), &at.fragment, err));
+    st_fragment_locate(at.fragment, (uint32_t)place, &at.batch, &at.row);
+    row.row = at.row;
     for (uint32_t i = 0; i < stored->column_count; i++)
-        columns[i] = cursor->columns[stored->columns[i]];
-    return stored->each(p->job, stored->combiner.context, &row, err);
+        PF_TRY(st_reader_cell(p->reader, at, stored->columns[i], &columns[i], NULL, err));
+    PF_TRY(stored->each(p->job, stored->combiner.context, &row, err));
+    if (st_unpacked_is_over_budget())
+        st_reader_drop_unpacked(p->reader);
+    return SLUICE_OK;
 }
 
 static sluice_status run_probe(void *context, sluice_error *err)
 {
     probe p = {((const stored_scan *)context)->job, .stored = ((const stored_scan *)context)->stored};
     sluice_status status = find_places(&p, err);
-    st_row_cursor cursor = {.reader = p.reader};
     const pf_buffer sought = p.job->key;
 
     p.job->key = (pf_buffer){0};
     for (size_t i = 0; i < p.places.count && status == SLUICE_OK; i++)
-        status = visit_place(&p, &cursor, p.places.items[i], err);
+        status = visit_place(&p, p.places.items[i], err);
     pf_buffer_free(&p.job->key);
     p.job->key = sought;
-    st_row_cursor_close(&cursor);
     for (uint32_t i = 0; i < ST_KEY_MEMBERS_MAX; i++)
         st_column_builder_free(p.builders[i]);
     PF_ARRAY_FREE(&p.places);

@@ -8,7 +8,8 @@
  *   stored.c  finds the rows, by a scan or by probes
  *   reads.c   records the reads, and checks them for the load
  *
- * Invariant: every table whose rows were read in job->seen has a recorded read. SLUICE_CHECK_READS=1 asserts that.
+ * Invariant: every table whose rows were read in job->seen has a recorded read, and no rows were read in another snapshot.
+ * SLUICE_CHECK_READS=1 asserts both.
  */
 #ifndef OPS_INPUT_PASSES_STORED_H
 #define OPS_INPUT_PASSES_STORED_H
@@ -17,11 +18,16 @@
 
 /* ---- reads.c ---- */
 
-typedef enum imp_reliance {                /* on a read, from the least */
-                            IMP_FOR_SPEED, /* it only chooses between ways to the same result */
-                            IMP_LIKE_LOADER, /* keys that become endpoints or new nodes of this type, which the loader reads itself */
-                            IMP_ON_SOUGHT, /* which rows have the values that were sought */
-                            IMP_ON_ALL     /* all values of the column */
+/* How much the result of an import depends on a read, in ascending order. */
+typedef enum imp_reliance {
+    /* Not at all: it only chooses between ways to the same rows, or leads to a message. */
+    IMP_FOR_ADVICE,
+    /* On keys that become endpoints or new nodes. The loader declares those reads itself, so they are only checked. */
+    IMP_LIKE_LOADER,
+    /* On which rows have the values that were sought. */
+    IMP_ON_SOUGHT,
+    /* On all values of the column. */
+    IMP_ON_ALL
 } imp_reliance;
 
 /* Opens job->seen unless it is open. The job owns it. There must be a graph. */
@@ -31,6 +37,7 @@ sluice_status imp_record_read_of(imp_job *job, const char *type, const char *pro
                                  uint32_t *ret_read, sluice_error *err);
 sluice_status imp_record_sought(imp_job *job, uint32_t read, const imp_key *value, sluice_error *err);
 void imp_assert_reads_recorded(const imp_job *job);
+void imp_close_unread(st_snapshot *snapshot); /* one of imp_snapshot, in which no rows were read. NULL is allowed */
 /* Sets job->options.reads. The load then fails with READ_SET_CHANGED and the reason STALE_INPUT if they do not hold. */
 void imp_pass_reads_to_load(imp_job *job);
 void imp_forget_reads(imp_job *job); /* and closes job->seen */

@@ -1,6 +1,6 @@
 /*
  * See tasks.h. The caller goes through the tasks in order. At one that has no result yet it starts a *round*, in which workers
- * run that task and the later ones, until one of them is returned to the caller.
+ * run that task and the later ones, until one of them is *returned*: handed back unfinished, for the caller to run.
  *
  * Some inputs return nearly every task. So after each round that ends early, the caller runs twice as many tasks alone before it
  * starts the next.
@@ -70,7 +70,9 @@ sluice_status imp_count_workers(imp_job *job, uint64_t bytes, unsigned *ret_work
     uint64_t memory = 0;
 
     PF_TRY(co_write_workers(&caller, bytes, WORKER_BYTES, ret_workers, &memory, err));
-    for (uint32_t i = 0; i<job->spec.input_count && * ret_workers> 1 && memory > 0; i++)
+    if (*ret_workers == 1 || memory == 0)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < job->spec.input_count; i++)
         if (strcmp(job->spec.inputs[i].dialect.format, "parquet") == 0 && memory / PARQUET_WORKER_BYTES < *ret_workers)
             *ret_workers = memory < PARQUET_WORKER_BYTES ? 1 : (unsigned)(memory / PARQUET_WORKER_BYTES);
     return SLUICE_OK;

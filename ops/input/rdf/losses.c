@@ -7,6 +7,7 @@
  *
  * The counts serve only a warning. The load does not depend on them, so they are not in its read set.
  */
+#include "ops/input/passes/stored.h"
 #include "ops/input/rdf/triples.h"
 #include "store/labels/element_text.h"
 #include "store/labels/rule_values.h"
@@ -208,6 +209,16 @@ static sluice_status count_blocks(counter *c, st_snapshot *snapshot, sluice_erro
     return SLUICE_OK;
 }
 
+/* The count only makes a warning, so it must be current only if that warning would refuse the import. */
+static sluice_status record_reads(imp_job *job, const st_type_def *type, sluice_error *err)
+{
+    const imp_reliance reliance = op_refuses(job->call, OP_WARN_VALUES_REMOVED) ? IMP_ON_ALL : IMP_FOR_ADVICE;
+
+    for (uint32_t i = 0; i < type->property_count; i++)
+        PF_TRY(imp_record_read_of(job, type->name, type->properties[i].name, reliance, &(uint32_t){0}, err));
+    return SLUICE_OK;
+}
+
 sluice_status rdf_count_losses(rdf_import *import, sluice_error *err)
 {
     imp_job *job = import->job;
@@ -216,7 +227,8 @@ sluice_status rdf_count_losses(rdf_import *import, sluice_error *err)
 
     if (job->options.mode != CO_LOAD_UPSERT || !job->base || !st_schema_find(job->base, RDF_NODE_TYPE))
         return SLUICE_OK;
-    PF_TRY(imp_snapshot(job, &snapshot, err));
+    PF_TRY(imp_see(job, &snapshot, err));
+    PF_TRY(record_reads(job, st_schema_find(job->base, RDF_NODE_TYPE), err));
     const sluice_status status = count_blocks(&c, snapshot, err);
     pf_buffer *buffers[] = {&c.stored, &c.text, &c.canonical, &c.room.buffer};
     for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++)
@@ -225,6 +237,5 @@ sluice_status rdf_count_losses(rdf_import *import, sluice_error *err)
     free(c.values.items);
     rdf_area_free(&c.block);
     st_column_builder_free(c.key);
-    st_snapshot_close(snapshot);
     return status;
 }

@@ -7,6 +7,7 @@
  * Invariant: one import leaves at most RDF_TERMS_MAX of them. Beyond that, one that replaces all rows forgets the unused names.
  */
 #include "ops/input/import/record.h"
+#include "ops/input/passes/stored.h"
 #include "ops/input/rdf/triples.h"
 #include <stdio.h>
 
@@ -94,7 +95,7 @@ sluice_status rdf_recall(rdf_import *import, rdf_recall_fn *recall, sluice_error
     if (status == SLUICE_OK)
         status = recall(import, &notes, nodes ? nodes->table : 0, err);
     st_notes_free(&notes);
-    st_snapshot_close(snapshot);
+    imp_close_unread(snapshot);
     return status;
 }
 
