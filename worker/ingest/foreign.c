@@ -40,6 +40,8 @@ static bool is_pajek(const char *head)
     head = skip_comments(head, "%#");
     if (starts(head, "*vertices") || starts(head, "*network"))
         return true;
+    if (!strchr(head, '*'))
+        return false;
     for (bool quoted = false; *head && !quoted; head = skip_comments(head, "%#")) {
         size_t counts = starts(head, "*vertices") ? strspn(head + 9, " \t0123456789") : 0;
         if (counts > 1 && strchr("\r\n", head[9 + counts]))

@@ -207,6 +207,17 @@ static wk_nature of_scalar(const wk_spelling *spelling, wk_cell_kind kind, const
     return nature;
 }
 
+static bool starts_like_a_word(const wk_cell *cell)
+{
+    return cell->length > strlen("infinity") && (cell->text[0] | 32) >= 'a' && (cell->text[0] | 32) <= 'z';
+}
+
+static bool is_shaped_like_uuid(const wk_cell *cell)
+{
+    return cell->length == 36 && cell->text[8] == '-' && cell->text[13] == '-' && cell->text[18] == '-' &&
+           cell->text[23] == '-';
+}
+
 /* What of_scalar finds for the most common cells, but sooner. False for any other. */
 static bool of_common(const wk_spelling *spelling, const wk_cell *cell, wk_nature *ret_nature)
 {
@@ -215,7 +226,7 @@ static bool of_common(const wk_spelling *spelling, const wk_cell *cell, wk_natur
 
     if (cell->kind > WK_CELL_NUMBER || cell->length == 0 || spelling->decimal_comma || spelling->date_format)
         return false;
-    if (cell->length > strlen("infinity") && (cell->text[0] | 32) >= 'a' && (cell->text[0] | 32) <= 'z') {
+    if (starts_like_a_word(cell) || is_shaped_like_uuid(cell)) {
         *ret_nature = (wk_nature){text, .possible = text};
         return true;
     }

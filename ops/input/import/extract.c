@@ -195,14 +195,19 @@ static sluice_status take_key(splitter *s, const imp_table *table, const imp_map
 {
     imp_job *job = s->job;
     const uint32_t type = imp_type_number(job, mapping->type);
-    const imp_key *known;
+    imp_key digest;
 
-    PF_TRY(imp_key_set(job, key, key_type(mapping->type), err));
     memset(s->sought[type], 0, sizeof *s->sought);
+    if (mapping->if_missing && !imp_may_rank_early(job, table))
+        return SLUICE_OK;
+    PF_TRY(imp_key_set(job, key, key_type(mapping->type), err));
     if (!mapping->if_missing)
         return imp_collect(job, &(imp_mention){.key = imp_key_digest(job, s->all->key_sets[type])}, err);
-    PF_TRY(imp_key_seek(job, s->all->key_sets[type], &known, err));
-    return known ? SLUICE_OK : imp_rank_mention(job, table, s->made_sets + type, 1, ret_is_missing, err);
+    PF_TRY(imp_key_prepare(job, s->all->key_sets[type], &digest, err));
+    if (imp_key_lookup(job, &digest))
+        return SLUICE_OK;
+    digest.set = s->made_sets + type;
+    return imp_rank_mention(job, table, digest, 1, ret_is_missing, err);
 }
 
 /* Builds the fields of a row in job->key. `target` replaces the cell of the mapping's target field; NULL. */
@@ -237,7 +242,8 @@ static sluice_status is_first_such_row(splitter *s, const imp_table *table, cons
 
     for (uint32_t i = 0; i < mapping->count; i++) /* another file may have other columns */
         PF_TRY(pf_buffer_append(&job->key, mapping->headings[i].text, mapping->headings[i].length + 1, err));
-    PF_TRY(imp_rank_mention(job, table, s->row_sets + imp_type_number(job, mapping->type), 1, ret_is_first, err));
+    PF_TRY(imp_rank_mention(job, table, imp_key_digest(job, s->row_sets + imp_type_number(job, mapping->type)), 1,
+                            ret_is_first, err));
     job->key.length = length;
     s->counts[table->number].duplicates += !*ret_is_first && !imp_is_rehearsal(job);
     return SLUICE_OK;

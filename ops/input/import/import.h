@@ -6,8 +6,8 @@
  *   plan.c            that text, inferred or given -> a schema and mappings
  *   split.c           mappings -> inputs of the loader
  *
- * Inference reaches the loader only through the plan's text, so a saved plan repeats it exactly. Everything runs in the
- * calling process, before workers are forked; what grows with the number of rows is kept in temporary files.
+ * Inference reaches the loader only through the plan's text, so a saved plan repeats it exactly. Workers run
+ * the passes over the rows (ops/input/passes), and what grows with the number of rows is kept in temporary files.
  */
 #ifndef OPS_INPUT_IMPORT_IMPORT_H
 #define OPS_INPUT_IMPORT_IMPORT_H

@@ -200,8 +200,8 @@ static sluice_status write_if_new(link_check *check, const wk_cell *key, sluice_
     bool is_new = false;
 
     if (wanted > present)
-        PF_TRY(imp_rank_mention(job, check->table, check->written, (uint32_t)(wanted - present) & INT32_MAX, &is_new,
-                                err));
+        PF_TRY(imp_rank_mention(job, check->table, imp_key_digest(job, check->written),
+                                (uint32_t)(wanted - present) & INT32_MAX, &is_new, err));
     return is_new ? write_edge(check, key, err) : SLUICE_OK;
 }
 

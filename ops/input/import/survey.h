@@ -55,10 +55,11 @@ typedef struct imp_type {
     bool implied;   /* endpoints that no input lists become its nodes */
     bool keyed;     /* edges: by their endpoints and `key`; set once the endpoints are known */
     bool referenced, keeps_label, label_lists;
-    bool shared;          /* edges of many labels */
-    bool shares_nodes;    /* of many labels */
-    bool has_padded_keys; /* which has been reported */
-    bool has_row_labels;  /* its mappings fill _labels */
+    bool shared;            /* edges of many labels */
+    bool shares_nodes;      /* of many labels */
+    bool has_several_pairs; /* of node types */
+    bool has_padded_keys;   /* which has been reported */
+    bool has_row_labels;    /* its mappings fill _labels */
     uint64_t rows;
     imp_property *properties, *key[ST_KEY_MEMBERS_MAX]; /* the key may be _row_id, which is not stored */
     uint32_t property_count, key_count;

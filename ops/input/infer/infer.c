@@ -17,16 +17,23 @@ static bool has_key(const imp_inference *in, const imp_type *type)
            (!type->undecided || type->referenced || !in->job->schema_only);
 }
 
+static void find_several_pairs(const imp_inference *in)
+{
+    IMP_EACH (const imp_group, group, in->groups)
+        IMP_EACH (const imp_pair, pair, group->pairs) {
+            const imp_pair *first = group->type->first->pairs;
+            group->type->has_several_pairs |= pair->ends[0] != first->ends[0] || pair->ends[1] != first->ends[1];
+        }
+}
+
 /* A label keeps its name if it joins one pair of node types and no other type has that name. */
 static void name_pair(imp_inference *in, const imp_type *type, imp_pair *pair)
 {
     const st_schema *base = in->job->base;
     const char *full = imp_format(in->job, "%s_%s_%s", pair->ends[0]->name, type->name, pair->ends[1]->name);
-    bool plain = !type->shared && !imp_type_find(in, type->name, false) && !(base && st_schema_find(base, full));
+    bool plain = !type->shared && !type->has_several_pairs && !imp_type_find(in, type->name, false) &&
+                 !(base && st_schema_find(base, full));
 
-    IMP_EACH (const imp_group, group, in->groups)
-        IMP_EACH (const imp_pair, other, plain && group->type == type ? group->pairs : NULL)
-            plain &= other->ends[0] == pair->ends[0] && other->ends[1] == pair->ends[1];
     if (base && type->known)
         plain = pair->ends[0]->known == &base->types[type->known->from] &&
                 pair->ends[1]->known == &base->types[type->known->to];
@@ -496,6 +503,7 @@ sluice_status imp_infer(imp_job *job, bool sample, sluice_error *err)
     if (in->again)
         return imp_infer(job, false, err);
     PF_TRY(imp_settle_links(in, err));
+    find_several_pairs(in);
     IMP_EACH (imp_group, group, in->groups)
         IMP_EACH (imp_pair, pair, group->pairs)
             name_pair(in, group->type, pair);

@@ -18,6 +18,8 @@
 #define RANGE_BYTES     (UINT64_C(2) << 20) /* of input, whose keys make a table that stays in the cache */
 #define RANGES_MAX      1024u
 #define TABLE_ALIGNMENT 64u
+#define ROW_BYTES_LEAST 4u
+#define EARLY_WORDS_MAX (UINT64_C(1) << 22)
 #define RECENT_SLOTS    16384u
 #define RANK_TAG        0x80000000u /* in the tag of imp_rank_mention, whose other bits are its quota */
 
@@ -37,6 +39,7 @@ typedef struct recent_mention {
 
 typedef struct shared_files {
     _Atomic uint64_t block_bytes, layer_bytes;
+    _Atomic uint64_t early_rows[]; /* a bit for each row with an early mention. Rows may share one */
 } shared_files;
 
 typedef struct built_range {
@@ -63,10 +66,38 @@ typedef struct imp_collector {
     PF_ARRAY(uint64_t) blocks; /* their offsets */
     pf_scratch *block_file, *layer_file;
     pf_shared_memory memory;
+    uint64_t early_words; /* of early_rows; 0 if it is not to be trusted */
     built_range *built;
 } imp_collector;
 
 /* ---- combining ---- */
+
+static shared_files *files_of(const imp_collector *self)
+{
+    return self->memory.address;
+}
+
+/* Successive rows have successive bits, so reading them causes no cache miss. */
+static uint64_t bit_of_row(const imp_collector *self, uint64_t table, uint64_t row)
+{
+    return ((st_mix(table) >> 1) + row) & (self->early_words * 64 - 1);
+}
+
+static void mark_early_row(const imp_collector *self, const imp_key *mention)
+{
+    const uint64_t bit = bit_of_row(self, mention->table, mention->line);
+    atomic_fetch_or_explicit(&files_of(self)->early_rows[bit / 64], UINT64_C(1) << bit % 64, memory_order_relaxed);
+}
+
+bool imp_may_rank_early(const imp_job *job, const imp_table *table)
+{
+    const imp_collector *self = job->collector;
+
+    if (self->mode != REPLAYING || self->early_words == 0)
+        return true;
+    const uint64_t bit = bit_of_row(self, table->number, table->row);
+    return atomic_load_explicit(&files_of(self)->early_rows[bit / 64], memory_order_relaxed) >> bit % 64 & 1;
+}
 
 /* The entry holds the place of the last early mention: its table, its row in `line`, and its number within that row in the lower
  * half of `row_hash`. The upper half counts the early mentions. */
@@ -87,19 +118,14 @@ static sluice_status combine(imp_job *job, const imp_combiner *combiner, const i
     bool is_new;
 
     PF_TRY(imp_key_put(job, mention->key, &entry, &is_new, err));
-    if (mention->tag & RANK_TAG)
-        (void)rank(entry, is_new, mention);
-    else if (combiner->combine)
-        PF_TRY(combiner->combine(job, combiner->context, entry, is_new, mention, err));
+    if (!(mention->tag & RANK_TAG))
+        return combiner->combine ? combiner->combine(job, combiner->context, entry, is_new, mention, err) : SLUICE_OK;
+    if (rank(entry, is_new, mention))
+        mark_early_row(job->collector, &mention->key);
     return SLUICE_OK;
 }
 
 /* ---- blocks ---- */
-
-static shared_files *files_of(const imp_collector *self)
-{
-    return self->memory.address;
-}
 
 static sluice_status write_block(imp_collector *self, sluice_error *err)
 {
@@ -212,16 +238,17 @@ static bool is_at_or_before(const imp_key *mention, const imp_key *last)
     return (uint32_t)mention->row_hash <= (uint32_t)last->row_hash;
 }
 
-sluice_status imp_rank_mention(imp_job *job, const imp_table *table, uint32_t set, uint32_t quota, bool *ret_is_early,
+sluice_status imp_rank_mention(imp_job *job, const imp_table *table, imp_key key, uint32_t quota, bool *ret_is_early,
                                sluice_error *err)
 {
     imp_collector *self = job->collector;
-    imp_mention mention = imp_mention_of(job, table, set);
+    imp_mention mention = {key, .row = table->row};
 
     PF_ASSERT(self->combiner->ranks && quota > 0 && quota < RANK_TAG);
     self->ordinal = self->table == table && self->row == table->row ? self->ordinal + 1 : 0;
     self->table = table;
     self->row = table->row;
+    mention.key.table = table->number & 0xFFFFFF;
     mention.key.line = table->row & 0xFFFFFFFFFF;
     mention.key.row_hash = self->ordinal;
     mention.tag = RANK_TAG | quota;
@@ -418,10 +445,16 @@ static sluice_status collect_by_range(imp_collector *self, uint64_t bytes, sluic
     PF_TRY(PF_NEW(self->pending, self->range_count, err));
     PF_TRY(PF_NEW(self->recent, RECENT_SLOTS, err));
     PF_TRY(pf_scratch_open(&self->block_file, err));
-    PF_TRY(pf_shared_memory_make(sizeof(shared_files), &self->memory, err));
+    self->early_words = self->combiner->ranks;
+    while (self->early_words > 0 && self->early_words < EARLY_WORDS_MAX &&
+           self->early_words * 64 < bytes / ROW_BYTES_LEAST)
+        self->early_words *= 2;
+    PF_TRY(pf_shared_memory_make(sizeof(shared_files) + self->early_words * sizeof(uint64_t), &self->memory, err));
     PF_TRY(collect_and_combine(self, &failure, err));
     pf_scratch_close(self->block_file);
     self->block_file = NULL;
+    if (failure.code != SLUICE_OK) /* the rehearsal has missed the later rows */
+        self->early_words = 0;
     if (self->combiner->ranks)
         PF_TRY(run_tasks(self, REPLAYING, err));
     if (failure.code != SLUICE_OK && err)

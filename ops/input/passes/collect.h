@@ -43,12 +43,14 @@ sluice_status imp_collect_at_once(imp_job *job, const imp_combiner *combiner,
                                   sluice_status (*run)(void *context, sluice_error *err), void *context,
                                   sluice_error *err);
 
-/* Is this one of the first `quota` mentions of job->key? Only this function and only this run may add to the set.
+/* Is this one of the first `quota` mentions of a key? Only this function and only this run may add to the set.
  *
  * With workers, the tasks run twice for that. In the first run, the *rehearsal*, the answer is no, and a task must have no effect
  * but its mentions. In the second, imp_collect does nothing. Both must call this function for the same mentions. */
-sluice_status imp_rank_mention(imp_job *job, const imp_table *table, uint32_t set, uint32_t quota, bool *ret_is_early,
+sluice_status imp_rank_mention(imp_job *job, const imp_table *table, imp_key key, uint32_t quota, bool *ret_is_early,
                                sluice_error *err);
+/* False if the answer will be no for every mention in the current row, so that a task need not ask. */
+bool imp_may_rank_early(const imp_job *job, const imp_table *table);
 bool imp_is_rehearsal(const imp_job *job);
 
 #endif
