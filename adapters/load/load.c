@@ -110,10 +110,10 @@ static sluice_status open_input(load_spec *spec, uint32_t number, sluice_error *
                                    "%s: a stream can be one input only: it cannot be read twice",
                                    pf_input_name(input->file));
     PF_TRY(pf_input_identify(input->file, &input->identity, err));
-    if (number >= OPEN_INPUTS_MAX)
+    if (number >= OPEN_INPUTS_MAX && !given->is_plain) /* detection reads it anyway */
         hold_if_small(spec, input);
     wk_source source = load_file_source(input);
-    if (pf_input_is_regular(input->file))
+    if (pf_input_is_regular(input->file) && !given->is_plain)
         PF_TRY(wk_detect(&source, input->path, given->dialect, &input->packing, &input->format, &input->dialect, err));
     find_header(spec, number); /* again, for what was detected */
     input->spooled = input->packing != WK_PACKING_NONE || !pf_input_is_regular(input->file) ||

@@ -388,16 +388,20 @@ static void put_steps(const co_load_result *result, st_json *json)
     st_json_array_end(json);
 }
 
+static void extend_hint(imp_job *job, const char *more, sluice_error *err)
+{
+    pf_hint(err, "%s", imp_format(job, "%s%s%s", err->hint, err->hint[0] ? "; " : "", more));
+}
+
 static void add_hints(imp_job *job, sluice_status status, sluice_error *err)
 {
     const bool is_unfit = status == SLUICE_CONSTRAINT_TYPE && err && !pf_error_is(err, PF_REASON_UNFIT_PROPERTY);
+    const char *remembered = is_unfit ? imp_describe_remembered_spelling(job) : NULL;
 
-    if (is_unfit && imp_evolves(job) && !strstr(err->hint, "may have rounded"))
-        pf_hint(err, "%s",
-                imp_format(job, "%s%sif the value is right, change the property's type with `schema apply`", err->hint,
-                           err->hint[0] ? "; " : ""));
-    if (is_unfit)
-        imp_hint_at_remembered_flags(job, err);
+    if (remembered)
+        extend_hint(job, remembered, err);
+    if (is_unfit && imp_evolves(job))
+        extend_hint(job, "if the value is right, change the property's type with `schema apply`", err);
     if (status == SLUICE_INVALID_NAME && imp_names_label(job))
         pf_hint(err, "%srun `sluice load GRAPH :LABEL=FILE`; or remove the colon to declare a type",
                 job->base ? "to load under a label, "

@@ -128,15 +128,23 @@ class Paths(ApiTest):
         sluice.dask.load(self.graph, {"P": ["d/[ab]*", "d/[c-f]*"]}, mode="overwrite", client="sync")
         check(self.take_warnings())
 
-    def test_the_older_of_two_namesakes_is_read_first(self) -> None:
+    def test_an_upsert_reads_the_older_of_two_namesakes_first(self) -> None:
         ages = {"d/a.csv.gz": 1, "d/a.csv": 1, "d/b.csv": 1, "d/b.csv.gz": 2, "d/c.csv.zst": 1, "d/c.csv": 2,
                 "d/c.csv.gz": 3}
         put(*ages)
         for name, seconds in ages.items():
             os.utime(name, (seconds, seconds))
-        self.graph.load({"P": "d"})
-        self.assertEqual([file for file, _ in self.stored()], list(ages))
-        self.assertEqual(_paths.expand([("P", "d")], [].append), {0: list(ages)})
+        self.assertEqual(_paths.expand([("P", "d")], [].append, upserts=True), {0: list(ages)})
+        self.graph.load({"P": "d"})  # the times of files must not change what a retry sends
+        self.assertEqual([file for file, _ in self.stored()], sorted(ages))
+
+        Path("e").mkdir()
+        Path("e/k.csv").write_text("id,n\n1,plain\n")
+        Path("e/k.csv.gz").write_bytes(gzip.compress(b"id,n\n1,packed\n"))
+        for older, winner in ("e/k.csv.gz", "plain"), ("e/k.csv", "packed"):
+            os.utime("e/k.csv"), os.utime("e/k.csv.gz"), os.utime(older, (1, 1))
+            self.done("import", "H", "e", "--mode", "upsert")
+            self.assertIn(winner, self.done("scan", "H", "k").out)
 
     def test_an_older_or_truncated_copy_is_skipped(self) -> None:
         def pack(text: bytes, suffix: str) -> bytes:

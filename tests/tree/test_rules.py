@@ -244,7 +244,7 @@ READERS_OF_WORDING = {
     "cli/error.c:fill_hint",  # the next four insert or remove a path or an address
     "host/request/files.c:host_hide_path",
     "host/runner/task.c:hide_store",
-    "ops/write/import.c:name_target",
+    "ops/write/import_new_graph.c:name_target",
     "ops/input/infer/questions.c:add_question",  # compares two errors with each other
     "worker/ingest/parquet_query.c:wk_parquet_next_batch",  # removes our prefix from DuckDB's message
 }

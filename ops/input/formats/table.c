@@ -12,7 +12,8 @@
 #include <stdlib.h>
 
 #define PROGRESS_ROWS 4096u
-#define EARLY_PIECE   65536u /* bytes per read, before the inputs are open */
+#define FEW_ROWS      64u
+#define SMALL_PIECE   4096u /* bytes per read, for so few */
 
 /* ---- columns ---- */
 
@@ -246,8 +247,10 @@ sluice_status imp_each_record(const imp_scan *scan, const wk_columns *columns, w
     wk_boundaries whole = {.bytes = input->source.size}; /* the input as one chunk */
     wk_chunk place;
     wk_shape shape;
-    wk_chunk_view view = {input, columns, input->mark, &place,
-                          .piece = job->spec.inputs ? job->spec.piece : EARLY_PIECE};
+    wk_chunk_view view = {input, columns, input->mark, &place, .piece = job->spec.piece};
+
+    if (view.piece == 0 /* the inputs are not open yet */ || (scan->limit <= FEW_ROWS && view.piece > SMALL_PIECE))
+        view.piece = SMALL_PIECE;
 
     if (scan->chunk) {
         view = *scan->chunk;

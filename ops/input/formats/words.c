@@ -7,12 +7,16 @@
 
 #define VALID_NAME_MAX 200u /* bytes */
 
+/* The headings of thousands of files pass through it many times, so it calls nothing for a word that differs at once. */
 bool imp_is_one_of(const char *text, size_t length, const char *words)
 {
-    for (size_t size; *words; words += size + (words[size] == ' ')) {
-        size = strcspn(words, " ");
-        if (size == length && strncasecmp(text, words, size) == 0)
+    while (*words) {
+        size_t size = 0;
+        while (words[size] && words[size] != ' ')
+            size++;
+        if (size == length && (size == 0 || ((text[0] ^ words[0]) & ~32) == 0) && strncasecmp(text, words, size) == 0)
             return true;
+        words += size + (words[size] == ' ');
     }
     return false;
 }

@@ -638,29 +638,23 @@ bool imp_requests_endpoint_columns(imp_job *job, const char *name)
     return false;
 }
 
-void imp_hint_at_remembered_flags(imp_job *job, sluice_error *err)
+const char *imp_describe_remembered_spelling(imp_job *job)
 {
     const wk_spelling *stated = &job->options.dialect.spelling;
     char word[PF_WORD_BYTES];
 
-    for (uint32_t i = 0; err && job->recall && i < job->recall->input_count; i++) {
+    for (uint32_t i = 0; job->recall && i < job->recall->input_count; i++) {
         const imp_reading *reading = &job->recall->inputs[i].reading;
-        const wk_spelling *own = &reading->dialect.spelling;
-        const char *flag = NULL;
-        if (own->decimal_comma && !stated->decimal_comma && strstr(err->hint, "--decimal-comma applies"))
-            flag = "--decimal-comma";
-        else if (own->date_format && !stated->date_format &&
-                 strstr(err->hint, imp_format(job, "--date-format '%s' applies", own->date_format)))
-            flag = "--date-format";
-        if (!flag || !strstr(err->text, job->tables[i].given.path))
+        const bool has_comma = reading->dialect.spelling.decimal_comma && !stated->decimal_comma;
+        const bool has_format = reading->dialect.spelling.date_format && !stated->date_format;
+        if (!has_comma && !has_format)
             continue;
-        pf_hint(err,
-                "%s is remembered from an earlier import: write the value in that way, or run `sluice imports forget "
-                "GRAPH %s` "
-                "and repeat the flags that still apply",
-                flag, pf_word(word, imp_forgettable_name(reading)));
-        return;
+        const char *name = imp_forgettable_name(reading);
+        return imp_format(job, "the graph remembers %s%s%s for %s, until `sluice imports forget GRAPH %s`",
+                          has_comma ? "--decimal-comma" : "", has_comma && has_format ? " and " : "",
+                          has_format ? "--date-format" : "", name, pf_word(word, name));
     }
+    return NULL;
 }
 
 bool imp_recalls_inference(const imp_job *job)

@@ -53,8 +53,8 @@ bool imp_is_recalled(const imp_job *job, const char *field, const char *item);
 uint32_t imp_count_recalled_links(const imp_job *job, const char *edges); /* that fill this type */
 bool imp_is_requested(imp_job *job, const char *field, const char *name); /* the request itself has --FIELD NAME=... */
 bool imp_requests_endpoint_columns(imp_job *job, const char *name);       /* and that is --endpoints with columns */
-/* Adds to the hint of a refused value that the flag which it names is remembered. */
-void imp_hint_at_remembered_flags(imp_job *job, sluice_error *err);
+/* For the hint of a refused value: the flags for numbers and dates that only the record gives; NULL. */
+const char *imp_describe_remembered_spelling(imp_job *job);
 bool imp_recalls_inference(const imp_job *job); /* a choice that only inference can follow */
 const char *imp_requested_type(const imp_job *job, const imp_table *table); /* of TYPE=FILE; else "" */
 bool imp_was_recalled(const imp_job *job, const imp_table *table, const struct imp_reading *reading); /* of any state */

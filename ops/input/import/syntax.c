@@ -324,9 +324,8 @@ static sluice_status warn_of_other_values(const syntax_choice *c, const wk_diale
     close_head(&heads[1]);
     if (found.difference)
         op_warn(c->job->call, OP_WARN_READING_DOUBTFUL,
-                "warning: %s; state the file's syntax with --delimiter, --quote, --encoding or --trim, or run `sluice "
-                "imports "
-                "forget GRAPH %s`",
+                "warning: %s; state the syntax that you mean with flags such as --delimiter and --quote, or run "
+                "`sluice imports forget GRAPH %s`",
                 found.difference, pf_word(word, imp_forgettable_name(c->reading)));
     return fail_unless_misfit(status, &cause, err);
 }
