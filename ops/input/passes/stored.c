@@ -86,6 +86,36 @@ static const st_type_def *type_of(const imp_job *job, const imp_stored *stored)
     return st_schema_find_table(st_snapshot_view(job->seen)->schema, stored->table);
 }
 
+/* Has the type or property of the base lost its name in `seen`? One that was only converted may have a new id. */
+static bool has_lost_name(const st_schema *base, const st_schema *seen, const imp_stored *stored)
+{
+    const st_type_def *known = st_schema_find(base, stored->type), *type = st_schema_find(seen, stored->type);
+
+    if (!known)
+        return false;
+    const st_type_def *same = st_schema_find_table(seen, known->table);
+    if (!type || (same && same != type))
+        return true;
+    const int before = stored->property ? st_type_find_property(known, stored->property) : -1;
+    if (before < 0)
+        return false;
+    const int by_name = st_type_find_property(type, stored->property);
+    const int by_id = same ? st_type_find_property_id(type, known->properties[before].id) : -1;
+    return by_name < 0 || (by_id >= 0 && by_id != by_name);
+}
+
+/* Every attempt uses the names of the import's base and record. Under a lost name, all values would seem to be missing. */
+static sluice_status check_names(const imp_job *job, const imp_stored *stored, sluice_error *err)
+{
+    if (!has_lost_name(job->base, st_snapshot_view(job->seen)->schema, stored))
+        return SLUICE_OK;
+    (void)pf_fail_private(
+        err, SLUICE_READ_SET_CHANGED, "another commit renamed or dropped a column that this import reads",
+        "another commit has renamed or dropped %s, or a column of it that this import reads", stored->type);
+    pf_hint(err, "run it again");
+    return SLUICE_READ_SET_CHANGED;
+}
+
 sluice_status imp_stored_open(imp_job *job, imp_stored *stored, sluice_error *err)
 {
     st_snapshot *seen;
@@ -94,6 +124,7 @@ sluice_status imp_stored_open(imp_job *job, imp_stored *stored, sluice_error *er
     if (!job->base)
         return SLUICE_OK;
     PF_TRY(imp_see(job, &seen, err));
+    PF_TRY(check_names(job, stored, err));
     PF_TRY(imp_record_read_of(job, stored->type, stored->property, stored->reliance, &stored->read, err));
     const st_type_def *type =
         st_schema_find(st_snapshot_view(seen)->schema, stored->type); /* may be newer than the base */
