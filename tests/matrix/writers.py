@@ -169,6 +169,10 @@ def add_type(state, branch="main"):
     state["branches"][branch]["other types"]["Q"] = 2
 
 
+def move_link(state):
+    state["branches"]["main"]["other types"].update(Q=4, Q_boss=1)
+
+
 def declare(state):
     state["branches"]["main"]["declares"] = True
 
@@ -233,6 +237,9 @@ WIDE = {"env": {"SLUICE_TEST_WIDE_TABLES": "1", "SLUICE_TEST_LARGE_SCHEMAS": "1"
 BORROWING = {"SLUICE_TEST_BORROW": "1"}
 NOTES = ("load", "G", "P=notes.csv", "--mode", "upsert")
 FILES["notes.csv"] = "id,note\n1,a\n2,b\n"
+LINKED = (("import", "G", "Q=linked.csv", "--link", "Q.boss=P.name"),)
+FILES.update({"linked.csv": "id,boss\n1001,n1\n1002,n2\n1003,\n", "moved.csv": "id,boss\n1001,n3\n1002,\n1003,\n1004,\n",
+              "dangling.csv": "id,boss\n1001,nobody\n"})
 MERGING = {"other": {"b": "c"}, "branches": ("main", "b")}
 
 WRITERS = [
@@ -272,6 +279,8 @@ WRITERS = [
            **loading("P=aged.csv")),
     Writer("import-branch", ("import", "G", "Q=q.csv", "--create-branch", "--branch", "made"), pool=True, branches=("made", "main"),
            does=both(make_branch, lambda state: add_type(state, "made")), other={"Q=q.csv": "Q=two.csv"}),
+    Writer("import-link", ("import", "G", "Q=moved.csv", "--as-before", "--mode", "upsert"), move_link, pool=True, prepare=LINKED,
+           **loading("Q=moved.csv", "linked.csv", "dangling.csv")),
     Writer("notes", ("imports", "forget", "G", "P"), nothing, other={"P": "K"}, bad={"P": "Q"},
            prepare=(("import", "G", "P=base.csv", "K=base-k.csv", "--mode", "sync", "--as-before"),)),
     Writer("parts", ("sluice_parts_commit", "G", "insert", "P", "new.csv", "K", "edges.csv"), insert, **loading("new.csv")),

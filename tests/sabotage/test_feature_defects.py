@@ -42,6 +42,8 @@ CATCHERS = {
     "new_edges_not_watched": (
         "statements/test_topology.c", "a_transaction_conflicts_with_a_change_of_the_edges_that_it_listed"),
     "path_timeout_ignored": ("serve/test_first_steps.py", "test_a_search_for_a_path_ends_at_its_timeout"),
+    "sought_value_not_recorded": ("cli/test_import_races.py", "test_a_link_follows_a_value_to_another_node"),
+    "import_reads_not_declared": ("cli/test_import_races.py", "test_a_link_follows_a_value_to_another_node"),
 }
 
 

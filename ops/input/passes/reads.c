@@ -7,6 +7,7 @@
  */
 #include "ops/input/passes/stored.h"
 #include "platform/reason.h"
+#include "platform/sabotage.h"
 #include "store/diff/diff.h"
 #include "store/diff/touched.h"
 #include "store/format/mix.h"
@@ -73,6 +74,8 @@ static uint64_t hash_sought(uint32_t read, const imp_key *value)
 
 sluice_status imp_record_sought(imp_job *job, uint32_t read, const imp_key *value, sluice_error *err)
 {
+    if (PF_SABOTAGE(sought_value_not_recorded))
+        return SLUICE_OK;
     return imp_stream_put(job->reads->sought, &(uint64_t){hash_sought(read, value)}, sizeof(uint64_t), err);
 }
 
@@ -331,7 +334,7 @@ static sluice_status declare_reads(void *context, const st_schema *schema, co_re
 
     for (const column_read *read = reads->columns.items; read < reads->columns.items + reads->columns.count; read++) {
         const st_type_def *type = st_schema_find(schema, read->type);
-        if (type && read->reliance >= IMP_ON_SOUGHT)
+        if (type && read->reliance >= IMP_ON_SOUGHT && !PF_SABOTAGE(import_reads_not_declared))
             PF_TRY(declare_column(type, read, declared, err));
     }
     return SLUICE_OK;
