@@ -211,7 +211,8 @@ static sluice_status ask_for_nodes(imp_job *job, const imp_link *link, const imp
     const char *counts = imp_format(job, "%llu of %llu references", (unsigned long long)trial->misses,
                                     (unsigned long long)trial->hits + trial->misses);
     const bool is_sync = job->options.mode == CO_LOAD_SYNC;
-    const char *or_omit = is_sync ? ", or --omit-dangling to keep the rows without such edges" : imp_or_skip(job);
+    const char *or_omit =
+        imp_format(job, ", or --omit-dangling to keep the rows without such edges%s", is_sync ? "" : imp_or_skip(job));
 
     if (link->column)
         PF_TRY(ask(job, link, &trial->missing,

@@ -218,8 +218,7 @@ void imp_suggest_link(imp_job *job, const imp_link *link)
     if (link->missing) {
         kind = imp_format(job, "%s, although %llu of %llu references match no node", kind,
                           (unsigned long long)link->missing, (unsigned long long)link->references);
-        const char *without_nodes = job->options.mode == CO_LOAD_SYNC ? "--omit-dangling " : "--on-error skip ";
-        remedy = link->column ? without_nodes : "--create-nodes ";
+        remedy = link->column ? "--omit-dangling " : "--create-nodes ";
     }
     op_warn(job->call, OP_WARN_EDGES_SUGGESTED, "%s.%s looks like %s; for edges, add %s%s", link->source->name,
             link->property->name, kind, remedy, imp_link_flag(job, link));

@@ -5,7 +5,7 @@
  * whose triples add up, so the user may not expect that. Each node of the input is therefore sought in the graph before the load.
  * A blank node is not: if it is stored, it has the same triples (scopes.c).
  *
- * The counts serve only a warning. The load does not depend on them, so they are not in its read set.
+ * The counts serve only a warning. So they must hold at the commit only if --strict would refuse that warning.
  */
 #include "ops/input/passes/stored.h"
 #include "ops/input/rdf/triples.h"
