@@ -23,7 +23,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(FILE_CONVERTED, "file-converted", ADVICE, "A feature of a graph file is stored in another form.") \
     X(EXPORT_MISMATCH, "export-mismatch", MISREAD, "The files of an export do not fit its schema, so types were inferred.") \
     /* The decisions of an import */ \
-    X(HEADER_DOUBTFUL, "header-doubtful", MISREAD, "A first row of text was taken for data.") \
+    X(HEADER_DOUBTFUL, "header-doubtful", MISREAD, "A row that may be a header row was taken for data.") \
     X(HEADER_BORROWED, "header-borrowed", ADVICE, "A file without a header row takes that of another.") \
     X(KIND_DOUBTFUL, "kind-doubtful", MISREAD, "A table became nodes or edges against contrary signs.") \
     X(ENDPOINTS_DOUBTFUL, "endpoints-doubtful", MISREAD, "Other columns or types may be the endpoints of some edges.") \

@@ -58,8 +58,9 @@ static sluice_status refuse_empty(const load_job *job, uint32_t input, sluice_er
     if (vanished == 0 || has_rows(job, input))
         return SLUICE_OK;
     (void)pf_fail_private(err, SLUICE_CONSTRAINT_CHECK, "an input of a sync has no rows",
-                          "%s has no rows, and the sync would delete %" PRIu64 " rows of %s",
-                          job->spec->inputs[input].path, vanished, type->name);
+                          "%s %s, and the sync would delete %" PRIu64 " rows of %s", job->spec->inputs[input].path,
+                          file_has_rows(job, input) ? "makes no rows of this type" : "has no rows", vanished,
+                          type->name);
     pf_hint(err, "if the input is complete, allow that with --max-deleted, such as --max-deleted 100%%");
     return SLUICE_CONSTRAINT_CHECK;
 }

@@ -381,7 +381,10 @@ const char *imp_valid_name(imp_job *job, wk_name text);
 /* Names match as in a load: but for case, spaces, "_" and "-". */
 bool imp_column_resembles(const imp_table *table, uint32_t column, const char *name);
 uint32_t imp_match_column(const imp_table *table, const char *name); /* the exact one, or else the only one; IMP_NONE */
-const char *imp_file_stem(imp_job *job, const char *path);           /* without extensions and part numbers */
+/* The same for two names. If they are equal, as in Person.id,Person.id, they mean the first two such columns. */
+void imp_match_endpoints(const imp_table *table, const char *const names[2], uint32_t ret_ends[2]);
+bool imp_has_endpoints(const imp_table *table, const char *const names[2]);
+const char *imp_file_stem(imp_job *job, const char *path); /* without extensions and part numbers */
 wk_heading imp_split_heading(const imp_column *column, const char *text);
 
 /* ---- padding.c ---- */

@@ -112,6 +112,25 @@ uint32_t imp_match_column(const imp_table *table, const char *name)
     return count == 1 ? found : IMP_NONE;
 }
 
+void imp_match_endpoints(const imp_table *table, const char *const names[2], uint32_t ret_ends[2])
+{
+    uint32_t found = 0;
+
+    for (int end = 0; end < 2; end++)
+        ret_ends[end] = strcmp(names[0], names[1]) == 0 ? IMP_NONE : imp_match_column(table, names[end]);
+    for (uint32_t i = 0; strcmp(names[0], names[1]) == 0 && i < table->count && found < 2; i++)
+        if (imp_column_resembles(table, i, names[0]))
+            ret_ends[found++] = i;
+}
+
+bool imp_has_endpoints(const imp_table *table, const char *const names[2])
+{
+    uint32_t ends[2];
+
+    imp_match_endpoints(table, names, ends);
+    return ends[0] != IMP_NONE && ends[1] != IMP_NONE;
+}
+
 /* As Spark, Dask, Hive, DuckDB, polars and pyarrow name the parts of a table, whose name is then its directory's. */
 static bool is_part_name(const char *name)
 {

@@ -12,9 +12,12 @@
 
 typedef struct extracted_counts {
     uint64_t missing_nodes;
-    uint64_t references, dangling; /* of the links that omit dangling ones */
     uint64_t duplicates;
 } extracted_counts;
+
+typedef struct reference_counts { /* of the links that omit dangling ones */
+    uint64_t all, dangling;
+} reference_counts;
 
 typedef struct splitter {
     imp_job *job;
@@ -25,8 +28,9 @@ typedef struct splitter {
         uint64_t row;
         uint32_t column;
         bool found;
-    } (*sought)[2];           /* per type of the schema and endpoint: the last lookup */
-    extracted_counts *counts; /* per table */
+    } (*sought)[2];               /* per type of the schema and endpoint: the last lookup */
+    extracted_counts *counts;     /* per table */
+    reference_counts *references; /* per type of the schema */
     bool second_pass;
     struct label_field {
         const st_type_def *type;
@@ -303,10 +307,10 @@ static sluice_status extract_target(void *context, const wk_cell *key, const wk_
 {
     const linked_row *row = context;
     imp_job *job = row->splitter->job;
-    extracted_counts *counts = &row->splitter->counts[row->table->number];
 
     if (row->mapping->omits_dangling && !imp_is_rehearsal(job)) {
-        counts->references++;
+        reference_counts *counts = &row->splitter->references[imp_type_number(job, row->mapping->type)];
+        counts->all++;
         counts->dangling += !key && !fault;
     }
     if (key)
@@ -508,6 +512,9 @@ static sluice_status extract_piece(void *context, imp_piece *piece, sluice_error
     for (const imp_mapping *m = table->mappings; m < table->mappings + table->mapping_count; m++) {
         scan->shows_records |= scan->with_malformed && m->to_column;
         is_needed |= is_in_pass(s, m) && mentions_keys(s, m);
+        if (m->omits_dangling)
+            PF_TRY(imp_tally(s->job, &s->references[imp_type_number(s->job, m->type)], sizeof *s->references,
+                             imp_merge_counts, err));
     }
     table->stop = false;
     if (!is_needed)
@@ -558,19 +565,19 @@ static sluice_status run_pass(splitter *s, sluice_error *err)
 static void count_results(const splitter *s)
 {
     imp_job *job = s->job;
-    uint64_t references = 0;
 
     job->missing_nodes = job->dangling = 0;
-    for (uint32_t i = 0; i < job->table_count; i++) {
+    for (uint32_t i = 0; i < job->table_count; i++)
         job->missing_nodes += s->counts[i].missing_nodes;
-        job->dangling += s->counts[i].dangling;
-        references += s->counts[i].references;
+    for (uint32_t i = 0; i < job->schema->type_count; i++) {
+        const reference_counts *counts = &s->references[i];
+        job->dangling += counts->dangling;
+        if (counts->dangling > 1 && counts->dangling * 2 > counts->all)
+            op_warn(job->call, OP_WARN_LINK_DOUBTFUL,
+                    "warning: %llu of %llu references match no node, so most edges %s are omitted; check the target of "
+                    "--link",
+                    (unsigned long long)counts->dangling, (unsigned long long)counts->all, job->schema->types[i].name);
     }
-    if (job->dangling > 1 && job->dangling * 2 > references)
-        op_warn(job->call, OP_WARN_LINK_DOUBTFUL,
-                "warning: %llu of %llu references match no node, so most edges of the links are omitted; check the "
-                "targets of --link",
-                (unsigned long long)job->dangling, (unsigned long long)references);
 }
 
 sluice_status imp_extract(imp_extraction *extraction, sluice_error *err)
@@ -581,6 +588,7 @@ sluice_status imp_extract(imp_extraction *extraction, sluice_error *err)
 
     job->sets += 2 * types;
     IMP_NEW(job, s.sought, types);
+    IMP_NEW(job, s.references, types);
     IMP_NEW(job, s.counts, job->table_count);
     sluice_status status = run_pass(&s, err);
     s.second_pass = true;

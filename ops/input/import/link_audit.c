@@ -122,6 +122,15 @@ static void make_set(numbers *hashes)
     hashes->count = kept;
 }
 
+static bool is_subset(const numbers *part, const numbers *all)
+{
+    size_t found = 0;
+
+    for (size_t i = 0; i < all->count && found < part->count; i++)
+        found += all->items[i] == part->items[found];
+    return found == part->count;
+}
+
 /* The node in a->rows[NODES]. */
 static sluice_status examine_node(audit *a, sluice_error *err)
 {
@@ -139,9 +148,9 @@ static sluice_status examine_node(audit *a, sluice_error *err)
         PF_TRY(add_linked_value(a, a->edges.items[i], err));
     make_set(&a->wanted);
     make_set(&a->linked);
-    a->is_stale |= a->wanted.count != a->linked.count;
-    for (size_t i = 0; i < a->wanted.count && !a->is_stale; i++)
-        a->is_stale = a->wanted.items[i] != a->linked.items[i];
+    a->is_stale |= !is_subset(&a->linked, &a->wanted);
+    if (!a->only_targets) /* else the write has the link, and may have omitted a dangling reference */
+        a->is_stale |= a->wanted.count != a->linked.count;
     return SLUICE_OK;
 }
 

@@ -66,6 +66,16 @@ const char *imp_choice(const imp_job *job, const char *field, const char *type)
     return NULL;
 }
 
+void imp_chosen_columns(imp_job *job, const char *choice, const char *ret_names[2])
+{
+    ret_names[0] = ret_names[1] = NULL;
+    for (int end = 0; end < 2 && choice; end++, choice = strchr(choice, ',')) {
+        choice += (size_t)end + strcspn(choice + end, ":,");
+        if (*choice == ':')
+            ret_names[end] = imp_format(job, "%.*s", (int)strcspn(choice + 1, ","), choice + 1);
+    }
+}
+
 /* ---- columns ---- */
 
 /* A column outside any envelope with one of these names, or with one of these words after its colon. */

@@ -340,16 +340,11 @@ static sluice_status add_choice(imp_job *job, const char *field, const char *ite
     return SLUICE_OK;
 }
 
-static bool has_column(const imp_table *table, const char *name)
-{
-    return table->json /* its columns are not known yet */ || imp_match_column(table, name) != IMP_NONE;
-}
-
-/* One choice covers all files of a name, so each of them must have the columns. */
+/* One choice covers all files of a name, so each of them must have the columns. Those of JSON are not known yet. */
 static bool all_have_columns(imp_job *job, const char *name, const char *const columns[2])
 {
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++)
-        if (strcmp(name_of(table), name) == 0 && !(has_column(table, columns[0]) && has_column(table, columns[1])))
+        if (strcmp(name_of(table), name) == 0 && !table->json && !imp_has_endpoints(table, columns))
             return false;
     return true;
 }

@@ -194,8 +194,7 @@ static void observe_syntax(const recording *r, const imp_table *first, const wk_
 
 static bool has_columns(const imp_table *table, const imp_stored_endpoints *ends)
 {
-    return ends->columns[0] && imp_match_column(table, ends->columns[0]) != IMP_NONE &&
-           imp_match_column(table, ends->columns[1]) != IMP_NONE;
+    return ends->columns[0] && imp_has_endpoints(table, ends->columns);
 }
 
 /* Does a choice of columns outlast the guess that was made for this file? */

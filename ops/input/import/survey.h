@@ -140,7 +140,8 @@ typedef struct imp_group {
     wk_cell label;
     imp_text *label_texts; /* of nodes: the different texts in its label column, unless it has many */
     bool has_many_labels;
-    uint32_t ends[2]; /* the endpoint columns */
+    imp_example repeated_header; /* the first row that equals the header row */
+    uint32_t ends[2];            /* the endpoint columns */
     uint64_t rows;
     imp_field *fields;
     uint32_t room;
@@ -183,6 +184,8 @@ void imp_find_pairs(const imp_job *job, const imp_table *table, imp_column_pairs
 void imp_warn_of_second_pair(imp_job *job, const imp_table *table, const imp_column_pairs *pairs);
 void imp_find_layout(const imp_job *job, const imp_table *table, imp_layout *layout);
 const char *imp_type_name(imp_inference *in, imp_group *group);
+/* The columns that a value of --endpoints names; NULL for an endpoint without one. */
+void imp_chosen_columns(imp_job *job, const char *choice, const char *ret_names[2]);
 const char *imp_choice(const imp_job *job, const char *field, const char *type); /* VALUE of --field TYPE=VALUE; NULL */
 
 /* headers.c */

@@ -119,7 +119,7 @@ static sluice_status rate_table(const syntax_choice *c, imp_table *table, dialec
     if (table->dialect.columns || table->dialect.quote_given)
         PF_TRY(
             imp_scan_run(&(imp_scan){c->job, table, COMPARED_ROWS, examine_row, &signs, .with_malformed = true}, err));
-    if (imp_has_padded_heading(table))
+    if (imp_has_padded_heading(table) || table->dialect.no_header)
         PF_TRY(imp_mark_padded_columns(c->job, table, err));
     found.uses_quotes = signs.has_quotes;
     found.has_padding = imp_find_padded_column(table) != IMP_NONE;
@@ -128,7 +128,9 @@ static sluice_status rate_table(const syntax_choice *c, imp_table *table, dialec
         return SLUICE_OK;
     for (uint32_t i = 0; i < table->count; i++) {
         const char *heading = table->columns[i].heading;
-        const bool is_clean = c->reading->padding != IMP_UNPADDED || !imp_is_padded(heading, strlen(heading));
+        const bool is_padded =
+            table->dialect.no_header ? table->columns[i].padded != NULL : imp_is_padded(heading, strlen(heading));
+        const bool is_clean = c->reading->padding != IMP_UNPADDED || !is_padded;
         const bool is_known = imp_is_remembered_column(c->job, c->reading, table, i);
         if (is_known)
             found.score += is_clean ? CLEAN_NAME : PADDED_NAME;

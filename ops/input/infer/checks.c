@@ -9,6 +9,21 @@
 
 #define LOOPS_AT_LEAST 2u
 
+/* ---- files that were concatenated ---- */
+
+static sluice_status check_repeated_header(imp_inference *in, const imp_group *group, sluice_error *err)
+{
+    if (!group->repeated_header.shown)
+        return SLUICE_OK;
+    return imp_add_finding(in, OP_WARN_HEADER_DOUBTFUL,
+                           imp_format(in->job,
+                                      "%s:%" PRIu64
+                                      ": this row repeats the header row, but is read as data; remove it, or "
+                                      "give the parts as separate files",
+                                      group->source->table->given.path, group->repeated_header.line),
+                           err);
+}
+
 /* ---- keys with spaces around them ---- */
 
 static bool is_text_key(const imp_type *node)
@@ -129,8 +144,10 @@ sluice_status imp_check_decisions(imp_inference *in, sluice_error *err)
                                               "columns, add --header each, and otherwise --no-header",
                                               table->given.path),
                                    err));
-    IMP_EACH (const imp_group, group, in->groups)
+    IMP_EACH (const imp_group, group, in->groups) {
+        PF_TRY(check_repeated_header(in, group, err));
         PF_TRY(check_padding(in, group, err));
+    }
     IMP_EACH (const imp_type, type, in->types)
         if (type->edge && type->first)
             PF_TRY(check_loops(in, type, err));

@@ -80,8 +80,8 @@ static sluice_status compare_endpoints(const comparison *c, const imp_group *gro
         imp_format(job, "%s or %s", endpoints_flag(c, group, from, to), endpoints_flag(c, group, to, from));
     if (!before)
         return compare_unnamed_endpoints(c, group, now, either, err);
-    const uint32_t ends[2] = {imp_match_column(c->table, before->columns[0]),
-                              imp_match_column(c->table, before->columns[1])};
+    uint32_t ends[2];
+    imp_match_endpoints(c->table, before->columns, ends);
     const char *both = imp_format(job, "%s, but before from %s to %s", now, before->columns[0], before->columns[1]);
     if (memcmp(ends, group->ends, sizeof ends) == 0)
         return SLUICE_OK;
@@ -91,7 +91,9 @@ static sluice_status compare_endpoints(const comparison *c, const imp_group *gro
                                endpoints_flag(c, group, imp_column_name(job, c->table, ends[0]),
                                               imp_column_name(job, c->table, ends[1]))),
                     err);
-    if (imp_has_named_endpoints(group) && !is_recalling(c))
+    const bool has_stated_names =
+        c->job->options.dialect.columns || (c->table->dialect.columns && c->earlier->has_stated_no_header);
+    if (imp_has_named_endpoints(group) && (!is_recalling(c) || has_stated_names))
         return SLUICE_OK;
     return warn(c, imp_format(job, "%s; state the direction with %s", both, either), err);
 }
@@ -140,6 +142,28 @@ static sluice_status compare_header(const comparison *c, sluice_error *err)
                 err);
 }
 
+/* Without names, a new column may be the first as well as the last. */
+static sluice_status compare_width(const comparison *c, const imp_group *group, sluice_error *err)
+{
+    const wk_dialect *dialect = &c->table->dialect;
+    const st_type_def *before = c->earlier->type;
+
+    if (c->table->format != WK_FORMAT_CSV || !dialect->no_header || dialect->columns ||
+        !c->earlier->dialect.no_header || !before)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < c->table->count; i++) {
+        const imp_property *property = group->fields[i].property;
+        if (property && imp_is_stored(property) && st_type_find_property(before, property->name) < 0)
+            return warn(c,
+                        imp_format(c->job,
+                                   "it has %u columns, which is more than before, and they are taken by position; name "
+                                   "them with --no-header --columns A,B",
+                                   c->table->count),
+                        err);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status compare_label(const comparison *c, sluice_error *err)
 {
     const char *label = c->earlier->label;
@@ -164,6 +188,7 @@ static sluice_status compare_source(const comparison *c, sluice_error *err)
         if (group->edge)
             PF_TRY(compare_endpoints(c, group, err));
         PF_TRY(compare_type(c, group, err));
+        PF_TRY(compare_width(c, group, err));
     }
     return SLUICE_OK;
 }

@@ -49,22 +49,16 @@ static void keep_best(contest *c)
 static bool follow_option(imp_job *job, imp_group *group, const char *choice)
 {
     uint32_t ends[2] = {group->ends[0], group->ends[1]};
-    bool named = false;
+    const char *names[2];
 
-    for (int end = 0; end < 2 && choice; end++, choice = strchr(choice, ',')) {
-        choice += (size_t)end + strcspn(choice + end, ":,");
-        if (*choice != ':')
-            continue;
-        const char *wanted = imp_format(job, "%.*s", (int)strcspn(choice + 1, ","), choice + 1);
-        if (strcmp(wanted, imp_column_name(job, group->source->table, ends[end])) != 0)
-            ends[end] = imp_match_column(group->source->table, wanted);
-        if (ends[end] == IMP_NONE)
-            return false;
-        named = true;
-    }
-    if (ends[0] != ends[1])
-        memcpy(group->ends, ends, sizeof ends);
-    return named && ends[0] != ends[1];
+    imp_chosen_columns(job, choice, names);
+    for (int end = 0; end < 2; end++)
+        if (names[end] && strcmp(names[end], imp_column_name(job, group->source->table, ends[end])) != 0)
+            ends[end] = imp_match_column(group->source->table, names[end]);
+    if ((!names[0] && !names[1]) || ends[0] == IMP_NONE || ends[1] == IMP_NONE || ends[0] == ends[1])
+        return false;
+    memcpy(group->ends, ends, sizeof ends);
+    return true;
 }
 
 /* A year, alone or with a month and a day in any order, as in 31/01/1995 and Jan 2019. Text without a number is a word. */

@@ -300,22 +300,29 @@ static imp_property *match_endpoint(const imp_type *type, const char *name)
 static sluice_status edges_by_choice(imp_inference *in, imp_type *type, const char *choice, sluice_error *err)
 {
     imp_job *job = in->job;
+    const imp_table *table = type->first->source->table;
+    const char *names[2];
     imp_property *first = skip_label(type, leading(type));
     imp_property *const by_position[2] = {first, first ? skip_label(type, first->next) : NULL};
     imp_property *ends[2] = {by_position[0], by_position[1]};
     const bool is_recalled = imp_recalled_record(job) && !imp_requests_endpoint_columns(job, type->name) &&
-                             !imp_requests_endpoint_columns(job, type->first->source->table->stem);
+                             !imp_requests_endpoint_columns(job, table->stem);
 
-    for (int end = 0; end < 2 && choice; end++, choice = strchr(choice, ',')) {
-        choice += end;
-        choice += strcspn(choice, ":,");
-        if (*choice != ':')
-            continue;
-        ends[end] = match_endpoint(type, imp_format(job, "%.*s", (int)strcspn(choice + 1, ","), choice + 1));
-        if (!ends[end] && is_recalled)
+    imp_chosen_columns(job, choice, names);
+    if (names[0] && names[1] && strcmp(names[0], names[1]) == 0 && imp_has_endpoints(table, names)) {
+        uint32_t columns[2];
+        imp_match_endpoints(table, names, columns);
+        for (int end = 0; end < 2; end++)
+            ends[end] = type->first->fields[columns[end]].property;
+        return make_edges(in, type, ends, err);
+    }
+    for (int end = 0; end < 2; end++) {
+        if (names[end])
+            ends[end] = match_endpoint(type, names[end]);
+        if (names[end] && !ends[end] && is_recalled)
             return make_edges(in, type, by_position, err);
-        if (!ends[end])
-            PF_TRY(find_chosen(job, type, choice + 1, &ends[end], err));
+        if (names[end] && !ends[end])
+            PF_TRY(find_chosen(job, type, names[end], &ends[end], err));
     }
     return make_edges(in, type, ends, err);
 }
