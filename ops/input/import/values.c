@@ -230,7 +230,7 @@ static void report_string(imp_job *job, const imp_type *type, const imp_property
     }
     if (values->kinds & (BIT(WK_CELL_NUMBER) | BIT(WK_CELL_BOOL)))
         hint = "its numbers and bools are stored as text";
-    const bool has_placeholder = !hint && is_placeholder(values);
+    const bool has_placeholder = !hint && first->shown && is_placeholder(values);
     if (has_placeholder)
         hint = suggest_null(job, first);
     const op_warning code = has_placeholder ? OP_WARN_NUMBERS_AS_TEXT : OP_WARN_KEPT_AS_TEXT;

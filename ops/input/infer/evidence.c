@@ -87,8 +87,8 @@ sluice_status imp_share_values(imp_inference *in, const imp_type *type, imp_prop
 {
     overlap o = {pair, ++in->job->sets, false};
 
-    PF_TRY(imp_scan_type(in, type, &(imp_group_pass){add_pair, .combiner = {&o, add_column_bit, declare_overlap}}, &o,
-                         err));
+    PF_TRY(imp_scan_type(
+        in, type, &(imp_group_pass){add_pair, .combiner = {&o, add_column_bit, .declare = declare_overlap}}, &o, err));
     *ret_shared = o.shared;
     return SLUICE_OK;
 }

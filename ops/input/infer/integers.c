@@ -118,7 +118,8 @@ static sluice_status declare_twice(imp_job *job, void *context, sluice_error *er
 sluice_status imp_unify_endpoints(imp_inference *in, imp_type *node, sluice_error *err)
 {
     census c = {.node = node};
-    const imp_group_pass pass = {count_endpoints, declare_spellings, .combiner = {&c, add_spelling, declare_twice}};
+    const imp_group_pass pass = {count_endpoints, declare_spellings,
+                                 .combiner = {&c, add_spelling, .declare = declare_twice}};
 
     if (!node->implied || node->first || node->known || node->key[0]->type != ST_STRING)
         return SLUICE_OK;

@@ -68,9 +68,9 @@ sluice_status imp_profile_columns(imp_inference *in, const imp_group *group, con
     *ret_profile = (imp_profile){0};
     IMP_EACH (imp_group, other, in->groups)
         other->work = other == group ? &p : NULL;
-    return imp_scan_groups(in, limit < in->limit ? limit : in->limit,
-                           &(imp_group_pass){add_row, declare_rows, .combiner = {&p, count_value, declare_profile}},
-                           err);
+    return imp_scan_groups(
+        in, limit < in->limit ? limit : in->limit,
+        &(imp_group_pass){add_row, declare_rows, .combiner = {&p, count_value, .declare = declare_profile}}, err);
 }
 
 static sluice_status profile_properties(imp_inference *in, const imp_type *type, imp_property *const *properties,

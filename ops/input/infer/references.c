@@ -175,7 +175,7 @@ static void weigh(search *s, const column_fit *fit)
 static sluice_status search_columns(imp_inference *in, search *s, imp_type *node, sluice_error *err)
 {
     node_scan scan = {.endpoints = s->set};
-    const imp_group_pass pass = {count_hits, declare_hits, .combiner = {&scan, note_repeat, declare_fits}};
+    const imp_group_pass pass = {count_hits, declare_hits, .combiner = {&scan, note_repeat, .declare = declare_fits}};
 
     IMP_NEW(in->job, scan.fits, node->property_count + 1);
     IMP_EACH (const imp_property, p, node->properties)
@@ -356,7 +356,8 @@ sluice_status imp_find_reference(imp_inference *in, const imp_reference *referen
     IMP_EACH (imp_group, group, in->groups)
         group->work = group == reference->group ? &s : NULL;
     PF_TRY(imp_scan_groups(
-        in, IMP_ALL_ROWS, &(imp_group_pass){mention_endpoints, .combiner = {&s, count_endpoint, declare_search}}, err));
+        in, IMP_ALL_ROWS,
+        &(imp_group_pass){mention_endpoints, .combiner = {&s, count_endpoint, .declare = declare_search}}, err));
     if (s.distinct[reference->end] == 0)
         return SLUICE_OK;
     IMP_EACH (imp_type, node, in->types)

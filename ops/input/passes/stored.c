@@ -130,7 +130,7 @@ sluice_status imp_stored_open(imp_job *job, imp_stored *stored, sluice_error *er
         st_schema_find(st_snapshot_view(seen)->schema, stored->type); /* may be newer than the base */
     if (type)
         list_columns(type, stored);
-    if (stored->column_count == 0)
+    if (!type || stored->column_count == 0)
         return SLUICE_OK;
     stored->table = type->table;
     PF_TRY(st_snapshot_count(seen, type, &rows, err));
