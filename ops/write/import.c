@@ -360,8 +360,11 @@ static sluice_status plan_and_load(imp_job *job, co_load_result *result, sluice_
 
     if (job->has_triples)
         run.kind = TRIPLES;
-    run.samples = !op_is_strict(job->call) && imp_detects_misfits(job) && !imp_loads_once(job) &&
-                  (job->base || imp_can_draft(job->call->path));
+    const bool may_draft = !op_is_strict(job->call) && imp_can_draft(job->call->path);
+    run.samples = imp_detects_misfits(job) && !imp_loads_once(job) && (job->base || may_draft);
+    if (run.kind == COLUMNS &&
+        op_is_strict(job->call)) /* its first attempt would skip inference, and the warnings of that */
+        run.samples = false;
     const sluice_status status = run_attempts(&run, err);
     if (!imp_blames_input(status, err) || !job->repeats || !job->options.request)
         return status;

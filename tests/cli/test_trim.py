@@ -58,6 +58,15 @@ class Trim(ProgramTest):
             self.assertNotEqual(result.code, 0)
             self.assertIn(said, result.err)
 
+    def test_a_strict_import_examines_the_rows_after_its_sample(self) -> None:
+        rows = "".join(f"k{i},v\n" for i in range(10_050))
+        self.done("import", "G", self.write("t.csv", "id,name\n" + rows), "--strict")
+        for last, code in ("late ,v", "keys-padded"), ("id,name", "header-doubtful"):
+            self.write("t.csv", f"id,name\n{rows}{last}\n")
+            result = self.run_program("import", "G", "t.csv", "--as-before", "--mode", "sync", "--strict")
+            self.assertRegex(result.err, f"refuses the warning {code}: t.csv:10052: ")
+            self.assertNotIn("reading all rows", result.err)
+
 
 if __name__ == "__main__":
     main()

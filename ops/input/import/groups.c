@@ -275,6 +275,17 @@ static bool repeats_header(const imp_table *table)
     return true;
 }
 
+void imp_note_signs(imp_job *job, imp_group *group)
+{
+    const imp_table *table = group->source->table;
+
+    if (!group->repeated_header.shown && repeats_header(table))
+        group->repeated_header = imp_example_of(job, table, table->cells);
+    for (uint32_t i = 0; i < table->count; i++)
+        if (imp_is_padded(table->cells[i].text, table->cells[i].length) && !group->fields[i].first_padded.shown)
+            group->fields[i].first_padded = imp_example_of(job, table, &table->cells[i]);
+}
+
 static sluice_status survey_row(void *context, imp_table *table, sluice_error *err)
 {
     group_scan *s = context;
@@ -292,15 +303,12 @@ static sluice_status survey_row(void *context, imp_table *table, sluice_error *e
                         err, "this record is marked as an edge, but has no endpoints");
     PF_TRY(fit_fields(s->in, group, err));
     group->rows++;
-    if (!group->repeated_header.shown && repeats_header(table))
-        group->repeated_header = imp_example_of(s->in->job, table, table->cells);
+    imp_note_signs(s->in->job, group);
     for (uint32_t i = 0; i < table->count; i++) {
         imp_field *field = &group->fields[i];
         const wk_cell *cell = &table->cells[i];
         imp_values_add(s->in->job, &field->values, table, cell);
         field->nulls += cell->kind == WK_CELL_NULL;
-        if (imp_is_padded(cell->text, cell->length) && field->padded++ == 0)
-            field->first_padded = imp_example_of(s->in->job, table, cell);
     }
     uint32_t label = s->source->layout.labels[group->edge];
     if (label != IMP_NONE && !group->edge)
@@ -488,7 +496,6 @@ static sluice_status append_group(imp_inference *in, imp_source *source, taken_g
     for (uint32_t i = 0; i < taken.count; i++) {
         imp_values_append(in->job, &group->fields[i].values, &taken.fields[i].values);
         group->fields[i].nulls += taken.fields[i].nulls;
-        group->fields[i].padded += taken.fields[i].padded;
         imp_merge_example(in->job, &group->fields[i].first_padded, NULL, &taken.fields[i].first_padded, 0);
     }
     while (taken.label_texts.length > 0) {

@@ -118,9 +118,8 @@ typedef struct imp_pair {
 
 typedef struct imp_field { /* a column within a group */
     imp_values values;
-    uint64_t nulls;  /* explicit ones */
-    uint64_t padded; /* values with a space at either end */
-    imp_example first_padded;
+    uint64_t nulls;           /* explicit ones */
+    imp_example first_padded; /* with a space at either end */
     imp_property *property;
     const char *suffix; /* of its heading in the plan; NULL: it is not loaded */
 } imp_field;
@@ -217,6 +216,7 @@ sluice_status imp_list_inferred(imp_job *job, const imp_table *table, const st_t
 
 /* groups.c */
 sluice_status imp_survey(imp_inference *in, sluice_error *err);
+void imp_note_signs(imp_job *job, imp_group *group); /* of the current row: sets repeated_header and first_padded */
 
 typedef sluice_status imp_group_fn(imp_inference *in, imp_group *group, sluice_error *err);
 typedef struct imp_group_pass { /* over the rows of the groups whose `work` is set (passes/pass.h) */
