@@ -77,7 +77,8 @@ static imp_key_table own_table(const imp_job *job)
     return (imp_key_table){job->keys, job->key_room};
 }
 
-static void prefetch(imp_key_table table, const imp_key *key)
+/* GCC takes a function that only prefetches for one without effect, and drops its calls unless it is inlined first. */
+static inline __attribute__((always_inline)) void prefetch(imp_key_table table, const imp_key *key)
 {
     if (table.room == 0)
         return;

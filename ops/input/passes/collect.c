@@ -20,7 +20,7 @@
 #define TABLE_ALIGNMENT 64u
 #define ROW_BYTES_LEAST 4u
 #define EARLY_WORDS_MAX (UINT64_C(1) << 22)
-#define RECENT_SLOTS    16384u
+#define RECENT_SLOTS    4096u
 #define RANK_TAG        0x80000000u /* in the tag of imp_rank_mention, whose other bits are its quota */
 
 typedef enum collecting { AT_ONCE, IN_BLOCKS, REPLAYING } collecting;
