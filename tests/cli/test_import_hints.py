@@ -61,6 +61,7 @@ WITHOUT_CASE = {
         "warning: %s adds rows; a label's scan", "warning: %s; `scan --where`", "the load is committed; the same"],
     "it needs a memory limit or a cluster": [
         "the limit follows from --memory", "increase --memory", "unpack it first", "commit with --on-error skip, too"],
+    "it needs a large file, which test_trim.py has": ["warning: %s: earlier files had text in single quotes"],
     "it needs an unusual graph": [
         "change it with `schema apply` first", "this is the property's default",
         "an import of all files with --mode sync forgets"],

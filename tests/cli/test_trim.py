@@ -67,6 +67,15 @@ class Trim(ProgramTest):
             self.assertRegex(result.err, f"refuses the warning {code}: t.csv:10052: ")
             self.assertNotIn("reading all rows", result.err)
 
+    def test_a_remembered_quote_stays_while_the_first_rows_use_no_other(self) -> None:
+        self.done("import", "G", self.write("t.csv", "'id','name'\n'a 1','old'\n"))
+        self.write("t.csv", "id,name\n" + "".join(f"k{i},v\n" for i in range(12_000)) + "'a 1',new\n")
+        night = "import", "G", "t.csv", "--as-before", "--mode", "upsert"
+        self.assertIn("refuses the warning reading-doubtful", self.run_program(*night, "--strict").err)
+        self.done(*night)
+        self.assertIn("new", self.done("get", "G", "t", "a 1").out)
+        self.done(*night, "--strict", "--quote", "'")
+
 
 if __name__ == "__main__":
     main()

@@ -48,7 +48,7 @@ typedef struct imp_column {
     st_type stored;
     bool plain;         /* a colon in the heading is part of the name */
     bool ignored;       /* by the plan */
-    const char *padded; /* if most of its first values are text with spaces around it: one of them, quoted; else NULL */
+    const char *padded; /* if most of the first rows have text with spaces around it: one of them, quoted; else NULL */
     uint64_t used_at;   /* the last row in which a mapping read it */
 
     struct wk_floats *floats; /* if set, a scan puts lists there where it can, and leaves their cells' text empty */

@@ -20,7 +20,7 @@ bool imp_has_padded_heading(const imp_table *table)
 
 typedef struct padding_scan {
     imp_job *job;
-    int32_t *balances; /* per column: its padded values, less the others */
+    int32_t *balances; /* per column: its padded values, less the other rows */
 } padding_scan;
 
 /* The spaces around a number or a date do not change it. */
@@ -34,7 +34,7 @@ static sluice_status count_padding(void *context, imp_table *table, sluice_error
         const wk_cell *cell = &table->cells[i];
         if (cell->kind != WK_CELL_BARE || !imp_is_padded(cell->text, cell->length) ||
             wk_nature_of(&table->dialect.spelling, cell).typed) {
-            scan->balances[i] -= cell->length > 0;
+            scan->balances[i]--;
             continue;
         }
         scan->balances[i]++;

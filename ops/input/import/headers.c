@@ -341,6 +341,12 @@ static sluice_status set_header(imp_job *job, imp_table *table, bool has_header,
     return imp_table_describe(job, table, err);
 }
 
+/* Until check_for_new_header. A row that is no valid header row is data, and may be skipped as a bad row. */
+static sluice_status try_as_header(imp_job *job, imp_table *table, sluice_error *err)
+{
+    return set_header(job, table, true, NULL) == SLUICE_OK ? SLUICE_OK : set_header(job, table, false, err);
+}
+
 /* Earlier files had no header row, so this first row stays data. */
 static sluice_status check_for_new_header(evidence *e, imp_table *table, sluice_error *err)
 {
@@ -507,8 +513,8 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
         if (table->format == WK_FORMAT_CSV)
             PF_TRY(check_delimiter(job, table, !table->dialect.no_header && header_owner(job, owners, table) == table,
                                    err));
-        if (table->format == WK_FORMAT_CSV && imp_had_no_header(job, table)) /* until check_for_new_header */
-            PF_TRY(set_header(job, table, true, err));
+        if (table->format == WK_FORMAT_CSV && imp_had_no_header(job, table))
+            PF_TRY(try_as_header(job, table, err));
         if (table->json) {
             PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, find_envelope, job, .with_malformed = true}, err));
             table->count = 0;
@@ -520,7 +526,7 @@ sluice_status imp_find_headers(imp_job *job, sluice_error *err)
         if (!table->doubt)
             PF_TRY(collect_table(&e, table, err));
     for (imp_table *table = job->tables; table < end; table++) {
-        if (table->format == WK_FORMAT_CSV && imp_had_no_header(job, table))
+        if (table->format == WK_FORMAT_CSV && imp_had_no_header(job, table) && !table->dialect.no_header)
             PF_TRY(check_for_new_header(&e, table, err));
         if (table->format != WK_FORMAT_CSV || table->dialect.no_header || table->doubt)
             continue;

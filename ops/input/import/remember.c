@@ -394,6 +394,9 @@ static void observe_dialect(const recording *r, const imp_table *table, imp_read
     imp_reading_override(reading, &stated, is_delimited ? imp_option(job, "header") : &(op_value){0});
     if (is_delimited && !job->entries && !is_exception)
         observe_syntax(r, table, &used, reading);
+    if (reading->padding == IMP_PADDING_UNKNOWN && table->given.defaults && is_delimited &&
+        imp_has_padded_heading(table))
+        reading->has_stated_delimiter = true; /* only that explains such names under a record of 0.5.0 */
     if (is_delimited || reading->padding == IMP_PADDING_UNKNOWN)
         reading->padding = observe_padding(r, table);
 }

@@ -5,8 +5,7 @@
 #include "worker/ingest/tidy.h"
 #include <inttypes.h>
 
-#define HEAD_BYTES    65536u /* as many as detection sees */
-#define COMPARED_ROWS 200u
+#define HEAD_BYTES 65536u /* as many as detection sees */
 
 enum { UNREADABLE = -1, PADDED_NAME = 1, CLEAN_NAME = 2 }; /* the parts of a score */
 
@@ -18,6 +17,7 @@ typedef struct file_head { /* as a table. It must not be moved */
     uint64_t taken;
     pf_buffer text;
     wk_memory_source memory;
+    bool is_partial;
 } file_head;
 
 static sluice_status take_bytes(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
@@ -52,9 +52,10 @@ static sluice_status open_head(imp_job *job, const load_input *file, const wk_di
     if (table->format != WK_FORMAT_CSV || table->dialect.rival)
         return pf_fail(err, SLUICE_INPUT_SYNTAX, "the file has no certain delimiter");
     const sluice_status status = wk_tidy(packing, table->format, &table->dialect, &flow, err);
-    if (status != SLUICE_CANCELLED)
+    h->is_partial = status == SLUICE_CANCELLED;
+    if (!h->is_partial)
         PF_TRY(status);
-    while (status == SLUICE_CANCELLED && h->text.length > 0 && h->text.data[h->text.length - 1] != '\n')
+    while (h->is_partial && h->text.length > 0 && h->text.data[h->text.length - 1] != '\n')
         h->text.length--;
     h->memory = (wk_memory_source){h->text.data, h->text.length};
     table->input =
@@ -86,6 +87,7 @@ typedef struct syntax_choice {
     imp_job *job;
     const load_input *file;
     const imp_reading *reading;
+    bool may_lack_quote; /* the remembered one was only detected */
 } syntax_choice;
 
 typedef struct dialect_fit {
@@ -93,6 +95,7 @@ typedef struct dialect_fit {
     bool is_exact;    /* every column has a remembered name */
     bool has_padding; /* in the values of some column */
     bool uses_quotes;
+    bool is_partial;    /* the file goes on after its head */
     bool names_columns; /* the first row reads like a header row */
 } dialect_fit;
 
@@ -111,14 +114,20 @@ static sluice_status examine_row(void *context, imp_table *table, sluice_error *
     return SLUICE_OK;
 }
 
+/* Detection skips the spaces after delimiters, so earlier files kept them only if their delimiter was stated. */
+static bool keeps_padding(const imp_reading *reading)
+{
+    return reading->padding == IMP_PADDING_UNKNOWN || (reading->padding == IMP_PADDED && reading->has_stated_delimiter);
+}
+
 static sluice_status rate_table(const syntax_choice *c, imp_table *table, dialect_fit *ret_fit, sluice_error *err)
 {
     row_signs signs = {0};
     dialect_fit found = {.is_exact = true, .names_columns = imp_names_columns(c->job, table)};
 
-    if (table->dialect.columns || table->dialect.quote_given)
+    if (table->dialect.columns || c->may_lack_quote)
         PF_TRY(
-            imp_scan_run(&(imp_scan){c->job, table, COMPARED_ROWS, examine_row, &signs, .with_malformed = true}, err));
+            imp_scan_run(&(imp_scan){c->job, table, IMP_ALL_ROWS, examine_row, &signs, .with_malformed = true}, err));
     if (imp_has_padded_heading(table) || table->dialect.no_header)
         PF_TRY(imp_mark_padded_columns(c->job, table, err));
     found.uses_quotes = signs.has_quotes;
@@ -130,7 +139,7 @@ static sluice_status rate_table(const syntax_choice *c, imp_table *table, dialec
         const char *heading = table->columns[i].heading;
         const bool is_padded =
             table->dialect.no_header ? table->columns[i].padded != NULL : imp_is_padded(heading, strlen(heading));
-        const bool is_clean = c->reading->padding != IMP_UNPADDED || !is_padded;
+        const bool is_clean = !is_padded || keeps_padding(c->reading);
         const bool is_known = imp_is_remembered_column(c->job, c->reading, table, i);
         if (is_known)
             found.score += is_clean ? CLEAN_NAME : PADDED_NAME;
@@ -149,6 +158,7 @@ static sluice_status rate(const syntax_choice *c, const wk_dialect *dialect, dia
     *ret_fit = (dialect_fit){.score = UNREADABLE};
     if (status == SLUICE_OK)
         status = rate_table(c, &h.table, ret_fit, &cause);
+    ret_fit->is_partial = h.is_partial;
     close_head(&h);
     return fail_unless_misfit(status, &cause, err);
 }
@@ -200,8 +210,8 @@ static sluice_status find_best(const syntax_choice *c, wk_dialect *dialect, dial
         dialect_fit found;
         changes[i](&other);
         other = with_request(c->job, other);
-        if (other.trim && !remembered.trim &&
-            !best->has_padding) /* a space in the header row says nothing about values */
+        /* A space in the header row says nothing about the values, and earlier values may have kept theirs. */
+        if (other.trim && !remembered.trim && (!best->has_padding || c->reading->padding != IMP_UNPADDED))
             continue;
         PF_TRY(rate(c, &other, &found, err));
         if (found.score > best->score) {
@@ -276,11 +286,12 @@ static sluice_status compare_heads(const syntax_choice *c, const wk_dialect dial
 {
     for (int i = 0; i < 2; i++)
         PF_TRY(open_head(c->job, c->file, &dialects[i], &heads[i], err));
-    if ((found->columns = heads[0].table.count) != heads[1].table.count)
+    if ((found->columns = heads[0].table.count) != heads[1].table.count || found->columns == 0)
         return SLUICE_OK;
-    IMP_NEW(c->job, found->values, (size_t)COMPARED_ROWS * found->columns);
+    const uint64_t rows = heads[0].text.length / found->columns + 1; /* at most, of those that have all columns */
+    IMP_NEW(c->job, found->values, rows * found->columns);
     for (int i = 0; i < 2; i++) {
-        const imp_scan scan = {c->job, &heads[i].table,       COMPARED_ROWS, i ? compare_values : keep_values,
+        const imp_scan scan = {c->job, &heads[i].table,       rows, i ? compare_values : keep_values,
                                found,  .with_malformed = true};
         PF_TRY(imp_scan_run(&scan, err));
     }
@@ -334,15 +345,33 @@ static sluice_status warn_of_other_values(const syntax_choice *c, const wk_diale
 
 /* ---- the choice ---- */
 
+/* The head does not use the remembered quote. It yields to double quotes if the head has those. */
+static sluice_status choose_quote(const syntax_choice *c, wk_dialect *dialect, sluice_error *err)
+{
+    wk_dialect usual = *dialect;
+    dialect_fit found;
+
+    usual.quote = 0;
+    PF_TRY(rate(c, &usual, &found, err));
+    if (found.uses_quotes)
+        *dialect = usual;
+    else if (found.is_partial)
+        op_warn(c->job->call, OP_WARN_READING_DOUBTFUL,
+                "warning: %s: earlier files had text in single quotes, so this one is read in that way, but its first "
+                "rows have no "
+                "quotes, and a first import would expect double quotes; state the quote with --quote",
+                c->file->path);
+    return SLUICE_OK;
+}
+
 static sluice_status choose(const syntax_choice *c, wk_dialect *dialect, bool *ret_is_detected, sluice_error *err)
 {
     const wk_dialect remembered = *dialect;
     dialect_fit best;
 
     PF_TRY(find_best(c, dialect, &best, err));
-    if (dialect->quote && !c->reading->has_stated_quote &&
-        !best.uses_quotes) /* it was detected, and this file lacks it */
-        dialect->quote = 0;
+    if (c->may_lack_quote && dialect->quote && !best.uses_quotes)
+        PF_TRY(choose_quote(c, dialect, err));
     if (c->reading->has_stated_no_header && dialect->no_header && !c->job->options.dialect.no_header)
         PF_TRY(find_new_header(c, dialect, err));
     *ret_is_detected = !imp_dialects_are_equal(dialect, &remembered);
@@ -395,7 +424,8 @@ sluice_status imp_choose_syntax(imp_job *job, co_load_input *input, const imp_re
         file.is_copy = true;
     }
     PF_GOTO(status, done, pf_input_identify(file.file, &file.identity, err));
-    status = choose(&(syntax_choice){job, &file, reading}, dialect, ret_is_detected, err);
+    status = choose(&(syntax_choice){job, &file, reading, dialect->quote && !reading->has_stated_quote}, dialect,
+                    ret_is_detected, err);
 done:
     pf_input_close(file.file);
     return status;
