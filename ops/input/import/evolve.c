@@ -109,11 +109,14 @@ static sluice_status note_rounded(imp_inference *in, const imp_table *table, con
 {
     imp_job *job = in->job;
     const st_type_def *stored = &job->base->types[to->type - job->grown->types];
-    const st_property *property = &stored->properties[to->properties[column]];
+    const uint32_t at = (uint32_t)to->properties[column];
     const wk_cell *cell = &table->cells[column];
-    bool *is_noted = &to->has_rounded[to->properties[column]];
+    bool *is_noted = &to->has_rounded[at];
 
-    if (*is_noted || to->type->properties[to->properties[column]].type == property->type ||
+    if (at >= stored->property_count) /* an earlier input of this import has added it */
+        return SLUICE_OK;
+    const st_property *property = &stored->properties[at];
+    if (*is_noted || to->type->properties[at].type == property->type ||
         !wk_may_be_rounded(&table->dialect.spelling, property->type, cell->text, cell->length))
         return SLUICE_OK;
     PF_TRY(imp_require_caller(job, err));
