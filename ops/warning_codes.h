@@ -61,18 +61,24 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     /* Merges, undos, reverts and changes of schema */ \
     X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added rows that may be the same, and all are kept.") \
     X(LINK_MIXED, "link-mixed", MISREAD, "Merged rows have references that neither side had, so their edges may be wrong.") \
+    X(SUM_DOUBTFUL, "sum-doubtful", MISREAD, "The rule sum has added changes that may not be increments.") \
+    X(PATTERNS_UNITED, "patterns-united", UNITED, "Elements are united whose MERGE patterns match in only one order.") \
     X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
     X(VALUES_REMAIN, "values-remain", MISREAD, "Values stay under the name of a property that is renamed or dropped.") \
     X(VALUES_FOLLOW, "values-follow", ADVICE, "Renaming or dropping a property also changes values outside its column.") \
     X(MAP_AS_POINT, "map-as-point", MISREAD, "Restored maps become points.") \
     X(RULES_CHANGED, "rules-changed", ADVICE, "A merge changes the merge rules of its target.") \
+    X(RULE_DROPPED, "rule-dropped", DROPPED, "A change of the schema drops a merge rule.") \
     X(RULE_UNUSED, "rule-unused", ADVICE, "A merge rule names a property that the schema does not list.") \
     X(ALREADY_UNDONE, "already-undone", ADVICE, "The commit was undone before, so nothing changes.") \
+    X(NOTHING_UNDONE, "nothing-undone", ADVICE, "The commit changed no rows, so nothing changes.") \
+    X(ROWS_KEPT, "rows-kept", ADVICE, "An undo keeps rows that a later commit also brought.") \
     X(SCHEMA_KEPT, "schema-kept", ADVICE, "An undo keeps a change of the schema.") \
     /* The graph */ \
     X(STORAGE_DOUBTFUL, "storage-doubtful", ADVICE, "The directory of a new graph may not last as long as you expect.") \
     X(TYPES_MULTIPLY, "types-multiply", ADVICE, "Sets of labels have made many types.") \
     X(INDEX_MISSING, "index-missing", ADVICE, "Index files were not built, so reads are slower.") \
+    X(VECTORS_UNINDEXED, "vectors-unindexed", ADVICE, "Some vectors lie outside the column of their index.") \
     X(REPEATED, "repeated", ADVICE, "The write was committed before, and its warnings are not repeated.")
 /* clang-format on */
 
