@@ -76,6 +76,12 @@ class Trim(ProgramTest):
         self.assertIn("new", self.done("get", "G", "t", "a 1").out)
         self.done(*night, "--strict", "--quote", "'")
 
+    def test_a_header_row_in_single_quotes_confirms_the_remembered_quote(self) -> None:
+        self.done("import", "G", self.write("t.csv", "'id','name'\n'a 1','old'\n"))
+        self.write("t.csv", "'id','name'\n" + "".join(f"k{i},v\n" for i in range(12_000)) + "'a 1',new\n")
+        self.done("import", "G", "t.csv", "--as-before", "--mode", "upsert", "--strict")
+        self.assertIn("new", self.done("get", "G", "t", "a 1").out)
+
 
 if __name__ == "__main__":
     main()

@@ -18,9 +18,14 @@ bool imp_has_padded_heading(const imp_table *table)
     return false;
 }
 
+typedef struct padding_tally {
+    uint32_t padded, plain; /* the values, and the heading if it is padded */
+    bool has_empty;
+} padding_tally;
+
 typedef struct padding_scan {
     imp_job *job;
-    int32_t *balances; /* per column: its padded values, less the other rows */
+    padding_tally *tallies; /* per column */
 } padding_scan;
 
 /* The spaces around a number or a date do not change it. */
@@ -32,16 +37,27 @@ static sluice_status count_padding(void *context, imp_table *table, sluice_error
     (void)err;
     for (uint32_t i = 0; i < table->count && !table->fault; i++) {
         const wk_cell *cell = &table->cells[i];
-        if (cell->kind != WK_CELL_BARE || !imp_is_padded(cell->text, cell->length) ||
-            wk_nature_of(&table->dialect.spelling, cell).typed) {
-            scan->balances[i]--;
+        padding_tally *tally = &scan->tallies[i];
+        if (cell->kind <= WK_CELL_NULL || cell->length == 0) {
+            tally->has_empty = true;
             continue;
         }
-        scan->balances[i]++;
+        if (cell->kind != WK_CELL_BARE || !imp_is_padded(cell->text, cell->length) ||
+            wk_nature_of(&table->dialect.spelling, cell).typed) {
+            tally->plain++;
+            continue;
+        }
+        tally->padded++;
         if (!table->columns[i].padded)
             table->columns[i].padded = imp_format(scan->job, "%s", wk_shown(cell->text, cell->length, shown));
     }
     return SLUICE_OK;
+}
+
+/* All empty cells together count as one plain value, so that a single space in a sparse column proves nothing. */
+static bool is_mostly_padded(const padding_tally *tally)
+{
+    return tally->padded > tally->plain + tally->has_empty;
 }
 
 /* An error in these rows recurs when they are imported, in its proper order among the others. */
@@ -49,10 +65,12 @@ sluice_status imp_mark_padded_columns(imp_job *job, imp_table *table, sluice_err
 {
     padding_scan scan = {.job = job};
 
-    IMP_NEW(job, scan.balances, table->count + 1);
+    IMP_NEW(job, scan.tallies, table->count + 1);
+    for (uint32_t i = 0; i < table->count; i++)
+        scan.tallies[i].padded = imp_is_padded(table->columns[i].heading, strlen(table->columns[i].heading));
     (void)imp_scan_run(&(imp_scan){job, table, EXAMINED_ROWS, count_padding, &scan, .with_malformed = true}, NULL);
     for (uint32_t i = 0; i < table->count; i++)
-        if (scan.balances[i] <= 0)
+        if (!is_mostly_padded(&scan.tallies[i]))
             table->columns[i].padded = NULL;
     return SLUICE_OK;
 }

@@ -408,18 +408,30 @@ static sluice_status recall_reading(imp_job *job, const imp_table *table, const 
     return SLUICE_OK;
 }
 
+bool imp_was_padded(const imp_reading *reading, const imp_table *table, uint32_t column)
+{
+    for (size_t i = 0; i < reading->padded_columns.count; i++) {
+        const char *name = reading->padded_columns.items[i];
+        if (strcmp(name, table->columns[column].name) == 0 || imp_column_resembles(table, column, name))
+            return true;
+    }
+    return reading->padded_columns.count >= IMP_MAX_PADDED_COLUMNS;
+}
+
 static void warn_of_new_padding(imp_job *job, const imp_table *table, const imp_reading *reading)
 {
-    const uint32_t column = imp_find_padded_column(table);
+    uint32_t column = 0;
 
-    if (column == IMP_NONE || reading->padding == IMP_PADDED || job->options.dialect.delimiter)
+    while (column < table->count && (!table->columns[column].padded || imp_was_padded(reading, table, column)))
+        column++;
+    if (column == table->count || job->options.dialect.delimiter)
         return;
     op_warn(
         job->call, OP_WARN_READING_CHANGED,
         "warning: %s: column %s has spaces around its values, as in %s, which earlier files %s; --trim removes them, "
         "and --delimiter keeps them without this warning",
         table->given.path, table->columns[column].name, table->columns[column].padded,
-        reading->padding == IMP_UNPADDED ? "did not have" : "may not have had");
+        reading->padding == IMP_PADDING_UNKNOWN ? "may not have had" : "did not have");
 }
 
 static bool may_hold_nodes(const imp_job *job, const imp_table *table, const st_type_def *node)

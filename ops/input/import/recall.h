@@ -31,6 +31,7 @@ bool imp_states_headers(const imp_job *job, const imp_table *table);   /* as --h
 bool imp_shares_first_header(const imp_job *job, const imp_table *table);
 bool imp_remembers_header(const imp_job *job, const imp_table *table); /* an earlier import found one in such a file */
 bool imp_had_header(const imp_job *job, const imp_table *table);       /* and this first row has some of its names */
+bool imp_was_padded(const struct imp_reading *reading, const imp_table *table, uint32_t column);
 bool imp_is_remembered_column(const imp_job *job, const struct imp_reading *reading, const imp_table *table,
                               uint32_t column);
 bool imp_had_no_header(const imp_job *job, const imp_table *table); /* as an earlier import has detected */

@@ -213,6 +213,17 @@ static void read_origins(const st_node *root, imp_reading *reading)
         is_recorded ? op_member_bool(root, "stated_no_header") : reading->dialect.columns != NULL;
 }
 
+static sluice_status read_padded_columns(const imp_record *record, const st_node *root, imp_reading *reading,
+                                         sluice_error *err)
+{
+    IMP_EACH (const st_node, item, op_member_first(root, "padded_columns")) {
+        const char *name = text_of(record, item);
+        PF_TRY(PF_ARENA_RESERVE(record->arena, &reading->padded_columns, 1, err));
+        reading->padded_columns.items[reading->padded_columns.count++] = name ? name : "";
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status read_reading(void *context, const st_node *root, sluice_error *err)
 {
     imp_record *record = ((const note_reader *)context)->record;
@@ -229,6 +240,7 @@ static sluice_status read_reading(void *context, const st_node *root, sluice_err
     PF_TRY(read_types(record, root, "filled", &reading.filled, 0, err));
     PF_TRY(read_decisions(record, root, &reading, err));
     read_origins(root, &reading);
+    PF_TRY(read_padded_columns(record, root, &reading, err));
     PF_TRY(PF_ARENA_RESERVE(record->arena, &record->readings, 1, err));
     record->readings.items[record->readings.count++] = reading;
     return SLUICE_OK;
@@ -357,6 +369,16 @@ static void put_decisions(st_json *json, const void *value)
     st_json_array_end(json);
 }
 
+static void put_padded_columns(st_json *json, const imp_reading *reading)
+{
+    if (reading->padded_columns.count == 0)
+        return;
+    op_put_array(json, "padded_columns");
+    for (size_t i = 0; i < reading->padded_columns.count; i++)
+        st_json_lossy_text(json, reading->padded_columns.items[i], strlen(reading->padded_columns.items[i]));
+    st_json_array_end(json);
+}
+
 static void put_reading(st_json *json, const void *value)
 {
     const imp_reading *reading = value;
@@ -368,6 +390,7 @@ static void put_reading(st_json *json, const void *value)
     put_types(json, "filled", &reading->filled, 0);
     put_decisions(json, reading);
     op_put_bool(json, "padded", reading->padding == IMP_PADDED);
+    put_padded_columns(json, reading);
     put_flag(json, "stated_delimiter", reading->has_stated_delimiter);
     put_flag(json, "stated_quote", reading->has_stated_quote);
     put_flag(json, "stated_no_header", reading->has_stated_no_header);

@@ -46,6 +46,8 @@ typedef enum imp_padding { /* do the names or the values of CSV have spaces arou
                            IMP_PADDED
 } imp_padding;
 
+#define IMP_MAX_PADDED_COLUMNS 64u /* a full list stands for every column */
+
 typedef struct imp_stored_type {
     const st_type_def *type;
     uint32_t first_position;
@@ -79,6 +81,7 @@ typedef struct imp_reading { /* how the files of one name were read */
 
     /* How they came about */
     imp_padding padding;
+    PF_ARRAY(const char *) padded_columns; /* whose values kept their spaces; up to IMP_MAX_PADDED_COLUMNS */
     bool has_stated_delimiter, has_stated_quote, has_stated_no_header;
 } imp_reading;
 

@@ -335,6 +335,7 @@ static sluice_status inherit(const recording *r, const imp_reading *earlier, imp
         reading->has_stated_quote = earlier->has_stated_quote;
         reading->has_stated_no_header = earlier->has_stated_no_header;
         reading->padding = earlier->padding;
+        reading->padded_columns = earlier->padded_columns; /* observe_padding starts another list */
     } else if (is_csv(reading->format) && !earlier->dialect.no_header) {
         reading->header = IMP_HEADER_FOUND; /* its columns had names */
     }
@@ -360,12 +361,24 @@ static bool has_part_detected_again(const recording *r, const imp_table *first)
     return false;
 }
 
-static imp_padding observe_padding(const recording *r, const imp_table *first)
+static sluice_status observe_padding(const recording *r, const imp_table *first, imp_reading *reading,
+                                     sluice_error *err)
 {
-    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part))
-        if (part->format == WK_FORMAT_CSV && (imp_has_padded_heading(part) || imp_find_padded_column(part) != IMP_NONE))
-            return IMP_PADDED;
-    return IMP_UNPADDED;
+    reading->padding = IMP_UNPADDED;
+    memset(&reading->padded_columns, 0, sizeof reading->padded_columns);
+    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part)) {
+        if (part->format != WK_FORMAT_CSV)
+            continue;
+        if (imp_has_padded_heading(part) || imp_find_padded_column(part) != IMP_NONE)
+            reading->padding = IMP_PADDED;
+        for (uint32_t i = 0; i < part->count; i++) {
+            if (!part->columns[i].padded || imp_was_padded(reading, part, i))
+                continue;
+            PF_TRY(PF_ARENA_RESERVE(r->record.arena, &reading->padded_columns, 1, err));
+            reading->padded_columns.items[reading->padded_columns.count++] = part->columns[i].name;
+        }
+    }
+    return SLUICE_OK;
 }
 
 /* The flags that apply to this format. */
@@ -381,7 +394,8 @@ static wk_dialect limit_to_format(imp_job *job, const imp_table *table, wk_diale
 }
 
 /* A syntax that had to be detected again is an exception, and is not recorded. */
-static void observe_dialect(const recording *r, const imp_table *table, imp_reading *reading)
+static sluice_status observe_dialect(const recording *r, const imp_table *table, imp_reading *reading,
+                                     sluice_error *err)
 {
     imp_job *job = r->job;
     const wk_dialect used = limit_to_format(job, table, *co_load_dialect(&job->options, &table->given));
@@ -398,7 +412,8 @@ static void observe_dialect(const recording *r, const imp_table *table, imp_read
         imp_has_padded_heading(table))
         reading->has_stated_delimiter = true; /* only that explains such names under a record of 0.5.0 */
     if (is_delimited || reading->padding == IMP_PADDING_UNKNOWN)
-        reading->padding = observe_padding(r, table);
+        PF_TRY(observe_padding(r, table, reading, err));
+    return SLUICE_OK;
 }
 
 /* `earlier` may be NULL. */
@@ -418,7 +433,7 @@ static sluice_status observe(const recording *r, const imp_table *table, const i
         reading->format = earlier->format;
     if (earlier)
         PF_TRY(inherit(r, earlier, reading, err));
-    observe_dialect(r, table, reading);
+    PF_TRY(observe_dialect(r, table, reading, err));
     reading->was_planned = job->entries;
     if (job->has_triples) /* the name under which it is shown and forgotten */
         return imp_stored_types_add(r->record.arena, &reading->filled,

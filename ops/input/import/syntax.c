@@ -95,6 +95,7 @@ typedef struct dialect_fit {
     bool is_exact;    /* every column has a remembered name */
     bool has_padding; /* in the values of some column */
     bool uses_quotes;
+    char quote;         /* as stated or detected */
     bool is_partial;    /* the file goes on after its head */
     bool names_columns; /* the first row reads like a header row */
 } dialect_fit;
@@ -131,6 +132,7 @@ static sluice_status rate_table(const syntax_choice *c, imp_table *table, dialec
     if (imp_has_padded_heading(table) || table->dialect.no_header)
         PF_TRY(imp_mark_padded_columns(c->job, table, err));
     found.uses_quotes = signs.has_quotes;
+    found.quote = table->dialect.quote;
     found.has_padding = imp_find_padded_column(table) != IMP_NONE;
     const bool is_malformed = table->dialect.columns && signs.is_first_malformed; /* stated names fit any file */
     if (is_malformed || (table->count == 1 && !c->reading->has_one_column))
@@ -345,7 +347,7 @@ static sluice_status warn_of_other_values(const syntax_choice *c, const wk_diale
 
 /* ---- the choice ---- */
 
-/* The head does not use the remembered quote. It yields to double quotes if the head has those. */
+/* The first rows do not use the remembered quote. It yields to double quotes if they have those. */
 static sluice_status choose_quote(const syntax_choice *c, wk_dialect *dialect, sluice_error *err)
 {
     wk_dialect usual = *dialect;
@@ -353,13 +355,14 @@ static sluice_status choose_quote(const syntax_choice *c, wk_dialect *dialect, s
 
     usual.quote = 0;
     PF_TRY(rate(c, &usual, &found, err));
+    if (found.quote == dialect->quote) /* as from a quoted header row */
+        return SLUICE_OK;
     if (found.uses_quotes)
         *dialect = usual;
     else if (found.is_partial)
         op_warn(c->job->call, OP_WARN_READING_DOUBTFUL,
                 "warning: %s: earlier files had text in single quotes, so this one is read in that way, but its first "
-                "rows have no "
-                "quotes, and a first import would expect double quotes; state the quote with --quote",
+                "rows have no quotes, and a first import would expect double quotes; state the quote with --quote",
                 c->file->path);
     return SLUICE_OK;
 }
