@@ -8,6 +8,7 @@
 #include "query/graph/graph_impl.h"
 #include "query/graph/graph_statistics.h"
 #include "query/graph/id_form.h"
+#include "query/plan/mismatches.h"
 #include "query/run/memory_report.h"
 #include "query/vector/pipeline.h"
 #include "store/format/utf8.h"
@@ -17,7 +18,6 @@
 #define CACHE_WAYS    4
 #define CACHED_BYTES  ((size_t)256 << 10) /* a statement that needs more memory is not kept */
 #define COMPILE_BYTES ((size_t)512 << 20)
-#define MAX_WARNINGS  10
 #define OVERRUN_STEPS 10000  /* beyond four times the estimate */
 #define LONG_STEPS    500000 /* beside which planning for each set of parameters costs little */
 
@@ -41,6 +41,7 @@ static void release_plan(qy_plan *plan)
 {
     if (!plan || --plan->owners)
         return;
+    qy_mismatches_free(plan->mismatches);
     pf_arena_free(&plan->arena);
     free(plan);
 }
@@ -394,31 +395,22 @@ static const char *describe_unknown(const qy_mention *mention, pf_arena *arena)
 
 const char *const *qy_warnings(qy_run *run, size_t *count)
 {
-    const qy_mention *reported[MAX_WARNINGS];
-    const char **warnings = NULL;
-    *count = 0;
-    QY_EACH (mention, run->ast->mentions) {
-        bool skip = *count == MAX_WARNINGS || qy_graph_knows(run->graph, mention->kind, mention->name);
-        for (size_t i = 0; i < *count; i++)
-            skip = skip || (reported[i]->kind == mention->kind && qy_name_equal(reported[i]->name, mention->name));
-        if (skip)
-            continue;
-        warnings = warnings ? warnings : pf_arena_alloc(&run->arena, MAX_WARNINGS, sizeof *warnings);
-        const char *text = describe_unknown(mention, &run->arena);
-        if (!warnings || !text)
-            break;
-        reported[*count] = mention;
-        warnings[(*count)++] = text;
-    }
+    qy_warning_list list;
+    list.count = 0;
+    QY_EACH (mention, run->ast->mentions)
+        if (list.count < QY_MAX_WARNINGS && !qy_graph_knows(run->graph, mention->kind, mention->name))
+            qy_warning_add(&list, describe_unknown(mention, &run->arena));
     if (!run->warning)
         run->warning = run->pitfalls.warning ? run->pitfalls.warning : qy_growth_warning(run->graph);
-    if (run->warning && !warnings) {
-        *count = 1;
+    qy_warning_add(&list, run->warning);
+    qy_warn_of_mismatches(&run->plan->mismatches, run->ast, run->graph, run->frame, &run->arena, &list);
+    const char **texts = list.count ? pf_arena_copy(&run->arena, list.texts, list.count * sizeof *list.texts) : NULL;
+    if (!texts) { /* a procedure's warning needs no memory */
+        *count = run->warning != NULL;
         return &run->warning;
     }
-    if (run->warning && *count < MAX_WARNINGS)
-        warnings[(*count)++] = run->warning;
-    return warnings;
+    *count = list.count;
+    return texts;
 }
 
 static void free_run(qy_run *run)

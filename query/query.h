@@ -111,7 +111,8 @@ sluice_status qy_start(qy_statement *statement, qy_graph *graph, const qy_option
  * After an error only qy_finish may follow. Enter the graph's ledger (pf_ledger_enter) while pulling and encoding rows, so
  * that the store's caches follow the limit. */
 sluice_status qy_next(qy_run *run, const qy_value **row, sluice_error *err);
-/* Warnings about labels, types and properties that the graph does not have. They live as long as the run. */
+/* After the last row: warnings, such as those about names that the graph does not have, and about conditions that its
+ * schema rules out. They live as long as the run. */
 const char *const *qy_warnings(qy_run *run, size_t *count);
 /* After the last row: the lines of the plan of ANALYZE, as a list that lives as long as the run; otherwise null. */
 sluice_status qy_analysis(qy_run *run, qy_value *ret_lines);

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import itertools
 import json
+import logging
 from typing import TYPE_CHECKING, Any, Callable, Generator, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from . import _library
@@ -27,6 +28,17 @@ _FEW_ROWS = 128  # a smaller batch is made faster from rows
 
 # Yields complete lines. If it is sent True, it may yield a batch of columns instead.
 Pieces = Generator[Any, Optional[bool], None]
+
+
+@functools.lru_cache(maxsize=1024)  # so that a statement in a loop logs its warning once
+def _log_warning(text: str) -> None:
+    """As one of Python's warnings, it could become an error and hide a commit."""
+    logging.getLogger("sluice.query").warning("%s", text)
+
+
+def _log_warnings(summary: Document) -> None:
+    for text in summary.get("warnings", ()):
+        _log_warning(text)
 
 
 class Changes(NamedTuple):
@@ -52,6 +64,9 @@ class Row(tuple[Any, ...]):
 
     def __getitem__(self, key: Any) -> Any:
         return tuple.__getitem__(self, self._positions[key] if type(key) is str else key)
+
+    if TYPE_CHECKING:  # each column is a property of a subclass
+        def __getattr__(self, name: str) -> Any: ...
 
     def keys(self) -> tuple[str, ...]:
         """The column names, in order."""
@@ -110,7 +125,9 @@ class Result:
             self._take(rest)
         else:
             lines = parse_lines(rest)
-            self._summary = lines.pop()
+            self._summary = summary = lines.pop()
+            if summary:
+                _log_warnings(summary)
             self._rows = [*map(row, lines)]
 
     @property
@@ -127,6 +144,7 @@ class Result:
         if type(piece) is bytes and piece.endswith(b"}\n"):
             start = piece.rfind(b"\n", 0, -1) + 1
             piece, (summary,) = piece[:start], parse_lines(piece[start:])
+            _log_warnings(summary)
         if self._rows:
             self._rows += self._rows_of(piece)
         elif len(piece):
@@ -287,7 +305,7 @@ class Result:
 
     @property
     def warnings(self) -> list[str]:
-        """Such as a label or property that the graph does not have."""
+        """Such as an unknown label, or a condition that the schema rules out. Each text is also logged once."""
         return list(self._summarized().get("warnings", ()))
 
     @property

@@ -72,5 +72,5 @@ sluice_status qy_check_given_ids(qy_graph *graph, qy_value element_id, int64_t i
 void qy_warn_of_bytes_and_list(qy_graph *graph)
 {
     if (graph && graph->pitfalls)
-        graph->pitfalls->warning = "a byte array was compared with a list, which it never equals";
+        graph->pitfalls->warning = QY_BYTES_AND_LIST_WARNING;
 }

@@ -23,6 +23,8 @@ typedef struct qy_pitfalls {
     size_t id_count;
 } qy_pitfalls;
 
+#define QY_BYTES_AND_LIST_WARNING "a byte array was compared with a list, which it never equals"
+
 /* Both do nothing unless the graph is running a statement. */
 sluice_status qy_check_given_ids(qy_graph *graph, qy_value element_id, int64_t id, sluice_error *err);
 void qy_warn_of_bytes_and_list(qy_graph *graph); /* the graph may be NULL */

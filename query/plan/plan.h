@@ -123,6 +123,7 @@ typedef struct qy_plan {
     bool has_guesses; /* a sample or the parameters can improve its estimates */
     bool sampled;     /* they did */
     bool stale;       /* a run has taken so long that the next one samples again */
+    struct qy_mismatches *mismatches; /* from its first warnings on */
 } qy_plan;
 
 typedef enum qy_row_use { QY_USES_EACH_ROW, QY_USES_DISTINCT_ROWS, QY_USES_EXISTENCE } qy_row_use;

@@ -126,6 +126,8 @@ class Driver(BoltTest):
         self.assertIn(
             "no label `Z`", driver.execute_query("MATCH (n:Z) RETURN n").summary.notifications[0]["description"]
         )
+        summary = driver.execute_query("MATCH ()-[:R {n: $n}]->() RETURN 1", n=True).summary
+        self.assertIn("comparison with a Boolean from $n", summary.notifications[0]["description"])
         self.assertIs(self.value(driver, "CALL db.ping()"), True)
         self.assertEqual(self.value(driver, "CALL dbms.components() YIELD versions RETURN versions"), ["5.26.0"])
 

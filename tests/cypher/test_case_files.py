@@ -8,7 +8,7 @@
     plan Scan Expand      instead of rows: the operators that EXPLAIN lists
     reads<=20             a read: its operators read at most so many rows, as PROFILE counts them on committed rows
     error KIND[: WORDS]   it fails with this code or detail, has the words in its text or hint, and commits nothing
-    warning TEXT          one of its warnings; if any is listed, all must be
+    warning TEXT          one of its warnings; if any is listed, all must be. With `warning none`, it has none
     changes {name: 1}     some of its counts of changes; {} if it commits nothing
     undo                  its writes are discarded; otherwise the following statements see them
     commit                the following statements need it committed, also in a transaction
@@ -20,6 +20,7 @@ place that the error must show. The power operator has a space after it.
 import contextlib
 import dataclasses
 import json
+import logging
 import os
 import pathlib
 import re
@@ -77,7 +78,7 @@ def check_result(case: Case, result: sluice.Result) -> None:
         expect("plan", [" ".join(row[0].split()[0].rstrip(":") for row in result.all())], case.lines["plan"])
     else:
         expect("rows", normal(result.all()), normal([parse(f"[{row}]") for row in case.lines.get("=>", [])]))
-    expect("warnings", result.warnings, case.lines.get("warning", result.warnings))
+    expect("warnings", result.warnings or ["none"], case.lines.get("warning", result.warnings or ["none"]))
     for counts in map(parse, case.lines.get("changes", [])):
         expect("changes", result.changes, result.changes._replace(**counts) if counts else sluice.Changes())
         assert counts or not (result.receipt and result.receipt.commit), "it made a commit"
@@ -173,6 +174,7 @@ def check_runner() -> None:
         "^RETURN x\nerror INPUT_SYNTAX",
         "EXPLAIN MATCH (n) RETURN n\nplan Seek",
         "MATCH (n:A) RETURN n\nwarning another",
+        "MATCH (n:A) RETURN n\nwarning none",
         "CREATE ()\nchanges {nodes_created: 2}",
         "CREATE ()\nchanges {}",
         "MATCH (n) WHERE id(n) < 0 RETURN n\nreads<=1",
@@ -182,6 +184,7 @@ def check_runner() -> None:
 
 
 def main(names: list[str]) -> int:
+    logging.getLogger("sluice.query").disabled = True
     directory = pathlib.Path(__file__).with_name("cases")
     files = [directory / f"{name}.txt" for name in names] or sorted(directory.glob("*.txt"))
     assert files

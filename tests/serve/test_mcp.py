@@ -163,6 +163,8 @@ class Mcp(ApiTest):
             self.assertEqual((found["rows"][0][:3], found["rows"][0][3][1]["type"]),
                              (["NaN", "2026-01-31", None], "CITES"))
             self.assertIn("nil", found["warnings"][0])
+            found = await self.call("query", statement="MATCH (d:Doc {id: $id}) RETURN d", parameters={"id": "1"})
+            self.assertIn("is an Integer, so its comparison with a String", found["warnings"][0])
             self.assertEqual((await self.call("schema", type="CITES", at="2"))["types"][0]["rows"], 0)
             self.assertEqual((await self.call("search", type="CITES", text="method", on=["why"]))["hits"][0]["type"],
                              "CITES")

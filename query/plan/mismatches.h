@@ -1,0 +1,33 @@
+/*
+ * Mismatches: the comparisons and patterns of a statement that the schema proves can never match. They only cause warnings.
+ *
+ * The proof uses the schema alone, and anything that it cannot bound counts as a match: a property that may lie in `_extra`,
+ * a column of JSON or of a provisional type, and a variable that no MATCH or MERGE binds.
+ *
+ * The statement is studied once for each schema. What then remains for a run is the kinds of its parameters. Each of those
+ * tests ends at the first value that fits, so a sound statement does no work that grows with its parameters.
+ */
+#ifndef QUERY_PLAN_MISMATCHES_H
+#define QUERY_PLAN_MISMATCHES_H
+
+#include "query/syntax/ast.h"
+
+#define QY_MAX_WARNINGS 10
+
+typedef struct qy_mismatches qy_mismatches;
+
+typedef struct qy_warning_list {
+    const char *texts[QY_MAX_WARNINGS]; /* distinct */
+    size_t count;
+} qy_warning_list;
+
+/* Ignores the text if the list is full or has it already, and NULL, which stands for a lack of memory. */
+void qy_warning_add(qy_warning_list *list, const char *text);
+
+/* Adds the warnings of a run that has ended, so that the schema includes what its writes have added. `parameters` are by
+ * slot, and null if they are unknown. The texts are in `arena`. *kept starts as NULL, and belongs to this statement. */
+void qy_warn_of_mismatches(qy_mismatches **kept, const qy_ast *ast, qy_graph *graph, const qy_value *parameters,
+                           pf_arena *arena, qy_warning_list *warnings);
+void qy_mismatches_free(qy_mismatches *mismatches); /* NULL allowed */
+
+#endif
