@@ -3,7 +3,6 @@
 #include "ops/cypher/statement.h"
 #include "ops/write/parts.h"
 #include "platform/failpoint.h"
-#include "platform/process/watch.h"
 #include "store/value/scalar.h"
 #include <limits.h>
 #include <stdio.h>
@@ -18,12 +17,12 @@ enum { INPUT_TYPE, INPUT_KIND, INPUT_SOURCE, PER_INPUT };
 
 typedef char stream_name[300];
 
-/* A closed pipe means that the caller has died. Its write dies too, as it would have in the library. */
+/* This fails only if the caller has died, which interrupts the command (CLI_ENDS_WITH_PARENT). An armed write goes on. */
 static void send_event(void *context, const char *json)
 {
     (void)context;
-    if (fprintf(stderr, "%s\n", json) < 0 || fflush(stderr) != 0)
-        pf_leave(1);
+    (void)fprintf(stderr, "%s\n", json);
+    (void)fflush(stderr);
 }
 
 static sluice_status read_input(char *const *arguments, op_input *input, stream_name name, sluice_error *err)

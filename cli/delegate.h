@@ -14,6 +14,10 @@
 
 #include <stdint.h>
 
+/* The package sets this variable, also for an ordinary command. The end of its program then acts as one Ctrl-C: a write is
+ * cancelled unless it is armed, and a host finishes a write that it has received. */
+#define CLI_ENDS_WITH_PARENT "SLUICE_ENDS_WITH_PARENT"
+
 /* Takes the arguments after --delegate and returns the exit status. */
 int cli_delegate(char *const *arguments, uint32_t count);
 

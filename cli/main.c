@@ -26,6 +26,12 @@ int main(int argc, char **argv)
         return sluice_status_exit(SLUICE_RESOURCE_LIMIT);
     }
     free(first);
+#ifndef _WIN32 /* where the package starts no command */
+    if (getenv(CLI_ENDS_WITH_PARENT)) {
+        (void)unsetenv(CLI_ENDS_WITH_PARENT);
+        pf_end_with_parent();
+    }
+#endif
     const int status =
         argc > 1 && strcmp(argv[1], "--delegate") == 0
             ? cli_delegate(argv + 2, (uint32_t)(argc - 2))

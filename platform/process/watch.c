@@ -20,6 +20,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -73,6 +74,30 @@ void pf_release_interrupts(void)
     sigset_t interrupts;
     interrupts_of(&interrupts);
     (void)sigprocmask(SIG_UNBLOCK, &interrupts, NULL);
+}
+
+/* The kernel repeats its signal for each thread of the parent, and a second SIGTERM would end even an armed write. */
+static void interrupt_once(int number)
+{
+    const int error = errno;
+    (void)signal(number, SIG_IGN);
+    (void)kill(getpid(), SIGTERM);
+    errno = error;
+}
+
+void pf_end_with_parent(void)
+{
+    const struct sigaction action = {.sa_handler = interrupt_once, .sa_flags = SA_RESTART};
+    struct pollfd reader = {.fd = STDERR_FILENO};
+    sigset_t both; /* the parent may have ignored or blocked them */
+    (void)sigemptyset(&both);
+    (void)sigaddset(&both, SIGTERM);
+    (void)sigaddset(&both, SIGUSR2);
+    PF_ALWAYS(signal(SIGTERM, SIG_DFL) != SIG_ERR && sigaction(SIGUSR2, &action, NULL) == 0);
+    (void)sigprocmask(SIG_UNBLOCK, &both, NULL);
+    PF_ALWAYS(prctl(PR_SET_PDEATHSIG, SIGUSR2) == 0);
+    if (poll(&reader, 1, 0) == 1 && reader.revents & POLLERR)
+        (void)raise(SIGUSR2);
 }
 
 sluice_status pf_watch_open(pf_watch **ret_watch, sluice_error *err)

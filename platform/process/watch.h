@@ -11,6 +11,9 @@
  * the watch is closed changes nothing any more. Called once, by a command that must not end half-way for them. */
 void pf_hold_interrupts(void);
 void pf_release_interrupts(void); /* undoes that */
+/* From here on, this process gets one SIGTERM when the thread that started it ends, however that happens. Its standard error
+ * must be a pipe that the parent reads, which shows whether the parent has ended already. */
+void pf_end_with_parent(void);
 
 /* ---- the supervisor's wait ---- */
 

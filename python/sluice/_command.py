@@ -52,11 +52,11 @@ def _spool(given: Input, file: IO[bytes]) -> None:
 @contextlib.contextmanager
 def started(words: list[str], records: IO[bytes] | None, output: IO[bytes], descriptors: list[int],
             environment: Mapping[str, str] | None, cwd: str | None = None) -> Iterator[subprocess.Popen[bytes]]:
-    """An exception in the block cancels the command and waits for it."""
+    """An exception in the block cancels the command and waits for it. The end of this program also cancels it."""
+    variables = {**os.environ, **(environment or {}), "SLUICE_ENDS_WITH_PARENT": "1"}
     # In its own session, or the terminal's Ctrl-C and ours would make the two signals that kill without cleaning up.
     with subprocess.Popen(words, stdin=records, stdout=output, stderr=subprocess.PIPE, pass_fds=descriptors,
-                          start_new_session=True, env=environment and {**os.environ, **environment},
-                          cwd=cwd) as process:
+                          start_new_session=True, env=variables, cwd=cwd) as process:
         try:
             yield process
         except BaseException:
