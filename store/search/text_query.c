@@ -279,7 +279,7 @@ sluice_status st_query_parse(st_text_query *query, const st_search_request *requ
         weigh_clause(query, &query->clauses.items[i], request->lucene && !query->problem);
     for (size_t i = 0; i < query->terms.count; i++)
         needed += query->terms.items[i].needed;
-    if (needed > 0 || request->lucene)
+    if (needed > 0 || request->lucene || request->vector) /* the vector then ranks alone */
         return check_count(needed, ST_SEARCH_TERMS_MAX, "distinct words", err);
     pf_fail(err, SLUICE_USAGE, "the search text has no words");
     pf_hint(err, "a word consists of letters or digits; punctuation and symbols are not indexed");

@@ -123,6 +123,12 @@ class Requests(unittest.TestCase):
         self.graph.apply_schema({**SCHEMA, "nodes": {**SCHEMA["nodes"], "Doc": doc}})
         self.assertEqual(self.ids('"old stock"', vector=[1, 1], on=["tag", "w"]), [1, 2, 3, 4])
 
+    def test_a_text_without_words_leaves_the_order_to_the_vector(self) -> None:
+        by_vector = self.ids(vector=[1, 2])
+        self.assertGreater(len(by_vector), 1)
+        for text in (":=", ""):
+            self.assertEqual(self.ids(text, vector=[1, 2]), by_vector)
+
     def test_bad_requests_are_explained(self) -> None:
         cases: list[tuple[dict[str, Any], str]] = [
             ({}, "needs .*text.*vector"),
