@@ -129,6 +129,8 @@ static const char *safe_hint(const sluice_error *error)
         return error->hint;
     if (pf_has_detail(error, "holder_pid", NULL) && error->hint[0]) /* fixed text about an open transaction */
         return error->hint;
+    if (error->code == SLUICE_WRITE_CONFLICT && pf_has_detail(error, "line", NULL) && error->hint[0])
+        return error->hint; /* fixed text about an assertion */
     if (hint_of_code(error->code))
         return hint_of_code(error->code);
     switch (sluice_status_action(error->code)) {

@@ -4,6 +4,7 @@
  */
 #include "ops/spell.h"
 #include "ops/warning.h"
+#include "store/graph/creation_hint.h"
 #include "store/schema/open_hint.h"
 #include "store/schema/points.h"
 #include <stdio.h>
@@ -205,6 +206,10 @@ static void spell(char *text, size_t size, bool python)
     for (const char *at = text; *at && status == SLUICE_OK;) {
         field_reference reference;
         const char *start = at;
+        if (python && strcmp(at, ST_CREATION_HINT) == 0) {
+            status = pf_buffer_append_text(&out, "to create a graph, call Graph.open_or_create or import_graph", NULL);
+            break;
+        }
         if (strncmp(at, IMPORT_COMMAND, strlen(IMPORT_COMMAND)) == 0 &&
             ((status = append_arguments(&out, &at, python)) != SLUICE_OK || at != start))
             continue;

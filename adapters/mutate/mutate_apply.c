@@ -156,6 +156,7 @@ static sluice_status assert_record(mut_job *job, const mut_record *record, sluic
               !object->exists  ? "does not exist"
               : record->absent ? "exists"
                                : "has different values");
+    mut_hint(job, MUT_ASSERTION_HINT);
     return SLUICE_OK;
 }
 

@@ -68,7 +68,11 @@ static sluice_status miss(mut_binder *binder, mut_draft *draft, const char *kind
                                : SLUICE_NOT_FOUND,
               "%sthere is no %s %.*s", asserts ? "the assertion does not hold: " : "", kind, (int)json.length,
               json.data ? (const char *)json.data : "");
-    mut_hint(job, "give a key, or a unique value that the element has before this line; SHOW CONSTRAINTS lists those");
+    if (asserts)
+        mut_hint(job, MUT_ASSERTION_HINT);
+    else
+        mut_hint(job,
+                 "give a key, or a unique value that the element has before this line; SHOW CONSTRAINTS lists those");
     pf_buffer_free(&json);
     return status;
 }

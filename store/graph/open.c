@@ -11,6 +11,7 @@
 #include "store/bucket/bucket.h"
 #include "store/format/json.h"
 #include "store/graph/calls.h"
+#include "store/graph/creation_hint.h"
 #include "store/graph/features.h"
 #include "store/graph/increment.h"
 #include "store/graph/term.h"
@@ -197,7 +198,7 @@ static sluice_status open_in_bucket(const char *url, pf_access access, st_graph 
     pf_volume_close(volume);
     PF_TRY(status);
     pf_fail_private(err, SLUICE_NOT_FOUND, "there is no graph at this address", "there is no graph at %s", url);
-    pf_hint(err, "check the address and AWS_ENDPOINT_URL; sluice init GRAPH --schema FILE creates a graph");
+    pf_hint(err, "check the address and AWS_ENDPOINT_URL; " ST_CREATION_HINT);
     pf_set_reason(err, PF_REASON_NO_GRAPH);
     return SLUICE_NOT_FOUND;
 }
@@ -215,7 +216,7 @@ sluice_status st_graph_open(const char *path, pf_access access, st_graph **ret_g
      */
     sluice_status status = pf_volume_open(path, access, &volume, err);
     if (status == SLUICE_NOT_FOUND && err && !err->hint[0]) {
-        pf_hint(err, "check the path; sluice init GRAPH --schema FILE creates a graph");
+        pf_hint(err, "check the path; " ST_CREATION_HINT);
         pf_set_reason(err, PF_REASON_NO_GRAPH);
     }
     PF_TRY(status);

@@ -98,7 +98,10 @@ class Hints(ProgramTest):
 
     def test_who_meets_another_write_is_told_to_look_again(self):
         self.write("m.jsonl", '{"op": "assert", "node": "P", "key": 1, "equals": {"n": 999}}\n')
-        self.hint_of("WRITE_CONFLICT", "mutate", GRAPH, "m.jsonl")
+        self.assertIn("the same mutation fails", self.hint_of("WRITE_CONFLICT", "mutate", GRAPH, "m.jsonl"))
+        error = self.refused(3, "mutate", GRAPH, "m.jsonl", "--json").error
+        self.assertEqual((error["retryable"], error["action"]), (True, "retry"))
+        self.assertIn("the same mutation fails", error["hint"])
         hint = self.hint_of("READ_SET_CHANGED", "load", GRAPH, "P=p.csv", "--mode", "upsert", "--if-head", OPERATION)
         self.assertRegex(hint, "again")
 

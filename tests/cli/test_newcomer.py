@@ -133,7 +133,8 @@ class Asked(ProgramTest):
         for word, said in (("cypher", "`query`"), ("insert", "`mutate`"),  ("ls", "`describe`"), ("dump", "`export`"), ("vacuum", "`optimize`"),
                            ("checkout", "--branch"), ("fsck", "`verify`"), ("cout", "did you mean count?"), ("zzz", "`sluice help`")):
             self.assertIn(said, self.hint(2, word, "G"))
-        self.assertIn("sluice init nowhere --schema", self.hint(8, "schema", "show", "nowhere"))
+        hint = self.hint(8, "schema", "show", "nowhere")
+        self.assertRegex(hint, "sluice import nowhere .*sluice init nowhere --open.*sluice init nowhere --schema")
 
     def test_who_meets_a_conflict_can_look_at_both_sides(self):
         self.done("branch", "create", "G", "b")

@@ -337,6 +337,10 @@ class Maintenance(Case):
             graph.verify()
         self.assertTrue(caught.exception.report["problems"])
 
+    def test_the_hint_for_a_missing_graph_names_calls(self):
+        with self.assertRaisesRegex(sluice.SluiceError, "call Graph.open_or_create or import_graph"):
+            sluice.Graph.open("no such graph")
+
     def test_a_library_of_another_version_is_refused(self):
         self.assertIn(f'version = "{sluice.version()}"', pathlib.Path(SOURCE, "pyproject.toml").read_text())
         for version, reason in (("0.0.9", "is version 0.0.9"), (sluice.version(), "lacks sluice_")):
