@@ -5,16 +5,19 @@
 #include "ops/history/diff.h"
 #include "store/feed/feed.h"
 #include "store/feed/row_json.h"
+#include "store/labels/element_text.h"
 #include <stdlib.h>
 
 _Static_assert(SLUICE_CURSOR_TEXT == ST_CURSOR_TEXT, "a cursor as text");
 
 typedef struct change_walk {
     lib_guard *guard, *other_guard;
-    sluice_change_fn *each;
+    sluice_change_fn *each; /* one of these two is NULL */
+    sluice_captioned_change_fn *each_captioned;
     void *context;
     bool stopped;
     pf_buffer name; /* of the row, as an object */
+    pf_buffer caption;
     st_snapshot *from, *to;
     st_change_text text;
 } change_walk;
@@ -24,7 +27,13 @@ static const char *text_or_null(const pf_buffer *text)
     return text->length > 0 ? (const char *)text->data : NULL;
 }
 
-static sluice_status tell(change_walk *walk, const char *members, sluice_change *change, sluice_error *err)
+static sluice_status need_function(const change_walk *walk, sluice_error *err)
+{
+    return walk->each_captioned ? SLUICE_OK : lib_need((const void *)(uintptr_t)walk->each, "the function", err);
+}
+
+static sluice_status tell(change_walk *walk, const char *members, const char *caption, sluice_change *change,
+                          sluice_error *err)
 {
     walk->name.length = 0;
     if (members) {
@@ -33,7 +42,10 @@ static sluice_status tell(change_walk *walk, const char *members, sluice_change 
     }
     lib_guard_unlock(walk->other_guard);
     lib_guard_unlock(walk->guard);
-    walk->stopped = !walk->each(walk->context, change);
+    if (walk->each_captioned)
+        walk->stopped = !walk->each_captioned(walk->context, change, caption);
+    else
+        walk->stopped = !walk->each(walk->context, change);
     lib_guard_lock(walk->guard);
     lib_guard_lock(walk->other_guard);
     return walk->stopped ? pf_fail(err, SLUICE_CANCELLED, "stopped by the caller") : SLUICE_OK;
@@ -43,6 +55,7 @@ static sluice_status tell(change_walk *walk, const char *members, sluice_change 
 static sluice_status finish(change_walk *walk, sluice_status status, const sluice_error *failure, sluice_error *err)
 {
     pf_buffer_free(&walk->name);
+    pf_buffer_free(&walk->caption);
     st_change_text_free(&walk->text);
     if (status == SLUICE_OK || walk->stopped)
         return SLUICE_OK;
@@ -63,29 +76,43 @@ static sluice_status tell_difference(void *context, const st_row_change *change,
                           .type = walk->text.type_name,
                           .before = text_or_null(&walk->text.before),
                           .after = text_or_null(&walk->text.after)};
-    return tell(walk, (const char *)walk->text.name.data, &told, err);
+    walk->caption.length = 0;
+    if (walk->each_captioned)
+        PF_TRY(st_change_pattern(walk->from, walk->to, walk->text.type->table, change, &walk->caption, err));
+    if (walk->caption.length > 0)
+        PF_TRY(pf_buffer_append(&walk->caption, "", 1, err));
+    return tell(walk, (const char *)walk->text.name.data, text_or_null(&walk->caption), &told, err);
 }
 
-sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_change_fn *each, void *context,
-                          sluice_error *err)
+static sluice_status walk_difference(sluice_snapshot *from, sluice_snapshot *to, change_walk walk, sluice_error *err)
 {
     sluice_error failure = {0};
     LIB_ENTER_SNAPSHOT(from, err);
     PF_TRY(lib_check_snapshot(to, err));
     LIB_GUARD(in_other, &to->graph->guard, false, err);
-    PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
+    PF_TRY(need_function(&walk, err));
     pf_id one = *st_graph_id(from->graph->graph), two = *st_graph_id(to->graph->graph);
     if (!pf_id_equal(&one, &two))
         return pf_fail(err, SLUICE_USAGE, "the snapshots belong to different graphs");
-    change_walk walk = {.guard = entered,
-                        .other_guard = in_other,
-                        .each = each,
-                        .context = context,
-                        .from = from->snapshot,
-                        .to = to->snapshot};
+    walk.guard = entered;
+    walk.other_guard = in_other;
+    walk.from = from->snapshot;
+    walk.to = to->snapshot;
     sluice_status status =
         op_diff_rows(&(op_diff){.from = walk.from, .to = walk.to}, &walk.text, tell_difference, &walk, &failure);
     return finish(&walk, status, &failure, err);
+}
+
+sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_change_fn *each, void *context,
+                          sluice_error *err)
+{
+    return walk_difference(from, to, (change_walk){.each = each, .context = context}, err);
+}
+
+sluice_status sluice_diff_captioned(sluice_snapshot *from, sluice_snapshot *to, sluice_captioned_change_fn *each,
+                                    void *context, sluice_error *err)
+{
+    return walk_difference(from, to, (change_walk){.each_captioned = each, .context = context}, err);
 }
 
 /* ---- feeds ---- */
@@ -165,19 +192,31 @@ static sluice_status tell_event(void *context, const st_feed_event *event, sluic
                             .cursor = event->cursor};
     lib_id_text(&event->commit->id, change.commit);
     lib_id_text(&event->commit->operation, change.operation);
-    return tell(context, event->name, &change, err);
+    return tell(context, event->name, event->caption, &change, err);
 }
 
-sluice_status sluice_feed_read(sluice_feed *feed, sluice_change_fn *each, void *context, sluice_error *err)
+static sluice_status walk_feed(sluice_feed *feed, change_walk walk, sluice_error *err)
 {
     sluice_error failure = {0};
     PF_TRY(check_feed(feed, err));
     LIB_GUARD(in_feed, &feed->guard, false, err);
     LIB_ENTER(feed->graph, err);
-    PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
-    change_walk walk = {.guard = entered, .each = each, .context = context};
+    PF_TRY(need_function(&walk, err));
+    walk.guard = entered;
+    st_feed_add_captions(feed->feed, walk.each_captioned != NULL);
     sluice_status status = st_feed_read(feed->feed, tell_event, &walk, &failure);
     return finish(&walk, status, &failure, err);
+}
+
+sluice_status sluice_feed_read(sluice_feed *feed, sluice_change_fn *each, void *context, sluice_error *err)
+{
+    return walk_feed(feed, (change_walk){.each = each, .context = context}, err);
+}
+
+sluice_status sluice_feed_read_captioned(sluice_feed *feed, sluice_captioned_change_fn *each, void *context,
+                                         sluice_error *err)
+{
+    return walk_feed(feed, (change_walk){.each_captioned = each, .context = context}, err);
 }
 
 sluice_status sluice_feed_wait(sluice_feed *feed, int64_t milliseconds, bool *ret_changed, sluice_error *err)

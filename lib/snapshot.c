@@ -111,10 +111,11 @@ done:
 
 typedef struct neighbor_walk {
     lib_guard *guard;
-    sluice_neighbor_fn *each;
+    sluice_neighbor_fn *each; /* one of these two is NULL */
+    sluice_captioned_neighbor_fn *each_captioned;
     void *context;
     op_walk names;
-    pf_buffer key;
+    pf_buffer key, caption, scratch;
     bool stopped;
 } neighbor_walk;
 
@@ -126,26 +127,34 @@ static sluice_status tell_neighbor(void *context, const st_hop *hop, sluice_erro
     walk->key.length = 0;
     PF_TRY(st_key_to_json(hop->node.members, hop->node.count, hop->node.row, &walk->key, err));
     PF_TRY(pf_buffer_append(&walk->key, "", 1, err));
+    const char *key = (const char *)walk->key.data, *caption = NULL;
+    if (walk->each_captioned && st_has_generated_key(hop->node.type)) {
+        PF_TRY(op_walk_caption(&walk->names, &hop->node, &walk->scratch, &walk->caption, err));
+        PF_TRY(pf_buffer_append(&walk->caption, "", 1, err));
+        caption = (const char *)walk->caption.data;
+    }
     lib_guard_unlock(walk->guard);
-    walk->stopped = !walk->each(walk->context, type, (const char *)walk->key.data, hop->depth);
+    if (walk->each_captioned)
+        walk->stopped = !walk->each_captioned(walk->context, type, key, hop->depth, caption);
+    else
+        walk->stopped = !walk->each(walk->context, type, key, hop->depth);
     lib_guard_lock(walk->guard);
     return walk->stopped ? pf_fail(err, SLUICE_CANCELLED, "stopped by the caller") : SLUICE_OK;
 }
 
-sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, const char *key_text,
-                               const sluice_neighbor_options *options, sluice_neighbor_fn *each, void *context,
-                               sluice_error *err)
+static sluice_status walk_neighbors(sluice_snapshot *snapshot, const char *type, const char *key_text,
+                                    const sluice_neighbor_options *options, neighbor_walk walk, sluice_error *err)
 {
     static const st_direction directions[] = {[SLUICE_OUT] = ST_OUT, [SLUICE_IN] = ST_IN, [SLUICE_BOTH] = ST_BOTH};
     const sluice_neighbor_options given = options ? *options : (sluice_neighbor_options){0};
-    neighbor_walk walk = {.each = each, .context = context};
     sluice_error failure = {0};
     LIB_ENTER_SNAPSHOT(snapshot, err);
     walk.guard = entered;
     walk.names.snapshot = snapshot->snapshot;
     PF_TRY(lib_need(type, "the type", err));
     PF_TRY(lib_need(key_text, "the key", err));
-    PF_TRY(lib_need((const void *)(uintptr_t)each, "the function", err));
+    if (!walk.each_captioned)
+        PF_TRY(lib_need((const void *)(uintptr_t)walk.each, "the function", err));
     if ((unsigned)given.direction > SLUICE_BOTH)
         return pf_fail(err, SLUICE_USAGE, "there is no such direction");
     st_traversal how = {.direction = directions[given.direction],
@@ -156,10 +165,27 @@ sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, cons
     if (status == SLUICE_OK)
         status = op_walk_run(&walk.names, &given.edge, given.edge != NULL, how, &failure);
     pf_buffer_free(&walk.key);
+    pf_buffer_free(&walk.caption);
+    pf_buffer_free(&walk.scratch);
     op_walk_free(&walk.names);
     if (status == SLUICE_OK || walk.stopped)
         return SLUICE_OK;
     if (err)
         *err = failure;
     return status;
+}
+
+sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, const char *key_text,
+                               const sluice_neighbor_options *options, sluice_neighbor_fn *each, void *context,
+                               sluice_error *err)
+{
+    return walk_neighbors(snapshot, type, key_text, options, (neighbor_walk){.each = each, .context = context}, err);
+}
+
+sluice_status sluice_neighbors_captioned(sluice_snapshot *snapshot, const char *type, const char *key_text,
+                                         const sluice_neighbor_options *options, sluice_captioned_neighbor_fn *each,
+                                         void *context, sluice_error *err)
+{
+    const neighbor_walk walk = {.each_captioned = each, .context = context};
+    return walk_neighbors(snapshot, type, key_text, options, walk, err);
 }

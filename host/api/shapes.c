@@ -70,8 +70,9 @@ static const struct {
      "{changes?:{*:int},index_changes?:{*:int},commit?:?CommitRef,inserted?:int,updated?:int,deleted?:int,"
      "dry_run?:bool,repeated?:bool,operation_id?:id,acknowledged?:bool,time_us?:int,restarts?:int,mark?:text,"
      "at?:id,memory?:{limit:int,peak:int,consumers:{*:{peak:int,spilled:int}}},warnings?:[text]}", NULL},
-    {"Neighbors", "neighbors ", LIST("{type:text,key:any,depth:int,properties?:Row}", ""), NULL},
-    {"Hops", "path ", LIST("{type:text,key:any,depth:int,edge:?text,direction:?text,cost?:real,properties?:Row}", ""), NULL},
+    {"Neighbors", "neighbors ", LIST("{type:text,key:any,depth:int,properties?:Row,caption?:text}", ""), NULL},
+    {"Hops", "path ", LIST("{type:text,key:any,depth:int,edge:?text,direction:?text,cost?:real,properties?:Row,"
+                           "caption?:text}", ""), NULL},
     {"Statistics", "describe ",
      LIST("{type?:text,rows:int,columns?:[{column:text,type:text,values:int,nulls:int,distinct:int,distinct_exact:bool,"
           "minimum:any,maximum:any,frequent:[{value:any,count:int}]}],"
@@ -96,7 +97,7 @@ static const struct {
      LIST("{change:text,type:text," ROW_NAME ",id?:text,caption?:text,before:?Row,after:?Row}", ""), NULL},
     {"Changes", "changes ",
      LIST("{change:text,type?:text," ROW_NAME ",before?:?Row,after?:?Row,changes?:int,kind?:text,commit:id," POSITION
-          ",renamed_from?:{types:{*:text},properties:{*:{*:text}}}"
+          ",caption?:text,renamed_from?:{types:{*:text},properties:{*:{*:text}}}"
           ",branch:text,time:time,operation_id:?id,cursor:text}", ",cursor:text"),
      "Pass cursor as since to read on"},
     {"Branches", "branch_list ",

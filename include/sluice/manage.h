@@ -58,6 +58,11 @@ typedef bool sluice_change_fn(void *context, const sluice_change *change);
  * Rows are the same row when they have the same key, or where there is none the same row id. */
 sluice_status sluice_diff(sluice_snapshot *from, sluice_snapshot *to, sluice_change_fn *each, void *context,
                           sluice_error *err);
+/* The same with a caption for people, such as (:Person {name: "Ada"})-[:KNOWS]->(:Person {name: "Bo"}), if a generated key
+ * has a part in the row's name; otherwise NULL. */
+typedef bool sluice_captioned_change_fn(void *context, const sluice_change *change, const char *caption);
+sluice_status sluice_diff_captioned(sluice_snapshot *from, sluice_snapshot *to, sluice_captioned_change_fn *each,
+                                    void *context, sluice_error *err);
 
 #define SLUICE_CURSOR_TEXT 68 /* a cursor as text, with its zero byte */
 typedef struct sluice_feed sluice_feed;
@@ -72,6 +77,9 @@ void sluice_feed_close(sluice_feed *feed); /* NULL allowed */
 /* Tells all that is acknowledged by now, and returns. NOT_FOUND when the branch was deleted; what it published before
  * is told first. */
 sluice_status sluice_feed_read(sluice_feed *feed, sluice_change_fn *each, void *context, sluice_error *err);
+/* The same with captions, as for sluice_diff_captioned. */
+sluice_status sluice_feed_read_captioned(sluice_feed *feed, sluice_captioned_change_fn *each, void *context,
+                                         sluice_error *err);
 /* Sleeps until something was written to the branch since the last read, or so many milliseconds (at most 60,000).
  * *ret_changed: it is worth reading; false: the time is over. A signal may end it early. */
 sluice_status sluice_feed_wait(sluice_feed *feed, int64_t milliseconds, bool *ret_changed, sluice_error *err);

@@ -192,6 +192,12 @@ typedef bool sluice_neighbor_fn(void *context, const char *type, const char *key
 sluice_status sluice_neighbors(sluice_snapshot *snapshot, const char *type, const char *key,
                                const sluice_neighbor_options *options, sluice_neighbor_fn *each, void *context,
                                sluice_error *err);
+/* The same with a caption for people, such as (:Person {name: "Ada"}), if the node's key is generated; otherwise NULL. */
+typedef bool sluice_captioned_neighbor_fn(void *context, const char *type, const char *key, uint32_t depth,
+                                          const char *caption);
+sluice_status sluice_neighbors_captioned(sluice_snapshot *snapshot, const char *type, const char *key,
+                                         const sluice_neighbor_options *options, sluice_captioned_neighbor_fn *each,
+                                         void *context, sluice_error *err);
 
 /* ---- writing ---- */
 

@@ -19,6 +19,7 @@ static const op_field fields[] = {
     OP_READ_BRANCH_FIELD,
     {"heartbeat", 0, OP_NUMBER, "SECONDS",
      "with --follow, write a space or an empty Arrow batch after so long without output", 0},
+    {"captions", 0, OP_FLAG, NULL, "in JSON, add \"caption\" to rows with generated keys", 0},
     {0},
 };
 
@@ -139,8 +140,11 @@ static sluice_status run_changes(op_call *call, sluice_error *err)
     sluice_status status;
     if (flow.follow && !call->owns_process)
         return pf_fail(err, SLUICE_USAGE, "--follow is for the command and the host; use a feed, or poll with --since");
+    if (op_given(call, "captions") && op_number(call, "format") == 1)
+        return pf_fail(err, SLUICE_USAGE, "--captions needs --format jsonl");
     PF_TRY(op_open(call, PF_READ, err));
     PF_TRY(st_feed_open(call->graph, op_text(call, "branch"), op_text(call, "since"), &flow.feed, err));
+    st_feed_add_captions(flow.feed, op_given(call, "captions"));
     st_feed_cursor(flow.feed, flow.told);
     memcpy(flow.added, flow.told, sizeof flow.added);
     PF_GOTO(status, done, op_outlet_open(call, &flow.outlet, err));

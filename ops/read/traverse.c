@@ -24,6 +24,7 @@
     {"edge", 0, OP_LIST, "E", "follow edges of this type only; repeat it for several types", OP_ONE_OR_MORE}, \
     {"direction", 0, OP_CHOICE, "out|in|both", "the direction to follow edges in (default: out)", 0}
 #define OUTPUT_FIELDS {"columns", 0, OP_TEXT, "A,B", "also print these properties of each node", 0}, \
+    {"captions", 0, OP_FLAG, NULL, "in JSON, add \"caption\" to nodes with generated keys", 0}, \
     {"format", 0, OP_CHOICE, "table|jsonl|dot", "output format (default: table; with --json: jsonl)", 0}, \
     OP_OPTIONAL_MEMORY_FIELD, OP_SNAPSHOT_FIELDS
 /* clang-format on */
@@ -219,11 +220,7 @@ static sluice_status format_property(listing *list, const st_hop *hop, uint64_t 
 
 static sluice_status format_caption(listing *list, const st_node_key *key, sluice_error *err)
 {
-    st_element node;
-    list->text.length = 0;
-    PF_TRY(op_walk_locate(&list->walk, key, &node.place, err));
-    PF_TRY(st_table_reader_get(list->call->snapshot, key->type->table, &node.reader, err));
-    return st_node_pattern(node, &list->visible, &list->text, err);
+    return op_walk_caption(&list->walk, key, &list->visible, &list->text, err);
 }
 
 static sluice_status put_document(listing *list, const st_hop *hop, sluice_error *err)
@@ -255,6 +252,11 @@ static sluice_status put_document(listing *list, const st_hop *hop, sluice_error
             st_json_raw(json, (const char *)list->text.data, list->text.length);
         }
         st_json_object_end(json);
+    }
+    if (st_has_generated_key(hop->node.type) && op_given(list->call, "captions")) {
+        PF_TRY(format_caption(list, &hop->node, err));
+        st_json_name(json, "caption");
+        st_json_lossy_text(json, list->text.data, list->text.length);
     }
     return op_end(list->call, err);
 }

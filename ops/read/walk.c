@@ -1,6 +1,7 @@
 /* See walk.h. */
 #include "ops/read/walk.h"
 #include "query/graph/subgraph.h"
+#include "store/labels/element_text.h"
 #include "store/labels/rule_values.h"
 #include "store/read/endpoint_key.h"
 
@@ -111,6 +112,16 @@ static sluice_status require_node(const op_walk_end *end, sluice_error *err)
     if (end->key.type)
         st_key_hint(end->key.type, err);
     return SLUICE_NOT_FOUND;
+}
+
+sluice_status op_walk_caption(op_walk *walk, const st_node_key *node, pf_buffer *scratch, pf_buffer *text,
+                              sluice_error *err)
+{
+    st_element element;
+    text->length = 0;
+    PF_TRY(op_walk_locate(walk, node, &element.place, err));
+    PF_TRY(st_table_reader_get(walk->snapshot, node->type->table, &element.reader, err));
+    return st_node_pattern(element, scratch, text, err);
 }
 
 sluice_status op_walk_node_type(op_walk *walk, const st_node_key *node, const char **ret_name, sluice_error *err)

@@ -37,6 +37,9 @@ sluice_status op_walk_run(op_walk *walk, const char *const *edges, size_t edge_c
 void op_walk_free(op_walk *walk);
 
 sluice_status op_walk_locate(op_walk *walk, const st_node_key *node, uint64_t *ret_place, sluice_error *err);
+/* Replaces `text` by the node's pattern, such as (:Person {name: "Ada"}). */
+sluice_status op_walk_caption(op_walk *walk, const st_node_key *node, pf_buffer *scratch, pf_buffer *text,
+                              sluice_error *err);
 /* The name of the type or, if that is shared, the row's alias; valid until the next call. Without an edge it is NULL. */
 sluice_status op_walk_node_type(op_walk *walk, const st_node_key *node, const char **ret_name, sluice_error *err);
 sluice_status op_walk_edge_type(op_walk *walk, const st_hop *hop, const char **ret_name, sluice_error *err);

@@ -33,7 +33,7 @@ typedef struct traversal_rows {
 /* The query decides the snapshot, the output and the limits. */
 static bool is_parameter(const op_field *field)
 {
-    static const char *const others[] = {"branch", "at", "format", "columns", "memory", "timeout", "param"};
+    static const char *const others[] = {"branch", "at", "format", "columns", "memory", "timeout", "param", "captions"};
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (strcmp(field->name, others[i]) == 0)
             return false;

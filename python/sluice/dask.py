@@ -15,6 +15,7 @@ from typing import Any, Callable, Iterator, Mapping, Sequence
 import dask
 
 from . import _paths
+from ._arguments import LoadMode, OnError
 from ._dask_read import read as read
 from ._location import Location
 from ._values import Document
@@ -144,7 +145,7 @@ def load(
     graph: Graph,
     data: Mapping[str, Any],
     *,
-    mode: str = "insert",
+    mode: LoadMode = "insert",
     branch: str | None = None,
     index: bool = False,
     message: str | None = None,
@@ -152,7 +153,7 @@ def load(
     operation: str | None = None,
     if_head: str | None = None,
     client: Any = None,
-    on_error: str = "fail",
+    on_error: OnError = "fail",
     max_errors: int | None = None,
     rejects: list[Reject] | None = None,
     detach: bool = False,

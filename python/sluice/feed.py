@@ -28,20 +28,27 @@ _READ_AHEAD = 1000
 _PATIENCE_SECONDS = 120  # for a host or an object store to come back
 
 
-def change_from_c(change: Any) -> Change:
+def change_from_c(change: Any, caption: Any) -> Change:
     name, before, after = (json.loads(string(text)) if text else None
                            for text in (change.name, change.before, change.after))
     row = (_KINDS[change.kind], string(change.type) or None, name or {}, before, after)
-    if not change.cursor:
-        return Change(*row)
-    return Change(*row, string(change.commit), change.generation, change.index, from_microseconds(change.time_us),
-                  string(change.operation) or None, string(change.commit_kind), string(change.cursor))
+    if change.cursor:
+        made = Change(*row, string(change.commit), change.generation, change.index, from_microseconds(change.time_us),
+                      string(change.operation) or None, string(change.commit_kind), string(change.cursor))
+    else:
+        made = Change(*row)
+    if caption:
+        made.caption = string(caption)
+    return made
 
 
-def change_from_json(line: Document) -> Change:
+def change_from_json(line: Document, **of_commit: Any) -> Change:
     members = ("key", "from", "to", "stored_in", "_row_id", "renamed_from")
     name = {member: line[member] for member in members if member in line}
-    return Change(line["change"], line.get("type"), name, line.get("before"), line.get("after"))
+    change = Change(line["change"], line.get("type"), name, line.get("before"), line.get("after"), **of_commit)
+    if "caption" in line:
+        change.caption = line["caption"]
+    return change
 
 
 class Feed:
@@ -85,17 +92,18 @@ class Feed:
         return self._cursor
 
     def _fill(self, limit: int | None) -> None:
-        def add(found: Any) -> bool:
+        def add(found: Any, caption: Any) -> bool:
             if limit is not None and len(self._buffer) >= limit:
                 return False
-            change = change_from_c(found)
+            change = change_from_c(found, caption)
             if change.cursor != (self._buffer[-1].cursor if self._buffer else self._cursor):
                 self._buffer.append(change)  # unless C repeats it because its callback was interrupted
             return True
 
         call = Call()
         try:
-            call.run(lib.sluice_feed_read, self._handle, call.callback("sluice_change_fn", add, False), ffi.NULL)
+            call.run(lib.sluice_feed_read_captioned, self._handle,
+                     call.callback("sluice_captioned_change_fn", add, False), ffi.NULL)
         except SluiceError as error:
             # A deleted branch delivers its last changes first; the next read reports the deletion again.
             if not self._buffer or error.code != "NOT_FOUND":

@@ -8,9 +8,10 @@ import json
 import logging
 import os
 import weakref
-from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence
+from typing import IO, TYPE_CHECKING, Any, Callable, Iterable, Mapping, Sequence, get_args
 
 from . import _command, copies, search
+from ._arguments import Direction, LoadMode, OnError, PathOptions, ScanOptions, SearchOptions, WriteMode
 from ._call import Handle, c_text
 from ._dicts import Encoder
 from ._library import lib
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
     import pandas
     import polars
     import pyarrow
+    from typing_extensions import Unpack
 
     from .parts import Map
 
@@ -188,7 +190,7 @@ class Graph:
         self._remove: Callable[[], None] | None = None
 
     @classmethod
-    def create(cls, path: Path, schema: Schema | None = None, *, mode: str = "optimistic") -> Graph:
+    def create(cls, path: Path, schema: Schema | None = None, *, mode: WriteMode = "optimistic") -> Graph:
         """Creates a graph in the new directory `path` and opens it for writing.
 
         Without a schema the graph is open: statements add labels and properties as they need them.
@@ -201,7 +203,7 @@ class Graph:
         return cls._create(lib.sluice_create, path, schema, mode)
 
     @classmethod
-    def open_or_create(cls, path: Path, schema: Schema | None = None, *, mode: str = "optimistic") -> Graph:
+    def open_or_create(cls, path: Path, schema: Schema | None = None, *, mode: WriteMode = "optimistic") -> Graph:
         """Opens the graph at `path` for writing, and first creates it if there is none.
 
         Workers that start together all get the same graph. An existing graph keeps its schema and mode.
@@ -215,7 +217,7 @@ class Graph:
         return cls._create(lib.sluice_open_or_create, path, schema, mode)
 
     @classmethod
-    def temporary(cls, schema: Schema | None = None, *, mode: str = "optimistic") -> Graph:
+    def temporary(cls, schema: Schema | None = None, *, mode: WriteMode = "optimistic") -> Graph:
         """Creates a private graph in a temporary directory. `close` deletes it, so finish all reads first."""
         from . import _temporary  # a mere client of a host needs no fcntl
 
@@ -225,7 +227,7 @@ class Graph:
         return graph
 
     @classmethod
-    def _create_in_memory(cls, schema: Schema | None, mode: str) -> tuple[tuple[str, object], Graph]:
+    def _create_in_memory(cls, schema: Schema | None, mode: WriteMode) -> tuple[tuple[str, object], Graph]:
         """An entry for `_in_memory`, and its graph."""
         graph = cls.temporary(schema, mode=mode)
         graph._remove = None
@@ -373,22 +375,23 @@ class Graph:
         with self.snapshot(branch, at) as snapshot:
             return snapshot.get(type, key, typed=typed)
 
-    def neighbors(self, type: str, key: Any, *, edge: str | Sequence[str] | None = None, direction: str = "out",
-                  depth: int = 1, where: str | None = None, parameters: Mapping[str, Any] | None = None,
-                  columns: Sequence[str] = (), branch: str | None = None, at: Place | None = None) -> list[Neighbor]:
+    def neighbors(self, type: str, key: Any, *, edge: str | Sequence[str] | None = None,
+                  direction: Direction = "out", depth: int = 1, where: str | None = None,
+                  parameters: Mapping[str, Any] | None = None, columns: Sequence[str] = (), branch: str | None = None,
+                  at: Place | None = None) -> list[Neighbor]:
         """The nodes reachable from one node over at most `depth` edges, breadth first."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.neighbors(type, key, edge=edge, direction=direction, depth=depth, where=where,
                                       parameters=parameters, columns=columns)
 
     def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *, branch: str | None = None,
-                      at: Place | None = None, **options: Any) -> list[Hop]:
+                      at: Place | None = None, **options: Unpack[PathOptions]) -> list[Hop]:
         """A path with the fewest edges, or an empty list; takes the arguments of Snapshot.shortest_path."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.shortest_path(type, key, to_type, to_key, **options)
 
     def search(self, type: str, text: str | None = None, *, branch: str | None = None, at: Place | None = None,
-               **options: Any) -> pyarrow.Table:
+               **options: Unpack[SearchOptions]) -> pyarrow.Table:
         """The rows that best match `text`, `vector` or both, with _score; takes the arguments of Snapshot.search."""
         return search.hits(self._run("search", branch=branch, at=place(at), **search.request(type, text, **options)))
 
@@ -403,7 +406,8 @@ class Graph:
         with self.snapshot(branch, at) as snapshot:
             return snapshot._sql(request)
 
-    def table(self, type: str, *, branch: str | None = None, at: Place | None = None, **choice: Any) -> Table:
+    def table(self, type: str, *, branch: str | None = None, at: Place | None = None,
+              **choice: Unpack[ScanOptions]) -> Table:
         """Like scan, but readable repeatedly. It pins its state until it is deleted."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.table(type, **choice)
@@ -431,19 +435,19 @@ class Graph:
             progress=progress, sink=file))
 
     def to_arrow(self, type: str, *, branch: str | None = None, at: Place | None = None,
-                 **choice: Any) -> pyarrow.Table:
+                 **choice: Unpack[ScanOptions]) -> pyarrow.Table:
         """The rows of a type as a table, which unlike a scan can be queried repeatedly; takes the arguments of scan."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.to_arrow(type, **choice)
 
     def to_polars(self, type: str, *, branch: str | None = None, at: Place | None = None,
-                  **choice: Any) -> polars.DataFrame:
+                  **choice: Unpack[ScanOptions]) -> polars.DataFrame:
         """The rows of a type as a polars frame; takes the arguments of scan."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.to_polars(type, **choice)
 
     def to_pandas(self, type: str, *, branch: str | None = None, at: Place | None = None,
-                  **choice: Any) -> pandas.DataFrame:
+                  **choice: Unpack[ScanOptions]) -> pandas.DataFrame:
         """The rows of a type as a pandas frame; takes the arguments of scan."""
         with self.snapshot(branch, at) as snapshot:
             return snapshot.to_pandas(type, **choice)
@@ -481,9 +485,9 @@ class Graph:
         done.log_warnings("sluice.load")
         return done.receipt
 
-    def load(self, data: Sources, *, mode: str = "insert", branch: str | None = None, message: str | None = None,
+    def load(self, data: Sources, *, mode: LoadMode = "insert", branch: str | None = None, message: str | None = None,
              actor: str | None = None, operation: str | None = None, if_head: str | None = None, dry_run: bool = False,
-             progress: Progress | None = None, on_error: str = "fail", max_errors: int | None = None,
+             progress: Progress | None = None, on_error: OnError = "fail", max_errors: int | None = None,
              rejects: list[Reject] | None = None, create_branch: bool = False, start: str | None = None,
              ignore_unknown: bool = False, format: str | None = None, delimiter: str | None = None,
              quote: str | None = None, escape: str | None = None, null: str | None = None, no_header: bool = False,
@@ -511,7 +515,7 @@ class Graph:
             raise ValueError("max_errors is at least 1")
         dialect = _dialect(columns, format=format, delimiter=delimiter, quote=quote, escape=escape, null=null,
                            no_header=bool(no_header), ignore_unknown=bool(ignore_unknown))
-        mode = choice(mode, ("insert", "upsert", "overwrite", "delete", "sync"))
+        choice(mode, get_args(LoadMode))
         done = self._run("load", mode=mode, detach=bool(detach), where=where, max_deleted=max_deleted, data=data,
                          branch=branch, message=message, actor=actor, op_id=operation, if_head=if_head,
                          dry_run=bool(dry_run), progress=progress, on_error=on_error,
@@ -606,7 +610,7 @@ class Graph:
         """
         (older, at), (newer, to) = self._place_or_branch(branch, a), self._place_or_branch(branch, b)
         done = self._run("snapshot_diff", branch=older, at=at, to_branch=newer, to=to, memory=memory, progress=progress,
-                         since_fork=bool(since_fork) or None, type=_chosen_types(types))
+                         since_fork=bool(since_fork) or None, type=_chosen_types(types), captions=True)
         return list(map(change_from_json, done.lines))
 
     def diff_summary(self, a: Place, b: Place, *, branch: str | None = None, workers: int | None = None,

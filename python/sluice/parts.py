@@ -14,6 +14,7 @@ import json
 from typing import Any, Callable, Iterable, Sequence
 
 from . import _hosted_parts
+from ._arguments import LoadMode, OnError
 from ._call import Call, Handle, c_text
 from ._library import ffi, lib, string
 from ._local import call_library, rows_in_files
@@ -147,12 +148,12 @@ class DistributedLoad:
         self,
         results: Iterable[str],
         *,
-        mode: str = "insert",
+        mode: LoadMode = "insert",
         index: bool = False,
         message: str | None = None,
         actor: str | None = None,
         if_head: str | None = None,
-        on_error: str = "fail",
+        on_error: OnError = "fail",
         max_errors: int | None = None,
         rejects: list[Reject] | None = None,
         detach: bool = False,
@@ -236,8 +237,8 @@ def stage(
     part: int,
     data: Sources,
     *,
-    mode: str = "insert",
-    on_error: str = "fail",
+    mode: LoadMode = "insert",
+    on_error: OnError = "fail",
     max_errors: int | None = None,
     **flags: Any,
 ) -> str:

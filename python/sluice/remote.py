@@ -27,7 +27,7 @@ from .feed import Feed, change_from_json
 from .graph import Graph, schema_at
 from .result import EXPLAIN_SECONDS, Result, from_pieces
 from .results import Change, Copied, Neighbor, Receipt, Reject
-from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file
+from .snapshot import Snapshot, _key_text, joined, neighbor_from_json, query_request, read_through_file
 from .table import Table
 
 if TYPE_CHECKING:
@@ -261,8 +261,8 @@ class RemoteSnapshot(Snapshot):
 
     def _neighbors(self, type: str, key: Any, edge: str | None, direction: str, depth: int) -> list[Neighbor]:
         done = self._run("neighbors", type=type, key=_key_text(key), edge=edge, depth=depth,
-                         direction=choice(direction, ("out", "in", "both")))
-        return [Neighbor(line["type"], line["key"], line["depth"]) for line in done.lines]
+                         direction=choice(direction, ("out", "in", "both")), captions=True)
+        return list(map(neighbor_from_json, done.lines))
 
     def _run_apart(self, name: str, request: Document) -> Operation:
         return self._run(name, **request)
@@ -289,7 +289,8 @@ class RemoteSnapshot(Snapshot):
         return read() if split is None else repeat(read)
 
     def diff(self, to: Snapshot) -> list[Change]:
-        return list(map(change_from_json, self._run("snapshot_diff", to=to.commit, to_branch=to._branch).lines))
+        done = self._run("snapshot_diff", to=to.commit, to_branch=to._branch, captions=True)
+        return list(map(change_from_json, done.lines))
 
 
 class RemoteTransaction(Transaction):
@@ -404,7 +405,7 @@ class RemoteFeed(Feed):
         if limit is not None and len(self._buffer) >= limit:
             return
         since = self._buffer[-1].cursor if self._buffer else self._cursor
-        operation = Operation("changes", {"since": since or None, "branch": self._branch})
+        operation = Operation("changes", {"since": since or None, "branch": self._branch, "captions": True})
         rest, lines = b"", []
         try:
             with contextlib.closing(self._host.stream(operation)) as output:
@@ -413,8 +414,8 @@ class RemoteFeed(Feed):
                     for line in map(json.loads, whole):
                         lines.append(line)
                         if line["change"] == "commit":
-                            self._buffer += [change_from_json(each)._replace(
-                                commit=each["commit"], generation=each["generation"], index=each["index"],
+                            self._buffer += [change_from_json(
+                                each, commit=each["commit"], generation=each["generation"], index=each["index"],
                                 time=from_timestamp(each["time"]), operation=each["operation_id"], kind=line["kind"],
                                 cursor=each["cursor"]) for each in lines]
                             lines = []

@@ -101,14 +101,7 @@ class Conflict(_ConflictFields):
     values: Dict[str, Any] = {}
 
 
-class Change(NamedTuple):
-    """A change between two states, or (with what comes behind `after`) of a commit of a feed.
-
-    change is "insert", "update" (before and after hold the properties that changed), "delete", and in feeds "schema" and "commit" (behind
-    all changes of one). name is what a row is known by: {"key": 7}; of an edge {"from": 7, "to": 8}.
-    Of a schema change that renames, it is {"renamed_from": {"types": {new: old}, "properties": {type: {new: old}}}}.
-    """
-
+class _ChangeFields(NamedTuple):
     change: str
     type: Optional[str]
     name: Dict[str, Any]
@@ -121,6 +114,20 @@ class Change(NamedTuple):
     operation: Optional[str] = None
     kind: Optional[str] = None
     cursor: Optional[str] = None
+
+
+class Change(_ChangeFields):
+    """A change between two states, or (with what comes behind `after`) of a commit of a feed.
+
+    change is "insert", "update" (before and after hold the properties that changed), "delete", and in feeds "schema" and "commit" (behind
+    all changes of one). name is what a row is known by: {"key": 7}; of an edge {"from": 7, "to": 8}.
+    Of a schema change that renames, it is {"renamed_from": {"types": {new: old}, "properties": {type: {new: old}}}}.
+
+    If a generated key has a part in `name`, `caption` names the row for people, as in (:Person {name: "Ada"}). It is not part of
+    the tuple.
+    """
+
+    caption: Optional[str] = None
 
 
 class Checkpoint(NamedTuple):
@@ -200,9 +207,12 @@ class _NeighborFields(NamedTuple):
 
 
 class Neighbor(_NeighborFields):
-    """A node that was reached, and over how many edges. `properties`, not part of the tuple, has the requested columns."""
+    """A node that was reached, and over how many edges. `properties`, not part of the tuple, has the requested columns.
+
+    If its key is generated, `caption` names it for people, as in (:Person {name: "Ada"}). That is not part of the tuple either."""
 
     properties: Optional[Dict[str, Any]] = None
+    caption: Optional[str] = None
 
 
 @dataclasses.dataclass(init=False, repr=False, eq=False)
@@ -222,15 +232,21 @@ class NeighborWithColumns(Neighbor):  # type: ignore[misc]
         return f"Neighbor({', '.join(f'{name}={value!r}' for name, value in self._asdict().items())})"
 
 
-class Hop(NamedTuple):
-    """A node of a path, with the edge that led there and its direction ("out" or "in"); both None at the start."""
-
+class _HopFields(NamedTuple):
     type: str
     key: Any
     depth: int
     edge: Optional[str]
     direction: Optional[str]
     properties: Optional[Dict[str, Any]]
+
+
+class Hop(_HopFields):
+    """A node of a path, with the edge that led there and its direction ("out" or "in"); both None at the start.
+
+    `caption` is as in Neighbor, and not part of the tuple."""
+
+    caption: Optional[str] = None
 
     @property
     def cost(self) -> float:

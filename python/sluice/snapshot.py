@@ -12,6 +12,7 @@ import weakref
 from typing import IO, TYPE_CHECKING, Any, Callable, Container, Mapping, Sequence
 
 from . import search
+from ._arguments import Direction, ScanOptions, SearchOptions
 from ._call import Call, Handle, c_text, collect
 from ._command import scratch_directory
 from ._library import ffi, lib, string
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     import pandas
     import polars
     import pyarrow
+    from typing_extensions import Unpack
 
     from .graph import Graph
 
@@ -68,6 +70,25 @@ def _edges(edge: str | Sequence[str] | None) -> str | list[str] | None:
     if not (names := list(edge)):
         raise ValueError("the list of edge types is empty; edge=None follows all types")
     return names
+
+
+def neighbor_from_json(line: Document) -> Neighbor:
+    neighbor = (NeighborWithColumns if "properties" in line else Neighbor)(line["type"], line["key"], line["depth"])
+    neighbor.properties, neighbor.caption = line.get("properties"), line.get("caption")
+    return neighbor
+
+
+def _neighbor_from_c(type: Any, key: Any, depth: int, caption: Any) -> Neighbor:
+    neighbor = Neighbor(string(type), json.loads(string(key)), depth)
+    if caption:
+        neighbor.caption = string(caption)
+    return neighbor
+
+
+def _hop_from_json(line: Document) -> Hop:
+    hop = WeightedHop._of(line) if "cost" in line else Hop._make(map(line.get, Hop._fields))
+    hop.caption = line.get("caption")
+    return hop
 
 
 def read_through_file(write: Callable[[IO[bytes]], Any]) -> pyarrow.RecordBatchReader:
@@ -199,30 +220,25 @@ class Snapshot:
         node: Document | None = self._read_json(lib.sluice_get, c_text(type), c_text(to_json(key)))
         return node
 
-    def neighbors(self, type: str, key: Any, *, edge: str | Sequence[str] | None = None, direction: str = "out",
-                  depth: int = 1, where: str | None = None, parameters: Mapping[str, Any] | None = None,
-                  columns: Sequence[str] = ()) -> list[Neighbor]:
+    def neighbors(self, type: str, key: Any, *, edge: str | Sequence[str] | None = None,
+                  direction: Direction = "out", depth: int = 1, where: str | None = None,
+                  parameters: Mapping[str, Any] | None = None, columns: Sequence[str] = ()) -> list[Neighbor]:
         """The nodes reachable from one node over at most `depth` edges, breadth first, that match `where`."""
         edge, names = _edges(edge), joined(columns)
         plain = where is None and not names and isinstance(depth, int) and 0 < depth < 2**32  # in C, 0 means 1
         if plain and not isinstance(edge, list):
             return self._neighbors(type, key, edge, direction, depth)
-        found = []
-        for line in self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction,
-                              depth=depth, where=where, params=filter_parameters(parameters), columns=names).lines:
-            found.append((NeighborWithColumns if names else Neighbor)(line["type"], line["key"], line["depth"]))
-            found[-1].properties = line.get("properties")
-        return found
+        done = self._run("neighbors", type=type, key=_key_text(key), edge=edge, direction=direction, depth=depth,
+                         where=where, params=filter_parameters(parameters), columns=names, captions=True)
+        return list(map(neighbor_from_json, done.lines))
 
     def _neighbors(self, type: str, key: Any, edge: str | None, direction: str, depth: int) -> list[Neighbor]:
         fields = {"edge": c_text(edge), "depth": depth, "direction": _DIRECTIONS[choice(direction, _DIRECTIONS)]}
-        return collect("sluice_neighbor_fn",
-                       lambda name, found, distance: Neighbor(string(name), json.loads(string(found)), distance),
-                       lib.sluice_neighbors, self._handle, c_text(type), c_text(to_json(key)),
-                       ffi.new("sluice_neighbor_options *", fields))
+        return collect("sluice_captioned_neighbor_fn", _neighbor_from_c, lib.sluice_neighbors_captioned, self._handle,
+                       c_text(type), c_text(to_json(key)), ffi.new("sluice_neighbor_options *", fields))
 
     def shortest_path(self, type: str, key: Any, to_type: str, to_key: Any, *,
-                      edge: str | Sequence[str] | None = None, direction: str = "out",
+                      edge: str | Sequence[str] | None = None, direction: Direction = "out",
                       max_depth: int | None = None, columns: Sequence[str] = (),
                       weight: str | None = None, timeout: float | None = None) -> list[Hop]:
         """The nodes of a path with the fewest edges, both ends included; empty if there is none.
@@ -232,15 +248,14 @@ class Snapshot:
         try:
             done = self._run("path", type=type, key=_key_text(key), to_type=to_type, to_key=_key_text(to_key),
                              edge=_edges(edge), direction=direction, max_depth=max_depth, columns=joined(columns),
-                             weight=weight, timeout=timeout and math.ceil(timeout))
+                             weight=weight, timeout=timeout and math.ceil(timeout), captions=True)
         except SluiceError as error:
             if error.reason == "no_path":
                 return []
             raise
-        return [Hop._make(map(line.get, Hop._fields)) if weight is None else WeightedHop._of(line)
-                for line in done.lines]
+        return list(map(_hop_from_json, done.lines))
 
-    def search(self, type: str, text: str | None = None, **options: Any) -> pyarrow.Table:
+    def search(self, type: str, text: str | None = None, **options: Unpack[SearchOptions]) -> pyarrow.Table:
         """The `limit` (default: 10) rows that best match `text`, `vector` or both, best first, with a column _score.
 
         `where`, with its `parameters`, and `keys` choose the rows before they are ranked. `columns`, `using`, `on`,
@@ -286,11 +301,11 @@ class Snapshot:
             pass  # the graph is closed; any other cause comes back below
         return Result(self._run("query", **query_request(text, parameters, memory=memory, timeout=timeout)).output)
 
-    def table(self, type: str, **choice: Any) -> Table:
+    def table(self, type: str, **choice: Unpack[ScanOptions]) -> Table:
         """Like scan, but readable repeatedly. It keeps this state pinned until it is deleted."""
         pinned = copy.copy(self)
         pinned._handle = copy.copy(self._handle)
-        return Table(pinned, type, choice)
+        return Table(pinned, type, dict(choice))
 
     def to_networkx(self) -> networkx.MultiDiGraph:
         """The whole graph. Nodes are (type, key), edge keys are (type, number), and properties are attributes."""
@@ -356,14 +371,14 @@ class Snapshot:
         empty = pyarrow.RecordBatch.from_pylist([], reader.schema)
         return pyarrow.RecordBatchReader.from_batches(reader.schema, [empty])
 
-    def to_arrow(self, type: str, **choice: Any) -> pyarrow.Table:
+    def to_arrow(self, type: str, **choice: Unpack[ScanOptions]) -> pyarrow.Table:
         """The rows of a type as a table, which unlike a scan can be queried repeatedly; takes the arguments of scan."""
         import pyarrow
 
         reader = self.scan(type, **choice)
         return pyarrow.Table.from_batches(list(batches(reader)), reader.schema)  # read_all defers Ctrl-C
 
-    def to_polars(self, type: str, **choice: Any) -> polars.DataFrame:
+    def to_polars(self, type: str, **choice: Unpack[ScanOptions]) -> polars.DataFrame:
         """The rows of a type as a polars frame; takes the arguments of scan."""
         import polars
 
@@ -374,7 +389,7 @@ class Snapshot:
         assert isinstance(frame, polars.DataFrame)
         return frame
 
-    def to_pandas(self, type: str, **choice: Any) -> pandas.DataFrame:
+    def to_pandas(self, type: str, **choice: Unpack[ScanOptions]) -> pandas.DataFrame:
         """The rows of a type as a pandas frame with nullable integers and booleans; takes the arguments of scan."""
         import pandas
         import pyarrow
@@ -385,4 +400,4 @@ class Snapshot:
 
     def diff(self, to: Snapshot) -> list[Change]:
         """The changes that lead from this state to another of the same graph."""
-        return collect("sluice_change_fn", change_from_c, lib.sluice_diff, self._handle, to._handle)
+        return collect("sluice_captioned_change_fn", change_from_c, lib.sluice_diff_captioned, self._handle, to._handle)

@@ -15,6 +15,7 @@
 #include <string.h>
 
 struct st_feed {
+    bool adds_captions;
     st_graph *graph;
     char *branch;
     uint64_t incarnation;
@@ -197,6 +198,11 @@ void st_feed_close(st_feed *feed)
     free(feed);
 }
 
+void st_feed_add_captions(st_feed *feed, bool adds)
+{
+    feed->adds_captions = adds;
+}
+
 void st_feed_cursor(const st_feed *feed, char ret_text[ST_CURSOR_TEXT])
 {
     st_cursor_text(&feed->cursor, ret_text);
@@ -221,7 +227,8 @@ typedef struct telling {
     uint64_t skip, events; /* told before, by this or another process; counted so far */
     st_snapshot *from, *to;
     st_change_text text;
-    bool aliases; /* name the rows of the current table */
+    pf_buffer caption; /* of the current row, with a zero byte; empty: none */
+    bool aliases;      /* name the rows of the current table */
 } telling;
 
 static sluice_status tell(telling *what, st_feed_kind kind, bool row, sluice_error *err)
@@ -247,7 +254,8 @@ static sluice_status tell(telling *what, st_feed_kind kind, bool row, sluice_err
                            .generation = feed->generation.number,
                            .index = what->index,
                            .branch = feed->branch,
-                           .cursor = text};
+                           .cursor = text,
+                           .caption = row && what->caption.length > 0 ? (const char *)what->caption.data : NULL};
     PF_TRY(what->each(what->context, &event, err));
     feed->cursor = cursor;
     return SLUICE_OK;
@@ -268,6 +276,11 @@ static sluice_status tell_change(telling *what, const st_row_change *change, slu
     PF_TRY(st_change_text_put(&what->text, what->from, what->to, change, err));
     if (what->text.type->shared && !what->aliases)
         (void)snprintf(what->text.type_name, sizeof what->text.type_name, "%s", what->text.type->name);
+    what->caption.length = 0;
+    if (what->feed->adds_captions)
+        PF_TRY(st_change_pattern(what->from, what->to, what->text.type->table, change, &what->caption, err));
+    if (what->caption.length > 0)
+        PF_TRY(pf_buffer_append(&what->caption, "", 1, err));
     return tell(what, kinds[change->kind], true, err);
 }
 
@@ -481,6 +494,7 @@ static sluice_status tell_commit(st_feed *feed, uint32_t index, st_feed_fn *each
         feed->at = what.from;
     }
     st_change_text_free(&what.text);
+    pf_buffer_free(&what.caption);
     return status;
 }
 
@@ -568,6 +582,10 @@ sluice_status st_feed_line(const st_feed_event *event, pf_buffer *buffer, sluice
     }
     if (event->name)
         st_json_raw(&json, event->name, strlen(event->name));
+    if (event->caption) {
+        st_json_name(&json, "caption");
+        st_json_lossy_text(&json, event->caption, strlen(event->caption));
+    }
     if (event->kind == ST_FEED_COMMIT) {
         st_json_name(&json, "changes");
         st_json_unsigned(&json, event->changes);

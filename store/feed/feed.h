@@ -43,7 +43,8 @@ typedef struct st_feed_event {
     uint64_t generation;
     uint32_t index;
     const char *branch;
-    const char *cursor; /* behind this event */
+    const char *cursor;  /* behind this event */
+    const char *caption; /* st_change_pattern, after st_feed_add_captions. NULL: none */
 } st_feed_event;
 
 /* "insert", "update", "delete", "schema", "commit" */
@@ -57,6 +58,8 @@ sluice_status st_feed_line(const st_feed_event *event, pf_buffer *buffer, sluice
 sluice_status st_feed_open(st_graph *graph, const char *branch, const char *since, st_feed **ret_feed,
                            sluice_error *err);
 void st_feed_close(st_feed *feed); /* NULL allowed */
+/* Whether the events of later reads have captions, which cost a search for the endpoints of each edge. */
+void st_feed_add_captions(st_feed *feed, bool adds);
 /* Behind the last event that was told without failing. */
 void st_feed_cursor(const st_feed *feed, char ret_text[ST_CURSOR_TEXT]);
 /* Tells of what is written to the branch, or happens to its name, from here on: opened before a look, it misses

@@ -208,34 +208,46 @@ sluice_status st_edge_pattern(st_snapshot *snapshot, st_element edge, pf_buffer 
     return SLUICE_OK;
 }
 
-sluice_status st_change_caption(st_snapshot *from, st_snapshot *to, uint64_t table, const st_row_change *change,
-                                st_json *json, sluice_error *err)
+sluice_status st_change_pattern(st_snapshot *from, st_snapshot *to, uint64_t table, const st_row_change *change,
+                                pf_buffer *text, sluice_error *err)
 {
     st_snapshot *snapshot = change->kind == ST_DELETED ? from : to;
     st_element row;
+    pf_buffer scratch = {0};
     PF_TRY(changed_row(snapshot, table, change, &row, err));
     const st_type_def *type = row.reader->type, *types = row.reader->schema->types;
-    const st_column *leaves[ST_KEY_LEAVES_MAX];
-    pf_buffer text = {0}, scratch = {0};
-    sluice_status status;
     if (!st_has_generated_key(type) &&
         !(type->edge && (st_has_generated_key(&types[type->from]) || st_has_generated_key(&types[type->to]))))
         return SLUICE_OK;
+    const sluice_status status =
+        type->edge ? st_edge_pattern(snapshot, row, &scratch, text, err) : st_node_pattern(row, &scratch, text, err);
+    pf_buffer_free(&scratch);
+    return status;
+}
+
+sluice_status st_change_caption(st_snapshot *from, st_snapshot *to, uint64_t table, const st_row_change *change,
+                                st_json *json, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(change->kind == ST_DELETED ? from : to)->schema;
+    const st_type_def *type = st_schema_find_table(schema, table);
+    const st_column *leaves[ST_KEY_LEAVES_MAX];
+    pf_buffer text = {0};
+    sluice_status status;
     if (st_has_generated_key(type) && change->row_id == 0) {
-        PF_GOTO(status, done, pf_buffer_append_format(&scratch, err, "%s:", type->name));
-        PF_GOTO(status, done,
-                st_key_to_json(leaves, find_leaves(change->key, change->key_count, leaves), change->key_row, &scratch,
-                               err));
+        PF_GOTO(status, done, pf_buffer_append_format(&text, err, "%s:", type->name));
+        PF_GOTO(
+            status, done,
+            st_key_to_json(leaves, find_leaves(change->key, change->key_count, leaves), change->key_row, &text, err));
         st_json_name(json, "id");
-        st_json_lossy_text(json, scratch.data, scratch.length);
+        st_json_lossy_text(json, text.data, text.length);
+        text.length = 0;
     }
-    PF_GOTO(status, done,
-            type->edge ? st_edge_pattern(snapshot, row, &scratch, &text, err)
-                       : st_node_pattern(row, &scratch, &text, err));
-    st_json_name(json, "caption");
-    st_json_lossy_text(json, text.data, text.length);
+    PF_GOTO(status, done, st_change_pattern(from, to, table, change, &text, err));
+    if (text.length > 0) {
+        st_json_name(json, "caption");
+        st_json_lossy_text(json, text.data, text.length);
+    }
 done:
     pf_buffer_free(&text);
-    pf_buffer_free(&scratch);
     return status;
 }

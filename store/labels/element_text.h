@@ -57,6 +57,9 @@ sluice_status st_edge_node(st_snapshot *snapshot, const st_type_def *edge, uint3
 /* st_row_type_name of a changed row. `type` is as the newer snapshot has it, or else the older one. */
 sluice_status st_change_type_name(st_snapshot *from, st_snapshot *to, const st_type_def *type,
                                   const st_row_change *change, char ret_name[ST_ALIAS_BYTES], sluice_error *err);
+/* Appends a changed row's pattern if a generated key has a part in its name, and otherwise nothing. */
+sluice_status st_change_pattern(st_snapshot *from, st_snapshot *to, uint64_t table, const st_row_change *change,
+                                pf_buffer *text, sluice_error *err);
 /* Writes nothing unless a generated key has a part in the row's name. Otherwise writes the members "caption", such as
  * (:Person {name: "Ada"})-[:KNOWS]->(:Person {name: "Bo"}), and, if its own key is generated, "id" as elementId() gives it. */
 sluice_status st_change_caption(st_snapshot *from, st_snapshot *to, uint64_t table, const st_row_change *change,
