@@ -1,4 +1,4 @@
-"""The types of keyword arguments that several methods share, so that a type checker finds a misspelled name or value."""
+"""The types of keyword arguments that several methods share, so that a type checker finds misspellings."""
 
 from __future__ import annotations
 

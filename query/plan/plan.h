@@ -116,13 +116,13 @@ typedef struct qy_plan {
     bool *joined;       /* by the same index: a semi-join replaces it */
     uint32_t op_count, slot_count;
     uint32_t owners;
-    pf_sha256 schema; /* it was made for this schema, */
-    double nodes;     /* and about so many nodes */
-    uint64_t epoch;   /* qy_options.plan_epoch */
-    double cost;      /* an estimate, in steps */
-    bool has_guesses; /* a sample or the parameters can improve its estimates */
-    bool sampled;     /* they did */
-    bool stale;       /* a run has taken so long that the next one samples again */
+    pf_sha256 schema;                 /* it was made for this schema, */
+    double nodes;                     /* and about so many nodes */
+    uint64_t epoch;                   /* qy_options.plan_epoch */
+    double cost;                      /* an estimate, in steps */
+    bool has_guesses;                 /* a sample or the parameters can improve its estimates */
+    bool sampled;                     /* they did */
+    bool stale;                       /* a run has taken so long that the next one samples again */
     struct qy_mismatches *mismatches; /* from its first warnings on */
 } qy_plan;
 

@@ -27,14 +27,17 @@ WRITES = (
     "graph.apply_schema({'nodes': {'P': {'key': 'id', 'properties': {'id': 'int64', 'n': 'string?'}}}}, workers=2)",
     "graph.optimize(workers=2)",
 )
-# Linux reports the end of a parent once for each of its threads. A program may also ignore or block the signal that cancels.
+# Linux reports the end of a parent once for each of its threads.
 PROGRAM = """
 import signal, sluice, threading
 for _ in range(4):
     threading.Thread(target=threading.Event().wait, daemon=True).start()
 graph = sluice.Graph.open('G')
 """
-DEAF = "signal.signal(signal.SIGTERM, signal.SIG_IGN); signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())\n"
+DEAF = """
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
+signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+"""
 
 
 class ProgramEnds(ProgramTest):

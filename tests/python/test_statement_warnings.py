@@ -1,4 +1,4 @@
-"""A statement's warnings are logged once, and follow the schema of each snapshot. tests/cypher/cases has their rules."""
+"""A statement's warnings are logged once, and follow each snapshot's schema. tests/cypher/cases has their rules."""
 
 from __future__ import annotations
 
