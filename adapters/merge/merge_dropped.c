@@ -4,13 +4,19 @@
  *
  * A statement changes a property's type by replacing the property (store/schema/grow.h). That looks like a drop, but
  * nobody chose to discard values, so no rule resolves it.
+ *
+ * Undoing the creation of a vector index drops a column, but keeps its values, which are then spilled as before. Without the column,
+ * they would look new, and come back where the other side has removed them. That is a conflict too, unless the column is revived.
  */
 #include "adapters/merge/merge_job.h"
 #include "platform/check.h"
 #include "store/feed/row_json.h"
+#include "store/labels/element_text.h"
+#include "store/labels/extra_scan.h"
 #include "store/read/key_text.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
+#include "store/schema/merge.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -113,6 +119,94 @@ static const st_property *find_successor(const st_step *step)
     return found;
 }
 
+/* ---- values that outlive their column ---- */
+
+typedef struct removals {
+    const dropped *drop;
+    st_table_reader *base, *keeper, *dropper;
+    bool counts_deletes; /* otherwise the rows themselves conflict, which a rule can resolve */
+    st_row_set *places;  /* in the base: the rows whose value the keeper has removed */
+    pf_buffer text;
+    bool would_return;
+} removals;
+
+static st_snapshot *dropper_of(const dropped *drop)
+{
+    return drop->keeper == CO_SIDE_OURS ? drop->job->source.snapshot : drop->job->write->base;
+}
+
+static sluice_status is_null_at(st_table_reader *reader, st_row_place place, int property, bool *ret_is,
+                                sluice_error *err)
+{
+    st_row_key cell;
+    const uint32_t column = (uint32_t)property + (reader->type->edge ? 2 : 0);
+    PF_TRY(mrg_read_cell(reader, ST_PLACE(place.fragment, place.position), column, &cell, err));
+    *ret_is = st_column_is_null(cell.columns[0], cell.row);
+    return SLUICE_OK;
+}
+
+static sluice_status note_removal(void *context, const st_row_change *change, sluice_error *err)
+{
+    removals *all = context;
+    bool was_null = true, is_null = all->counts_deletes;
+    if (change->kind != ST_INSERTED)
+        PF_TRY(is_null_at(all->base, change->from, all->drop->base_property, &was_null, err));
+    if (change->kind == ST_UPDATED)
+        PF_TRY(is_null_at(all->keeper, change->to, all->drop->step->property_before, &is_null, err));
+    if (was_null || !is_null)
+        return SLUICE_OK;
+    return st_row_set_add(all->places, ST_PLACE(change->from.fragment, change->from.position), err);
+}
+
+static sluice_status note_return(void *context, const st_row_change *change, sluice_error *err)
+{
+    removals *all = context;
+    const st_step *step = all->drop->step;
+    st_type kind = ST_KINDS;
+    if (all->would_return || change->kind != ST_UPDATED ||
+        !st_row_set_contains(all->places, ST_PLACE(change->from.fragment, change->from.position)))
+        return SLUICE_OK;
+    const st_element row = {all->dropper, ST_PLACE(change->to.fragment, change->to.position)};
+    all->text.length = 0;
+    PF_TRY(st_element_spilled(row, step->before->properties[step->property_before].name, true, &all->text, &kind, err));
+    all->would_return = kind != ST_KINDS;
+    return SLUICE_OK;
+}
+
+static sluice_status check_removals(dropped *drop, sluice_error *err)
+{
+    mrg_job *job = drop->job;
+    const st_type_def *type = drop->step->before;
+    const st_property *property = &type->properties[drop->step->property_before];
+    st_snapshot *dropper = dropper_of(drop);
+    const st_type_def *own = st_schema_find_table(st_snapshot_view(dropper)->schema, type->table);
+    const st_diff_options options = {.watch = job->options->watch, .by_id = true};
+    removals all = {drop, .counts_deletes = st_property_is_revivable(property)};
+    const char *spilled = NULL;
+    sluice_status status;
+
+    if (own)
+        PF_TRY(st_extra_search(dropper, own, property->name, &spilled, NULL, err));
+    if (!spilled)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(drop->base, type->table, &all.base, err));
+    PF_TRY(st_table_reader_get(drop->side, type->table, &all.keeper, err));
+    PF_TRY(st_table_reader_get(dropper, type->table, &all.dropper, err));
+    PF_TRY(st_row_set_new(&all.places, err));
+    status = st_diff_table_with(drop->base, drop->side, type->table, &options, note_removal, &all, err);
+    if (status == SLUICE_OK && st_row_set_count(all.places) > 0)
+        status = st_diff_table_with(drop->base, dropper, type->table, &options, note_return, &all, err);
+    st_row_set_free(all.places);
+    pf_buffer_free(&all.text);
+    if (status != SLUICE_OK || !all.would_return)
+        return status;
+    drop->written = true;
+    return mrg_schema_conflict(job, type->name, NULL, property->name,
+                               "one branch dropped its column but kept the values, the other one removed some", err);
+}
+
+/* ---- steps ---- */
+
 static sluice_status check_property(dropped *drop, const st_type_def *base_type, sluice_error *err)
 {
     const st_type_def *type = drop->step->before;
@@ -122,8 +216,13 @@ static sluice_status check_property(dropped *drop, const st_type_def *base_type,
     sluice_status status;
     drop->base_property = st_type_find_property_id(base_type, property->id);
     drop->successor = find_successor(drop->step);
-    if (drop->base_property < 0 ||
-        (drop->job->options->rule == drop_wins && !drop->job->options->by_property && !drop->successor))
+    const bool is_resolved =
+        drop->job->options->rule == drop_wins && !drop->job->options->by_property && !drop->successor;
+    if (drop->base_property < 0)
+        return SLUICE_OK;
+    if (!is_resolved || st_schema_is_undone(st_snapshot_view(dropper_of(drop))->schema, property->id))
+        PF_TRY(check_removals(drop, err));
+    if (is_resolved)
         return SLUICE_OK;
     PF_GOTO(status, done, st_column_builder_new(&spec, &drop->fallback, err));
     PF_GOTO(status, done, st_value_append(&property->default_value, drop->fallback, err));
