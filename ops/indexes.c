@@ -6,6 +6,7 @@
 #include "platform/process/thread.h"
 #include "platform/volume/allowance.h"
 #include "store/bucket/bucket.h"
+#include "store/labels/spilled_vectors.h"
 #include <stdio.h>
 
 #define WORKER_ROWS 4096u /* of a commit whose files other processes may have written */
@@ -140,6 +141,27 @@ void op_follow_statements(op_call *call, st_fragment_totals before, int64_t time
 }
 
 /* ---- coverage ---- */
+
+void op_warn_of_unindexed(op_call *call)
+{
+    const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
+    char text[ST_UNINDEXED_WARNING_BYTES];
+    sluice_error error = {0};
+
+    for (uint32_t i = 0; i < schema->rule_count; i++) {
+        const st_rule *index = &schema->rules[i];
+        if (index->kind != ST_RULE_VECTOR)
+            continue;
+        if (st_check_vectors_indexed(call->snapshot, index, (st_watch){check_cancelled, call}, text, &error) !=
+            SLUICE_OK) {
+            op_warn(call, OP_WARN_UNCOUNTED, "warning: cannot check whether the index %s has all its vectors: %s",
+                    index->name, error.text);
+            return;
+        }
+        if (text[0])
+            op_warn(call, OP_WARN_VECTORS_UNINDEXED, "warning: %s", text);
+    }
+}
 
 typedef struct coverage {
     const st_index_listing *listing;

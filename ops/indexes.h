@@ -23,6 +23,8 @@ void op_follow_commit(op_call *call);
  * later writes need, only for merged ones.
  * `before`: from before that commit. No build begins after the timeout, unless that is 0. */
 void op_follow_statements(op_call *call, st_fragment_totals before, int64_t timeout_ms);
+/* Warns of each vector index of the call's snapshot that has vectors outside its column. A failure is only a warning. */
+void op_warn_of_unindexed(op_call *call);
 /* For the heads of all branches, in this process. */
 sluice_status op_build_all_indexes(const char *path, sluice_error *err);
 

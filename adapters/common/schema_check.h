@@ -25,9 +25,11 @@ typedef struct co_schema_step {
     bool in_extra;      /* it renames or drops spilled values; only a writer that rewrites the type may accept it */
 } co_schema_step;
 
-typedef struct co_schema_spilled { /* a type that may hold, without a column, a property that is dropped or renamed */
+/* A type that may hold, without a column, a property that is dropped, renamed or given a vector index. */
+typedef struct co_schema_spilled {
     uint64_t table;
-    bool follows; /* some of its members do, so it is rewritten */
+    bool follows;       /* some of its members do, so it is rewritten */
+    bool moves_vectors; /* that rewrite moves vectors into their columns */
 } co_schema_spilled;
 
 typedef struct co_schema_plan {

@@ -11,6 +11,7 @@
 #include "adapters/registry.h"
 #include "adapters/schema/schema_members.h"
 #include "adapters/schema/schema_merge_rules.h"
+#include "adapters/schema/schema_vectors.h"
 #include "coord/stages/validate.h"
 #include "platform/array.h"
 #include "platform/check.h"
@@ -67,6 +68,7 @@ sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t le
     PF_GOTO(status, failed, st_schema_parse(text, length, file, &plan.newer, err));
     PF_GOTO(status, failed, st_schema_evolve(st_snapshot_view(base)->schema, plan.newer, &plan.evolution, err));
     PF_GOTO(status, failed, judge_steps(base, &plan, err));
+    PF_GOTO(status, failed, schema_vectors_judge(base, &plan, err));
     PF_GOTO(status, failed, schema_members_judge(base, &plan, err));
     PF_GOTO(status, failed, schema_note_merge_rules(st_snapshot_view(base)->schema, &plan, err));
     *ret_plan = plan;

@@ -2,7 +2,7 @@
  * Changing the schema of a branch: what a new schema file would do (plan), and doing it (apply).
  *
  * store/schema/evolve.h says which steps lead from one schema to another; here the rows decide what each costs. Only
- * another key or type, or a change of values in `_extra` (schema_members.h), rewrites rows (schema_rewrite.h): a widened type is made wide as it is read, an added property has
+ * another key or type, or a change of values in `_extra` (schema_members.h, schema_vectors.h), rewrites rows (schema_rewrite.h): a widened type is made wide as it is read, an added property has
  * its initial value, a dropped one is left unread.
  * What a constraint newly forbids is looked for in all rows before the change is made, and what was looked
  * at is read as a whole, so that no row slips in between.

@@ -2,6 +2,7 @@
 #include "adapters/schema/schema_convert.h"
 #include "adapters/common/schema_check.h"
 #include "platform/array.h"
+#include "store/labels/spilled_vectors.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/extra.h"
 
@@ -59,13 +60,64 @@ static sluice_status append_value(const span *at, uint64_t owner, const char *na
     return refuse(at, owner, SLUICE_CONSTRAINT_TYPE, text, err);
 }
 
+/* Do spilled vectors move into this property of the newer type? It may be -1. */
+static bool takes_vectors(const schema_conversion *conversion, int property)
+{
+    const st_type_def *after = conversion->after;
+    for (uint32_t i = 0; conversion->moves_vectors && property >= 0 && i < after->index_count; i++)
+        if (after->indexes[i].kind == ST_INDEX_VECTOR && after->indexes[i].properties[0] == (uint32_t)property)
+            return st_column_for_vectors(conversion->newer, after, after->properties[property].name, 0) != ST_KINDS;
+    return false;
+}
+
+/* Does this member of the current row move into its column? One that is renamed or dropped does not. */
+static bool is_moved(const schema_conversion *conversion, const st_named *property)
+{
+    if (!conversion->moves_vectors || !st_named_member(property) || strlen(property->name) != property->length ||
+        st_following_name(&conversion->members, property) != property->name)
+        return false;
+    const int column = st_visible_property(conversion->after, property->name);
+    return takes_vectors(conversion, column) &&
+           st_vector_fits_exactly(property->member, conversion->after->properties[column].type);
+}
+
+static const char *name_member(const void *context, const st_named *property)
+{
+    const schema_conversion *conversion = context;
+    return is_moved(conversion, property) ? NULL : st_following_name(&conversion->members, property);
+}
+
+/* `column` is NULL if the property is new. */
+static sluice_status append_vectors(const span *at, uint32_t property, const st_column *column,
+                                    st_column_builder *builder, sluice_error *err)
+{
+    schema_conversion *conversion = at->conversion;
+    const st_type_def *after = conversion->after;
+    const char *name = after->properties[property].name;
+
+    for (uint64_t row = at->first; row < at->first + at->rows; row++) {
+        st_datum vector;
+        PF_TRY(st_following_read(&conversion->members, at->batch->columns, row, err));
+        const st_named spilled = st_properties_find(&conversion->members.row, name);
+        if (is_moved(conversion, &spilled)) {
+            PF_TRY(st_datum_from_node(builder->type, spilled.member, &conversion->vector, &vector, err));
+            PF_TRY(st_append_datum(builder, vector, err));
+        } else if (column) {
+            PF_TRY(append_value(at, row, name, column, row, builder, err));
+        } else {
+            PF_TRY(st_layout_append_absent(after, ends_of(after) + property, 1, builder, err));
+        }
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status append_members(const span *at, st_column_builder *builder, sluice_error *err)
 {
     st_following *members = &at->conversion->members;
 
     for (uint64_t row = at->first; row < at->first + at->rows; row++) {
         PF_TRY(st_following_read(members, at->batch->columns, row, err));
-        PF_TRY(st_following_append(members, builder, err));
+        PF_TRY(st_properties_append_renamed(&members->row, name_member, at->conversion, builder, err));
     }
     return SLUICE_OK;
 }
@@ -210,9 +262,13 @@ sluice_status schema_convert_rows(void *context, const st_batch *batch, uint64_t
     for (uint32_t i = 0; i < after->property_count; i++) {
         const st_property *property = &after->properties[i];
         const int old = property->id ? st_type_find_property_id(conversion->before, property->id) : -1;
-        PF_TRY(old < 0 ? st_layout_append_absent(after, ends + i, rows, builders[ends + i], err)
-                       : append_column(&at, property->name, &batch->columns[ends + (uint32_t)old], builders[ends + i],
-                                       err));
+        const st_column *column = old < 0 ? NULL : &batch->columns[ends + (uint32_t)old];
+        if (takes_vectors(conversion, (int)i))
+            PF_TRY(append_vectors(&at, i, column, builders[ends + i], err));
+        else if (column)
+            PF_TRY(append_column(&at, property->name, column, builders[ends + i], err));
+        else
+            PF_TRY(st_layout_append_absent(after, ends + i, rows, builders[ends + i], err));
         PF_TRY(check_property(&at, i, builders[ends + i], err));
     }
     PF_TRY(check_length(&at, after->key, after->key_count, builders + ends, err));
@@ -242,6 +298,7 @@ void schema_conversion_close(schema_conversion *conversion)
     st_properties_free(&conversion->members.row);
     st_converter_free(&conversion->values);
     pf_buffer_free(&conversion->key);
+    pf_buffer_free(&conversion->vector.buffer);
 }
 
 sluice_status schema_convert_dry(schema_conversion *conversion, sluice_error *err)

@@ -17,11 +17,13 @@ typedef struct schema_conversion {
     const st_type_def *after; /* in `newer` */
     st_watch watch;
     const st_label_changes *label_changes; /* or NULL */
+    bool moves_vectors;                    /* as in co_schema_spilled */
     /* Set by schema_conversion_open: */
     const st_type_def *before;
     wk_check *checks; /* per property */
     st_following members;
     st_converter values;
+    st_datum_room vector;
     pf_buffer key;
     uint64_t row_bytes[2]; /* st_reader_limit_unpacked, per endpoint */
 } schema_conversion;

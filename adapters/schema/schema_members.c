@@ -95,7 +95,8 @@ static sluice_status judge_type(st_snapshot *base, co_schema_plan *plan, const s
         follows |= counts[i].following > 0;
         PF_TRY(note_count(plan, change, after, &counts[i], err));
     }
-    return concerned ? PF_ARRAY_PUSH(&plan->spilled, err, (co_schema_spilled){before->table, follows}) : SLUICE_OK;
+    const co_schema_spilled spilled = {before->table, .follows = follows};
+    return concerned ? PF_ARRAY_PUSH(&plan->spilled, err, spilled) : SLUICE_OK;
 }
 
 static sluice_status count_batch(st_properties *view, const st_column *columns, uint64_t rows,

@@ -58,6 +58,14 @@ bool schema_rewrites(const st_snapshot *base, const co_schema_plan *plan, const 
     return co_schema_outdates(st_snapshot_view(base), plan->newer, type);
 }
 
+static bool moves_vectors(const co_schema_plan *plan, uint64_t table)
+{
+    for (size_t i = 0; i < plan->spilled.count; i++)
+        if (plan->spilled.items[i].moves_vectors && plan->spilled.items[i].table == table)
+            return true;
+    return false;
+}
+
 static bool needs_parts(const schema_rewrite *rewrite, const st_snapshot *base, const co_schema_plan *plan,
                         const st_type_def *type)
 {
@@ -187,8 +195,12 @@ sluice_status schema_rewrite_part(const schema_task *part, const st_schema *newe
                                   const st_label_changes *label_changes, uint32_t round, co_task *task,
                                   sluice_error *err)
 {
-    schema_conversion conversion = {task->base, newer, st_schema_find_table(newer, part->table), task->watch,
-                                    .label_changes = label_changes};
+    schema_conversion conversion = {task->base,
+                                    newer,
+                                    st_schema_find_table(newer, part->table),
+                                    task->watch,
+                                    .label_changes = label_changes,
+                                    .moves_vectors = part->moves_vectors};
     wk_compaction compaction = {.volume = task->spool.volume,
                                 .graph_format = st_graph_format(task->base->graph),
                                 .base = task->base,
@@ -251,7 +263,8 @@ static sluice_status make_parts(schema_rewrite *rewrite, co_write *write, const 
     PF_TRY(PF_ARENA_NEW(&write->arena, parts, count, err));
     for (uint32_t i = 0; i < count; i++) {
         schema_part *part = &rewrite->parts[kept + i];
-        parts[i] = (schema_task){part->table, part->count, .made = &part->made};
+        parts[i] = (schema_task){part->table, part->count, .made = &part->made,
+                                 .moves_vectors = moves_vectors(plan, part->table)};
         memcpy(parts[i].fragments, part->fragments, part->count * sizeof *part->fragments);
     }
     if (rewrite->job.run)

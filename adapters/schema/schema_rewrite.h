@@ -19,7 +19,8 @@
 typedef struct schema_task { /* makes one part */
     uint64_t table;
     uint32_t count, fragments[SCHEMA_PART_FRAGMENTS]; /* their numbers in the base's list */
-    st_edit *made; /* in the leader, which adds the task's result to it with co_take_adds */
+    st_edit *made;      /* in the leader, which adds the task's result to it with co_take_adds */
+    bool moves_vectors; /* as in co_schema_spilled */
 } schema_task;
 /* Needs the base, spool and watch of `task`. `round` is in the file names, and differs for each list of tasks.
  * `label_changes` may be NULL. */

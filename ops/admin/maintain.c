@@ -47,8 +47,10 @@ static sluice_status report_tables(op_call *call, const co_maintain_result *resu
     const st_schema *schema = st_snapshot_view(call->snapshot)->schema;
     const bool builds = call->op->fields == index_fields && st_schema_has_indexes(schema);
     uint64_t built = 0;
-    if (builds)
+    if (builds) {
         PF_TRY(op_build_indexes(call, true, &built, err));
+        op_warn_of_unindexed(call);
+    }
     st_json *json = op_begin(call);
     op_put_commit(call);
     op_put_object(json, "tables");

@@ -16,6 +16,7 @@
  *   graph_merge.c    the ids that MERGE gives
  *   graph_schema.c   which type and column a write goes to; schema growth
  *   graph_rules.c    definitions of constraints and indexes
+ *   graph_move.c     spilled values that move into their column
  *   effect.c         the net effect, for a commit
  *   usage*.c         the rows and properties that decided it
  *
@@ -127,6 +128,7 @@ struct qy_graph {
     uint64_t next_id, statement;
     qy_changes changes;
     qy_index_changes index_changes;
+    const char *index_warning;      /* of this statement, in `arena`; or NULL */
     struct qy_savepoint *savepoint; /* NULL until the first one (graph_undo.h) */
     qy_pending_rows undetached;     /* nodes that this statement has deleted without their relationships */
     /* Reused from call to call: */

@@ -2,6 +2,7 @@
 #include "query/graph/graph_rules.h"
 #include "platform/array.h"
 #include "query/graph/graph_impl.h"
+#include "query/graph/graph_move.h"
 #include "store/schema/copy.h"
 #include "store/schema/extra.h"
 #include "store/schema/fixed_vector.h"
@@ -489,7 +490,9 @@ static sluice_status add_rule(qy_graph *graph, st_rule rule, bool is_named, slui
         PF_GOTO(status, done, choose_name(graph->schema, &rule, &name, err));
     if (rule.kind == ST_RULE_UNIQUE && !rule.scope.edges)
         PF_GOTO(status, done, declare_tuple(graph, &rule, err));
-    status = qy_schema_end(graph, st_rules_add(graph->grown, &rule, err));
+    PF_GOTO(status, done, qy_schema_end(graph, st_rules_add(graph->grown, &rule, err)));
+    if (rule.kind == ST_RULE_VECTOR)
+        status = qy_move_vectors(graph, &rule, err);
     graph->changes.constraints_added += rule.kind == ST_RULE_UNIQUE;
     graph->index_changes.added += rule.kind != ST_RULE_UNIQUE;
 done:
@@ -540,7 +543,7 @@ sluice_status qy_graph_create_rule(qy_graph *graph, const qy_rule_command *comma
     /* Released programs may give two constraints one name. The second gets its default name. */
     const st_rule *existing = namesake && rule.kind != ST_RULE_UNIQUE ? namesake : find_equivalent(graph->schema, rule);
     if (existing)
-        return command->lenient ? SLUICE_OK : refuse_existing(existing, err);
+        return command->lenient ? qy_warn_of_unindexed(graph, existing, err) : refuse_existing(existing, err);
     if (given.fixes_vector && !rule.dimensions)
         return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
                        "`vector.property_type`: 'vector' needs the length of the vectors; add `vector.dimensions`");

@@ -163,7 +163,7 @@ const char *qy_growth_warning(qy_graph *graph)
 {
     const bool multiplied =
         graph->grown && st_schema_is_multiplied(graph->grown) && !st_schema_is_multiplied(qy_graph_view(graph)->schema);
-    return multiplied ? ST_MULTIPLIED_WARNING : NULL;
+    return multiplied ? ST_MULTIPLIED_WARNING : graph->index_warning;
 }
 
 /* ---- properties ---- */

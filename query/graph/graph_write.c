@@ -387,6 +387,7 @@ sluice_status qy_graph_end(qy_graph *graph, qy_changes *ret_changes, sluice_erro
     *ret_changes = graph->changes;
     graph->changes = (qy_changes){0};
     graph->index_changes = (qy_index_changes){0};
+    graph->index_warning = NULL;
     return check_undetached(graph, err);
 }
 

@@ -1,6 +1,7 @@
 #include "query/run/procedures.h"
 #include "platform/check.h"
 #include "query/apoc/apoc.h"
+#include "query/graph/graph_move.h"
 #include "query/graph/graph_rules.h"
 #include "query/run/procedure_algo.h"
 #include "query/run/procedure_listing.h"
@@ -91,6 +92,20 @@ static sluice_status set_vector(const qy_procedure *self, qy_graph *graph, const
                         &(qy_name){.text = arguments[1].text, .length = arguments[1].length}, vector, err);
 }
 
+static sluice_status move_values(const qy_procedure *self, qy_graph *graph, const qy_value *arguments, pf_arena *arena,
+                                 qy_value *rows, sluice_error *err)
+{
+    qy_context cx = {.arena = arena, .err = err};
+    qy_value *cells; /* the count, and its row */
+    uint64_t moved = 0;
+    (void)self;
+    PF_TRY(qy_move_values(graph, arguments, &moved, err));
+    PF_TRY(PF_ARENA_NEW(arena, cells, 2, err));
+    cells[0] = qy_integer((int64_t)moved);
+    PF_TRY(qy_list(&cx, &cells[0], 1, &cells[1]));
+    return qy_list(&cx, &cells[1], 1, rows);
+}
+
 #define NAMED_INDEX                                                                                                    \
     "CALL db.indexes() YIELD name WHERE name = $indexName RETURN name UNION "                                          \
     "CALL db.constraints() YIELD name WHERE name = $indexName RETURN name"
@@ -117,6 +132,12 @@ static const qy_procedure procedures[] = {
      QY_INPUTS({"relationship", "RELATIONSHIP"}, {"key", "STRING"}, {"vector", "LIST"}), .access = QY_WRITES,
      .call = set_vector, .description = "Sets a property to a list of floats.",
      .example = "MATCH ()-[r]->() CALL db.create.setRelationshipVectorProperty(r, 'mood', [1, 1])"},
+    {"sluice.moveValues", QY_INPUTS({"type", "STRING"}, {"property", "STRING"}, {"columnType", "STRING"}),
+     QY_OUTPUTS({"moved", "INTEGER"}), .access = QY_WRITES, .call = move_values,
+     .description = "Moves a property's values into its column where they fit exactly; in an open graph, a "
+                    "missing column first gets the given type, and an empty inferred vector gets `list<float64>` "
+                    "if that is given.",
+     .example = "CALL sluice.moveValues('Film', 'theme', 'list<float64>')"},
     {"db.awaitIndex", QY_INPUTS({"indexName", "STRING"}, {"timeOutSeconds", "INTEGER"}), .optional_count = 1,
      .call = await_index, .body = NAMED_INDEX, .description = "Fails unless the index exists.",
      .example = "CALL db.awaitIndex('plots')"},

@@ -136,8 +136,7 @@ const st_label_change *st_following_change(const st_following *following, const 
     return change;
 }
 
-/* NULL if the property is dropped, and its own `name` if that stays. */
-static const char *find_new_name(const void *context, const st_named *property)
+const char *st_following_name(const void *context, const st_named *property)
 {
     const st_following *following = context;
     const st_property *column = st_named_definition(&following->row, property);
@@ -159,7 +158,7 @@ static bool has_collision(const st_following *following)
         const st_named renamed = st_properties_member(row, member);
         const st_label_change *change = st_following_change(following, &renamed);
         for (st_named other = {0}; change && change->new_name && st_properties_next(row, &other);)
-            if (other.member != member && same_text(find_new_name(following, &other), change->new_name))
+            if (other.member != member && same_text(st_following_name(following, &other), change->new_name))
                 return true;
     }
     return false;
@@ -171,9 +170,4 @@ sluice_status st_following_read(st_following *following, const st_column *column
     following->collides = false;
     following->collides = following->changes && has_collision(following);
     return SLUICE_OK;
-}
-
-sluice_status st_following_append(const st_following *following, st_column_builder *builder, sluice_error *err)
-{
-    return st_properties_append_renamed(&following->row, find_new_name, following, builder, err);
 }

@@ -53,7 +53,7 @@ typedef struct st_following {        /* the members of one row after the other *
 sluice_status st_following_read(st_following *following, const st_column *columns, uint64_t row, sluice_error *err);
 /* The change that applies to this member of the row, or NULL. */
 const st_label_change *st_following_change(const st_following *following, const st_named *property);
-/* Appends the row's cell of `_extra` under the newer schema. */
-sluice_status st_following_append(const st_following *following, st_column_builder *builder, sluice_error *err);
+/* An st_rename_fn over an st_following: the member's name under the newer schema. */
+const char *st_following_name(const void *context, const st_named *property);
 
 #endif

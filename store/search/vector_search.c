@@ -6,6 +6,7 @@
  */
 #include "platform/reason.h"
 #include "store/index/vector.h"
+#include "store/labels/spilled_vectors.h"
 #include "store/search/ranking.h"
 #include "store/value/value.h"
 
@@ -24,12 +25,15 @@ typedef struct vector_search {
     st_vector_query *query;
     st_ranking *exact, upper;
     PF_ARRAY(candidate) candidates;
-    uint32_t fragment; /* being probed */
-    float *floats;     /* room for a list */
-    bool of_lists;     /* the searcher's column has lists */
-    int extras;        /* st_vector_extras */
+    uint32_t fragment;      /* being probed */
+    float *floats;          /* room for a list */
+    bool of_lists;          /* the searcher's column has lists */
+    bool allows_any_length; /* stored vectors may differ from the length of their index */
+    int extras;             /* st_vector_extras */
     uint32_t dimensions;
-    size_t other_length; /* of a list that was skipped; 0: none */
+    size_t other_length;      /* of a list that was skipped; 0: none */
+    bool has_loose;           /* the searcher's type has a stored vector that no index file can cover */
+    const st_rule *unindexed; /* an index whose column could hold such a vector; or NULL */
 } vector_search;
 
 static void lower_limit(vector_search *search, const st_ranking *ranking)
@@ -54,6 +58,13 @@ static sluice_status rank_floats(void *context, st_hit row, st_datum floats, slu
     search->other_length = floats.length / sizeof(float);
     st_searcher_skip(search->searcher, search->searcher->rule->properties[0]);
     return SLUICE_OK;
+}
+
+static sluice_status rank_loose(void *context, st_hit row, st_datum floats, sluice_error *err)
+{
+    vector_search *search = context;
+    search->has_loose |= floats.length == search->dimensions * sizeof(float);
+    return rank_floats(context, row, floats, err);
 }
 
 /* Fills search->floats from the spilled list. */
@@ -165,7 +176,7 @@ static sluice_status search_fragment(vector_search *search, sluice_error *err)
     sluice_status status = SLUICE_OK;
     uint32_t count = 0;
     bool any = false;
-    PF_TRY(st_searcher_select(searcher, search->fragment, rank_floats, search, &allowed, &any, err));
+    PF_TRY(st_searcher_select(searcher, search->fragment, rank_loose, search, &allowed, &any, err));
     if (!any)
         return SLUICE_OK;
     if (!searcher->request->exact)
@@ -213,8 +224,14 @@ static sluice_status check_length(const vector_search *search, const st_rule *ru
     pf_fail_private(err, SLUICE_USAGE, "the query vector has the wrong number of dimensions",
                     "the query vector has %u dimensions, but %s%s.%s has %zu", search->dimensions, prefix,
                     st_rule_owner(rule), rule->properties[0], length);
-    pf_hint(err, "embed the query with the model that made the stored vectors%s",
-            prefix[0] ? ", and exclude others with --where" : "");
+    if (rule->name && search->allows_any_length && !prefix[0])
+        pf_hint(err,
+                "embed the query with the model that made the stored vectors; if those have %u dimensions too, drop "
+                "the index %s and create it with that number",
+                search->dimensions, rule->name);
+    else
+        pf_hint(err, "embed the query with the model that made the stored vectors%s",
+                prefix[0] ? ", and exclude others with --where" : "");
     return SLUICE_USAGE;
 }
 
@@ -230,10 +247,33 @@ static sluice_status search_type(vector_search *search, const st_search_run *run
     search->extras = st_vector_extras(searcher->type, &searcher->def);
     search->of_lists =
         searcher->def.count > 0 && !st_vector_length(searcher->type->properties[searcher->def.properties[0]].type);
+    search->has_loose = false;
     for (search->fragment = 0; search->fragment < searcher->list->count; search->fragment++)
         PF_TRY(search_fragment(search, err));
+    if (search->has_loose && searcher->rule->name &&
+        st_column_for_vectors(run->schema, searcher->type, rule->properties[0], search->dimensions) != ST_KINDS)
+        search->unindexed = searcher->rule;
     PF_TRY(st_searcher_each_unstored(searcher, rank_floats, search, err));
     return rank_candidates(search, err);
+}
+
+/* A closed schema refuses other lengths, unless the property is a list. */
+static bool allows_any_length(const st_search_run *run, const st_rule *rule)
+{
+    bool allows = run->schema->open;
+    for (const st_searcher *each = run->searchers; each < run->end && !allows; each++) {
+        const int column = st_type_find_property(each->type, rule->properties[0]);
+        allows = column >= 0 && !st_vector_length(each->type->properties[column].type);
+    }
+    return allows;
+}
+
+static void warn_of_unindexed(const st_search_run *run, const st_rule *index)
+{
+    st_skipped *skipped = run->request->skipped;
+    _Static_assert(sizeof skipped->warning >= ST_UNINDEXED_WARNING_BYTES, "the warning fits");
+    if (index && skipped && !skipped->warning[0])
+        st_describe_unindexed(index, false, skipped->warning);
 }
 
 sluice_status st_rank_vectors(const st_search_run *run, st_half *half, sluice_error *err)
@@ -246,11 +286,13 @@ sluice_status st_rank_vectors(const st_search_run *run, st_half *half, sluice_er
     sluice_status status;
     PF_GOTO(status, done, parse_vector(half->query, &room, &vector, err));
     search.dimensions = (uint32_t)(vector.length / sizeof(float));
+    search.allows_any_length = allows_any_length(run, rule);
     PF_GOTO(status, done, check_length(&search, rule, "", rule->dimensions, err));
     PF_GOTO(status, done, PF_NEW(search.floats, search.dimensions, err));
     PF_GOTO(status, done, st_vector_query_open(rule->option, vector, &search.query, err));
     for (search.searcher = run->searchers; search.searcher < run->end; search.searcher++)
         PF_GOTO(status, done, search_type(&search, run, rule, err));
+    warn_of_unindexed(run, search.unindexed);
     /* Where nothing fixes the length, another one suggests the wrong model. An open graph may mix several. */
     if (!run->request->rule && !rule->dimensions && (ranking->hits.count == 0 || (!run->schema->open && !rule->name)))
         PF_GOTO(status, done, check_length(&search, rule, "a list in ", search.other_length, err));
