@@ -3,7 +3,7 @@
  *
  * - Only statements inherit indexes. An inherited vector column would round or refuse lists that loads and mutations store as given.
  * - A mutation adds and retypes no column. The property would leave `_extra` in a scan of the type, and a later record that names
- *   the type would convert its value to that column.
+ *   the type would convert its value to that column. Only an empty vector column yields to a value that it would round (mutate_schema.c).
  * - A mutation's upsert of a type inserts a node if a later record takes the unique value from the node of another type.
  */
 #include "store/element/policy.h"

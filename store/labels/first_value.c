@@ -63,3 +63,34 @@ sluice_status st_column_is_provisional(st_snapshot *snapshot, uint64_t table, co
     *ret_is = !first.found;
     return SLUICE_OK;
 }
+
+static sluice_status check_fragment_empty(st_table_reader *reader, uint32_t index, uint32_t column, bool *ret_is,
+                                          sluice_error *err)
+{
+    st_fragment *fragment = NULL;
+    uint64_t first = 0;
+
+    PF_TRY(st_table_reader_fragment(reader, index, &fragment, err));
+    for (uint32_t batch = 0; batch < st_fragment_batches(fragment) && *ret_is; batch++) {
+        const uint64_t rows = st_fragment_batch_rows(fragment, batch);
+        st_column cells;
+        PF_TRY(st_table_reader_column(reader, fragment, batch, column, &cells, err));
+        for (uint64_t row = 0; row < rows && cells.nulls < cells.length && *ret_is; row++)
+            *ret_is = st_column_is_null(&cells, row) || st_table_reader_row_is_dead(reader, index, first + row);
+        first += rows;
+    }
+    return SLUICE_OK;
+}
+
+/* The newest fragments come first, since a column that is being filled has its values there. */
+sluice_status st_column_is_empty(st_snapshot *snapshot, uint64_t table, uint32_t property, bool *ret_is,
+                                 sluice_error *err)
+{
+    st_table_reader *reader = NULL;
+
+    *ret_is = true;
+    PF_TRY(st_table_reader_get(snapshot, table, &reader, err));
+    for (uint32_t i = reader->list.count; *ret_is && i-- > 0;)
+        PF_TRY(check_fragment_empty(reader, i, property + (reader->type->edge ? 2 : 0), ret_is, err));
+    return SLUICE_OK;
+}

@@ -18,5 +18,8 @@ sluice_status st_find_first_value(st_snapshot *snapshot, const st_type_def *type
 /* A column is *provisional* if it is an inferred string column without a value. It then takes the type of its first one. */
 sluice_status st_column_is_provisional(st_snapshot *snapshot, uint64_t table, const char *name, bool also_vector,
                                        bool *ret_is, sluice_error *err);
+/* Is the column of this property null in all rows? Unlike the functions above, it ignores spilled values. */
+sluice_status st_column_is_empty(st_snapshot *snapshot, uint64_t table, uint32_t property, bool *ret_is,
+                                 sluice_error *err);
 
 #endif
