@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Any, Iterable, Iterator
 
 from ._command import scratch_directory
 from ._dicts import Encoder, _properties
+from ._embed_columns import keep_exact, list_rounding
 from ._sources import OPEN_INPUTS
 from ._values import Document
 from ._vectors import build_column, items_of, pack_vector, print_vectors
@@ -94,6 +95,7 @@ class Columns:
     def __init__(self, target: Target, snapshot: Snapshot, types: dict[str, Document], scanned: pyarrow.Schema) -> None:
         """`types` has the value types of each type's properties, and `scanned` the columns of the target's rows."""
         self._target, self.types, self._scanned = target, types, scanned
+        self.rounding: set[str] = set()  # the types that keep_exact has yet to decide
         self.conditions = list(target.sources)  # for `if_same`
         if target.name not in types and not target.is_edge:  # a node can lose its label
             self.conditions.append(":" + target.name.removeprefix(":"))
@@ -171,7 +173,9 @@ def open_columns(target: Target, snapshot: Snapshot, scanned: pyarrow.Schema, si
             return None
     if not single_commit and (len(types) > OPEN_INPUTS or any(wanted.keys() - each for each in types.values())):
         return None
-    return Columns(target, snapshot, types, scanned)
+    columns = Columns(target, snapshot, types, scanned)
+    columns.rounding = list_rounding(declared, types, target.property)
+    return columns
 
 
 def _is_small(rows: list[Row]) -> bool:
@@ -237,6 +241,7 @@ def commit_batch(target: Target, columns: Columns | None, rows: list[Row]) -> in
 
     if columns is None or _is_small(rows) or (target.name not in columns.types and not all(map(_has_floats, rows))):
         return _mutate(target, rows)
+    keep_exact(target, columns, rows)
     packed = columns.pack(rows)
     if isinstance(packed, Row):
         return _mutate(target, rows)
@@ -267,6 +272,7 @@ def _pack_all(
 ) -> Iterator[tuple[str, pyarrow.RecordBatch]]:
     known = (properties[target.property] for properties in columns.types.values() if target.property in properties)
     for number, rows in enumerate(all_rows):
+        keep_exact(target, columns, rows)
         if number == 0:  # now, so that a refusal costs only one batch of the model's work
             length = max(len(items_of(row.vector)) for row in rows)
             _add_columns(

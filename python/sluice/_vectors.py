@@ -43,6 +43,25 @@ def find_nonfinite(vector: Any) -> int | None:
     return next((index for index, item in items if hasattr(item, "__float__") and not math.isfinite(item)), None)
 
 
+def _round(number: float) -> float:
+    return float(struct.unpack("<f", struct.pack("<f", number))[0])
+
+
+def _is_float32(number: float) -> bool:
+    """As a number, or by its shortest text, which is what a statement reads."""
+    narrow = _round(number)
+    shortened = (float(f"{narrow:.{digits}g}") for digits in range(1, 10))
+    return number == narrow or number == next(each for each in shortened if _round(each) == narrow)
+
+
+def needs_float64(vector: Any) -> bool:
+    """Would a column of float32 round one of its floats?"""
+    try:
+        return not all(_is_float32(item) for item in items_of(vector) if isinstance(item, float))
+    except OverflowError:  # that column refuses it
+        return False
+
+
 def _length_of(value_type: str) -> int | None:
     return int(value_type[len("vector<") : -1]) if value_type.startswith("vector<") else None
 

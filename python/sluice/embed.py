@@ -2,7 +2,8 @@
 
 A row's property PROPERTY_source holds a hash of the model's name and the text from which its vector was made. Both are
 written by one update, and only if the text is still the same. So a run that stops loses only what it has not committed,
-and the next run does exactly the rows whose hash differs. _embed_writes.py makes the commits.
+and the next run does exactly the rows whose hash differs. _embed_writes.py makes the commits, and
+_embed_columns.py moves the vectors that earlier runs have left outside their column.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import itertools
 import json
 from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Sequence
 
+from ._embed_columns import check_lengths, find_lengths, move_stored
 from ._embed_writes import VECTOR_TYPES, Columns, Row, Target, commit_all, commit_batch, open_columns, read_rows
 from ._values import Document
 from ._vectors import copy_vector, find_nonfinite, items_of
@@ -42,12 +44,31 @@ def _check_property(type: str, declared: Document, name: str, types: tuple[str, 
         )
 
 
-def _declare_label(snapshot: Snapshot, label: str, property: str, marker: str) -> tuple[bool, Document]:
+class _NoSource(Exception):
+    """No row of a label in an open graph has this source, and no type has a column for it."""
+
+
+def _find_source_type(snapshot: Snapshot, label: str, source: str) -> str:
+    """Of a source that the label's table omits, since no row has it."""
+    try:
+        kind = snapshot.scan(label, columns=[source], limit=0).schema[0].type
+    except SluiceError as error:
+        if error.code != "USAGE":
+            raise
+        raise _NoSource(label, source) from None
+    return "string" if str(kind) == "string" else text_type(kind)
+
+
+def _declare_label(
+    snapshot: Snapshot, label: str, property: str, marker: str, sources: list[str]
+) -> tuple[bool, Document]:
     """Whether its rows are edges, and a type like it. A label has no column for a property without values."""
     columns = {field.name: field.type for field in snapshot.scan(label, limit=0).schema}
     if "_id" not in columns or snapshot.to_arrow(label, columns=["_id"], where="_id = null", limit=1).num_rows:
         raise refusal("USAGE", "embed takes a label only if its keys are generated", "name each of its types")
     types = {name: "string" if str(each) == "string" else text_type(each) for name, each in columns.items()}
+    if (absent := [name for name in sources if name not in types]) and snapshot.schema().get("open"):
+        types.update({name: _find_source_type(snapshot, label, name) for name in absent})
     if marker in types and types.get(property) in ("list<json>", "list<int64>"):
         del types[property]  # an earlier run has stored vectors of integers
     properties = {property: "list<float64>", marker: "string", **types}
@@ -63,7 +84,7 @@ def _declare(
     is_edge = type in schema.get("edges", {})
     declared = schema.get("edges" if is_edge else "nodes", {}).get(type)
     if declared is None:
-        is_edge, declared = _declare_label(snapshot, type, property, marker)
+        is_edge, declared = _declare_label(snapshot, type, property, marker, sources)
     elif adds_columns and not (schema.get("open") and _key(declared) == ["_id"]):  # that type yields to its label
         own = declared.get("properties", {})
         declared.update(properties={property: "list<float64>", marker: "string", **own}, new=marker not in own)
@@ -139,6 +160,7 @@ def embed(
     batch_size: int,
     branch: str | None,
     single_commit: bool,
+    has_moved: bool = False,
 ) -> int:
     sources, marker = [source] if isinstance(source, str) else list(source), f"{property}_source"
     if not sources or marker in sources or batch_size < 1 or not isinstance(model, str) or not model:
@@ -146,14 +168,33 @@ def embed(
     with graph.snapshot(branch) as snapshot, contextlib.ExitStack() as stack:
         snapshot.count(type)  # refuses an unknown type
         type = snapshot._name_read(type, where=where, parameters=parameters) if where else type
-        type, is_edge, declared = _choose(snapshot, type, property, marker, sources, single_commit)
+        try:
+            type, is_edge, declared = _choose(snapshot, type, property, marker, sources, single_commit)
+        except _NoSource as missing:
+            label, name = missing.args
+            if snapshot.count(label) == 0:
+                return 0
+            raise refusal(
+                "USAGE",
+                "no row has the source of embed",
+                "check the spelling of `source`, or call embed once a row has that text",
+                text=f"no row of {label} has the property {name}",
+            ) from None
         target = Target(graph, branch, type, is_edge, _key(declared), property, marker, sources)
         names = dict.fromkeys([*target.list_naming_columns(), *sources, *([] if declared.get("new") else [marker])])
         reader = stack.enter_context(snapshot.scan(type, columns=list(names), where=where, parameters=parameters))
         if columns := open_columns(target, snapshot, reader.schema, single_commit):
             stack.callback(columns.close)
+        if columns and single_commit and not has_moved and move_stored(target, snapshot, columns):
+            stack.close()  # the types may have other columns now
+            snapshot.close()
+            return embed(
+                graph, type, property, sources, using, model, where, parameters, batch_size, branch, True, True
+            )
+        lengths = find_lengths(target, snapshot.schema())
         snapshot.close()
         embedded = _run_model(target, using, _find_stale(target, reader, model, columns), batch_size)
+        embedded = check_lengths(target, lengths, embedded)
         if not single_commit:
             return sum(commit_batch(target, columns, rows) for rows in embedded)
         assert columns is not None

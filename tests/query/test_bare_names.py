@@ -125,7 +125,7 @@ class BareNames(ProgramTest):
             self.assertEqual(graph.embed("Doc", "u", **options), 1)
         found = graph.query("MATCH (d:Doc) RETURN d.u ORDER BY d.n")
         self.assertEqual([row[0] for row in found], [[3.0, 1.0], [8.0, 1.0]])
-        with self.assertRaisesRegex(sluice.SluiceError, "^Doc has no property w"):
+        with self.assertRaisesRegex(sluice.SluiceError, "^no row of :Doc has the property missing"):
             graph.embed("Doc", "w", source="missing", using=vectors, model="m")
 
     def test_optimize_and_index(self) -> None:

@@ -49,6 +49,44 @@ class HostedEmbedding(ManagedTest):
         self.assertEqual(graph.log(limit=1)[0].message, "embed")  # the batches that fit stay
         self.end()
 
+    def test_a_move_that_exceeds_the_quota_is_left_with_a_warning(self) -> None:
+        def count_moved(branch: str = "main") -> int:
+            cells = graph.to_arrow("D", columns=["_extra"], branch=branch)[0].to_pylist()
+            return sum('"v":' not in (cell or "") for cell in cells)
+
+        def using(texts: list[str]) -> list[list[float]]:
+            return [[n / 7 for n in range(1, 513)]] * len(texts)
+
+        self.manage()
+        self.operator.create("a", open=True)
+        token = self.operator.grant("a", "admin", role="admin")["token"]
+        graph = self.enterContext(sluice.connect(self.url("a"), token=token))
+        graph.query("UNWIND range(1, 800) AS n CREATE (:D {t: toString(n)})")
+        graph.embed(":D", "v", source="t", using=using, model="m")
+        schema = graph.schema()
+        schema["nodes"]["D"]["properties"]["v"] = "list<float64>?"
+        schema["nodes"]["D"]["indexes"] = {"v": {"kind": "vector", "on": "v", "dimensions": 512}}
+        for branch in "by_schema", "with_room":
+            graph.create_branch(branch)
+        self.operator.update("a", quota="100M")
+        used = self.ok("GET", "status", graph="a", token=token).document["disk_bytes"]
+        self.operator.update("a", quota=str(used + 2**20))
+        (coded,) = graph.apply_schema(schema, branch="by_schema").coded_warnings
+        self.assertEqual(coded.code, "vectors-unindexed")
+        with self.assertLogs("sluice.embed") as logs:
+            self.assertEqual(graph.embed(":D", "v", source="t", using=using, model="m", single_commit=True), 0)
+        self.assertIn("quota", logs.output[0])
+        create = "CREATE VECTOR INDEX v FOR (d:D) ON d.v OPTIONS {indexConfig: {`vector.dimensions`: 512}}"
+        (warning,) = graph.query(create).warnings
+        self.assertIn("the quota", warning)
+        self.assertEqual(count_moved(), 0)
+        self.operator.update("a", quota="100M")
+        graph.query(warning[warning.index("MATCH ") :])
+        self.assertEqual(count_moved(), 800)
+        self.assertEqual(graph.query(create, branch="with_room").warnings, [])
+        self.assertEqual(count_moved("with_room"), 800)
+        self.end()
+
 
 if __name__ == "__main__":
     main()

@@ -1,0 +1,144 @@
+"""Prepares the columns of Graph.embed, and compares its vectors with their indexes.
+
+Vectors that were stored before their column existed lie in `_extra`. The procedure sluice.moveValues moves those that
+fit exactly. It also turns an empty vector<N>, as a vector index adds it, into a list that rounds nothing. It changes no
+value, so embed goes on with a warning if it cannot run.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import re
+import warnings
+from typing import TYPE_CHECKING, Iterable, Iterator
+
+from ._dicts import _properties
+from ._values import Document
+from ._vectors import items_of, needs_float64
+from .errors import SluiceError, batches
+
+if TYPE_CHECKING:
+    from ._embed_writes import Columns, Row, Target
+    from .snapshot import Snapshot
+
+_log = logging.getLogger("sluice.embed")
+_EXACT = "list<float64>"
+_SAMPLE = 8  # vectors that show whether a model returns float32
+
+
+def _move_values(target: Target, moves: list[tuple[str, str, str]], loss: str) -> bool:
+    """Each move has the arguments of the procedure, and all make one commit. `loss` describes a failure."""
+    statement = "UNWIND $moves AS m CALL sluice.moveValues(m[0], m[1], m[2]) YIELD moved RETURN sum(moved)"
+    try:
+        target.graph.query(statement, {"moves": [list(move) for move in moves]}, branch=target.branch, message="embed")
+    except SluiceError as error:
+        if error.details.get("detail") == "ProcedureNotFound":
+            _log.warning("%s, since the host's version of Sluice is too old", loss)
+        elif error.code in ("QUOTA", "RESOURCE_LIMIT"):
+            _log.warning("%s: %s; once there is more room, call embed again", loss, error.text)
+        else:
+            raise
+        return False
+    return True
+
+
+def _find_spilled(snapshot: Snapshot, type: str, names: Iterable[str]) -> set[str]:
+    """The names that some row may have in `_extra`."""
+    sought = {name: json.dumps(name, ensure_ascii=False) + ":" for name in names}
+    found: set[str] = set()
+    with warnings.catch_warnings():  # that the label has further rows
+        warnings.simplefilter("ignore", RuntimeWarning)
+        with snapshot.scan(type, columns=["_extra"]) as reader:
+            for batch in batches(reader):
+                cells = batch[0].drop_null()
+                for first in range(0, len(cells), 256):
+                    text = "".join(cells.slice(first, 256).to_pylist())
+                    found.update(name for name, member in sought.items() if member in text)
+                    if len(found) == len(sought):
+                        return found
+    return found
+
+
+def move_stored(target: Target, snapshot: Snapshot, columns: Columns) -> bool:
+    """Moves the vectors and hashes of earlier calls into columns. False if the graph is unchanged."""
+    wanted = {target.property: _EXACT, target.marker: "string"}
+    moves = [
+        (type, name, wanted[name])
+        for type, properties in columns.types.items()
+        if "_extra" in properties
+        for name in sorted(_find_spilled(snapshot, type, wanted))
+    ]
+    loss = f"vectors-unindexed: the stored vectors of {target.name}.{target.property} stay outside their column"
+    return bool(moves) and _move_values(target, moves, loss)
+
+
+def _find_length(declared: Document, property: str) -> int | None:
+    """The N of a column of type vector<N>."""
+    column = re.fullmatch(r"vector<(\d+)>", str(_properties(declared).get(property)))
+    return int(column[1]) if column else None
+
+
+def list_rounding(declared: Document, types: Iterable[str], property: str) -> set[str]:
+    """The types whose column for the property rounds to float32, although nobody has declared that."""
+    return {
+        type
+        for type in types
+        if _find_length(declared[type], property)
+        and property in declared[type].get("inferred", ())
+        and property not in declared[type].get("checks", ())
+    }
+
+
+def keep_exact(target: Target, columns: Columns, rows: list[Row]) -> None:
+    """Before an upsert, which would round the vectors to their column. The first ones of each type decide."""
+    moves = []
+    for type in sorted(columns.rounding & {row.type for row in rows if row.text}):
+        columns.rounding.remove(type)
+        sample = [row.vector for row in rows if row.type == type and row.text][:_SAMPLE]
+        if any(map(needs_float64, sample)):
+            moves.append((type, target.property, _EXACT))
+    if moves and _move_values(target, moves, f"{target.name}.{target.property} rounds the vectors to float32"):
+        declared = target.list_types(target.graph.schema(branch=target.branch))
+        columns.types.update({type: _properties(declared[type]) for type, _, _ in moves})
+
+
+def _list_labels(name: str, declared: Document) -> list[str]:
+    return list(declared.get("labels", [declared.get("label", name)]))
+
+
+def find_lengths(target: Target, schema: Document) -> dict[str, int]:
+    """The dimensions of each vector index on the property that has a label of the target."""
+    types = target.list_types(schema)
+    if target.name in types:
+        labels = set(_list_labels(target.name, types[target.name]))
+    else:
+        text = target.name[2:-1] if target.name.startswith("[:") else target.name
+        labels = {text, *(each.strip("`").replace("``", "`") for each in re.findall(r"(?:`[^`]*`)+|[^:]+", text))}
+    kind = "edges" if target.is_edge else "nodes"
+    indexes = [{**rule, "labels": rule.get(kind, ())} for rule in schema.get("rules", ())]
+    for type, declared in types.items():
+        own = {"labels": _list_labels(type, declared), "dimensions": _find_length(declared, target.property)}
+        indexes += [{**own, **index, "name": name} for name, index in declared.get("indexes", {}).items()]
+    return {
+        index["name"]: index["dimensions"]
+        for index in indexes
+        if index["kind"] == "vector"
+        and index["on"] in (target.property, [target.property])
+        and index.get("dimensions")
+        and labels.intersection(index["labels"])
+    }
+
+
+def check_lengths(target: Target, lengths: dict[str, int], all_rows: Iterable[list[Row]]) -> Iterator[list[Row]]:
+    """Passes the batches on. It warns once if no index has the length of a vector, before more of the model's work."""
+    for rows in all_rows:
+        others = {len(items_of(row.vector)) for row in rows if row.text} - set(lengths.values()) if lengths else None
+        if others:
+            (name, dimensions), lengths = next(iter(lengths.items())), {}
+            _log.warning(
+                "vectors-unindexed: `using` returns vectors of %d dimensions for %s.%s, but the index %s has %d, so "
+                "its searches skip them; use the index's model, or drop the index and create it with %d dimensions",
+                *(min(others), target.name, target.property, name, dimensions, min(others)),
+            )
+        yield rows
