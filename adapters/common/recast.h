@@ -11,5 +11,8 @@
  * and the arena must outlive the last read. */
 sluice_status ad_recast_table(st_snapshot *cast, uint64_t table, const st_snapshot *other, pf_arena *arena,
                               sluice_error *err);
+/* Likewise for the rows of `stored`, as an edit that rewrites their table lists them. */
+sluice_status ad_recast_edit(st_snapshot *cast, const st_edit *edit, const st_snapshot *stored, pf_arena *arena,
+                             sluice_error *err);
 
 #endif

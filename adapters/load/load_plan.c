@@ -19,34 +19,6 @@ static sluice_status begin(load_job *job, uint32_t number, const pf_id *commit, 
     return pf_items_new(&job->plan.state, job->spec->mode->state_size, 1, err);
 }
 
-static sluice_status list_fragment(const load_job *job, st_table_reader *reader, const st_edit_add *add,
-                                   sluice_error *err)
-{
-    st_row_set *dead = NULL;
-
-    PF_TRY(add->dead.present ? st_deletion_read(job->runner.spool.volume, reader->table, &add->dead, &dead, err)
-                             : st_row_set_new(&dead, err));
-    sluice_status status = st_reader_append(reader, add, dead, err);
-    st_row_set_free(dead);
-    return status;
-}
-
-/* Makes the plan's base show the table as this edit lists it. */
-static sluice_status show_rewritten(load_job *job, const st_edit *edit, sluice_error *err)
-{
-    load_plan *plan = &job->plan;
-    st_table_reader *reader = NULL;
-
-    PF_TRY(ad_recast_table(plan->base, edit->table, NULL, &plan->arena, err));
-    PF_TRY(st_table_reader_get(plan->base, edit->table, &reader, err));
-    PF_ASSERT(reader->list.count == 0);
-    plan->base->rewritten = true;
-    for (uint32_t i = 0; i < edit->add_count; i++)
-        PF_TRY(list_fragment(job, reader, &edit->adds[i], err));
-    /* The reader stays open as long as the plan, so the stored entry only gives the number of rows. */
-    return ad_recast_table(plan->base, edit->table, plan->stored, &plan->arena, err);
-}
-
 static sluice_status set_base(load_job *job, co_result *rest, sluice_error *err)
 {
     const co_result tasks = co_take(rest);
@@ -65,7 +37,7 @@ static sluice_status set_base(load_job *job, co_result *rest, sluice_error *err)
         co_take_copy(rest, &edit.table, sizeof edit.table);
         status = co_take_adds(rest, &edit, err);
         if (status == SLUICE_OK)
-            status = show_rewritten(job, &edit, err);
+            status = ad_recast_edit(plan->base, &edit, plan->stored, &plan->arena, err);
         st_edit_free(&edit);
     }
     if (status != SLUICE_OK)
