@@ -69,6 +69,7 @@ sluice_status co_schema_plan_make(st_snapshot *base, const char *text, size_t le
     PF_GOTO(status, failed, judge_steps(base, &plan, err));
     PF_GOTO(status, failed, schema_members_judge(base, &plan, err));
     PF_GOTO(status, failed, schema_note_merge_rules(st_snapshot_view(base)->schema, &plan, err));
+    PF_GOTO(status, failed, schema_warn_of_dropped_rules(st_snapshot_view(base)->schema, &plan, err));
     *ret_plan = plan;
     return SLUICE_OK;
 failed:
