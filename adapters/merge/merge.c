@@ -7,6 +7,8 @@
  * of this.
  */
 #include "adapters/merge/merge_audit.h"
+#include "adapters/merge/merge_convert.h"
+#include "adapters/merge/merge_counters.h"
 #include "adapters/merge/merge_pairs.h"
 #include "adapters/merge/merge_ruled.h"
 #include "adapters/merge/undo_job.h"
@@ -111,7 +113,8 @@ static void drop_plan(mrg_job *job)
     ad_warnings_free(&job->result->remaining);
     ad_warnings_free(&job->result->similar);
     job->large = job->stages = job->is_reusable = false;
-    job->fragments = job->attached_bytes = 0;
+    job->fragments = job->attached_bytes = job->rewrite_count = 0;
+    job->sums = (mrg_sums){0};
 }
 
 /* The source's state is the result, and its rules held there: nothing is judged again. */
@@ -130,6 +133,7 @@ static sluice_status compare_all(mrg_job *job, sluice_error *err)
 {
     if (job->result->outcome == CO_MERGE_FAST_FORWARD)
         return take_all(job, err);
+    PF_TRY(job->options->undo ? mrg_find_kept(job, err) : SLUICE_OK);
     PF_TRY(mrg_merge_tables(job, err));
     if (job->result->conflicts_found > 0) /* the rules are judged on a result, and there is none */
         return SLUICE_OK;
@@ -184,6 +188,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, const st_history *
     commit->inserted = job->result->inserted;
     commit->updated = job->result->updated;
     commit->deleted = job->result->deleted;
+    PF_TRY(mrg_warn_of_sums(job, err));
     PF_TRY(mrg_warn_of_rules(job, err));
     PF_TRY(mrg_put_schema(job, err));
     PF_TRY(mrg_warn_of_names(job, err));
@@ -237,6 +242,9 @@ static sluice_status prepare_fast_forward(mrg_job *job, sluice_error *err)
     if ((wide ? !job->source.cast && !job->retyped && !job->revives : job->aligned) &&
         job->result->conflicts_found == 0)
         return SLUICE_OK;
+    if (job->rewrite_count > 0)
+        PF_TRY(co_write_begin_plan_again(job->write, err));
+    job->rewrite_count = 0;
     mrg_drop_schema(job);
     mrg_conflicts_drop(job->result);
     job->retyped = job->aligned = job->revives = false;
@@ -350,6 +358,8 @@ static sluice_status digest_request(const co_merge_options *options, pf_sha256 *
         pf_sha256_add(stream, "", 1); /* no pair is empty */
         pf_sha256_add(stream, options->property_rules[i], strlen(options->property_rules[i]) + 1);
     }
+    if (options->keeps_apart) /* no rule is empty either */
+        pf_sha256_add(stream, "\0\0apart", sizeof "\0\0apart");
     *ret_digest = pf_sha256_end(stream);
     return SLUICE_OK;
 }
@@ -477,6 +487,7 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
         end_source(graph, options, ret_result);
     drop_rows(&job); /* the conflicts are the answer */
     mrg_forget_lost(&job);
+    mrg_forget_rewrite(&job);
     close_side(&job.source);
     st_history_free(&job.source_history);
     return status;

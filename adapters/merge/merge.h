@@ -38,7 +38,7 @@ typedef struct co_conflict {
     char *type, *key, *property, *text; /* key as JSON; property NULL: the object as a whole */
     pf_id ours, theirs;                 /* the commits that last wrote the object on each side; nil: it is not there */
     char *values[CO_SIDES];             /* JSON: the property, else the row; NULL: absent or unknown */
-    const char *remedy;                 /* static; NULL: that of its kind */
+    const char *remedy, *undo_remedy;   /* static; NULL: that of its kind */
 } co_conflict;
 
 #define CO_DISPUTES_MAX 64u
@@ -56,6 +56,7 @@ typedef struct co_merge_options {
     bool by_property;         /* the rule decides only the properties that conflict, not their row */
     const char *const *pairs; /* patterns by which new rows are twins (merge_named.h) */
     size_t pair_count;
+    bool keeps_apart;                  /* rows whose MERGEs match in only one order are no twins (merge_orders.c) */
     const char *const *property_rules; /* each as SUBJECT=RULE (store/schema/property_rules.h) */
     size_t property_rule_count;
     bool delete_source;
@@ -85,7 +86,7 @@ typedef struct co_merge_result {
     bool branch_deleted;
     char not_deleted[320]; /* when it was to be deleted: is the source there, and why */
     char warning[512];     /* about rows that could not be searched for twins; or empty */
-    ad_warnings similar;   /* about rows that look alike but stay apart */
+    ad_warnings similar;   /* about rows that look alike, and were or were not united */
     ad_warnings remaining; /* all others */
 } co_merge_result;
 void co_merge_result_free(co_merge_result *result); /* its insides; safe on a zeroed one */

@@ -157,7 +157,8 @@ static sluice_status move_rows(mrg_job *job, mrg_moves *moves, sluice_error *err
     for (size_t i = 0; i < moves->count; i++) {
         const mrg_move *move = &moves->items[i];
         PF_GOTO(status, done, hide_row(job, move, err));
-        if (move->from == move->to && !move->displaced && !move->token)
+        const bool keeps_cells = move->from == move->to && !move->displaced && !move->token;
+        if (keeps_cells && !job->retyped) /* an ancestor's value may not convert */
             continue;
         PF_GOTO(status, done, read_row(&out, move, err));
         PF_GOTO(status, done, mrg_element_fit(job, &out.room, &out.element, &mrg_schema(job)->types[move->to], err));
@@ -277,7 +278,7 @@ static sluice_status align_columns(mrg_job *job, uint32_t side, uint32_t type, m
 static sluice_status align_once(mrg_job *job, mrg_moves *moves, sluice_error *err)
 {
     PF_TRY(mrg_choose_rewritten(job, err));
-    if (job->result->conflicts_found > 0)
+    if (job->result->conflicts_found > 0 || job->grown)
         return SLUICE_OK;
     for (uint32_t side = MRG_SOURCE; mrg_schema(job)->open && mrg_stored_side(job, side); side++)
         for (uint32_t i = 0; i < mrg_schema(job)->type_count && mrg_shown_side(job, side)->recast; i++)
@@ -296,7 +297,7 @@ sluice_status mrg_align(mrg_job *job, sluice_error *err)
         PF_TRY(mrg_named_parse(mrg_schema(job), job->options->pairs[i], &(mrg_named){0}, err));
     while (status == SLUICE_OK && job->result->conflicts_found == 0) {
         status = align_once(job, &moves, err);
-        if (status != SLUICE_OK || !job->grown)
+        if (status != SLUICE_OK || !job->grown || job->result->conflicts_found > 0)
             break;
         status = mrg_take_growth(job, err);
     }

@@ -10,7 +10,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/common/record_limits.h"
 #include "adapters/common/unique_ids.h"
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_convert.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
 #include "store/fragment/row_block.h"
@@ -85,6 +85,7 @@ typedef struct copier {
     st_column *views;
     uint32_t count; /* of both */
     wk_sink *sink;
+    st_converter converter;
 } copier;
 
 static sluice_status copy_row(copier *copy, const mrg_change *change, sluice_error *err)
@@ -92,7 +93,8 @@ static sluice_status copy_row(copier *copy, const mrg_change *change, sluice_err
     const mrg_table *table = copy->table;
     const pf_id *commit = &copy->job->write->delta.commit.id;
     const uint8_t *marks = mrg_marks(copy->block, change);
-    PF_TRY(st_row_cursor_move(&copy->source, change->source, err));
+    if (change->source != ST_NOWHERE) /* else an undo keeps the row, and each marked cell is a blend */
+        PF_TRY(st_row_cursor_move(&copy->source, change->source, err));
     if (change->action == MRG_COMBINE)
         PF_TRY(st_row_cursor_move(&copy->target, change->target, err));
     for (uint32_t i = 0; i < table->count; i++) {
@@ -101,8 +103,12 @@ static sluice_status copy_row(copier *copy, const mrg_change *change, sluice_err
         const mrg_blend *blend = change->action == MRG_COMBINE ? change->blends : NULL;
         while (blend && blend->column != i)
             blend = blend->next;
-        PF_TRY(blend ? st_append_datum(copy->builders[i], blend->value, err)
-                     : st_append_from(copy->builders[i], &from->columns[i], from->row, err));
+        if (blend)
+            PF_TRY(st_append_datum(copy->builders[i], blend->value, err));
+        else if (i < table->ends)
+            PF_TRY(st_append_from(copy->builders[i], &from->columns[i], from->row, err));
+        else
+            PF_TRY(mrg_append_converted(&copy->converter, copy->builders[i], &from->columns[i], from->row, err));
     }
     PF_TRY(st_append_u64(copy->builders[table->count], change->id, err));
     return st_append_bytes(copy->builders[table->count + 1], commit->bytes, sizeof commit->bytes, err);
@@ -235,6 +241,7 @@ static sluice_status copy_rows(mrg_job *job, mrg_block *block, uint32_t count, s
         status = write_fragment(&copy, block->changes + first,
                                 count - first < FRAGMENT_ROWS ? count - first : FRAGMENT_ROWS, err);
     wk_sink_close(copy.sink);
+    st_converter_free(&copy.converter);
     st_row_cursor_close(&copy.source);
     st_row_cursor_close(&copy.target);
     for (uint32_t i = 0; copy.builders && i < copy.count; i++)
@@ -250,7 +257,8 @@ static sluice_status note_copy(mrg_table *table, const mrg_change *change, sluic
 {
     if (change->base != ST_NOWHERE)
         PF_TRY(st_row_set_add(table->copied.from, change->base, err));
-    PF_TRY(st_row_set_add(table->copied.to, change->source, err));
+    if (change->source != ST_NOWHERE)
+        PF_TRY(st_row_set_add(table->copied.to, change->source, err));
     return st_row_set_add(table->copied_ids, change->id, err);
 }
 

@@ -204,6 +204,15 @@ sluice_status mrg_row_conflict(mrg_job *job, sluice_status code, const char *typ
     return SLUICE_OK;
 }
 
+void mrg_advise_last(mrg_job *job, const char *remedy, const char *undo_remedy)
+{
+    co_merge_result *result = job->result;
+    if (result->conflicts_found > CO_CONFLICTS_MAX)
+        return;
+    result->conflicts[result->conflict_count - 1].remedy = remedy;
+    result->conflicts[result->conflict_count - 1].undo_remedy = undo_remedy;
+}
+
 /* ---- values ---- */
 
 static sluice_status attach(co_merge_result *result, co_merge_side side, const pf_buffer *json, sluice_error *err)

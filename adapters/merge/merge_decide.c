@@ -45,6 +45,7 @@ typedef struct comparing {
     const mrg_table *table;
     mrg_change *change;
     st_row_cursor cursors[CURSORS];
+    mrg_converted_row converted[CURSORS];
     const st_row_cursor **values; /* of one row for each cursor */
     row source, base, target;
     bool has_extra, has_elements;
@@ -59,9 +60,9 @@ static sluice_status read_row(comparing *with, uint32_t side, uint64_t place, ro
     *ret_row = (row){.exists = place != ST_NOWHERE, .values = with->values + (size_t)side * with->table->count};
     if (!ret_row->exists)
         return SLUICE_OK;
-    for (uint32_t i = 0; i < with->table->count; i++)
-        ret_row->values[i] = &with->cursors[side];
-    return st_row_cursor_move(&with->cursors[side], place, err);
+    PF_TRY(st_row_cursor_move(&with->cursors[side], place, err));
+    return mrg_convert_row(&with->room.converter, with->table, &with->cursors[side], &with->converted[side],
+                           ret_row->values, err);
 }
 
 static bool has_value(const row *of, uint32_t column)
@@ -74,7 +75,12 @@ static bool same_value(uint32_t column, const row *a, const row *b)
     if (!has_value(a, column) || !has_value(b, column))
         return false;
     const st_row_cursor *one = a->values[column], *two = b->values[column];
-    return st_value_same(&one->columns[column], one->row, &two->columns[column], two->row);
+    const st_column *left = &one->columns[column], *right = &two->columns[column];
+    const bool are_comparable =
+        left->type == right->type || st_type_widens(left->type, right->type) || st_type_widens(right->type, left->type);
+    if (!are_comparable) /* a null, or a value that does not convert */
+        return st_column_is_null(left, one->row) && st_column_is_null(right, two->row);
+    return st_value_same(left, one->row, right, two->row);
 }
 
 static bool same_row(const mrg_table *table, const row *a, const row *b)
@@ -334,6 +340,21 @@ static sluice_status report_items(comparing *with, const mrg_item *const items[C
     return SLUICE_OK;
 }
 
+static void count_settled(comparing *with, const mrg_verdict *verdict)
+{
+    with->job->result->settled++;
+    if (verdict->is_sum)
+        mrg_note_sum(with->job, with->block->table, verdict->item->name.bytes, !with->elements[CO_SIDE_BASE].exists);
+}
+
+/* Has the undone commit recorded this twin? It goes with the commit, so that undo_kept.c counts only those that remain. */
+static bool is_undone_twin(const comparing *with, const mrg_item *const items[CO_SIDES])
+{
+    const mrg_item *ours = items[CO_SIDE_OURS];
+    return with->job->options->undo && ours && ours->kind == MRG_TWIN && !items[CO_SIDE_THEIRS] &&
+           mrg_element_has(&with->elements[CO_SIDE_BASE], ours);
+}
+
 static sluice_status settle_item(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
                                  const mrg_item **chosen, sluice_error *err)
 {
@@ -341,9 +362,13 @@ static sluice_status settle_item(void *context, const mrg_item *const items[CO_S
     const co_merge_rule rule = with->job->options->rule;
     const mrg_ruling ruling = ruling_of(with, with->elements);
     mrg_verdict verdict;
+    if (is_undone_twin(with, items)) {
+        *chosen = NULL;
+        return SLUICE_OK;
+    }
     PF_TRY(mrg_settle(&ruling, items, clashes, &verdict, err));
     if (verdict.is_settled) {
-        with->job->result->settled++;
+        count_settled(with, &verdict);
         *chosen = verdict.item;
         return SLUICE_OK;
     }
@@ -401,6 +426,11 @@ static sluice_status blend(comparing *with, const mrg_element *merged, sluice_er
     return SLUICE_OK;
 }
 
+static bool has_twin(const mrg_element *element)
+{
+    return element->count > 0 && element->items[element->count - 1].kind == MRG_TWIN;
+}
+
 static sluice_status decide_elements(comparing *with, sluice_error *err)
 {
     const mrg_element *sides = with->elements;
@@ -413,11 +443,46 @@ static sluice_status decide_elements(comparing *with, sluice_error *err)
     PF_TRY(mrg_element_merge(&with->room, sides, settle_item, with, &merged, err));
     const bool both_made =
         (mrg_schema(with->job)->open && !sides[CO_SIDE_BASE].exists && !sides[CO_SIDE_BASE].ambiguous) ||
-        (merged.count > 0 && merged.items[merged.count - 1].kind == MRG_TWIN);
+        has_twin(&sides[CO_SIDE_OURS]) || has_twin(&sides[CO_SIDE_THEIRS]);
     if (with->clashed && !both_made && !with->job->options->by_property)
         PF_TRY(take_side(with, &merged, err));
     PF_TRY(mrg_element_same(&with->room, &merged, &sides[CO_SIDE_OURS], &same, err));
     return same && merged.count == sides[CO_SIDE_OURS].count ? SLUICE_OK : blend(with, &merged, err);
+}
+
+static sluice_status subtract_share(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
+                                    const mrg_item **chosen, sluice_error *err)
+{
+    comparing *with = context;
+    const mrg_item *base = items[CO_SIDE_BASE], *ours = items[CO_SIDE_OURS];
+    const mrg_ruling ruling = ruling_of(with, with->elements);
+    mrg_verdict verdict;
+    (void)clashes;
+    if (!base || !ours || ours->kind != MRG_PROPERTY ||
+        mrg_rules_of(with->job, with->table->type, with->elements, ours->name.bytes) != MRG_SETTLEMENT(ST_SETTLE_SUM))
+        return SLUICE_OK;
+    PF_TRY(mrg_settle(&ruling, (const mrg_item *[CO_SIDES]){base, ours, NULL}, true, &verdict, err));
+    if (verdict.is_settled) { /* else it is unique or no number, and so counts nothing */
+        count_settled(with, &verdict);
+        *chosen = verdict.item;
+    }
+    return SLUICE_OK;
+}
+
+/* Of a row that stays although the undone commit added it. Nothing records which values the other commit brought, so all
+ * stay. Only a counter is known to hold the shares of both. */
+static sluice_status decide_kept(comparing *with, sluice_error *err)
+{
+    const mrg_element *ours = &with->elements[CO_SIDE_OURS];
+    mrg_element merged;
+    bool same = false;
+    if (!with->has_sums)
+        return SLUICE_OK;
+    PF_TRY(read_elements(with, err));
+    const mrg_element sides[CO_SIDES] = {with->elements[CO_SIDE_BASE], *ours, *ours};
+    PF_TRY(mrg_element_merge(&with->room, sides, subtract_share, with, &merged, err));
+    PF_TRY(mrg_element_same(&with->room, &merged, ours, &same, err));
+    return same ? SLUICE_OK : blend(with, &merged, err);
 }
 
 /* ---- deciding ---- */
@@ -494,6 +559,8 @@ static sluice_status decide(comparing *with, mrg_change *change, sluice_error *e
     PF_TRY(read_row(with, TARGET, change->target, &with->target, err));
     if (with->target.exists)
         PF_TRY(st_place_row_id(with->table->target, change->target, &change->id, err));
+    if (!with->source.exists && st_row_set_contains(with->table->kept, change->base))
+        return decide_kept(with, err);
     return with->source.exists && with->target.exists ? decide_properties(with, err) : decide_presence(with, err);
 }
 
@@ -517,8 +584,10 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
         PF_GOTO(status, done, mrg_step(job, i, err));
     }
 done:
-    for (uint32_t i = 0; i < CURSORS; i++)
+    for (uint32_t i = 0; i < CURSORS; i++) {
         st_row_cursor_close(&with.cursors[i]);
+        mrg_converted_row_free(&with.converted[i]);
+    }
     mrg_room_free(&with.room);
     free(with.values);
     return status;

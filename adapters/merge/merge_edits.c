@@ -132,6 +132,10 @@ static sluice_status put_changes(mrg_job *job, const mrg_table *table, sluice_er
 sluice_status mrg_put_rows(mrg_job *job, sluice_error *err)
 {
     mrg_table *end = job->tables + job->table_count;
+    for (uint32_t i = 0; i < job->rewrite_count; i++) {
+        const st_type_def *type = st_schema_find_table(mrg_schema(job), job->write->delta.edits[i].edit.table);
+        job->tables[type - mrg_schema(job)->types].whole = true;
+    }
     for (mrg_table *table = job->tables; table < end; table++) {
         table->whole |= mrg_has_remains(job, MRG_TARGET, table->type);
         if (is_changed(job, table) && (table->whole || !ad_may_attach(0, st_row_set_count(table->gone))))

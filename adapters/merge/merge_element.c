@@ -12,6 +12,7 @@ void mrg_room_free(mrg_room *room)
     pf_arena_free(&room->arena);
     qy_context_free(&room->cx);
     pf_buffer_free(&room->datum.buffer);
+    st_converter_free(&room->converter);
     pf_buffer_free(&room->text);
     for (unsigned i = 0; i <= MRG_TWIN; i++)
         pf_buffer_free(&room->cells[i]);
@@ -45,6 +46,11 @@ const mrg_item *mrg_element_find(const mrg_element *element, mrg_item_kind kind,
 {
     const mrg_item item = {.kind = kind, .name = text_of(name)};
     return element->count > 0 ? bsearch(&item, element->items, element->count, sizeof item, compare_items) : NULL;
+}
+
+bool mrg_element_has(const mrg_element *element, const mrg_item *item)
+{
+    return element->count > 0 && bsearch(item, element->items, element->count, sizeof *item, compare_items);
 }
 
 /* ---- reading ---- */
@@ -120,6 +126,8 @@ static sluice_status add_property(mrg_room *room, mrg_element *element, const st
             wide.real = (double)((const float *)column->values)[cell->row];
         item.value = (st_datum){&wide, sizeof wide};
         item.type = property->type;
+    } else if (item.type != property->type) {
+        PF_TRY(mrg_convert_cell(&room->converter, column, cell->row, property->type, &item.type, &item.value, err));
     }
     return add(room, element, item, err);
 }

@@ -5,7 +5,7 @@
 #ifndef ADAPTERS_MERGE_MERGE_ELEMENT_H
 #define ADAPTERS_MERGE_MERGE_ELEMENT_H
 
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_convert.h"
 #include "query/value/convert.h"
 #include "store/schema/extra.h"
 #include "store/schema/pattern_ids.h"
@@ -36,6 +36,7 @@ typedef struct mrg_room { /* zeroed at first */
     pf_arena arena;       /* owns elements and cells; the caller resets it */
     qy_context cx;
     st_datum_room datum;
+    st_converter converter;
     pf_buffer text, cells[MRG_TWIN + 1];
     bool hides_remains; /* mrg_element_read skips the columns that `stored` has dropped */
 } mrg_room;
@@ -58,6 +59,7 @@ sluice_status mrg_element_identify(st_table_reader *reader, uint64_t place, mrg_
 /* Did one commit write both? Never unless both are identified. */
 bool mrg_element_same_version(const mrg_element *a, const mrg_element *b);
 const mrg_item *mrg_element_find(const mrg_element *element, mrg_item_kind kind, const char *name); /* or NULL */
+bool mrg_element_has(const mrg_element *element, const mrg_item *item); /* one of that kind and name */
 sluice_status mrg_element_add_twin(mrg_room *room, mrg_element *element, uint64_t token, sluice_error *err);
 /* One cell for each property of the type; that of `_id` is null. The type must be able to hold the element. */
 sluice_status mrg_element_cells(mrg_room *room, const mrg_element *element, const st_type_def *type,

@@ -26,6 +26,7 @@ typedef PF_ARRAY(entry) entries;
 
 typedef struct embedder {
     mrg_matcher *m;
+    bool only_notes;      /* it proposes nothing, and leaves its doubts to step 7 */
     uint64_t (*ends)[2];  /* per link, the names that its endpoints had when this step began; likewise in candidates */
     pf_number_map wanted; /* the keys of the links' patterns */
     bool is_searched[MRG_ANCESTORS], has_undirected, overflowed;
@@ -256,6 +257,25 @@ static void extend(search *s)
     }
 }
 
+/* Records a fused node's twin, and queues the paths that begin at the node. */
+static sluice_status wake_paths(embedder *e, uint64_t name, uint64_t twin, sluice_error *err)
+{
+    PF_TRY(pf_number_map_add(&e->twins, name, e->twin_names.count, err));
+    PF_TRY(PF_ARRAY_PUSH(&e->twin_names, err, twin));
+    for (size_t at = seek_key(&e->waiting, name); at < e->waiting.count && e->waiting.items[at].key == name; at++)
+        PF_TRY(PF_ARRAY_PUSH(&e->queue, err, e->waiting.items[at].at));
+    return SLUICE_OK;
+}
+
+/* Of a search that only notes: it goes on as if these nodes were fused. */
+static sluice_status assume_twins(embedder *e, uint64_t name, uint64_t twin, sluice_error *err)
+{
+    if (pf_number_map_find(&e->twins, name) != PF_NO_POSITION)
+        return SLUICE_OK;
+    PF_TRY(wake_paths(e, name, twin, err));
+    return wake_paths(e, twin, name, err);
+}
+
 static sluice_status embed_path(embedder *e, size_t first, sluice_error *err)
 {
     mrg_matcher *m = e->m;
@@ -263,7 +283,7 @@ static sluice_status embed_path(embedder *e, size_t first, sluice_error *err)
     if (!needs_search(e, first, s.count))
         return SLUICE_OK;
     extend(&s);
-    if (s.embeddings == 0 && s.tries == TRIES_MAX)
+    if (s.embeddings == 0 && s.tries == TRIES_MAX && !e->only_notes)
         mrg_doubt(m->all, m->links.items[first].row.type, "a path that MERGE made could match in too many ways");
     for (size_t i = 0; i < 2 * s.count && s.embeddings > 0; i++) {
         const unsigned end = i % 2;
@@ -276,41 +296,47 @@ static sluice_status embed_path(embedder *e, size_t first, sluice_error *err)
                                       : st_id_is_partial(m->links.items[first].id) ? MRG_PARTIAL
                                       : was_merged                                 ? MRG_NO_OBSTACLE
                                                                                    : MRG_NO_PATTERN;
-        PF_TRY(mrg_propose(m, m->links.items[first + i / 2].nodes[end], image, obstacle, err));
+        const mrg_ref node = m->links.items[first + i / 2].nodes[end];
+        if (obstacle == MRG_NO_OBSTACLE)
+            PF_TRY(mrg_note_match(m, node, image, err));
+        if (!e->only_notes)
+            PF_TRY(mrg_propose(m, node, image, obstacle, err));
+        else if (obstacle == MRG_NO_OBSTACLE)
+            PF_TRY(assume_twins(e, e->ends[first + i / 2][end], s.found[i / 2]->ends[end], err));
     }
     return mrg_step(m->all->job, m->all->steps++, err);
 }
 
-/* Records a fused node's twin, and queues the paths that begin at the node. */
-static sluice_status wake_paths(embedder *e, uint64_t name, uint64_t twin, sluice_error *err)
+static sluice_status wake_proposed(embedder *e, sluice_error *err)
 {
-    PF_TRY(pf_number_map_add(&e->twins, name, e->twin_names.count, err));
-    PF_TRY(PF_ARRAY_PUSH(&e->twin_names, err, twin));
-    for (size_t at = seek_key(&e->waiting, name); at < e->waiting.count && e->waiting.items[at].key == name; at++)
-        PF_TRY(PF_ARRAY_PUSH(&e->queue, err, e->waiting.items[at].at));
-    return SLUICE_OK;
-}
-
-static sluice_status embed_queued(embedder *e, sluice_error *err)
-{
-    mrg_matcher *m = e->m;
-    for (size_t i = 0; i < e->queue.count; i++)
-        PF_TRY(embed_path(e, e->queue.items[i], err));
-    e->queue.count = 0;
-    PF_TRY(mrg_settle_proposals(m, err));
+    const mrg_matcher *m = e->m;
     for (size_t i = 0; i < m->proposals.count; i++)
         for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
             const uint64_t *names = m->proposals.items[i].names;
             PF_TRY(wake_paths(e, names[side], names[mrg_other_side(side)], err));
         }
-    m->proposals.count = 0;
+    return SLUICE_OK;
+}
+
+static sluice_status embed_queued(embedder *e, sluice_error *err)
+{
+    for (size_t i = 0; i < e->queue.count; i++)
+        PF_TRY(embed_path(e, e->queue.items[i], err));
+    e->queue.count = 0;
+    if (e->only_notes)
+        return SLUICE_OK;
+    PF_TRY(mrg_settle_proposals(e->m, err));
+    PF_TRY(wake_proposed(e, err));
+    e->m->proposals.count = 0;
     return SLUICE_OK;
 }
 
 static sluice_status embed_all(embedder *e, sluice_error *err)
 {
     mrg_matcher *m = e->m;
-    PF_ARRAY_SORT(&m->links, compare_paths);
+    if (!m->are_links_sorted) /* a search that only notes may run within another */
+        PF_ARRAY_SORT(&m->links, compare_paths);
+    m->are_links_sorted = true;
     PF_TRY(PF_NEW(e->ends, m->links.count, err));
     for (size_t first = 0, count = 0; first < m->links.count; first += count) {
         count = count_links(m, first);
@@ -320,7 +346,8 @@ static sluice_status embed_all(embedder *e, sluice_error *err)
         if (e->is_searched[side])
             PF_TRY(index_side(e, side, err));
     if (e->overflowed) {
-        mrg_doubt(m->all, e->candidates.items[0].row.type, MRG_TOO_MANY_PATHS);
+        if (!e->only_notes)
+            mrg_doubt(m->all, e->candidates.items[0].row.type, MRG_TOO_MANY_PATHS);
         return SLUICE_OK;
     }
     PF_ARRAY_SORT(&e->index, compare_entries);
@@ -358,20 +385,35 @@ static sluice_status note_unmatched(embedder *e, sluice_error *err)
     return SLUICE_OK;
 }
 
+static void free_embedder(embedder *e)
+{
+    free(e->ends);
+    pf_number_map_free(&e->wanted);
+    pf_number_map_free(&e->twins);
+    PF_ARRAY_FREE(&e->candidates);
+    PF_ARRAY_FREE(&e->index);
+    PF_ARRAY_FREE(&e->waiting);
+    PF_ARRAY_FREE(&e->queue);
+    PF_ARRAY_FREE(&e->twin_names);
+}
+
+sluice_status mrg_note_embedded_paths(mrg_matcher *m, sluice_error *err)
+{
+    embedder e = {.m = m, .only_notes = true};
+    sluice_status status = wake_proposed(&e, err);
+    if (status == SLUICE_OK)
+        status = embed_all(&e, err);
+    free_embedder(&e);
+    return status;
+}
+
 sluice_status mrg_match_embedded_paths(mrg_matcher *m, sluice_error *err)
 {
     embedder e = {.m = m};
     sluice_status status = m->links.count > 0 ? embed_all(&e, err) : SLUICE_OK;
     if (status == SLUICE_OK && m->links.count > 0)
         status = note_unmatched(&e, err);
-    free(e.ends);
-    pf_number_map_free(&e.wanted);
-    pf_number_map_free(&e.twins);
-    PF_ARRAY_FREE(&e.candidates);
-    PF_ARRAY_FREE(&e.index);
-    PF_ARRAY_FREE(&e.waiting);
-    PF_ARRAY_FREE(&e.queue);
-    PF_ARRAY_FREE(&e.twin_names);
+    free_embedder(&e);
     PF_ARRAY_FREE(&m->links);
     return status;
 }

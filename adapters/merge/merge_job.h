@@ -9,7 +9,10 @@
  *   merge_restored.c  a type or property that one side restored by a revert
  *   merge_revived.c   the types and columns of an open graph that a revert dropped
  *   merge_rewritten.c tables whose key, or the type of a property, has changed
+ *   merge_retyped.c   those of them whose rows merge after a conversion
+ *   merge_convert.c   the converted values
  *   merge_schema.c    schemas that went apart
+ *   merge_types.c     the type of a property that the sides store differently
  *   merge_align.c     the other sides of an open graph, with the target's keys and columns
  *   merge_twins.c     rows with different keys that are one element
  *   merge_match.c     which new rows are such twins, with the files that merge_match.h lists
@@ -25,6 +28,7 @@
  *   merge_ruled.c     which rule applies to such a property
  *   merge_settle.c    the value that the rule gives
  *   merge_audit.c     counters that earlier merges on both sides have not summed
+ *   merge_counters.c  counters that earlier commits have set instead of incremented
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
  *   merge_check.c     the constraints, on the result
  *   merge_edits.c     the edits, change sets, reads and gates of the commit
@@ -44,6 +48,7 @@
 #include "store/read/semi_join.h"
 #include "store/schema/evolve.h"
 #include "store/schema/labels.h"
+#include "store/schema/property_rules.h"
 #include "store/state/ancestry.h"
 
 typedef struct mrg_side { /* the source, or a state that both sides come from */
@@ -72,12 +77,14 @@ typedef struct mrg_table {
     bool by_value;           /* mrg_both_replaced */
     bool gated;              /* it is read or written */
     bool whole;              /* it takes fragments of the source, and counts as entirely changed */
+    st_row_set *kept;        /* of an undo: places in the base of added rows that stay (undo_kept.c); NULL: none */
     /* The rest is zero if the source has not changed the table. */
     st_column_spec *specs; /* its columns, then _row_id and _commit */
     uint32_t count, ends;  /* columns without those two; 2 for edges */
     st_table_reader *source, *target, *merged;
     bool may_adopt;
     bool combines;                  /* some row has values of both sides */
+    bool has_summed;                /* the rule `sum` has settled a value */
     st_row_set *inserted, *deleted; /* row ids */
     st_row_set **updated;           /* per property: ids of the rows that get another value */
     st_row_set *gone;               /* ids of the target's rows that are deleted or replaced */
@@ -98,6 +105,16 @@ typedef struct mrg_lost { /* the previous plan */
 } mrg_lost;
 
 enum { MRG_REQUESTED, MRG_STORED, MRG_ORIGINS }; /* of property rules, by precedence */
+
+typedef struct mrg_counter { /* a property with the rule `sum` */
+    const st_type_def *type; /* in the merged schema; NULL: none */
+    char property[ST_SUBJECT_NAME_MAX + 1];
+} mrg_counter;
+
+typedef struct mrg_sums { /* the values that this rule has settled */
+    mrg_counter first;
+    bool lack_base; /* some are of rows that both sides have added */
+} mrg_sums;
 
 typedef struct mrg_job {
     st_graph *graph;
@@ -133,6 +150,9 @@ typedef struct mrg_job {
     bool *rewritten;      /* per type: the source's table is taken as it is; the plan's arena owns it */
     st_property_rules rules[MRG_ORIGINS]; /* merge_ruled.h */
     const struct mrg_doubts *doubts;      /* merge_audit.h; NULL: none. The plan's arena owns it */
+    mrg_sums sums;
+    uint32_t rewrite_count;      /* the delta's first edits, which convert tables of the target (merge_convert.h) */
+    struct mrg_rewrite *rewrite; /* their files, which outlive the plan; or NULL */
     mrg_lost lost;
 } mrg_job;
 
@@ -262,10 +282,11 @@ sluice_status mrg_revive(mrg_job *job, sluice_error *err); /* after mrg_merge_sc
 bool mrg_has_remains(const mrg_job *job, uint32_t side, const st_type_def *type);
 sluice_status mrg_hide_remains(mrg_job *job, sluice_error *err); /* before the cast sides are read */
 
-/* merge_rewritten.c: after mrg_merge_schema, chooses the side of each such table, or lists a conflict. */
+/* merge_rewritten.c: after mrg_merge_schema, takes each such table from one side, converts it, or lists a conflict. */
 sluice_status mrg_choose_rewritten(mrg_job *job, sluice_error *err);
 sluice_status mrg_adopt_rewritten(mrg_job *job, sluice_error *err); /* adds the edits for those of the source */
 
+#define MRG_ANY_CHANGE (1u << ST_INSERTED | 1u << ST_UPDATED | 1u << ST_DELETED)
 /* Sets *found if the diff of the table has a change of these kinds: a bit for each st_difference. */
 sluice_status mrg_seek_change(const mrg_job *job, st_snapshot *from, st_snapshot *to, uint64_t table, unsigned kinds,
                               bool *found, sluice_error *err);
@@ -395,6 +416,8 @@ sluice_status mrg_schema_conflict(mrg_job *job, const char *type, const char *ke
 /* Of a row that only the target has a say in: `code` is the rule that it breaks. */
 sluice_status mrg_row_conflict(mrg_job *job, sluice_status code, const char *type, const char *key,
                                const char *property, const pf_id *ours, const char *text, sluice_error *err);
+/* Gives the conflict reported last its hints, for a merge and for an undo. Either may be NULL. */
+void mrg_advise_last(mrg_job *job, const char *remedy, const char *undo_remedy);
 /* Attach one side's value, or its row (a cursor per column), to the conflict reported last. */
 sluice_status mrg_conflict_value(mrg_job *job, co_merge_side side, const st_column_spec *spec, const st_column *column,
                                  uint64_t row, sluice_error *err);

@@ -130,7 +130,7 @@ static sluice_status compare_references(const following *all, st_element a, st_e
             continue;
         PF_TRY(mrg_read_cell(a.reader, a.place, all->links->items[i].column, &one, err));
         PF_TRY(mrg_read_cell(b.reader, b.place, all->links->items[i].column, &two, err));
-        *ret_same = st_value_same(one.columns[0], one.row, two.columns[0], two.row);
+        PF_TRY(mrg_same_converted(&one, &two, ret_same, err));
     }
     return SLUICE_OK;
 }

@@ -351,6 +351,7 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     PF_TRY(mrg_match_patterns(m, err));
     if (!m->edges)
         PF_TRY(mrg_match_embedded_paths(m, err));
+    PF_TRY(mrg_warn_of_united(m, err));
     return mrg_warn_of_alike(m, err);
 }
 
@@ -366,6 +367,8 @@ sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)
     mrg_free_side_sets(all, m.path_nodes);
     mrg_free_side_sets(all, m.patterned);
     mrg_advice_free(m.advice);
+    pf_number_map_free(&m.matches);
+    free(m.united);
     PF_ARRAY_FREE(&m.named);
     PF_ARRAY_FREE(&m.links);
     PF_ARRAY_FREE(&m.proposals);

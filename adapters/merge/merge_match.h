@@ -13,7 +13,8 @@
  * | 7    | likewise, where that pattern is a path                                        | merge_embedded.c |
  *
  * Steps 6 and 7 only **propose** pairs. A proposal is fused unless another gives one of its rows a different twin. Proposals
- * that are not fused, and the other rows that look alike, cause a warning (merge_alike.c).
+ * that are not fused, and the other rows that look alike, cause a warning (merge_alike.c). So do those that are fused although
+ * their MERGEs match in only one order (merge_orders.c).
  */
 #ifndef ADAPTERS_MERGE_MERGE_MATCH_H
 #define ADAPTERS_MERGE_MERGE_MATCH_H
@@ -51,6 +52,11 @@ typedef struct mrg_link { /* a relationship that MERGE made together with a node
     struct mrg_link *next; /* in one of the lists of a path */
 } mrg_link;
 
+typedef struct mrg_united { /* the twins of one type that match in only one order */
+    uint64_t count;
+    mrg_ref example;
+} mrg_united;
+
 typedef struct mrg_matcher {
     mrg_twins *all;
     bool edges;
@@ -58,10 +64,13 @@ typedef struct mrg_matcher {
     mrg_terms terms;
     PF_ARRAY(mrg_named) named;
     PF_ARRAY(mrg_link) links;
+    bool are_links_sorted, has_noted_paths; /* by path; mrg_note_embedded_paths has run */
     mrg_shapes link_shapes;
     st_row_set **path_nodes;                  /* that MERGE made with a link, arranged like mrg_twins.added */
     st_row_set **patterned;                   /* likewise, the added rows whose ids may record a pattern */
     PF_ARRAY(mrg_proposal) proposals, doubts; /* without and with an obstacle */
+    pf_number_map matches;                    /* merge_orders.c: which row's MERGE matches which other row */
+    mrg_united *united;                       /* per type of the target's rows; or NULL */
     struct mrg_advice *advice;                /* merge_alike.c */
 } mrg_matcher;
 
@@ -95,6 +104,16 @@ sluice_status mrg_match_patterns(mrg_matcher *m, sluice_error *err); /* step 6 *
 
 /* merge_embedded.c */
 sluice_status mrg_match_embedded_paths(mrg_matcher *m, sluice_error *err); /* step 7 */
+
+/* Only notes what paths would match if all proposals were fused, the present ones and those that it would make. */
+sluice_status mrg_note_embedded_paths(mrg_matcher *m, sluice_error *err);
+
+/* merge_orders.c */
+/* Notes that the MERGE that made the first row would have found the second one instead. */
+sluice_status mrg_note_match(mrg_matcher *m, mrg_ref pattern, mrg_ref matched, sluice_error *err);
+sluice_status mrg_seek_other_orders(mrg_matcher *m, sluice_error *err); /* before the proposals are judged */
+sluice_status mrg_judge_order(mrg_matcher *m, const mrg_proposal *proposal, bool *ret_fuses, sluice_error *err);
+sluice_status mrg_warn_of_united(mrg_matcher *m, sluice_error *err); /* after the last step */
 
 /* merge_alike.c */
 /* Notes that two new rows stay apart. */

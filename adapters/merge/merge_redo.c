@@ -135,7 +135,7 @@ sluice_status mrg_reuse_decisions(mrg_job *job, mrg_table *table, sluice_error *
         return SLUICE_OK;
     PF_ASSERT(plan->table_count == job->table_count);
     redo state = {.job = job, .table = table, .lost = &plan->tables[table - job->tables]};
-    if (!state.lost->gone || state.lost->by_value || state.lost->settled)
+    if (!state.lost->gone || state.lost->by_value || state.lost->settled || state.lost->kept || table->kept)
         return SLUICE_OK;
     if (mrg_has_rule(job, table->type, ST_SETTLE_NONE)) /* the decisions do not say which values its rules settled */
         return SLUICE_OK;

@@ -35,10 +35,13 @@ typedef struct search {
     st_log *log; /* of the commit that is judged */
     uint64_t generation;
     mrg_commits *parents;
+    mrg_commit_fn *each;
+    void *context;
     evidence found;
     bool was_empty;        /* at a base */
     bool synced, reverted; /* the kind of the commit that is certain */
     bool applied;          /* a schema */
+    bool has_gaps;         /* some commits were dropped, or their branch was removed */
 } search;
 
 static bool adds_rows(const st_commit *commit, uint64_t table)
@@ -112,6 +115,23 @@ static sluice_status collect_reverted(search *s, const st_record *record, const 
     return PF_ARRAY_PUSH(s->parents, err, parent);
 }
 
+static sluice_status judge_by_caller(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                     sluice_error *err)
+{
+    bool stop = false;
+    (void)record;
+    PF_TRY(s->each(s->context, &(st_reach){st_log_incarnation(s->log), s->generation, index}, commit, &stop, err));
+    s->found = stop ? CERTAIN : s->found;
+    return SLUICE_OK;
+}
+
+/* Has gc dropped this generation of the log, which `other` lacks? */
+static bool is_gap(const st_log *log, uint64_t number, const st_history *other)
+{
+    return number >= st_log_first(log) && st_log_known_until(log, number) != number &&
+           !st_history_has(other, &(st_reach){st_log_incarnation(log), number, 0});
+}
+
 static sluice_status search_generation(search *s, st_log *log, uint64_t number, const st_history *own,
                                        const st_history *other, sluice_error *err)
 {
@@ -147,6 +167,7 @@ static sluice_status search_log(search *s, const st_reach *reach, const st_histo
         PF_GOTO(status, failed, search_generation(s, log, number, own, other, &cause));
         if (st_history_has(other, &(st_reach){reach->incarnation, number, 0}))
             break;
+        s->has_gaps |= is_gap(log, number, other) || is_gap(log, number - 1, other);
     }
     return SLUICE_OK;
 failed:
@@ -155,7 +176,25 @@ failed:
         *err = cause;
     if (s->found == NONE)
         s->found = POSSIBLE;
+    s->has_gaps = true;
     return exists ? status : SLUICE_OK;
+}
+
+static sluice_status search_history(search *s, const st_history *own, const st_history *other, sluice_error *err)
+{
+    for (uint32_t i = 0; i < own->count && s->found != CERTAIN; i++)
+        if (!st_history_has(other, &own->items[i]))
+            PF_TRY(search_log(s, &own->items[i], own, other, err));
+    return SLUICE_OK;
+}
+
+sluice_status mrg_visit_commits(mrg_job *job, const st_history *own, const st_history *other, mrg_commit_fn *each,
+                                void *context, bool *has_gaps, sluice_error *err)
+{
+    search s = {.job = job, .judge = judge_by_caller, .each = each, .context = context};
+    PF_TRY(search_history(&s, own, other, err));
+    *has_gaps |= s.has_gaps;
+    return SLUICE_OK;
 }
 
 static sluice_status search_side(search *s, bool source, sluice_error *err)
@@ -183,9 +222,8 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
                                   : st_history_of(job->graph, ours, &own, err);
     if (status == SLUICE_OK && !source)
         status = st_history_of(job->graph, theirs, &other, err);
-    for (uint32_t i = 0; status == SLUICE_OK && i < own.count && s->found != CERTAIN; i++)
-        if (!st_history_has(&other, &own.items[i]))
-            status = search_log(s, &own.items[i], &own, &other, err);
+    if (status == SLUICE_OK)
+        status = search_history(s, &own, &other, err);
     st_history_free(&own);
     st_history_free(&other);
     return status;

@@ -13,6 +13,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define RELOAD_REMEDY                                                                                                  \
+    "to get the data back, save it with `sluice scan GRAPH TYPE --at COMMIT~1`, add the property or type again with "  \
+    "`schema apply`, and load the data with --mode upsert"
+#define CORRECT_REMEDY "first undo that revert, or correct the rows with a new write instead"
+
 static bool has_type(const st_snapshot *snapshot, uint64_t table)
 {
     return st_schema_find_table(st_snapshot_view(snapshot)->schema, table) != NULL;
@@ -175,9 +180,15 @@ sluice_status mrg_check_restored(mrg_job *job, st_snapshot *side, const st_step 
                        : check_property(job, job->bases[i].snapshot, side, step, &disturbed, err));
     if (!disturbed)
         return SLUICE_OK;
-    return mrg_schema_conflict(
-        job, step->after->name, NULL, is_type ? NULL : step->after->properties[step->property_after].name,
-        "one branch restored it by a revert, the other one changed its rows or endpoints without "
-        "it: export its data, drop it there, merge, then add it again and load the data",
-        err);
+    const char *text = "one branch restored it by a revert, the other one changed its rows or endpoints without it: "
+                       "export its data, drop it there, merge, then add it again and load the data";
+    const bool undoes_drop = job->options->undo && side == job->write->base;
+    if (undoes_drop)
+        text = "the commit dropped it, and a later one has changed or rewritten its rows or endpoints without it";
+    else if (job->options->undo)
+        text = "the commit changed its rows or endpoints without it, and a later revert or undo has restored it";
+    PF_TRY(mrg_schema_conflict(job, step->after->name, NULL,
+                               is_type ? NULL : step->after->properties[step->property_after].name, text, err));
+    mrg_advise_last(job, NULL, undoes_drop ? RELOAD_REMEDY : CORRECT_REMEDY);
+    return SLUICE_OK;
 }

@@ -1,9 +1,10 @@
 /*
  * Tables whose key, or the type of a property, has changed since the merge base.
  *
- * Their older files cannot be read under the merged schema, so their rows are not merged. One side's table is taken as it
- * is, which loses nothing if the other side has not changed a row or has the same rows. All sides are then made to show
- * that table, so the rest of the merge finds no change in it and checks other tables against it.
+ * Their older files cannot be used under the merged schema. One side's table is taken as it is if that loses nothing: if the
+ * other side has not changed a row, or has the same rows. All sides are then made to show that table, so the rest of the merge
+ * finds no change in it and checks other tables against it. Otherwise the rows are converted and merged (merge_convert.h),
+ * unless the key has changed, which is a conflict.
  *
  * Equal rows do not suffice if both sides have changed a property with the rule `sum`, which would have to add their changes.
  *
@@ -13,17 +14,20 @@
  */
 #include "adapters/common/recast.h"
 #include "adapters/common/schema_check.h"
+#include "adapters/merge/merge_convert.h"
 #include "adapters/merge/merge_ruled.h"
-#include "store/schema/convert.h"
 
-#define ANY_CHANGE (1u << ST_INSERTED | 1u << ST_UPDATED | 1u << ST_DELETED)
 #define REMEDY                                                                                                         \
     "apply the same schema on both branches; if both have changed these rows, repeat one's changes on the other"
+#define UNDO_REMEDY                                                                                                    \
+    "first undo the later commits that changed this type's key or rows, newest first; or correct the rows with a new " \
+    "write instead"
 
 typedef struct group { /* tables that are taken from one side */
     mrg_job *job;
     st_schema *schema; /* the merged one */
     bool *has;         /* per type */
+    bool *converts;    /* likewise, set for a table that cannot be taken; NULL: the group has a changed key */
 } group;
 
 static bool is_outdated(const group *g, const st_type_def *type, bool by_key)
@@ -104,7 +108,7 @@ static sluice_status check_endpoints(const group *g, bool *fits, sluice_error *e
         if (!edge->edge || g->has[i / 2] == g->has[node])
             continue;
         PF_TRY(mrg_has_changed(g->job, mrg_stored_side(g->job, g->has[i / 2]), edge->table,
-                               ANY_CHANGE & ~(1u << ST_DELETED), &added, err));
+                               MRG_ANY_CHANGE & ~(1u << ST_DELETED), &added, err));
         if (added)
             PF_TRY(mrg_has_changed(g->job, mrg_stored_side(g->job, g->has[node]), g->schema->types[node].table,
                                    1u << ST_DELETED, &deleted, err));
@@ -205,7 +209,7 @@ static sluice_status seek_unequal(const group *g, bool source, const st_type_def
     pf_xxh128 sums[2] = {0};
 
     if (source || !mrg_is_keyless(type) || co_schema_outdates(st_snapshot_view(other), g->schema, type)) {
-        PF_TRY(mrg_seek_change(g->job, other, taken, type->table, ANY_CHANGE, unequal, err));
+        PF_TRY(mrg_seek_change(g->job, other, taken, type->table, MRG_ANY_CHANGE, unequal, err));
         return seek_omitted(g->job, taken, other, type, unequal, err);
     }
     PF_TRY(sum_rows(g, taken, type, &sums[0], err));
@@ -261,9 +265,15 @@ static sluice_status may_take(const group *g, bool source, bool *ret_may, sluice
     PF_TRY(check_schema(g, taken, ret_may, err));
     for (uint32_t i = 0; i < g->schema->type_count && *ret_may && !changed; i++)
         if (g->has[i])
-            PF_TRY(mrg_has_changed(g->job, other, g->schema->types[i].table, ANY_CHANGE, &changed, err));
+            PF_TRY(mrg_has_changed(g->job, other, g->schema->types[i].table, MRG_ANY_CHANGE, &changed, err));
     for (uint32_t i = 0; i < g->schema->type_count && changed; i++)
         if (g->has[i]) {
+            /* Converting the source's changes finds equal rows too, without reading all others. */
+            if (g->converts && !source &&
+                co_schema_outdates(st_snapshot_view(other), g->schema, &g->schema->types[i])) {
+                *ret_may = false;
+                return SLUICE_OK;
+            }
             PF_TRY(seek_unequal(g, source, &g->schema->types[i], &unequal, err));
             PF_TRY(seek_sums(g, &g->schema->types[i], &unequal, err));
         }
@@ -287,18 +297,15 @@ static sluice_status show(const group *g, uint64_t table, const st_snapshot *tak
 
 static sluice_status report(const group *g, const st_type_def *type, sluice_error *err)
 {
-    co_merge_result *result = g->job->result;
-    const uint32_t listed = result->conflict_count;
-
-    PF_TRY(mrg_schema_conflict(g->job, type->name, NULL, NULL,
-                               "one branch changed a key or a property's type, the other one changed the rows, their "
-                               "endpoints or their constraints",
-                               err));
-    if (result->conflict_count > listed)
-        result->conflicts[listed].remedy =
-            mrg_has_rule(g->job, type, ST_SETTLE_SUM) ? REMEDY
-                ", and pass --rule PROPERTY=ours for each counter, so that they do not count twice"
-                                                      : REMEDY;
+    const char *text = "one branch changed a key, the other one changed the rows, their endpoints or their constraints";
+    const char *remedy = REMEDY;
+    if (g->job->options->undo)
+        text = "the commit or a later one changed a key, and the other changed the rows, their endpoints or their "
+               "constraints";
+    if (mrg_has_rule(g->job, type, ST_SETTLE_SUM))
+        remedy = REMEDY ", and pass --rule PROPERTY=ours for each counter, so that they do not count twice";
+    PF_TRY(mrg_schema_conflict(g->job, type->name, NULL, NULL, text, err));
+    mrg_advise_last(g->job, remedy, UNDO_REMEDY);
     return SLUICE_OK;
 }
 
@@ -330,8 +337,12 @@ static sluice_status take_group(const group *g, sluice_error *err)
     PF_TRY(may_take(g, false, &ours, err));
     if (!ours)
         PF_TRY(may_take(g, true, &theirs, err));
-    if ((!ours && !theirs) || (job->revives && has_revived(g)))
-        return report(g, &g->schema->types[first], err);
+    if ((!ours && !theirs) || (job->revives && has_revived(g))) {
+        if (!g->converts)
+            return report(g, &g->schema->types[first], err);
+        g->converts[first] = true;
+        return SLUICE_OK;
+    }
     for (uint32_t i = first; i < g->schema->type_count; i++) {
         if (g->has[i])
             PF_TRY(show(g, g->schema->types[i].table, mrg_stored_side(job, theirs), err));
@@ -342,12 +353,13 @@ static sluice_status take_group(const group *g, sluice_error *err)
 
 sluice_status mrg_choose_rewritten(mrg_job *job, sluice_error *err)
 {
-    group keys = {job, st_snapshot_view(mrg_target(job))->schema, NULL}, one = keys;
+    group keys = {job, st_snapshot_view(mrg_target(job))->schema, NULL, NULL}, one = keys;
     const uint32_t count = keys.schema->type_count;
 
-    PF_TRY(PF_ARENA_NEW(&job->write->arena, job->rewritten, 3 * (size_t)count + 1, err));
+    PF_TRY(PF_ARENA_NEW(&job->write->arena, job->rewritten, 4 * (size_t)count + 1, err));
     keys.has = job->rewritten + count;
     one.has = keys.has + count;
+    one.converts = one.has + count;
     for (uint32_t i = 0; i < count; i++) { /* nodes come first */
         const st_type_def *type = &keys.schema->types[i];
         keys.has[i] = is_outdated(&keys, type, true) || (type->edge && (keys.has[type->from] || keys.has[type->to]));
@@ -360,7 +372,7 @@ sluice_status mrg_choose_rewritten(mrg_job *job, sluice_error *err)
         PF_TRY(take_group(&one, err));
         one.has[i] = false;
     }
-    return SLUICE_OK;
+    return job->retyped ? mrg_convert_tables(job, one.converts, err) : SLUICE_OK;
 }
 
 sluice_status mrg_adopt_rewritten(mrg_job *job, sluice_error *err)

@@ -6,6 +6,8 @@
  * target may have changed. Only those are joined with the blocks; every other change of the source is taken unread.
  */
 #include "adapters/common/deletes.h"
+#include "adapters/common/schema_check.h"
+#include "adapters/merge/merge_convert.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
@@ -38,7 +40,8 @@ sluice_status mrg_open_tables(mrg_job *job, sluice_error *err)
     job->table_count = schema->type_count;
     for (uint32_t i = 0; i < schema->type_count; i++)
         job->tables[i].type = &schema->types[i];
-    return st_snapshot_recast(mrg_target(job), schema, &job->merged, err);
+    PF_TRY(st_snapshot_recast(mrg_target(job), schema, &job->merged, err));
+    return mrg_show_rewritten(job, job->merged, err);
 }
 
 void mrg_free_tables(mrg_table *tables, uint32_t count)
@@ -51,6 +54,7 @@ void mrg_free_tables(mrg_table *tables, uint32_t count)
         st_row_set_free(table->inserted);
         st_row_set_free(table->deleted);
         st_row_set_free(table->gone);
+        st_row_set_free(table->kept);
         st_row_set_free(table->settled);
         st_row_set_free(table->conceded);
         st_row_set_free(table->adopted);
@@ -97,7 +101,8 @@ sluice_status mrg_open_table(mrg_job *job, mrg_table *table, sluice_error *err)
     PF_TRY(PF_NEW(table->updated, (size_t)type->property_count + 1, err));
     for (uint32_t i = 0; i < type->property_count; i++)
         PF_TRY(st_row_set_new(&table->updated[i], err));
-    table->may_adopt = job->large && mrg_keeps_unique_ids(job, type);
+    table->may_adopt = job->large && mrg_keeps_unique_ids(job, type) &&
+                       !co_schema_outdates(st_snapshot_view(job->source.snapshot), mrg_schema(job), type);
     PF_TRY(st_row_set_new(&table->inserted, err));
     PF_TRY(st_row_set_new(&table->deleted, err));
     PF_TRY(st_row_set_new(&table->gone, err));
@@ -143,7 +148,8 @@ static sluice_status take_uncontested(mrg_block *block, sluice_error *err)
 {
     for (mrg_change *change = block->changes; change < block->changes + block->count; change++) {
         if (!block->from_target &&
-            (change->base == ST_NOWHERE || st_row_set_contains(block->table->ours.from, change->base)))
+            (change->base == ST_NOWHERE || st_row_set_contains(block->table->ours.from, change->base) ||
+             st_row_set_contains(block->table->kept, change->base)))
             continue;
         change->action = block->deletes ? MRG_DELETE : MRG_TAKE;
         if (change->base != ST_NOWHERE)
@@ -394,7 +400,7 @@ static sluice_status merge_changes(comparison *with, st_diff_rows *theirs, sluic
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[block->from]), table->type->table, &block->base, err));
     if (table->settled)
         PF_TRY(skip_settled(block, theirs, err));
-    if (job->large && job->base_count == 1) {
+    if (job->large && job->base_count == 1 && !table->kept) { /* a kept row need not be among the target's changes */
         PF_TRY(mrg_find_ours(job, table, err));
         if (table->may_adopt && st_row_set_count(table->adopted) == 0 && old_rows <= new_rows / MOSTLY_INSERTS)
             PF_TRY(adopt_inserts(job, block, theirs, err));

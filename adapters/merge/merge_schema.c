@@ -8,13 +8,14 @@
  * it since: its definition, or its data (merge_dropped.c).
  */
 #include "adapters/common/schema_check.h"
-#include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_types.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"
 #include "platform/reason.h"
 #include "store/graph/transaction.h"
 #include "store/labels/extra_scan.h"
 #include "store/read/key_text.h"
+#include "store/schema/grow.h"
 #include "store/schema/large.h"
 #include "store/schema/merge.h"
 #include "store/schema/parse.h"
@@ -87,40 +88,6 @@ static sluice_status base_schema(const mrg_job *job, mrg_operand operand, st_sch
     return SLUICE_OK;
 }
 
-static const st_property *find_property(const st_schema *schema, uint64_t table, uint64_t id)
-{
-    const st_type_def *type = st_schema_find_table(schema, table);
-    int at = type ? st_type_find_property_id(type, id) : -1;
-    return at < 0 ? NULL : &type->properties[at];
-}
-
-static bool has_rows(const st_view *view, uint64_t table)
-{
-    const st_table_entry *entry = st_view_table(view, table);
-    return entry && entry->rows > 0;
-}
-
-/* The other side has reverted the widening of a property that has rows. This side may still store wide values, so its
- * type stays. A key, and a narrowing by `schema apply`, are left to merge_rewritten.c. */
-static sluice_status keep_wide(mrg_job *job, bool source, const st_type_def *type, st_property *property,
-                               sluice_error *err)
-{
-    const st_view *side = st_snapshot_view(source ? job->source.snapshot : job->write->base);
-    const st_property *kept = find_property(side->schema, type->table, property->id);
-    if (!kept || !st_type_widens(property->type, kept->type))
-        return SLUICE_OK;
-    bool any_rows = has_rows(side, type->table), reverted = false;
-    for (uint32_t i = 0; i < job->base_count; i++)
-        any_rows |= has_rows(st_snapshot_view(job->bases[i].snapshot), type->table);
-    if (any_rows)
-        PF_TRY(mrg_was_reverted(job, !source, type->table, &reverted, err));
-    if (reverted) {
-        property->type = kept->type;
-        st_property_widen_constants(property);
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status has_values(void *context, bool source, uint64_t table, uint32_t property, bool *ret_has,
                                 sluice_error *err)
 {
@@ -153,16 +120,7 @@ static sluice_status merge_by_ids(mrg_job *job, sluice_error *err)
         for (uint32_t i = 0; i < job->base_count; i++)
             bases[i] = st_snapshot_view(job->bases[i].snapshot)->schema;
     }
-    status = st_schema_merge(&sides, note_clash, job, &job->schema, err);
-    for (uint32_t i = 0; job->schema && i < job->schema->type_count; i++) {
-        const st_type_def *type = &job->schema->types[i];
-        for (uint32_t p = 0; p < type->property_count; p++) {
-            if (st_type_key_has(type, p))
-                continue;
-            PF_GOTO(status, done, keep_wide(job, false, type, &type->properties[p], err));
-            PF_GOTO(status, done, keep_wide(job, true, type, &type->properties[p], err));
-        }
-    }
+    status = mrg_merge_typed(job, &sides, note_clash, &job->schema, err);
 done:
     for (uint32_t i = 0; i < MRG_ANCESTORS_MAX; i++)
         st_schema_free(owned[i]);
@@ -225,6 +183,14 @@ static bool displaces(const st_schema *before, const st_schema *after, const st_
            st_property_rival(before, step->before, (uint32_t)step->property_before, after) >= 0;
 }
 
+/* Nobody has declared the type of an inferred property, so its values in `_extra` need not follow a change of it. */
+static bool keeps_spilled_values(const st_step *step)
+{
+    return step->kind == ST_STEP_RETYPE_PROPERTY &&
+           st_property_is_inferred(&step->after->properties[step->property_after]) &&
+           !st_type_key_has(step->after, (uint32_t)step->property_after);
+}
+
 /* A closed graph is not aligned, so the other side's rename would restore a member of `_extra` that this one has removed. */
 static sluice_status judge_bases(const mrg_job *job, const st_step *step, bool *in_extra, sluice_error *err)
 {
@@ -255,6 +221,8 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
         const st_step *step = &changes->steps[i];
         co_schema_step judged;
         if (job->schema->open && displaces(st_snapshot_view(side)->schema, job->schema, step))
+            continue;
+        if (keeps_spilled_values(step))
             continue;
         if (step->kind == ST_STEP_DROP_TYPE || step->kind == ST_STEP_DROP_PROPERTY)
             PF_TRY(mrg_check_dropped(job, side, step, err));

@@ -13,11 +13,12 @@
  * Invariant of `sum`: a side's value is the sum of the changes in its history. The base has those that both histories
  * share, so the result has each once. That needs a virtual base to be summed too. One that `ours` or `theirs` would
  * decide stays ambiguous, because the ancestors have no direction. merge_audit.c finds the counters for which earlier
- * merges have broken the invariant.
+ * merges have broken the invariant, and merge_counters.c warns of the other writes that may have.
  */
 #include "adapters/merge/merge_ruled.h"
 #include <float.h>
 #include <math.h>
+#include <stdio.h>
 
 #define DISPUTED_TEXT   "both branches changed it, and its labels have different merge rules"
 #define REMOVED_TEXT    "one branch removed it and the other changed it, which its merge rule cannot settle"
@@ -281,7 +282,22 @@ sluice_status mrg_settle(const mrg_ruling *ruling, const mrg_item *const items[C
         !mrg_is_rule_requested(ruling, any->name.bytes))
         ret_verdict->obstacle = DISCARDS_TEXT;
     ret_verdict->is_settled = !ret_verdict->obstacle;
+    ret_verdict->is_sum = sums;
     return SLUICE_OK;
+}
+
+void mrg_name_counter(mrg_counter *counter, const st_type_def *type, const char *property)
+{
+    counter->type = type;
+    (void)snprintf(counter->property, sizeof counter->property, "%s", property);
+}
+
+void mrg_note_sum(mrg_job *job, mrg_table *table, const char *property, bool lacks_base)
+{
+    table->has_summed = true;
+    job->sums.lack_base |= lacks_base;
+    if (!job->sums.first.type)
+        mrg_name_counter(&job->sums.first, table->type, property);
 }
 
 sluice_status mrg_suitable_rules(mrg_room *room, const mrg_item *ours, const mrg_item *theirs,

@@ -88,12 +88,17 @@ sluice_status mrg_settle_proposals(mrg_matcher *m, sluice_error *err)
     const sluice_status status = mark_competing(m, &first, err);
     pf_number_map_free(&first);
     PF_TRY(status);
+    PF_TRY(mrg_seek_other_orders(m, err));
     for (size_t i = 0; i < m->proposals.count; i++) {
         const mrg_proposal proposal = m->proposals.items[i];
         PF_TRY(mrg_step(m->all->job, m->all->steps++, err));
         if (proposal.obstacle != MRG_NO_OBSTACLE) {
             PF_TRY(add_doubt(m, &proposal, err));
         } else if (!mrg_is_paired(m->all, MRG_TARGET, proposal.names[MRG_TARGET])) { /* both sides may propose it */
+            bool fuses = false;
+            PF_TRY(mrg_judge_order(m, &proposal, &fuses, err));
+            if (!fuses)
+                continue;
             PF_TRY(mrg_fuse(m->all, proposal.rows[MRG_TARGET], proposal.rows[MRG_SOURCE], err));
             m->proposals.items[fused++] = proposal;
         }
@@ -224,6 +229,8 @@ static sluice_status judge_match(void *context, const mrg_meeting *meeting, slui
         obstacle = MRG_AMBIGUOUS;
     if (search->has_undirected)
         PF_TRY(check_direction(search->m, meeting->rows, &obstacle, err));
+    if (obstacle == MRG_NO_OBSTACLE)
+        PF_TRY(mrg_note_match(search->m, meeting->rows[search->side], meeting->rows[matched], err));
     return mrg_propose(search->m, meeting->rows[MRG_TARGET], meeting->rows[MRG_SOURCE], obstacle, err);
 }
 

@@ -8,6 +8,7 @@
  * The edges of a link come last, because they follow the merged nodes (merge_links.h).
  */
 #include "adapters/merge/merge_links.h"
+#include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 typedef struct outcome {
     uint64_t conflicts, inserted, updated, deleted, settled;
     bool combines;
+    mrg_sums sums;
 } outcome;
 
 typedef struct changed_tables {
@@ -58,10 +60,14 @@ static sluice_status merge_alone(const mrg_job *owner, mrg_job *job, uint32_t in
     PF_TRY(reopen_side(job, &owner->bases[0], &job->bases[0], err));
     PF_TRY(mrg_open_tables(job, err));
     mrg_table *table = &job->tables[index];
+    if (owner->tables[index].kept) {
+        PF_TRY(st_row_set_new(&table->kept, err));
+        PF_TRY(st_row_set_add_set(table->kept, owner->tables[index].kept, err));
+    }
     PF_TRY(mrg_compare_table(job, table, err));
     const co_merge_result *counts = job->result;
-    const outcome done = {counts->conflicts_found, counts->inserted, counts->updated,
-                          counts->deleted,         counts->settled,  table->combines};
+    const outcome done = {counts->conflicts_found, counts->inserted, counts->updated, counts->deleted,
+                          counts->settled,         table->combines,  job->sums};
     PF_TRY(co_put(&task->result, &done, sizeof done, err));
     for (uint32_t i = 0; mrg_set_of(table, i); i++)
         PF_TRY(co_put_rows(&task->result, mrg_set_of(table, i), err));
@@ -110,6 +116,8 @@ static sluice_status collect_table(void *context, uint32_t task, co_result *resu
     job->result->deleted += done->deleted;
     job->result->settled += done->settled;
     table->combines = done->combines;
+    if (done->sums.first.type) /* which is an address in the worker */
+        mrg_note_sum(job, table, done->sums.first.property, done->sums.lack_base);
     for (uint32_t i = 0; mrg_set_of(table, i); i++)
         PF_TRY(co_take_rows(result, mrg_set_of(table, i), err));
     PF_TRY(co_take_adds(result, &table->written, err));

@@ -445,6 +445,17 @@ static bool is_compared(const mrg_twins *all, mrg_ref row)
            st_row_set_contains(row.side == MRG_SOURCE ? changed->to : changed->from, row.place);
 }
 
+/* Has the undone commit added this row, which a merge has since united with one of another origin? The base then shows it
+ * without its own token, so that the target's row has gained a twin (undo_kept.c). */
+static bool is_undone_twin(const mrg_twins *all, const mrg_member *member, const mrg_identity *own,
+                           const mrg_identity *leader)
+{
+    const uint64_t sides = root_of(&all->classes, member->set)->value;
+    const bool may_be_renumbered = mrg_is_keyless(own->reader->type) && is_rewired(own);
+    return all->job->options->undo && sides == (UINT64_C(1) << MRG_TARGET | UINT64_C(1) << MRG_ANCESTORS) &&
+           own->id != leader->id && !may_be_renumbered;
+}
+
 /* Edges come first, because a conflict names them by their endpoints. */
 static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_moves *moves, sluice_error *err)
 {
@@ -471,6 +482,8 @@ static sluice_status add_move(mrg_twins *all, const mrg_member *member, mrg_move
     move.reversed = own.ends[0] != leader.ends[0];
     if (!move.token && !move.reversed && !is_rewired(&own))
         return SLUICE_OK;
+    if (is_undone_twin(all, member, &own, &leader))
+        move.token = 0;
     for (unsigned i = 0; i < 2; i++)
         if ((move.rewired[i] = own.leaders[i] != PF_NO_POSITION)) {
             move.ends[i] = all->members.items[own.leaders[i]].id;

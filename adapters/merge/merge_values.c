@@ -82,6 +82,24 @@ static sluice_status make_room(grouping *all, sluice_error *err)
 
 /* ---- summing the changes ---- */
 
+/* Appends the JSON that a stored value of the type would have. */
+static sluice_status put_converted(const st_column *column, uint64_t row, st_type type, pf_buffer *json,
+                                   sluice_error *err)
+{
+    st_converter converter = {0};
+    st_datum value;
+    sluice_status status;
+    PF_GOTO(status, done, mrg_convert_cell(&converter, column, row, type, &type, &value, err));
+    if (type == ST_FLOAT32) {
+        type = ST_FLOAT64;
+        PF_GOTO(status, done, st_datum_convert(&converter, ST_FLOAT32, value, type, &value, err));
+    }
+    status = st_datum_json(type, value, json, err);
+done:
+    st_converter_free(&converter);
+    return status;
+}
+
 sluice_status mrg_hash_values(const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch, uint64_t *ret_hash,
                               sluice_error *err)
 {
@@ -90,11 +108,14 @@ sluice_status mrg_hash_values(const mrg_table *table, const st_row_cursor *at, p
         const st_column *column = &at->columns[i];
         if (column->type == ST_LIST_OF(ST_INT64) && strcmp(table->specs[i].name, ST_PROPERTY_TWINS) == 0)
             continue;
-        if (column->type == ST_FLOAT32 && !st_column_is_null(column, at->row)) { /* a newer fragment may be wider */
+        const bool is_narrow = column->type == ST_FLOAT32 && st_type_reads_as(ST_FLOAT32, table->specs[i].type);
+        if (is_narrow && !st_column_is_null(column, at->row)) { /* a newer fragment may be wider */
             const double wide = (double)((const float *)column->values)[at->row];
             PF_TRY(st_datum_json(ST_FLOAT64, (st_datum){&wide, sizeof wide}, scratch, err));
-        } else {
+        } else if (i < table->ends || column->type == table->specs[i].type || st_column_is_null(column, at->row)) {
             PF_TRY(st_value_json(column, at->row, scratch, err));
+        } else {
+            PF_TRY(put_converted(column, at->row, table->specs[i].type, scratch, err));
         }
         PF_TRY(pf_buffer_append(scratch, ",", 1, err));
     }

@@ -14,6 +14,7 @@
 #include "platform/reason.h"
 #include "store/read/place.h"
 #include "store/state/notes.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -75,13 +76,34 @@ static sluice_status open_commit(st_graph *graph, const co_merge_options *merge,
     return status;
 }
 
-static sluice_status read_kind(st_log *log, mrg_undo *undo, sluice_error *err)
+static bool only_moves_rows(const char *kind)
+{
+    return strcmp(kind, "optimize") == 0 || strcmp(kind, "index") == 0 || strcmp(kind, "purge") == 0;
+}
+
+typedef struct summary { /* of a commit */
+    pf_id id;
+    char kind[sizeof((st_commit){0}).kind];
+    bool has_changed_rows;
+} summary;
+
+/* The place is in the lineage of the log. */
+static sluice_status read_summary(st_graph *graph, st_log *log, const st_reach *place, summary *ret_summary,
+                                  sluice_error *err)
 {
     st_record record = {0};
     st_generation generation = {0};
-    const sluice_status status = st_generation_read(log, undo->place.generation, &record, &generation, err);
-    if (status == SLUICE_OK && undo->place.index < generation.commit_count)
-        memcpy(undo->kind, generation.commits[undo->place.index].kind, sizeof undo->kind);
+    *ret_summary = (summary){0};
+    PF_TRY(st_lineage_log(graph, log, place->generation, &log, &(uint32_t){0}, err));
+    const sluice_status status = st_generation_read(log, place->generation, &record, &generation, err);
+    if (status == SLUICE_OK && generation.commit_count > 0) {
+        const uint32_t last = generation.commit_count - 1;
+        const st_commit *commit = &generation.commits[place->index < last ? place->index : last];
+        ret_summary->id = commit->id;
+        memcpy(ret_summary->kind, commit->kind, sizeof ret_summary->kind);
+        ret_summary->has_changed_rows =
+            commit->inserted + commit->updated + commit->deleted > 0 && !only_moves_rows(commit->kind);
+    }
     st_generation_free(&generation);
     st_record_free(&record);
     return status;
@@ -91,6 +113,7 @@ static sluice_status open_parent(st_graph *graph, mrg_undo *undo, sluice_error *
 {
     st_log *log = NULL;
     st_reach *parent = &undo->parent_place;
+    summary commit;
     PF_TRY(st_view_place(graph, st_snapshot_view(undo->commit), &undo->place, err));
     if (undo->place.generation == 1 && undo->place.index == 0) {
         pf_fail(err, SLUICE_NOT_FOUND, "the first commit has no earlier state, so it cannot be undone");
@@ -98,7 +121,9 @@ static sluice_status open_parent(st_graph *graph, mrg_undo *undo, sluice_error *
         return SLUICE_NOT_FOUND;
     }
     PF_TRY(st_graph_log(graph, undo->place.incarnation, &log, err));
-    PF_TRY(read_kind(log, undo, err));
+    PF_TRY(read_summary(graph, log, &undo->place, &commit, err));
+    memcpy(undo->kind, commit.kind, sizeof undo->kind);
+    undo->has_changed_rows = commit.has_changed_rows;
     *parent = undo->place;
     PF_TRY(st_place_step_back(graph, log, 1, &parent->generation, &parent->index, err));
     const sluice_status status = st_snapshot_open_commit(graph, parent, &undo->parent, err);
@@ -115,11 +140,6 @@ static sluice_status pin_commits(st_graph *graph, const co_merge_options *merge,
 }
 
 /* ---- a plan ---- */
-
-static bool only_moves_rows(const char *kind)
-{
-    return strcmp(kind, "optimize") == 0 || strcmp(kind, "index") == 0 || strcmp(kind, "purge") == 0;
-}
 
 static sluice_status fail_foreign(sluice_error *err)
 {
@@ -178,6 +198,40 @@ static bool may_move(const char *place)
     return strcmp(place, "head") == 0 || st_place_is_relative(place, (char[ST_PLACE_BYTES]){0});
 }
 
+/* The newest of the commit's first parents that changed rows. NOT_FOUND if there is none, or gc has dropped one on the way. */
+static sluice_status find_last_change(mrg_job *job, summary *ret_found, sluice_error *err)
+{
+    st_reach place = job->options->undo->place;
+    st_log *log = NULL;
+    PF_TRY(st_graph_log(job->graph, place.incarnation, &log, err));
+    for (uint64_t steps = 0;; steps++) {
+        PF_TRY(st_place_step_back(job->graph, log, 1, &place.generation, &place.index, err));
+        PF_TRY(read_summary(job->graph, log, &place, ret_found, err));
+        if (ret_found->has_changed_rows)
+            return SLUICE_OK;
+        PF_TRY(mrg_step(job, steps, err));
+    }
+}
+
+/* `head` is often the commit of maintenance that followed the one that the caller meant. */
+static sluice_status warn_of_nothing(mrg_job *job, sluice_error *err)
+{
+    char id[PF_ID_TEXT], advice[160] = "";
+    summary last;
+    const sluice_status status = find_last_change(job, &last, err);
+    if (status == SLUICE_OK) {
+        pf_id_text(&last.id, id);
+        (void)snprintf(advice, sizeof advice, "; the last one before it that did is %s, of the kind %s", id, last.kind);
+    } else if (status == SLUICE_NOT_FOUND) {
+        pf_error_clear(err);
+    } else {
+        return status;
+    }
+    return ad_warn(&job->result->remaining, AD_WARN_NOTHING_UNDONE, err,
+                   "nothing is undone, because that commit, of the kind %s, changed no rows%s",
+                   job->options->undo->kind, advice);
+}
+
 sluice_status mrg_finish_undo(mrg_job *job, sluice_error *err)
 {
     const mrg_undo *undo = job->options->undo;
@@ -190,6 +244,8 @@ sluice_status mrg_finish_undo(mrg_job *job, sluice_error *err)
         !st_delta_changes_notes(&write->delta)) {
         PF_TRY(co_write_begin_plan_again(write, err)); /* a fast-forward may have taken other files for the same rows */
         write->lineage = undo->options->may_be_retried && may_move(job->options->source); /* for its receipt */
+        if (!undo->has_changed_rows && undo->changes.count == 0)
+            PF_TRY(warn_of_nothing(job, err));
     }
     memcpy(commit->kind, MRG_UNDO_KIND, sizeof MRG_UNDO_KIND);
     return mrg_mark_undo(write, &st_snapshot_view(undo->commit)->head, err);
@@ -228,7 +284,8 @@ static sluice_status reword_conflicts(co_merge_result *result, sluice_error *err
         conflict->text = (char *)text.data;
     }
     PF_ASSERT(result->conflict_count > 0);
-    const char *remedy = wordings[result->conflicts[0].kind].remedy;
+    const co_conflict *first = &result->conflicts[0];
+    const char *remedy = first->undo_remedy ? first->undo_remedy : wordings[first->kind].remedy;
     pf_hint(err, "%s",
             remedy
                 ? remedy
@@ -260,6 +317,7 @@ sluice_status co_undo(st_graph *graph, const co_merge_options *merge, const co_u
     }
     st_evolution_free(&undo.changes);
     st_schema_free(undo.restored);
+    st_schema_free(undo.grown);
     st_snapshot_close(undo.parent);
     st_snapshot_close(undo.commit);
     return status;

@@ -3,6 +3,7 @@
  *
  *   undo.c        finds the commit, and makes it and its parent the sides of each plan
  *   undo_schema.c the schema under which the parent is the source
+ *   undo_kept.c   added rows that another commit has brought too
  *   undo_marks.c  which commit an undo has undone
  *   undo_twice.c  a merge of two branches that have undone the same commit
  */
@@ -19,8 +20,10 @@ typedef struct mrg_undo {
     st_snapshot *commit, *parent; /* pinned once, so every plan undoes the same commit */
     st_reach place, parent_place;
     char kind[sizeof((st_commit){0}).kind];
+    bool has_changed_rows;
     st_evolution changes; /* of the schema, by the commit */
     st_schema *restored;  /* the parent's schema as a revert would restore it; NULL if the commit kept the schema */
+    st_schema *grown;     /* the commit's schema with the types of the parent's files; NULL until a plan needs it */
     bool keeps_growth;    /* in the current plan */
 } mrg_undo;
 
@@ -33,6 +36,9 @@ sluice_status mrg_finish_undo(mrg_job *job, sluice_error *err);
 sluice_status mrg_open_undo_source(mrg_job *job, sluice_error *err);
 /* Adds a warning for each change of the commit that the planned schema still has. */
 sluice_status mrg_warn_of_kept_schema(mrg_job *job, sluice_error *err);
+
+/* undo_kept.c: before the tables are merged, sets their `kept` and adds a warning. */
+sluice_status mrg_find_kept(mrg_job *job, sluice_error *err);
 
 /* undo_marks.c */
 typedef struct mrg_undoing {

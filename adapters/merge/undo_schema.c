@@ -1,7 +1,7 @@
 /*
  * The source of an undo (undo_job.h), if the commit has changed the schema.
  *
- * A write *grows* the schema when its rows bring new types, columns or labels, nulls or wider numbers. Nobody declared those, and
+ * A write *grows* the schema when its rows bring new types, columns or labels, nulls or wider types. Nobody declared those, and
  * later writes rely on them without knowing. So they are undone only where that costs no later commit anything:
  *
  * | The commit's change | Later commits use it, or the caller may not change the schema | Otherwise |
@@ -10,15 +10,19 @@
  * | any other           | a conflict, or PERMISSION                                     | undone    |
  *
  * In an open graph, any later commit counts as a use. Otherwise the conflicts would depend on which values had a column.
+ * But if the growth has rewritten tables, only a change of their rows does. A type whose table has changed stays in any case
+ * (merge_types.h).
  *
  * The source is the parent's rows: under the commit's schema if the growth stays, and else under the schema that a revert
  * would restore.
  */
+#include "adapters/merge/merge_types.h"
 #include "adapters/merge/undo_job.h"
 #include "platform/check.h"
 #include "store/graph/transaction.h"
 #include "store/read/reader.h"
 #include "store/schema/grow.h"
+#include "worker/ingest/widen.h"
 #include <string.h>
 
 /* ---- growth ---- */
@@ -27,6 +31,18 @@
 static bool is_fresh(const st_schema *older, uint64_t id)
 {
     return id >= ST_DERIVED_ID_FIRST && !st_schema_is_retired(older, id);
+}
+
+/* Is the step one of a property that --evolve has rewritten in another type? Its checks then get that type too. */
+static bool is_of_rewritten_property(const st_step *step)
+{
+    if (step->property_before < 0 || step->property_after < 0 ||
+        st_type_key_has(step->before, (uint32_t)step->property_before))
+        return false;
+    const st_property *before = &step->before->properties[step->property_before];
+    const st_type type = step->after->properties[step->property_after].type;
+    const bool was_provisional = before->type == ST_STRING && st_property_is_inferred(before);
+    return !st_type_reads_as(before->type, type) && (was_provisional || wk_type_may_become(before->type, type));
 }
 
 static bool is_growth(const st_schema *older, const st_schema *newer, const st_step *step)
@@ -41,6 +57,8 @@ static bool is_growth(const st_schema *older, const st_schema *newer, const st_s
         return st_type_same_labels(step->before, step->after);
     if (step->kind == ST_STEP_OPEN) /* also the step of a first point */
         return newer->open == older->open;
+    if (step->kind == ST_STEP_RETYPE_PROPERTY || step->kind == ST_STEP_TIGHTEN_CHECKS)
+        return is_of_rewritten_property(step);
     return step->kind == ST_STEP_WIDEN_PROPERTY || step->kind == ST_STEP_ALLOW_NULL;
 }
 
@@ -66,7 +84,9 @@ static bool keeps_row_labels(const st_schema *older, const st_schema *newer)
 static bool has_only_grown(const mrg_undo *undo)
 {
     const st_schema *older = st_snapshot_view(undo->parent)->schema, *newer = st_snapshot_view(undo->commit)->schema;
-    bool has = strcmp(undo->kind, "schema") != 0 && keeps_row_labels(older, newer);
+    /* A load that rewrites a table has the kind of a declared change, but changes rows too. */
+    const bool is_declared = strcmp(undo->kind, "schema") == 0 && !undo->has_changed_rows;
+    bool has = !is_declared && keeps_row_labels(older, newer);
     for (uint32_t i = 0; has && i < undo->changes.count; i++)
         has = is_growth(older, newer, &undo->changes.steps[i]);
     return has;
@@ -107,19 +127,41 @@ static sluice_status seek_later_null(const mrg_job *job, const st_step *step, bo
 }
 
 /* With the restored schema in the source. --on-conflict has no say, since it would discard values that no report has shown. */
-static sluice_status is_growth_used(mrg_job *job, bool *ret_used, sluice_error *err)
+static sluice_status would_schemas_conflict(mrg_job *job, bool *ret_would, sluice_error *err)
 {
     const co_merge_options *given = job->options;
-    const st_evolution *changes = &given->undo->changes;
     co_merge_options strict = *given;
     strict.rule = CO_MERGE_FAIL;
     job->options = &strict;
     const sluice_status status = mrg_merge_schema(job, err);
     job->options = given;
-    *ret_used = job->result->conflicts_found > 0;
+    *ret_would = job->result->conflicts_found > 0;
     mrg_drop_schema(job);
     mrg_conflicts_drop(job->result);
-    PF_TRY(status);
+    return status;
+}
+
+static sluice_status is_open_growth_used(const mrg_job *job, bool *ret_used, sluice_error *err)
+{
+    const st_evolution *changes = &job->options->undo->changes;
+    *ret_used = true;
+    for (uint32_t i = 0; i < changes->count; i++) {
+        if (changes->steps[i].kind != ST_STEP_RETYPE_PROPERTY)
+            continue;
+        PF_TRY(mrg_has_changed(job, job->write->base, changes->steps[i].after->table, MRG_ANY_CHANGE, ret_used, err));
+        if (*ret_used)
+            break;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status is_growth_used(mrg_job *job, bool *ret_used, sluice_error *err)
+{
+    const st_evolution *changes = &job->options->undo->changes;
+    if (st_snapshot_view(job->options->undo->commit)->schema->open)
+        PF_TRY(is_open_growth_used(job, ret_used, err));
+    else
+        PF_TRY(would_schemas_conflict(job, ret_used, err));
     for (uint32_t i = 0; i < changes->count && !*ret_used; i++)
         if (changes->steps[i].kind == ST_STEP_ALLOW_NULL)
             PF_TRY(seek_later_null(job, &changes->steps[i], ret_used, err));
@@ -152,6 +194,27 @@ static sluice_status restore_schema(mrg_undo *undo, sluice_error *err)
     return st_schema_mark_undone(undo->restored, older, older, err);
 }
 
+/* The parent's files have the older types, which the merge converts. */
+static sluice_status keep_growth(mrg_undo *undo, sluice_error *err)
+{
+    st_schema *parent = NULL;
+    PF_TRY(st_schema_copy(st_snapshot_view(undo->parent)->schema, &parent, err));
+    const sluice_status status = st_schema_copy(st_snapshot_view(undo->commit)->schema, &undo->grown, err);
+    for (uint32_t i = 0; i < undo->changes.count && status == SLUICE_OK; i++) {
+        const st_step *step = &undo->changes.steps[i];
+        if (step->kind != ST_STEP_RETYPE_PROPERTY)
+            continue;
+        const uint64_t table = step->after->table, id = step->after->properties[step->property_after].id;
+        st_property *narrow = mrg_find_property(parent, table, id), *kept = mrg_find_property(undo->grown, table, id);
+        const st_property wide = *kept;
+        *kept = *narrow;
+        kept->nullable = wide.nullable;
+        *narrow = wide; /* to be freed */
+    }
+    st_schema_free(parent);
+    return status;
+}
+
 static sluice_status fail_forbidden(sluice_error *err)
 {
     pf_fail(err, SLUICE_PERMISSION, "the commit has changed the schema, so undoing it needs the role admin");
@@ -176,12 +239,14 @@ sluice_status mrg_open_undo_source(mrg_job *job, sluice_error *err)
         return fail_forbidden(err);
     PF_TRY(show_parent_under(job, undo->restored, err));
     if (!undo->keeps_growth && !is_head && has_only_grown(undo)) {
-        undo->keeps_growth = commit->schema->open;
-        PF_TRY(undo->keeps_growth ? SLUICE_OK : is_growth_used(job, &undo->keeps_growth, err));
+        bool is_used = false;
+        PF_TRY(is_growth_used(job, &is_used, err));
+        undo->keeps_growth = is_used;
     }
     if (undo->keeps_growth) {
         job->result->outcome = CO_MERGE_MERGED;
-        return show_parent_under(job, commit->schema, err);
+        PF_TRY(undo->grown ? SLUICE_OK : keep_growth(undo, err));
+        return show_parent_under(job, undo->grown, err);
     }
     job->takes_schema = is_head;
     return is_head ? st_graph_store_schema(job->graph, undo->restored, &(pf_sha256){0}, err) : SLUICE_OK;
@@ -189,15 +254,21 @@ sluice_status mrg_open_undo_source(mrg_job *job, sluice_error *err)
 
 /* ---- warnings ---- */
 
-/* A merge keeps the wide type where the target's files may hold it (merge_schema.c). */
+/* A merge keeps the wide type where the target's files may hold it (merge_types.h). */
 static bool stays_wide(const mrg_job *job, const st_step *step)
 {
-    if (step->kind != ST_STEP_WIDEN_PROPERTY || job->takes_schema)
+    if ((step->kind != ST_STEP_WIDEN_PROPERTY && step->kind != ST_STEP_RETYPE_PROPERTY) || job->takes_schema)
         return false;
-    const st_property *wide = &step->after->properties[step->property_after];
-    const st_type_def *type = st_schema_find_table(mrg_schema(job), step->after->table);
-    const int property = type ? st_type_find_property_id(type, wide->id) : -1;
-    return property >= 0 && type->properties[property].type == wide->type;
+    const st_property *narrow = &step->before->properties[step->property_before];
+    const st_property *merged = mrg_find_property(mrg_schema(job), step->after->table, narrow->id);
+    return merged && merged->type != narrow->type;
+}
+
+static bool is_reported(const mrg_job *job, const st_step *step)
+{
+    if (!job->options->undo->keeps_growth || step->kind == ST_STEP_RETYPE_PROPERTY)
+        return stays_wide(job, step);
+    return !mrg_schema(job)->open && step->kind != ST_STEP_TIGHTEN_CHECKS;
 }
 
 /* An open graph shows neither an empty type nor an empty column to its statements, so it needs no warning. */
@@ -206,7 +277,7 @@ sluice_status mrg_warn_of_kept_schema(mrg_job *job, sluice_error *err)
     const mrg_undo *undo = job->options->undo;
     const char *reason = undo->options->keeps_schema ? "undoing it needs the role admin" : "later commits may need it";
     for (const st_step *step = undo->changes.steps; step < undo->changes.steps + undo->changes.count; step++)
-        if (undo->keeps_growth ? !mrg_schema(job)->open : stays_wide(job, step))
+        if (is_reported(job, step))
             PF_TRY(ad_warn(&job->result->remaining, AD_WARN_SCHEMA_KEPT, err,
                            "this change of the schema stays, because %s: %s", reason, step->text));
     return SLUICE_OK;

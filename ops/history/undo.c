@@ -18,6 +18,7 @@ static const op_field fields[] = {
      "if this property has changed again, take ours, theirs, min or max; sum subtracts the change (repeatable)", 0},
     {"pair", 0, OP_LIST, "LABEL[.P,...]", "unite restored and newer rows that agree in these properties (repeatable)",
      0},
+    OP_KEEP_APART_FIELD,
     OP_DRY_RUN_FIELD,
     OP_STRICT_FIELDS,
     OP_POOL_WORKERS_FIELD,

@@ -9,6 +9,11 @@
 
 #define OP_CONFLICT_CHOICES "fail|ours|theirs|ours-value|theirs-value"
 
+/* clang-format off */
+#define OP_KEEP_APART_FIELD \
+    {"keep-apart", 0, OP_FLAG, NULL, "do not unite nodes or relationships whose MERGE patterns match in only one order", 0}
+/* clang-format on */
+
 typedef sluice_status op_merge_fn(op_call *call, const co_merge_options *options, wk_executor *executor,
                                   co_merge_result *ret_result, void *context, sluice_error *err);
 

@@ -123,7 +123,7 @@ class Conflicts(ProgramTest):
         self.done("revert", "G", "--to", "wide", "--branch", "narrowed")
         self.apply("narrowed", v="string?", n="int32?")
         self.done("mutate", "G", self.write("m.jsonl", {"op": "insert", "node": "P", "set": {"id": 2, "n": 2**40}}))
-        self.assertIn("changed a key or a property's type", self.refused(3, "merge", "G", "narrowed").out)
+        self.assertIn("does not convert exactly to int32", self.refused(3, "merge", "G", "narrowed").out)
         self.done("merge", "G", "reverted")
         self.assertEqual(self.rows("P", "G"), [{"id": 2, "v": None, "n": 2**40}])
         self.clean()

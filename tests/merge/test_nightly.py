@@ -108,7 +108,7 @@ class Merges(Case):
         self.assertEqual(listed["from"]["ancestor"], "main")
         graph.merge("x")
         graph.merge("y")
-        self.assertIn("repeat one's changes", self.conflict(graph, "z").hint)
+        self.assertIn("repeat the source's load", self.conflict(graph, "z").hint)
         graph.load({"K": self.path("K.csv")}, mode="sync")
         graph.merge("z")
         self.assertEqual(self.rows("K", "w", "new"), [(5, "a"), (8.5, "b")])
@@ -135,7 +135,7 @@ class Merges(Case):
         graph.merge("x")
         self.assertIn("both branches make them with evolve=True", self.conflict(graph, "y").hint)
 
-    def test_a_narrowing_is_kept_or_conflicts(self):
+    def test_a_narrowing_is_kept(self):
         def schema(type):
             return {"nodes": {name: {"key": "id", "properties": {"id": "int64", "n": type if name == "P" else "int64"}}
                               for name in "PQ"}}
@@ -148,8 +148,6 @@ class Merges(Case):
         graph.create_branch("narrow")
         graph.merge("other")
         graph.merge("narrow", into="other")
-        self.assertIn("apply the same schema", self.conflict(graph, "same").hint)
-        graph.apply_schema(schema("int32"), branch="same")
         graph.merge("same")
         for branch in "main", "other":
             self.assertEqual(graph.schema(branch=branch)["nodes"]["P"]["properties"]["n"], "int32")

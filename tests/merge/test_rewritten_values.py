@@ -28,7 +28,7 @@ class Rewritten(ProgramTest):
         graph.create_branch("b")
         return graph
 
-    def test_new_values_conflict_until_both_sides_are_rewritten(self) -> None:
+    def test_new_values_cross_a_type_but_a_key_only_if_both_sides_change_it(self) -> None:
         edits = ("n.note = 'kept'", "n:VIP", "r.note = 'kept'", "n.wait = duration('P1D')")
         for number, (edit, key) in enumerate(itertools.product(edits, (False, True))):
             with self.subTest(edit=edit, key=key):
@@ -36,11 +36,14 @@ class Rewritten(ProgramTest):
                 graph.query(f"MATCH (n)-[r]->() SET {edit}", branch="b")
                 wanted = list(graph.query(READ, branch="b"))
                 rewrite(graph, "main", key)
-                for source, target in itertools.permutations(("main", "b")):
-                    self.assertRaises(sluice.MergeConflict, graph.merge, source, into=target)
-                rewrite(graph, "b", key)
-                graph.merge("b")
-                self.assertEqual(list(graph.query(READ)), wanted)
+                if key:
+                    for source, target in itertools.permutations(("main", "b")):
+                        self.assertRaises(sluice.MergeConflict, graph.merge, source, into=target)
+                    rewrite(graph, "b", key)
+                graph.create_branch("c", "b")
+                for source, target in ("main", "c"), ("b", "main"):
+                    graph.merge(source, into=target)
+                    self.assertEqual(list(graph.query(READ, branch=target)), wanted)
 
     def test_equal_rows_and_an_empty_property_still_merge(self) -> None:
         graph = self.create("g")

@@ -17,7 +17,8 @@ START = "CREATE (:P {k: 'Ann'}), (:P {k: 'Cy'})"
 ANN = "MATCH (a:P {k: 'Ann'}) "
 BOTH = "MATCH (a:P {k: 'Ann'}), (c:P {k: 'Cy'}) "
 STEPS = ANN + "MERGE (b:P {k: 'Bo'}) MERGE (a)-[:R]->(b) "
-# The merge must equal the second after the first, in both directions, and without a warning.
+ONE_ORDER = "in only one order"
+# The merge must equal the second after the first, in both directions, and leave no look-alikes.
 SERIAL = (
     (ANN + "MERGE (a)-[r:R]->(:P {k: 'Bo'}) SET r.since = 2020", STEPS),
     ("MERGE (t:T {k: 'a'}) SET t:Hot", "MERGE (:T:Hot {k: 'a'})"),
@@ -102,10 +103,13 @@ def spell(rng: random.Random, nodes: list, edges: list, side: str) -> tuple[str,
 
 
 class Spellings(TwinsTest):
-    def warnings(self, source: str, target: str, **options: object) -> list:
+    def all_warnings(self, source: str, target: str, **options: object) -> list:
         with mock.patch("logging.Logger.warning") as warn:
             self.graph.merge(source, into=target, **options)
         return [call.args[1] for call in warn.call_args_list]
+
+    def warnings(self, source: str, target: str, **options: object) -> list:
+        return [each for each in self.all_warnings(source, target, **options) if ONE_ORDER not in each]
 
     def follow(self, source: str, target: str, **options: object) -> tuple[list, str]:
         """The arguments that a dry run suggests, and a branch that has merged with them."""
@@ -157,8 +161,9 @@ class Spellings(TwinsTest):
             return sorted(each.replace(".0)", ")") for each in content(self.graph, branch))
 
         a, b = (run(self.base, statement) for statement in statements)
-        expected = min(shown(run(a, statements[1])), shown(run(b, statements[0])), key=len)
-        self.assertEqual(self.warnings(b, a), [])
+        expected, longer = sorted((shown(run(a, statements[1])), shown(run(b, statements[0]))), key=len)
+        warned = {ONE_ORDER in each for each in self.all_warnings(b, a)}
+        self.assertEqual(warned, {True} if len(expected) < len(longer) else set())
         self.assertEqual(shown(a), expected)
 
     def test_a_path_meets_steps_under_a_constraint_and_stays_paired(self) -> None:
@@ -284,7 +289,8 @@ class Spellings(TwinsTest):
         a, b = (self.fork("main", f"UNWIND range({first}, {first + 29_999}) AS k MERGE (:U {{{pattern}}})")
                 for first, pattern in ((0, "k: k"), (29_000, "k: k, x: 1")))
         said = self.done("merge", "g", b, "--into", a, "--memory", "32M")
-        self.assertEqual((said.err, self.count(a)), ("", 59_000))
+        self.assertRegex(said.err, f"^sluice: warning: 1000 pairs of nodes.*{ONE_ORDER}.*\n$")
+        self.assertEqual(self.count(a), 59_000)
 
 
 if __name__ == "__main__":

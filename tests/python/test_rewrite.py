@@ -280,11 +280,11 @@ class Merges(Case):
         super().setUp()
         self.graph.create_branch("b")
 
-    def conflicts(self, **options: Any) -> None:
+    def conflicts(self, text: str = "changed a key", **options: Any) -> None:
         for source, target in (("b", "main"), ("main", "b")):
             with self.assertRaises(sluice.MergeConflict) as raised:
                 self.graph.merge(source, into=target, **options)
-            self.assertIn("changed a key or a property's type", raised.exception.conflicts[0].text)
+            self.assertIn(text, raised.exception.conflicts[0].text)
 
     def merged(self) -> dict[str, Any]:
         """The result, which is the same in both directions."""
@@ -329,17 +329,17 @@ class Merges(Case):
         merged = self.merged()
         self.assertEqual((merged["P"][0], merged["K"][2]), ((1, "a", None), (3, 3, 0)))
 
-    def test_rows_that_both_have_changed_conflict(self) -> None:
+    def test_rows_that_both_have_changed_merge_across_a_type(self) -> None:
         for branch, key in (("main", 4), ("b", 5)):
             self.apply(retype("age", "string?"), branch=branch)
             self.graph.mutate([insert("P", id=key, mail="x")], branch=branch)
-        self.conflicts()
+        self.assertEqual([row[0] for row in self.merged()["P"]], [1, 2, 3, 4, 5])
 
     def test_a_constraint_of_the_other_branch_is_not_bypassed(self) -> None:
         self.apply(retype("age", "string?"), branch="b")
         self.graph.mutate([insert("P", id=4, mail="a")], branch="b")
         self.apply(lambda types: types["P"].update(unique=[["mail"]]))
-        self.conflicts()
+        self.conflicts("unique value")
 
     def test_no_edge_loses_its_node(self) -> None:
         edge, deletion = (

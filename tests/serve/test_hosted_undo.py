@@ -71,6 +71,19 @@ class HostedUndo(ApiTest):
         self.assertEqual([row[0] for row in self.reader.query("MATCH (p) RETURN p.at")], [point])
         self.assertEqual(self.writer.undo(commit).deleted, 1)
 
+    def test_a_writer_keeps_patterns_apart_and_undoes_a_widening(self):
+        self.open({**SCHEMA, "open": True})
+        self.writer.create_branch("b")
+        self.writer.query("MERGE (:City {name: 'Paris'})")
+        self.writer.query("MERGE (:City {name: 'Paris', state: 'Texas'})", branch="b")
+        self.assertEqual(self.writer.merge("b", keep_apart=True, strict=True).receipt.inserted, 1)
+        self.writer.load({"P": [{"id": 1, "n": 1}]})
+        night = self.admin.load({"P": [{"id": 1, "n": 1.5}]}, mode="upsert", evolve=True).commit
+        with self.assertLogs("sluice.merge") as logged:
+            self.writer.undo(night)
+        self.assertIn("needs the role admin: P.n: int64 becomes float64", logged.output[0])
+        self.assertEqual(repr(self.admin.get("P", 1)["n"]), "1.0")
+
     def test_a_writer_never_changes_the_schema(self):
         self.open(SCHEMA)
         before = self.admin.schema()

@@ -1,0 +1,219 @@
+/* See merge_counters.h. */
+#include "adapters/merge/merge_counters.h"
+#include "adapters/merge/merge_history.h"
+#include "adapters/merge/merge_ruled.h"
+#include "adapters/registry.h"
+#include "store/read/place.h"
+#include "store/schema/convert.h"
+#include <stdio.h>
+
+typedef struct counter_search { /* in one commit */
+    mrg_job *job;
+    bool only_summed; /* the counters that the plan may have summed, also in inserted rows; else all that are updated */
+    st_snapshot *before, *after;
+    const st_type_def *type; /* of the merged schema */
+    mrg_room room;
+    bool has_expired;
+    mrg_counter found;
+} counter_search;
+
+/* A twin may have been in another type before it was aligned. */
+static bool is_searched(const mrg_job *job, uint32_t type, bool only_summed)
+{
+    if (only_summed && !job->aligned)
+        return job->tables[type].has_summed;
+    return mrg_has_rule(job, job->tables[type].type, ST_SETTLE_SUM);
+}
+
+/* ---- has a commit changed a counter? ---- */
+
+/* Compares the counters that `side` has with the other side's. A number that was only converted is equal. */
+static sluice_status compare_counters(counter_search *search, const mrg_element sides[CO_SIDES], co_merge_side side,
+                                      const st_table_reader *reader, sluice_error *err)
+{
+    const mrg_element *other = &sides[side == CO_SIDE_OURS ? CO_SIDE_THEIRS : CO_SIDE_OURS];
+    for (size_t i = 0; i < sides[side].count && !search->found.type; i++) {
+        const mrg_item *item = &sides[side].items[i];
+        uint64_t terms[2] = {0};
+        if (item->kind != MRG_PROPERTY)
+            continue;
+        const char *name = mrg_name_in(reader->schema, reader->type, item->name.bytes, mrg_schema(search->job));
+        if (!(mrg_rules_of(search->job, search->type, sides, name) & MRG_SETTLEMENT(ST_SETTLE_SUM)))
+            continue;
+        const mrg_item *counterpart = mrg_element_find(other, MRG_PROPERTY, item->name.bytes);
+        PF_TRY(mrg_item_term(&search->room, item, &terms[0], err));
+        if (counterpart)
+            PF_TRY(mrg_item_term(&search->room, counterpart, &terms[1], err));
+        if (!counterpart || terms[0] != terms[1])
+            mrg_name_counter(&search->found, search->type, name);
+    }
+    return SLUICE_OK;
+}
+
+/* The value of an inserted row is summed if both sides have added the row, or if the base had it before. */
+static sluice_status may_be_summed(const counter_search *search, st_table_reader *after, uint64_t place, bool *ret_may,
+                                   sluice_error *err)
+{
+    const mrg_job *job = search->job;
+    st_join_side base = {.use = ST_RUN_KEY};
+    uint64_t there = ST_NOWHERE;
+    *ret_may = job->sums.lack_base || !st_type_same_key(after->schema, after->type, mrg_schema(job), search->type);
+    if (*ret_may)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), search->type->table, &base.reader, err));
+    PF_TRY(st_join_first(&(st_join_side){.reader = after, .use = ST_RUN_KEY}, place, &base, &there, err));
+    *ret_may = there != ST_NOWHERE;
+    return SLUICE_OK;
+}
+
+static sluice_status compare_row(void *context, const st_row_change *change, sluice_error *err)
+{
+    counter_search *search = context;
+    const uint64_t place = ST_PLACE(change->to.fragment, change->to.position);
+    mrg_element sides[CO_SIDES] = {0};
+    st_table_reader *before = NULL, *after = NULL;
+    bool counts = change->kind == ST_UPDATED;
+    if (search->found.type || change->kind == ST_DELETED)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(search->after, search->type->table, &after, err));
+    if (!counts && search->only_summed)
+        PF_TRY(may_be_summed(search, after, place, &counts, err));
+    if (!counts)
+        return SLUICE_OK;
+    pf_arena_reset(&search->room.arena);
+    PF_TRY(mrg_element_read(&search->room, after, NULL, place, &sides[CO_SIDE_THEIRS], err));
+    if (change->kind == ST_UPDATED) {
+        PF_TRY(st_table_reader_get(search->before, search->type->table, &before, err));
+        PF_TRY(mrg_element_read(&search->room, before, NULL, ST_PLACE(change->from.fragment, change->from.position),
+                                &sides[CO_SIDE_OURS], err));
+        PF_TRY(compare_counters(search, sides, CO_SIDE_OURS, before, err));
+    }
+    return compare_counters(search, sides, CO_SIDE_THEIRS, after, err);
+}
+
+static sluice_status compare_with_parent(counter_search *search, const st_reach *commit, sluice_error *err)
+{
+    const mrg_job *job = search->job;
+    const st_diff_options options = {.watch = job->options->watch};
+    st_reach parent = *commit;
+    st_log *log = NULL;
+    PF_TRY(st_graph_log(job->graph, commit->incarnation, &log, err));
+    PF_TRY(st_place_step_back(job->graph, log, 1, &parent.generation, &parent.index, err));
+    PF_TRY(st_snapshot_open_commit(job->graph, &parent, &search->before, err));
+    PF_TRY(st_snapshot_open_commit(job->graph, commit, &search->after, err));
+    for (uint32_t i = 0; i < job->table_count && !search->found.type; i++) {
+        search->type = job->tables[i].type;
+        if (is_searched(job, i, search->only_summed))
+            PF_TRY(st_diff_table_with(search->before, search->after, search->type->table, &options, compare_row, search,
+                                      err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status search_commit(counter_search *search, const st_reach *commit, sluice_error *err)
+{
+    const sluice_status status = compare_with_parent(search, commit, err);
+    mrg_room_free(&search->room);
+    st_snapshot_close(search->after);
+    st_snapshot_close(search->before);
+    search->has_expired = status == SLUICE_NOT_FOUND;
+    if (!search->has_expired)
+        return status;
+    pf_error_clear(err);
+    return SLUICE_OK;
+}
+
+sluice_status mrg_may_have_changed_counter(mrg_job *job, const st_reach *commit, bool *ret_may, sluice_error *err)
+{
+    counter_search search = {.job = job};
+    PF_TRY(search_commit(&search, commit, err));
+    *ret_may = search.found.type || search.has_expired;
+    return SLUICE_OK;
+}
+
+/* ---- are all changes increments? ---- */
+
+typedef struct doubt {
+    mrg_job *job;
+    bool has_expired;
+    mrg_counter counter; /* that the commit below has changed; its type is NULL until there is one */
+    pf_id commit;
+    char kind[sizeof((st_commit){0}).kind];
+} doubt;
+
+/* The commits that a merge has brought are judged themselves. */
+static bool states_values(const st_commit *commit)
+{
+    static const char *const others[] = {"query", "mutate", "merge", "optimize", "index", AD_PURGE_KIND};
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        if (strcmp(commit->kind, others[i]) == 0)
+            return false;
+    return true;
+}
+
+static bool edits_counters(const mrg_job *job, const st_commit *commit)
+{
+    const st_schema *schema = mrg_schema(job);
+    for (uint32_t i = 0; i < commit->edit_count; i++) {
+        const st_type_def *type = st_schema_find_table(schema, commit->edits[i].table);
+        if (type && is_searched(job, (uint32_t)(type - schema->types), true))
+            return true;
+    }
+    return false;
+}
+
+static sluice_status judge_commit(void *context, const st_reach *place, const st_commit *commit, bool *stop,
+                                  sluice_error *err)
+{
+    doubt *found = context;
+    counter_search search = {.job = found->job, .only_summed = true};
+    if (!states_values(commit) || !edits_counters(found->job, commit))
+        return SLUICE_OK;
+    PF_TRY(search_commit(&search, place, err));
+    found->has_expired |= search.has_expired;
+    found->counter = search.found;
+    found->commit = commit->id;
+    memcpy(found->kind, commit->kind, sizeof found->kind);
+    *stop = search.found.type != NULL;
+    return SLUICE_OK;
+}
+
+/* The source of an undo is the commit's parent, so the commit itself is among those that only the target has. */
+static sluice_status search_sides(doubt *found, sluice_error *err)
+{
+    mrg_job *job = found->job;
+    st_history histories[MRG_ANCESTORS] = {0};
+    sluice_status status = SLUICE_OK;
+    for (uint32_t side = 0; side < MRG_ANCESTORS && status == SLUICE_OK; side++)
+        status = st_history_of(job->graph, st_snapshot_view(mrg_stored_side(job, side)), &histories[side], err);
+    for (uint32_t side = MRG_ANCESTORS; side-- > 0 && status == SLUICE_OK && !found->counter.type;)
+        status =
+            mrg_visit_commits(job, &histories[side], &histories[!side], judge_commit, found, &found->has_expired, err);
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
+        st_history_free(&histories[side]);
+    return status;
+}
+
+sluice_status mrg_warn_of_sums(mrg_job *job, sluice_error *err)
+{
+    char id[PF_ID_TEXT], cause[160] = "gc has expired commits that may have set it", subject[ST_SUBJECT_TEXT];
+    char word[PF_WORD_BYTES];
+    doubt found = {.job = job};
+    st_property_rule rule = {0};
+    if (!job->sums.first.type)
+        return SLUICE_OK;
+    PF_TRY(search_sides(&found, err));
+    if (!found.counter.type && !found.has_expired)
+        return SLUICE_OK;
+    const mrg_counter *counter = found.counter.type ? &found.counter : &job->sums.first;
+    if (found.counter.type) {
+        pf_id_text(&found.commit, id);
+        (void)snprintf(cause, sizeof cause, "commit %s, of the kind %s, has set it", id, found.kind);
+    }
+    (void)snprintf(rule.property, sizeof rule.property, "%s", counter->property);
+    return ad_warn(&job->result->remaining, AD_WARN_SUM_DOUBTFUL, err,
+                   "the rule sum may miscount %s.%s: it adds changes as increments, but %s; check the values, or keep "
+                   "the current ones with --rule %s=ours",
+                   counter->type->name, counter->property, cause,
+                   pf_word(word, st_property_rule_subject(&rule, subject)));
+}
