@@ -653,7 +653,7 @@ class Graph:
              rules: Mapping[str, str] | None = None, pair: str | Iterable[str] = (), dry_run: bool = False,
              message: str | None = None, operation: str | None = None, if_head: str | None = None,
              workers: int | None = None, memory: int | str | None = None, progress: Progress | None = None,
-             strict: bool = False, allow: str | Iterable[str] = ()) -> Receipt:
+             strict: bool = False, allow: str | Iterable[str] = (), keep_apart: bool = False) -> Receipt:
         """Reverses one commit and keeps the later ones, as a new commit, or raises MergeConflict.
 
         The options are those of merge(). "ours" is the branch as it is now, and "theirs" the state before `commit`.
@@ -661,7 +661,7 @@ class Graph:
         """
         return self._run_merge("undo", on_conflict, pair, rules, commit=place(commit), branch=branch,
                                dry_run=bool(dry_run), message=message, op_id=operation, if_head=if_head,
-                               workers=workers, memory=memory, progress=progress,
+                               workers=workers, memory=memory, progress=progress, keep_apart=bool(keep_apart) or None,
                                **strict_fields(strict, allow)).receipt_with_warnings()
 
     def branches(self) -> list[Branch]:
@@ -683,11 +683,12 @@ class Graph:
               workers: int | None = None, memory: int | str | None = None,
               progress: Progress | None = None, dry_run: bool = False, pair: str | Iterable[str] = (),
               rules: Mapping[str, str] | None = None, strict: bool = False,
-              allow: str | Iterable[str] = ()) -> MergeReceipt:
+              allow: str | Iterable[str] = (), keep_apart: bool = False) -> MergeReceipt:
         """Merges a branch into another (default: main), as one commit, or raises MergeConflict.
 
         dry_run=True gives the same outcome, counts or conflicts, and changes nothing.
         `pair` names what identifies new rows without a declared key, such as "KNOWS" or "Person.name".
+        keep_apart=True does not unite rows whose MERGE patterns match in only one order.
         `rules` settles properties that both sides changed, such as {"mentions": "sum", "Person.created": "min"}. The
         rules are "ours", "theirs", "min", "max" and "sum", and they override those of the target's schema.
         `strict` and `allow` are as for load().
@@ -695,7 +696,7 @@ class Graph:
         done = self._run_merge("merge", on_conflict, pair, rules, source=source, into=into, message=message,
                                op_id=operation, if_head=if_head, dry_run=bool(dry_run),
                                delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress,
-                               **strict_fields(strict, allow))
+                               keep_apart=bool(keep_apart) or None, **strict_fields(strict, allow))
         merged = MergeReceipt(done.document["outcome"], done.receipt_with_warnings(),
                               done.document.get("branch_deleted", False))
         merged.settled = done.document.get("settled", 0)
