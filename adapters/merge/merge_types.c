@@ -24,7 +24,7 @@ static sluice_status convert_constant(const st_value *constant, st_type type, bo
     if (!ret_converted || !*is_exact)
         goto done;
     *ret_converted = constant->present ? st_constant_view(type, value) : (st_value){0};
-    if (!ret_converted->bytes)
+    if (!value.bytes || !ret_converted->bytes) /* it borrows none */
         goto done;
     PF_GOTO(status, done, PF_NEW(ret_converted->bytes, value.length + 1, err));
     memcpy(ret_converted->bytes, value.bytes, value.length);
