@@ -24,6 +24,7 @@
 #include "platform/volume/mappings.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/ranged.h"
+#include "store/fragment/run_filter.h"
 #include "store/fragment/run_impl.h"
 #include "store/fragment/run_packet.h"
 #include "store/fragment/search.h"
@@ -540,6 +541,31 @@ sluice_status st_run_may_contain(st_run *run, uint64_t hash, bool *ret_may, slui
     sluice_status status = touch(run, at / ST_BLOCK, err);
     *ret_may = status == SLUICE_OK && filter_has(run, at, hash);
     return release_run(run, status);
+}
+
+/* A hash has the same bits in every filter, so they are computed once, and compared in 64-bit words. */
+uint32_t st_runs_skip_absent(st_run *const *runs, uint32_t first, uint32_t count, uint64_t hash)
+{
+    uint32_t bits[RUN_FILTER_WORDS] = {0};
+    uint64_t wanted[4], block[4];
+    _Static_assert(sizeof block == RUN_FILTER_BLOCK, "a block is four words");
+    run_filter_add(bits, hash);
+    memcpy(wanted, bits, sizeof wanted);
+    for (uint32_t i = first; i < count; i++) {
+        const st_run *run = runs[i];
+        if (!run || !run->map.data || run->map.is_partial || run->footer.entries == 0)
+            return i;
+        const uint64_t at = locate_filter(run, hash);
+        if (!run->checked[at / ST_BLOCK])
+            return i;
+        memcpy(block, run->map.data + at, sizeof block);
+        __builtin_prefetch(run->map.data + at + 2 * RUN_FILTER_BLOCK); /* a load asks in ascending order */
+        const uint64_t missing =
+            (wanted[0] & ~block[0]) | (wanted[1] & ~block[1]) | (wanted[2] & ~block[2]) | (wanted[3] & ~block[3]);
+        if (missing == 0)
+            return i;
+    }
+    return count;
 }
 
 /* ---- verify ---- */

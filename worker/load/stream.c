@@ -4,6 +4,7 @@
 #include "platform/check.h"
 #include "store/fragment/adjacency.h"
 #include "store/fragment/heap.h"
+#include "store/fragment/run_filter.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -378,6 +379,7 @@ struct wk_lookup {
     wk_side *side;
     wk_stream *stream; /* walked; or NULL, */
     source *sources;   /* and these are probed */
+    st_run **runs;     /* of the probed sources */
     uint32_t count;
 };
 
@@ -405,6 +407,27 @@ static uint64_t probe_cost(st_run_use use, uint64_t runs)
     return use == ST_RUN_FROM || use == ST_RUN_TO ? WK_PROBE_COST * runs : (KEY_COST + runs) / levels;
 }
 
+static int by_size_descending(const void *a, const void *b)
+{
+    const source *one = a, *two = b;
+    if (one->in.count != two->in.count)
+        return pf_compare_u64(&two->in.count, &one->in.count);
+    return (one->fragment > two->fragment) - (one->fragment < two->fragment);
+}
+
+/* A stored key has one live row, so the order of the runs changes no answer, and the largest is the likeliest. */
+static sluice_status prepare_probing(wk_lookup *lookup, st_run_use use, uint64_t expected, sluice_error *err)
+{
+    if (use == ST_RUN_KEY && wk_side_is_base(lookup->side) && expected > lookup->count)
+        pf_items_sort(lookup->sources, lookup->count, sizeof *lookup->sources, by_size_descending);
+    lookup->runs = calloc((size_t)lookup->count + 1, sizeof(st_run *));
+    if (lookup->runs == NULL)
+        return pf_fail_memory(err);
+    for (uint32_t i = 0; i < lookup->count; i++)
+        lookup->runs[i] = lookup->sources[i].in.run;
+    return SLUICE_OK;
+}
+
 sluice_status wk_lookup_open(wk_side *side, st_run_use use, uint32_t unique, wk_range range, uint64_t expected,
                              wk_lookup **ret_lookup, sluice_error *err)
 {
@@ -420,6 +443,8 @@ sluice_status wk_lookup_open(wk_side *side, st_run_use use, uint32_t unique, wk_
         source *sources = lookup->sources;
         lookup->sources = NULL;
         status = make_stream(side, sources, lookup->count, range, &lookup->stream, err);
+    } else if (status == SLUICE_OK) {
+        status = prepare_probing(lookup, use, expected, err);
     }
     if (status == SLUICE_OK)
         *ret_lookup = lookup;
@@ -434,6 +459,7 @@ void wk_lookup_close(wk_lookup *lookup)
         return;
     wk_stream_close(lookup->stream);
     close_sources(lookup->sources, lookup->count);
+    free(lookup->runs);
     free(lookup);
 }
 
@@ -481,7 +507,11 @@ sluice_status wk_lookup_find(wk_lookup *lookup, uint64_t hash, bool one, wk_plac
 
     if (lookup->stream)
         return find_walking(lookup, hash, one, places, err);
-    for (uint32_t i = 0; i < lookup->count && !(one && places->count > before); i++)
+    for (uint32_t i = 0; i < lookup->count && !(one && places->count > before); i++) {
+        i = st_runs_skip_absent(lookup->runs, i, lookup->count, hash);
+        if (i == lookup->count)
+            break;
         PF_TRY(probe(lookup, &lookup->sources[i], hash, one, places, err));
+    }
     return SLUICE_OK;
 }
