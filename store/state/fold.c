@@ -83,7 +83,8 @@ static st_merge_limits limit_merges(st_graph *graph, const st_view *view, uint64
     const st_type_def *type = st_schema_find_table(view->schema, table);
     const uint64_t left = least_of(pf_allowance_left(), pf_volume_free_bytes(st_graph_volume(graph)));
     const uint64_t room = least_of(left / ROOM_SHARE, pf_allowance_spare());
-    st_merge_limits limits = {.merges = true, .whole_list = rows > ST_STREAM_ROWS, .group = ST_SMALL_MERGE};
+    st_merge_limits limits = {
+        .merges = true, .incarnation = view->incarnation, .whole_list = rows > ST_STREAM_ROWS, .group = ST_SMALL_MERGE};
     if (!pf_test_without("compaction"))
         limits.fan_in = is_eager() ? 1 : FAN_IN;
     if (limits.whole_list) {

@@ -31,6 +31,7 @@ typedef struct st_merge_limits { /* zeroed: only attached fragments move */
     bool packs;                  /* a small table without files becomes a pack (fold.c) */
     bool merges;                 /* files may leave the list */
     uint32_t fan_in;             /* of the tiered rule, which frees no space; 0: it is off */
+    uint64_t incarnation;        /* of the branch whose history keeps the replaced files */
     bool whole_list;             /* all pages are read */
     st_fold_size group, total;
     const st_edit *borrower; /* NULL, or the write's edit: the sources of its thin fragments are not merged */
@@ -41,6 +42,7 @@ typedef struct st_merge_limits { /* zeroed: only attached fragments move */
 typedef struct st_fold_groups {
     uint32_t count;           /* they are numbered from 1, and the first has all attached fragments */
     uint32_t attached, files; /* fragments that leave the list */
+    bool is_rationed;         /* the copies that history retains are near their bound */
 } st_fold_groups;
 /* Sets `group` in the items that leave the list (fold_choose.c). */
 sluice_status st_fold_choose(st_list *list, const st_schema *schema, const st_merge_limits *limits,

@@ -11,6 +11,14 @@
  *   sparse    Half of its rows are deleted, so it frees as much as it writes. With a thin fragment, the same holds if
  *             half of its footprint is dead (footprint.h).
  *
+ * The tiered rule frees nothing, and history keeps each file that it replaces. So its copies are bounded by the table's
+ * size. A *retained copy* is a merged file whose sources have not expired. If COPIES_MAX times their bytes exceed those of
+ * all files, the rule is *rationed*, and then copies each row about once:
+ *
+ *   1. At most 1 / RECOPIED_SHARE of a group are retained copies.
+ *   2. The files after the last such copy wait until they are as many as the retained copies. So groups grow with the
+ *      table, and n equal writes leave about 2 * sqrt(n) fragments. Once history expires, later folds merge those.
+ *
  * Compressed files count with their plain size. One decompressed batch of each, and ADJACENCY_BYTES for each edge that
  * gets adjacency, must fit into 1 / MEMORY_SHARE of the memory.
  *
@@ -22,7 +30,9 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/process/memory.h"
+#include "platform/volume/duplicates.h"
 #include "store/fragment/compression.h"
+#include "store/state/expired.h"
 #include "store/state/fold.h"
 #include "store/state/footprint.h"
 #include "store/state/list_edit.h"
@@ -32,11 +42,14 @@
 #define ID_BYTES        24u  /* of _row_id and _commit, for each row */
 #define ADJACENCY_BYTES 28u  /* of memory, for each edge */
 #define MEMORY_SHARE    4u   /* for decompressed batches and adjacency */
+#define COPIES_MAX      4u   /* of one row, that the tiered rule makes within the limits of fold.c */
+#define RECOPIED_SHARE  8u   /* so that the small files of other writes do not keep their neighbors apart */
 
 typedef struct candidate {
     st_item *item;         /* NULL: a file that must stay, or a page that was not read */
     st_fragment_form form; /* zeroed until the footer is read */
     bool is_inspected;
+    bool is_rationed; /* it is a retained copy, and the tiered rule is rationed */
 } candidate;
 
 typedef struct fold_choice {
@@ -44,6 +57,7 @@ typedef struct fold_choice {
     const st_schema *schema;
     st_merge_limits limits;
     PF_ARRAY(candidate) files; /* that are not dropped, in order */
+    size_t waiting;            /* so many of the last ones are not ready for the tiered rule */
     st_item *first_dropped;
     st_fold_size attached;
     st_fold_groups groups;
@@ -183,6 +197,11 @@ static sluice_status read_pages(const fold_choice *choice, sluice_error *err)
     return SLUICE_OK;
 }
 
+static bool is_mostly_new(uint64_t recopied_bytes, uint64_t bytes)
+{
+    return recopied_bytes * RECOPIED_SHARE <= bytes;
+}
+
 /* Returns the first file of the longest group that ends before `end`, or `end` if there is none. *size has the rows that
  * join the group in any case, and receives those of the whole group. */
 static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spent, st_fold_size *size)
@@ -190,7 +209,8 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
     const candidate *files = choice->files.items;
     const uint64_t fan_in = choice->limits.fan_in, memory = pf_memory_part(MEMORY_SHARE, 0, UINT32_MAX);
     st_fold_size sum = *size;
-    uint64_t dead = 0, of_commit = 0, largest = sum.rows, batches = 0;
+    const bool may_tier = fan_in > 0 && end + choice->waiting <= choice->files.count;
+    uint64_t dead = 0, of_commit = 0, largest = sum.rows, batches = 0, recopied = 0;
     bool follows_attached = sum.rows > 0, has_adjacency = false, has_thin = false;
     st_footprint stored = {.bytes = sum.bytes};
     size_t first = end;
@@ -213,9 +233,10 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
         of_commit =
             own.rows + (i + 1 < end && pf_id_equal(&add->commit, &files[i + 1].item->add.commit) ? of_commit : 0);
         largest = of_commit > largest ? of_commit : largest;
-        const bool pays = (fan_in > 0 && i + 1 < end && fan_in * largest <= sum.rows) || dead >= sum.rows ||
-                          (has_thin && st_footprint_is_half_dead(stored));
-        if (follows_attached || pays) {
+        recopied += files[i].is_rationed ? own.bytes : 0;
+        const bool is_tier = may_tier && i + 1 < end && fan_in * largest <= sum.rows;
+        const bool is_sparse = dead >= sum.rows || (has_thin && st_footprint_is_half_dead(stored));
+        if (follows_attached || is_sparse || (is_tier && is_mostly_new(recopied, sum.bytes))) {
             first = i;
             *size = sum;
         }
@@ -242,6 +263,80 @@ static sluice_status find_inspected_group(fold_choice *choice, size_t end, st_fo
     return SLUICE_OK;
 }
 
+/* ---- rationing ---- */
+
+/* A merged file has a mark, and its name begins with the id of the attempt that wrote it. */
+static bool is_merged_since(const candidate *file, int64_t since_us)
+{
+    char text[PF_ID_TEXT] = "";
+    pf_id attempt;
+    if (!file->item || !pf_has_duplicate_mark(file->item->add.fragment.name))
+        return false;
+    memcpy(text, file->item->add.fragment.name, PF_ID_TEXT - 1);
+    return pf_id_parse(text, &attempt) && pf_id_time_ms(&attempt) > since_us / 1000;
+}
+
+static uint64_t measure_file(const candidate *file)
+{
+    return file->item ? measure_item(file->item, 0).bytes : 0;
+}
+
+static bool exceeds_allowed_copies(const fold_choice *choice, int64_t since_us)
+{
+    uint64_t bytes = 0, copied = 0;
+    for (size_t i = 0; i < choice->files.count; i++) {
+        const candidate *file = &choice->files.items[i];
+        bytes += measure_file(file);
+        copied += is_merged_since(file, since_us) ? measure_file(file) : 0;
+    }
+    return copied * COPIES_MAX > bytes;
+}
+
+static bool has_group_of_files(const fold_choice *choice)
+{
+    for (size_t end = choice->files.count; end > 0; end--)
+        if (find_group(choice, end, (st_fold_size){0}, &(st_fold_size){0}) < end)
+            return true;
+    return false;
+}
+
+/* The last files, as far back as a rationed group could reach. */
+static size_t count_new_files(const fold_choice *choice)
+{
+    uint64_t bytes = 0, recopied = 0;
+    size_t count = 0;
+    for (size_t i = choice->files.count; i-- > 0 && choice->files.items[i].item;) {
+        const candidate *file = &choice->files.items[i];
+        bytes += measure_file(file);
+        recopied += file->is_rationed ? measure_file(file) : 0;
+        if (is_mostly_new(recopied, bytes))
+            count = choice->files.count - i;
+    }
+    return count;
+}
+
+/* The history is read only if the answer may change a group, which it rarely does for small writes. */
+static void ration_copies(fold_choice *choice)
+{
+    if (choice->limits.fan_in < 2 || !exceeds_allowed_copies(choice, 0) || !has_group_of_files(choice))
+        return;
+    const int64_t since_us = st_history_retained_since(choice->list->graph, choice->limits.incarnation);
+    if (!exceeds_allowed_copies(choice, since_us))
+        return;
+    size_t copies = 0;
+    choice->groups.is_rationed = true;
+    for (size_t i = 0; i < choice->files.count; i++) {
+        candidate *file = &choice->files.items[i];
+        file->is_rationed = is_merged_since(file, since_us);
+        copies += file->is_rationed;
+    }
+    const size_t new_files = count_new_files(choice);
+    if (new_files < copies && new_files < GROUP_FILES)
+        choice->waiting = new_files;
+}
+
+/* ---- the choice ---- */
+
 static void assign_files(fold_choice *choice, size_t first, size_t end)
 {
     for (size_t i = first; i < end; i++) {
@@ -255,6 +350,7 @@ static sluice_status form_groups(fold_choice *choice, sluice_error *err)
 {
     st_fold_size spent = choice->attached;
     size_t end = choice->files.count;
+    ration_copies(choice);
     if (choice->groups.attached > 0) {
         PF_TRY(find_inspected_group(choice, end, (st_fold_size){0}, &spent, &end, err));
         assign_files(choice, end, choice->files.count);

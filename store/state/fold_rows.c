@@ -34,6 +34,10 @@
 #define BATCH_BYTES (UINT64_C(4) << 20)
 #define BATCH_SHARE 32u   /* of the memory, if that is less */
 #define SLICE_ROWS  1024u /* that are copied at once, at most */
+/* Only the later batches of a plain fragment compress their commit ids (store/arrow/ipc_write.c), which can be half of a
+ * narrow row. So where copies are rationed, the first batch of a large fragment is short. */
+#define SHORT_ROWS  1024u
+#define SHORT_SHARE 8u
 #define EDIT_ROWS   32u   /* values that are copied in the time that one edit takes */
 
 #define GROUP_WRITTEN (ST_GROUPS_MAX + 1) /* marks the item of a new fragment */
@@ -85,7 +89,7 @@ struct st_row_mover {
     const st_schema *schema;
     const st_type_def *type;
     const char *stem;
-    bool packs;
+    bool packs, is_rationed;
     st_column_spec *layout;
     uint32_t layout_count;
     uint64_t batch_bytes;
@@ -363,7 +367,10 @@ static sluice_status write_batch(st_row_mover *mover, sluice_error *err)
 
 static bool is_batch_full(const st_row_mover *mover)
 {
+    const bool is_short = mover->is_rationed && mover->out.written == 0 && mover->out.rows / SHORT_SHARE >= SHORT_ROWS;
     uint64_t bytes = 0;
+    if (is_short && mover->out.pending >= SHORT_ROWS)
+        return true;
     for (uint32_t i = 0; i < mover->layout_count; i++) {
         const st_column_builder *builder = mover->out.builders[i];
         bytes += builder->data_length + builder->length * sizeof(uint64_t); /* about */
@@ -666,6 +673,7 @@ sluice_status st_row_mover_new(st_list *list, const st_schema *schema, const st_
                             .type = type,
                             .stem = stem,
                             .packs = limits->packs && groups.attached == listed,
+                            .is_rationed = groups.is_rationed,
                             .batch_bytes = pf_memory_part(BATCH_SHARE, ST_ATTACHED_EDIT_MAX, BATCH_BYTES),
                             .group_count = groups.count,
                             .group = 1};

@@ -1,9 +1,11 @@
 /*
- * Walking the lineage of a branch (lineage.h). Reads opening records only.
+ * Walks the lineage of a branch (lineage.h), and finds where its retained history begins (expired.h). It writes nothing.
  */
 #include "store/state/lineage.h"
 #include "platform/check.h"
+#include "store/graph/boundary.h"
 #include "store/log/horizon.h"
+#include "store/state/expired.h"
 
 /* The read comes first, because it may discover the drop. */
 sluice_status st_generation_read_unless_dropped(st_log *log, uint64_t number, st_record *ret_record,
@@ -100,4 +102,38 @@ sluice_status st_lineage_each(st_graph *graph, st_log *log, st_lineage_fn *each,
         last = fork_last;
     }
     return pf_fail(err, SLUICE_CORRUPT, "branch forks form a cycle");
+}
+
+/* The generation from which gc has retained all of this log; 0 if none has expired. */
+static uint64_t find_boundary(st_graph *graph, const st_log *log)
+{
+    st_control control = {0};
+    uint64_t below = 0;
+    if (st_control_read_boundary(graph, st_log_incarnation(log), &control, NULL) == SLUICE_OK && control.boundary_count)
+        below = control.boundaries[0].below;
+    st_control_free(&control);
+    return below;
+}
+
+/* A branch that gc has not reached yet is expected to expire as its parent does. */
+int64_t st_history_retained_since(st_graph *graph, uint64_t incarnation)
+{
+    st_log *log = NULL;
+    uint64_t below = 0;
+    sluice_status status = st_graph_log(graph, incarnation, &log, NULL);
+    for (unsigned forks = 0; status == SLUICE_OK && log && below == 0 && forks < ST_FORKS_MAX; forks++) {
+        below = find_boundary(graph, log);
+        if (below == 0)
+            status = st_lineage_parent(graph, log, &log, &(uint64_t){0}, &(uint32_t){0}, NULL);
+    }
+    if (below == 0)
+        return 0;
+    const uint64_t end = st_log_end(log).number; /* the boundary may be newer than this handle's view of the log */
+    st_record record = {0};
+    st_generation generation = {0};
+    status = st_generation_read(log, below < end ? below : end, &record, &generation, NULL);
+    const int64_t since_us = status == SLUICE_OK ? generation.head_time_us : 0;
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return since_us;
 }

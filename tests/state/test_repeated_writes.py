@@ -53,7 +53,7 @@ class RepeatedWrites(ProgramTest):  # type: ignore[misc]
             self.assertEqual((receipt["inserted"], receipt["deleted"]), (2 * ROWS, 0))
         self.assertEqual(self.done("status", "G", "--json").document["branches"][0]["generation"], LOADS + 1)
         for name in "NE":
-            self.assertLessEqual(self.table(name)["fragments"], 3 if LOADS == 34 else 24)
+            self.assertLessEqual(self.table(name)["fragments"], 6 if LOADS == 34 else 80)
         self.assertEqual([(row["from"], row["to"]) for row in self.rows("E")], edges)
         self.expect_model()
 

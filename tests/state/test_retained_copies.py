@@ -1,0 +1,83 @@
+"""While history keeps the files that compaction replaces, it copies a loaded row about once."""
+
+from pathlib import Path
+
+import pyarrow
+from support.program import ProgramTest, main
+
+import support.package  # noqa: F401
+
+import sluice
+
+SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "int64"}}}}
+ROWS = 300
+
+
+class RetainedCopies(ProgramTest):  # type: ignore[misc]
+    def setUp(self) -> None:
+        super().setUp()
+        self.graph = sluice.Graph.create(self.path("G"), SCHEMA)
+        self.addCleanup(self.graph.close)
+        self.rows_loaded = 0
+
+    def append(self, loads: int, rows: int = ROWS, branch: str = "main") -> None:
+        for _ in range(loads):
+            keys = range(self.rows_loaded, self.rows_loaded + rows)
+            self.graph.load({"N": pyarrow.table({"id": keys})}, workers=0, branch=branch)
+            self.rows_loaded += rows
+
+    def count_fragments(self, branch: str = "main") -> int:
+        branches = self.done("status", "G", "--json").document["branches"]
+        return int(next(each for each in branches if each["branch"] == branch)["types"][0]["fragments"])
+
+    def list_copies(self) -> list[int]:
+        """The rows of each merged file on disk."""
+        paths = Path(self.path("G")).glob("tables/*/fragments/*.*.arrow")
+        return sorted(pyarrow.ipc.open_file(path).read_all().num_rows for path in paths)
+
+    def expect_rows(self) -> None:
+        self.assertEqual(self.graph.to_arrow("N")["id"].to_pylist(), list(range(self.rows_loaded)))
+        self.clean()
+
+    def test_groups_grow_with_the_table_and_merge_when_history_expires(self) -> None:
+        self.append(97)
+        self.assertEqual(self.list_copies(), [8 * ROWS] * 9 + [16 * ROWS])
+        self.assertEqual(self.count_fragments(), 10 + 9)
+        self.assertEqual(self.graph.to_arrow("N", at=50).num_rows, 49 * ROWS)
+        self.graph.gc(keep=1)
+        self.append(8)
+        self.assertEqual(self.count_fragments(), 2)
+        self.expect_rows()
+
+    def test_a_graph_that_expires_its_history_merges_its_copies(self) -> None:
+        for _ in range(3):
+            self.append(9)
+            self.graph.gc(keep=1)
+        self.graph.create_branch("new")
+        self.append(7, branch="new")  # which has no boundary of its own
+        self.assertEqual(self.count_fragments("new"), 3)
+
+    def test_a_large_table_has_room_for_more_copies_of_its_small_loads(self) -> None:
+        self.append(1, 400 * ROWS)
+        self.append(41)
+        self.assertLessEqual(self.count_fragments(), 5)
+        self.assertLess(sum(self.list_copies()), self.rows_loaded)
+
+    def test_small_commits_between_the_loads_do_not_keep_them_apart(self) -> None:
+        for _ in range(20):
+            self.append(3)
+            self.graph.query("CREATE (:N {id: $id})", {"id": self.rows_loaded})
+            self.rows_loaded += 1
+        self.assertLessEqual(self.count_fragments(), 20)
+        self.assertLessEqual(sum(self.list_copies()), self.rows_loaded * 8 // 7)
+        self.expect_rows()
+
+    def test_a_copy_of_narrow_rows_compresses_their_commit_ids(self) -> None:
+        self.append(17, 4000)
+        sizes = sorted(path.stat().st_size for path in Path(self.path("G")).glob("tables/*/fragments/*.*.arrow"))
+        self.assertEqual([size // (8 * 4000) for size in sizes], [16, 32])  # the first copy was not rationed
+        self.expect_rows()
+
+
+if __name__ == "__main__":
+    main()
