@@ -33,6 +33,12 @@ static co_kept *find(const co_retention *plan, uint64_t incarnation)
     return at < plan->count ? &plan->logs[at] : NULL;
 }
 
+uint64_t co_retention_wanted_from(const co_retention *plan, uint64_t incarnation)
+{
+    const co_kept *log = find(plan, incarnation);
+    return log ? log->wanted_from : 0;
+}
+
 static sluice_status keep(co_kept *log, uint64_t first, uint64_t last, sluice_error *err)
 {
     if (log->count > 0 && log->ranges[log->count - 1].first == first && log->ranges[log->count - 1].last == last)
@@ -297,12 +303,21 @@ static void normalise(co_kept *log)
     log->count = count + 1;
 }
 
+static void note_wanted_range(co_kept *log)
+{
+    normalise(log);
+    if (log->count > 0 && log->ranges[log->count - 1].last == UINT64_MAX)
+        log->wanted_from = log->ranges[log->count - 1].first;
+}
+
 /* A branch that an intent makes has no name yet, and may not be whole; then its maker's pin holds where it begins. */
 static sluice_status plan_roots(st_graph *graph, const co_limits *limits, const co_roots *roots, const name_walk *names,
                                 co_retention *plan, sluice_error *err)
 {
     sluice_error local = {0};
     for (uint32_t i = 0; i < roots->count; i++) {
+        if (limits->removed && pf_number_map_find(limits->removed, roots->incarnations[i]) != PF_NO_POSITION)
+            continue;
         sluice_status status = add_log(graph, plan, roots->incarnations[i], &local);
         if (status != SLUICE_OK && !co_roots_may_be_half_made(roots, i)) {
             if (err)
@@ -310,16 +325,18 @@ static sluice_status plan_roots(st_graph *graph, const co_limits *limits, const 
             return status;
         }
     }
+    uint64_t covered = 0;
+    for (uint32_t i = 0; i < names->count; i++) {
+        PF_TRY(keep_lineage(graph, plan, limits, names->incarnations[i], err));
+        PF_TRY(keep_reaches(graph, plan, names->incarnations[i], &covered, err));
+    }
+    for (uint32_t i = 0; i < plan->count; i++)
+        note_wanted_range(&plan->logs[i]);
     for (uint32_t i = 0; i < plan->count; i++) {
         uint64_t incarnation = plan->logs[i].incarnation;
         PF_TRY(keep_fork(graph, plan, incarnation, err));
         if (co_roots_may_be_half_made(roots, (uint32_t)pf_number_map_find(&roots->positions, incarnation)))
             PF_TRY(keep(&plan->logs[i], 0, UINT64_MAX, err));
-    }
-    uint64_t covered = 0;
-    for (uint32_t i = 0; i < names->count; i++) {
-        PF_TRY(keep_lineage(graph, plan, limits, names->incarnations[i], err));
-        PF_TRY(keep_reaches(graph, plan, names->incarnations[i], &covered, err));
     }
     return SLUICE_OK;
 }

@@ -19,7 +19,8 @@
 typedef struct co_limits { /* what may go must be beyond all limits that are given; none: nothing of history may */
     uint64_t keep;         /* generations of a lineage that stay, the newest; 0: not given */
     bool age_given;
-    int64_t age_us; /* what stood within this time stays */
+    int64_t age_us;               /* what stood within this time stays */
+    const pf_number_map *removed; /* NULL, or the branches that count as gone, in a dry run */
 } co_limits;
 
 typedef struct co_kept { /* of one log */
@@ -27,6 +28,7 @@ typedef struct co_kept { /* of one log */
     uint64_t first, end; /* its own generations, when the plan was made */
     st_range *ranges;    /* to be kept; sorted and apart once the plan is made; last UINT64_MAX: and all that follow */
     uint32_t count, room;
+    uint64_t wanted_from; /* limits and pins keep all generations from this one on; 0: they keep no such range */
 } co_kept;
 
 typedef struct co_retention {
@@ -34,6 +36,8 @@ typedef struct co_retention {
     uint32_t count, room;
     pf_number_map positions; /* by incarnation */
 } co_retention;
+/* `wanted_from` of a log; 0 if the plan lacks it. Forks do not count, so the boundary may lie before it. */
+uint64_t co_retention_wanted_from(const co_retention *plan, uint64_t incarnation);
 void co_retention_free(co_retention *plan); /* safe on a zeroed one */
 /* The caller holds the refs lock. CORRUPT when a root cannot be read: then nothing is let go of. */
 sluice_status co_retention_plan(st_graph *graph, const co_limits *limits, co_retention *ret_plan, sluice_error *err);

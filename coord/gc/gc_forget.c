@@ -6,9 +6,15 @@
  * *carrier* of a branch is a named branch through whose merges all others have received its commits. Two histories that
  * share one of those commits also share the carrier's merge of it, so the branch can never hold a merge base.
  *
+ * Deleted branches also merge each other. The *enclosed* roots are the largest set of roots that are not in use, whose
+ * children are enclosed, and which have a carrier if only the merges of other roots count. None of them can hold a merge
+ * base, and a history is read only from its own lineage and from main. So no search needs their merges, which are ignored.
+ *
  * A branch is forgotten if all of these hold:
  *   1. It is not in use, and no root was created from it.
- *   2. It has a carrier, whose merges of it have expired.
+ *   2. It has a carrier, whose merges of it have expired or stay only as forks. On a branch that receives nothing but
+ *      merges, each is the fork of the next deleted branch, so none can expire before those are forgotten.
+ *      A branch that only enclosed roots have merged is in no history, so it needs neither this rule nor the next.
  *   3. Between the same two positions at which the search of a merge can enter the carrier, later branches that stay
  *      have all of its classes (gc_merges.h).
  *
@@ -29,9 +35,9 @@
 #define UNPIN_WAIT_MS 1000
 
 typedef struct root {
-    bool is_in_use, is_parent;
+    bool is_in_use, is_parent, is_enclosed;
     st_fork fork;
-    uint64_t unexpired; /* the generation from which on all are retained */
+    uint64_t unexpired; /* the generation from which on all are retained, for another reason than a fork */
     gc_numbers entries; /* the generations that roots in use refer to; sorted */
 } root;
 
@@ -43,6 +49,7 @@ typedef struct candidate {
 
 typedef struct forgetting {
     gc_job *gc;
+    const co_retention *retention;
     co_roots roots;
     root *facts;    /* by position in `roots` */
     gc_edges edges; /* of all roots; sorted */
@@ -86,7 +93,9 @@ static sluice_status read_root(forgetting *all, uint32_t position, sluice_error 
     const st_boundary *boundary = st_control_find_boundary(&all->gc->control, incarnation);
     root *own = &all->facts[position];
     st_log *log = NULL;
-    own->unexpired = boundary ? boundary->below : 0;
+    own->unexpired = co_retention_wanted_from(all->retention, incarnation);
+    if (boundary && boundary->below > own->unexpired)
+        own->unexpired = boundary->below;
     PF_TRY(st_graph_log(all->gc->graph, incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
     PF_TRY(st_log_fork(log, &own->fork, err));
@@ -161,6 +170,28 @@ static bool passes_through(const forgetting *all, const gc_edge *edge, const gc_
     return false;
 }
 
+static bool is_ignored(const forgetting *all, const gc_edge *edge)
+{
+    const root *own = find_root(all, edge->merge.incarnation);
+    return own && own->is_enclosed;
+}
+
+static bool are_all_ignored(const forgetting *all, const gc_edge *begin, const gc_edge *end)
+{
+    while (begin < end && is_ignored(all, begin))
+        begin++;
+    return begin == end;
+}
+
+/* Returns the first edge that reaches another branch than `begin` does. */
+static const gc_edge *skip_branch(const forgetting *all, const gc_edge *begin)
+{
+    const gc_edge *next = begin;
+    while (next < all->edges.items + all->edges.count && next->reach.incarnation == begin->reach.incarnation)
+        next++;
+    return next;
+}
+
 /* The edges from `begin` to `end` reach one branch, and `first` is the oldest of them in its log. */
 static bool is_carrier(const forgetting *all, const gc_edge *begin, const gc_edge *first, const gc_edge *end,
                        candidate *ret_candidate)
@@ -171,14 +202,47 @@ static bool is_carrier(const forgetting *all, const gc_edge *begin, const gc_edg
     if (position >= all->roots.made)
         return false;
     for (const gc_edge *edge = begin; edge < end; edge++) {
-        if (edge->merge.incarnation != carrier && !passes_through(all, edge, first, end))
+        if (edge->merge.incarnation != carrier && !is_ignored(all, edge) && !passes_through(all, edge, first, end))
             return false;
         if (edge->merge.incarnation == carrier && gc_reaches_further(&edge->reach, &ret_candidate->reach)) {
             ret_candidate->reach = edge->reach;
             ret_candidate->last = edge->merge.generation;
         }
     }
-    return ret_candidate->last < all->facts[position].unexpired;
+    return true;
+}
+
+static bool find_carrier(const forgetting *all, const gc_edge *begin, const gc_edge *end, bool needs_expiry,
+                         candidate *ret_candidate)
+{
+    for (const gc_edge *first = begin; first < end; first++) {
+        const bool starts_log = first == begin || first->merge.incarnation != first[-1].merge.incarnation;
+        if (starts_log && is_carrier(all, begin, first, end, ret_candidate) &&
+            (!needs_expiry || ret_candidate->last < find_root(all, ret_candidate->carrier)->unexpired))
+            return true;
+    }
+    return false;
+}
+
+/* Starts from all roots that are not in use. Each one that leaves the set has merges that may exclude others. */
+static void find_enclosed(const forgetting *all)
+{
+    const gc_edge *end = all->edges.items + all->edges.count;
+    for (uint32_t i = 0; i < all->roots.count; i++)
+        all->facts[i].is_enclosed = !all->facts[i].is_in_use;
+    for (bool has_shrunk = true; has_shrunk;) {
+        has_shrunk = false;
+        for (const gc_edge *begin = all->edges.items, *next; begin < end; begin = next) {
+            root *own = find_root(all, begin->reach.incarnation);
+            next = skip_branch(all, begin);
+            if (!own || !own->is_enclosed || are_all_ignored(all, begin, next) ||
+                find_carrier(all, begin, next, false, &(candidate){0}))
+                continue;
+            for (; own && own->is_enclosed; own = find_root(all, own->fork.incarnation))
+                own->is_enclosed = false;
+            has_shrunk = true;
+        }
+    }
 }
 
 static sluice_status consider_branch(forgetting *all, const gc_edge *begin, const gc_edge *end, sluice_error *err)
@@ -187,11 +251,12 @@ static sluice_status consider_branch(forgetting *all, const gc_edge *begin, cons
     candidate found;
     if (own && (own->is_in_use || own->is_parent))
         return SLUICE_OK;
-    for (const gc_edge *first = begin; first < end; first++)
-        if ((first == begin || first->merge.incarnation != first[-1].merge.incarnation) &&
-            is_carrier(all, begin, first, end, &found))
-            return PF_ARRAY_PUSH(&all->candidates, err, found);
-    return SLUICE_OK;
+    if (own && are_all_ignored(all, begin, end)) {
+        PF_ASSERT(own->is_enclosed);
+        all->frees_root = true;
+        return PF_ARRAY_PUSH(&all->chosen, err, begin->reach.incarnation);
+    }
+    return find_carrier(all, begin, end, true, &found) ? PF_ARRAY_PUSH(&all->candidates, err, found) : SLUICE_OK;
 }
 
 /* ---- rule 3 ---- */
@@ -255,10 +320,10 @@ static sluice_status make_plan(forgetting *all, sluice_error *err)
         return SLUICE_OK;
     PF_ARRAY_SORT(&all->edges, gc_compare_edges);
     PF_TRY(find_entries(all, err));
+    find_enclosed(all);
     const gc_edge *end = all->edges.items + all->edges.count;
-    for (const gc_edge *begin = all->edges.items, *next = begin; begin < end; begin = next) {
-        while (next < end && next->reach.incarnation == begin->reach.incarnation)
-            next++;
+    for (const gc_edge *begin = all->edges.items, *next; begin < end; begin = next) {
+        next = skip_branch(all, begin);
         PF_TRY(consider_branch(all, begin, next, err));
     }
     return choose_branches(all, err);
@@ -318,11 +383,11 @@ static sluice_status publish_plan(forgetting *all, sluice_error *err)
     return apply_plan(all, &gc->control, err);
 }
 
-sluice_status gc_forget_branches(gc_job *gc, bool *ret_changed, sluice_error *err)
+sluice_status gc_forget_branches(gc_job *gc, const co_retention *retention, bool *ret_changed, sluice_error *err)
 {
     const st_feature_set feature = ST_FEATURE_BIT(ST_FEATURE_DROPPED_METADATA);
     const bool may_publish = gc->options->dry_run || (st_features_enforced(&gc->control) & feature);
-    forgetting all = {.gc = gc};
+    forgetting all = {.gc = gc, .retention = retention};
     PF_ALWAYS(gc->options->drop_metadata && !gc->options->files_only);
     PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_REFS, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
     sluice_status status = make_plan(&all, err);
@@ -331,7 +396,7 @@ sluice_status gc_forget_branches(gc_job *gc, bool *ret_changed, sluice_error *er
     lk_release(gc->graph_locks, LK_GRAPH_REFS);
     if (status == SLUICE_OK && all.frees_root && !may_publish) /* it takes the refs lock, so the plan is made again */
         status = co_features_require(gc->graph, feature, err);
-    *ret_changed = all.frees_root && !gc->options->dry_run;
+    *ret_changed = all.frees_root;
     for (uint32_t i = 0; all.facts && i < all.roots.count; i++)
         PF_ARRAY_FREE(&all.facts[i].entries);
     free(all.facts);

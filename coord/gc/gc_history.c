@@ -37,35 +37,53 @@ static sluice_status apply(void *context, st_control *control, sluice_error *err
     return co_retention_apply(publishing_->gc->graph, publishing_->plan, control, &publishing_->dropped, err);
 }
 
-static sluice_status decide(gc_job *gc, sluice_error *err)
+/* A dry run applies the plan to gc->control, and any other publishes it. */
+static sluice_status decide(gc_job *gc, co_retention *plan, sluice_error *err)
 {
-    const co_limits limits = {
-        .keep = gc->options->keep, .age_given = gc->options->age_given, .age_us = gc->options->age_us};
-    co_retention plan = {0};
-    publishing publishing_ = {.gc = gc, .plan = &plan};
-    sluice_status status;
-    PF_GOTO(status, done, co_retention_plan(gc->graph, &limits, &plan, err));
+    const co_limits limits = {.keep = gc->options->keep,
+                              .age_given = gc->options->age_given,
+                              .age_us = gc->options->age_us,
+                              .removed = &gc->removed_branches};
+    publishing publishing_ = {.gc = gc, .plan = plan};
+    co_retention_free(plan);
+    PF_TRY(co_retention_plan(gc->graph, &limits, plan, err));
     if (gc->options->dry_run) {
-        PF_GOTO(status, done, st_control_read(gc->graph, &gc->control, err));
-        status = apply(&publishing_, &gc->control, err);
+        PF_TRY(apply(&publishing_, &gc->control, err));
     } else {
-        PF_GOTO(status, done, PF_FAILPOINT(GC_BEFORE_BOUNDARY, err));
-        PF_GOTO(status, done, st_control_update(gc->graph, apply, &publishing_, gc->deadline, err));
-        PF_GOTO(status, done, PF_FAILPOINT(GC_AFTER_BOUNDARY, err));
-        status = st_control_read(gc->graph, &gc->control, err);
+        PF_TRY(PF_FAILPOINT(GC_BEFORE_BOUNDARY, err));
+        PF_TRY(st_control_update(gc->graph, apply, &publishing_, gc->deadline, err));
+        PF_TRY(PF_FAILPOINT(GC_AFTER_BOUNDARY, err));
+        st_control_free(&gc->control);
+        PF_TRY(st_control_read(gc->graph, &gc->control, err));
     }
     gc->report.generations += publishing_.dropped;
-done:
-    co_retention_free(&plan);
+    return SLUICE_OK;
+}
+
+static sluice_status lock_and_decide(gc_job *gc, co_retention *plan, sluice_error *err)
+{
+    PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_REFS, PF_LOCK_EXCLUSIVE, gc->deadline, err));
+    sluice_status status = decide(gc, plan, err);
+    lk_release(gc->graph_locks, LK_GRAPH_REFS);
     return status;
 }
 
-static sluice_status lock_and_decide(gc_job *gc, sluice_error *err)
+/* A forgotten branch no longer keeps its fork, so the plan is made again. A dry run must count what that frees, because
+ * `--if-frees` decides by it. It forgets only once, since the branches that it has removed are still roots. */
+static sluice_status expire_and_forget(gc_job *gc, co_retention *plan, sluice_error *err)
 {
-    PF_TRY(lk_take(gc->graph_locks, LK_GRAPH_REFS, PF_LOCK_EXCLUSIVE, gc->deadline, err));
-    sluice_status status = decide(gc, err);
-    lk_release(gc->graph_locks, LK_GRAPH_REFS);
-    return status;
+    PF_TRY(lock_and_decide(gc, plan, err));
+    for (bool repeats = gc->options->drop_metadata; repeats; repeats = !gc->options->dry_run) {
+        bool changed = false;
+        PF_TRY(gc_forget_branches(gc, plan, &changed, err));
+        if (!changed)
+            break;
+        gc->deadline = pf_deadline_in_ms(CO_WAIT_MS);
+        if (!gc->options->dry_run)
+            PF_TRY(gc_branches(gc, err));
+        PF_TRY(lock_and_decide(gc, plan, err));
+    }
+    return SLUICE_OK;
 }
 
 sluice_status gc_let_go(gc_job *gc, sluice_error *err)
@@ -73,17 +91,12 @@ sluice_status gc_let_go(gc_job *gc, sluice_error *err)
     /* Even without limits, a plan expires commits of deleted branches, which may be merge bases. */
     if (gc->options->files_only || gc->options->keeps_merged)
         return st_control_read(gc->graph, &gc->control, err);
-    for (;;) {
-        bool changed = false;
-        PF_TRY(lock_and_decide(gc, err));
-        if (gc->options->drop_metadata)
-            PF_TRY(gc_forget_branches(gc, &changed, err));
-        if (!changed)
-            return SLUICE_OK;
-        st_control_free(&gc->control);
-        gc->deadline = pf_deadline_in_ms(CO_WAIT_MS);
-        PF_TRY(gc_branches(gc, err));
-    }
+    if (gc->options->dry_run)
+        PF_TRY(st_control_read(gc->graph, &gc->control, err));
+    co_retention plan = {0};
+    const sluice_status status = expire_and_forget(gc, &plan, err);
+    co_retention_free(&plan);
+    return status;
 }
 
 /* ---- segments ---- */

@@ -73,8 +73,9 @@ sluice_status gc_branches(gc_job *gc, sluice_error *err);
 sluice_status gc_report_branch(gc_job *gc, uint64_t incarnation, sluice_error *err);
 bool gc_is_removed(const gc_job *gc, uint64_t incarnation);
 
-/* gc_forget.c: after the boundaries have been published. *ret_changed: control/ has changed, so repeat both. */
-sluice_status gc_forget_branches(gc_job *gc, bool *ret_changed, sluice_error *err);
+/* gc_forget.c: after the boundaries of this plan have been published. *ret_changed: gc->control is out of date, or in a dry
+ * run has forgotten branches, so a new plan may expire more. */
+sluice_status gc_forget_branches(gc_job *gc, const co_retention *retention, bool *ret_changed, sluice_error *err);
 
 /* gc_bucket.c: all of a run but taking the claim. */
 sluice_status gc_bucket(gc_job *gc, sluice_error *err);

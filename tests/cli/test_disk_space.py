@@ -225,6 +225,31 @@ class DiskSpace(Session):  # type: ignore[misc]
             self.assertEqual((len(self.rows("E", graph)), self.rows("P", graph)), (1, [{"id": 1, "n": self.value}]))
             self.done("verify", graph)
 
+    def test_a_threshold_counts_the_rows_that_only_the_forks_of_deleted_branches_keep(self) -> None:
+        """A host runs gc with this threshold."""
+        self.init(SCHEMA)
+        self.done("branch", "create", "G", "staging")
+        for number in range(8):
+            self.write("p.csv", "id,n\n" + "".join(f"{key},{number}\n" for key in range(20_000)))
+            self.done("branch", "create", "G", "job", "--from", "staging")
+            self.done("load", "G", "P=p.csv", "--mode", "overwrite", "--branch", "job")
+            self.done("merge", "G", "job", "--into", "staging", "--delete-source")
+            if number == 1:
+                self.done("checkpoint", "create", "G", "early", "--branch", "staging")
+        tables = sum(self.sizes("G/tables"))
+        planned = self.done("gc", "G", *DROP, "--dry-run", "--json").document
+        done = self.done("gc", "G", *DROP, "--if-frees", str(tables // 4), "--json").document
+        self.assertEqual(planned["generations"], done["generations"])
+        self.assertEqual([path for path in planned["paths"] if os.path.exists(self.path("G/" + path))], [])
+        self.assertEqual(sum("/fragments/" in path for path in planned["paths"]), 3)
+        self.assertEqual(len(os.listdir(self.path("G/branches"))), 6)  # gone: the jobs 2 to 5, counted from 0
+        expired = self.run_program("count", "G", "--branch", "staging", "--at", "5", "--json").error
+        self.assertTrue(expired["details"]["collected"])
+        self.assertEqual({row["n"] for row in self.rows("P", "G", "--at", "early")}, {1})
+        self.done("merge", "G", "staging")
+        self.assertEqual({row["n"] for row in self.rows("P")}, {7})
+        self.done("verify", "G")
+
 
 if __name__ == "__main__":
     main()

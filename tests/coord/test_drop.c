@@ -562,6 +562,49 @@ static unsigned run_agent(st_graph *graph, const char *from, const char *into, c
     return outcome;
 }
 
+/* An agent and its own branch merge each other, and one of them or both are merged into `into` or `also`. */
+static unsigned run_team(st_graph *graph, const char *into, const char *also, uint64_t random)
+{
+    unsigned outcome = 0;
+    create_branch(graph, "agent", into);
+    (void)commit(graph, "agent");
+    create_branch(graph, "member", fixture_below(&random, 2) ? "agent" : into);
+    for (unsigned step = 0; step < 5; step++) {
+        const bool of_agent = fixture_below(&random, 2);
+        const char *source = of_agent ? "agent" : "member", *target = of_agent ? "member" : "agent";
+        (void)commit(graph, source);
+        if (step == 4 || fixture_below(&random, 3) == 0)
+            target = fixture_below(&random, 4) ? into : also;
+        outcome = 7 * outcome + merge_branch(graph, source, target);
+    }
+    delete_branch(graph, "member");
+    delete_branch(graph, "agent");
+    return outcome;
+}
+
+static void a_branch_that_only_receives_merges_expires(void **state)
+{
+    st_graph *graph = toy_open(*state);
+    create_branch(graph, "staging", NULL);
+    for (uint64_t i = 1; i <= 6; i++)
+        (void)run_team(graph, "staging", "staging", i);
+    for (unsigned i = 0; i < 6; i++)
+        (void)run_agent(graph, "staging", "staging", NULL);
+    (void)collect(graph, &(co_gc_options){.drop_metadata = true});
+    assert_null(st_control_find_boundary(&graph->now, 2));
+    (void)collect(graph, &(co_gc_options){.keep = 4, .drop_metadata = true});
+    assert_int_equal(count_files(graph, "branches"), 2 + 4);
+    (void)collect(graph, &drop);
+    assert_int_equal(count_files(graph, "branches"), 2 + 1);
+    ASSERT_OK(st_control_refresh(graph, &err));
+    const st_boundary *boundary = st_control_find_boundary(&graph->now, 2);
+    assert_int_equal(boundary->below, st_log_end(log_of(graph, "staging")).number - 1); /* the last agent's fork */
+    assert_int_equal(boundary->kept_count, 0);
+    assert_int_equal(merge_branch(graph, "staging", "main"), CO_MERGE_FAST_FORWARD);
+    st_graph_close(graph);
+    die_expect_whole(*state);
+}
+
 static void a_merge_into_a_branch_neither_reads_nor_names_earlier_merges(void **state)
 {
     st_graph *graph = toy_open(*state);
@@ -749,6 +792,8 @@ static unsigned take_step(st_graph *graph, uint64_t random, bool drops)
     } else if (kind < 8) {
         (void)collect(graph, &(co_gc_options){.keep = 1, .drop_metadata = drops});
         skip_days(31);
+    } else if (kind == 22) {
+        return run_team(graph, one, two, random);
     } else if (kind >= 20) {
         return run_agent(graph, kind == 20 ? two : one, one, kind == 21 ? two : NULL);
     } else {
@@ -816,6 +861,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_branch_that_a_load_is_creating_is_not_forgotten, make_disk, free_disk),
 #endif
         cmocka_unit_test_setup_teardown(a_branch_is_forgotten_only_after_its_last_reader, make_disk, free_disk),
+        cmocka_unit_test_setup_teardown(a_branch_that_only_receives_merges_expires, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_gc_that_nobody_asked_for_expires_nothing, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(a_spared_branch_keeps_a_parent_without_commits, make_disk, free_disk),
         cmocka_unit_test_setup_teardown(merge_bases_stay_the_same, make_disk, free_disk)
