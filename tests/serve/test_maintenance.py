@@ -218,6 +218,17 @@ class Maintenance(ServeTest):
         freed = self.say(self.start(*free, "--if-frees", str(would["bytes"]))).document
         self.assertEqual((freed["files"], freed["generations"]), (would["files"], would["generations"]))
 
+    def test_a_retention_expires_a_branch_that_receives_only_merges(self):
+        self.done("branch", "create", "G", "staging")
+        for key in range(5):
+            self.done("branch", "create", "G", "job", "--from", "staging")
+            self.done("query", "G", "CREATE (:P {id: %d})" % key, "--branch", "job")
+            self.done("merge", "G", "job", "--into", "staging", "--delete-source")
+        self.start_serving({**OFTEN, "gc": {"bytes": "1K"}}, retention={"keep": 1, "drop_metadata": True})
+        self.until("only the last job remains", lambda: len(os.listdir(self.path("G/branches"))) == 3)
+        self.end()
+        self.assertEqual(len(self.rows("P", "G", "--branch", "staging")), 5)
+
 
 if __name__ == "__main__":
     main()
