@@ -34,11 +34,12 @@
 #define BATCH_BYTES (UINT64_C(4) << 20)
 #define BATCH_SHARE 32u   /* of the memory, if that is less */
 #define SLICE_ROWS  1024u /* that are copied at once, at most */
+#define EDIT_ROWS   32u   /* values that are copied in the time that one edit takes */
+
 /* Only the later batches of a plain fragment compress their commit ids (store/arrow/ipc_write.c), which can be half of a
  * narrow row. So where copies are rationed, the first batch of a large fragment is short. */
 #define SHORT_ROWS  1024u
 #define SHORT_SHARE 8u
-#define EDIT_ROWS   32u   /* values that are copied in the time that one edit takes */
 
 #define GROUP_WRITTEN (ST_GROUPS_MAX + 1) /* marks the item of a new fragment */
 

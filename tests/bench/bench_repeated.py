@@ -1,4 +1,4 @@
-"""bench_repeated.py DIRECTORY append|insert|upsert LOADS: the mean processor time of 50 early loads, and of the last 50.
+"""bench_repeated.py DIRECTORY append|insert|upsert LOADS: the mean processor time of 50 early loads and the last 50.
 
 An append has 1,000 nodes with 100 random bytes each. An insert has 2,000 nodes, and 10,000 edges between random nodes.
 An upsert writes 2,000 of 20,000 nodes. Except for upserts, DIRECTORY-once then gets the same rows in one load.

@@ -1,4 +1,4 @@
-"""1,000 equal loads that keep their history: the processor time of the last against the 30th, and the disk against one load."""
+"""1,000 equal loads that keep their history: the last one's processor time against the 30th's, and their disk."""
 
 from __future__ import annotations
 
@@ -37,7 +37,8 @@ def run(bench: Any) -> None:
         bench.results.add_printed("repeated", case, "sluice", number, ran)
         if CASES[case] != "upsert":
             for name, graph in (("disk", "repeated"), ("disk of one load", "repeated-once")):
-                bench.results.add("repeated", case, "sluice", name, "MB", number, measure.size_of(bench.path(graph)) / 1e6)
+                size = measure.size_of(bench.path(graph))
+                bench.results.add("repeated", case, "sluice", name, "MB", number, size / 1e6)
 
     for case in CASES:
         bench.in_turns("repeated", case, {"sluice": functools.partial(once, case)})
