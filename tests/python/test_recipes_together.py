@@ -1,0 +1,245 @@
+"""The nightly job, agents on branches and embeddings work in one graph.
+
+Each seed draws a sequence of the steps in STEPS, and compares `main` with a model after each. No step may be refused,
+so no branch is stranded. A counter may differ from the model only after the warning sum-doubtful.
+
+SLUICE_LENIENT=1 omits --strict, to try a release that lacks it.
+"""
+
+import collections
+import copy
+import csv
+import dataclasses
+import logging
+import os
+import random
+import shutil
+from collections.abc import Sequence
+from typing import Any
+
+from support.program import ProgramTest, main, some
+from support.seeds import has_fixed_seed, seeds_of
+
+import support.package  # noqa: F401
+
+import sluice  # noqa: E402
+
+SEEDS = 200 if os.environ.get("SLUICE_LONG") else 4
+STEP_COUNT = 40
+STEPS = {"night": 4, "undo_night": 2, "work": 7, "merge": 4, "undo_merge": 3, "embed": 3, "index": 1, "clean_up": 1}
+STRICT = {} if os.environ.get("SLUICE_LENIENT") else {"strict": True}
+LASTING = (1, 2)  # the shops that no night removes, and that the agents visit
+# The values that a column may take, from the first night on. Each stage needs more of the schema than the one before.
+DRIFT: dict[str, Sequence[Sequence[Any]]] = {
+    "staff": ((1, 2, 3), (4, None), (2.5, 7)),
+    "score": ((None,), (5, 6, None), (0.25, 8)),
+    "phone": ((None,), ("555-0105", "555-0106")),
+}
+LABELS = ("Shop", "Note")  # with embeddings. Each lasting shop has a note, which a statement made
+INDEX = "CREATE VECTOR INDEX IF NOT EXISTS FOR (n:%s) ON n.v OPTIONS {indexConfig: {`vector.dimensions`: 3}}"
+VISIT = """MATCH (s:Shop {id: $shop}), (n:Note {id: $shop}) SET s.visits = s.visits + 1, n.visits = n.visits + 1
+           MERGE (t:Tag {name: $tag}) MERGE (s)-[:HAS]->(t)"""
+
+Dump = dict[int, dict[str, Any]]
+Fact = tuple[int, str]  # a shop and its tag, which no other shop has
+
+
+def vector_of(name: str) -> list[float]:
+    return [len(name) / 4, ord(name[-1]), 0.5]  # exact as float32
+
+
+@dataclasses.dataclass(eq=False)
+class Agent:
+    branch: str
+    inherited: set[Fact]  # merging one of these again leaves no trace
+    visits: collections.Counter[int] = dataclasses.field(default_factory=collections.Counter)
+    facts: set[Fact] = dataclasses.field(default_factory=set)
+    last_commit: str | None = None
+    merge_commit: str | None = None
+
+
+class Story:
+    """One graph and its model."""
+
+    def __init__(self, test: ProgramTest, graph_path: str, seed: int) -> None:
+        self.test, self.random = test, random.Random(seed)
+        self.reached: set[str] = set()
+        self.stages = dict.fromkeys(DRIFT, 0)
+        self.dump: Dump = {shop: self.draw_shop(shop) for shop in range(1, 7)}
+        self.visits = collections.Counter(dict.fromkeys(LASTING, 0))
+        self.bringers: dict[Fact, list[Agent]] = {}
+        self.vectors: dict[str, dict[int, list[float]]] = {label: {} for label in LABELS}
+        self.agents: list[Agent] = []
+        self.undoable_merges: list[Agent] = []
+        self.undoable_night: tuple[str, Dump] | None = None
+        self.branch_count = 0
+        self.is_indexed = False
+        sluice.import_graph(graph_path, self.save_dump(), workers=0, **STRICT)
+        self.graph = sluice.Graph.open(graph_path)
+        self.graph.open_schema()
+        self.graph.query("CREATE CONSTRAINT FOR (t:Tag) REQUIRE t.name IS UNIQUE")
+        self.graph.query("""MATCH (s:Shop) WHERE s.id IN $ids SET s.visits = 0
+                            CREATE (:Note {id: s.id, name: s.name, visits: 0})""", {"ids": list(LASTING)})
+        self.graph.set_merge_rules({"visits": "sum"})
+
+    def draw_shop(self, shop: int) -> dict[str, Any]:
+        values = {column: self.random.choice(stages[self.stages[column]]) for column, stages in DRIFT.items()}
+        return {"id": shop, "name": f"shop {shop}", **values}
+
+    def save_dump(self) -> str:
+        path = self.test.path("Shop.csv")
+        with open(path, "w", newline="", encoding="utf-8") as file:
+            writer = csv.DictWriter(file, ["id", "name", *DRIFT])
+            writer.writeheader()
+            writer.writerows(self.dump.values())
+        return path
+
+    # ---- the steps ----
+
+    def night(self) -> None:
+        before = copy.deepcopy(self.dump)
+        column = self.random.choice(list(DRIFT))
+        if self.stages[column] + 1 < len(DRIFT[column]):
+            self.stages[column] += 1
+            self.reached |= {"a branch lives across a drift"} if self.agents else set()
+        for shop in self.random.sample(sorted(self.dump), 4):
+            self.dump[shop] = self.draw_shop(shop)
+        has_turnover = self.random.random() < 0.3
+        if has_turnover:
+            opened, closed = max(self.dump) + 1, min(self.dump.keys() - set(LASTING))
+            self.dump[opened] = self.draw_shop(opened)
+            del self.dump[closed]
+            self.vectors["Shop"].pop(closed, None)
+        head = self.graph.log(limit=1)[0].commit
+        sluice.import_graph(self.graph, self.save_dump(), as_before=True, mode="sync", evolve=True, keep=["Shop.visits"],
+                            workers=0, **STRICT)
+        commit = self.graph.log(limit=1)[0].commit
+        self.undoable_night = (commit, before) if commit != head and not has_turnover else None
+
+    def undo_night(self) -> None:
+        if self.undoable_night:
+            commit, self.dump = self.undoable_night
+            self.undoable_night = None
+            self.graph.undo(commit)
+            self.reached.add("a night is undone")
+
+    def work(self) -> None:
+        if not self.agents or (len(self.agents) < 3 and self.random.random() < 0.5):
+            self.branch_count += 1
+            agent = Agent(f"agent/{self.branch_count}", set(self.bringers))
+            self.agents.append(agent)
+            self.graph.create_branch(agent.branch)
+        else:
+            agent = self.random.choice(self.agents)
+        shop = self.random.choice(LASTING)
+        fact = (shop, f"tag {shop}.{self.branch_count // 4}")
+        agent.last_commit = self.graph.query(VISIT, {"shop": shop, "tag": fact[1]}, branch=agent.branch).receipt.commit
+        agent.visits[shop] += 1
+        agent.facts |= {fact} - agent.inherited
+
+    def merge(self) -> None:
+        if not self.agents:
+            return
+        agent = self.agents.pop(self.random.randrange(len(self.agents)))
+        agent.merge_commit = self.graph.merge(agent.branch, delete_source=True).receipt.commit
+        self.visits.update(agent.visits)
+        for fact in agent.facts:
+            self.bringers.setdefault(fact, []).append(agent)
+        self.undoable_merges.append(agent)
+
+    def undo_merge(self) -> None:
+        if not self.undoable_merges:
+            return
+        agent = self.undoable_merges.pop(self.random.randrange(len(self.undoable_merges)))
+        self.graph.undo(agent.merge_commit)
+        self.visits.subtract(agent.visits)
+        for fact in agent.facts:
+            self.bringers[fact].remove(agent)
+            if self.bringers[fact]:
+                self.reached.add("an undo meets a shared fact")
+                self.undoable_merges = [other for other in self.undoable_merges if other not in self.bringers[fact]]
+            else:
+                del self.bringers[fact]
+        if not agent.facts:
+            self.undo_again(agent)
+
+    def undo_again(self, agent: Agent) -> None:
+        """Undoes a commit whose merge is undone already. Its increment is gone, so a further change needs a warning."""
+        try:
+            receipt = self.graph.undo(agent.last_commit)
+        except sluice.MergeConflict:
+            return
+        self.reached.add("an increment is undone twice")
+        if "sum-doubtful" in [warning.code for warning in getattr(receipt, "coded_warnings", ())]:
+            self.visits = collections.Counter(self.read_property("Shop", "visits"))
+
+    def embed(self) -> None:
+        label = self.random.choice(LABELS)
+        needs_columns = label == "Shop" and not self.vectors[label]  # a type with a declared key
+        self.graph.embed(label, "v", source="name", using=lambda names: [vector_of(name) for name in names], model="m",
+                         single_commit=needs_columns or self.random.random() < 0.2)
+        self.vectors[label] = {shop: vector_of(f"shop {shop}") for shop in (self.dump if label == "Shop" else LASTING)}
+
+    def index(self) -> None:
+        if self.vectors["Note"] and not self.is_indexed:
+            self.reached.add("embeddings precede their index")
+        for label in LABELS:
+            self.graph.query(INDEX % label)
+        self.is_indexed = True
+
+    def clean_up(self) -> None:
+        self.graph.optimize(workers=0)
+        self.graph.index(workers=0)
+        self.graph.gc(keep=2, drop_metadata=self.random.random() < 0.5)
+        self.undoable_merges, self.undoable_night = [], None
+        self.reached |= {"a branch lives across a gc"} if self.agents else set()
+
+    # ---- the comparison ----
+
+    def read_property(self, label: str, name: str) -> dict[int, Any]:
+        return dict(self.graph.query(f"MATCH (n:{label}) WHERE n.{name} IS NOT NULL RETURN n.id, n.{name}"))
+
+    def compare(self) -> None:
+        equal, ask = self.test.assertEqual, self.graph.query
+        columns = ["id", "name", *DRIFT]
+        shops = ask(f"MATCH (s:Shop) RETURN {', '.join(f's.{column}' for column in columns)}")
+        equal({row[0]: dict(zip(columns, row)) for row in shops}, self.dump)
+        equal(sorted(map(tuple, ask("MATCH (s:Shop)-[:HAS]->(t) RETURN s.id, t.name"))), sorted(self.bringers))
+        equal(sorted(row[0] for row in ask("MATCH (t:Tag) RETURN t.name")), sorted(tag for _, tag in self.bringers))
+        for label, vectors in self.vectors.items():
+            equal(self.read_property(label, "visits"), dict(self.visits))
+            equal(self.read_property(label, "v"), vectors)
+            if self.is_indexed and vectors:
+                rows = self.graph.to_arrow(label, columns=["id", "v"]).to_pylist()
+                equal({row["id"]: row["v"] for row in rows if row["v"]}, vectors, "the column of the index")
+
+    def run(self) -> None:
+        drawn = self.random.choices(list(STEPS), list(STEPS.values()), k=STEP_COUNT)
+        steps = [*drawn, *["merge"] * 3]  # no branch remains
+        with self.graph:
+            for number, step in enumerate(steps, 1):
+                try:
+                    getattr(self, step)()
+                    self.compare()
+                except (AssertionError, sluice.SluiceError) as error:
+                    raise AssertionError(f"after the steps {' '.join(steps[:number])}") from error
+            self.graph.verify(workers=0)
+
+
+class RecipesTogether(ProgramTest):
+    def test_main_equals_the_model_after_each_step(self) -> None:
+        logging.getLogger("sluice").setLevel(logging.ERROR)
+        seeds, reached, passed = seeds_of("python.test_recipes_together", SEEDS), set(), 0
+        for seed in some(seeds, 2):
+            with self.subTest(seed=seed):
+                shutil.rmtree(self.path("G"), ignore_errors=True)
+                story = Story(self, self.path("G"), seed)
+                story.run()
+                reached |= story.reached
+                passed += 1
+        if has_fixed_seed() and passed == len(seeds):
+            self.assertEqual(len(reached), 6, reached)
+
+
+if __name__ == "__main__":
+    main()
