@@ -332,9 +332,10 @@ static void check_kinds(study *s, qy_operator op, const bound *stored, const bou
     const char *text = or_empty(pf_arena_format(arena, "%s%s is %s", stored->is_item ? "each item of " : "",
                                                 property_text(s, stored), kinds_text(&s->scratch, stored->kinds)));
     const parameter_test test = {given->path, accepted, stored->kinds, text, source_text(s, given)};
+    const char *string_remedy = stored->kinds == LIST ? "use IN to find an item" : "use toString()";
     if (!accepted)
         qy_warning_add(&s->found->proven,
-                       pf_arena_format(arena, "%s, so a test of it as a String never holds; use toString()", text));
+                       pf_arena_format(arena, "%s, so a test of it as a String never holds; %s", text, string_remedy));
     else if (is_proven)
         qy_warning_add(&s->found->proven, comparison_text(arena, &test, given->kinds));
     else
