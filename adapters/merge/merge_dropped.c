@@ -6,9 +6,11 @@
  * nobody chose to discard values, so no rule resolves it.
  *
  * Undoing the creation of a vector index drops a column, but keeps its values, which are then spilled as before. Without the column,
- * they would look new, and come back where the other side has removed them. That is a conflict too, unless the column is revived.
+ * they would look new, and come back where the other side has removed them. The undo of a `schema apply` skips those rows. Any other
+ * job lists a conflict, which merge_revived.c resolves if a statement added the column.
  */
-#include "adapters/merge/merge_job.h"
+#include "adapters/merge/merge_history.h"
+#include "adapters/merge/undo_job.h"
 #include "platform/check.h"
 #include "store/feed/row_json.h"
 #include "store/labels/element_text.h"
@@ -124,10 +126,10 @@ static const st_property *find_successor(const st_step *step)
 typedef struct removals {
     const dropped *drop;
     st_table_reader *base, *keeper, *dropper;
-    bool counts_deletes; /* otherwise the rows themselves conflict, which a rule can resolve */
-    st_row_set *places;  /* in the base: the rows whose value the keeper has removed */
+    bool counts_deletes;   /* otherwise the rows themselves conflict, which a rule can resolve */
+    st_row_set *places;    /* in the base: the rows whose value the keeper has removed */
+    st_row_set *returning; /* the ids of those in which the dropper has kept it */
     pf_buffer text;
-    bool would_return;
 } removals;
 
 static st_snapshot *dropper_of(const dropped *drop)
@@ -162,47 +164,115 @@ static sluice_status note_return(void *context, const st_row_change *change, slu
 {
     removals *all = context;
     const st_step *step = all->drop->step;
+    const uint64_t place = ST_PLACE(change->from.fragment, change->from.position);
     st_type kind = ST_KINDS;
-    if (all->would_return || change->kind != ST_UPDATED ||
-        !st_row_set_contains(all->places, ST_PLACE(change->from.fragment, change->from.position)))
+    uint64_t id = 0;
+    if (change->kind != ST_UPDATED || !st_row_set_contains(all->places, place))
         return SLUICE_OK;
     const st_element row = {all->dropper, ST_PLACE(change->to.fragment, change->to.position)};
     all->text.length = 0;
     PF_TRY(st_element_spilled(row, step->before->properties[step->property_before].name, true, &all->text, &kind, err));
-    all->would_return = kind != ST_KINDS;
+    if (kind == ST_KINDS)
+        return SLUICE_OK;
+    PF_TRY(st_place_row_id(all->base, place, &id, err));
+    return st_row_set_add(all->returning, id, err);
+}
+
+/* Fills all->returning. */
+static sluice_status find_returning(removals *all, sluice_error *err)
+{
+    const dropped *drop = all->drop;
+    const uint64_t table = drop->step->before->table;
+    const st_diff_options options = {.watch = drop->job->options->watch, .by_id = true};
+    PF_TRY(st_table_reader_get(drop->base, table, &all->base, err));
+    PF_TRY(st_table_reader_get(drop->side, table, &all->keeper, err));
+    PF_TRY(st_table_reader_get(dropper_of(drop), table, &all->dropper, err));
+    PF_TRY(st_row_set_new(&all->places, err));
+    PF_TRY(st_row_set_new(&all->returning, err));
+    PF_TRY(st_diff_table_with(drop->base, drop->side, table, &options, note_removal, all, err));
+    if (st_row_set_count(all->places) == 0)
+        return SLUICE_OK;
+    return st_diff_table_with(drop->base, dropper_of(drop), table, &options, note_return, all, err);
+}
+
+static bool may_change_values(const st_step *step)
+{
+    return step->kind == ST_STEP_DROP_PROPERTY || step->kind == ST_STEP_RENAME_PROPERTY ||
+           step->kind == ST_STEP_RETYPE_PROPERTY || step->kind == ST_STEP_KEY || step->kind == ST_STEP_ENDS;
+}
+
+/* Is the job the undo of a change of the schema that did nothing to the type's rows but fill the dropped column? */
+static bool undoes_only_move(const dropped *drop, const st_type_def *base_type)
+{
+    const mrg_undo *undo = drop->job->options->undo;
+    uint32_t vector_indexes = 0;
+    if (!undo || drop->keeper != CO_SIDE_OURS || strcmp(undo->kind, "schema") != 0)
+        return false;
+    for (uint32_t i = 0; i < undo->changes.count; i++)
+        if (may_change_values(&undo->changes.steps[i]))
+            return false;
+    for (uint32_t i = 0; i < base_type->index_count; i++)
+        vector_indexes += base_type->indexes[i].kind == ST_INDEX_VECTOR;
+    return vector_indexes == 1;
+}
+
+/* Hides the rows in the source and in the only base, so that they stay as the target has them. */
+static sluice_status skip_rows(mrg_job *job, uint64_t table, const st_row_set *ids, sluice_error *err)
+{
+    PF_ASSERT(job->ancestor_count == 1);
+    for (uint32_t side = MRG_SOURCE; side <= MRG_ANCESTORS; side++) {
+        st_table_reader *reader = NULL;
+        PF_TRY(mrg_cast_side(job, side, err));
+        job->aligned = mrg_shown_side(job, side)->rewritten = true;
+        PF_TRY(st_table_reader_get(mrg_shown_side(job, side), table, &reader, err));
+        PF_TRY(st_reader_hide(reader, ids, err));
+    }
     return SLUICE_OK;
 }
 
-static sluice_status check_removals(dropped *drop, sluice_error *err)
+/* May a revert have dropped the column and kept values? After a deliberate drop, spilled values are new ones. */
+static sluice_status may_have_kept_values(const dropped *drop, bool *ret_may, sluice_error *err)
 {
-    mrg_job *job = drop->job;
+    const st_property *property = &drop->step->before->properties[drop->step->property_before];
+    const st_schema *schema = st_snapshot_view(dropper_of(drop))->schema;
+    const st_type_def *type = st_schema_find_table(schema, drop->step->before->table);
+    const char *spilled = NULL;
+    *ret_may = false;
+    if (type)
+        PF_TRY(st_extra_search(dropper_of(drop), type, property->name, &spilled, NULL, err));
+    return spilled ? mrg_drops_by_revert(drop->job, ret_may, err) : SLUICE_OK;
+}
+
+static sluice_status check_removals(dropped *drop, const st_type_def *base_type, bool is_resolved, sluice_error *err)
+{
     const st_type_def *type = drop->step->before;
     const st_property *property = &type->properties[drop->step->property_before];
-    st_snapshot *dropper = dropper_of(drop);
-    const st_type_def *own = st_schema_find_table(st_snapshot_view(dropper)->schema, type->table);
-    const st_diff_options options = {.watch = job->options->watch, .by_id = true};
-    removals all = {drop, .counts_deletes = st_property_is_revivable(property)};
-    const char *spilled = NULL;
+    const bool skips = undoes_only_move(drop, base_type);
+    const bool may_revive = st_property_is_revivable(property) &&
+                            st_schema_is_undone(st_snapshot_view(dropper_of(drop))->schema, property->id);
+    removals all = {drop, .counts_deletes = skips || may_revive};
+    bool may_have_kept = false;
     sluice_status status;
 
-    if (own)
-        PF_TRY(st_extra_search(dropper, own, property->name, &spilled, NULL, err));
-    if (!spilled)
+    if (skips || may_revive || !is_resolved)
+        PF_TRY(may_have_kept_values(drop, &may_have_kept, err));
+    if (!may_have_kept)
         return SLUICE_OK;
-    PF_TRY(st_table_reader_get(drop->base, type->table, &all.base, err));
-    PF_TRY(st_table_reader_get(drop->side, type->table, &all.keeper, err));
-    PF_TRY(st_table_reader_get(dropper, type->table, &all.dropper, err));
-    PF_TRY(st_row_set_new(&all.places, err));
-    status = st_diff_table_with(drop->base, drop->side, type->table, &options, note_removal, &all, err);
-    if (status == SLUICE_OK && st_row_set_count(all.places) > 0)
-        status = st_diff_table_with(drop->base, dropper, type->table, &options, note_return, &all, err);
+    PF_GOTO(status, done, find_returning(&all, err));
+    if (st_row_set_count(all.returning) == 0)
+        goto done;
+    drop->written = !skips;
+    if (skips)
+        status = skip_rows(drop->job, type->table, all.returning, err);
+    else
+        status =
+            mrg_schema_conflict(drop->job, type->name, NULL, property->name,
+                                "one branch dropped its column but kept the values, the other one removed some", err);
+done:
+    st_row_set_free(all.returning);
     st_row_set_free(all.places);
     pf_buffer_free(&all.text);
-    if (status != SLUICE_OK || !all.would_return)
-        return status;
-    drop->written = true;
-    return mrg_schema_conflict(job, type->name, NULL, property->name,
-                               "one branch dropped its column but kept the values, the other one removed some", err);
+    return status;
 }
 
 /* ---- steps ---- */
@@ -220,8 +290,7 @@ static sluice_status check_property(dropped *drop, const st_type_def *base_type,
         drop->job->options->rule == drop_wins && !drop->job->options->by_property && !drop->successor;
     if (drop->base_property < 0)
         return SLUICE_OK;
-    if (!is_resolved || st_schema_is_undone(st_snapshot_view(dropper_of(drop))->schema, property->id))
-        PF_TRY(check_removals(drop, err));
+    PF_TRY(check_removals(drop, base_type, is_resolved, err));
     if (is_resolved)
         return SLUICE_OK;
     PF_GOTO(status, done, st_column_builder_new(&spec, &drop->fallback, err));
