@@ -59,7 +59,7 @@ static sluice_status judge_type(judgement *judge, const st_rule *index, const st
         return SLUICE_OK;
     const st_type column = st_column_for_vectors(plan->newer, type, name, index->dimensions);
     const bool has_column = st_visible_property(type, name) >= 0;
-    PF_TRY(st_survey_vectors(judge->base, type->table, index, column, (st_watch){0}, &survey, err));
+    PF_TRY(st_survey_vectors(judge->base, type->table, index, column, UINT64_MAX, (st_watch){0}, &survey, err));
     judge->has_others |= survey.others > 0 && !st_has_exact_vectors(type, name);
     judge->has_others |= survey.fitting > 0 && !has_column;
     if (survey.fitting == 0 || !has_column)

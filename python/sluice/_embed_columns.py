@@ -24,6 +24,14 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("sluice.embed")
 _EXACT = "list<float64>"
+_CONTENTION = (
+    "WRITE_CONFLICT",
+    "READ_SET_CHANGED",
+    "REBASE_EXHAUSTED",
+    "WRITER_BUSY",
+    "LIVE_WRITER_CONTENTION",
+    "QUEUE_FULL",
+)
 _SAMPLE = 8  # vectors that show whether a model returns float32
 
 
@@ -35,8 +43,10 @@ def _move_values(target: Target, moves: list[tuple[str, str, str]], loss: str) -
     except SluiceError as error:
         if error.details.get("detail") == "ProcedureNotFound":
             _log.warning("%s, since the host's version of Sluice is too old", loss)
-        elif error.code in ("QUOTA", "RESOURCE_LIMIT"):
+        elif error.code in ("QUOTA", "RESOURCE_LIMIT", "NO_SPACE"):
             _log.warning("%s: %s; once there is more room, call embed again", loss, error.text)
+        elif error.code == "TIMEOUT" or error.code in _CONTENTION:
+            _log.warning("%s: %s", loss, error.text)
         else:
             raise
         return False

@@ -5,6 +5,9 @@
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 
+/* The numbers that a new index moves at most. More might exceed a host's time limit, so that the index could not be created. */
+#define MOVED_ITEMS_MAX 20000000u
+
 typedef struct mover {
     qy_name name;
     st_type type; /* of the column */
@@ -75,7 +78,7 @@ static sluice_status keep_warning(qy_graph *graph, const char *text, sluice_erro
 
 typedef struct vector_moves {
     const st_rule *index;
-    uint64_t room; /* bytes that the earlier tables have left */
+    uint64_t room, items; /* the bytes and numbers that the earlier tables have left */
     bool has_others, lacks_room;
 } vector_moves;
 
@@ -86,16 +89,16 @@ static sluice_status move_table(qy_graph *graph, qy_table *table, vector_moves *
     st_spilled_vectors survey;
     uint64_t bytes = 0;
 
-    PF_TRY(st_survey_vectors(graph->snapshot, table->id, index, ST_EXACT_VECTORS, graph->watch, &survey, err));
+    PF_TRY(st_survey_vectors(graph->snapshot, table->id, index, ST_EXACT_VECTORS, 0, graph->watch, &survey, err));
     if (survey.fitting + survey.others == 0)
         return SLUICE_OK;
     /* Also if none moves: the index files of a list cover its spilled values. */
     PF_TRY(choose_column(graph, table, &name, ST_EXACT_VECTORS, err));
     const st_type column = st_column_for_vectors(graph->schema, table->type, name.text, index->dimensions);
-    if (column != ST_EXACT_VECTORS)
-        PF_TRY(st_survey_vectors(graph->snapshot, table->id, index, column, graph->watch, &survey, err));
+    PF_TRY(st_survey_vectors(graph->snapshot, table->id, index, column, all->items, graph->watch, &survey, err));
+    all->has_others |= survey.is_partial;
     all->has_others |= survey.others > 0 && !st_has_exact_vectors(table->type, name.text);
-    if (survey.fitting == 0)
+    if (survey.fitting == 0 || survey.is_partial)
         return SLUICE_OK;
     PF_TRY(st_estimate_move(graph->snapshot, table->id, &survey, false, &bytes, err));
     if (bytes > all->room) {
@@ -103,12 +106,13 @@ static sluice_status move_table(qy_graph *graph, qy_table *table, vector_moves *
         return SLUICE_OK;
     }
     all->room -= bytes;
+    all->items -= survey.items;
     return move_into_column(graph, table, name, &(uint64_t){0}, err);
 }
 
 sluice_status qy_move_vectors(qy_graph *graph, const st_rule *index, sluice_error *err)
 {
-    vector_moves all = {index, .room = st_room_for_move(graph->snapshot)};
+    vector_moves all = {index, .room = st_room_for_move(graph->snapshot), .items = MOVED_ITEMS_MAX};
     char text[ST_UNINDEXED_WARNING_BYTES];
 
     for (uint32_t i = 0; i < graph->schema->type_count; i++) {
@@ -150,12 +154,10 @@ static sluice_status find_arguments(qy_graph *graph, const qy_value arguments[3]
     const char *texts[3] = {"", "", ""};
     for (unsigned i = 0; i < 3; i++)
         PF_TRY(take_text(graph, arguments[i], &texts[i], err));
-    if (!st_type_parse(texts[2], ret_wanted)) {
-        const sluice_status status =
-            qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue", "`%s` is no type of a column", texts[2]);
-        pf_hint(err, "write it as a schema does, but without ?, as in 'string' or 'list<float64>'");
-        return status;
-    }
+    /* The role `write` may call this, so it must not add a column that rounds the values of other writers. */
+    if (!st_type_parse(texts[2], ret_wanted) || (*ret_wanted != ST_STRING && *ret_wanted != ST_EXACT_VECTORS))
+        return qy_fail(err, QY_ARGUMENT_ERROR, "InvalidArgumentValue",
+                       "the column type must be 'string' or 'list<float64>', not `%s`", texts[2]);
     const st_type_def *type = st_schema_find(graph->schema, texts[0]);
     if (type)
         return qy_table_for(graph, type->table, ret_table, err);

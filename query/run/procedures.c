@@ -134,9 +134,9 @@ static const qy_procedure procedures[] = {
      .example = "MATCH ()-[r]->() CALL db.create.setRelationshipVectorProperty(r, 'mood', [1, 1])"},
     {"sluice.moveValues", QY_INPUTS({"type", "STRING"}, {"property", "STRING"}, {"columnType", "STRING"}),
      QY_OUTPUTS({"moved", "INTEGER"}), .access = QY_WRITES, .call = move_values,
-     .description = "Moves a property's values into its column where they fit exactly; in an open graph, a "
-                    "missing column first gets the given type, and an empty inferred vector gets `list<float64>` "
-                    "if that is given.",
+     .description = "Moves a property's values into its column where they fit exactly. In an open graph, a missing "
+                    "column first gets the `columnType`, which is 'string' or 'list<float64>'. The second also "
+                    "replaces the empty vector column that an index has added.",
      .example = "CALL sluice.moveValues('Film', 'theme', 'list<float64>')"},
     {"db.awaitIndex", QY_INPUTS({"indexName", "STRING"}, {"timeOutSeconds", "INTEGER"}), .optional_count = 1,
      .call = await_index, .body = NAMED_INDEX, .description = "Fails unless the index exists.",

@@ -94,6 +94,7 @@ typedef struct surveyor {
     st_type column;
     st_properties row;
     st_spilled_vectors *found;
+    uint64_t items_max, items_read;
 } surveyor;
 
 static sluice_status survey_row(surveyor *survey, const st_column *layout, uint64_t row, sluice_error *err)
@@ -107,7 +108,11 @@ static sluice_status survey_row(surveyor *survey, const st_column *layout, uint6
     if (st_rule_extent(index, type) == ST_SOME_ROWS &&
         !st_scope_has_row(&index->scope, type, st_properties_labels(&survey->row)))
         return SLUICE_OK;
-    if (!st_vector_fits_exactly(member, survey->column)) {
+    const bool fits = st_vector_fits_exactly(member, survey->column);
+    if (fits || survey->column != ST_EXACT_VECTORS)
+        survey->items_read += member->count;
+    survey->found->is_partial = survey->items_read > survey->items_max;
+    if (!fits) {
         survey->found->others++;
         return SLUICE_OK;
     }
@@ -135,10 +140,10 @@ static sluice_status survey_rows(st_snapshot *rows, surveyor *survey, st_watch w
         }
     PF_TRY(PF_NEW(layout, width, err));
     PF_GOTO(status, done, st_scan_open(rows, type, scanned, count, &scan, err));
-    while ((status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch) {
+    while (!survey->found->is_partial && (status = st_scan_next(scan, &batch, err)) == SLUICE_OK && batch) {
         for (uint32_t i = 0; i < count; i++)
             layout[scanned[i]] = batch->columns[i];
-        for (uint64_t row = 0; row < batch->rows; row++)
+        for (uint64_t row = 0; row < batch->rows && !survey->found->is_partial; row++)
             if (st_properties_may_spill(&survey->row, layout, row))
                 PF_GOTO(status, done, survey_row(survey, layout, row, err));
         PF_GOTO(status, done, st_watch_step(watch, batch->rows, err));
@@ -149,8 +154,8 @@ done:
     return status;
 }
 
-sluice_status st_survey_vectors(st_snapshot *rows, uint64_t table, const st_rule *index, st_type column, st_watch watch,
-                                st_spilled_vectors *ret_survey, sluice_error *err)
+sluice_status st_survey_vectors(st_snapshot *rows, uint64_t table, const st_rule *index, st_type column,
+                                uint64_t items_max, st_watch watch, st_spilled_vectors *ret_survey, sluice_error *err)
 {
     const st_type_def *type = st_schema_find_table(st_snapshot_view(rows)->schema, table);
     st_table_reader *reader = NULL;
@@ -166,7 +171,7 @@ sluice_status st_survey_vectors(st_snapshot *rows, uint64_t table, const st_rule
     st_row_set_free(places);
     if (status != SLUICE_OK || !may_have_any)
         return status;
-    surveyor survey = {index, column, st_properties_of(type), ret_survey};
+    surveyor survey = {index, column, st_properties_of(type), ret_survey, .items_max = items_max};
     status = survey_rows(rows, &survey, watch, err);
     st_properties_free(&survey.row);
     return status;
@@ -266,7 +271,7 @@ sluice_status st_check_vectors_indexed(st_snapshot *rows, const st_rule *index, 
         if (!st_type_spills(type) || st_rule_extent(index, type) == ST_NO_ROWS)
             continue;
         const st_type column = st_column_for_vectors(schema, type, index->properties[0], index->dimensions);
-        PF_TRY(st_survey_vectors(rows, type->table, index, column, watch, &survey, err));
+        PF_TRY(st_survey_vectors(rows, type->table, index, column, 0, watch, &survey, err));
         if (survey.fitting > 0 || (survey.others > 0 && !st_has_exact_vectors(type, index->properties[0])))
             st_describe_unindexed(index, false, text);
     }

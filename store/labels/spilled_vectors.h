@@ -32,11 +32,13 @@ bool st_vector_needs_float64(const st_node *list);
 typedef struct st_spilled_vectors {
     uint64_t fitting, others; /* rows whose vector the column holds exactly, and only after a conversion */
     uint64_t items, text;     /* of the fitting ones: their numbers, and the bytes that those take now */
+    bool is_partial;          /* the survey stopped at its limit */
 } st_spilled_vectors;
 
-/* Of the rows of a table that the vector index covers, for a column of this type. The index may be one of another schema. */
-sluice_status st_survey_vectors(st_snapshot *rows, uint64_t table, const st_rule *index, st_type column, st_watch watch,
-                                st_spilled_vectors *ret_survey, sluice_error *err);
+/* Of the rows of a table that the vector index covers, for a column of this type. The index may be one of another schema.
+ * It stops after more than `items_max` numbers. For a list<float64>, only the vectors that fit count towards that. */
+sluice_status st_survey_vectors(st_snapshot *rows, uint64_t table, const st_rule *index, st_type column,
+                                uint64_t items_max, st_watch watch, st_spilled_vectors *ret_survey, sluice_error *err);
 /* Estimates the bytes that moving the fitting vectors writes, temporary files included. */
 sluice_status st_estimate_move(st_snapshot *rows, uint64_t table, const st_spilled_vectors *survey, bool rewrites_table,
                                uint64_t *ret_bytes, sluice_error *err);

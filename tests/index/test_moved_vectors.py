@@ -152,11 +152,32 @@ class MovedVectors(ProgramTest):
         self.assertEqual(self.values(), [WIDE])
 
     def test_undoing_a_declared_column_restores_no_removed_vector(self) -> None:
-        self.create(WIDE)
+        for later, left in ("REMOVE d.v", [None, NARROW]), ("DELETE d", [NARROW]):
+            self.create(WIDE, NARROW)
+            self.graph.query("MATCH (d:Doc {id: 1}) CREATE (d)-[:R]->(d)")
+            self.graph.apply_schema(self.declare())
+            created = self.graph.log(limit=1)[0].commit
+            self.graph.create_branch("b")
+            for branch in "main", "b":
+                self.graph.query(f"MATCH (d:Doc {{id: 0}}) {later}", branch=branch)
+            self.graph.undo(created)
+            self.assertEqual(self.values(), left)
+            self.assertNotIn("v", self.graph.schema()["nodes"]["Doc"]["properties"])
+            self.graph.merge("b")
+            self.assertEqual(self.values(), left)
+            self.graph.verify()
+
+    def test_a_value_after_a_deliberate_drop_is_new(self) -> None:
+        self.create(rows=1)
+        before = self.graph.schema()
         self.graph.apply_schema(self.declare())
-        created = self.graph.log(limit=1)[0].commit
-        self.graph.query("MATCH (d:Doc) REMOVE d.v")
-        self.assertRaises(sluice.MergeConflict, self.graph.undo, created)
+        self.put(WIDE)
+        self.graph.create_branch("b")
+        self.graph.apply_schema(before, allow_data_loss=True)
+        self.put(NARROW)
+        self.graph.query("MATCH (d:Doc) REMOVE d.v", branch="b")
+        self.graph.merge("b")
+        self.assertEqual(self.values(), [NARROW])
 
     def test_a_single_commit_moves_earlier_vectors(self) -> None:
         self.graph = self.enterContext(sluice.Graph.temporary())
@@ -172,7 +193,7 @@ class MovedVectors(ProgramTest):
     def test_the_procedure_refuses_unknown_names(self) -> None:
         self.create(WIDE)
         call = "CALL sluice.moveValues($type, 'v', $column)"
-        for type, column, said in (":Doc", "string", "no type"), ("Doc", "list", "no type of a"), (None, "", "strings"):
+        for type, column, said in (":Doc", "string", "no type"), ("Doc", "vector<2>", "must be"), (None, "", "strings"):
             self.assertRaisesRegex(sluice.SluiceError, said, self.graph.query, call, {"type": type, "column": column})
         self.assertEqual(self.graph.query(call, {"type": "Doc", "column": "list<float64>"}).single()[0], 1)
 

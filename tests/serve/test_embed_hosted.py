@@ -87,6 +87,24 @@ class HostedEmbedding(ManagedTest):
         self.assertEqual(count_moved("with_room"), 800)
         self.end()
 
+    def test_a_writer_moves_values_but_changes_no_closed_schema(self) -> None:
+        call = "CALL sluice.moveValues('D', 'v', 'list<float64>')"
+        self.manage()
+        self.operator.create("a", open=True)
+        admin, writer, reader = (
+            self.enterContext(sluice.connect(self.url("a"), token=self.operator.grant("a", role, role=role)["token"]))
+            for role in ("admin", "write", "read")
+        )
+        writer.mutate([{"op": "insert", "node": ":D", "set": {"v": [0.5]}}])
+        admin.create_branch("closed")
+        admin.apply_schema({**admin.schema(), "open": False}, branch="closed")
+        with self.assertRaises(sluice.SluiceError) as refused:
+            reader.query(call)
+        self.assertEqual(refused.exception.code, "PERMISSION")
+        self.assertEqual([writer.query(call, branch=each).single()[0] for each in ("closed", "main")], [0, 1])
+        self.assertNotIn("v", admin.schema(branch="closed")["nodes"]["D"]["properties"])
+        self.end()
+
 
 if __name__ == "__main__":
     main()
