@@ -26,7 +26,7 @@ import sluice  # noqa: E402
 
 SEEDS = 200 if os.environ.get("SLUICE_LONG") else 4
 STEP_COUNT = 40
-STEPS = {"night": 4, "undo_night": 2, "work": 7, "merge": 4, "undo_merge": 3, "embed": 3, "index": 1, "clean_up": 1}
+STEPS = {"night": 4, "undo_night": 2, "work": 8, "merge": 5, "undo_merge": 2, "embed": 3, "index": 1, "clean_up": 1}
 STRICT = {} if os.environ.get("SLUICE_LENIENT") else {"strict": True}
 LASTING = (1, 2)  # the shops that no night removes, and that the agents visit
 # The values that a column may take, from the first night on. Each stage needs more of the schema than the one before.
@@ -132,7 +132,7 @@ class Story:
         else:
             agent = self.random.choice(self.agents)
         shop = self.random.choice(LASTING)
-        fact = (shop, f"tag {shop}.{self.branch_count // 4}")
+        fact = (shop, f"tag {shop}.{self.branch_count // 5}")
         agent.last_commit = self.graph.query(VISIT, {"shop": shop, "tag": fact[1]}, branch=agent.branch).receipt.commit
         agent.visits[shop] += 1
         agent.facts |= {fact} - agent.inherited
