@@ -279,6 +279,7 @@ static sluice_status plan_undo(mrg_job *job, co_write *write, sluice_error *err)
     PF_TRY(mrg_begin_undo(job, &merges, err));
     if (merges) {
         PF_TRY(job->result->outcome == CO_MERGE_FAST_FORWARD ? SLUICE_OK : align_sides(job, err));
+        PF_TRY(mrg_check_undo_privilege(job, err));
         PF_TRY(mrg_open_tables(job, err));
         PF_TRY(plan_rows(job, write, NULL, err));
     }

@@ -34,6 +34,8 @@ sluice_status mrg_finish_undo(mrg_job *job, sluice_error *err);
 /* undo_schema.c */
 /* Sets job->source, after the base. It decides whether the plan is a fast-forward. */
 sluice_status mrg_open_undo_source(mrg_job *job, sluice_error *err);
+/* After the schemas are merged: PERMISSION if that has changed a type, and the caller may not. */
+sluice_status mrg_check_undo_privilege(const mrg_job *job, sluice_error *err);
 /* Adds a warning for each change of the commit that the planned schema still has. */
 sluice_status mrg_warn_of_kept_schema(mrg_job *job, sluice_error *err);
 

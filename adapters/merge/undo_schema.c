@@ -217,7 +217,7 @@ static sluice_status keep_growth(mrg_undo *undo, sluice_error *err)
 
 static sluice_status fail_forbidden(sluice_error *err)
 {
-    pf_fail(err, SLUICE_PERMISSION, "the commit has changed the schema, so undoing it needs the role admin");
+    pf_fail(err, SLUICE_PERMISSION, "undoing this commit would change the schema, which needs the role admin");
     pf_hint(err, "use a token with the role admin");
     return SLUICE_PERMISSION;
 }
@@ -252,12 +252,26 @@ sluice_status mrg_open_undo_source(mrg_job *job, sluice_error *err)
     return is_head ? st_graph_store_schema(job->graph, undo->restored, &(pf_sha256){0}, err) : SLUICE_OK;
 }
 
+static bool changes_type(const st_step *step)
+{
+    return step->kind == ST_STEP_WIDEN_PROPERTY || step->kind == ST_STEP_RETYPE_PROPERTY;
+}
+
+/* Even if the growth stays, merge_types.c may choose a type that the target does not have. */
+sluice_status mrg_check_undo_privilege(const mrg_job *job, sluice_error *err)
+{
+    for (uint32_t i = 0; i < job->changes.count && job->options->undo->options->keeps_schema; i++)
+        if (changes_type(&job->changes.steps[i]))
+            return fail_forbidden(err);
+    return SLUICE_OK;
+}
+
 /* ---- warnings ---- */
 
 /* A merge keeps the wide type where the target's files may hold it (merge_types.h). */
 static bool stays_wide(const mrg_job *job, const st_step *step)
 {
-    if ((step->kind != ST_STEP_WIDEN_PROPERTY && step->kind != ST_STEP_RETYPE_PROPERTY) || job->takes_schema)
+    if (!changes_type(step) || job->takes_schema)
         return false;
     const st_property *narrow = &step->before->properties[step->property_before];
     const st_property *merged = mrg_find_property(mrg_schema(job), step->after->table, narrow->id);

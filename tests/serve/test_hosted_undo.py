@@ -84,6 +84,15 @@ class HostedUndo(ApiTest):
         self.assertIn("needs the role admin: P.n: int64 becomes float64", logged.output[0])
         self.assertEqual(repr(self.admin.get("P", 1)["n"]), "1.0")
 
+    def test_a_writer_does_not_restore_a_type_that_a_merge_has_changed(self):
+        self.open({"open": True, "nodes": {}})
+        self.admin.query("CREATE (:P {n: '5'})")
+        self.admin.create_branch("b")
+        schema = self.admin.schema()
+        schema["nodes"]["P"]["properties"]["n"] = "int64?"
+        self.admin.apply_schema(schema, branch="b")
+        self.denied(self.writer, self.admin.merge("b").receipt.commit)
+
     def test_a_writer_never_changes_the_schema(self):
         self.open(SCHEMA)
         before = self.admin.schema()
