@@ -188,7 +188,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, const st_history *
     commit->inserted = job->result->inserted;
     commit->updated = job->result->updated;
     commit->deleted = job->result->deleted;
-    PF_TRY(mrg_warn_of_sums(job, err));
+    PF_TRY(mrg_warn_of_sums(job, target, err));
     PF_TRY(mrg_warn_of_rules(job, err));
     PF_TRY(mrg_put_schema(job, err));
     PF_TRY(mrg_warn_of_names(job, err));
@@ -269,6 +269,7 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     PF_TRY(mrg_open_tables(job, err));
     PF_TRY(plan_rows(job, write, target, err));
     PF_TRY(add_lineage(job, write, target, err));
+    PF_TRY(mrg_mark_increments(job, target, err));
     job->result->outcome = ahead ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED; /* by ancestry, as for a retry */
     return SLUICE_OK;
 }

@@ -5,7 +5,10 @@
 #include "adapters/registry.h"
 #include "store/read/place.h"
 #include "store/schema/convert.h"
+#include "store/state/trailer.h"
 #include <stdio.h>
+
+#define INCREMENTS_MARK "increments\n"
 
 typedef struct counter_search { /* in one commit */
     mrg_job *job;
@@ -131,25 +134,96 @@ sluice_status mrg_may_have_changed_counter(mrg_job *job, const st_reach *commit,
     return SLUICE_OK;
 }
 
-/* ---- are all changes increments? ---- */
+/* ---- the mark of a merge ---- */
 
-typedef struct doubt {
-    mrg_job *job;
-    bool has_expired;
-    mrg_counter counter; /* that the commit below has changed; its type is NULL until there is one */
-    pf_id commit;
-    char kind[sizeof((st_commit){0}).kind];
-} doubt;
-
-/* The commits that a merge has brought are judged themselves. */
+/* Not a merge, whose commits are judged themselves. */
 static bool states_values(const st_commit *commit)
 {
     static const char *const others[] = {"query", "mutate", "merge", "optimize", "index", AD_PURGE_KIND};
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         if (strcmp(commit->kind, others[i]) == 0)
             return false;
-    return true;
+    return commit->edit_count > 0;
 }
+
+static sluice_status is_unmarked_merge(const st_record *record, const st_commit *commit, bool *ret_is,
+                                       sluice_error *err)
+{
+    st_generation generation = {0};
+    st_attachments attachments = {0};
+    const void *mark = NULL;
+    size_t length = 0;
+    *ret_is = false;
+    if (commit->merged_count == 0)
+        return SLUICE_OK;
+    sluice_status status = st_manifest_decode(record, &generation, &attachments, err);
+    if (status == SLUICE_OK)
+        status = st_trailer_find(record, &attachments, commit, INCREMENTS_MARK, &mark, &length, err);
+    *ret_is = length == 0;
+    st_attachments_free(&attachments);
+    st_generation_free(&generation);
+    return status;
+}
+
+/* Sets *has_removed if gc has removed a branch that the merge has brought. */
+static sluice_status seek_removed_branch(st_graph *graph, const st_commit *merge, bool *has_removed, sluice_error *err)
+{
+    for (uint32_t i = 0; i < merge->merged_count && !*has_removed; i++) {
+        bool exists = false;
+        PF_TRY(mrg_log_exists(graph, merge->merged[i].incarnation, &exists, err));
+        *has_removed = !exists;
+    }
+    return SLUICE_OK;
+}
+
+typedef struct new_commits { /* of the planned merge */
+    st_graph *graph;
+    bool may_state_values;
+} new_commits;
+
+static sluice_status judge_new_commit(void *context, const st_reach *place, const st_record *record,
+                                      const st_commit *commit, bool *stop, sluice_error *err)
+{
+    new_commits *all = context;
+    bool is_unmarked = false;
+    (void)place;
+    all->may_state_values |= states_values(commit);
+    PF_TRY(is_unmarked_merge(record, commit, &is_unmarked, err));
+    if (is_unmarked)
+        PF_TRY(seek_removed_branch(all->graph, commit, &all->may_state_values, err));
+    *stop = all->may_state_values;
+    return SLUICE_OK;
+}
+
+/* Unlike mrg_has_sums, it holds before any type has the property, as when a fast-forward brings the first counter. */
+static bool names_sum(const mrg_job *job)
+{
+    for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
+        for (uint32_t i = 0; i < job->rules[origin].count; i++)
+            if (job->rules[origin].items[i].settlement == ST_SETTLE_SUM)
+                return true;
+    return false;
+}
+
+sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice_error *err)
+{
+    new_commits all = {.graph = job->graph};
+    if (!names_sum(job))
+        return SLUICE_OK;
+    PF_TRY(mrg_visit_commits(job, &job->source_history, target, judge_new_commit, &all, &all.may_state_values, err));
+    return all.may_state_values ? SLUICE_OK : st_trailer_put(&job->write->delta, INCREMENTS_MARK, err);
+}
+
+/* ---- are all changes increments? ---- */
+
+typedef struct doubt {
+    mrg_job *job;
+    bool has_expired;
+    bool has_unmarked_merge; /* that has edited a table with counters */
+    mrg_counter counter;     /* that the commit below has changed; its type is NULL until there is one */
+    pf_id commit;
+    char kind[sizeof((st_commit){0}).kind];
+} doubt;
 
 static bool edits_counters(const mrg_job *job, const st_commit *commit)
 {
@@ -162,13 +236,25 @@ static bool edits_counters(const mrg_job *job, const st_commit *commit)
     return false;
 }
 
-static sluice_status judge_commit(void *context, const st_reach *place, const st_commit *commit, bool *stop,
-                                  sluice_error *err)
+static sluice_status judge_merge(doubt *found, const st_record *record, const st_commit *commit, sluice_error *err)
+{
+    bool is_unmarked = false;
+    PF_TRY(is_unmarked_merge(record, commit, &is_unmarked, err));
+    if (!is_unmarked)
+        return SLUICE_OK;
+    found->has_unmarked_merge = true;
+    return seek_removed_branch(found->job->graph, commit, &found->has_expired, err);
+}
+
+static sluice_status judge_commit(void *context, const st_reach *place, const st_record *record,
+                                  const st_commit *commit, bool *stop, sluice_error *err)
 {
     doubt *found = context;
     counter_search search = {.job = found->job, .only_summed = true};
-    if (!states_values(commit) || !edits_counters(found->job, commit))
+    if (!edits_counters(found->job, commit))
         return SLUICE_OK;
+    if (!states_values(commit))
+        return judge_merge(found, record, commit, err);
     PF_TRY(search_commit(&search, place, err));
     found->has_expired |= search.has_expired;
     found->counter = search.found;
@@ -179,41 +265,67 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
 }
 
 /* The source of an undo is the commit's parent, so the commit itself is among those that only the target has. */
-static sluice_status search_sides(doubt *found, sluice_error *err)
+static sluice_status search_sides(doubt *found, const st_history *target, const st_history *source, sluice_error *err)
 {
-    mrg_job *job = found->job;
-    st_history histories[MRG_ANCESTORS] = {0};
-    sluice_status status = SLUICE_OK;
-    for (uint32_t side = 0; side < MRG_ANCESTORS && status == SLUICE_OK; side++)
-        status = st_history_of(job->graph, st_snapshot_view(mrg_stored_side(job, side)), &histories[side], err);
-    for (uint32_t side = MRG_ANCESTORS; side-- > 0 && status == SLUICE_OK && !found->counter.type;)
-        status =
-            mrg_visit_commits(job, &histories[side], &histories[!side], judge_commit, found, &found->has_expired, err);
-    for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
-        st_history_free(&histories[side]);
+    PF_TRY(mrg_visit_commits(found->job, source, target, judge_commit, found, &found->has_expired, err));
+    if (found->counter.type)
+        return SLUICE_OK;
+    return mrg_visit_commits(found->job, target, source, judge_commit, found, &found->has_expired, err);
+}
+
+static sluice_status search_full_histories(doubt *found, sluice_error *err)
+{
+    const mrg_job *job = found->job;
+    st_history target = {0}, source = {0};
+    sluice_status status;
+    PF_GOTO(status, done, st_history_of(job->graph, st_snapshot_view(job->write->base), &target, err));
+    PF_GOTO(status, done, st_history_of(job->graph, st_snapshot_view(job->source.snapshot), &source, err));
+    status = search_sides(found, &target, &source, err);
+done:
+    st_history_free(&target);
+    st_history_free(&source);
     return status;
 }
 
-sluice_status mrg_warn_of_sums(mrg_job *job, sluice_error *err)
+/* The plan's histories may omit what the target has merged, which matters only if such a merge has no mark. They may also
+ * omit the source's share of the branches that the target was created from (st_histories_for_merge); main has none. */
+static sluice_status search_commits(doubt *found, const st_history *target, sluice_error *err)
 {
-    char id[PF_ID_TEXT], cause[160] = "gc has expired commits that may have set it", subject[ST_SUBJECT_TEXT];
-    char word[PF_WORD_BYTES];
-    doubt found = {.job = job};
+    const mrg_job *job = found->job;
+    if (!target || job->target.incarnation != ST_MAIN_INCARNATION)
+        return search_full_histories(found, err);
+    PF_TRY(search_sides(found, target, &job->source_history, err));
+    return found->has_unmarked_merge && !found->counter.type ? search_full_histories(found, err) : SLUICE_OK;
+}
+
+static sluice_status warn_of_counter(mrg_job *job, const mrg_counter *counter, const char *cause, sluice_error *err)
+{
+    char subject[ST_SUBJECT_TEXT], word[PF_WORD_BYTES];
     st_property_rule rule = {0};
-    if (!job->sums.first.type)
-        return SLUICE_OK;
-    PF_TRY(search_sides(&found, err));
-    if (!found.counter.type && !found.has_expired)
-        return SLUICE_OK;
-    const mrg_counter *counter = found.counter.type ? &found.counter : &job->sums.first;
-    if (found.counter.type) {
-        pf_id_text(&found.commit, id);
-        (void)snprintf(cause, sizeof cause, "commit %s, of the kind %s, has set it", id, found.kind);
-    }
     (void)snprintf(rule.property, sizeof rule.property, "%s", counter->property);
     return ad_warn(&job->result->remaining, AD_WARN_SUM_DOUBTFUL, err,
                    "the rule sum may miscount %s.%s: it adds changes as increments, but %s; check the values, or keep "
                    "the current ones with --rule %s=ours",
                    counter->type->name, counter->property, cause,
                    pf_word(word, st_property_rule_subject(&rule, subject)));
+}
+
+sluice_status mrg_warn_of_sums(mrg_job *job, const st_history *target, sluice_error *err)
+{
+    char id[PF_ID_TEXT], cause[160];
+    doubt found = {.job = job};
+    if (!job->sums.first.type)
+        return SLUICE_OK;
+    PF_TRY(search_commits(&found, target, err));
+    if (found.counter.type) {
+        pf_id_text(&found.commit, id);
+        (void)snprintf(cause, sizeof cause, "commit %s, of the kind %s, has set it", id, found.kind);
+        return warn_of_counter(job, &found.counter, cause, err);
+    }
+    if (job->sums.negative.type)
+        return warn_of_counter(job, &job->sums.negative,
+                               "the sum is negative although neither side's value is, as after a reset", err);
+    if (found.has_expired)
+        return warn_of_counter(job, &job->sums.first, "gc has expired commits that may have set it", err);
+    return SLUICE_OK;
 }

@@ -5,8 +5,12 @@
  * commit records how a value was computed. Every other write states its values: a load, a sync, a revert and an undo.
  * So once a value was summed, the commits that the sides do not share are searched, and the merge warns unless none of
  * those writes has changed a counter. If gc has expired what would show that, it warns too.
+ * A reset by a statement shows only in the values: the merge warns of a negative sum of three values that are not negative.
  *
  * The search reads the metadata of each such commit, and compares the rows of the writes that state values.
+ *
+ * Any gc removes a branch that was merged and deleted. So a merge under this rule whose new commits state no values gets a
+ * *mark* in its trailer (store/state/trailer.h), and later searches need none of those commits.
  */
 #ifndef ADAPTERS_MERGE_MERGE_COUNTERS_H
 #define ADAPTERS_MERGE_MERGE_COUNTERS_H
@@ -15,7 +19,9 @@
 
 /* Has the commit updated a counter, or has gc expired what would show it? */
 sluice_status mrg_may_have_changed_counter(mrg_job *job, const st_reach *commit, bool *ret_may, sluice_error *err);
-/* After the rows are merged: adds at most one warning. */
-sluice_status mrg_warn_of_sums(mrg_job *job, sluice_error *err);
+/* Gives the planned merge its mark, if it qualifies. `target` is from st_histories_for_merge. */
+sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice_error *err);
+/* After the rows are merged: adds at most one warning. `target` is as above, or NULL for an undo. */
+sluice_status mrg_warn_of_sums(mrg_job *job, const st_history *target, sluice_error *err);
 
 #endif

@@ -345,6 +345,8 @@ static void count_settled(comparing *with, const mrg_verdict *verdict)
     with->job->result->settled++;
     if (verdict->is_sum)
         mrg_note_sum(with->job, with->block->table, verdict->item->name.bytes, !with->elements[CO_SIDE_BASE].exists);
+    if (verdict->turns_negative)
+        mrg_name_counter(&with->job->sums.negative, with->table->type, verdict->item->name.bytes);
 }
 
 /* Has the undone commit recorded this twin? It goes with the commit, so that undo_kept.c counts only those that remain. */

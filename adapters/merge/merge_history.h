@@ -15,10 +15,10 @@ sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *
 /* May reverts have dropped what a side lacks? Not if the sides certainly have none, but have a `schema apply`. */
 sluice_status mrg_drops_by_revert(mrg_job *job, bool *ret_may, sluice_error *err);
 
-/* Calls `each` for the commits that `own` has and `other` lacks, until it sets *stop. Sets *has_gaps if gc has removed
- * what some of them were. */
-typedef sluice_status mrg_commit_fn(void *context, const st_reach *place, const st_commit *commit, bool *stop,
-                                    sluice_error *err);
+/* Calls `each` for the commits that `own` has and `other` lacks, until it sets *stop. Sets *has_gaps if gc has dropped
+ * the records of some. It skips the branches that gc has removed, which the merges that brought them still name. */
+typedef sluice_status mrg_commit_fn(void *context, const st_reach *place, const st_record *record,
+                                    const st_commit *commit, bool *stop, sluice_error *err);
 sluice_status mrg_visit_commits(mrg_job *job, const st_history *own, const st_history *other, mrg_commit_fn *each,
                                 void *context, bool *has_gaps, sluice_error *err);
 

@@ -113,7 +113,8 @@ typedef struct mrg_counter { /* a property with the rule `sum` */
 
 typedef struct mrg_sums { /* the values that this rule has settled */
     mrg_counter first;
-    bool lack_base; /* some are of rows that both sides have added */
+    mrg_counter negative; /* the first whose sum is negative, although none of its three values is */
+    bool lack_base;       /* some are of rows that both sides have added */
 } mrg_sums;
 
 typedef struct mrg_job {

@@ -41,7 +41,7 @@ typedef struct search {
     bool was_empty;        /* at a base */
     bool synced, reverted; /* the kind of the commit that is certain */
     bool applied;          /* a schema */
-    bool has_gaps;         /* some commits were dropped, or their branch was removed */
+    bool has_gaps;         /* gc has dropped the records of some commits */
 } search;
 
 static bool adds_rows(const st_commit *commit, uint64_t table)
@@ -119,8 +119,8 @@ static sluice_status judge_by_caller(search *s, const st_record *record, const s
                                      sluice_error *err)
 {
     bool stop = false;
-    (void)record;
-    PF_TRY(s->each(s->context, &(st_reach){st_log_incarnation(s->log), s->generation, index}, commit, &stop, err));
+    const st_reach place = {st_log_incarnation(s->log), s->generation, index};
+    PF_TRY(s->each(s->context, &place, record, commit, &stop, err));
     s->found = stop ? CERTAIN : s->found;
     return SLUICE_OK;
 }
@@ -176,7 +176,6 @@ failed:
         *err = cause;
     if (s->found == NONE)
         s->found = POSSIBLE;
-    s->has_gaps = true;
     return exists ? status : SLUICE_OK;
 }
 

@@ -158,6 +158,31 @@ static const char *add_values(const qy_value values[CO_SIDES], st_type *type, nu
     return NULL;
 }
 
+/* The item is a number, or NULL for 0. */
+static sluice_status is_negative(mrg_room *room, const mrg_item *item, bool *ret_is, sluice_error *err)
+{
+    qy_value value;
+    if (!item || is_exact(item)) {
+        *ret_is = read_digits(item) < 0;
+        return SLUICE_OK;
+    }
+    PF_TRY(mrg_item_value(room, item, &value, err));
+    *ret_is = value.kind == QY_INTEGER ? value.integer < 0 : value.real < 0;
+    return SLUICE_OK;
+}
+
+static sluice_status judge_sign(mrg_room *room, const mrg_item *const items[CO_SIDES], mrg_verdict *verdict,
+                                sluice_error *err)
+{
+    PF_TRY(is_negative(room, verdict->item, &verdict->turns_negative, err));
+    for (co_merge_side side = 0; side < CO_SIDES && verdict->turns_negative; side++) {
+        bool was_negative = false;
+        PF_TRY(is_negative(room, items[side], &was_negative, err));
+        verdict->turns_negative = !was_negative;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status add_changes(const mrg_ruling *ruling, const mrg_item *const items[CO_SIDES], mrg_verdict *verdict,
                                  sluice_error *err)
 {
@@ -185,7 +210,7 @@ static sluice_status add_changes(const mrg_ruling *ruling, const mrg_item *const
         PF_TRY(mrg_item_fits(ruling->room, made, mrg_schema(ruling->job), ruling->type, &fits, err));
     verdict->item = made;
     verdict->obstacle = fits ? NULL : OUT_OF_RANGE;
-    return SLUICE_OK;
+    return judge_sign(ruling->room, items, verdict, err);
 }
 
 /* Undoes the commit that gave the property its first value, so the source counts as 0. */
@@ -288,6 +313,8 @@ sluice_status mrg_settle(const mrg_ruling *ruling, const mrg_item *const items[C
 
 void mrg_name_counter(mrg_counter *counter, const st_type_def *type, const char *property)
 {
+    if (counter->type)
+        return;
     counter->type = type;
     (void)snprintf(counter->property, sizeof counter->property, "%s", property);
 }
@@ -296,8 +323,7 @@ void mrg_note_sum(mrg_job *job, mrg_table *table, const char *property, bool lac
 {
     table->has_summed = true;
     job->sums.lack_base |= lacks_base;
-    if (!job->sums.first.type)
-        mrg_name_counter(&job->sums.first, table->type, property);
+    mrg_name_counter(&job->sums.first, table->type, property);
 }
 
 sluice_status mrg_suitable_rules(mrg_room *room, const mrg_item *ours, const mrg_item *theirs,

@@ -118,6 +118,8 @@ static sluice_status collect_table(void *context, uint32_t task, co_result *resu
     table->combines = done->combines;
     if (done->sums.first.type) /* which is an address in the worker */
         mrg_note_sum(job, table, done->sums.first.property, done->sums.lack_base);
+    if (done->sums.negative.type)
+        mrg_name_counter(&job->sums.negative, table->type, done->sums.negative.property);
     for (uint32_t i = 0; mrg_set_of(table, i); i++)
         PF_TRY(co_take_rows(result, mrg_set_of(table, i), err));
     PF_TRY(co_take_adds(result, &table->written, err));
