@@ -7,6 +7,7 @@
  */
 #include "ops/input/import/survey.h"
 #include "store/labels/first_value.h"
+#include "store/schema/extra.h"
 #include "store/schema/grow.h"
 #include "worker/ingest/widen.h"
 
@@ -24,19 +25,51 @@ bool imp_may_round(const imp_job *job)
     return false;
 }
 
+/* Would the property take the type of the input's values if it had none? */
+static bool is_inferred_string(const imp_job *job, const st_type_def *type, int at)
+{
+    if (at < 0 || !(imp_evolves(job) || (job->base->open && st_property_has_index_or_tuple(type, (uint32_t)at))))
+        return false;
+    const st_property *property = &type->properties[at];
+    return property->type == ST_STRING && property->nullable && st_property_is_inferred(property);
+}
+
 sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *name, bool *ret_may, sluice_error *err)
 {
     const int at = st_type_find_property(type, name);
     st_snapshot *seen;
 
     *ret_may = false;
-    if (at < 0 || !(imp_evolves(job) || (job->base->open && st_property_has_index_or_tuple(type, (uint32_t)at))) ||
-        type->properties[at].type != ST_STRING || !type->properties[at].nullable ||
-        !st_property_is_inferred(&type->properties[at]))
+    if (!is_inferred_string(job, type, at))
         return SLUICE_OK;
     PF_TRY(imp_see(job, &seen, err));
     PF_TRY(imp_record_read_of(job, type->name, name, IMP_FOR_ADVICE, &(uint32_t){0}, err));
     return st_column_is_provisional(seen, type->table, name, false, ret_may, err);
+}
+
+sluice_status imp_check_blocked_retype(imp_inference *in, const st_type_def *type, const imp_property *property,
+                                       sluice_error *err)
+{
+    imp_job *job = in->job;
+    const int at = st_type_find_property(type, property->name);
+    const char *name = property->name;
+    st_snapshot *seen;
+    bool is_empty = false;
+
+    if (!st_type_spills(type) || !is_inferred_string(job, type, at) || property->declared ||
+        property->values.count == 0 || imp_values_type(&property->values) == ST_STRING)
+        return SLUICE_OK;
+    PF_TRY(imp_see(job, &seen, err));
+    PF_TRY(st_column_is_empty(seen, type->table, (uint32_t)at, &is_empty, err));
+    if (!is_empty)
+        return SLUICE_OK;
+    return imp_add_finding(in, OP_WARN_NUMBERS_AS_TEXT,
+                           imp_format(job,
+                                      "the values of %s.%s are stored as text, since its string column cannot change "
+                                      "its type while other writers' values lie in _extra; convert those with SET and "
+                                      "toString(), and then make it %s with `sluice schema apply`",
+                                      type->name, name, st_type_name(imp_values_type(&property->values))),
+                           err);
 }
 
 sluice_status imp_find_provisional(imp_job *job, sluice_error *err)

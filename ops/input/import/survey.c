@@ -472,6 +472,8 @@ static sluice_status choose_type(imp_inference *in, const imp_type *type, imp_pr
 
     if (known >= 0 && property->values.count > 0)
         PF_TRY(imp_may_retype(in->job, type->known, property->name, &provisional, err));
+    if (known >= 0 && !provisional)
+        PF_TRY(imp_check_blocked_retype(in, type->known, property, err));
     known = provisional ? -1 : known;
     if (known >= 0)
         property->type = type->known->properties[known].type;

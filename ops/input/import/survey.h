@@ -277,6 +277,9 @@ sluice_status imp_place_nodes(imp_job *job, const imp_group *group, const char *
 /* evolve.c */
 /* May this property of the graph take the type of its first values? Without --evolve, only if a rule made its column. */
 sluice_status imp_may_retype(imp_job *job, const st_type_def *type, const char *name, bool *ret_may, sluice_error *err);
+/* If it may not: warns if only values in _extra keep its empty column from taking the type of the input's. */
+sluice_status imp_check_blocked_retype(imp_inference *in, const st_type_def *type, const imp_property *property,
+                                       sluice_error *err);
 sluice_status imp_find_growth(imp_inference *in, sluice_error *err); /* sets job->grown */
 void imp_put_growth(imp_job *job, st_json *json, bool edges);        /* its changed types, as members of a schema */
 
