@@ -14,7 +14,7 @@ import logging
 import os
 import random
 import shutil
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from support.program import ProgramTest, main, some
@@ -26,7 +26,7 @@ import sluice  # noqa: E402
 
 SEEDS = 200 if os.environ.get("SLUICE_LONG") else 4
 STEP_COUNT = 40
-STEPS = {"night": 4, "undo_night": 2, "work": 8, "merge": 5, "undo_merge": 2, "embed": 3, "index": 1, "clean_up": 1}
+STEPS = {"night": 4, "undo_night": 3, "work": 8, "merge": 7, "undo_merge": 6, "embed": 3, "index": 1, "clean_up": 1}
 STRICT = {} if os.environ.get("SLUICE_LENIENT") else {"strict": True}
 LASTING = (1, 2)  # the shops that no night removes, and that the agents visit
 # The values that a column may take, from the first night on. Each stage needs more of the schema than the one before.
@@ -117,14 +117,12 @@ class Story:
         self.undoable_night = (commit, before) if commit != head and not has_turnover else None
 
     def undo_night(self) -> None:
-        if self.undoable_night:
-            commit, self.dump = self.undoable_night
-            self.undoable_night = None
-            self.graph.undo(commit)
-            self.reached.add("a night is undone")
+        (commit, self.dump), self.undoable_night = self.undoable_night, None
+        self.graph.undo(commit)
+        self.reached.add("a night is undone")
 
     def work(self) -> None:
-        if not self.agents or (len(self.agents) < 3 and self.random.random() < 0.5):
+        if not self.agents or (len(self.agents) < 3 and self.random.random() < 0.7):
             self.branch_count += 1
             agent = Agent(f"agent/{self.branch_count}", set(self.bringers))
             self.agents.append(agent)
@@ -132,14 +130,13 @@ class Story:
         else:
             agent = self.random.choice(self.agents)
         shop = self.random.choice(LASTING)
-        fact = (shop, f"tag {shop}.{self.branch_count // 5}")
-        agent.last_commit = self.graph.query(VISIT, {"shop": shop, "tag": fact[1]}, branch=agent.branch).receipt.commit
+        unmerged = sorted(fact for other in self.agents for fact in other.facts - agent.facts)
+        shop, tag = fact = self.random.choice([*unmerged, (shop, f"tag {shop}.{self.branch_count // 3}")])
+        agent.last_commit = self.graph.query(VISIT, {"shop": shop, "tag": tag}, branch=agent.branch).receipt.commit
         agent.visits[shop] += 1
         agent.facts |= {fact} - agent.inherited
 
     def merge(self) -> None:
-        if not self.agents:
-            return
         agent = self.agents.pop(self.random.randrange(len(self.agents)))
         agent.merge_commit = self.graph.merge(agent.branch, delete_source=True).receipt.commit
         self.visits.update(agent.visits)
@@ -148,9 +145,9 @@ class Story:
         self.undoable_merges.append(agent)
 
     def undo_merge(self) -> None:
-        if not self.undoable_merges:
-            return
-        agent = self.undoable_merges.pop(self.random.randrange(len(self.undoable_merges)))
+        sharing = [each for each in self.undoable_merges if any(len(self.bringers[fact]) > 1 for fact in each.facts)]
+        agent = self.random.choice(sharing or self.undoable_merges)
+        self.undoable_merges.remove(agent)
         self.graph.undo(agent.merge_commit)
         self.visits.subtract(agent.visits)
         for fact in agent.facts:
@@ -213,16 +210,25 @@ class Story:
                 rows = self.graph.to_arrow(label, columns=["id", "v"]).to_pylist()
                 equal({row["id"]: row["v"] for row in rows if row["v"]}, vectors, "the column of the index")
 
+    def draw_steps(self) -> Iterator[str]:
+        for _ in range(STEP_COUNT):
+            is_possible = {"undo_night": self.undoable_night, "merge": len(self.agents) > 1,
+                           "undo_merge": len(self.undoable_merges) > 1}
+            possible = [step for step in STEPS if is_possible.get(step, True)]
+            yield self.random.choices(possible, [STEPS[step] for step in possible])[0]
+        while self.agents:
+            yield "merge"
+
     def run(self) -> None:
-        drawn = self.random.choices(list(STEPS), list(STEPS.values()), k=STEP_COUNT)
-        steps = [*drawn, *["merge"] * 3]  # no branch remains
+        steps = []
         with self.graph:
-            for number, step in enumerate(steps, 1):
+            for step in self.draw_steps():
+                steps.append(step)
                 try:
                     getattr(self, step)()
                     self.compare()
                 except (AssertionError, sluice.SluiceError) as error:
-                    raise AssertionError(f"after the steps {' '.join(steps[:number])}") from error
+                    raise AssertionError(f"after the steps {' '.join(steps)}") from error
             self.graph.verify(workers=0)
 
 
