@@ -18,6 +18,8 @@
  *   1. At most 1 / RECOPIED_SHARE of a group are retained copies.
  *   2. The files after the last such copy wait until they are as many as the retained copies. So groups grow with the
  *      table, and n equal writes leave about 2 * sqrt(n) fragments. Once history expires, later folds merge those.
+ *   3. The sparse rule waits with them, while their dead bytes are at most 1 / DEAD_SHARE of all bytes. Otherwise it would
+ *      turn every few writes into a small copy, which rule 1 keeps apart from its neighbors.
  *
  * Compressed files count with their plain size. One decompressed batch of each, and ADJACENCY_BYTES for each edge that
  * gets adjacency, must fit into 1 / MEMORY_SHARE of the memory.
@@ -44,6 +46,7 @@
 #define MEMORY_SHARE    4u   /* for decompressed batches and adjacency */
 #define COPIES_MAX      4u   /* of one row, that the tiered rule makes within the limits of fold.c */
 #define RECOPIED_SHARE  8u   /* so that the small files of other writes do not keep their neighbors apart */
+#define DEAD_SHARE      8u   /* of a table, that may be dead in the files that wait */
 
 typedef struct candidate {
     st_item *item;         /* NULL: a file that must stay, or a page that was not read */
@@ -58,6 +61,7 @@ typedef struct fold_choice {
     st_merge_limits limits;
     PF_ARRAY(candidate) files; /* that are not dropped, in order */
     size_t waiting;            /* so many of the last ones are not ready for the tiered rule */
+    bool sparse_waits;         /* nor for the sparse rule */
     st_item *first_dropped;
     st_fold_size attached;
     st_fold_groups groups;
@@ -209,7 +213,8 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
     const candidate *files = choice->files.items;
     const uint64_t fan_in = choice->limits.fan_in, memory = pf_memory_part(MEMORY_SHARE, 0, UINT32_MAX);
     st_fold_size sum = *size;
-    const bool may_tier = fan_in > 0 && end + choice->waiting <= choice->files.count;
+    const bool is_waiting = end + choice->waiting > choice->files.count;
+    const bool may_tier = fan_in > 0 && !is_waiting, may_reclaim = !is_waiting || !choice->sparse_waits;
     uint64_t dead = 0, of_commit = 0, largest = sum.rows, batches = 0, recopied = 0;
     bool follows_attached = sum.rows > 0, has_adjacency = false, has_thin = false;
     st_footprint stored = {.bytes = sum.bytes};
@@ -236,7 +241,7 @@ static size_t find_group(const fold_choice *choice, size_t end, st_fold_size spe
         recopied += files[i].is_rationed ? own.bytes : 0;
         const bool is_tier = may_tier && i + 1 < end && fan_in * largest <= sum.rows;
         const bool is_sparse = dead >= sum.rows || (has_thin && st_footprint_is_half_dead(stored));
-        if (follows_attached || is_sparse || (is_tier && is_mostly_new(recopied, sum.bytes))) {
+        if (follows_attached || (is_sparse && may_reclaim) || (is_tier && is_mostly_new(recopied, sum.bytes))) {
             first = i;
             *size = sum;
         }
@@ -315,6 +320,21 @@ static size_t count_new_files(const fold_choice *choice)
     return count;
 }
 
+static bool are_few_waiting_bytes_dead(const fold_choice *choice)
+{
+    uint64_t bytes = 0, dead = 0;
+    for (size_t i = 0; i < choice->files.count; i++) {
+        const st_item *item = choice->files.items[i].item;
+        if (!item)
+            continue;
+        const st_footprint footprint = st_add_footprint(&item->add, item->add.fragment.rows - st_item_live_rows(item));
+        bytes += footprint.bytes;
+        if (i + choice->waiting >= choice->files.count)
+            dead += footprint.dead;
+    }
+    return dead * DEAD_SHARE <= bytes;
+}
+
 /* The history is read only if the answer may change a group, which it rarely does for small writes. */
 static void ration_copies(fold_choice *choice)
 {
@@ -333,6 +353,7 @@ static void ration_copies(fold_choice *choice)
     const size_t new_files = count_new_files(choice);
     if (new_files < copies && new_files < GROUP_FILES)
         choice->waiting = new_files;
+    choice->sparse_waits = are_few_waiting_bytes_dead(choice);
 }
 
 /* ---- the choice ---- */

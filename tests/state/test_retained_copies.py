@@ -72,6 +72,15 @@ class RetainedCopies(ProgramTest):  # type: ignore[misc]
         self.assertLessEqual(sum(self.list_copies()), self.rows_loaded * 8 // 7)
         self.expect_rows()
 
+    def test_groups_also_grow_if_most_rows_of_each_load_are_deleted(self) -> None:
+        for _ in range(120):
+            first = self.rows_loaded
+            self.append(1, 600)
+            self.graph.query("MATCH (n:N) WHERE n.id >= $first AND n.id < $first + 330 DELETE n", {"first": first})
+        self.assertLessEqual(self.count_fragments(), 25)
+        self.assertEqual(self.graph.to_arrow("N").num_rows, 120 * 270)
+        self.clean()
+
     def test_a_copy_of_narrow_rows_compresses_their_commit_ids(self) -> None:
         self.append(17, 4000)
         sizes = sorted(path.stat().st_size for path in Path(self.path("G")).glob("tables/*/fragments/*.*.arrow"))
