@@ -93,6 +93,8 @@ static sluice_status read_root(forgetting *all, uint32_t position, sluice_error 
     const st_boundary *boundary = st_control_find_boundary(&all->gc->control, incarnation);
     root *own = &all->facts[position];
     st_log *log = NULL;
+    if (gc_is_removed(all->gc, incarnation)) /* in a dry run, it is still a root */
+        return SLUICE_OK;
     own->unexpired = co_retention_wanted_from(all->retention, incarnation);
     if (boundary && boundary->below > own->unexpired)
         own->unexpired = boundary->below;

@@ -68,12 +68,12 @@ static sluice_status lock_and_decide(gc_job *gc, co_retention *plan, sluice_erro
     return status;
 }
 
-/* A forgotten branch no longer keeps its fork, so the plan is made again. A dry run must count what that frees, because
- * `--if-frees` decides by it. It forgets only once, since the branches that it has removed are still roots. */
+/* A forgotten branch no longer keeps its fork or its parent, so the plan is made again. A dry run must count what that
+ * frees, because `--if-frees` decides by it. */
 static sluice_status expire_and_forget(gc_job *gc, co_retention *plan, sluice_error *err)
 {
     PF_TRY(lock_and_decide(gc, plan, err));
-    for (bool repeats = gc->options->drop_metadata; repeats; repeats = !gc->options->dry_run) {
+    while (gc->options->drop_metadata) {
         bool changed = false;
         PF_TRY(gc_forget_branches(gc, plan, &changed, err));
         if (!changed)

@@ -250,6 +250,22 @@ class DiskSpace(Session):  # type: ignore[misc]
         self.assertEqual({row["n"] for row in self.rows("P")}, {7})
         self.done("verify", "G")
 
+    def test_a_dry_run_also_forgets_the_parents_of_forgotten_branches(self) -> None:
+        self.init(SCHEMA)
+        self.done("branch", "create", "G", "staging")
+        for number in range(6):
+            self.write("p.csv", "id,n\n" + "".join(f"{key},{number}\n" for key in range(20_000)))
+            self.done("branch", "create", "G", "job", "--from", "staging")
+            self.done("branch", "create", "G", "part", "--from", "job")
+            self.done("load", "G", "P=p.csv", "--mode", "overwrite", "--branch", "part")
+            self.done("merge", "G", "part", "--into", "job", "--delete-source")
+            self.done("merge", "G", "job", "--into", "staging", "--delete-source")
+        planned = self.done("gc", "G", *DROP, "--dry-run", "--json").document
+        done = self.done("gc", "G", *DROP, "--json").document
+        self.assertEqual(planned["generations"], done["generations"])
+        self.assertEqual([path for path in planned["paths"] if os.path.exists(self.path("G/" + path))], [])
+        self.assertEqual(sum("/fragments/" in path for path in planned["paths"]), 3)
+
 
 if __name__ == "__main__":
     main()
