@@ -143,8 +143,10 @@ static sluice_status put_request(remote_call *remote, sluice_error *err)
     if (has_field(call, "inputs")) {
         PF_TRY(open_inputs(remote, err));
     } else if (op_takes_content(call->op)) {
-        PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, &remote->body, err));
-        remote->post.body = op_text(call, "text");
+        const bool has_rules_instead = has_field(call, "merge-rule") && op_number(call, "merge-rule") > 0;
+        if (!has_rules_instead || op_text(call, "file"))
+            PF_TRY(op_read_content(call, op_text(call, "file"), OP_CONTENT_MAX, &remote->body, err));
+        remote->post.body = op_given(call, "text") ? op_text(call, "text") : "";
         remote->post.length = op_number(call, "text");
     }
     return pf_buffer_append(&remote->url, "", 1, err);

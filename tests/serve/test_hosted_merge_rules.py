@@ -54,6 +54,13 @@ class HostedMergeRules(ApiTest):
         self.assertIn("rules settled 2 values", self.command("merge", "G", "b").out)
         self.assertEqual(self.values(), (13, "z"))
 
+    def test_the_command_sends_a_rule_to_a_url(self):
+        for verb in "plan", "apply":
+            words = "schema", verb, self.url(), "--merge-rule", "n=sum"
+            result = self.finish(self.start(*words, env={"SLUICE_TOKEN": "G-admin"}))
+            self.assertEqual(result.code, 0, result.err)
+        self.assertEqual(self.graph.schema()["merge_rules"], {"n": "sum"})
+
     def test_an_agent_cannot_choose_the_rules_of_main(self):
         agent = self.enterContext(sluice.connect(self.url(), token="agent"))
         self.graph.set_merge_rules({"s": "theirs"})
