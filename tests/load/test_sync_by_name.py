@@ -66,6 +66,10 @@ class Labels:
         with self.assertRaisesRegex(sluice.SluiceError, "keep scroe: no synced type"):
             self.sync(keep="scroe")
 
+    def test_a_merge_rule_makes_a_name_known_before_its_first_value(self) -> None:
+        self.graph.set_merge_rules({"mentions": "sum"})
+        self.assertEqual(self.sync(keep="Shop.mentions"), (0, []))
+
     def test_a_given_value_or_null_wins(self) -> None:
         self.set(score=1, price=10)
         rows = {"price": 9.99, "score": None}, {"price": 10}

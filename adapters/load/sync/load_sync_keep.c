@@ -7,6 +7,7 @@
 #include "adapters/load/sync/load_sync.h"
 #include "store/arrow/bits.h"
 #include "store/labels/extra_scan.h"
+#include "store/schema/property_rules.h"
 
 sluice_status load_sync_open_keep(const co_load_options *options, const st_schema *schema, wk_keep *ret_keep,
                                   sluice_error *err)
@@ -106,10 +107,18 @@ static bool may_be_added(const st_schema *schema, const st_type_def *type, const
            (strcmp(name, ST_PROPERTY_EXTRA) == 0 || (!type->edge && strcmp(name, ST_PROPERTY_LABELS) == 0));
 }
 
+/* A merge rule may name a property before any branch has brought it. */
+static bool has_merge_rule(const st_schema *schema, const char *name)
+{
+    const st_property_rule *first = NULL;
+    return st_property_rules_find(&schema->merge_rules, name, &first) > 0;
+}
+
 static bool means_column(const wk_keep_entry *entry, const st_schema *schema, const st_type_def *type)
 {
     return wk_keep_entry_extent(entry, type) != ST_NO_ROWS &&
-           (st_type_find_property(type, entry->property) >= 0 || may_be_added(schema, type, entry->property));
+           (st_type_find_property(type, entry->property) >= 0 || may_be_added(schema, type, entry->property) ||
+            has_merge_rule(schema, entry->property));
 }
 
 static sluice_status means_member(const wk_keep_entry *entry, st_snapshot *base, const load_synced *synced,
