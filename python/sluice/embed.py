@@ -30,14 +30,17 @@ if TYPE_CHECKING:
 Embedder = Callable[[list[str]], Any]
 
 
-def _check_property(type: str, declared: Document, name: str, types: tuple[str, ...], example: str) -> None:
+def _check_property(
+    type: str, declared: Document, name: str, types: tuple[str, ...], example: str, is_written: bool
+) -> None:
     found = declared.get("properties", {}).get(name)
     found = found if found is None or isinstance(found, str) else found["type"]
     if found is None or not found.startswith(types):
+        hint = f"declare it in the schema, as in {json.dumps(name)}: {json.dumps(example)}"
         raise refusal(
             "USAGE",
             "a property for embed is missing or has the wrong type",
-            f"declare it in the schema, as in {json.dumps(name)}: {json.dumps(example)}",
+            f"{hint}, or pass single_commit=True, which declares it" if found is None and is_written else hint,
             text=f"{type} has no property {name}"
             if found is None
             else f"{type}.{name} is {found}, which embed cannot use",
@@ -88,9 +91,9 @@ def _declare(
     elif adds_columns and not (schema.get("open") and _key(declared) == ["_id"]):  # that type yields to its label
         own = declared.get("properties", {})
         declared.update(properties={property: "list<float64>", marker: "string", **own}, new=marker not in own)
-    _check_property(type, declared, property, VECTOR_TYPES, "vector<384>?")
+    _check_property(type, declared, property, VECTOR_TYPES, "vector<384>?", is_written=True)
     for name in (marker, *sources):
-        _check_property(type, declared, name, ("string",), "string?")
+        _check_property(type, declared, name, ("string",), "string?", is_written=name == marker)
     return is_edge, declared
 
 

@@ -111,8 +111,8 @@ class Story:
             del self.dump[closed]
             self.vectors["Shop"].pop(closed, None)
         head = self.graph.log(limit=1)[0].commit
-        sluice.import_graph(self.graph, self.save_dump(), as_before=True, mode="sync", evolve=True, keep=["Shop.visits"],
-                            workers=0, **STRICT)
+        sluice.import_graph(self.graph, self.save_dump(), as_before=True, mode="sync", evolve=True,
+                            keep=["Shop.visits"], workers=0, **STRICT)
         commit = self.graph.log(limit=1)[0].commit
         self.undoable_night = (commit, before) if commit != head and not has_turnover else None
 
