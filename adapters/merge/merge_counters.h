@@ -5,6 +5,7 @@
  * commit records how a value was computed. Every other write states its values: a load, a sync, a revert and an undo.
  * So once a value was summed, the commits that the sides do not share are searched, and the merge warns unless none of
  * those writes has changed a counter. If gc has expired what would show that, it warns too.
+ * A counter that takes the source's value counts as summed too, if the target has rewritten its row since the base.
  * A reset by a statement shows only in the values: the merge warns of a negative sum of three values that are not negative.
  *
  * The search reads the metadata of each such commit, and compares the rows of the writes that state values.

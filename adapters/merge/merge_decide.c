@@ -487,6 +487,62 @@ static sluice_status decide_kept(comparing *with, sluice_error *err)
     return same ? SLUICE_OK : blend(with, &merged, err);
 }
 
+/* ---- counters that take the source's value ---- */
+
+/* Has the target another version of the row than each merge base that has one? False if none has. */
+static sluice_status has_target_rewritten(comparing *with, bool *ret_has, sluice_error *err)
+{
+    pf_id ours, before;
+    *ret_has = false;
+    PF_TRY(mrg_row_commit(with->table->target, with->change->target, &ours, err));
+    for (uint32_t i = 0; i < with->job->base_count; i++) {
+        uint64_t place;
+        PF_TRY(find_ancestor(with, i, &place, err));
+        if (place == ST_NOWHERE)
+            continue;
+        PF_TRY(mrg_row_commit(with->cursors[ANCESTORS + i].reader, place, &before, err));
+        *ret_has = !pf_id_equal(&ours, &before);
+        if (!*ret_has)
+            break;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status note_if_taken(void *context, const mrg_item *const items[CO_SIDES], bool clashes,
+                                   const mrg_item **chosen, sluice_error *err)
+{
+    comparing *with = context;
+    const mrg_item *any = items[items[CO_SIDE_OURS] ? CO_SIDE_OURS : CO_SIDE_THEIRS];
+    const st_type_def *type = with->table->type;
+    bool is_kept = false;
+    (void)chosen;
+    if (clashes || !any || any->kind != MRG_PROPERTY ||
+        mrg_rules_of(with->job, type, with->elements, any->name.bytes) != MRG_SETTLEMENT(ST_SETTLE_SUM) ||
+        mrg_is_unique(with->job, type, with->elements, any->name.bytes))
+        return SLUICE_OK;
+    PF_TRY(mrg_item_same(&with->room, items[CO_SIDE_BASE], items[CO_SIDE_THEIRS], &is_kept, err));
+    if (!is_kept)
+        PF_TRY(mrg_item_same(&with->room, items[CO_SIDE_OURS], items[CO_SIDE_THEIRS], &is_kept, err));
+    if (!is_kept)
+        mrg_note_sum(with->job, with->block->table, any->name.bytes, false);
+    return SLUICE_OK;
+}
+
+/* If the target has rewritten the row, its changes of a counter may have cancelled out. To take the source's value is then
+ * to add them, so merge_counters.c must judge it as a sum. This changes no decision. */
+static sluice_status note_taken_counters(comparing *with, sluice_error *err)
+{
+    mrg_element merged;
+    bool has_rewritten = false;
+    if (!with->has_sums || with->table->has_summed || with->change->action == MRG_KEEP)
+        return SLUICE_OK;
+    PF_TRY(has_target_rewritten(with, &has_rewritten, err));
+    if (!has_rewritten)
+        return SLUICE_OK;
+    PF_TRY(read_elements(with, err));
+    return mrg_element_merge(&with->room, with->elements, note_if_taken, with, &merged, err);
+}
+
 /* ---- deciding ---- */
 
 /* Columns cannot show a virtual base that rules have settled, nor a doubtful one, nor equal changes that must be added. */
@@ -563,7 +619,10 @@ static sluice_status decide(comparing *with, mrg_change *change, sluice_error *e
         PF_TRY(st_place_row_id(with->table->target, change->target, &change->id, err));
     if (!with->source.exists && st_row_set_contains(with->table->kept, change->base))
         return decide_kept(with, err);
-    return with->source.exists && with->target.exists ? decide_properties(with, err) : decide_presence(with, err);
+    if (!with->source.exists || !with->target.exists)
+        return decide_presence(with, err);
+    PF_TRY(decide_properties(with, err));
+    return note_taken_counters(with, err);
 }
 
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
