@@ -3,16 +3,20 @@
 #include "adapters/merge/merge_history.h"
 #include "adapters/merge/merge_ruled.h"
 #include "adapters/registry.h"
+#include "platform/digest.h"
 #include "store/read/place.h"
 #include "store/schema/convert.h"
 #include "store/state/trailer.h"
+#include <inttypes.h>
 #include <stdio.h>
 
-#define INCREMENTS_MARK "increments\n"
+#define INCREMENTS_MARK "increments\n" /* holds for any counters */
+#define MARK_BYTES      40u
 
 typedef struct counter_search { /* in one commit */
     mrg_job *job;
     bool only_summed; /* the counters that the plan may have summed, also in inserted rows; else all that are updated */
+    bool with_inserted; /* if not only_summed: also in every inserted row */
     st_snapshot *before, *after;
     const st_type_def *type; /* of the merged schema */
     mrg_room room;
@@ -75,7 +79,7 @@ static sluice_status compare_row(void *context, const st_row_change *change, slu
     const uint64_t place = ST_PLACE(change->to.fragment, change->to.position);
     mrg_element sides[CO_SIDES] = {0};
     st_table_reader *before = NULL, *after = NULL;
-    bool counts = change->kind == ST_UPDATED;
+    bool counts = change->kind == ST_UPDATED || search->with_inserted;
     if (search->found.type || change->kind == ST_DELETED)
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(search->after, search->type->table, &after, err));
@@ -146,9 +150,25 @@ static bool states_values(const st_commit *commit)
     return commit->edit_count > 0;
 }
 
-static sluice_status is_unmarked_merge(const st_record *record, const st_commit *commit, bool *ret_is,
-                                       sluice_error *err)
+/* The mark that holds only for the counters of this job. */
+static const char *format_mark(const mrg_job *job, char mark[MARK_BYTES])
 {
+    char text[ST_SUBJECT_TEXT];
+    uint64_t digest = 0;
+    for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
+        for (uint32_t i = 0; i < job->rules[origin].count; i++) {
+            const char *subject = st_property_rule_subject(&job->rules[origin].items[i], text);
+            if (job->rules[origin].items[i].settlement == ST_SETTLE_SUM)
+                digest += pf_xxh64_of(subject, strlen(subject));
+        }
+    (void)snprintf(mark, MARK_BYTES, "increments of %016" PRIx64 "\n", digest);
+    return mark;
+}
+
+static sluice_status is_unmarked_merge(const mrg_job *job, const st_record *record, const st_commit *commit,
+                                       bool *ret_is, sluice_error *err)
+{
+    char own_mark[MARK_BYTES];
     st_generation generation = {0};
     st_attachments attachments = {0};
     const void *mark = NULL;
@@ -159,6 +179,8 @@ static sluice_status is_unmarked_merge(const st_record *record, const st_commit 
     sluice_status status = st_manifest_decode(record, &generation, &attachments, err);
     if (status == SLUICE_OK)
         status = st_trailer_find(record, &attachments, commit, INCREMENTS_MARK, &mark, &length, err);
+    if (status == SLUICE_OK && length == 0)
+        status = st_trailer_find(record, &attachments, commit, format_mark(job, own_mark), &mark, &length, err);
     *ret_is = length == 0;
     st_attachments_free(&attachments);
     st_generation_free(&generation);
@@ -177,21 +199,27 @@ static sluice_status seek_removed_branch(st_graph *graph, const st_commit *merge
 }
 
 typedef struct new_commits { /* of the planned merge */
-    st_graph *graph;
-    bool may_state_values;
+    mrg_job *job;
+    bool states_values, may_set_counter;
 } new_commits;
 
 static sluice_status judge_new_commit(void *context, const st_reach *place, const st_record *record,
                                       const st_commit *commit, bool *stop, sluice_error *err)
 {
     new_commits *all = context;
+    counter_search search = {.job = all->job, .with_inserted = true};
     bool is_unmarked = false;
-    (void)place;
-    all->may_state_values |= states_values(commit);
-    PF_TRY(is_unmarked_merge(record, commit, &is_unmarked, err));
+    if (states_values(commit)) {
+        all->states_values = true;
+        PF_TRY(search_commit(&search, place, err));
+        all->may_set_counter |= search.found.type || search.has_expired;
+    }
+    PF_TRY(is_unmarked_merge(all->job, record, commit, &is_unmarked, err));
     if (is_unmarked)
-        PF_TRY(seek_removed_branch(all->graph, commit, &all->may_state_values, err));
-    *stop = all->may_state_values;
+        PF_TRY(seek_removed_branch(all->job->graph, commit, &all->may_set_counter, err));
+    else if (commit->merged_count > 0) /* its mark may hold only for these counters */
+        all->states_values = true;
+    *stop = all->may_set_counter;
     return SLUICE_OK;
 }
 
@@ -207,11 +235,14 @@ static bool names_sum(const mrg_job *job)
 
 sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice_error *err)
 {
-    new_commits all = {.graph = job->graph};
+    new_commits all = {.job = job};
+    char mark[MARK_BYTES];
     if (!names_sum(job))
         return SLUICE_OK;
-    PF_TRY(mrg_visit_commits(job, &job->source_history, target, judge_new_commit, &all, &all.may_state_values, err));
-    return all.may_state_values ? SLUICE_OK : st_trailer_put(&job->write->delta, INCREMENTS_MARK, err);
+    PF_TRY(mrg_visit_commits(job, &job->source_history, target, judge_new_commit, &all, &all.may_set_counter, err));
+    if (all.may_set_counter)
+        return SLUICE_OK;
+    return st_trailer_put(&job->write->delta, all.states_values ? format_mark(job, mark) : INCREMENTS_MARK, err);
 }
 
 /* ---- are all changes increments? ---- */
@@ -239,7 +270,7 @@ static bool edits_counters(const mrg_job *job, const st_commit *commit)
 static sluice_status judge_merge(doubt *found, const st_record *record, const st_commit *commit, sluice_error *err)
 {
     bool is_unmarked = false;
-    PF_TRY(is_unmarked_merge(record, commit, &is_unmarked, err));
+    PF_TRY(is_unmarked_merge(found->job, record, commit, &is_unmarked, err));
     if (!is_unmarked)
         return SLUICE_OK;
     found->has_unmarked_merge = true;

@@ -10,8 +10,9 @@
  *
  * The search reads the metadata of each such commit, and compares the rows of the writes that state values.
  *
- * Any gc removes a branch that was merged and deleted. So a merge under this rule whose new commits state no values gets a
- * *mark* in its trailer (store/state/trailer.h), and later searches need none of those commits.
+ * Any gc removes a branch that was merged and deleted. So a merge under this rule whose new commits state no counter gets a
+ * *mark* in its trailer (store/state/trailer.h), and later searches need none of those commits. If they state other values,
+ * the mark holds only for the same rules.
  */
 #ifndef ADAPTERS_MERGE_MERGE_COUNTERS_H
 #define ADAPTERS_MERGE_MERGE_COUNTERS_H

@@ -10,8 +10,9 @@ import sys
 from compat.freeze import freeze
 from compat.recording import RELEASES, Session, pack, shape
 
-SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int64"}}}, "merge_rules": {"n": "sum"}}
-# gc has removed the merged branch, so only the mark shows that it had nothing but increments.
+SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64", "n": "int64", "note": "string?"}}},
+          "merge_rules": {"n": "sum"}}
+# gc has removed the merged branches, so only the two forms of the mark show that their counters were incremented.
 COMMANDS = ("merge G open --strict", "scan G P", "verify G")
 
 
@@ -19,10 +20,12 @@ class Freezer(Session):  # type: ignore[misc]
     def freeze(self, release: pathlib.Path) -> None:
         self.init(SCHEMA)
         self.done("query", "G", "CREATE (:P {id: 1, n: 1})")
-        for branch, step in ("merged", 10), ("open", 100):
+        for branch, step in ("merged", 10), ("loaded", 1000), ("open", 100):
             self.done("branch", "create", "G", branch)
             self.done("query", "G", f"MATCH (p:P) SET p.n = p.n + {step}", "--branch", branch)
-        self.done("merge", "G", "merged", "--delete-source")
+        self.done("load", "G", "P=" + self.write("P.csv", "id,note\n1,x\n"), "--mode", "upsert", "--branch", "loaded")
+        for branch in "merged", "loaded":
+            self.done("merge", "G", branch, "--delete-source")
         self.done("gc", "G", "--older-than", "30d")
         release.mkdir()
         pack(self.folder, release / "graphs.tar.xz")
