@@ -20,6 +20,11 @@ sluice_status mrg_side_reader(const mrg_job *job, uint32_t side, uint32_t type, 
 
 /* ---- rewriting rows ---- */
 
+static bool must_stop(const mrg_job *job)
+{
+    return job->grown || job->result->conflicts_found > 0;
+}
+
 typedef struct writer {
     mrg_job *job;
     mrg_room room;
@@ -31,6 +36,41 @@ typedef struct writer {
     uint64_t bytes, steps;
 } writer;
 
+/* The undone commit has moved values of this row, and so rewritten it without the properties that it dropped. If the row has been
+ * deleted since, it gets them from the source, so that restoring them is no change. */
+static sluice_status add_restored(writer *out, const mrg_move *move, const st_type_def *own, sluice_error *err)
+{
+    st_table_reader *target = NULL, *source = NULL;
+    uint32_t fragment = 0;
+    uint64_t position = 0;
+    bool found = false;
+    PF_TRY(mrg_side_reader(out->job, MRG_TARGET, move->from, &target, err));
+    PF_TRY(st_reader_find_row(target, move->row_id, &found, &fragment, &position, err));
+    if (found && !st_table_reader_row_is_dead(target, fragment, position))
+        return SLUICE_OK;
+    PF_TRY(mrg_side_reader(out->job, MRG_SOURCE, move->from, &source, err));
+    PF_TRY(st_reader_find_row(source, move->row_id, &found, &fragment, &position, err));
+    for (uint32_t i = 0; found && i < source->type->property_count; i++) {
+        const st_property *property = &source->type->properties[i];
+        if (!st_property_is_hidden(property) && st_type_find_property_id(own, property->id) < 0)
+            PF_TRY(mrg_element_add_stored(&out->room, source, ST_PLACE(fragment, position), i, &out->element, err));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status add_respilled(writer *out, const mrg_move *move, st_table_reader *stored, sluice_error *err)
+{
+    bool has_any = false;
+    for (size_t i = 0; i < move->respills->count; i++) {
+        const mrg_respill *column = &move->respills->items[i];
+        if (!st_row_set_contains(column->places, move->place))
+            continue;
+        has_any = true;
+        PF_TRY(mrg_element_add_stored(&out->room, stored, move->place, column->property, &out->element, err));
+    }
+    return has_any && out->job->options->undo ? add_restored(out, move, stored->type, err) : SLUICE_OK;
+}
+
 static sluice_status read_row(writer *out, const mrg_move *move, sluice_error *err)
 {
     st_table_reader *stored = NULL;
@@ -40,6 +80,8 @@ static sluice_status read_row(writer *out, const mrg_move *move, sluice_error *e
     if (move->displaced)
         PF_TRY(st_table_reader_get(mrg_stored_side(out->job, move->side), out->reader->table, &stored, err));
     PF_TRY(mrg_element_read(&out->room, out->reader, stored, move->place, &out->element, err));
+    if (move->displaced)
+        PF_TRY(add_respilled(out, move, stored, err));
     for (size_t i = out->element.count; i > 0 && out->element.items[i - 1].kind == MRG_TWIN; i--) {
         mrg_item *item = &out->element.items[i - 1];
         if (st_canonical_equal(item->name, (st_datum){&move->assumed, sizeof move->assumed}))
@@ -150,6 +192,23 @@ static int compare_moves(const void *a, const void *b)
     return one->to != two->to ? pf_compare_u32(&one->to, &two->to) : pf_compare_u64(&one->row_id, &two->row_id);
 }
 
+/* A closed type gets no `_extra` for a displaced value that does not convert, so that is a conflict. */
+static sluice_status fit_row(writer *out, const mrg_move *move, sluice_error *err)
+{
+    mrg_job *job = out->job;
+    const st_type_def *type = &mrg_schema(job)->types[move->to];
+    const bool may_spill = !move->displaced || mrg_schema(job)->open || st_type_spills(type);
+    for (size_t i = 0; i < out->element.count && !may_spill; i++) {
+        const mrg_item *item = &out->element.items[i];
+        bool fits = true;
+        if (item->kind == MRG_PROPERTY)
+            PF_TRY(mrg_item_fits(&out->room, item, mrg_schema(job), type, &fits, err));
+        if (!fits)
+            return mrg_report_inexact(job, out->reader, move->place, item->name.bytes, item->type, item->value, err);
+    }
+    return mrg_element_fit(job, &out->room, &out->element, type, err);
+}
+
 static sluice_status move_rows(mrg_job *job, mrg_moves *moves, sluice_error *err)
 {
     writer out = {.job = job, .room.hides_remains = job->revives};
@@ -161,10 +220,10 @@ static sluice_status move_rows(mrg_job *job, mrg_moves *moves, sluice_error *err
         if (keeps_cells && !job->retyped) /* an ancestor's value may not convert */
             continue;
         PF_GOTO(status, done, read_row(&out, move, err));
-        PF_GOTO(status, done, mrg_element_fit(job, &out.room, &out.element, &mrg_schema(job)->types[move->to], err));
+        PF_GOTO(status, done, fit_row(&out, move, err));
     }
     PF_ARRAY_SORT(moves, compare_moves);
-    for (size_t at = 0, rows = 0; at < moves->count && !job->grown; at += rows)
+    for (size_t at = 0, rows = 0; at < moves->count && !must_stop(job); at += rows)
         PF_GOTO(status, done, write_fragment(&out, moves->items + at, moves->count - at, &rows, err));
 done:
     moves->count = 0;
@@ -225,10 +284,11 @@ static sluice_status find_displaced(mrg_job *job, uint32_t side, uint32_t index,
     const st_type_def *type = &mrg_schema(job)->types[index];
     const st_schema *own = st_snapshot_view(mrg_stored_side(job, side))->schema;
     for (uint32_t i = 0; i < type->property_count; i++) {
-        const int rival = st_property_rival(mrg_schema(job), type, i, own);
+        const int rival = mrg_rival(mrg_schema(job), type, i, own);
         st_table_reader *stored = NULL, *shown = NULL;
         const char *renamed = NULL;
-        PF_TRY(has_renamed_members(job, side, type, type->properties[i].name, &renamed, err));
+        if (mrg_schema(job)->open)
+            PF_TRY(has_renamed_members(job, side, type, type->properties[i].name, &renamed, err));
         const bool revived = job->revives && st_property_has_remains(&type->properties[i], own) &&
                              st_schema_find_table(own, type->table);
         if (rival < 0 && !renamed && !revived)
@@ -263,12 +323,24 @@ static sluice_status add_displaced(mrg_job *job, mrg_move move, mrg_moves *moves
 
 static sluice_status align_columns(mrg_job *job, uint32_t side, uint32_t type, mrg_moves *moves, sluice_error *err)
 {
-    mrg_move move = {.side = side, .from = type, .to = type, .displaced = true};
+    mrg_respills respills = {0};
+    mrg_move move = {.side = side, .from = type, .to = type, .displaced = true, .respills = &respills};
     st_row_set *places = NULL;
+    sluice_status status;
+
     PF_TRY(st_row_set_new(&places, err));
-    sluice_status status = find_displaced(job, side, type, places, err);
-    for (st_row_iterator rows = {.set = places}; status == SLUICE_OK && st_row_next(&rows, &move.place);)
-        status = add_displaced(job, move, moves, err);
+    PF_GOTO(status, done, find_displaced(job, side, type, places, err));
+    if (side >= MRG_ANCESTORS)
+        PF_GOTO(status, done, mrg_find_respills(job, side, &mrg_schema(job)->types[type], &respills, err));
+    for (size_t i = 0; i < respills.count; i++)
+        PF_GOTO(status, done, st_row_set_add_set(places, respills.items[i].places, err));
+    for (st_row_iterator rows = {.set = places}; st_row_next(&rows, &move.place);)
+        PF_GOTO(status, done, add_displaced(job, move, moves, err));
+    status = move_rows(job, moves, err); /* they borrow `respills` */
+done:
+    for (size_t i = 0; i < respills.count; i++)
+        st_row_set_free(respills.items[i].places);
+    PF_ARRAY_FREE(&respills);
     st_row_set_free(places);
     return status;
 }
@@ -278,13 +350,12 @@ static sluice_status align_columns(mrg_job *job, uint32_t side, uint32_t type, m
 static sluice_status align_once(mrg_job *job, mrg_moves *moves, sluice_error *err)
 {
     PF_TRY(mrg_choose_rewritten(job, err));
-    if (job->result->conflicts_found > 0 || job->grown)
+    if (must_stop(job))
         return SLUICE_OK;
-    for (uint32_t side = MRG_SOURCE; mrg_schema(job)->open && mrg_stored_side(job, side); side++)
+    for (uint32_t side = MRG_SOURCE; mrg_stored_side(job, side); side++)
         for (uint32_t i = 0; i < mrg_schema(job)->type_count && mrg_shown_side(job, side)->recast; i++)
             PF_TRY(align_columns(job, side, i, moves, err));
-    PF_TRY(move_rows(job, moves, err));
-    if (!job->grown)
+    if (!must_stop(job))
         PF_TRY(mrg_find_twins(job, moves, err));
     return move_rows(job, moves, err);
 }

@@ -44,6 +44,9 @@ void mrg_converted_row_free(mrg_converted_row *row);
 /* Prepares the sides for the types that have a flag, or lists conflicts, or sets job->grown. Call it before the target's
  * tables are read. */
 sluice_status mrg_convert_tables(mrg_job *job, const bool *converts, sluice_error *err);
+/* Lists the conflict of a row whose value does not convert to the type of its property. `value` must outlive reads. */
+sluice_status mrg_report_inexact(mrg_job *job, st_table_reader *reader, uint64_t place, const char *property,
+                                 st_type type, st_datum value, sluice_error *err);
 /* Makes a cast of the target show the tables that the plan has rewritten. */
 sluice_status mrg_show_rewritten(mrg_job *job, st_snapshot *cast, sluice_error *err);
 void mrg_forget_rewrite(mrg_job *job); /* at the end of the job */

@@ -5,13 +5,12 @@
  * A statement changes a property's type by replacing the property (store/schema/grow.h). That looks like a drop, but
  * nobody chose to discard values, so no rule resolves it.
  *
- * Undoing the creation of a vector index drops a column, but keeps its values, which are then spilled as before. Without the column,
- * they would look new, and come back where the other side has removed them. The undo of a `schema apply` skips those rows. Any other
- * job lists a conflict, which merge_revived.c resolves if a statement added the column.
+ * Undoing the creation of a vector index drops a column, but keeps its values, which are then spilled as before. Without the column
+ * they look new, and so reach the rows of the side that kept it. Where that side has removed the value or the row, the ancestors
+ * show the value as spilled too (merge_align.h), so that only the removal is a change.
  */
+#include "adapters/merge/merge_align.h"
 #include "adapters/merge/merge_history.h"
-#include "adapters/merge/undo_job.h"
-#include "platform/check.h"
 #include "store/feed/row_json.h"
 #include "store/labels/element_text.h"
 #include "store/labels/extra_scan.h"
@@ -123,19 +122,15 @@ static const st_property *find_successor(const st_step *step)
 
 /* ---- values that outlive their column ---- */
 
-typedef struct removals {
-    const dropped *drop;
+typedef struct removals { /* of one column of an ancestor */
+    mrg_job *job;
+    st_snapshot *base_side, *keeper_side, *dropper_side;
     st_table_reader *base, *keeper, *dropper;
-    bool counts_deletes;   /* otherwise the rows themselves conflict, which a rule can resolve */
-    st_row_set *places;    /* in the base: the rows whose value the keeper has removed */
-    st_row_set *returning; /* the ids of those in which the dropper has kept it */
+    int base_property, keeper_property;
+    st_row_set *places;    /* in the base: the rows whose value the keeper has removed, alone or with the row */
+    st_row_set *returning; /* those in which the dropper has it spilled; borrowed */
     pf_buffer text;
 } removals;
-
-static st_snapshot *dropper_of(const dropped *drop)
-{
-    return drop->keeper == CO_SIDE_OURS ? drop->job->source.snapshot : drop->job->write->base;
-}
 
 static sluice_status is_null_at(st_table_reader *reader, st_row_place place, int property, bool *ret_is,
                                 sluice_error *err)
@@ -150,11 +145,11 @@ static sluice_status is_null_at(st_table_reader *reader, st_row_place place, int
 static sluice_status note_removal(void *context, const st_row_change *change, sluice_error *err)
 {
     removals *all = context;
-    bool was_null = true, is_null = all->counts_deletes;
+    bool was_null = true, is_null = true;
     if (change->kind != ST_INSERTED)
-        PF_TRY(is_null_at(all->base, change->from, all->drop->base_property, &was_null, err));
+        PF_TRY(is_null_at(all->base, change->from, all->base_property, &was_null, err));
     if (change->kind == ST_UPDATED)
-        PF_TRY(is_null_at(all->keeper, change->to, all->drop->step->property_before, &is_null, err));
+        PF_TRY(is_null_at(all->keeper, change->to, all->keeper_property, &is_null, err));
     if (was_null || !is_null)
         return SLUICE_OK;
     return st_row_set_add(all->places, ST_PLACE(change->from.fragment, change->from.position), err);
@@ -163,116 +158,78 @@ static sluice_status note_removal(void *context, const st_row_change *change, sl
 static sluice_status note_return(void *context, const st_row_change *change, sluice_error *err)
 {
     removals *all = context;
-    const st_step *step = all->drop->step;
     const uint64_t place = ST_PLACE(change->from.fragment, change->from.position);
     st_type kind = ST_KINDS;
-    uint64_t id = 0;
     if (change->kind != ST_UPDATED || !st_row_set_contains(all->places, place))
         return SLUICE_OK;
     const st_element row = {all->dropper, ST_PLACE(change->to.fragment, change->to.position)};
     all->text.length = 0;
-    PF_TRY(st_element_spilled(row, step->before->properties[step->property_before].name, true, &all->text, &kind, err));
-    if (kind == ST_KINDS)
-        return SLUICE_OK;
-    PF_TRY(st_place_row_id(all->base, place, &id, err));
-    return st_row_set_add(all->returning, id, err);
+    PF_TRY(st_element_spilled(row, all->base->type->properties[all->base_property].name, true, &all->text, &kind, err));
+    return kind == ST_KINDS ? SLUICE_OK : st_row_set_add(all->returning, place, err);
 }
 
 /* Fills all->returning. */
-static sluice_status find_returning(removals *all, sluice_error *err)
+static sluice_status find_returning(removals *all, const st_type_def *type, sluice_error *err)
 {
-    const dropped *drop = all->drop;
-    const uint64_t table = drop->step->before->table;
-    const st_diff_options options = {.watch = drop->job->options->watch, .by_id = true};
-    PF_TRY(st_table_reader_get(drop->base, table, &all->base, err));
-    PF_TRY(st_table_reader_get(drop->side, table, &all->keeper, err));
-    PF_TRY(st_table_reader_get(dropper_of(drop), table, &all->dropper, err));
+    const st_diff_options options = {.watch = all->job->options->watch, .by_id = true};
+    PF_TRY(st_table_reader_get(all->keeper_side, type->table, &all->keeper, err));
+    PF_TRY(st_table_reader_get(all->dropper_side, type->table, &all->dropper, err));
     PF_TRY(st_row_set_new(&all->places, err));
-    PF_TRY(st_row_set_new(&all->returning, err));
-    PF_TRY(st_diff_table_with(drop->base, drop->side, table, &options, note_removal, all, err));
-    if (st_row_set_count(all->places) == 0)
-        return SLUICE_OK;
-    return st_diff_table_with(drop->base, dropper_of(drop), table, &options, note_return, all, err);
+    sluice_status status =
+        st_diff_table_with(all->base_side, all->keeper_side, type->table, &options, note_removal, all, err);
+    if (status == SLUICE_OK && st_row_set_count(all->places) > 0)
+        status = st_diff_table_with(all->base_side, all->dropper_side, type->table, &options, note_return, all, err);
+    st_row_set_free(all->places);
+    pf_buffer_free(&all->text);
+    return status;
 }
 
-static bool may_change_values(const st_step *step)
+/* Has one side kept the column, and may a revert on the other have kept its values? After a deliberate drop, spilled values are
+ * new ones. Sets the keeper and the dropper. */
+static sluice_status may_have_kept_values(removals *all, uint64_t table, const st_property *property, bool *ret_may,
+                                          sluice_error *err)
 {
-    return step->kind == ST_STEP_DROP_PROPERTY || step->kind == ST_STEP_RENAME_PROPERTY ||
-           step->kind == ST_STEP_RETYPE_PROPERTY || step->kind == ST_STEP_KEY || step->kind == ST_STEP_ENDS;
-}
-
-/* Is the job the undo of a change of the schema that did nothing to the type's rows but fill the dropped column? */
-static bool undoes_only_move(const dropped *drop, const st_type_def *base_type)
-{
-    const mrg_undo *undo = drop->job->options->undo;
-    uint32_t vector_indexes = 0;
-    if (!undo || drop->keeper != CO_SIDE_OURS || strcmp(undo->kind, "schema") != 0)
-        return false;
-    for (uint32_t i = 0; i < undo->changes.count; i++)
-        if (may_change_values(&undo->changes.steps[i]))
-            return false;
-    for (uint32_t i = 0; i < base_type->index_count; i++)
-        vector_indexes += base_type->indexes[i].kind == ST_INDEX_VECTOR;
-    return vector_indexes == 1;
-}
-
-/* Hides the rows in the source and in the only base, so that they stay as the target has them. */
-static sluice_status skip_rows(mrg_job *job, uint64_t table, const st_row_set *ids, sluice_error *err)
-{
-    PF_ASSERT(job->ancestor_count == 1);
-    for (uint32_t side = MRG_SOURCE; side <= MRG_ANCESTORS; side++) {
-        st_table_reader *reader = NULL;
-        PF_TRY(mrg_cast_side(job, side, err));
-        job->aligned = mrg_shown_side(job, side)->rewritten = true;
-        PF_TRY(st_table_reader_get(mrg_shown_side(job, side), table, &reader, err));
-        PF_TRY(st_reader_hide(reader, ids, err));
-    }
-    return SLUICE_OK;
-}
-
-/* May a revert have dropped the column and kept values? After a deliberate drop, spilled values are new ones. */
-static sluice_status may_have_kept_values(const dropped *drop, bool *ret_may, sluice_error *err)
-{
-    const st_property *property = &drop->step->before->properties[drop->step->property_before];
-    const st_schema *schema = st_snapshot_view(dropper_of(drop))->schema;
-    const st_type_def *type = st_schema_find_table(schema, drop->step->before->table);
     const char *spilled = NULL;
     *ret_may = false;
-    if (type)
-        PF_TRY(st_extra_search(dropper_of(drop), type, property->name, &spilled, NULL, err));
-    return spilled ? mrg_drops_by_revert(drop->job, ret_may, err) : SLUICE_OK;
+    for (uint32_t side = 0; side < MRG_ANCESTORS && !spilled; side++) {
+        all->keeper_side = mrg_stored_side(all->job, side);
+        all->dropper_side = mrg_stored_side(all->job, side == MRG_TARGET ? MRG_SOURCE : MRG_TARGET);
+        const st_type_def *kept = st_schema_find_table(st_snapshot_view(all->keeper_side)->schema, table);
+        const st_type_def *left = st_schema_find_table(st_snapshot_view(all->dropper_side)->schema, table);
+        all->keeper_property = kept ? st_type_find_property_id(kept, property->id) : -1;
+        if (all->keeper_property >= 0 && left)
+            PF_TRY(st_extra_search(all->dropper_side, left, property->name, &spilled, NULL, err));
+    }
+    return spilled ? mrg_drops_by_revert(all->job, ret_may, err) : SLUICE_OK;
 }
 
-static sluice_status check_removals(dropped *drop, const st_type_def *base_type, bool is_resolved, sluice_error *err)
+sluice_status mrg_find_respills(mrg_job *job, uint32_t ancestor, const st_type_def *type, mrg_respills *respills,
+                                sluice_error *err)
 {
-    const st_type_def *type = drop->step->before;
-    const st_property *property = &type->properties[drop->step->property_before];
-    const bool skips = undoes_only_move(drop, base_type);
-    const bool may_revive = st_property_is_revivable(property) &&
-                            st_schema_is_undone(st_snapshot_view(dropper_of(drop))->schema, property->id);
-    removals all = {drop, .counts_deletes = skips || may_revive};
-    bool may_have_kept = false;
-    sluice_status status;
-
-    if (skips || may_revive || !is_resolved)
-        PF_TRY(may_have_kept_values(drop, &may_have_kept, err));
-    if (!may_have_kept)
-        return SLUICE_OK;
-    PF_GOTO(status, done, find_returning(&all, err));
-    if (st_row_set_count(all.returning) == 0)
-        goto done;
-    drop->written = !skips;
-    if (skips)
-        status = skip_rows(drop->job, type->table, all.returning, err);
-    else
-        status =
-            mrg_schema_conflict(drop->job, type->name, NULL, property->name,
-                                "one branch dropped its column but kept the values, the other one removed some", err);
-done:
-    st_row_set_free(all.returning);
-    st_row_set_free(all.places);
-    pf_buffer_free(&all.text);
-    return status;
+    removals all = {job, .base_side = mrg_stored_side(job, ancestor)};
+    const st_schema *schema = st_snapshot_view(all.base_side)->schema;
+    const st_type_def *own = st_schema_find_table(schema, type->table);
+    for (uint32_t i = 0; own && i < own->property_count; i++) {
+        const st_property *property = &own->properties[i];
+        st_table_reader *shown = NULL;
+        bool may_have_kept = false;
+        if (st_type_find_property_id(type, property->id) >= 0 || st_property_is_hidden(property) ||
+            st_property_rival(schema, own, i, mrg_schema(job)) >= 0)
+            continue;
+        PF_TRY(may_have_kept_values(&all, type->table, property, &may_have_kept, err));
+        if (!may_have_kept)
+            continue;
+        PF_TRY(st_table_reader_get(all.base_side, type->table, &all.base, err));
+        PF_TRY(st_table_reader_get(mrg_shown_side(job, ancestor), type->table, &shown, err));
+        if (job->retyped && !st_table_list_same(&all.base->list, &shown->list)) /* it shows another side's table */
+            break;
+        PF_TRY(PF_ARRAY_PUSH(respills, err, ((mrg_respill){.property = i})));
+        PF_TRY(st_row_set_new(&respills->items[respills->count - 1].places, err));
+        all.returning = respills->items[respills->count - 1].places;
+        all.base_property = (int)i;
+        PF_TRY(find_returning(&all, type, err));
+    }
+    return SLUICE_OK;
 }
 
 /* ---- steps ---- */
@@ -288,10 +245,7 @@ static sluice_status check_property(dropped *drop, const st_type_def *base_type,
     drop->successor = find_successor(drop->step);
     const bool is_resolved =
         drop->job->options->rule == drop_wins && !drop->job->options->by_property && !drop->successor;
-    if (drop->base_property < 0)
-        return SLUICE_OK;
-    PF_TRY(check_removals(drop, base_type, is_resolved, err));
-    if (is_resolved)
+    if (drop->base_property < 0 || is_resolved)
         return SLUICE_OK;
     PF_GOTO(status, done, st_column_builder_new(&spec, &drop->fallback, err));
     PF_GOTO(status, done, st_value_append(&property->default_value, drop->fallback, err));

@@ -75,6 +75,23 @@ sluice_status mrg_element_add_twin(mrg_room *room, mrg_element *element, uint64_
     return add(room, element, (mrg_item){.kind = MRG_TWIN, .name = {&token, sizeof token}}, err);
 }
 
+int mrg_rival(const st_schema *merged, const st_type_def *type, uint32_t property, const st_schema *other)
+{
+    const int rival = st_property_rival(merged, type, property, other);
+    if (rival < 0 || merged->open)
+        return rival;
+    return st_schema_is_undone(merged, st_schema_find_table(other, type->table)->properties[rival].id) ? rival : -1;
+}
+
+bool mrg_has_rival(const mrg_job *job, const st_type_def *type)
+{
+    for (uint32_t side = MRG_SOURCE; mrg_stored_side(job, side); side++)
+        for (uint32_t i = 0; i < type->property_count && mrg_shown_side(job, side)->recast; i++)
+            if (mrg_rival(mrg_schema(job), type, i, st_snapshot_view(mrg_stored_side(job, side))->schema) >= 0)
+                return true;
+    return false;
+}
+
 const char *mrg_name_in(const st_schema *schema, const st_type_def *type, const char *name, const st_schema *other)
 {
     const st_type_def *there = st_schema_find_table(other, type->table);
@@ -155,7 +172,7 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
     bool has_labels = false;
     *ret_element = (mrg_element){.exists = place != ST_NOWHERE};
     for (uint32_t i = 0; i < type->property_count && ret_element->exists; i++) {
-        const int rival = stored ? st_property_rival(reader->schema, type, i, stored->schema) : -1;
+        const int rival = stored ? mrg_rival(reader->schema, type, i, stored->schema) : -1;
         st_table_reader *from = rival < 0 ? reader : stored;
         const uint32_t property = rival < 0 ? i : (uint32_t)rival;
         st_row_key cell;
@@ -167,6 +184,8 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
         has_labels |= strcmp(type->properties[i].name, ST_PROPERTY_LABELS) == 0;
         st_property shown = from->type->properties[property];
         shown.name = type->properties[i].name;
+        if (!reader->schema->open) /* a rival's value cannot spill, so it is converted */
+            shown.type = type->properties[i].type;
         PF_TRY(strcmp(shown.name, ST_PROPERTY_EXTRA) == 0
                    ? add_members(room, ret_element, reader->schema, stored, &cell, err)
                    : add_cell(room, ret_element, &shown, &cell, err));
@@ -174,6 +193,16 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
     for (uint32_t i = 0; i < st_type_label_count(type) && ret_element->exists && !has_labels; i++)
         PF_TRY(add(room, ret_element, (mrg_item){.kind = MRG_LABEL, .name = text_of(st_type_label(type, i))}, err));
     return SLUICE_OK;
+}
+
+sluice_status mrg_element_add_stored(mrg_room *room, st_table_reader *stored, uint64_t place, uint32_t property,
+                                     mrg_element *element, sluice_error *err)
+{
+    st_row_key cell;
+    PF_TRY(mrg_read_cell(stored, place, (stored->type->edge ? 2 : 0) + property, &cell, err));
+    if (st_column_is_null(cell.columns[0], cell.row))
+        return SLUICE_OK;
+    return add_property(room, element, &stored->type->properties[property], &cell, err);
 }
 
 sluice_status mrg_row_spills(st_table_reader *reader, uint64_t place, bool *ret_spills, sluice_error *err)

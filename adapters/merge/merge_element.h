@@ -48,11 +48,18 @@ static inline bool mrg_pairs_rows(const mrg_job *job, const st_type_def *type)
     return mrg_schema(job)->open || st_type_find_property(type, ST_PROPERTY_TWINS) >= 0;
 }
 
+/* The column of `other` whose values belong to this property of the merged schema, or -1. A closed schema has only the rivals
+ * that a merge has joined (merge_types.h). */
+int mrg_rival(const st_schema *merged, const st_type_def *type, uint32_t property, const st_schema *other);
+bool mrg_has_rival(const mrg_job *job, const st_type_def *type); /* in the source or an ancestor */
 /* The name that a property of this type of `schema` has in `other`, where it may have a rival. Unchanged if it is absent. */
 const char *mrg_name_in(const st_schema *schema, const st_type_def *type, const char *name, const st_schema *other);
 /* `stored` may be NULL. It reads the same table under its own schema, for what the merge has displaced or renamed. */
 sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table_reader *stored, uint64_t place,
                                mrg_element *ret_element, sluice_error *err);
+/* Adds the row's value of a property of `stored` that is not hidden, unless it is null. */
+sluice_status mrg_element_add_stored(mrg_room *room, st_table_reader *stored, uint64_t place, uint32_t property,
+                                     mrg_element *element, sluice_error *err);
 /* May the row have properties outside its columns? */
 sluice_status mrg_row_spills(st_table_reader *reader, uint64_t place, bool *ret_spills, sluice_error *err);
 sluice_status mrg_element_identify(st_table_reader *reader, uint64_t place, mrg_element *element, sluice_error *err);

@@ -3,6 +3,7 @@
 #include "adapters/merge/merge_convert.h"
 #include "adapters/merge/merge_types.h"
 #include "adapters/schema/schema_rewrite.h"
+#include "platform/check.h"
 #include "store/schema/constant.h"
 #include <stdio.h>
 
@@ -63,11 +64,25 @@ typedef struct value_check {
     st_converter converter;
 } value_check;
 
+sluice_status mrg_report_inexact(mrg_job *job, st_table_reader *reader, uint64_t place, const char *property,
+                                 st_type type, st_datum value, sluice_error *err)
+{
+    const int column = st_type_find_property(reader->type, property);
+    char text[192];
+    PF_ALWAYS(column >= 0);
+    (void)snprintf(text, sizeof text, "its value does not convert exactly from %s to %s", st_type_name(type),
+                   st_type_name(reader->type->properties[column].type));
+    PF_TRY(mrg_conflict(job, CO_CONFLICT_SCHEMA, reader, place, property, &st_snapshot_view(job->write->base)->head,
+                        &job->result->source_head, text, err));
+    mrg_advise_last(job, REMEDY, UNDO_REMEDY);
+    return mrg_conflict_datum(job, CO_SIDE_THEIRS, type, value, err);
+}
+
 static sluice_status check_value(value_check *check, uint64_t place, uint32_t index, sluice_error *err)
 {
     mrg_job *job = check->job;
     const st_property *property = &check->type->properties[index];
-    char text[192];
+    pf_buffer copy = {0};
     st_row_key cell;
     st_type type;
     st_datum value;
@@ -77,14 +92,12 @@ static sluice_status check_value(value_check *check, uint64_t place, uint32_t in
     PF_TRY(mrg_convert_cell(&check->converter, cell.columns[0], cell.row, property->type, &type, &value, err));
     if (st_type_reads_as(type, property->type))
         return SLUICE_OK;
-    (void)snprintf(text, sizeof text, "its value does not convert exactly from %s to %s", st_type_name(type),
-                   st_type_name(property->type));
-    PF_TRY(mrg_conflict(job, CO_CONFLICT_SCHEMA, check->source, place, property->name,
-                        &st_snapshot_view(job->write->base)->head, &job->result->source_head, text, err));
-    mrg_advise_last(job, REMEDY, UNDO_REMEDY);
-    /* Naming the row may have closed its fragment. */
-    PF_TRY(mrg_read_cell(check->source, place, (check->type->edge ? 2 : 0) + index, &cell, err));
-    return mrg_conflict_datum(job, CO_SIDE_THEIRS, type, st_column_datum(cell.columns[0], cell.row), err);
+    PF_TRY(pf_buffer_append(&copy, value.bytes, value.length, err)); /* naming the row may close its fragment */
+    if (value.length > 0)
+        value.bytes = copy.data;
+    const sluice_status status = mrg_report_inexact(job, check->source, place, property->name, type, value, err);
+    pf_buffer_free(&copy);
+    return status;
 }
 
 static sluice_status check_values(value_check *check, const st_row_set *places, uint32_t index, sluice_error *err)

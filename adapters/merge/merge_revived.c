@@ -5,6 +5,8 @@
  * that `schema apply` dropped. The schemas show which those are (st_schema_mark_undone), because gc may have removed the
  * commits.
  *
+ * A closed graph revives only a column that no base has: one side has added it by --evolve, and the other has done and undone that.
+ *
  * Invariant: the remains of dropped data, which stay in a side's files, never reappear.
  *
  * | Remains of | In the target                                 | In another side                       |
@@ -14,6 +16,7 @@
  */
 #include "adapters/common/recast.h"
 #include "adapters/common/schema_check.h"
+#include "adapters/merge/merge_element.h"
 #include "adapters/merge/merge_history.h"
 #include "store/read/reader.h"
 #include "store/schema/grow.h"
@@ -147,11 +150,68 @@ static sluice_status note_dropped(mrg_job *job, const st_snapshot *side, sluice_
     return SLUICE_OK;
 }
 
+static bool has_column(const st_snapshot *side, uint64_t id)
+{
+    const st_schema *schema = st_snapshot_view(side)->schema;
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        if (st_type_find_property_id(&schema->types[i], id) >= 0)
+            return true;
+    return false;
+}
+
+/* note_dropped for a closed graph. Sets *spares if an id stays out, because it is a new column of the other side. */
+static sluice_status note_dropped_closed(mrg_job *job, uint32_t side, bool *spares, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(mrg_stored_side(job, side))->schema;
+    for (uint32_t i = 0; i < schema->retired_count; i++) {
+        bool is_new = has_column(other_side(job, side), schema->retired[i]);
+        for (uint32_t k = 0; k < job->base_count && is_new; k++)
+            is_new = !has_column(job->bases[k].snapshot, schema->retired[i]);
+        *spares |= is_new;
+        if (!is_new)
+            PF_TRY(pf_number_map_add(&job->dropped, schema->retired[i], 0, err));
+    }
+    return SLUICE_OK;
+}
+
+static bool has_joined_column(const mrg_job *job)
+{
+    const st_schema *merged = mrg_schema(job);
+    for (const st_type_def *type = merged->types; type < merged->types + merged->type_count; type++)
+        if (mrg_has_rival(job, type))
+            return true;
+    return false;
+}
+
+static sluice_status merge_again(mrg_job *job, sluice_error *err)
+{
+    mrg_drop_schema(job);
+    mrg_conflicts_drop(job->result);
+    return mrg_merge_schema(job, err);
+}
+
+/* A joined column (merge_types.h) counts as revived: a base may have remains of it, and no table can be taken as it is. */
+static sluice_status revive_closed(mrg_job *job, sluice_error *err)
+{
+    bool spares = false;
+    job->revives = has_joined_column(job);
+    if (!job->revives && job->result->conflicts_found == 0)
+        return SLUICE_OK;
+    PF_TRY(note_dropped_closed(job, MRG_TARGET, &spares, err));
+    PF_TRY(note_dropped_closed(job, MRG_SOURCE, &spares, err));
+    if (!job->revives && spares)
+        PF_TRY(mrg_drops_by_revert(job, &job->revives, err));
+    return job->revives ? merge_again(job, err) : SLUICE_OK;
+}
+
 sluice_status mrg_revive(mrg_job *job, sluice_error *err)
 {
     PF_ASSERT(!job->revives);
-    if (!st_snapshot_view(job->write->base)->schema->open || !st_snapshot_view(job->source.snapshot)->schema->open)
+    const bool is_open = st_snapshot_view(job->write->base)->schema->open;
+    if (is_open != st_snapshot_view(job->source.snapshot)->schema->open)
         return SLUICE_OK;
+    if (!is_open)
+        return revive_closed(job, err);
     bool is_needed = job->result->conflicts_found > 0;
     PF_TRY(seek_needed_column(job, MRG_TARGET, &is_needed, err));
     PF_TRY(seek_needed_column(job, MRG_SOURCE, &is_needed, err));
@@ -162,9 +222,7 @@ sluice_status mrg_revive(mrg_job *job, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(note_dropped(job, job->write->base, err));
     PF_TRY(note_dropped(job, job->source.snapshot, err));
-    mrg_drop_schema(job);
-    mrg_conflicts_drop(job->result);
-    return mrg_merge_schema(job, err);
+    return merge_again(job, err);
 }
 
 static const st_table_entry *find_remains(const mrg_job *job, uint32_t side, const st_type_def *type)

@@ -319,6 +319,7 @@ static bool has_revived(const group *g)
             st_schema_find_table(st_snapshot_view(mrg_stored_side(g->job, i % 2))->schema, type->table);
         for (uint32_t k = 0; g->has[i / 2] && k < type->property_count; k++)
             has |= !own || st_type_find_property_id(own, type->properties[k].id) < 0;
+        has |= g->has[i / 2] && mrg_has_rival(g->job, type);
     }
     return has;
 }

@@ -8,6 +8,7 @@
  * it since: its definition, or its data (merge_dropped.c).
  */
 #include "adapters/common/schema_check.h"
+#include "adapters/merge/merge_element.h"
 #include "adapters/merge/merge_types.h"
 #include "coord/stages/validate.h"
 #include "platform/check.h"
@@ -178,9 +179,11 @@ static sluice_status cast_all(mrg_job *job, const pf_sha256 *identity, sluice_er
 static bool displaces(const st_schema *before, const st_schema *after, const st_step *step)
 {
     if (step->kind == ST_STEP_ADD_PROPERTY)
-        return st_property_rival(after, step->after, (uint32_t)step->property_after, before) >= 0;
-    return step->kind == ST_STEP_DROP_PROPERTY &&
-           st_property_rival(before, step->before, (uint32_t)step->property_before, after) >= 0;
+        return mrg_rival(after, step->after, (uint32_t)step->property_after, before) >= 0;
+    if (step->kind != ST_STEP_DROP_PROPERTY)
+        return false;
+    const int rival = st_property_rival(before, step->before, (uint32_t)step->property_before, after);
+    return rival >= 0 && (after->open || mrg_rival(after, step->after, (uint32_t)rival, before) >= 0);
 }
 
 /* Nobody has declared the type of an inferred property, so its values in `_extra` need not follow a change of it. */
@@ -191,7 +194,7 @@ static bool keeps_spilled_values(const st_step *step)
            !st_type_key_has(step->after, (uint32_t)step->property_after);
 }
 
-/* A closed graph is not aligned, so the other side's rename would restore a member of `_extra` that this one has removed. */
+/* A closed graph's members are not renamed by alignment, so the other side's rename would restore a member of `_extra` that this one has removed. */
 static sluice_status judge_bases(const mrg_job *job, const st_step *step, bool *in_extra, sluice_error *err)
 {
     for (uint32_t i = 0; i < job->base_count && !*in_extra; i++) {
@@ -220,7 +223,7 @@ static sluice_status judge_side(mrg_job *job, st_snapshot *side, const st_evolut
     for (uint32_t i = 0; i < changes->count; i++) {
         const st_step *step = &changes->steps[i];
         co_schema_step judged;
-        if (job->schema->open && displaces(st_snapshot_view(side)->schema, job->schema, step))
+        if (displaces(st_snapshot_view(side)->schema, job->schema, step))
             continue;
         if (keeps_spilled_values(step))
             continue;

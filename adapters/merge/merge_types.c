@@ -4,6 +4,7 @@
 #include "adapters/merge/undo_job.h"
 #include "store/labels/first_value.h"
 #include "store/schema/constant.h"
+#include "store/schema/grow.h"
 #include "worker/ingest/widen.h"
 
 #define SINGLE_CONSTANTS 4u
@@ -165,14 +166,20 @@ static sluice_status choose_after_two_changes(const contest *of, st_type *ret_ty
     return SLUICE_OK;
 }
 
+/* Under the id of either side. */
+static const st_property *find_contested(const contest *of, const st_schema *base)
+{
+    const st_property *found = mrg_find_property(base, of->table, of->sides[MRG_TARGET]->id);
+    return found ? found : mrg_find_property(base, of->table, of->sides[MRG_SOURCE]->id);
+}
+
 static sluice_status choose_type(contest *of, const st_schema_sides *sides, st_type *ret_type, bool *ret_found,
                                  sluice_error *err)
 {
-    const uint64_t id = of->sides[MRG_TARGET]->id;
-    of->base = mrg_find_property(sides->bases[0], of->table, id);
+    of->base = find_contested(of, sides->bases[0]);
     *ret_found = false;
     for (uint32_t i = 1; i < sides->base_count; i++) {
-        const st_property *other = mrg_find_property(sides->bases[i], of->table, id);
+        const st_property *other = find_contested(of, sides->bases[i]);
         const bool agree = other && of->base ? other->type == of->base->type : other == of->base;
         if (!agree)
             return SLUICE_OK;
@@ -200,13 +207,20 @@ static const st_schema *given_schema(const st_schema_sides *sides, uint32_t side
     return side == MRG_TARGET ? sides->ours : sides->theirs;
 }
 
+static sluice_status copy_sides(typed_sides *all, sluice_error *err)
+{
+    for (uint32_t i = 0; i < all->count; i++)
+        if (!all->copies[i])
+            PF_TRY(st_schema_copy(given_schema(all->given, i), &all->copies[i], err));
+    return SLUICE_OK;
+}
+
 /* With one type on all sides, their defaults and checks are compared by value. */
 static sluice_status impose_type(typed_sides *all, uint64_t table, uint64_t id, st_type type, sluice_error *err)
 {
     bool is_exact = true;
+    PF_TRY(copy_sides(all, err));
     for (uint32_t i = 0; i < all->count; i++) {
-        if (!all->copies[i])
-            PF_TRY(st_schema_copy(given_schema(all->given, i), &all->copies[i], err));
         st_property *property = mrg_find_property(all->copies[i], table, id);
         if (property)
             PF_TRY(check_constants(property, type, &is_exact, err));
@@ -238,6 +252,73 @@ static sluice_status unify_properties(mrg_job *job, typed_sides *all, const st_t
     return SLUICE_OK;
 }
 
+/* ---- one column under two ids ---- */
+
+static sluice_status give_way(typed_sides *all, uint64_t table, uint64_t loser, uint64_t winner, sluice_error *err)
+{
+    PF_TRY(copy_sides(all, err));
+    for (uint32_t i = 0; i < all->count; i++) {
+        st_property *property = mrg_find_property(all->copies[i], table, loser);
+        if (property && !mrg_find_property(all->copies[i], table, winner))
+            property->id = winner;
+    }
+    return st_schema_retire_rival(all->copies[MRG_TARGET], loser, err);
+}
+
+/* Has the other side dropped this column of a base, rather than joined it with its own? */
+static bool was_dropped(const st_schema_sides *sides, uint64_t table, uint64_t id, const st_schema *other)
+{
+    bool is_old = false;
+    for (uint32_t i = 0; i < sides->base_count; i++)
+        is_old |= mrg_find_property(sides->bases[i], table, id) != NULL;
+    return is_old && !st_schema_is_undone(other, id);
+}
+
+static sluice_status join_rivals(contest *of, typed_sides *all, sluice_error *err)
+{
+    const st_property *ours = of->sides[MRG_TARGET], *theirs = of->sides[MRG_SOURCE];
+    st_type type = ours->type;
+    bool found = ours->type == theirs->type;
+    if (was_dropped(all->given, of->table, ours->id, all->given->theirs) ||
+        was_dropped(all->given, of->table, theirs->id, all->given->ours))
+        return SLUICE_OK;
+    if (!found)
+        PF_TRY(choose_type(of, all->given, &type, &found, err));
+    if (!found)
+        return SLUICE_OK;
+    PF_TRY(give_way(all, of->table, theirs->id, ours->id, err));
+    return impose_type(all, of->table, ours->id, type, err);
+}
+
+/* The target's files may still hold the values that it has undone, so the column needs a new id. */
+static sluice_status revive_column(typed_sides *all, uint64_t table, const st_property *kept, sluice_error *err)
+{
+    uint32_t index = 0;
+    PF_TRY(copy_sides(all, err));
+    PF_TRY(st_schema_add_property(all->copies[MRG_TARGET], table, kept->name, kept->type, &index, err));
+    const uint64_t id = st_schema_find_table(all->copies[MRG_TARGET], table)->properties[index].id;
+    return give_way(all, table, kept->id, id, err);
+}
+
+/* An open schema does this in store/schema/merge_rules.c, and spills the values of another type. */
+static sluice_status join_columns(mrg_job *job, typed_sides *all, const st_type_def *ours, sluice_error *err)
+{
+    const st_schema_sides *sides = all->given;
+    const st_type_def *theirs = st_schema_find_table(sides->theirs, ours->table);
+    for (uint32_t i = 0; theirs && i < theirs->property_count; i++) {
+        const st_property *property = &theirs->properties[i];
+        if (st_type_key_has(theirs, i))
+            continue;
+        const int rival = st_property_rival(sides->theirs, theirs, i, sides->ours);
+        const bool is_revived = st_merge_revives(sides, property->id) && st_property_has_remains(property, sides->ours);
+        if (rival >= 0 && !st_type_key_has(ours, (uint32_t)rival))
+            PF_TRY(join_rivals(&(contest){job, ours->table, .sides = {&ours->properties[rival], property}}, all, err));
+        else if (is_revived && st_type_find_property(ours, property->name) < 0)
+            PF_TRY(revive_column(all, ours->table, property, err));
+    }
+    return SLUICE_OK;
+}
+
 sluice_status mrg_merge_typed(mrg_job *job, const st_schema_sides *sides, st_schema_clash_fn *clash,
                               st_schema **ret_merged, sluice_error *err)
 {
@@ -246,6 +327,8 @@ sluice_status mrg_merge_typed(mrg_job *job, const st_schema_sides *sides, st_sch
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < sides->ours->type_count; i++)
         PF_GOTO(status, done, unify_properties(job, &all, &sides->ours->types[i], err));
+    for (uint32_t i = 0; i < sides->ours->type_count && !sides->ours->open && !sides->theirs->open; i++)
+        PF_GOTO(status, done, join_columns(job, &all, &sides->ours->types[i], err));
     if (all.copies[MRG_TARGET]) {
         typed.ours = all.copies[MRG_TARGET];
         typed.theirs = all.copies[MRG_SOURCE];

@@ -10,6 +10,10 @@
  * | reverted its growth      | kept it, and may depend on its values | the grown one                    |
  * | grew it or reverted that | likewise                              | the narrowest that holds both    |
  * | changed it               | changed it otherwise                  | none: the schemas conflict       |
+ *
+ * A column's id depends on its first type, so two sides of a closed graph can add one column under two ids. If the table above
+ * gives them a type, they are *joined*: the source's gives way to the target's, and merge_align.c converts its values. The merged
+ * schema marks the id that gave way, so that later merges can distinguish it from a column that was dropped and added again.
  */
 #ifndef ADAPTERS_MERGE_MERGE_TYPES_H
 #define ADAPTERS_MERGE_MERGE_TYPES_H

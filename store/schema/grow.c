@@ -9,6 +9,7 @@
 #include "store/format/utf8.h"
 #include "store/schema/copy.h"
 #include "store/schema/extra.h"
+#include "store/schema/merge.h"
 #include "store/schema/rules.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -77,6 +78,13 @@ sluice_status st_schema_mark_undone(st_schema *schema, const st_schema *a, const
         if (!st_schema_is_retired(a, schema->retired[i]) && !st_schema_is_retired(b, schema->retired[i]))
             PF_TRY(st_schema_retire(schema, schema->retired[i] + UNDONE, err));
     return SLUICE_OK;
+}
+
+sluice_status st_schema_retire_rival(st_schema *schema, uint64_t id, sluice_error *err)
+{
+    PF_ASSERT(id >= ST_DERIVED_ID_FIRST);
+    PF_TRY(st_schema_retire(schema, id, err));
+    return st_schema_retire(schema, id + UNDONE, err);
 }
 
 bool st_schema_is_undone(const st_schema *schema, uint64_t id)

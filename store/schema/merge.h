@@ -57,6 +57,8 @@ sluice_status st_schema_merge(const st_schema_sides *sides, st_schema_clash_fn *
 /* Rivals are revivable columns of one table that have different ids and one name, up to a rename
  * (merge_renames.h). Returns the rival that this property of a type of `schema` has in `other`, or -1. */
 int st_property_rival(const st_schema *schema, const st_type_def *type, uint32_t property, const st_schema *other);
+/* Retires the unused id of a column that has given way to a rival, and marks it as undone, also in a closed schema (grow.c). */
+sluice_status st_schema_retire_rival(st_schema *schema, uint64_t id, sluice_error *err);
 /* Gives its constants the property's type, after that was widened. */
 void st_property_widen_constants(st_property *property);
 

@@ -86,6 +86,12 @@ class Cases(ProgramTest):
     def test_declared_types(self):
         self.run_file("declared_types.txt")
 
+    def test_added_columns(self):
+        self.run_file("added_columns.txt")
+
+    def test_moved_vectors(self):
+        self.run_file("moved_vectors.txt")
+
     def test_kept_rows(self):
         self.run_file("kept.txt")
 
