@@ -14,6 +14,8 @@ sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, slui
 sluice_status mrg_was_reverted(mrg_job *job, bool source, uint64_t table, bool *ret_was, sluice_error *err);
 /* May reverts have dropped what a side lacks? Not if the sides certainly have none, but have a `schema apply`. */
 sluice_status mrg_drops_by_revert(mrg_job *job, bool *ret_may, sluice_error *err);
+/* May the source, or else the target, have a `schema apply`? The source of an undo may. */
+sluice_status mrg_may_have_applied(mrg_job *job, bool source, bool *ret_may, sluice_error *err);
 
 /* Calls `each` for the commits that `own` has and `other` lacks, until it sets *stop. Sets *has_gaps if gc has dropped
  * the records of some. It skips the branches that gc has removed, which the merges that brought them still name. */

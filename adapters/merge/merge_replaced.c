@@ -79,6 +79,15 @@ static sluice_status judge_dropping(search *s, const st_record *record, const st
     return SLUICE_OK;
 }
 
+static sluice_status judge_applying(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                    sluice_error *err)
+{
+    (void)record, (void)index, (void)err;
+    if (strcmp(commit->kind, "schema") == 0)
+        s->found = CERTAIN;
+    return SLUICE_OK;
+}
+
 /* An overwrite of an empty table differs from an insert only by its change set. */
 static sluice_status judge_replacing(search *s, const st_record *record, const st_commit *commit, uint32_t index,
                                      sluice_error *err)
@@ -261,6 +270,14 @@ sluice_status mrg_drops_by_revert(mrg_job *job, bool *ret_may, sluice_error *err
     PF_TRY(search_side(&s, false, err));
     PF_TRY(search_side(&s, true, err));
     *ret_may = s.found != NONE || !s.applied;
+    return SLUICE_OK;
+}
+
+sluice_status mrg_may_have_applied(mrg_job *job, bool source, bool *ret_may, sluice_error *err)
+{
+    search s = {.job = job, .judge = judge_applying};
+    PF_TRY(search_side(&s, source, err));
+    *ret_may = s.found != NONE || s.has_gaps;
     return SLUICE_OK;
 }
 

@@ -5,7 +5,8 @@
  * that `schema apply` dropped. The schemas show which those are (st_schema_mark_undone), because gc may have removed the
  * commits.
  *
- * A closed graph revives only a column that no base has: one side has added it by --evolve, and the other has done and undone that.
+ * A closed graph marks no ids as undone. It revives only columns, and one that a base has only if the side that dropped it
+ * has no `schema apply` since.
  *
  * Invariant: the remains of dropped data, which stay in a side's files, never reappear.
  *
@@ -159,16 +160,19 @@ static bool has_column(const st_snapshot *side, uint64_t id)
     return false;
 }
 
-/* note_dropped for a closed graph. Sets *spares if an id stays out, because it is a new column of the other side. */
+/* note_dropped for a closed graph. Sets *spares if an id stays out, so that the other side's column may be revived. */
 static sluice_status note_dropped_closed(mrg_job *job, uint32_t side, bool *spares, sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(mrg_stored_side(job, side))->schema;
+    bool may_have_applied = true;
+    if (schema->retired_count > 0 && job->result->conflicts_found > 0)
+        PF_TRY(mrg_may_have_applied(job, side == MRG_SOURCE, &may_have_applied, err));
     for (uint32_t i = 0; i < schema->retired_count; i++) {
-        bool is_new = has_column(other_side(job, side), schema->retired[i]);
-        for (uint32_t k = 0; k < job->base_count && is_new; k++)
-            is_new = !has_column(job->bases[k].snapshot, schema->retired[i]);
-        *spares |= is_new;
-        if (!is_new)
+        bool is_spared = has_column(other_side(job, side), schema->retired[i]);
+        for (uint32_t k = 0; k < job->base_count && is_spared && may_have_applied; k++)
+            is_spared = !has_column(job->bases[k].snapshot, schema->retired[i]);
+        *spares |= is_spared;
+        if (!is_spared)
             PF_TRY(pf_number_map_add(&job->dropped, schema->retired[i], 0, err));
     }
     return SLUICE_OK;
