@@ -124,6 +124,7 @@ static sluice_status may_need_growth(const contest *of, uint32_t keeper, bool *r
         PF_TRY(mrg_has_changed(job, kept, of->table, MRG_ANY_CHANGE, &has_changed, err));
     if (!has_changed)
         return SLUICE_OK;
+    *ret_may = of->sides[keeper]->id != of->sides[reverter]->id; /* a diff does not compare joined columns */
     return mrg_seek_change(job, kept, mrg_stored_side(job, reverter), of->table, MRG_ANY_CHANGE, ret_may, err);
 }
 
