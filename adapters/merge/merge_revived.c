@@ -5,8 +5,8 @@
  * that `schema apply` dropped. The schemas show which those are (st_schema_mark_undone), because gc may have removed the
  * commits.
  *
- * A closed graph marks no ids as undone. It revives only columns, and one that a base has only if the side that dropped it
- * has no `schema apply` since.
+ * A closed graph marks as undone only the ids of joined columns. It revives only columns, and one that a base has only if the
+ * side that dropped it has no `schema apply` since.
  *
  * Invariant: the remains of dropped data, which stay in a side's files, never reappear.
  *
@@ -116,8 +116,10 @@ static bool is_reverted(const mrg_job *job, uint32_t keeper, const st_type_def *
 {
     const st_schema *own = st_snapshot_view(mrg_stored_side(job, keeper))->schema;
     const st_property *property = &type->properties[index];
-    if (!st_property_is_revivable(property) ||
-        !st_schema_is_undone(st_snapshot_view(other_side(job, keeper))->schema, property->id))
+    const st_schema *other = st_snapshot_view(other_side(job, keeper))->schema;
+    const bool may_be_undone =
+        other->open ? st_schema_is_undone(other, property->id) : st_schema_is_retired(other, property->id);
+    if (!st_property_is_revivable(property) || !may_be_undone)
         return false;
     const st_type_def *merged = st_schema_find_table(mrg_schema(job), type->table);
     return merged && st_type_find_property_id(merged, property->id) < 0 &&
@@ -136,6 +138,13 @@ static sluice_status seek_needed_column(const mrg_job *job, uint32_t keeper, boo
                 PF_TRY(needs_column(job, keeper, job->bases[k].snapshot, type, i, needs, err));
         }
     return SLUICE_OK;
+}
+
+static sluice_status may_need_revival(const mrg_job *job, bool *ret_may, sluice_error *err)
+{
+    *ret_may = job->result->conflicts_found > 0;
+    PF_TRY(seek_needed_column(job, MRG_TARGET, ret_may, err));
+    return seek_needed_column(job, MRG_SOURCE, ret_may, err);
 }
 
 /* ---- reviving ---- */
@@ -161,11 +170,11 @@ static bool has_column(const st_snapshot *side, uint64_t id)
 }
 
 /* note_dropped for a closed graph. Sets *spares if an id stays out, so that the other side's column may be revived. */
-static sluice_status note_dropped_closed(mrg_job *job, uint32_t side, bool *spares, sluice_error *err)
+static sluice_status note_dropped_closed(mrg_job *job, uint32_t side, bool is_needed, bool *spares, sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(mrg_stored_side(job, side))->schema;
     bool may_have_applied = true;
-    if (schema->retired_count > 0 && job->result->conflicts_found > 0)
+    if (schema->retired_count > 0 && is_needed)
         PF_TRY(mrg_may_have_applied(job, side == MRG_SOURCE, &may_have_applied, err));
     for (uint32_t i = 0; i < schema->retired_count; i++) {
         bool is_spared = has_column(other_side(job, side), schema->retired[i]);
@@ -195,14 +204,14 @@ static sluice_status merge_again(mrg_job *job, sluice_error *err)
 }
 
 /* A joined column (merge_types.h) counts as revived: a base may have remains of it, and no table can be taken as it is. */
-static sluice_status revive_closed(mrg_job *job, sluice_error *err)
+static sluice_status revive_closed(mrg_job *job, bool is_needed, sluice_error *err)
 {
     bool spares = false;
     job->revives = has_joined_column(job);
-    if (!job->revives && job->result->conflicts_found == 0)
+    if (!job->revives && !is_needed)
         return SLUICE_OK;
-    PF_TRY(note_dropped_closed(job, MRG_TARGET, &spares, err));
-    PF_TRY(note_dropped_closed(job, MRG_SOURCE, &spares, err));
+    PF_TRY(note_dropped_closed(job, MRG_TARGET, is_needed, &spares, err));
+    PF_TRY(note_dropped_closed(job, MRG_SOURCE, is_needed, &spares, err));
     if (!job->revives && spares)
         PF_TRY(mrg_drops_by_revert(job, &job->revives, err));
     return job->revives ? merge_again(job, err) : SLUICE_OK;
@@ -214,11 +223,10 @@ sluice_status mrg_revive(mrg_job *job, sluice_error *err)
     const bool is_open = st_snapshot_view(job->write->base)->schema->open;
     if (is_open != st_snapshot_view(job->source.snapshot)->schema->open)
         return SLUICE_OK;
+    bool is_needed = false;
+    PF_TRY(may_need_revival(job, &is_needed, err));
     if (!is_open)
-        return revive_closed(job, err);
-    bool is_needed = job->result->conflicts_found > 0;
-    PF_TRY(seek_needed_column(job, MRG_TARGET, &is_needed, err));
-    PF_TRY(seek_needed_column(job, MRG_SOURCE, &is_needed, err));
+        return revive_closed(job, is_needed, err);
     if (!is_needed)
         return SLUICE_OK;
     PF_TRY(mrg_drops_by_revert(job, &job->revives, err));
