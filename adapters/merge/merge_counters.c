@@ -150,16 +150,32 @@ static bool states_values(const st_commit *commit)
     return commit->edit_count > 0;
 }
 
-/* The mark that holds only for the counters of this job. */
+/* With NULL, for any property. Unlike mrg_has_sums, it holds before any type has the property, as when a fast-forward brings
+ * the first counter. */
+static bool is_named_by_sum(const mrg_job *job, const char *property)
+{
+    for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
+        for (uint32_t i = 0; i < job->rules[origin].count; i++) {
+            const st_property_rule *rule = &job->rules[origin].items[i];
+            if (rule->settlement == ST_SETTLE_SUM && (!property || strcmp(rule->property, property) == 0))
+                return true;
+        }
+    return false;
+}
+
+/* The mark that holds only under this job's rules `sum`, and the rules that may override them. */
 static const char *format_mark(const mrg_job *job, char mark[MARK_BYTES])
 {
-    char text[ST_SUBJECT_TEXT];
+    char subject[ST_SUBJECT_TEXT], text[ST_SUBJECT_TEXT + 8];
     uint64_t digest = 0;
     for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
         for (uint32_t i = 0; i < job->rules[origin].count; i++) {
-            const char *subject = st_property_rule_subject(&job->rules[origin].items[i], text);
-            if (job->rules[origin].items[i].settlement == ST_SETTLE_SUM)
-                digest += pf_xxh64_of(subject, strlen(subject));
+            const st_property_rule *rule = &job->rules[origin].items[i];
+            if (rule->settlement != ST_SETTLE_SUM && !is_named_by_sum(job, rule->property))
+                continue;
+            (void)snprintf(text, sizeof text, "%s=%s", st_property_rule_subject(rule, subject),
+                           rule->settlement == ST_SETTLE_SUM ? "sum" : "other");
+            digest += pf_xxh64_of(text, strlen(text));
         }
     (void)snprintf(mark, MARK_BYTES, "increments of %016" PRIx64 "\n", digest);
     return mark;
@@ -223,21 +239,11 @@ static sluice_status judge_new_commit(void *context, const st_reach *place, cons
     return SLUICE_OK;
 }
 
-/* Unlike mrg_has_sums, it holds before any type has the property, as when a fast-forward brings the first counter. */
-static bool names_sum(const mrg_job *job)
-{
-    for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
-        for (uint32_t i = 0; i < job->rules[origin].count; i++)
-            if (job->rules[origin].items[i].settlement == ST_SETTLE_SUM)
-                return true;
-    return false;
-}
-
 sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice_error *err)
 {
     new_commits all = {.job = job};
     char mark[MARK_BYTES];
-    if (!names_sum(job))
+    if (!is_named_by_sum(job, NULL))
         return SLUICE_OK;
     PF_TRY(mrg_visit_commits(job, &job->source_history, target, judge_new_commit, &all, &all.may_set_counter, err));
     if (all.may_set_counter)
