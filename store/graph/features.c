@@ -72,6 +72,15 @@ static bool has_points(const st_schema *before, const st_schema *after)
     return st_schema_has_points(after);
 }
 
+/* A merge must know that a branch may still have such a column under the id that gave way. */
+static bool joins_columns(const st_schema *before, const st_schema *after)
+{
+    for (uint32_t i = 0; i < after->retired_count && !before->open && !after->open; i++)
+        if (st_schema_is_undone(after, after->retired[i]) && !st_schema_is_undone(before, after->retired[i]))
+            return true;
+    return false;
+}
+
 const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_DERIVED_IDS] = {"derived-ids", .mark = MARK(0), .used_by = has_derived_ids},
     [ST_FEATURE_REWRITTEN_TYPES] = {"rewritten-types", .readers = true, .mark = MARK(1), .used_by = rewrites_types},
@@ -81,6 +90,7 @@ const st_feature st_features[ST_FEATURE_COUNT] = {
     [ST_FEATURE_BORROWED_COLUMNS] = {"borrowed-columns", .readers = true},
     [ST_FEATURE_MERGE_RULES] = {"merge-rules", .readers = true, .used_by = has_merge_rules},
     [ST_FEATURE_POINTS] = {"points", .readers = true, .used_by = has_points},
+    [ST_FEATURE_JOINED_COLUMNS] = {"joined-columns", .used_by = joins_columns},
 };
 _Static_assert(ST_FEATURE_COUNT <= 8 * sizeof(st_feature_set), "a set has a bit for each feature");
 

@@ -25,6 +25,7 @@ typedef enum st_feature_id {
     ST_FEATURE_BORROWED_COLUMNS,
     ST_FEATURE_MERGE_RULES,
     ST_FEATURE_POINTS,
+    ST_FEATURE_JOINED_COLUMNS,
     ST_FEATURE_COUNT
 } st_feature_id;
 typedef uint32_t st_feature_set; /* never stored */
