@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define RELOAD_REMEDY                                                                                                  \
-    "to get the data back, save it with `sluice scan GRAPH TYPE --at COMMIT~1`, add the property or type again with "  \
+    "to get the data back, save it with `scan --at COMMIT~1`, add the property or type again with "                    \
     "`schema apply`, and load the data with --mode upsert"
 #define CORRECT_REMEDY "first undo that revert, or correct the rows with a new write instead"
 

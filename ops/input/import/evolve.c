@@ -66,7 +66,7 @@ sluice_status imp_check_blocked_retype(imp_inference *in, const st_type_def *typ
     return imp_add_finding(in, OP_WARN_NUMBERS_AS_TEXT,
                            imp_format(job,
                                       "the values of %s.%s are stored as text, since its string column cannot change "
-                                      "its type while other writers' values lie in _extra; convert those with SET and "
+                                      "its type while other writers' values lie outside it; convert those with SET and "
                                       "toString(), and then make it %s with `sluice schema apply`",
                                       type->name, name, st_type_name(imp_values_type(&property->values))),
                            err);
