@@ -1,9 +1,9 @@
 /*
- * An Arrow or Parquet input of a load: opened once in each process, and where in its chunks the rows lie.
+ * An Arrow or Parquet input of a load. Each process opens it once. This file also assigns its rows to chunks.
  *
- * A batch lies in the chunks that its bytes span, row i of n of its bytes at the i-th n-th of them; of a compressed
- * batch of at most two chunks, all rows lie where it begins, since a reader must decompress those that it skips. Damage is
- * a record of its own, behind the last row before it, which cannot be read.
+ * A batch's rows are spread evenly over the chunks that its bytes span: row i of n lies at the fraction i/n of those
+ * bytes. But if a compressed batch spans at most two chunks, all its rows lie at its start, since a reader must
+ * decompress the rows that it skips. Damage counts as one unreadable record, after the last row before it.
  */
 #ifndef WORKER_INGEST_ARROW_INPUT_H
 #define WORKER_INGEST_ARROW_INPUT_H

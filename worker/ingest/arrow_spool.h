@@ -1,10 +1,10 @@
 /*
- * Batches that a producer in the same process hands over (Arrow C stream) as an IPC stream, which a load then takes
- * like any other Arrow input: worker processes cannot call the producer.
+ * Writes the batches of a producer in the same process (an Arrow C stream) as an IPC stream, because worker processes
+ * cannot call the producer. A load then reads it like any other Arrow input.
  *
- * The stream is written with the widest type of each kind (int64, uint64, utf8 ...), dictionaries resolved, members of
- * endpoints as columns "from.A" and nested values as JSON; by the rules of loading (arrow_rules.h) that makes no
- * difference to the rows.
+ * The stream has the widest type of each kind (int64, uint64, utf8 and so on), resolved dictionaries, members of
+ * endpoints as columns "from.A", and nested values as JSON. Under the conversion rules (arrow_rules.h), this does not
+ * change the loaded rows.
  */
 #ifndef WORKER_INGEST_ARROW_SPOOL_H
 #define WORKER_INGEST_ARROW_SPOOL_H

@@ -1,15 +1,15 @@
 /*
- * The boundary pass: where records begin, found in all chunks of a file at once.
+ * The boundary pass finds where records begin, in all chunks of a file in parallel.
  *
- * A chunk is wk_chunk_size() bytes of the (decompressed) input. Nobody knows in which lexer state a chunk is entered
- * before all chunks before it were read, so each chunk is read for every state at once: one lane per entry state. Lanes
- * that meet in one state go on together (after a few bytes there are seldom more than two: inside and outside quotes).
- * A serial pass over the chunks then follows the true lane of each, and gives every chunk its first record, record
- * number and line.
+ * A chunk is wk_chunk_size() bytes of the decompressed input. The lexer's state at its start is unknown until all
+ * earlier chunks have been read. So each chunk is scanned for every possible start state at once, with one *lane* for
+ * each. Lanes that reach the same state merge, and after a few bytes there are seldom more than two: inside and outside
+ * quotes. A serial pass then follows the true lane of each chunk, and gives it its first record, record number and
+ * line.
  *
- * A record belongs to the chunk in which its first byte lies. For a CR that begins a line, the byte behind decides
- * whether it begins a record; so the end of a chunk is told the next byte of the file. The result does not depend on
- * how a chunk is cut into pieces for wk_boundary_feed.
+ * A record belongs to the chunk that has its first byte. Whether a CR at the start of a line begins a record depends on
+ * the next byte, so the end of a chunk is given the file's next byte. The result does not depend on how a chunk is
+ * split into pieces for wk_boundary_feed.
  */
 #ifndef WORKER_INGEST_BOUNDARY_H
 #define WORKER_INGEST_BOUNDARY_H

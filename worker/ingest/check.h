@@ -1,6 +1,6 @@
 /*
- * Checks of single values, as the schema declares them: minimum, maximum, enumeration, length, pattern; and what every
- * key has to keep: no NaN and no infinity.
+ * Checks single values against the schema: minimum, maximum, enumeration, length and pattern. Also checks that no key
+ * is NaN or infinite.
  */
 #ifndef WORKER_INGEST_CHECK_H
 #define WORKER_INGEST_CHECK_H

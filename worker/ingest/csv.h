@@ -1,10 +1,10 @@
 /*
- * The record reader of CSV: records one after the other from a place in a source, split into fields in one buffer.
+ * The CSV record reader. It reads consecutive records from an offset in a source, and splits them into fields in one
+ * buffer.
  *
- * The buffer holds the record being read and what was read ahead; a record that does not fit makes it grow, up to a
- * limit. A field's text is a slice of the buffer: quotes are left out, doubled quotes and escapes are resolved in place
- * when it is asked for. The lexer's state is kept across reads, so a record is scanned once however it is cut into
- * pieces.
+ * The buffer holds the current record and the read-ahead. It grows, up to a limit, if a record does not fit. A field's
+ * text is a slice of the buffer without the enclosing quotes. Doubled quotes and escapes are resolved in place, on
+ * request. The lexer's state is kept across reads, so a record is scanned once however it is split.
  */
 #ifndef WORKER_INGEST_CSV_H
 #define WORKER_INGEST_CSV_H

@@ -1,10 +1,9 @@
 /*
- * Faults of the input: what is wrong, and where.
+ * Faults in the input: their cause and location.
  *
- * Every rule reports faults of this form, and of all of them the least by (argument, record, column) is the one that a
- * strict load ends with, at any worker count. Two faults of one place are ordered by the rule that found them (row
- * rules come before key rules). The text names column, value and rule; file and line are put in front when the error is
- * made.
+ * Every rule reports faults in this form. A strict load fails with the first by (argument, record, column), whatever
+ * the number of workers. Two faults at one location are ordered by their rules, row rules before key rules. The text
+ * names the column, value and rule. The file and line are prepended when the error is built.
  */
 #ifndef WORKER_INGEST_FAULT_H
 #define WORKER_INGEST_FAULT_H

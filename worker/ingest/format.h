@@ -1,10 +1,10 @@
 /*
- * Formats: what each kind of input does in its own way. All else (chunks, tasks, staging, probes, faults, digests) is
- * the same for all of them.
+ * The interface of an input format. Everything else (chunks, tasks, staging, probes, faults, digests) is common to all
+ * formats.
  *
- * An input is a sequence of records, cut by its bytes into chunks. Which records belong to a chunk is the format's
- * rule; it depends on the bytes alone. The format says what the columns of an input are, reads the records of a chunk
- * one after the other, and puts a record into rows.
+ * An input is a sequence of records, and is split into chunks by byte offset. The format decides which records belong
+ * to a chunk, from the bytes alone. It also reports an input's columns, reads a chunk's records in order, and appends
+ * each record to the rows.
  */
 #ifndef WORKER_INGEST_FORMAT_H
 #define WORKER_INGEST_FORMAT_H

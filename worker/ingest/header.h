@@ -1,14 +1,14 @@
 /*
- * What the columns of an input are: from its header (or --columns) to the columns of the type.
+ * Maps the columns of an input, from its header or --columns, to the columns of the type.
  *
  * Plain names are properties; on edges also `from` and `to`, their usual synonyms (src/dst, source/target) where the
  * type has no property of that name, and `from.A` for a member of a key. Headers in the style of neo4j-admin are
  * understood: `name:type`, `x:ID(Space)`, `:START_ID(Space)`, `:END_ID(Space)`, `:LABEL`, `:TYPE`, `:IGNORE`; the type
- * behind the colon must be a known word, and the schema decides. A column without a name is ignored as long as it is
+ * after the colon must be a known word, and the schema decides. A column without a name is ignored as long as it is
  * empty. No column is taken twice, none silently dropped: a name that the type does not know is a fault unless
  * --ignore-unknown.
  *
- * Whatever else a heading says is followed or refused, never ignored: `[]` (list items joined by ";"), id spaces, and the
+ * Every other part of a column name is followed or refused, never ignored: `[]` (list items joined by ";"), id spaces, and the
  * options {timezone:+02:00}, {separator:|} and {empty:null} (an empty field is null even where there is a default).
  */
 #ifndef WORKER_INGEST_HEADER_H

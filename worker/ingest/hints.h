@@ -1,6 +1,6 @@
 /*
- * Hints: what helps with a fault of an input. Each, followed, makes the load go on: a flag to add to the command, or
- * what to write in the file instead. Faults without a hint of their own get the one of their rule (load_fail).
+ * Hints for faults in an input. Following a hint must let the load continue: it names a flag to add, or what to write
+ * in the file instead. A fault without a hint of its own gets that of its rule (load_fail).
  */
 #ifndef WORKER_INGEST_HINTS_H
 #define WORKER_INGEST_HINTS_H

@@ -1,13 +1,12 @@
 /*
- * One line of JSON Lines: an object, as fields with names.
+ * Parses one line of JSON Lines, an object, into named fields.
  *
- * Fields are slices of the line, in its order: strings without their quotes, escapes not yet resolved
- * (WK_FIELD_REWRITE); numbers and words as written; lists and objects from their first to their last byte, well formed.
- * The members of an object that stands for an end of an edge are fields of their own, called from.A and to.A. Names are
- * decoded.
+ * Fields are slices of the line, in order. Strings have no quotes, and their escapes are not yet resolved
+ * (WK_FIELD_REWRITE). Numbers and literals are as written. Lists and objects are complete and well formed. The members
+ * of an object that is an edge's endpoint become separate fields, named from.A and to.A. Names are decoded.
  *
- * Programs write line after line alike. One that differs from the line before in strings, numbers and words alone is
- * well formed as that was and has its names: only its values are read.
+ * Programs usually write every line in the same shape. If a line differs from the previous one only in strings, numbers
+ * and literals, it is also well formed and has the same names, so only its values are read.
  */
 #ifndef WORKER_INGEST_JSONL_H
 #define WORKER_INGEST_JSONL_H

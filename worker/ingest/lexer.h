@@ -1,17 +1,17 @@
 /*
- * The CSV lexer: one small explicit state machine, used by the boundary pass (boundary.h) and the record reader
- * (csv.h).
+ * The CSV lexer: a small, explicit state machine for the boundary pass (boundary.h) and the record reader (csv.h).
  *
- * A byte has a class (delimiter, quote, escape, CR, LF, anything else); (state, class) gives the next state and events.
- * The machine is total: every byte sequence has one reading, however it is cut. Its rules:
- *   - a record ends at LF or CR LF outside quotes, or at the end of the file; CR right before the end of the file
- * counts as a line end. A CR that no LF follows is never a line end: outside quotes it is a fault, inside it is text.
- *   - an empty line (nothing between two line ends) is no record; it is a line.
- *   - a quote opens a quoted field only as the field's first byte; elsewhere in a plain field it is text. Inside quotes
- * a doubled quote is a quote. Text behind a closing quote is a fault of that field, which then goes on as a plain one.
- *   - the escape byte, where one is declared, takes the meaning from a quote, delimiter, CR, LF or escape behind it,
- * inside and outside quotes; before anything else it is text.
- *   - lines are counted by LF, also inside quotes.
+ * Each byte has a class (delimiter, quote, escape, CR, LF or other), and (state, class) gives the next state and
+ * events. The machine is total: every byte sequence has one reading, however it is split. Its rules:
+ *   - A record ends at LF or CR LF outside quotes, or at the end of the file. A CR just before the end of the file is a
+ *     line end too. Any other CR without an LF is a fault outside quotes, and text inside them.
+ *   - An empty line counts as a line, but not as a record.
+ *   - A quote opens a quoted field only as the field's first byte. Elsewhere in an unquoted field it is text. Inside
+ *     quotes, a doubled quote is one quote. Text after a closing quote is a fault of that field, which then continues
+ *     unquoted.
+ *   - A declared escape byte makes a following quote, delimiter, CR, LF or escape literal, inside and outside quotes.
+ *     Before any other byte it is text.
+ *   - Lines are counted by LF, also inside quotes.
  */
 #ifndef WORKER_INGEST_LEXER_H
 #define WORKER_INGEST_LEXER_H

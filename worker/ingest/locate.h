@@ -1,6 +1,6 @@
 /*
- * From a record's number back to the record: for messages and for lists of rejected rows. Rare, so the chunk is simply
- * read again.
+ * Finds a record by its number, for messages and lists of rejected rows. That is rare, so it simply reads the chunk
+ * again.
  */
 #ifndef WORKER_INGEST_LOCATE_H
 #define WORKER_INGEST_LOCATE_H

@@ -1,9 +1,9 @@
 /*
- * Marks: where the bytes of structure are in a text, 64 at a time, as bits.
+ * *Marks* are bit masks of the structural bytes in a text, 64 bytes at a time.
  *
- * Where nothing is escaped and quotes stand around whole fields, which is nearly everywhere, records and fields follow
- * from the marks alone; a block with anything else in it is the state machine's (lexer.h). The same marks are made by
- * every way that a processor has for it; which one is chosen when a lexer is made.
+ * Nearly always nothing is escaped and quotes enclose entire fields, so records and fields follow from the marks alone.
+ * Any other block goes to the state machine (lexer.h). The implementations for all instruction sets give the same
+ * marks, and one is chosen when a lexer is created.
  */
 #ifndef WORKER_INGEST_MARKS_H
 #define WORKER_INGEST_MARKS_H

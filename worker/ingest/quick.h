@@ -1,9 +1,9 @@
 /*
- * Quick values: fields of text in which all is as it is nearly always.
+ * The fast path for ordinary text fields.
  *
- * A field that needs no rewriting and fills a column or an endpoint's member without checks goes straight from the text into that
- * column. Whatever is unusual in the least (no value, one that does not parse) is left to the format's own way, which
- * alone knows faults. So this way says nothing that the other would not.
+ * If a field needs no rewriting, and its column or endpoint member has no checks, it is parsed straight into that
+ * column. Anything unusual, such as a missing value or one that does not parse, is left to the format's general path,
+ * which alone reports faults. So the fast path never changes a result.
  */
 #ifndef WORKER_INGEST_QUICK_H
 #define WORKER_INGEST_QUICK_H

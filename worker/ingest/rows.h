@@ -1,8 +1,8 @@
 /*
- * Rows: records of an input become values of a type's columns, checked by every rule that looks at one record only.
+ * Converts input records to values in a type's columns, and checks every rule that involves only one record.
  *
- * A record is taken whole or not at all: when a value is bad, what was appended for it is taken back, and the fault of
- * its least column is reported. A record with too few or too many values is faulty as a whole.
+ * A record is added completely or not at all. If a value is bad, the record's appended values are removed, and the
+ * fault of its lowest column is reported. Too few or too many values are a fault of the entire record.
  */
 #ifndef WORKER_INGEST_ROWS_H
 #define WORKER_INGEST_ROWS_H

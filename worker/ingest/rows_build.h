@@ -1,6 +1,6 @@
 /*
- * The inside of rows (rows.h), for the formats: a format's `add` appends the values of one record, each by one of
- * these; what no value came for is filled in behind it, and what a bad record has left is taken back.
+ * The internals of rows.h, for the formats. A format's `add` appends each value of a record with one of these
+ * functions. Afterwards the columns without a value are filled in, or the values of a bad record are removed.
  */
 #ifndef WORKER_INGEST_ROWS_BUILD_H
 #define WORKER_INGEST_ROWS_BUILD_H

@@ -1,7 +1,9 @@
 /*
- * A source: the decompressed bytes of one input, to be read at any place by any worker of the job (a plain file as it
- * is; what comes compressed or through a pipe is spooled into the attempt first). Reading is by offset into a caller's
- * buffer and never through a mapping: an input that shrinks under us must be an error, not a signal.
+ * A *source* is the decompressed bytes of one input, which any worker of the job can read at any offset. A plain file
+ * is read directly. Compressed or piped input is first spooled into the attempt.
+ *
+ * Reads copy into the caller's buffer and never use a mapping, so that an input that shrinks causes an error and not a
+ * signal.
  */
 #ifndef WORKER_INGEST_SOURCE_H
 #define WORKER_INGEST_SOURCE_H

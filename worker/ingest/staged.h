@@ -1,6 +1,6 @@
 /*
- * What a row task leaves: the fragment and the runs of one chunk, what was left out, and its least fault; as a result
- * file.
+ * The result of a task that stages rows, and its encoding as a file: one chunk's fragment and runs, its skipped rows,
+ * and its first fault.
  */
 #ifndef WORKER_INGEST_STAGED_H
 #define WORKER_INGEST_STAGED_H

@@ -1,5 +1,6 @@
 /*
- * What the formats of text share: chunks by a lexer, a record reader over one of them, lines, the byte-order mark.
+ * Code that the text formats share: finding chunks with a lexer, reading a chunk's records, lines, and the byte order
+ * mark.
  */
 #ifndef WORKER_INGEST_TEXT_H
 #define WORKER_INGEST_TEXT_H

@@ -1,9 +1,9 @@
 /*
- * Unpacking an input as a stream: gzip (RFC 1952, any number of members) and zstd (any number of frames), or the bytes
- * as they are. One pass, front to end, in memory that does not depend on the input.
+ * Decompresses an input as a stream: gzip (RFC 1952, any number of members), zstd (any number of frames), or
+ * uncompressed bytes. It makes one pass, in memory that does not depend on the input.
  *
- * An input is taken whole or not at all: one that is cut, whose checksum or length is wrong, or that goes on behind its
- * last member with something else ends in an error, whatever it has given until then.
+ * An input is accepted completely or not at all. It fails, whatever it has already produced, if it is truncated, has a
+ * wrong checksum or length, or has other data after its last member.
  */
 #ifndef WORKER_INGEST_UNPACK_H
 #define WORKER_INGEST_UNPACK_H

@@ -1,6 +1,7 @@
 /*
- * The side file that lists the values which the records of an upsert or a sync lack (worker/load/upsert.h). It can be text that can travel to
- * another machine: zstd, then base64. Most inputs lack the same values in every record, so the text is short.
+ * The side file that lists the values which the records of an upsert or a sync omit (worker/load/upsert.h). To send it
+ * to another machine, it can be encoded as text: zstd, then base64. Most inputs omit the same values in every record,
+ * so the text is short.
  */
 #ifndef WORKER_LOAD_ABSENT_H
 #define WORKER_LOAD_ABSENT_H

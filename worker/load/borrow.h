@@ -11,7 +11,7 @@
  *   2. Every other position has the source's values and commit, so the commit can carry it over (adapters/common/carry.h).
  *
  * Large batches of values spill, and so do the arrays with an item for each row of the source (row_array.h).
- * Crash rule: the files are synced, but not their directories. They are litter of the attempt until a commit names them.
+ * Crash rule: the files are synced, but not their directories. They are orphaned unless a commit names them.
  */
 #ifndef WORKER_LOAD_BORROW_H
 #define WORKER_LOAD_BORROW_H

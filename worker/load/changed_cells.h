@@ -1,7 +1,7 @@
 /*
  * Which stored rows an update changes in each property, so that a writer of another property of a row does not conflict.
  *
- * Invariant: a property's set is complete, or has more places than the limit.
+ * Invariant: a property's set is complete, or has more entries than the limit.
  */
 #ifndef WORKER_LOAD_CHANGED_CELLS_H
 #define WORKER_LOAD_CHANGED_CELLS_H

@@ -1,12 +1,13 @@
 /*
- * Completing rows from the base (--mode upsert): what the records of one chunk become under one plan, a slice of its
- * rows after the other, so that memory does not grow with how short they are.
+ * Completes the rows of one chunk from the base, under one plan (--mode upsert). It works on one slice of rows at a
+ * time, so that a chunk of many short records needs no more memory.
  *
- * A row whose key the base does not have is added as it was staged; one whose key is there gets the values that its
- * record does not give (and the key's own) from the base, and is added again under its row id, unless that leaves it as
- * it is. The chunk's own fragment is used as it stands when all of its rows are new; else added and updated rows are
- * written anew, the updated ones in the order of their row ids. Rows that a later one of the same key stands in for are
- * passed over.
+ * A row with a new key is added as it was staged. A row whose key exists takes the key's stored value, and every value
+ * that its record omits, from the base. It is then added again under its row id, unless it is unchanged. A row is
+ * skipped if a later one has the same key.
+ *
+ * If all rows are new, the chunk's staged fragment is used unchanged. Otherwise the added and updated rows are written
+ * to new fragments, the updated ones in order of row id.
  */
 #ifndef WORKER_LOAD_COMPLETE_H
 #define WORKER_LOAD_COMPLETE_H

@@ -1,7 +1,7 @@
 /*
  * The difference between the staged rows of a type and its stored ones (--mode sync), as a partitioned hash join.
  *
- * Each side is numbered through its fragments and cut into slices. One task per slice writes the fingerprints of its
+ * Each side is numbered through its fragments and split into slices. One task per slice writes the fingerprints of its
  * rows, grouped into buckets (fingerprint.c). One task per range of buckets joins both sides (diff.c). Rows are read once
  * and in order, and a task holds about one slice of fingerprints.
  *
@@ -14,8 +14,8 @@
  *
  * A value that its row keeps, of a property that no record gives, counts as null. The members of `_extra` count in any order.
  *
- * Values are equal as st_value_same has it, and keys as st_key_equal has it. Fingerprints stand for them without a
- * second look: 96 bits of XXH3 for an identity, and 64 for the other values of one key. The seed is random for each full pass,
+ * Values are equal as st_value_same has it, and keys as st_key_equal has it. Fingerprints replace them without a
+ * second check: 96 bits of XXH3 for an identity, and 64 for the other values of one key. The seed is random for each full pass,
  * so no pair of rows is mistaken twice.
  */
 #ifndef WORKER_LOAD_DIFF_H

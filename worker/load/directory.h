@@ -1,8 +1,8 @@
 /*
- * Directories: all runs of a side merged into one sorted file of the attempt's folder.
+ * A *directory* is one sorted file of the attempt that merges all runs of one side of a join (side.h).
  *
- * Where each task asks for hashes from all over the range, each would walk or probe all runs, and the time would grow
- * with the product of both sizes. They are merged once, before those tasks; they map the result.
+ * If every task looks up hashes from the whole range, each would have to scan or probe all runs, and the time would
+ * grow with the product of both sizes. So the runs are merged once beforehand, and the tasks map the result.
  */
 #ifndef WORKER_LOAD_DIRECTORY_H
 #define WORKER_LOAD_DIRECTORY_H

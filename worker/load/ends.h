@@ -1,10 +1,12 @@
 /*
- * Ends at a glance: whether the ends of a range are all there, which nearly always they are.
+ * A fast check that all edge endpoints in a range of hashes exist, as they nearly always do.
  *
- * The hashes of the range's nodes go into a table in memory, and those of the ends are looked for in it, run by run, in
- * no order. Where a hash does not prove its key, the table has the keys too (texts.h), and each end is
- * compared with its node's. That all are there says everything; anything else says nothing, and the runs are merged
- * (probe.c), which finds what is missing in the order of the input.
+ * It builds an in-memory table of the hashes of the range's nodes, and looks up the endpoints' hashes, run by run and
+ * in any order. Where equal hashes do not prove equal keys, the table also has the keys (texts.h), and these are
+ * compared.
+ *
+ * Only success is conclusive. After any other result the runs are merged (probe.c), which finds the missing endpoints
+ * in input order.
  */
 #ifndef WORKER_LOAD_ENDS_H
 #define WORKER_LOAD_ENDS_H

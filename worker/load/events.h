@@ -1,9 +1,9 @@
 /*
- * Lists of refused rows: what one task of a skipping load's probes leaves, as a file of the attempt's folder.
+ * Lists of rejected rows. When a load skips bad rows, each probe task writes one as a file of the attempt.
  *
- * A task meets rows in the order of their hashes; whoever needs them asks by item and position. So a list is a sequence
- * of pieces of one size (the last may be shorter), each sorted by (item, position): written with bounded memory, and
- * searched without reading it whole. Entries lie in the file as in memory.
+ * A task finds rows in hash order, but readers look them up by item and position. So a list is a sequence of pieces,
+ * each sorted by (item, position). All pieces but the last have the same size. A list can thus be written in bounded
+ * memory, and searched without reading all of it. Entries have the same layout in the file as in memory.
  */
 #ifndef WORKER_LOAD_EVENTS_H
 #define WORKER_LOAD_EVENTS_H

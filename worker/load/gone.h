@@ -1,7 +1,7 @@
 /*
- * What the rows that an upsert updates (worker/load/complete.h) take out of the base: which rows, where they are, and
- * which unique tuples they give up and take. Each slice leaves this in a file of the attempt's directory, and the files
- * of a type are summed. Rows are kept as sets, so summing costs no work for each row.
+ * Records what an upsert's updates (worker/load/complete.h) remove from the base: the replaced rows, their locations,
+ * and the unique tuples that they release and acquire. Each slice writes this to a file of the attempt, and the files
+ * of a type are then combined. Rows are kept as sets, so combining needs no work for each row.
  */
 #ifndef WORKER_LOAD_GONE_H
 #define WORKER_LOAD_GONE_H

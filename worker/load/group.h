@@ -1,6 +1,6 @@
 /*
- * The different keys among entries of one hash: usually one, but nothing may break when somebody makes hashes collide,
- * so many are found by a second, seeded hash.
+ * Groups the entries of one hash by key. There is usually one key, but crafted input can make hashes collide. So if
+ * there are many, they are looked up by a second, seeded hash.
  */
 #ifndef WORKER_LOAD_GROUP_H
 #define WORKER_LOAD_GROUP_H

@@ -1,5 +1,5 @@
 /*
- * Which rows of a chunk the base has, by their key (--mode upsert): where each of them stands there.
+ * Looks up the keys of a chunk's rows in the base, and reports the location of each stored row (--mode upsert).
  */
 #ifndef WORKER_LOAD_MATCH_H
 #define WORKER_LOAD_MATCH_H

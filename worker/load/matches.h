@@ -3,7 +3,7 @@
  * fragment reads its group from the files of all slices, so the input may have any order.
  *
  * The file has the start of each group and the end of the last, then the groups. One more group follows those of the fragments,
- * and lists the new rows. Rows that are passed over are in no group.
+ * and lists the new rows. Skipped rows are in no group.
  */
 #ifndef WORKER_LOAD_MATCHES_H
 #define WORKER_LOAD_MATCHES_H

@@ -1,11 +1,11 @@
 /*
- * Load-local names of nodes without a key: what an input calls its rows (a column _row_id or :ID), so that edges of the
- * same load can say which they mean. They are not kept.
+ * Temporary names of nodes that have no key. An input names its rows in a column _row_id or :ID, so that edges of the
+ * same load can refer to them. The names are not stored in the graph.
  *
- * Beside a chunk's fragment its names are staged, as a fragment of one column with a sorted run, which nothing ever
- * adds. Rows that names are given for get their ids from a block of the load's own, before the edges are read.
+ * A chunk's names are staged with its fragment, as a one-column fragment with a sorted run, which is never committed.
+ * Named rows get their ids from a block that belongs to the load, before the edges are read.
  *
- * The runs of a type that edges name become a directory (directory.h).
+ * If edges refer to a type, its runs are merged into a directory (directory.h).
  */
 #ifndef WORKER_LOAD_NAMES_H
 #define WORKER_LOAD_NAMES_H

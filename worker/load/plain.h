@@ -1,10 +1,10 @@
 /*
- * Plain copies of the key columns of compressed fragments, for probes that look keys up in the order of their hashes:
- * unpacking a whole column for each of them would take for ever, keeping all columns unpacked would take any memory.
+ * Uncompressed copies of the key columns of compressed fragments, for probes that look up keys in hash order.
+ * Decompressing a column for each lookup would be far too slow, and keeping all columns in memory would be unbounded.
  *
- * A copy is made by whoever needs it first, batch by batch, in the attempt's folder, for everybody who works under the
- * attempt: "local-plain-<table>-<name of the fragment>" says which file of that folder it is. Nobody names it afterwards, so
- * it goes with the folder.
+ * The first process that needs a copy writes it to the attempt's directory, batch by batch, and all processes of the
+ * attempt share it. The file "local-plain-<table>-<name of the fragment>" gives the copy's name. No commit references a
+ * copy, so it is removed with the directory.
  */
 #ifndef WORKER_LOAD_PLAIN_H
 #define WORKER_LOAD_PLAIN_H

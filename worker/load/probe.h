@@ -1,19 +1,18 @@
 /*
- * Probes: the rules that look at more than one record (part of stage B in docs/internals/protocol.md), each over one
- * range of key hashes, so that the ranges of one rule can be checked by different workers and together say the same
- * whatever their number.
+ * Probes check the rules that involve more than one record (part of stage B in docs/internals/protocol.md). Each covers
+ * one range of key hashes, so different workers can check one rule. The result does not depend on the number of ranges.
  *
- *   key       a node's key is new: neither in the base nor earlier in the input
- *   unique    so is a unique tuple (tuples with a null never collide)
- *   ends      the nodes that an edge names exist, in the base or in the input
+ *   key       a node's key is neither in the base nor earlier in the input
+ *   unique    the same for a unique tuple; tuples with a null never collide
+ *   ends      an edge's endpoints exist, in the base or in the input
  *   identity  an edge of a keyed type is new
- *   counts    no node has more edges of a type than it may have, base and input together
- *   stranded  where nodes are replaced, every edge of the base that stays finds its nodes in the input
- *   delete    refuses nothing: reports each row of the base that holds a key of the input, as `other`
+ *   counts    no node exceeds its limit of edges of a type, counting both base and input
+ *   stranded  if nodes are replaced, every remaining edge of the base has its endpoints in the input
+ *   delete    rejects nothing, but reports each row of the base whose key is in the input, as `other`
  *
- * Runs are joined by hash; an equal hash is confirmed on the key itself unless it proves it. What a rule refuses is
- * always the later record: with "insert" the first in order of the input wins. (With "upsert" the last one does: then
- * it is the earlier ones that are reported, with the one that counts, and none is refused.)
+ * Runs are joined by hash. Keys are compared too, unless equal hashes prove equal keys. A rule always rejects the later
+ * record, so in an insert the first in input order wins. In an upsert the last one wins: the earlier ones are reported
+ * together with the winner, and none is rejected.
  */
 #ifndef WORKER_LOAD_PROBE_H
 #define WORKER_LOAD_PROBE_H

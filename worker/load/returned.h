@@ -1,6 +1,6 @@
 /*
- * Unique tuples that come back: an update that is refused leaves its row of the base as it was, with the tuples that it
- * was to give up; rows of the load that have taken one of them are refused then, too.
+ * Rejections that follow from a rejected update. Its stored row stays unchanged, and so keeps the unique tuples that
+ * the update would have released. Any row of the load that took one of those tuples is then rejected too.
  */
 #ifndef WORKER_LOAD_RETURNED_H
 #define WORKER_LOAD_RETURNED_H

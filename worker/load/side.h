@@ -1,10 +1,10 @@
 /*
- * A side of a join: the fragments of one table, either those that this load has staged or those that stand in the base,
- * with their runs and their keys.
+ * One side of a join: the fragments of one table, with their runs and keys. They are either those that this load has
+ * staged, or those of the base.
  *
- * Fragments are numbered from 0 within a side: staged ones in the order of the input (argument, then chunk), those of
- * the base in the order of its list. Rows that are dead (deleted in the base, left out by an earlier phase of the load)
- * are not there. As many fragments are held open as there is memory for.
+ * A side numbers its fragments from 0: staged ones in input order (argument, then chunk), and stored ones in the order
+ * of the base's list. It hides dead rows, which are deleted in the base or were skipped by an earlier phase of the
+ * load. It keeps as many fragments open as memory allows.
  */
 #ifndef WORKER_LOAD_SIDE_H
 #define WORKER_LOAD_SIDE_H

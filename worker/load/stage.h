@@ -1,10 +1,10 @@
 /*
- * Staging a chunk: the records that begin in it are parsed, checked one by one, encoded and written as one fragment
- * with its runs, synced by the process that wrote them. The bytes of fragment and runs are a function of the input and
- * of the schema alone: not of the pieces in which it is read, nor of who works beside.
+ * Stages a chunk. The records that begin in it are parsed, checked one by one, encoded, and written as one fragment
+ * with its runs. The process that writes the files also syncs them. Their bytes depend only on the input and the
+ * schema, not on the sizes of reads or on other workers.
  *
- * Several small inputs of one type can take the place of the chunk. They share batches, and their data records are
- * counted on from the first one's. Faults have the number of their own input and record.
+ * Several small inputs of one type can be staged as one chunk. They share batches, and their data records are numbered
+ * consecutively from those of the first. A fault still has the number of its own input and record.
  */
 #ifndef WORKER_LOAD_STAGE_H
 #define WORKER_LOAD_STAGE_H

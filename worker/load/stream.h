@@ -1,8 +1,8 @@
 /*
- * Sorted entries of many runs as one: by hash, then by fragment, then by position, so that among equal hashes the order
- * is the order of the input. And look-ups of the hashes of another, ascending stream in it.
+ * Merges many runs into one sorted stream. Entries are ordered by hash, fragment and position, so equal hashes come in
+ * input order. The hashes of another ascending stream can be looked up in it.
  *
- * Memory is a few words per run, whatever the runs hold.
+ * It needs a few words of memory for each run, whatever the run's size.
  */
 #ifndef WORKER_LOAD_STREAM_H
 #define WORKER_LOAD_STREAM_H

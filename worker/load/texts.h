@@ -1,6 +1,7 @@
 /*
- * The keys of many rows at once: a single text as it is, any other key as its canonical bytes. Entries of runs come in the order of their hashes, so each row is two
- * misses of the processor's caches, its offset and its bytes: asked for together they overlap.
+ * Fetches the keys of many rows at once: a single string as it is, and any other key as its canonical bytes. Runs list
+ * their entries in hash order, so each row costs two cache misses, for its offset and its bytes. Fetching a batch lets
+ * those misses overlap.
  */
 #ifndef WORKER_LOAD_TEXTS_H
 #define WORKER_LOAD_TEXTS_H

@@ -1,12 +1,14 @@
 /*
- * The rows of a chunk as they would be after an upsert, each at the position at which it was staged: what the rules of
- * a load that skips bad rows look at (adapters/load/load_upsert_skip.c). Nothing of it is ever added to the graph.
+ * Builds the rows of a chunk as they would be after an upsert, each at its staged position. A load that skips bad rows
+ * checks its constraints against them (adapters/load/load_upsert_skip.c). They are never added to the graph.
  *
- * A row that the base does not have stands as it was staged; one that is there has the values that its record does not
- * give from the base. Where a type has no unique tuples, or the base none of the chunk's rows, the staged fragment
- * serves. Beside it stands, per row, where the base has it and which unique tuples it changes ("<stem>-bases"), and a
- * list of the rows that cannot stand ("<stem>-weak"): new ones without a value that they must have, and completed ones
- * with a unique tuple beyond the limit.
+ * A new row stays as it was staged, and an existing one takes the values that its record omits from the base. The
+ * staged fragment itself is used if the type has no unique tuples, or if the base has none of the chunk's rows.
+ *
+ * Two files accompany the rows:
+ *
+ *   <stem>-bases   for each row, its location in the base and the unique tuples that it changes
+ *   <stem>-weak    the invalid rows: new ones that lack a required value
  */
 #ifndef WORKER_LOAD_WHOLE_H
 #define WORKER_LOAD_WHOLE_H

@@ -1,12 +1,13 @@
 /*
- * Compaction: the living rows of some fragments of a table become one fragment, in ascending order of their row ids,
- * with the columns _row_id and _commit (unless the list can say them: one stretch of ids, of one commit), in the type's
- * present layout, with all of its runs. What comes of it is a
- * substitution (store/state): it says which deletions it has applied, so that later ones are handed on.
+ * Compaction merges the live rows of some fragments of a table into one fragment, with all its runs. The rows are in
+ * ascending order of row id, and in the type's current layout. The fragment has the columns _row_id and _commit, unless
+ * the table's list can describe them: one range of ids, from one commit.
  *
- * Memory: one batch of rows, this process's part for the entries of the new runs (the rest is spilled), and one open
- * fragment for each that overlaps in row ids; not the fragments themselves. Nothing is looked at but what is to be
- * rewritten.
+ * The result is a substitution (store/state). It records which deletions it has applied, so that later ones can be
+ * carried over to the new fragment.
+ *
+ * Memory: one batch of rows, this process's allowance for the entries of the new runs (the rest spills), and a handle
+ * for each fragment that overlaps in row ids, but not their contents. Only the data to be rewritten is read.
  */
 #ifndef WORKER_MAINTAIN_COMPACT_H
 #define WORKER_MAINTAIN_COMPACT_H

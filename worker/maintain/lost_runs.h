@@ -1,6 +1,6 @@
 /*
- * Runs of a fragment that are lost: not named by the list, without a file, with one that cannot be opened, or
- * with other unique values than the fragment's. They are made again from the fragment's columns.
+ * Rebuilds a fragment's lost runs from its columns. A run is lost if the list does not name it, its file is missing or
+ * cannot be opened, or its unique values differ from the fragment's.
  */
 #ifndef WORKER_MAINTAIN_LOST_RUNS_H
 #define WORKER_MAINTAIN_LOST_RUNS_H

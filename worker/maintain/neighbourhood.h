@@ -1,7 +1,9 @@
 /*
- * Building the adjacency of some fragments of an edge table for one direction: both ends of every edge are hashed, the
- * near ones sorted. Memory: the sorter's part, 12 bytes a node, one batch of a fragment at a time, and 8 bytes an edge
- * unless the far endpoints are carried (st_far_ends).
+ * Builds the adjacency of some fragments of an edge table, for one direction. Both endpoints of every edge are hashed,
+ * and the near ones are sorted.
+ *
+ * Memory: the sorter's allowance, 12 bytes per node, one batch of a fragment at a time, and 8 bytes per edge unless the
+ * far endpoints are carried (st_far_ends).
  */
 #ifndef WORKER_MAINTAIN_NEIGHBOURHOOD_H
 #define WORKER_MAINTAIN_NEIGHBOURHOOD_H

@@ -1,10 +1,12 @@
 /*
- * A fragment and its runs, written batch by batch by one process and synced by it: the files of one task's output.
- * Nothing is made before the first row. Names are those of the task alone: a try that died leaves its names taken, and
- * the next one goes on behind them. The bytes depend on the rows alone.
+ * Writes one task's output, a fragment and its runs, batch by batch. The process that writes the files also syncs them.
+ * No file is created before the first row, and the bytes depend only on the rows.
  *
- * Whether an endpoint is narrow is decided by the first batch. Should a later one not fit, the fragment begins again
- * under the next name with both endpoints wide, as if an earlier try had died.
+ * Crash rule: each task has its own sequence of file names. A try that died leaves its names taken, and the next try
+ * continues after them.
+ *
+ * The first batch decides whether an endpoint is stored narrow. If a later batch does not fit, the fragment starts
+ * again under the next name with both endpoints wide, as if an earlier try had died.
  */
 #ifndef WORKER_SINK_SINK_H
 #define WORKER_SINK_SINK_H

@@ -1,7 +1,9 @@
 /*
- * Results of tasks: small files in the attempt's folder, whole or absent. A result is written under a name of its own
- * and then renamed, so that a worker that dies leaves nothing that could be believed. Nothing is synced: after a power
- * loss nobody is left who would ask (the attempt is dead, and what it staged is litter).
+ * The spool holds the results of tasks, as small files in the attempt's directory.
+ *
+ * Crash rules: a result is written under a temporary name and then renamed, so it is complete or absent even if its
+ * worker dies. Nothing is synced. After a power loss the attempt is dead, so no process reads its results, and its
+ * staged files are orphaned.
  */
 #ifndef WORKER_SINK_SPOOL_H
 #define WORKER_SINK_SPOOL_H
