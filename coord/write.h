@@ -1,7 +1,7 @@
 /*
  * The write protocol: one state machine, stages A to H, for every graph-visible write (docs/internals/protocol.md).
  *
- * The caller (a job's conductor) gives a co_adapter: the payload half (parse, encode, stage; depends on the base only
+ * The caller (a job's leader) gives a co_adapter: the payload half (parse, encode, stage; depends on the base only
  * through its types' schema and survives restarts) and the plan half (constraint probes, delta, read set; made again
  * after every conflict, against a fresh base). The machine does everything else: recovery barrier, pin, gates,
  * revalidation, intent, publish, finalize, retries with a budget, receipts.

@@ -48,7 +48,7 @@ static void drain(host_server *host)
         if (job->state != HOST_WAITING)
             continue;
         (void)pf_fail(&error, SLUICE_WRITER_BUSY, "the supervisor exited before the job started");
-        host_job_end(host, job, 0, job->fates > 0 ? &job->failed : &error);
+        host_job_end(host, job, 0, job->outcome_checks > 0 ? &job->failed : &error);
     }
     for (host_graph *graph = host->graphs; graph; graph = graph->next)
         host_maintenance_stop(host, graph);

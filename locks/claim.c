@@ -1,8 +1,9 @@
 /*
- * Claims (locks/claim.h).
+ * Takes, checks and releases claims (see locks/claim.h).
  *
- * Crash rules: a take writes the sector that is not the newest and syncs; killed before that is whole, the older one
- * still rules and the next taker counts on from it. Giving back is not synced: what is lost of it reads as a death.
+ * Crash rules: taking a claim overwrites the older sector and syncs it. If that write is torn, the other sector stays
+ * in force, and the next owner counts on from it. A release is not synced. If it is lost, the next owner merely
+ * concludes that this one died.
  */
 #include "locks/claim.h"
 #include "locks/order.h"
@@ -20,7 +21,7 @@
 #define AT_CHECK  504u
 #define KEY_ROOM  40u
 
-enum { HELD = 1, GIVEN_BACK = 2 };
+enum { HELD = 1, RELEASED = 2 };
 
 static const char magic[8] = {'S', 'L', 'U', 'I', 'C', 'C', 'L', 'M'};
 static const char *const keys[LK_CLAIM_COUNT] = {[LK_CLAIM_RETENTION] = "retention"};
@@ -62,15 +63,15 @@ static bool decode(const uint8_t bytes[SECTOR], lk_claim_key key, claim_sector *
     *ret_sector = (claim_sector){
         .sequence = pf_get_u64(bytes + 16), .term = pf_get_u64(bytes + 24), .state = pf_get_u64(bytes + 32)};
     memcpy(ret_sector->owner.bytes, bytes + 40, sizeof ret_sector->owner.bytes);
-    return ret_sector->state == HELD || ret_sector->state == GIVEN_BACK;
+    return ret_sector->state == HELD || ret_sector->state == RELEASED;
 }
 
-static uint64_t place(lk_claim_key key, uint64_t sequence)
+static uint64_t sector_offset(lk_claim_key key, uint64_t sequence)
 {
     return (uint64_t)key * LK_CLAIM_SIZE + (sequence % 2 == 0 ? 0 : SECOND_AT);
 }
 
-/* The newest whole sector; *ret_found false: there is none, *ret_damaged when that is not for want of a first take. */
+/* Reads the newest valid sector. If none is found, *ret_damaged tells a damaged slot from one that was never used. */
 static sluice_status read_slot(pf_file *file, lk_claim_key key, claim_sector *ret_sector, bool *ret_found,
                                bool *ret_damaged, sluice_error *err)
 {
@@ -80,7 +81,7 @@ static sluice_status read_slot(pf_file *file, lk_claim_key key, claim_sector *re
     for (uint64_t i = 0; i < 2; i++) {
         uint8_t bytes[SECTOR];
         claim_sector sector;
-        PF_TRY(pf_read_exact(file, place(key, i), bytes, sizeof bytes, err));
+        PF_TRY(pf_read_exact(file, sector_offset(key, i), bytes, sizeof bytes, err));
         if (!decode(bytes, key, &sector)) {
             *ret_damaged |= memcmp(bytes, zeros, sizeof zeros) != 0;
             continue;
@@ -95,8 +96,9 @@ static sluice_status read_slot(pf_file *file, lk_claim_key key, claim_sector *re
 static sluice_status write_slot(const lk_claim *claim, sluice_error *err)
 {
     uint8_t bytes[SECTOR];
+    PF_ASSERT(claim->held.state == HELD || claim->held.state == RELEASED);
     encode(&claim->held, claim->key, bytes);
-    return pf_write(claim->file, place(claim->key, claim->held.sequence), bytes, sizeof bytes, err);
+    return pf_write(claim->file, sector_offset(claim->key, claim->held.sequence), bytes, sizeof bytes, err);
 }
 
 static sluice_status take_slot(lk_claim *claim, sluice_error *err)
@@ -119,6 +121,7 @@ sluice_status lk_claim_take(pf_volume *volume, lk_claim_key key, pf_deadline dea
     sluice_error local = {0};
     lk_claim *claim = calloc(1, sizeof *claim);
     sluice_status status;
+    PF_ASSERT(key < LK_CLAIM_COUNT);
     if (!claim)
         return pf_fail_memory(err);
     claim->volume = volume;
@@ -163,6 +166,7 @@ static sluice_status is_ours(lk_claim *claim, bool *ret_ours, sluice_error *err)
 sluice_status lk_claim_check(lk_claim *claim, sluice_error *err)
 {
     bool ours = false;
+    PF_ASSERT(claim->held.state == HELD);
     PF_TRY(is_ours(claim, &ours, err));
     if (ours || PF_SABOTAGE(term_not_checked))
         return SLUICE_OK;
@@ -189,10 +193,10 @@ void lk_claim_release(lk_claim *claim)
         return;
     if (is_ours(claim, &ours, NULL) == SLUICE_OK && ours) {
         claim->held.sequence++;
-        claim->held.state = GIVEN_BACK;
+        claim->held.state = RELEASED;
         (void)write_slot(claim, NULL);
     }
     lk_order_drop(claim->volume, LK_RANK_CLAIM, (uint64_t)claim->key);
-    (void)pf_close(claim->file, NULL); /* the kernel gives the lock back with it */
+    (void)pf_close(claim->file, NULL); /* this releases the lock */
     free(claim);
 }

@@ -1,14 +1,17 @@
 /*
- * Taking and releasing a write's complete set of gates (see locks/gates.h).
+ * Takes and releases a write's set of gates (see locks/gates.h).
  *
- * The set is sorted into the total order (schema, branch, tables by id) before the first is taken, so two attempts
- * never wait for each other in a circle; what cannot be had in time gives everything back. For each gate the pool's
- * entry comes first, then the kernel's byte: the pool's queue decides who is next inside it, the kernel orders pools.
- * When a process dies, the kernel's locks fall with it and its pool's entries become orphaned; nothing here needs
- * repair.
+ * Invariants:
+ *   1. Gates are taken in one total order (schema, branch, tables by id), so two writes cannot deadlock.
+ *   2. A write gets all of its gates or none: a failure or timeout releases those already taken.
+ *   3. A gate's entry in the pool's table is taken before its file lock. The table orders the workers of one pool, and
+ *      the kernel orders the pools.
  *
- * A pool's table is bounded, and a set is not. From the first gate that finds no room there, only the kernel's bytes
- * are taken. They exclude just as well, in the same order; only the pool's order of arrival is lost.
+ * The pool's table is bounded, but a set is not. From the first gate that does not fit, only file locks are taken. They
+ * exclude just as well and in the same order; only the pool's order of arrival is lost.
+ *
+ * Crash rule: nothing here needs repair. The kernel releases a dead process's file locks, and the supervisor releases
+ * and orphans its entries.
  */
 #include "locks/gates.h"
 #include "platform/check.h"
@@ -17,13 +20,13 @@
 #include <string.h>
 
 struct lk_gates {
-    lk_lockfile *lockfile;      /* NULL: its bytes were let go of */
+    lk_lockfile *lockfile;      /* NULL: the file locks are already released */
     const lk_gate_hooks *hooks; /* NULL: no region */
     uint32_t count;
-    uint32_t held;    /* keys[0 .. held-1] are ours */
-    uint32_t entered; /* the first so many have an entry in the pool's table */
-    bool orphaned;    /* one of them was */
-    int64_t taken;    /* all of them, by pf_tally_clock; 0: not yet */
+    uint32_t held;    /* keys[0 .. held-1] have their file lock */
+    uint32_t entered; /* keys[0 .. entered-1] have an entry in the pool's table */
+    bool orphaned;    /* one of those entries had an orphan mark */
+    int64_t taken;    /* when the set was complete, by pf_tally_clock; 0: not yet */
     lk_gate_key keys[];
 };
 
@@ -65,7 +68,7 @@ static void sort_and_join(lk_gates *gates)
     gates->count = kept;
 }
 
-/* Everything-off runs: the same answers must come without any gate. */
+/* For the tests which show that results are the same without any gate. */
 static bool gates_are_off(void)
 {
 #if SLUICE_FAILPOINTS
@@ -95,6 +98,8 @@ static sluice_status enter_next(lk_gates *gates, const pf_id *operation, pf_dead
 static sluice_status take_next(lk_gates *gates, const pf_id *operation, pf_deadline deadline, sluice_error *err)
 {
     const lk_gate_key *key = &gates->keys[gates->held];
+    PF_ASSERT(gates->held == 0 || compare_keys(key - 1, key) < 0); /* invariant 1 */
+    PF_ASSERT(gates->entered <= gates->held);
     if (gates->hooks && gates->entered == gates->held)
         PF_TRY(enter_next(gates, operation, deadline, err));
     return lk_take(gates->lockfile, byte_of(key), key->exclusive ? PF_LOCK_EXCLUSIVE : PF_LOCK_SHARED, deadline, err);
@@ -114,7 +119,7 @@ sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, c
         gates->count = count;
         sort_and_join(gates);
     }
-    lk_look_again(lockfile); /* a plan may have taken long */
+    lk_forget_tests(lockfile); /* planning may have taken long */
     int64_t clock = pf_tally_clock();
     for (; gates->held < gates->count; gates->held++) {
         PF_ASSERT(gates->keys[gates->held].incarnation == gates->keys[0].incarnation);
@@ -134,6 +139,7 @@ sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, c
 
 void lk_gates_settle(lk_gates *gates)
 {
+    PF_ASSERT(gates->held == gates->count);
     for (uint32_t i = 0; gates->orphaned && i < gates->entered; i++)
         gates->hooks->settle(gates->hooks->context, &gates->keys[i]);
 }
@@ -157,7 +163,7 @@ void lk_gates_release_all(lk_gates *gates)
 {
     if (!gates)
         return;
-    (void)lk_lockfile_clear(gates->lockfile); /* what the kernel keeps stays listed, for who closes the file */
+    (void)lk_lockfile_clear(gates->lockfile); /* locks that fail to unlock stay listed until the file is closed */
     gates->lockfile = NULL;
     lk_gates_release(gates);
 }

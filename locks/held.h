@@ -1,5 +1,6 @@
 /*
- * What a lock file holds, for assertions; holds that only closing it ends; and tests of many bytes at once.
+ * Less common operations on a lock file (locks/oslock.h): checking a hold in an assertion, keeping locks until the file
+ * is closed, and testing many bytes at once.
  */
 #ifndef LOCKS_HELD_H
 #define LOCKS_HELD_H
@@ -13,9 +14,9 @@ void lk_set_aside(lk_lockfile *lockfile);
  * or after an error, which lk_take then reports. */
 bool lk_try_range(lk_lockfile *lockfile, uint64_t first, uint64_t count);
 /* Tests with one system call that no other handle has a reservation, the turn or a compaction lock, or waits at a
- * turnstile. The takes that follow share this test. False after an error, which the separate tests then report. */
+ * turnstile. Later calls of lk_take reuse this test. False after an error, which the separate tests then report. */
 bool lk_is_calm(lk_lockfile *lockfile);
-/* Was the last lk_is_calm true, with no wait, release or lk_look_again since? */
+/* Was the last lk_is_calm true, with no wait, release or lk_forget_tests since? */
 bool lk_was_calm(const lk_lockfile *lockfile);
 
 #endif

@@ -1,9 +1,9 @@
 /*
- * Robust mutexes with repair (see locks/latch.h).
+ * The slow path of a latch: waiting, and repairing after a holder's death (see locks/latch.h).
  *
- * Order on a death: repair, then pthread_mutex_consistent, then the latch is usable. An heir that is killed in between
- * leaves the mutex owner-dead, and the next taker is heir again. Unlocking without consistent would make the mutex
- * unusable for ever; no path here does that.
+ * Crash rule: after EOWNERDEAD the table is repaired first, and pthread_mutex_consistent is called second. If the
+ * process is killed before that call, the next one gets EOWNERDEAD too and repeats the repair. No path unlocks the
+ * mutex without that call, which would make it permanently unusable.
  */
 #include "locks/latch.h"
 #include "platform/check.h"
@@ -40,8 +40,8 @@ static int lock_until(pthread_mutex_t *mutex, pf_deadline deadline)
     return pthread_mutex_clocklock(mutex, CLOCK_MONOTONIC, &until);
 }
 
-lk_latch_result lk_latch_insist(lk_latch *latch, int error_number, pf_deadline deadline, lk_latch_repair_fn *repair,
-                                void *table)
+lk_latch_result lk_latch_take_slow(lk_latch *latch, int error_number, pf_deadline deadline, lk_latch_repair_fn *repair,
+                                   void *table)
 {
     if (error_number == ETIMEDOUT && deadline.monotonic_ns > 0)
         error_number = lock_until(&latch->mutex, deadline);
@@ -52,9 +52,9 @@ lk_latch_result lk_latch_insist(lk_latch *latch, int error_number, pf_deadline d
     PF_ALWAYS(error_number == 0 || error_number == EOWNERDEAD);
     lk_latch_result result = LK_HELD;
     if (error_number == EOWNERDEAD) {
-        bool whole = repair(table);
+        bool repaired = repair(table);
         PF_ALWAYS(pthread_mutex_consistent(&latch->mutex) == 0);
-        if (!whole) {
+        if (!repaired) {
             PF_ALWAYS(pthread_mutex_unlock(&latch->mutex) == 0);
             return LK_POISONED;
         }
@@ -63,9 +63,8 @@ lk_latch_result lk_latch_insist(lk_latch *latch, int error_number, pf_deadline d
     return result;
 }
 
-/* The first word of the mutex is the robust futex word of the kernel's interface
- * (Documentation/locking/robust-futex-ABI): the owner's thread id in its low 30 bits. Read there, ownership is exact at
- * every instruction, which a word of our own beside the mutex could not be. */
+/* The mutex's first word is the kernel's robust futex word (Documentation/locking/robust-futex-ABI), whose low 30
+ * bits are the owner's thread id. It is exact at every instruction, which a separate word of our own could not be. */
 int32_t lk_latch_owner(const lk_latch *latch)
 {
     _Static_assert(sizeof(_Atomic uint32_t) == sizeof(uint32_t), "an atomic word is a plain word");

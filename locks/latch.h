@@ -1,15 +1,20 @@
 /*
- * Latches: robust, error-checking, process-shared mutexes of the shared region, held for microseconds around one table.
+ * A latch is a robust, error-checking, process-shared mutex in the shared region. It guards one table, and is held for
+ * microseconds.
  *
- * When a holder dies, the next one to take the latch is its heir: lk_latch_take runs the table's repair before it
- * returns, and a result of its own tells so. The repair may itself be killed at any point; the next heir runs it again.
- * So it must be a pure, restartable function of the region, without allocation. A repair that cannot make the table
- * whole answers false: the latch is then given back in working order and the caller gets LK_POISONED; the repair has
- * marked the region before.
+ * If the holder dies, the kernel releases the mutex and reports EOWNERDEAD to the next process that takes it. In that
+ * process lk_latch_take runs the table's repair function, and then returns LK_HELD_AFTER_DEATH. If the table cannot be
+ * repaired, the function poisons the region and returns false. The mutex is then released in a usable state, and the
+ * caller gets LK_POISONED.
  *
- * A latch lives where it was made for as long as any process maps the region: never moved, copied or made again. No
- * latch is held over exec, fork or anything that waits. A stopped holder stays the owner: whoever waits gives up at its
- * deadline, and the supervisor, which can tell (lk_latch_owner, holds), kills it.
+ * Rules:
+ *   1. A repair can be killed at any point, and the next holder then repeats it. So it must be restartable, depend only
+ *      on the region, and not allocate.
+ *   2. A latch is never moved, copied or initialized again while any process maps the region.
+ *   3. No latch is held across exec, fork or a wait.
+ *
+ * A stopped holder is alive and keeps the latch. Waiters give up at their deadline. The supervisor detects such a
+ * holder by lk_latch_owner and `holds`, and kills it.
  */
 #ifndef LOCKS_LATCH_H
 #define LOCKS_LATCH_H
@@ -25,7 +30,7 @@ typedef enum lk_latch_result {
     LK_HELD,
     LK_HELD_AFTER_DEATH, /* the last holder died; the table was repaired */
     LK_TIMEOUT,
-    LK_POISONED /* the table cannot be repaired, or the latch cannot be recovered: the region is at its end */
+    LK_POISONED /* the table or the mutex cannot be recovered, so the region must be abandoned */
 } lk_latch_result;
 
 typedef struct lk_latch {
@@ -36,12 +41,12 @@ typedef struct lk_latch {
 typedef bool lk_latch_repair_fn(void *table);
 
 void lk_latch_init(lk_latch *latch); /* once, before any other process maps the region */
-/* The rest of lk_latch_take, after a try that answered with this error. */
-lk_latch_result lk_latch_insist(lk_latch *latch, int error_number, pf_deadline deadline, lk_latch_repair_fn *repair,
-                                void *table);
+/* The slow path of lk_latch_take, after a first try that failed with `error_number`. */
+lk_latch_result lk_latch_take_slow(lk_latch *latch, int error_number, pf_deadline deadline, lk_latch_repair_fn *repair,
+                                   void *table);
 
-/* It tries by a timed wait whose time has passed, and not by pthread_mutex_trylock, which in glibc 2.36 keeps a mutex
- * that it has just called not recoverable. */
+/* The first try is a timed lock with an expired time. pthread_mutex_trylock is avoided, because in glibc 2.36 it
+ * leaves the mutex locked when it returns ENOTRECOVERABLE. */
 static inline lk_latch_result lk_latch_take(lk_latch *latch, lk_rank rank, pf_deadline deadline,
                                             lk_latch_repair_fn *repair, void *table)
 {
@@ -49,7 +54,7 @@ static inline lk_latch_result lk_latch_take(lk_latch *latch, lk_rank rank, pf_de
     lk_order_wait(NULL, rank, 0);
     int error_number = pthread_mutex_timedlock(&latch->mutex, &passed);
     lk_latch_result result =
-        error_number == 0 ? LK_HELD : lk_latch_insist(latch, error_number, deadline, repair, table);
+        error_number == 0 ? LK_HELD : lk_latch_take_slow(latch, error_number, deadline, repair, table);
     if (result == LK_HELD || result == LK_HELD_AFTER_DEATH) {
         uint64_t holds = atomic_load_explicit(&latch->holds, memory_order_relaxed);
         atomic_store_explicit(&latch->holds, holds + 1, memory_order_relaxed);
@@ -64,7 +69,7 @@ static inline void lk_latch_release(lk_latch *latch, lk_rank rank)
     PF_ALWAYS(pthread_mutex_unlock(&latch->mutex) == 0);
 }
 
-/* The thread that owns it now (0: nobody), as the kernel would see it at this instruction; for the supervisor. */
+/* The thread id of the holder at this instant, as the kernel sees it, or 0. For the supervisor and for assertions. */
 int32_t lk_latch_owner(const lk_latch *latch);
 
 #endif

@@ -1,12 +1,14 @@
 /*
- * The line in front of a byte (see locks/line.h).
+ * Waits for a lock in order of arrival (see locks/line.h).
  *
- * At most two places are held at a time, and for good none: whatever ends the wait lets go of them, and the kernel does
- * it for the dead.
+ * Invariant: a waiter holds at most two places at a time, and none once its wait has ended. The kernel releases those
+ * of a dead waiter.
  */
 #include "locks/line.h"
+#include "locks/held.h"
+#include "platform/check.h"
 
-#define CHECK_MS 20 /* between two looks at what else may end the wait */
+#define CHECK_MS 20 /* between two calls of the caller's check */
 
 typedef struct line_wait {
     lk_lockfile *lockfile;
@@ -16,7 +18,7 @@ typedef struct line_wait {
     void *context;
 } line_wait;
 
-/* Waits for a byte of the line, in slices. */
+/* Waits for one byte, and calls the check every CHECK_MS. */
 static sluice_status wait_for(const line_wait *wait, uint64_t wanted, sluice_error *err)
 {
     for (;;) {
@@ -30,7 +32,7 @@ static sluice_status wait_for(const line_wait *wait, uint64_t wanted, sluice_err
     }
 }
 
-/* Who moves up holds two places for a moment, and is counted twice then. */
+/* A waiter that is advancing holds two places for a moment, and is then counted twice. */
 static sluice_status all_places_are_held(const line_wait *wait, bool *ret_all, sluice_error *err)
 {
     *ret_all = true;
@@ -42,12 +44,15 @@ static sluice_status all_places_are_held(const line_wait *wait, bool *ret_all, s
     return SLUICE_OK;
 }
 
-/* Under the door nobody else comes in, and who is in line only moves up: once everything from a place on is free, it
- * stays free. The end of the line may stand at the last place though few are in it, where it moves up more slowly than
- * newcomers come: then that place is waited for, which becomes free as the gaps close. */
+/* The caller holds the door, so no other waiter can join, and waiters only advance. So once all places from some
+ * point on are free, they stay free.
+ *
+ * If waiters advance more slowly than new ones arrive, the last place can be taken although there are gaps ahead.
+ * The caller then waits for that place, which becomes free as the gaps close. */
 static sluice_status take_last_place(const line_wait *wait, uint32_t *ret_place, sluice_error *err)
 {
     bool full = false;
+    PF_ASSERT(lk_holds(wait->lockfile, LK_LINE_PLACE(wait->byte, 0)));
     for (uint32_t place = 1; place <= LK_LINE_PLACES; place++) {
         bool is_free = false;
         PF_TRY(lk_is_free(wait->lockfile, LK_LINE_PLACE(wait->byte, place), LK_LINE_PLACES + 1 - place, &is_free, err));
@@ -63,8 +68,8 @@ static sluice_status take_last_place(const line_wait *wait, uint32_t *ret_place,
     return wait_for(wait, LK_LINE_PLACE(wait->byte, LK_LINE_PLACES), err);
 }
 
-/* *ret_place 0: the byte itself was free, and nobody was waiting for it. */
-static sluice_status come_in(const line_wait *wait, uint32_t *ret_place, sluice_error *err)
+/* Joins the line. *ret_place 0: there was no waiter and no holder, so the caller has the lock itself. */
+static sluice_status join_line(const line_wait *wait, uint32_t *ret_place, sluice_error *err)
 {
     uint64_t door = LK_LINE_PLACE(wait->byte, 0);
     bool empty = false;
@@ -81,7 +86,7 @@ static sluice_status come_in(const line_wait *wait, uint32_t *ret_place, sluice_
     return status;
 }
 
-/* What is ahead of a place. */
+/* The byte that the waiter at `place` takes next. */
 static uint64_t ahead_of(uint64_t byte, uint32_t place)
 {
     return place == 1 ? byte : LK_LINE_PLACE(byte, place - 1);
@@ -93,11 +98,12 @@ sluice_status lk_line_take(lk_lockfile *lockfile, uint64_t byte, pf_deadline dea
     const line_wait wait = {lockfile, byte, deadline, check, context};
     uint32_t place = 0;
     lk_will_wait(lockfile, byte);
-    PF_TRY(come_in(&wait, &place, err));
+    PF_TRY(join_line(&wait, &place, err));
     sluice_status status = SLUICE_OK;
     for (; place > 0 && status == SLUICE_OK; place--) {
         status = wait_for(&wait, ahead_of(byte, place), err);
         lk_release(lockfile, LK_LINE_PLACE(byte, place));
     }
+    PF_ASSERT(status != SLUICE_OK || lk_holds(lockfile, byte));
     return status;
 }

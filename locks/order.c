@@ -1,8 +1,9 @@
 /*
- * What this thread holds, in a small fixed list, and the check before each wait (see locks/order.h).
+ * Records the locks that this thread holds, and checks the lock order before each wait (see locks/order.h).
  *
- * The list is private to the thread, as every handle is; a forked child starts with its parent's, which is right for
- * what is inherited on purpose. No allocation, no lock: it is used inside latches and after a death.
+ * The list is thread-local, since each handle belongs to one thread. A forked child starts with its parent's list,
+ * which is correct for locks that it inherits on purpose. The list has a fixed size and needs no allocation or lock,
+ * because it is used inside latches and after a death.
  */
 #include "locks/order.h"
 #include "platform/check.h"

@@ -1,14 +1,16 @@
 /*
  * Byte-range locks of one lock file, counted per handle (see locks/oslock.h).
  *
- * The kernel's lock is taken on the first hold of a byte and given back with the last; a shared hold is never upgraded,
- * since two who upgrade wait for each other for ever. The turnstile is what makes polling fair: a waiter for the
- * exclusive mode keeps it while it waits, so neither new shared takers nor the holder that comes back at once overtake
- * it. A try (a deadline that has passed) for the exclusive mode does not wait and so needs no turnstile.
+ * The kernel's lock is taken with a byte's first hold and released with its last. A shared hold is never upgraded,
+ * since two processes that both upgrade would deadlock.
  *
- * Crash rule: none is needed. The kernel gives up the locks of an open file description with its last descriptor, up to
- * 0.1 ms after robust mutexes of the same process: who learns of a death there waits here, bounded, and never tries
- * once.
+ * Waiters poll, and the byte's *turnstile* makes that fair. An exclusive waiter holds the turnstile while it waits, so
+ * neither new shared holders nor a holder that returns at once can overtake it. An exclusive try-lock (one whose
+ * deadline has passed) does not wait, and needs no turnstile.
+ *
+ * Crash rule: nothing needs repair, since the kernel releases the locks of an open file description with its last
+ * descriptor. That happens up to 0.1 ms after it releases the process's robust mutexes. So a process that learns of a
+ * death from a latch must wait for a file lock with a deadline, and not try it only once.
  */
 #include "locks/oslock.h"
 #include "locks/held.h"
@@ -24,24 +26,24 @@ typedef enum file_kind { OF_BRANCH, OF_CONTROL, OF_GRAPH, OF_OTHER } file_kind;
 typedef struct hold {
     uint64_t byte;
     pf_lock_mode mode;
-    uint32_t count; /* 0: let go of, but the kernel did not take it back yet (see release_kernel_lock) */
+    uint32_t count; /* 0: released, but the unlock failed (see release_kernel_lock) */
 } hold;
 
 struct lk_lockfile {
-    pf_volume *volume; /* the actor of lock order */
+    pf_volume *volume; /* the actor in the lock order */
     pf_file *file;
     file_kind kind;
     uint64_t incarnation; /* of a branch's file, else 0 */
     hold *holds;
     uint32_t count;
     uint32_t capacity;
-    char path[64];  /* empty: longer than that */
-    bool reused;    /* and not locked since: the name may lead to another file by now */
-    bool no_waiter; /* at any turnstile, at the last look; nothing was released since */
+    char path[64];  /* empty if the path is too long */
+    bool reused;    /* and not locked since, so the path may name another file by now */
+    bool no_waiter; /* the last test found all turnstiles free, and nothing was released since */
     bool calm;      /* see lk_was_calm */
 };
 
-/* What a byte of this file is in the order of everything lockable; false: it stands outside of it. */
+/* The byte's rank in the lock order. False if it is outside the order. */
 static bool rank_of(const lk_lockfile *lockfile, uint64_t byte, lk_rank *ret_rank, uint64_t *ret_detail)
 {
     static const lk_rank branch[] = {[LK_BYTE_SCHEMA] = LK_RANK_SCHEMA_GATE,
@@ -52,10 +54,10 @@ static bool rank_of(const lk_lockfile *lockfile, uint64_t byte, lk_rank *ret_ran
     *ret_detail = lockfile->incarnation;
     switch (lockfile->kind) {
     case OF_BRANCH:
-        if (byte >= LK_LINE && byte < LK_FOLDER) /* stands for the byte that is waited for: lk_line_take says so */
+        if (byte >= LK_LINE && byte < LK_FOLDER) /* lk_line_take checks the awaited byte instead */
             return false;
         if (byte >= LK_FOLDER) {
-            *ret_rank = LK_RANK_FOLDER;
+            *ret_rank = LK_RANK_COMPACTION;
             *ret_detail = byte == LK_FOLDER ? UINT64_MAX : byte - LK_FOLDER; /* the turn comes after all tables */
             return true;
         }
@@ -106,7 +108,7 @@ static void order_drop(const lk_lockfile *lockfile, uint64_t byte)
         lk_order_drop(lockfile->volume, rank, detail);
 }
 
-/* "branches/<incarnation>/locks", "control/locks", "locks/graph"; any other file has no place in the order. */
+/* Only "branches/<incarnation>/locks", "control/locks" and "locks/graph" are in the lock order. */
 static void classify(lk_lockfile *lockfile, const char *path)
 {
     static const char branches[] = "branches/";
@@ -159,7 +161,7 @@ void lk_lockfile_close(lk_lockfile *lockfile)
     if (!lockfile)
         return;
     forget_holds(lockfile);
-    (void)pf_close(lockfile->file, NULL); /* nothing was written through it; the kernel lets go of every lock */
+    (void)pf_close(lockfile->file, NULL); /* nothing was written; closing releases every lock */
     free(lockfile->holds);
     free(lockfile);
 }
@@ -179,7 +181,7 @@ static bool reopen(lk_lockfile *lockfile)
         return false;
     (void)pf_close(lockfile->file, NULL); /* it holds no lock */
     lockfile->file = file;
-    lk_look_again(lockfile);
+    lk_forget_tests(lockfile);
     return true;
 }
 
@@ -192,7 +194,7 @@ static hold *find(lk_lockfile *lockfile, uint64_t byte)
     return NULL;
 }
 
-/* Room for one more hold, made before the kernel's lock is taken: nothing can fail after it. */
+/* Reserves an entry before the kernel's lock is taken, so that nothing can fail afterwards. */
 static sluice_status make_room(lk_lockfile *lockfile, sluice_error *err)
 {
     if (lockfile->count < lockfile->capacity)
@@ -206,18 +208,19 @@ static sluice_status make_room(lk_lockfile *lockfile, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A hold whose kernel lock cannot be given back stays listed with count 0, so that the list keeps telling what the
- * kernel has; the next take of the byte tries again, and closing the file ends it in any case. */
+/* If the unlock fails, the hold stays listed with count 0, so that the list still matches the kernel's locks. The
+ * next lk_take of the byte retries the unlock, and closing the file releases it in any case. */
 static sluice_status release_kernel_lock(lk_lockfile *lockfile, hold *held, sluice_error *err)
 {
-    lk_look_again(lockfile);
+    PF_ASSERT(held->count == 0);
+    lk_forget_tests(lockfile);
     PF_TRY(pf_unlock(lockfile->file, held->byte, 1, err));
     *held = lockfile->holds[--lockfile->count];
     return SLUICE_OK;
 }
 
-/* Takes with no release in between share one look. */
-static sluice_status look_at_turnstile(lk_lockfile *lockfile, uint64_t byte, bool *ret_free, sluice_error *err)
+/* Consecutive takes share one test, until a lock is released. */
+static sluice_status test_turnstile(lk_lockfile *lockfile, uint64_t byte, bool *ret_free, sluice_error *err)
 {
     *ret_free = lockfile->no_waiter;
     if (*ret_free)
@@ -229,16 +232,16 @@ static sluice_status look_at_turnstile(lk_lockfile *lockfile, uint64_t byte, boo
     return SLUICE_OK;
 }
 
-/* Nobody waits and nobody holds it: the byte alone is taken, without going through the turnstile. Who begins to wait
- * between the look and the take is overtaken this once. */
+/* The fast path: if the byte has no waiter and no conflicting holder, takes it without passing the turnstile. A
+ * process that starts to wait between the test and the lock is overtaken this once. */
 static sluice_status take_free_lock(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, bool *ret_taken,
                                     sluice_error *err)
 {
     PF_ERROR(busy);
-    bool nobody = false;
+    bool no_waiter = false;
     *ret_taken = false;
-    PF_TRY(look_at_turnstile(lockfile, byte, &nobody, err));
-    if (!nobody)
+    PF_TRY(test_turnstile(lockfile, byte, &no_waiter, err));
+    if (!no_waiter)
         return SLUICE_OK;
     sluice_status status = pf_lock(lockfile->file, byte, 1, mode, PF_AT_ONCE, &busy);
     *ret_taken = status == SLUICE_OK;
@@ -268,7 +271,7 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
     if (turnstile) {
         sluice_status left = pf_unlock(lockfile->file, LK_TURNSTILE + byte, 1, status == SLUICE_OK ? err : NULL);
         if (status == SLUICE_OK && left != SLUICE_OK) {
-            (void)pf_unlock(lockfile->file, byte, 1, NULL); /* the error that counts is already there */
+            (void)pf_unlock(lockfile->file, byte, 1, NULL); /* the first error is the one to report */
             status = left;
         }
     }
@@ -298,6 +301,7 @@ sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, p
     PF_TRY(status);
     lockfile->reused = false;
     order_take(lockfile, byte);
+    PF_ASSERT(lockfile->count < lockfile->capacity);
     lockfile->holds[lockfile->count++] = (hold){.byte = byte, .mode = mode, .count = 1};
     return SLUICE_OK;
 }
@@ -310,7 +314,7 @@ bool lk_try_range(lk_lockfile *lockfile, uint64_t first, uint64_t count)
            pf_lock(lockfile->file, first, count, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) == SLUICE_OK;
 }
 
-void lk_look_again(lk_lockfile *lockfile)
+void lk_forget_tests(lk_lockfile *lockfile)
 {
     lockfile->no_waiter = lockfile->calm = false;
 }
@@ -358,12 +362,12 @@ void lk_release(lk_lockfile *lockfile, uint64_t byte)
     if (--held->count > 0)
         return;
     order_drop(lockfile, byte);
-    (void)release_kernel_lock(lockfile, held, NULL); /* on failure it stays listed: see there */
+    (void)release_kernel_lock(lockfile, held, NULL); /* on failure the hold stays listed */
 }
 
 bool lk_lockfile_clear(lk_lockfile *lockfile)
 {
-    lk_look_again(lockfile);
+    lk_forget_tests(lockfile);
     for (uint32_t i = lockfile->count; i-- > 0;) {
         hold *held = &lockfile->holds[i];
         if (held->count > 0)

@@ -1,21 +1,26 @@
 /*
- * OS advisory locks of a branch (or of control/): open-file-description byte ranges of one file, F/locks.
+ * File locks: advisory locks on single bytes of a lock file, owned by an open file description. The table shows
+ * branches/N/locks; control/locks has only the publish lock.
  *
- * | byte                   | who takes it                                        | how            |
- * | LK_BYTE_SCHEMA 0       | schema gate: keyed writers shared, schema alone     | whole attempt  |
- * | LK_BYTE_BRANCH 1       | branch gate: keyed writers shared, branch-wide alone | whole attempt |
- * | LK_BYTE_PUBLISH 2      | publish lock: the one who appends                   | inside G       |
- * | LK_BYTE_ADMISSION 3    | admission: single/queued alone, optimistic shared   | whole write    |
- * | LK_BYTE_GUESTS 4       | a leader that publishes other processes' writes     | inside G, by try |
- * | table id (>= 64)       | table gate: keyed writers shared, overwrite alone   | whole attempt  |
- * | LK_LINE + …            | places of who waits for the admission of a queued graph (locks/line.h) | while it waits |
- * | LK_RESERVATIONS + …    | reservations (coord/targets/reserve_locks.c), shared | one pass, by try |
- * | LK_TURN                | the turn of a write that has lost short passes, alone | until it ends |
- * | LK_FOLDER + table id   | folder of that table: optimize, index, folds that merge, alone | whole attempt |
- * | LK_TURNSTILE + byte    | turnstile of that byte: exclusive takers hold it while they wait, shared ones pass it |
+ * | byte                 | lock                  | shared by        | exclusive for           | held for          |
+ * | LK_BYTE_SCHEMA       | schema gate           | writes by key    | a schema change         | stages C to H     |
+ * | LK_BYTE_BRANCH       | branch gate           | writes by key    | branch-wide work        | stages C to H     |
+ * | LK_BYTE_PUBLISH      | publish lock          |                  | appending to the log    | part of stage G   |
+ * | LK_BYTE_ADMISSION    | admission             | optimistic mode  | single and queued modes | the whole write   |
+ * | LK_BYTE_GUESTS       | commit queue (tried)  |                  | publishing for others   | part of stage G   |
+ * | table id, from 64    | table gate            | writes by key    | an overwrite            | stages C to H     |
+ * | LK_LINE + n          | line (locks/line.h)   |                  | a waiter in queued mode | the wait          |
+ * | LK_RESERVATIONS + n  | reservation (tried)   | reserving writes |                         | one pass          |
+ * | LK_TURN              | turn                  |                  | a write that lost short | the rest of it    |
+ * |                      |                       |                  | passes                  |                   |
+ * | LK_FOLDER + table id | compaction lock       |                  | optimize, index, and    | the whole attempt |
+ * |                      |                       |                  | merging of fragments    |                   |
+ * | LK_TURNSTILE + byte  | that byte's turnstile | passing through  | an exclusive waiter     | the wait          |
  *
- * The kernel releases them when the owner is gone; counted per process (two holds of one byte by one handle are one
- * kernel lock), never upgraded. Graph-wide bytes lie in locks/graph: 0 refs, 1 reclaim, 3 host, 4 backup.
+ * coord/targets/reserve_locks.c explains reservations. The graph-wide locks, LK_GRAPH_*, are bytes of locks/graph.
+ *
+ * The kernel releases these locks when their owner dies. Holds are counted: two holds of one byte by one handle are one
+ * kernel lock. A shared lock is never upgraded.
  */
 #ifndef LOCKS_OSLOCK_H
 #define LOCKS_OSLOCK_H
@@ -35,26 +40,26 @@
 #define LK_GRAPH_REFS        0u
 #define LK_GRAPH_RECLAIM     1u
 #define LK_GRAPH_HOST        3u
-#define LK_GRAPH_BACKUP      4u /* whoever writes a backup into this folder, or puts one back: by try, in no order */
+#define LK_GRAPH_BACKUP      4u /* to write or restore a backup in this directory; only tried, so unordered */
 
 typedef struct lk_lockfile lk_lockfile;
 /* Opens an existing lock file ("branches/1/locks") on a descriptor of its own. */
 sluice_status lk_lockfile_open(pf_volume *volume, const char *path, lk_lockfile **ret_lockfile, sluice_error *err);
-void lk_lockfile_close(lk_lockfile *lockfile); /* releases all; NULL allowed */
-/* Releases all, and keeps the file open. False: the kernel did not take all back; only closing does. */
+void lk_lockfile_close(lk_lockfile *lockfile); /* releases all locks; accepts NULL */
+/* Releases all locks, and keeps the file open. False if the unlock failed; only closing the file then releases them. */
 bool lk_lockfile_clear(lk_lockfile *lockfile);
-/* For a cleared lock file: was it opened by this path? Then its next take opens it again if it was replaced. */
+/* For a cleared lock file: whether it was opened by this path. If so, the next lk_take reopens a replaced file. */
 bool lk_lockfile_reuse(lk_lockfile *lockfile, const char *path);
-/* LIVE_WRITER_CONTENTION at the deadline; a deadline that has passed is one try. FENCED when the file was replaced. */
+/* LIVE_WRITER_CONTENTION at the deadline; an expired deadline makes it a try-lock. FENCED if the file was replaced. */
 sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err);
-/* Takes share one test of the turnstiles until the next release, or this call. */
-void lk_look_again(lk_lockfile *lockfile);
+/* Takes share one test of the turnstiles, until the next release or this call. */
+void lk_forget_tests(lk_lockfile *lockfile);
 /* As pf_lock_while_waiting, for the takes that follow. */
 void lk_while_waiting(lk_lockfile *lockfile, pf_waiting_fn *work, void *context);
 void lk_release(lk_lockfile *lockfile, uint64_t byte);
-/* Could all of these be taken alone now? What this handle holds itself counts as free. Takes nothing. */
+/* Whether all these bytes could be locked exclusively now. This handle's own locks count as free. Takes no lock. */
 sluice_status lk_is_free(lk_lockfile *lockfile, uint64_t first, uint64_t count, bool *ret_free, sluice_error *err);
-/* Before a wait that is no lk_take: may the byte be waited for, given what is held? (locks/order.h) */
+/* Checks the lock order (locks/order.h) before a wait for this byte that does not go through lk_take. */
 void lk_will_wait(const lk_lockfile *lockfile, uint64_t byte);
 
 #endif

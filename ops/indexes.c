@@ -1,7 +1,7 @@
 /* See indexes.h. */
 #include "ops/indexes.h"
 #include "adapters/maintain/index_files.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "ops/warning.h"
 #include "platform/process/thread.h"
 #include "platform/volume/allowance.h"

@@ -1,5 +1,5 @@
 /*
- * The end of a process whose own invariant broke: say where, and abort (a core, an obituary, and locks that the kernel
+ * The end of a process whose own invariant broke: say where, and abort (a core, an exit record, and locks that the kernel
  * hands on). Async-signal-safe as far as dprintf is; takes no lock and allocates nothing.
  */
 #include "platform/check.h"

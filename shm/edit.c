@@ -1,5 +1,5 @@
 /*
- * Undoing an edit whose process died (see shm/edit.h).
+ * Rolls back the edit of a process that died holding a latch (see shm/edit.h).
  */
 #include "shm/edit.h"
 

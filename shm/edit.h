@@ -1,18 +1,20 @@
 /*
- * Edits: how the words under a latch are changed, so that a death in the middle leaves no trace.
+ * The undo log. It makes each update of a latched table atomic, even if the process is killed in the middle.
  *
- * Beside each latch lies its intent record. An edit opens it with the operation's name, saves each word's value in it
- * before that word changes, and closes it with one store after the last change. While it is open, its values before are
- * what counts: undo puts them back, newest first, and then closes it. So the table is always in the state before the
- * edit or in the one after it, and undo can itself be cut off and run again: what it reads does not change while it
- * runs.
+ * Each latch has one undo log (shm_intent, which is unrelated to a write's intent on disk). An edit opens the log,
+ * saves each word's old value there before it changes the word, and closes the log with one store. If a process dies
+ * while the log is open, the latch's next holder restores the saved values, newest first, and closes the log. So a
+ * holder always finds the table as it was before an edit or after it.
  *
- * One process at a time has an edit of a table, the holder of its latch. No allocation, no call that can fail.
+ * Invariants:
+ *   1. Only the latch's holder edits the table, one edit at a time. It closes the log before it releases the latch.
+ *   2. An edit neither allocates nor makes a call that can fail.
+ *   3. The log's `phase` counts an entry only once that is complete, and the word changes only after that.
+ *   4. Undoing does not change the entries that it reads, so it can itself be killed and repeated.
  *
- * Every store is an atomic one that comes after all before it (release): compiler and processor keep their order, and a
- * process that is killed has made a prefix of them. None needs to be seen before a later load: whoever reads them has
- * got the latch, and taking and giving that back is a full barrier. The phase word says how many saved words count; it
- * moves on only after the pair that it newly counts is complete.
+ * Memory order: every store is an atomic release store. Compiler and processor keep their order, so a killed process
+ * has made a prefix of them. No store needs ordering before a later load, because readers hold the latch, and taking or
+ * releasing it is a full barrier.
  */
 #ifndef SHM_EDIT_H
 #define SHM_EDIT_H
@@ -20,7 +22,7 @@
 #include "platform/check.h"
 #include "shm/layout.h"
 
-typedef enum shm_operation { /* for whoever looks at a region */
+typedef enum shm_operation { /* recorded only as an aid to debugging */
                              SHM_OP_TAKE = 1,
                              SHM_OP_FINISH,
                              SHM_OP_RUN,
@@ -35,7 +37,7 @@ typedef enum shm_operation { /* for whoever looks at a region */
 typedef struct shm_edit {
     shm_intent *intent;
     uint8_t *base;  /* of the table */
-    uint64_t phase; /* as in the intent: the operation above bit 32, the number of saved words below */
+    uint64_t phase; /* a copy of intent->phase */
 } shm_edit;
 
 static inline void shm_put(shm_word *word, uint64_t value)
@@ -45,12 +47,12 @@ static inline void shm_put(shm_word *word, uint64_t value)
 
 static inline void shm_edit_begin(shm_edit *edit, shm_intent *intent, void *base, shm_operation operation)
 {
-    PF_ASSERT(intent->phase == 0);
+    PF_ASSERT(intent->phase == 0); /* even after a death, since taking the latch has run the repair */
     *edit = (shm_edit){.intent = intent, .base = base, .phase = (uint64_t)operation << 32};
     shm_put(&intent->phase, edit->phase);
 }
 
-/* Saves the word's value and stores the new one; a word that has it already costs nothing. */
+/* Logs the word's old value, and stores the new one. An unchanged word uses no entry of the log. */
 static inline void shm_set(shm_edit *edit, shm_word *word, uint64_t value)
 {
     uint64_t before = atomic_load_explicit(word, memory_order_relaxed);
@@ -58,6 +60,7 @@ static inline void shm_set(shm_edit *edit, shm_word *word, uint64_t value)
         return;
     shm_intent *intent = edit->intent;
     uint32_t saved = (uint32_t)edit->phase;
+    PF_ASSERT(intent->phase == edit->phase && (uintptr_t)word >= (uintptr_t)edit->base);
     PF_ALWAYS(saved < SHM_EDIT_WORDS);
     shm_put(&intent->words[saved].offset, (uintptr_t)word - (uintptr_t)edit->base);
     shm_put(&intent->words[saved].before, before);
@@ -67,10 +70,11 @@ static inline void shm_set(shm_edit *edit, shm_word *word, uint64_t value)
 
 static inline void shm_edit_commit(shm_edit *edit)
 {
+    PF_ASSERT(edit->intent->phase == edit->phase);
     shm_put(&edit->intent->phase, 0);
 }
 
-/* Puts an open edit back; `length` bounds the table from `base`. False when the record makes no sense. */
+/* Rolls back the open edit, if any. The table has `length` bytes from `base`. False if the log is corrupt. */
 bool shm_edit_undo(shm_intent *intent, void *base, size_t length);
 
 #endif

@@ -1,10 +1,9 @@
 /*
- * Entering, leaving and orphaning gates (see shm/gate_table.h). Waiting, and the hooks for locks/: gate_user.c.
+ * Enters, leaves and orphans gates (see shm/gate_table.h). gate_user.c does the waiting.
  *
- * All of it is under the gates latch, in edits of a bounded number of words. An entry is free again when nobody holds
- * it or waits for it and it is not orphaned. Who waits is listed under the latch before it sleeps on the gate's
- * sequence word, so a gate at which nobody is listed wakes nobody; and who meets no one there enters without being
- * listed.
+ * Every change is an edit of a bounded number of words, under the gates latch. A worker registers as a waiter under the
+ * latch before it sleeps on the gate's futex, so a gate without registered waiters needs no wake-up. A worker that
+ * finds no waiter and no conflicting holder enters without registering.
  */
 #include "shm/gate_table.h"
 #include "platform/check.h"
@@ -60,16 +59,16 @@ static bool check_holder(const shm_region *region, uint32_t slot)
     return true;
 }
 
-typedef struct crowd { /* who is at a gate */
+typedef struct gate_users { /* the holders and waiters of one gate */
     uint32_t shared, exclusive;
-    uint32_t someone; /* a slot that holds it */
+    uint32_t holder; /* the slot of one holder */
     uint32_t waiting;
-    uint32_t front; /* the slot with the lowest ticket, when somebody waits */
-} crowd;
+    uint32_t front; /* the waiting slot with the lowest ticket, if there is one */
+} gate_users;
 
-static inline crowd look_at(const shm_region *region, uint64_t gate)
+static inline gate_users users_of(const shm_region *region, uint64_t gate)
 {
-    crowd found = {0};
+    gate_users found = {0};
     for (uint32_t slot = 0; slot < region->config.workers; slot++) {
         const shm_holder *holder = holder_of(region, slot);
         for (uint64_t i = 0; i < holder->held_count; i++) {
@@ -77,7 +76,7 @@ static inline crowd look_at(const shm_region *region, uint64_t gate)
                 continue;
             found.exclusive += is_exclusive(holder->held[i]);
             found.shared += !is_exclusive(holder->held[i]);
-            found.someone = slot;
+            found.holder = slot;
         }
         if (holder->waits_for != gate + 1)
             continue;
@@ -88,7 +87,7 @@ static inline crowd look_at(const shm_region *region, uint64_t gate)
     return found;
 }
 
-static bool admits(const crowd *at, bool exclusive)
+static bool admits(const gate_users *at, bool exclusive)
 {
     return at->exclusive == 0 && (!exclusive || at->shared == 0);
 }
@@ -111,7 +110,7 @@ bool shm_gates_check(const shm_region *region)
     }
     for (uint64_t i = 0; i < region->config.gates; i++) {
         const shm_gate *gate = &table->gates[i];
-        crowd at = look_at(region, i);
+        gate_users at = users_of(region, i);
         bool idle = at.shared + at.exclusive + at.waiting == 0 && gate->orphaned == 0;
         if (gate->used > 1 || (gate->used != 0 && i >= table->reach) || gate->orphaned > 1 ||
             (gate->used != 0) == idle || at.exclusive > 1 || (at.exclusive == 1 && at.shared > 0))
@@ -143,7 +142,7 @@ static sluice_status latch(shm_region *region, sluice_error *err)
     return shm_latch_take(region, &region->gates->latch, LK_RANK_LATCH_GATES, shm_gates_repair, err);
 }
 
-/* A worker that was fenced and runs on changes nothing any more. */
+/* Takes the latch unless the token was revoked, so that a fenced worker that is still running changes nothing. */
 static inline sluice_status latch_as(shm_region *region, const shm_token *token, sluice_error *err)
 {
     PF_TRY(latch(region, err));
@@ -155,15 +154,17 @@ static inline sluice_status latch_as(shm_region *region, const shm_token *token,
 
 static void unlatch(shm_region *region)
 {
+    PF_ASSERT(region->gates->intent.phase == 0);
     lk_latch_release(&region->gates->latch, LK_RANK_LATCH_GATES);
 }
 
 static void begin_edit(shm_region *region, shm_edit *edit, shm_operation operation)
 {
+    PF_ASSERT(lk_latch_owner(&region->gates->latch) != 0);
     shm_edit_begin(edit, &region->gates->intent, region->gates, operation);
 }
 
-/* The gate of this key; `gates` of the configuration when there is none. */
+/* The index of this key's gate, or config.gates if it has none. */
 static uint64_t find_gate(const shm_region *region, const lk_gate_key *key)
 {
     const shm_gate *gates = region->gates->gates;
@@ -197,10 +198,11 @@ static pf_id get_operation(const shm_word words[2])
     return operation;
 }
 
-/* Tickets go on from those of the entry's last use, so none is taken for one whose turn was timed then. */
+/* Ticket numbers continue from the entry's last use, so that a new ticket cannot match a stale turn_ticket. */
 static void open_gate(shm_region *region, shm_edit *edit, uint64_t index, const lk_gate_key *key)
 {
     shm_gate *gate = &region->gates->gates[index];
+    PF_ASSERT(gate->used == 0);
     if (index >= region->gates->reach)
         shm_set(edit, &region->gates->reach, index + 1);
     shm_set(edit, &gate->kind, (uint64_t)key->kind);
@@ -209,11 +211,11 @@ static void open_gate(shm_region *region, shm_edit *edit, uint64_t index, const 
     shm_set(edit, &gate->used, 1);
 }
 
-/* Inside an edit that took a holder or waiter away. Does anybody wait there? */
+/* Call it inside the edit that removed a holder or a waiter. Returns whether the gate still has waiters. */
 static bool free_if_idle(shm_region *region, shm_edit *edit, uint64_t index)
 {
     shm_gate *gate = &region->gates->gates[index];
-    crowd at = look_at(region, index);
+    gate_users at = users_of(region, index);
     if (at.shared + at.exclusive + at.waiting == 0 && gate->orphaned == 0)
         shm_set(edit, &gate->used, 0);
     return at.waiting > 0;
@@ -221,6 +223,7 @@ static bool free_if_idle(shm_region *region, shm_edit *edit, uint64_t index)
 
 static void list_as_waiter(shm_edit *edit, shm_gate *gate, uint64_t index, shm_holder *me, const lk_gate_key *key)
 {
+    PF_ASSERT(gate->used != 0 && me->waits_for == 0);
     shm_set(edit, &gate->next_ticket, gate->next_ticket + 1);
     shm_set(edit, &me->wait_ticket, gate->next_ticket);
     shm_set(edit, &me->waits_exclusive, key->exclusive);
@@ -230,6 +233,7 @@ static void list_as_waiter(shm_edit *edit, shm_gate *gate, uint64_t index, shm_h
 static void enter(shm_edit *edit, shm_gate *gate, uint64_t index, shm_holder *me, const lk_gate_key *key,
                   const pf_id *operation)
 {
+    PF_ASSERT(gate->used != 0 && (me->waits_for == 0 || me->waits_for == index + 1));
     set_operation(edit, me->operation, operation);
     shm_set(edit, &me->waits_for, 0);
     shm_set(edit, &me->held[me->held_count], index * 2 + key->exclusive);
@@ -237,12 +241,13 @@ static void enter(shm_edit *edit, shm_gate *gate, uint64_t index, shm_holder *me
     shm_set(edit, &gate->turn_ticket, 0);
 }
 
-/* The front could enter. Times its turn, and sends it to the end when it let it pass. */
+/* The first waiter could enter, but has not. Starts timing its turn, or moves it to the back once that has expired. */
 static void time_the_turn(shm_region *region, uint64_t index, uint32_t front, int64_t now_ns)
 {
     shm_gate *gate = &region->gates->gates[index];
     shm_holder *waiter = holder_of(region, front);
     shm_edit edit;
+    PF_ASSERT(waiter->waits_for == index + 1);
     if (now_ns == SHM_NOW)
         now_ns = pf_monotonic_ns();
     begin_edit(region, &edit, SHM_OP_GATE_PASS);
@@ -257,8 +262,8 @@ static void time_the_turn(shm_region *region, uint64_t index, uint32_t front, in
     shm_edit_commit(&edit);
 }
 
-/* Finds the gate, or a place for it (*ret_fresh), and whether this worker may stand there. */
-static sluice_status find_place(shm_region *region, uint32_t slot, const lk_gate_key *key, uint64_t *ret_index,
+/* Finds the key's entry, or a free one (*ret_fresh). Fails if this worker cannot hold that gate. */
+static sluice_status find_entry(shm_region *region, uint32_t slot, const lk_gate_key *key, uint64_t *ret_index,
                                 bool *ret_fresh, sluice_error *err)
 {
     const shm_holder *me = holder_of(region, slot);
@@ -282,14 +287,14 @@ static sluice_status find_place(shm_region *region, uint32_t slot, const lk_gate
     return SLUICE_OK;
 }
 
-/* At a gate that others are at: may this worker enter now? If not it is listed, and told what to wait on. *ret_more:
- * others wait behind it. */
+/* Decides whether this worker may enter a gate that is in use. If not, registers it as a waiter, and `answer` has
+ * the futex to wait on. *ret_more: it may enter, and other waiters follow it. */
 static bool has_turn(shm_region *region, uint32_t slot, uint64_t index, const lk_gate_key *key, int64_t now_ns,
                      shm_gate_answer *answer, bool *ret_more)
 {
     shm_gate *gate = &region->gates->gates[index];
     shm_holder *me = holder_of(region, slot);
-    crowd at = look_at(region, index);
+    gate_users at = users_of(region, index);
     if (at.waiting == 0 && admits(&at, key->exclusive))
         return true;
     if (me->waits_for == 0) {
@@ -297,12 +302,12 @@ static bool has_turn(shm_region *region, uint32_t slot, uint64_t index, const lk
         begin_edit(region, &edit, SHM_OP_GATE_ENTER);
         list_as_waiter(&edit, gate, index, me, key);
         shm_edit_commit(&edit);
-        at = look_at(region, index);
+        at = users_of(region, index);
     }
     answer->sequence = &gate->sequence;
     answer->seen = shm_sequence(&gate->sequence);
     if (at.shared + at.exclusive > 0)
-        answer->holder_operation = get_operation(holder_of(region, at.someone)->operation);
+        answer->holder_operation = get_operation(holder_of(region, at.holder)->operation);
     if (!admits(&at, holder_of(region, at.front)->waits_exclusive != 0))
         return false;
     if (at.front != slot) {
@@ -321,7 +326,7 @@ sluice_status shm_gate_try(shm_region *region, const shm_token *token, const lk_
     shm_edit edit;
     *ret_answer = (shm_gate_answer){0};
     PF_TRY(latch_as(region, token, err));
-    sluice_status status = find_place(region, token->slot, key, &index, &fresh, err);
+    sluice_status status = find_entry(region, token->slot, key, &index, &fresh, err);
     if (status == SLUICE_OK && (fresh || has_turn(region, token->slot, index, key, now_ns, ret_answer, &others))) {
         shm_gate *gate = &region->gates->gates[index];
         begin_edit(region, &edit, SHM_OP_GATE_ENTER);
@@ -335,7 +340,7 @@ sluice_status shm_gate_try(shm_region *region, const shm_token *token, const lk_
             ret_answer->orphan_operation = get_operation(gate->orphan_operation);
     }
     unlatch(region);
-    if (others) /* the next in line may share it */
+    if (others) /* the next waiter may be able to share the gate */
         shm_wake(&region->gates->gates[index].sequence);
     return status;
 }
@@ -359,7 +364,7 @@ sluice_status shm_gate_give_up(shm_region *region, const shm_token *token, sluic
     return SLUICE_OK;
 }
 
-/* Where this worker lists the gate of this key; held_count when it does not hold it. */
+/* The index of this key's gate in me->held, or held_count if the worker does not hold it. */
 static uint64_t find_hold(const shm_region *region, const shm_holder *me, const lk_gate_key *key)
 {
     uint64_t i = 0;
@@ -409,6 +414,7 @@ static void orphan_one(shm_region *region, shm_holder *dead)
     uint64_t held = dead->held[dead->held_count - 1];
     shm_gate *gate = &region->gates->gates[gate_of(held)];
     pf_id operation = get_operation(dead->operation);
+    PF_ASSERT(gate->used != 0);
     begin_edit(region, &edit, SHM_OP_DEATH);
     set_operation(&edit, gate->orphan_operation, &operation);
     shm_set(&edit, &gate->orphaned, 1);
@@ -416,7 +422,7 @@ static void orphan_one(shm_region *region, shm_holder *dead)
     shm_edit_commit(&edit);
 }
 
-/* One edit a gate: each is a whole step, and whoever is cut off in between goes on with what is still listed. */
+/* Each gate has an edit of its own, so an interrupted call can be repeated: it continues with the remaining gates. */
 sluice_status shm_gates_bury(shm_region *region, uint32_t slot, sluice_error *err)
 {
     shm_edit edit;
@@ -428,7 +434,7 @@ sluice_status shm_gates_bury(shm_region *region, uint32_t slot, sluice_error *er
         begin_edit(region, &edit, SHM_OP_DEATH);
         uint64_t index = dead->waits_for - 1;
         shm_set(&edit, &dead->waits_for, 0);
-        (void)free_if_idle(region, &edit, index); /* the caller wakes everybody */
+        (void)free_if_idle(region, &edit, index); /* the caller wakes all waiters */
         shm_edit_commit(&edit);
     }
     unlatch(region);

@@ -1,8 +1,8 @@
 /*
- * A worker at the gates: waiting in slices until it is its turn, and the hooks through which locks/ uses the region.
+ * Waits for a gate, and provides the hooks through which locks/ uses the gate table.
  *
- * Waiting ends by entering, at the deadline, on cancellation, or when the token is taken back. Leaving cannot fail in a
- * way that matters: what a fenced worker or a damaged region leaves behind is the supervisor's to clear.
+ * A wait ends when the worker enters, the deadline passes, the job is cancelled or the token is revoked. Leaving
+ * reports no error: it fails only for a fenced worker or a poisoned region, and the supervisor cleans up after both.
  */
 #include "platform/check.h"
 #include "shm/gate_table.h"
@@ -61,7 +61,7 @@ static sluice_status hook_enter(void *context, const lk_gate_key *key, const pf_
     shm_gate_answer answer;
     sluice_status status = wait_and_enter(user, key, operation, deadline, &answer, err);
     if (status != SLUICE_OK) {
-        (void)shm_gate_give_up(user->region, &user->token, NULL); /* it only fails where the region is lost to us */
+        (void)shm_gate_give_up(user->region, &user->token, NULL); /* fails only if the region is unusable */
         return status;
     }
     *ret_orphaned = answer.orphaned;
@@ -72,13 +72,13 @@ static sluice_status hook_enter(void *context, const lk_gate_key *key, const pf_
 static void hook_settle(void *context, const lk_gate_key *key)
 {
     shm_gate_user *user = context;
-    (void)shm_gate_settle(user->region, &user->token, key, NULL); /* a mark too many costs its next holder one look */
+    (void)shm_gate_settle(user->region, &user->token, key, NULL); /* a leftover mark costs at most one check */
 }
 
 static void hook_leave(void *context, const lk_gate_key *key)
 {
     shm_gate_user *user = context;
-    /* A stuck latch: its holder is killed within the supervisor's bound, so this ends. */
+    /* The loop ends, because the supervisor kills a process that is stuck in the latch. */
     while (shm_gate_leave(user->region, &user->token, key, NULL) == SLUICE_TIMEOUT &&
            shm_region_state(user->region) == SHM_READY)
         ;

@@ -1,8 +1,8 @@
 /*
- * Building, checking and ending the shared region (see shm/region.h, shm/layout.h).
+ * Creates, checks and ends the shared region (see shm/region.h and shm/layout.h).
  *
- * Crash rule: the builder is the supervisor; if it dies, its workers die with it and the memory goes with the last of
- * them.
+ * Crash rule: only the supervisor creates a region. If it dies, its workers are killed, and the kernel frees the memory
+ * when the last one has exited.
  */
 #include "shm/region.h"
 #include "platform/check.h"
@@ -41,15 +41,15 @@ uint64_t shm_layout_hash(void)
         sizeof(sluice_error),
         sizeof(shm_error_cell),
         sizeof(shm_result),
-        sizeof(shm_obituary),
-        offsetof(shm_obituary, wait_status),
+        sizeof(shm_exit_record),
+        offsetof(shm_exit_record, wait_status),
         sizeof(shm_intent),
         offsetof(shm_intent, words),
         sizeof(shm_tasks),
         offsetof(shm_tasks, intent),
         offsetof(shm_tasks, sequence),
         offsetof(shm_tasks, conductor),
-        offsetof(shm_tasks, conductor_relapses),
+        offsetof(shm_tasks, leader_relapses),
         offsetof(shm_tasks, run),
         offsetof(shm_tasks, run_failed_cell),
         offsetof(shm_tasks, phases),
@@ -67,7 +67,7 @@ uint64_t shm_layout_hash(void)
     return pf_xxh64_of(facts, sizeof facts);
 }
 
-/* The sections of a configuration, one behind the other; returns the region's length. */
+/* Places the sections consecutively, and returns the region's length. */
 static uint64_t lay_out(const shm_config *config, shm_section_entry sections[SHM_SECTION_COUNT])
 {
     uint64_t lines_of_holds = (config->holds * sizeof(shm_word) + SHM_LINE - 1) / SHM_LINE;
@@ -78,7 +78,7 @@ static uint64_t lay_out(const shm_config *config, shm_section_entry sections[SHM
         [SHM_PROGRESS] = {config->workers, sizeof(shm_progress)},
         [SHM_ERRORS] = {config->workers + 1, sizeof(shm_error_cell)},
         [SHM_RESULT] = {1, sizeof(shm_result)},
-        [SHM_OBITUARY_RING] = {SHM_OBITUARIES, sizeof(shm_obituary)},
+        [SHM_EXIT_RECORDS] = {SHM_OBITUARIES, sizeof(shm_exit_record)},
         [SHM_TASKS] = {1, sizeof(shm_tasks) + lines_of_tasks * SHM_LINE},
         [SHM_GATES] = {1, sizeof(shm_gates) + config->gates * sizeof(shm_gate)},
         [SHM_HOLDERS] = {config->workers, sizeof(shm_holder) + lines_of_holds * SHM_LINE},
@@ -103,7 +103,7 @@ static void find_sections(shm_region *region)
     region->progress = section(region, SHM_PROGRESS);
     region->errors = section(region, SHM_ERRORS);
     region->result = section(region, SHM_RESULT);
-    region->obituaries = section(region, SHM_OBITUARY_RING);
+    region->exit_records = section(region, SHM_EXIT_RECORDS);
     region->tasks = section(region, SHM_TASKS);
     region->gates = section(region, SHM_GATES);
     region->holders = section(region, SHM_HOLDERS);
@@ -118,7 +118,7 @@ sluice_status shm_region_make(const shm_config *config, shm_region *ret_region, 
         config->holds == 0 || config->tasks > 1u << 24 || config->gates > 1u << 20 || config->holds > 1u << 16)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a pool has 1 to %u workers", SHM_WORKERS_MAX);
     uint64_t length = lay_out(config, sections);
-    PF_TRY(pf_shared_memory_make(length, &region.memory, err)); /* zeroed: every table's empty state */
+    PF_TRY(pf_shared_memory_make(length, &region.memory, err)); /* zeros are every table's empty state */
     region.header = region.memory.address;
     memcpy(region.header->magic, SHM_MAGIC, sizeof region.header->magic);
     region.header->abi = SHM_ABI;
@@ -181,7 +181,7 @@ bool shm_region_is_cancelled(const shm_region *region)
     return atomic_load(&region->header->cancelled) != 0;
 }
 
-/* A futex word is an atomic of the same size and place as the plain word that the kernel looks at. */
+/* The kernel reads a futex as a plain word, which has the size and address of the atomic one. */
 static const uint32_t *futex_word(const _Atomic uint32_t *sequence)
 {
     _Static_assert(sizeof(_Atomic uint32_t) == sizeof(uint32_t), "an atomic word is a plain word");
@@ -209,8 +209,8 @@ void shm_wake_all(shm_region *region)
     }
 }
 
-sluice_status shm_latch_insist(shm_region *region, lk_latch *latch, lk_rank rank, lk_latch_repair_fn *repair,
-                               lk_latch_result result, sluice_error *err)
+sluice_status shm_latch_take_slow(shm_region *region, lk_latch *latch, lk_rank rank, lk_latch_repair_fn *repair,
+                                  lk_latch_result result, sluice_error *err)
 {
     if (result == LK_TIMEOUT)
         result = lk_latch_take(latch, rank, pf_deadline_in_ms(region->latch_wait_ms), repair, region);

@@ -1,8 +1,8 @@
 /*
- * Runs of phases: what the conductor does with the job's table (see shm/tasks.h).
+ * The job leader's operations on the task table: opening, polling and stopping the run of a phase (see shm/tasks.h).
  *
- * The words of the tasks are written outside of an edit while no run is open, when they mean nothing; opening the run
- * is one edit, whose last store gives them their meaning.
+ * Crash rule: task words are initialized without the undo log. That is safe because they are ignored while no run is
+ * open. One edit then opens the run, and its last store makes them valid.
  */
 #include "platform/check.h"
 #include "shm/tasks_table.h"
@@ -30,6 +30,7 @@ static void open_run(shm_region *region, uint32_t phase, uint32_t count, bool an
 {
     shm_tasks *table = region->tasks;
     shm_edit edit;
+    PF_ASSERT(table->run == SHM_RUN_NONE && count <= table->task_capacity);
     for (uint32_t i = 0; i < count; i++)
         table->tasks[i] = shm_task_word(SHM_TASK_WAITING, 0, 0, 0);
     shm_tasks_edit(region, &edit, SHM_OP_RUN);
@@ -66,7 +67,7 @@ static sluice_status begin_latched(shm_region *region, uint32_t phase, uint32_t 
     if (table->run != SHM_RUN_NONE) {
         bool same = !anew && table->run_anew == 0 && table->run_phase == phase && table->run_count == count;
         if (same && (table->run == SHM_RUN_OPEN || table->run_failed != 0))
-            return SLUICE_OK; /* the one that a dead conductor left */
+            return SLUICE_OK; /* continue the run that a dead leader left */
         if (table->run_running > 0) {
             set_run(region, SHM_RUN_STOPPED);
             *ret_answer = SHM_RUN_HAS_TO_WAIT;
@@ -78,8 +79,8 @@ static sluice_status begin_latched(shm_region *region, uint32_t phase, uint32_t 
     return SLUICE_OK;
 }
 
-/* Under the latch, which is let go of on failure. */
-static sluice_status latch_as_conductor(shm_region *region, shm_owner owner, sluice_error *err)
+/* Takes the latch if `owner` leads the running job. On failure the latch is not held. */
+static sluice_status latch_as_leader(shm_region *region, shm_owner owner, sluice_error *err)
 {
     PF_TRY(shm_tasks_latch(region, err));
     if (region->tasks->conductor == owner && region->tasks->job == SHM_JOB_RUNNING)
@@ -91,7 +92,7 @@ static sluice_status latch_as_conductor(shm_region *region, shm_owner owner, slu
 sluice_status shm_run_begin(shm_region *region, shm_owner owner, uint32_t phase, uint32_t count, bool anew,
                             shm_run_answer *ret_answer, sluice_error *err)
 {
-    PF_TRY(latch_as_conductor(region, owner, err));
+    PF_TRY(latch_as_leader(region, owner, err));
     sluice_status status = begin_latched(region, phase, count, anew, ret_answer, err);
     shm_tasks_unlatch(region);
     if (status == SLUICE_OK)
@@ -103,8 +104,10 @@ static void close_finished(shm_region *region)
 {
     shm_tasks *table = region->tasks;
     shm_edit edit;
+    PF_ASSERT(table->run_finished == table->run_count && table->run_running == 0);
     shm_tasks_edit(region, &edit, SHM_OP_RUN);
     if (table->run_anew == 0 && !phase_is_finished(table, (uint32_t)table->run_phase)) {
+        PF_ASSERT(table->phase_count < SHM_PHASES_MAX); /* check_limits, when the run was opened */
         shm_set(&edit, &table->phases[table->phase_count], table->run_phase << 32 | table->run_count);
         shm_set(&edit, &table->phase_count, table->phase_count + 1);
     }
@@ -116,7 +119,7 @@ sluice_status shm_run_look(shm_region *region, shm_owner owner, shm_run_answer *
                            sluice_error *err)
 {
     shm_tasks *table = region->tasks;
-    PF_TRY(latch_as_conductor(region, owner, err));
+    PF_TRY(latch_as_leader(region, owner, err));
     PF_ASSERT(table->run != SHM_RUN_NONE);
     *ret_answer = SHM_RUN_GOES_ON;
     if (table->run_finished == table->run_count) {
@@ -133,7 +136,7 @@ sluice_status shm_run_look(shm_region *region, shm_owner owner, shm_run_answer *
 
 sluice_status shm_run_stop(shm_region *region, shm_owner owner, sluice_error *err)
 {
-    PF_TRY(latch_as_conductor(region, owner, err));
+    PF_TRY(latch_as_leader(region, owner, err));
     if (region->tasks->run == SHM_RUN_OPEN)
         set_run(region, SHM_RUN_STOPPED);
     shm_tasks_unlatch(region);

@@ -1,7 +1,11 @@
-/* Lines with one writer each: tokens, stages, progress, errors, obituaries (see shm/slots.h). */
+/*
+ * The sections that need no latch: tokens, stages, progress, errors and exit records (see shm/slots.h).
+ */
 #include "shm/slots.h"
 #include "platform/check.h"
 #include <string.h>
+
+_Static_assert(SHM_WORKERS_MAX <= UINT16_MAX + 1, "a slot fits the low 16 bits of an owner");
 
 shm_token shm_slot_assign(shm_region *region, uint32_t slot)
 {
@@ -17,11 +21,13 @@ shm_token shm_slot_assign(shm_region *region, uint32_t slot)
 
 void shm_slot_started(shm_region *region, uint32_t slot, int64_t pid)
 {
+    PF_ASSERT(slot < region->config.workers && region->slots[slot].generation != 0);
     region->slots[slot].pid = (uint64_t)pid;
 }
 
 void shm_slot_revoke(shm_region *region, uint32_t slot)
 {
+    PF_ASSERT(slot < region->config.workers);
     region->slots[slot].generation = 0;
     region->slots[slot].deaths = region->slots[slot].deaths + 1;
 }
@@ -31,7 +37,7 @@ bool shm_token_allowed(shm_region *region, const shm_token *token)
     shm_state state = shm_region_state(region);
     if ((state == SHM_READY || state == SHM_ENDING) && shm_token_holds(region, token))
         return true;
-    /* Not this worker's line any more when its slot was given away: an addition loses nothing of the new one's. */
+    /* The slot may belong to another worker by now. An atomic addition loses none of that worker's counts. */
     atomic_fetch_add(&region->slots[token->slot].refusals, 1);
     return false;
 }
@@ -48,6 +54,7 @@ uint32_t shm_owner_slot(shm_owner owner)
 
 void shm_slot_enter(shm_region *region, uint32_t slot, shm_stage stage, uint32_t phase, uint32_t index)
 {
+    PF_ASSERT(slot < region->config.workers);
     region->slots[slot].phase = phase;
     region->slots[slot].index = index;
     region->slots[slot].stage = stage;
@@ -65,7 +72,7 @@ void shm_progress_add(shm_region *region, uint32_t slot, uint64_t rows, uint64_t
     line->task_bytes = line->task_bytes + bytes;
 }
 
-/* A death between the stores counts a task's part once too little: it is for people to look at. */
+/* A death between these stores loses one task's counts. That is harmless, since they are only displayed. */
 void shm_progress_keep(shm_region *region, uint32_t slot)
 {
     shm_progress *line = &region->progress[slot];
@@ -114,8 +121,8 @@ void shm_error_get(const shm_region *region, uint32_t cell, sluice_status code, 
 void shm_obituary_write(shm_region *region, const shm_death *death)
 {
     uint64_t number = ++region->last_obituary;
-    shm_obituary *entry = &region->obituaries[(number - 1) % SHM_OBITUARIES];
-    entry->number = 0; /* whoever looks on does not take a mixture for an entry */
+    shm_exit_record *entry = &region->exit_records[(number - 1) % SHM_OBITUARIES];
+    entry->number = 0; /* so that a concurrent reader skips the half-written record */
     entry->slot = death->slot;
     entry->generation = death->generation;
     entry->pid = death->pid;
@@ -130,7 +137,7 @@ uint64_t shm_obituary_last(const shm_region *region, shm_death *ret_death)
 {
     uint64_t newest = 0;
     for (uint32_t i = 0; i < SHM_OBITUARIES; i++) {
-        const shm_obituary *entry = &region->obituaries[i];
+        const shm_exit_record *entry = &region->exit_records[i];
         if (entry->number <= newest)
             continue;
         newest = entry->number;

@@ -1,10 +1,15 @@
 /*
- * Worker slots: owner tokens, what each worker is doing, its progress, its last error, and how workers ended.
+ * Worker slots. Each has a worker's token, current activity, progress and last error. A ring records how workers
+ * exited.
  *
- * A token is (slot, generation, random). Generations never repeat within a region, so whoever was stopped while its
- * slot was given to another is refused wherever its token is looked at. The supervisor gives tokens out and takes them
- * back, and it takes one back only from a process that it has reaped. Lines here have one writer each; no latch is
- * involved.
+ * A token is (slot, generation, random value), and proves that a worker still owns its slot. Every cache line here has
+ * one writer, so no latch is needed.
+ *
+ * Invariants:
+ *   1. Generations never repeat within a region. So if a process resumes after its slot was reassigned, every check of
+ *      its token fails.
+ *   2. Only the supervisor issues and revokes tokens. It revokes one only after reaping the process, or if the fork
+ *      failed.
  */
 #ifndef SHM_SLOTS_H
 #define SHM_SLOTS_H
@@ -17,7 +22,7 @@ typedef struct shm_token {
     uint64_t random;
 } shm_token;
 
-/* The supervisor's. A slot is given out before the fork, so that the child finds its token. */
+/* For the supervisor. It assigns a slot before the fork, so that the child inherits its token. */
 shm_token shm_slot_assign(shm_region *region, uint32_t slot);
 void shm_slot_started(shm_region *region, uint32_t slot, int64_t pid);
 void shm_slot_revoke(shm_region *region, uint32_t slot);
@@ -27,24 +32,24 @@ static inline bool shm_token_holds(const shm_region *region, const shm_token *to
     const shm_slot *slot = &region->slots[token->slot];
     return slot->generation == token->generation && slot->random == token->random;
 }
-/* The fence check: the token holds and the region is in order; a refusal is counted. */
+/* The fence check before a durable call: the token is valid, and the region is not poisoned. Counts refusals. */
 bool shm_token_allowed(shm_region *region, const shm_token *token);
 shm_owner shm_token_owner(const shm_token *token);
 uint32_t shm_owner_slot(shm_owner owner);
 
-/* The worker's own line. */
+/* For the slot's worker. */
 void shm_slot_enter(shm_region *region, uint32_t slot, shm_stage stage, uint32_t phase, uint32_t index);
 void shm_slot_beat(shm_region *region, uint32_t slot);
 void shm_progress_add(shm_region *region, uint32_t slot, uint64_t rows, uint64_t bytes);
-/* A task ended: what was counted for it stays; or it was lost: what was counted for it goes. */
+/* Keep the running task's counts when it finishes, and drop them if its worker dies. */
 void shm_progress_keep(shm_region *region, uint32_t slot);
 void shm_progress_drop(shm_region *region, uint32_t slot);
 void shm_progress_sum(const shm_region *region, uint64_t *ret_rows, uint64_t *ret_bytes);
 
-/* The error cell of a slot; that of the supervisor is config.workers. Published by what is then recorded under a latch.
- */
+/* `cell` is a worker's slot, or config.workers for the supervisor. Other processes read the cell only after an edit
+ * of the task table has referred to it. */
 void shm_error_put(shm_region *region, uint32_t cell, const sluice_error *error);
-/* As found, with every text closed; `code` replaces the cell's (SLUICE_INTERNAL when that is no error). */
+/* Copies the cell and terminates its strings. `code` replaces the cell's code, and SLUICE_OK becomes INTERNAL. */
 void shm_error_get(const shm_region *region, uint32_t cell, sluice_status code, sluice_error *ret_error);
 
 typedef struct shm_death {
@@ -54,8 +59,9 @@ typedef struct shm_death {
     shm_stage stage;
     uint32_t phase, index;
 } shm_death;
+/* For the supervisor: appends an exit record to the ring. */
 void shm_obituary_write(shm_region *region, const shm_death *death);
-/* How many were written; *ret_death: the last one. */
+/* Returns the number of exit records written so far. *ret_death gets the last one. */
 uint64_t shm_obituary_last(const shm_region *region, shm_death *ret_death);
 
 #endif

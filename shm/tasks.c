@@ -1,9 +1,9 @@
 /*
- * The job's table: taking work, finishing it, and what a dead owner leaves (see shm/tasks.h). Runs of phases: runs.c.
+ * Takes and finishes tasks, and cleans up after a dead worker (see shm/tasks.h). runs.c has the leader's operations.
  *
- * Everything is under the tasks latch and changed by edits, so a death at any instruction leaves the state before or
- * after one of the functions below. What a dead owner holds stays its own until the supervisor, which alone can prove
- * the death, buries it; until then nobody else runs that task.
+ * Crash rule: every change is an edit under the tasks latch, so a death at any instruction leaves the table as it was
+ * before or after one of these functions. A dead worker keeps its task and its leadership until the supervisor calls
+ * shm_tasks_bury, because only the supervisor can prove the death. Until then no other worker runs that task.
  */
 #include "platform/check.h"
 #include "shm/tasks_table.h"
@@ -21,11 +21,13 @@ sluice_status shm_tasks_latch(shm_region *region, sluice_error *err)
 
 void shm_tasks_unlatch(shm_region *region)
 {
+    PF_ASSERT(region->tasks->intent.phase == 0);
     lk_latch_release(&region->tasks->latch, LK_RANK_LATCH_TASKS);
 }
 
 void shm_tasks_edit(shm_region *region, shm_edit *edit, shm_operation operation)
 {
+    PF_ASSERT(lk_latch_owner(&region->tasks->latch) != 0);
     shm_edit_begin(edit, &region->tasks->intent, region->tasks, operation);
 }
 
@@ -57,7 +59,7 @@ static bool check_run(const shm_tasks *table)
     return running == table->run_running && finished == table->run_finished;
 }
 
-/* No owner runs two tasks of a run at once. */
+/* No worker runs two tasks at once. */
 static bool check_owners(const shm_tasks *table, uint32_t workers)
 {
     bool seen[SHM_WORKERS_MAX] = {false};
@@ -109,16 +111,16 @@ bool shm_tasks_repair(void *context)
 
 /* ---- workers ---- */
 
-static void become_conductor(shm_tasks *table, shm_edit *edit, shm_owner owner)
+static void become_leader(shm_tasks *table, shm_edit *edit, shm_owner owner)
 {
-    shm_set(edit, &table->conductor_tries,
-            table->finished_ever > table->conductor_finished ? 1 : table->conductor_tries + 1);
-    shm_set(edit, &table->conductor_finished, table->finished_ever);
-    shm_set(edit, &table->conductor_lasting, table->lasting_ever);
+    PF_ASSERT(table->job == SHM_JOB_RUNNING && table->conductor == 0 && owner != 0);
+    shm_set(edit, &table->leader_tries, table->finished_ever > table->leader_finished ? 1 : table->leader_tries + 1);
+    shm_set(edit, &table->leader_finished, table->finished_ever);
+    shm_set(edit, &table->leader_lasting, table->lasting_ever);
     shm_set(edit, &table->conductor, owner);
 }
 
-/* The lowest waiting task; run_count when there is none. */
+/* The lowest waiting task, or run_count if there is none. */
 static uint64_t find_waiting(const shm_tasks *table)
 {
     uint64_t i = table->run_next;
@@ -130,14 +132,14 @@ static uint64_t find_waiting(const shm_tasks *table)
 static void take_task(shm_tasks *table, shm_edit *edit, uint64_t index, shm_owner owner)
 {
     uint64_t word = table->tasks[index];
+    PF_ASSERT(table->run == SHM_RUN_OPEN && shm_task_state_of(word) == SHM_TASK_WAITING && owner != 0);
     shm_set(edit, &table->tasks[index],
             shm_task_word(SHM_TASK_RUNNING, shm_task_tries_of(word) + 1, shm_task_crashes_of(word), owner));
     shm_set(edit, &table->run_running, table->run_running + 1);
     shm_set(edit, &table->run_next, index + 1);
 }
 
-sluice_status shm_tasks_take(shm_region *region, shm_owner owner, bool may_conduct, shm_work *ret_work,
-                             sluice_error *err)
+sluice_status shm_tasks_take(shm_region *region, shm_owner owner, bool may_lead, shm_work *ret_work, sluice_error *err)
 {
     shm_tasks *table = region->tasks;
     shm_edit edit;
@@ -146,9 +148,9 @@ sluice_status shm_tasks_take(shm_region *region, shm_owner owner, bool may_condu
     uint64_t index = table->run == SHM_RUN_OPEN ? find_waiting(table) : table->run_count;
     if (table->job != SHM_JOB_RUNNING) {
         ret_work->kind = table->job == SHM_JOB_OVER ? SHM_WORK_OVER : SHM_WORK_NONE;
-    } else if (may_conduct && table->conductor == 0) {
+    } else if (may_lead && table->conductor == 0) {
         shm_tasks_edit(region, &edit, SHM_OP_TAKE);
-        become_conductor(table, &edit, owner);
+        become_leader(table, &edit, owner);
         shm_edit_commit(&edit);
         ret_work->kind = SHM_WORK_CONDUCT;
     } else if (index < table->run_count) {
@@ -164,6 +166,7 @@ sluice_status shm_tasks_take(shm_region *region, shm_owner owner, bool may_condu
 static void end_task(shm_tasks *table, shm_edit *edit, uint64_t index, bool failed, uint32_t cell)
 {
     uint64_t word = table->tasks[index];
+    PF_ASSERT(shm_task_state_of(word) == SHM_TASK_RUNNING && table->run_running > 0);
     shm_set(
         edit, &table->tasks[index],
         shm_task_word(failed ? SHM_TASK_FAILED : SHM_TASK_DONE, shm_task_tries_of(word), shm_task_crashes_of(word), 0));
@@ -204,7 +207,7 @@ sluice_status shm_tasks_finish(shm_region *region, shm_owner owner, const shm_wo
 
 /* ---- the supervisor ---- */
 
-/* The task that this owner runs; run_count when none. */
+/* The task that this owner is running, or run_count if there is none. */
 static uint64_t find_owned(const shm_tasks *table, shm_owner owner)
 {
     uint64_t count = table->run == SHM_RUN_NONE ? 0 : table->run_count;
@@ -214,20 +217,20 @@ static uint64_t find_owned(const shm_tasks *table, shm_owner owner)
     return i < count ? i : table->run_count;
 }
 
-/* Crashes of conductors up to and with this one: since any task finished, and since lasting work did. */
+/* These two count leader crashes, including this one: since any task finished, and since a lasting task did. */
 static uint32_t crashes_since_progress(const shm_tasks *table, bool crashed)
 {
-    bool progress = table->finished_ever > table->conductor_finished;
-    return (progress ? 0 : (uint32_t)table->conductor_crashes) + crashed;
+    bool progress = table->finished_ever > table->leader_finished;
+    return (progress ? 0 : (uint32_t)table->leader_crashes) + crashed;
 }
 
 static uint32_t crashes_since_lasting_work(const shm_tasks *table, bool crashed)
 {
-    bool lasting = table->lasting_ever > table->conductor_lasting;
-    return (lasting ? 0 : (uint32_t)table->conductor_relapses) + crashed;
+    bool lasting = table->lasting_ever > table->leader_lasting;
+    return (lasting ? 0 : (uint32_t)table->leader_relapses) + crashed;
 }
 
-static void judge_task(const shm_tasks *table, uint64_t index, bool crashed, const shm_limits *limits, shm_loss *loss)
+static void assess_task(const shm_tasks *table, uint64_t index, bool crashed, const shm_limits *limits, shm_loss *loss)
 {
     uint32_t crashes = shm_task_crashes_of(table->tasks[index]) + crashed;
     uint32_t tries = shm_task_tries_of(table->tasks[index]);
@@ -238,41 +241,43 @@ static void judge_task(const shm_tasks *table, uint64_t index, bool crashed, con
     loss->times = crashes >= limits->crashes ? crashes : tries;
 }
 
-/* A crash inside a task is the task's; but where plans are made anew, tasks begin anew, so as a relapse it counts. */
-static void judge_conductor(const shm_tasks *table, bool crashed, const shm_limits *limits, shm_loss *loss)
+/* A crash inside a task counts against the task, not the leader. But each new plan resets its tasks' counts, so the
+ * crash also counts as a relapse, which ends such a loop. */
+static void assess_leader(const shm_tasks *table, bool crashed, const shm_limits *limits, shm_loss *loss)
 {
     uint32_t crashes = crashes_since_progress(table, crashed && !loss->had_task);
     uint32_t relapses = crashes_since_lasting_work(table, crashed);
-    bool stuck = table->finished_ever == table->conductor_finished && table->conductor_tries >= limits->deaths;
+    bool stuck = table->finished_ever == table->leader_finished && table->leader_tries >= limits->deaths;
     loss->conducted = true;
     loss->job_fails = crashes >= limits->crashes || relapses >= limits->relapses || stuck;
     if (loss->job_fails)
-        loss->times = crashes >= limits->crashes ? crashes : stuck ? (uint32_t)table->conductor_tries : relapses;
+        loss->times = crashes >= limits->crashes ? crashes : stuck ? (uint32_t)table->leader_tries : relapses;
 }
 
-static void judge_loss(const shm_tasks *table, shm_owner dead, bool crashed, const shm_limits *limits,
-                       shm_loss *ret_loss)
+static void assess_loss(const shm_tasks *table, shm_owner dead, bool crashed, const shm_limits *limits,
+                        shm_loss *ret_loss)
 {
     *ret_loss = (shm_loss){0};
     uint64_t index = find_owned(table, dead);
     if (table->run != SHM_RUN_NONE && index < table->run_count)
-        judge_task(table, index, crashed, limits, ret_loss);
+        assess_task(table, index, crashed, limits, ret_loss);
     if (table->conductor == dead && table->job == SHM_JOB_RUNNING)
-        judge_conductor(table, crashed, limits, ret_loss);
+        assess_leader(table, crashed, limits, ret_loss);
 }
 
 sluice_status shm_tasks_loss(shm_region *region, shm_owner dead, bool crashed, const shm_limits *limits,
                              shm_loss *ret_loss, sluice_error *err)
 {
     PF_TRY(shm_tasks_latch(region, err));
-    judge_loss(region->tasks, dead, crashed, limits, ret_loss);
+    assess_loss(region->tasks, dead, crashed, limits, ret_loss);
     shm_tasks_unlatch(region);
     return SLUICE_OK;
 }
 
-static void give_back_task(shm_tasks *table, shm_edit *edit, uint64_t index, bool crashed)
+static void requeue_task(shm_tasks *table, shm_edit *edit, uint64_t index, bool crashed)
 {
     uint64_t word = table->tasks[index];
+    PF_ASSERT(shm_task_state_of(word) == SHM_TASK_RUNNING && table->run_running > 0);
     shm_set(edit, &table->tasks[index],
             shm_task_word(SHM_TASK_WAITING, shm_task_tries_of(word), shm_task_crashes_of(word) + crashed, 0));
     shm_set(edit, &table->run_running, table->run_running - 1);
@@ -280,15 +285,17 @@ static void give_back_task(shm_tasks *table, shm_edit *edit, uint64_t index, boo
         shm_set(edit, &table->run_next, index);
 }
 
-static void give_back_conducting(shm_tasks *table, shm_edit *edit, bool crashed, bool had_task)
+static void vacate_leadership(shm_tasks *table, shm_edit *edit, bool crashed, bool had_task)
 {
-    shm_set(edit, &table->conductor_crashes, crashes_since_progress(table, crashed && !had_task));
-    shm_set(edit, &table->conductor_relapses, crashes_since_lasting_work(table, crashed));
+    PF_ASSERT(table->conductor != 0);
+    shm_set(edit, &table->leader_crashes, crashes_since_progress(table, crashed && !had_task));
+    shm_set(edit, &table->leader_relapses, crashes_since_lasting_work(table, crashed));
     shm_set(edit, &table->conductor, 0);
 }
 
 static void end_job(shm_tasks *table, shm_edit *edit, sluice_status outcome, uint32_t cell)
 {
+    PF_ASSERT(table->job != SHM_JOB_OVER);
     shm_set(edit, &table->conductor, 0);
     shm_set(edit, &table->outcome, (uint64_t)outcome);
     shm_set(edit, &table->outcome_cell, cell);
@@ -304,17 +311,17 @@ sluice_status shm_tasks_bury(shm_region *region, shm_owner dead, bool crashed, c
     shm_edit edit;
     shm_loss loss;
     PF_TRY(shm_tasks_latch(region, err));
-    judge_loss(table, dead, crashed, limits, &loss);
+    assess_loss(table, dead, crashed, limits, &loss);
     if (loss.had_task || loss.conducted) {
         shm_tasks_edit(region, &edit, SHM_OP_DEATH);
         if (loss.had_task && loss.task_fails)
             end_task(table, &edit, loss.index, true, shm_owner_slot(dead));
         else if (loss.had_task)
-            give_back_task(table, &edit, loss.index, crashed);
+            requeue_task(table, &edit, loss.index, crashed);
         if (loss.job_fails)
             end_job(table, &edit, SLUICE_INTERNAL, shm_owner_slot(dead));
         else if (loss.conducted)
-            give_back_conducting(table, &edit, crashed, loss.had_task);
+            vacate_leadership(table, &edit, crashed, loss.had_task);
         shm_edit_commit(&edit);
     }
     shm_tasks_unlatch(region);
@@ -359,7 +366,7 @@ sluice_status shm_job_end(shm_region *region, shm_owner owner, sluice_status out
     return change_job(region, owner, SHM_JOB_OVER, outcome, shm_owner_slot(owner), err);
 }
 
-/* ---- onlookers ---- */
+/* ---- without the latch ---- */
 
 bool shm_job_is_over(const shm_region *region, sluice_status *ret_outcome, uint32_t *ret_cell)
 {

@@ -1,4 +1,6 @@
-/* The inside of the job's table, shared by tasks.c and runs.c: task words, and taking its latch. */
+/*
+ * Internals of the task table that tasks.c and runs.c share: the task words and the latch.
+ */
 #ifndef SHM_TASKS_TABLE_H
 #define SHM_TASKS_TABLE_H
 

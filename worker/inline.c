@@ -1,9 +1,8 @@
 /*
- * The executor that is this process alone: a phase's tasks one after the other, in order (see worker/task.h).
+ * The inline executor, which runs a phase's tasks in order in the calling process (see worker/task.h).
  *
- * Also what runs on the simulated volume, where everything must be a function of the calls made. It keeps the promise
- * of the pool that a phase which ran to its end is not run again unless that is asked for, so that a conductor meets
- * the same answers in both.
+ * The simulated volume uses it too, since a simulation must depend only on the calls made. Like the pool, it does not
+ * repeat a finished phase unless WK_PHASE_ANEW asks for that, so a job leader sees the same behaviour under both.
  */
 #include "platform/check.h"
 #include "worker/task.h"

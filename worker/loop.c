@@ -1,8 +1,8 @@
 /*
  * The main loop of a pool's worker (see worker/loop.h).
  *
- * A task's result is on disk before its end is recorded here, and its error is in this worker's cell before: a death in
- * between means that the task is run again.
+ * Crash rule: a task's result is on disk, or its error in this worker's cell, before its end is recorded in the task
+ * table. If the worker dies in between, the task runs again.
  */
 #include "platform/blocks.h"
 #include "platform/check.h"
@@ -15,9 +15,9 @@
 _Static_assert(WK_RESULT_MAX == SHM_RESULT_MAX, "a job's result fits its cell");
 _Static_assert(WK_PHASES_MAX == SHM_PHASES_MAX, "the region remembers as many phases as a job may have");
 
-bool wk_has_place(wk_worker *worker)
+bool wk_is_active(wk_worker *worker)
 {
-    if (!worker->lost && pf_supervisor_is_gone(worker->place->death_pipe)) {
+    if (!worker->lost && pf_supervisor_is_gone(worker->setup->death_pipe)) {
         worker->lost = true;
         worker->status = WK_LEFT_ORPHANED;
     }
@@ -26,7 +26,7 @@ bool wk_has_place(wk_worker *worker)
 
 bool wk_try_again(wk_worker *worker, sluice_status status)
 {
-    if (wk_has_place(worker) && status != SLUICE_TIMEOUT) {
+    if (wk_is_active(worker) && status != SLUICE_TIMEOUT) {
         worker->lost = true;
         worker->status = WK_LEFT_FENCED;
     }
@@ -41,13 +41,14 @@ void wk_wait_for_tasks(const wk_worker *worker, uint32_t seen)
 static sluice_status run_task(wk_worker *worker, const shm_work *work, sluice_error *err)
 {
     PF_TRY(PF_FAILPOINT(WORKER_AFTER_TAKE, err));
-    PF_TRY(worker->place->job->task(worker->job_context, work->phase, work->index, err));
+    PF_TRY(worker->setup->job->task(worker->job_context, work->phase, work->index, err));
     return PF_FAILPOINT(WORKER_BEFORE_DONE, err);
 }
 
 void wk_do_task(wk_worker *worker, const shm_work *work)
 {
     sluice_error err;
+    PF_ASSERT(work->kind == SHM_WORK_TASK);
     pf_error_clear(&err);
     shm_stage before = (shm_stage)worker->region->slots[worker->slot].stage;
     shm_slot_enter(worker->region, worker->slot, SHM_TASK, work->phase, work->index);
@@ -63,26 +64,26 @@ void wk_do_task(wk_worker *worker, const shm_work *work)
     shm_slot_enter(worker->region, worker->slot, before, 0, 0);
 }
 
-static sluice_status conduct(wk_worker *worker, void *result, sluice_error *err)
+static sluice_status call_leader(wk_worker *worker, void *result, sluice_error *err)
 {
-    const wk_job *job = worker->place->job;
+    const wk_job *job = worker->setup->job;
     PF_TRY(PF_FAILPOINT(WORKER_AFTER_TAKE, err));
     PF_TRY(job->conduct(worker->job_context, &worker->executor, result, err));
     return PF_FAILPOINT(WORKER_BEFORE_DONE, err);
 }
 
-static void do_conduct(wk_worker *worker)
+static void lead_job(wk_worker *worker)
 {
     static _Alignas(max_align_t) uint8_t result[WK_RESULT_MAX];
     sluice_error err;
     pf_error_clear(&err);
     memset(result, 0, sizeof result);
     shm_slot_enter(worker->region, worker->slot, SHM_CONDUCTING, 0, 0);
-    sluice_status status = conduct(worker, result, &err);
+    sluice_status status = call_leader(worker, result, &err);
     if (worker->lost)
         return;
     if (status == SLUICE_OK)
-        memcpy(worker->region->result->bytes, result, worker->place->job->result_size);
+        memcpy(worker->region->result->bytes, result, worker->setup->job->result_size);
     else
         shm_error_put(worker->region, worker->slot, &err);
     sluice_status recorded;
@@ -90,11 +91,11 @@ static void do_conduct(wk_worker *worker)
         recorded = shm_job_end(worker->region, worker->owner, status, NULL);
     } while (recorded != SLUICE_OK && wk_try_again(worker, recorded));
     shm_slot_enter(worker->region, worker->slot, SHM_IDLE, 0, 0);
-    pf_bell_ring(worker->place->bell);
+    pf_bell_ring(worker->setup->bell);
 }
 
-/* One turn; false when there will be nothing more to do. */
-static bool turn(wk_worker *worker)
+/* One iteration of the loop. False if the worker should exit. */
+static bool work_once(wk_worker *worker)
 {
     shm_work work;
     uint32_t seen = shm_sequence(&worker->region->tasks->sequence);
@@ -109,7 +110,7 @@ static bool turn(wk_worker *worker)
         wk_do_task(worker, &work);
         return true;
     case SHM_WORK_CONDUCT:
-        do_conduct(worker);
+        lead_job(worker);
         return true;
     case SHM_WORK_OVER:
         return false;
@@ -122,24 +123,24 @@ static bool turn(wk_worker *worker)
 
 static sluice_status open_job(wk_worker *worker, sluice_error *err)
 {
-    const wk_job *job = worker->place->job;
+    const wk_job *job = worker->setup->job;
     PF_TRY(PF_FAILPOINT(WORKER_AFTER_START, err));
-    if (worker->place->memory > 0)
-        pf_memory_bound(worker->place->memory);
+    if (worker->setup->memory > 0)
+        pf_memory_bound(worker->setup->memory);
     /* The other uses of a small share leave no room for idle blocks. */
     pf_blocks_keep(pf_memory_share() < (UINT64_C(2) << 30) ? 0 : (size_t)256 << 20);
     return job->open(job->spec, &worker->executor, &worker->job_context, err);
 }
 
-int wk_work(const wk_place *place)
+int wk_work(const wk_setup *setup)
 {
     static wk_worker worker; /* one per process */
     sluice_error err;
     pf_error_clear(&err);
     worker = (wk_worker){
-        .place = place, .region = place->region, .slot = place->token.slot, .owner = shm_token_owner(&place->token)};
+        .setup = setup, .region = setup->region, .slot = setup->token.slot, .owner = shm_token_owner(&setup->token)};
     worker.region->latch_wait_ms = SHM_WORKER_LATCH_MS;
-    if (!shm_region_check(worker.region) || !shm_token_holds(worker.region, &place->token))
+    if (!shm_region_check(worker.region) || !shm_token_holds(worker.region, &setup->token))
         return WK_LEFT_FENCED;
     wk_make_executor(&worker);
     if (open_job(&worker, &err) != SLUICE_OK) {
@@ -147,11 +148,11 @@ int wk_work(const wk_place *place)
         return WK_LEFT_UNOPENED;
     }
     shm_slot_enter(worker.region, worker.slot, SHM_IDLE, 0, 0);
-    while (wk_has_place(&worker) && turn(&worker))
+    while (wk_is_active(&worker) && work_once(&worker))
         continue;
     if (worker.lost)
-        return worker.status; /* as if it had been killed: nothing shared is touched any more */
+        return worker.status; /* exits as if killed, without touching shared state */
     shm_slot_enter(worker.region, worker.slot, SHM_LEAVING, 0, 0);
-    place->job->close(worker.job_context);
+    setup->job->close(worker.job_context);
     return WK_LEFT_DONE;
 }

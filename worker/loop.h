@@ -1,9 +1,11 @@
 /*
- * A worker of a pool: the process that the supervisor forked, from its first instruction to its last.
+ * A pool's worker: the whole life of a process that the supervisor has forked.
  *
- * It takes the conducting when nobody has it, else tasks, else it waits. It holds nothing that its death would not give
- * up: its latches are repaired by their heirs, its task and its conducting go to another worker, its locks fall with
- * its descriptors. It leaves when the job is over, and at once when it is an orphan or has lost its region.
+ * It becomes the job leader if there is none, and otherwise runs tasks or waits for them. It exits when the job is
+ * over, and at once if its supervisor has died or it is fenced.
+ *
+ * Crash rule: a worker may die at any instruction. The next holder of its latch repairs the table, the kernel releases
+ * its file locks, and the supervisor frees its gates, task and leadership for other workers (shm/README.md).
  */
 #ifndef WORKER_LOOP_H
 #define WORKER_LOOP_H
@@ -11,26 +13,26 @@
 #include "shm/slots.h"
 #include "worker/task.h"
 
-typedef struct wk_place { /* what a forked worker finds */
+typedef struct wk_setup { /* what the supervisor passes to a forked worker */
     shm_region *region;
     shm_token token;
     const wk_job *job;
     unsigned workers;
-    uint64_t memory;       /* bytes that it is bound to; 0: no bound */
-    const pf_id *given_up; /* the epochs of damaged regions before this one */
+    uint64_t memory;       /* its limit in bytes; 0: none */
+    const pf_id *given_up; /* the epochs of this job's earlier, poisoned regions */
     uint32_t given_up_count;
-    int bell;       /* rung when the job has ended */
-    int death_pipe; /* end-of-file: the supervisor is gone */
-} wk_place;
+    int bell;       /* wakes the supervisor when the job is over */
+    int death_pipe; /* reads end-of-file once the supervisor has died */
+} wk_setup;
 
 enum { /* exit statuses, for the supervisor */
        WK_LEFT_DONE = 0,
-       WK_LEFT_UNOPENED = 3, /* the job could not be opened: the error lies in the slot's error cell */
-       WK_LEFT_FENCED = 4,   /* the region is damaged, or the token was taken back */
+       WK_LEFT_UNOPENED = 3, /* the job could not be opened; the slot's error cell says why */
+       WK_LEFT_FENCED = 4,   /* the region is poisoned, or the token was revoked */
        WK_LEFT_ORPHANED = 5
 };
 
-/* Works until there is nothing more to do; returns the exit status. Allocates nothing before the job is opened. */
-int wk_work(const wk_place *place);
+/* Runs the worker, and returns its exit status. Allocates nothing before it opens the job. */
+int wk_work(const wk_setup *setup);
 
 #endif

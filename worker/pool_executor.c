@@ -1,8 +1,9 @@
 /*
- * The executor of a pool, as a worker that conducts sees it: runs of phases over the region's task table, helping with
- * tasks while it waits; progress; the fence check; cancellation (see worker/task.h).
+ * The pool's executor (see worker/task.h). The job leader runs each phase through the region's task table, and runs
+ * tasks itself while it waits. The executor also provides progress counters, the fence check and cancellation.
  *
- * A conductor that loses its region or its token is told FENCED by every call and has to end; its successor goes on.
+ * If the region is poisoned or the leader's token is revoked, every call returns FENCED. The leader must then exit, and
+ * its successor continues the job.
  */
 #include "platform/process/interruption.h"
 #include "worker/pool_worker.h"
@@ -17,7 +18,7 @@ static sluice_status fail_lost(sluice_error *err)
     return pf_fail(err, SLUICE_FENCED, "this worker has lost its slot in the pool");
 }
 
-/* Opens the run, once the last tasks of an older one have ended. */
+/* Opens the run, after waiting for the remaining tasks of an older one. */
 static sluice_status begin_run(wk_worker *worker, uint32_t phase, uint32_t count, bool anew, shm_run_answer *ret_answer,
                                sluice_error *err)
 {
@@ -34,12 +35,12 @@ static sluice_status begin_run(wk_worker *worker, uint32_t phase, uint32_t count
             return SLUICE_OK;
         if (status == SLUICE_OK)
             wk_wait_for_tasks(worker, seen);
-        if (!wk_has_place(worker))
+        if (!wk_is_active(worker))
             return fail_lost(err);
     }
 }
 
-/* A task of the run, when one waits; else waits for the table to move. */
+/* Runs a waiting task, or else waits for the task table to change. */
 static sluice_status help(wk_worker *worker, uint32_t seen)
 {
     shm_work work;
@@ -84,7 +85,7 @@ static sluice_status run_phase(void *context, uint32_t phase, uint32_t count, sl
             return fail_cancelled(err);
         if (status == SLUICE_OK && answer == SHM_RUN_GOES_ON)
             status = help(worker, seen);
-        if (!wk_has_place(worker) || (status != SLUICE_OK && !wk_try_again(worker, status)))
+        if (!wk_is_active(worker) || (status != SLUICE_OK && !wk_try_again(worker, status)))
             return fail_lost(err);
     }
     return SLUICE_OK;
@@ -99,7 +100,7 @@ static void advance(void *context, uint64_t rows, uint64_t bytes)
 static bool is_allowed(void *context)
 {
     wk_worker *worker = context;
-    return !worker->lost && shm_token_allowed(worker->region, &worker->place->token);
+    return !worker->lost && shm_token_allowed(worker->region, &worker->setup->token);
 }
 
 static bool is_cancelled(void *context)
@@ -111,16 +112,16 @@ static bool is_cancelled(void *context)
 void wk_make_executor(wk_worker *worker)
 {
     pf_interruption_source(is_cancelled, worker);
-    worker->gate_user = (shm_gate_user){.region = worker->region, .token = worker->place->token};
+    worker->gate_user = (shm_gate_user){.region = worker->region, .token = worker->setup->token};
     worker->gates = shm_gate_hooks(&worker->gate_user);
     worker->executor = (wk_executor){.context = worker,
-                                     .workers = worker->place->workers,
+                                     .workers = worker->setup->workers,
                                      .run = run_phase,
                                      .advance = advance,
                                      .gates = &worker->gates,
                                      .epoch = worker->region->header->epoch,
-                                     .given_up = worker->place->given_up,
-                                     .given_up_count = worker->place->given_up_count,
+                                     .given_up = worker->setup->given_up,
+                                     .given_up_count = worker->setup->given_up_count,
                                      .allowed = is_allowed,
                                      .cancelled = is_cancelled};
 }

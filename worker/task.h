@@ -1,17 +1,20 @@
 /*
- * Jobs, tasks and who runs them.
+ * Jobs, tasks and executors.
  *
- * A job is conducted by one restartable function that runs phases of tasks; a task is a small, idempotent piece of work
- * known by (phase, index) that leaves its result in the attempt's folder (see coord/pool/phase.h). Who runs
- * tasks is an executor: inline (this process, in order; also on the sim volume), the pool (the region's task queue;
- * the conductor runs tasks itself while it waits) or a cluster (coord/pool/cluster.h). A task that was interrupted by a
- * death is run again by another worker, a bounded number of times (WK_TASK_TRIES crashes; many more kills from outside),
- * then the job fails INTERNAL naming task and phase.
+ * A job has a leader, which calls one restartable function (wk_job.conduct) that runs phases of tasks. A task is a
+ * small, idempotent piece of work, identified by (phase, index). It leaves its result in the attempt's directory
+ * (coord/pool/phase.h). An executor runs the tasks:
  *
- * A phase number names its work for the whole job: tasks that finished are never run again, also when the conductor
- * died and its successor runs the phase once more. Work that depends on what the conductor has just decided (a plan,
- * made again after each conflict and by each conductor) is run with WK_PHASE_ANEW, which forgets what an earlier run of
- * that phase finished.
+ *   inline    in order, in this process; also on the simulated volume
+ *   pool      in workers, through the region's task table; the leader runs tasks too while it waits
+ *   cluster   on a caller's scheduler (coord/pool/cluster.h)
+ *
+ * If a task's worker dies, another worker runs the task again. After WK_TASK_TRIES crashes, or many more kills from
+ * outside, the job fails with INTERNAL and names the task and phase.
+ *
+ * A phase number identifies the same work throughout the job. So finished tasks never run again, even if the leader
+ * dies and its successor repeats the phase. Work that depends on the current plan is different, since a plan is made
+ * again after each conflict and by each leader. It runs with WK_PHASE_ANEW, which ignores earlier runs of the phase.
  */
 #ifndef WORKER_TASK_H
 #define WORKER_TASK_H
@@ -25,9 +28,9 @@
 #define WK_TASK_TRIES 5u
 #define WK_RESULT_MAX 4096u       /* bytes of a job's result */
 #define WK_PHASES_MAX 256u        /* different phases of one job */
-#define WK_PHASE_ANEW 0x80000000u /* or'd to the phase given to run; tasks see the plain number */
+#define WK_PHASE_ANEW 0x80000000u /* a flag on the phase that is passed to `run`; tasks see the plain number */
 
-typedef struct wk_progress { /* counters that only grow; in a pool they live in the region, one line per worker */
+typedef struct wk_progress { /* counters that only grow; a pool has them in the region, for each worker */
     uint64_t rows, bytes;
     uint32_t phase, tasks_done, tasks_total;
 } wk_progress;
@@ -35,19 +38,19 @@ typedef struct wk_progress { /* counters that only grow; in a pool they live in 
 typedef struct wk_executor {
     void *context;
     unsigned workers;
-    /* Runs tasks 0 .. count-1 of a phase to their end; the first error of the lowest-numbered failing task is returned
-     * after the running ones ended (the rest is not started). */
+    /* Runs tasks 0 to count - 1 of a phase. After a failure it starts no more, waits for the running ones, and
+     * returns the error of the lowest task that failed. */
     sluice_status (*run)(void *context, uint32_t phase, uint32_t count, sluice_error *err);
     void (*advance)(void *context, uint64_t rows, uint64_t bytes); /* progress of this process */
     const lk_gate_hooks *gates;                                    /* NULL without a region */
     pf_id epoch;           /* the region's random id; a fresh one without a region */
-    bool own_epoch;        /* it is such a fresh one: nobody else knows it, or voids it */
-    const pf_id *given_up; /* of the damaged regions before this one: to be voided */
+    bool own_epoch;        /* it is a fresh one, so no other process knows or voids it */
+    const pf_id *given_up; /* the epochs of earlier, poisoned regions, which must be voided */
     uint32_t given_up_count;
-    bool (*allowed)(void *context); /* the fence check of this process's owner token; NULL: always */
-    /* Has the user taken the job back (SIGINT)? Asked between steps until the write is armed or enters its publish; a
-     * yes ends it with CANCELLED and nothing changed. Later it is not asked any more: the write ends normally. NULL:
-     * never. */
+    bool (*allowed)(void *context); /* the fence check of this process's token; NULL: always allowed */
+    /* Whether the user has cancelled the job (SIGINT). It is polled between steps until the write is armed or starts
+     * to publish, and true ends the write with CANCELLED and no change. After that point the write ends normally.
+     * NULL: never cancelled. */
     bool (*cancelled)(void *context);
     /* A write fails instead of waiting for a reservation, with the reason RESERVED. The owner runs it again later under the same
      * operation id, so that failure is neither counted nor checked against the log. */
@@ -57,26 +60,26 @@ typedef struct wk_executor {
     bool (*summarize)(void *context, uint64_t incarnation);
 } wk_executor;
 
-/* What a kind of job is. `spec` is made before the workers are forked and read-only afterwards (also by workers forked
- * later in a dead one's place). Workers inherit the standard three descriptors and those listed here, and close all
- * others. */
+/* Defines a job. `spec` is built before the first fork and is read-only afterwards, since replacements for dead
+ * workers inherit it too. Workers keep the three standard descriptors and those listed here, and close all others. */
 typedef struct wk_job {
     const void *spec;
     const int *descriptors; /* open files in spec that workers need; NULL: none */
     uint32_t descriptor_count;
-    size_t result_size; /* of what conduct fills; at most WK_RESULT_MAX */
-    /* Inline only: who looks on, in this very thread. NULL: nobody. */
+    size_t result_size; /* of the result that `conduct` fills; at most WK_RESULT_MAX */
+    /* Inline only: the context of the next two callbacks, which run in the calling thread and may be NULL. */
     void *observer;
     void (*progress)(void *observer, const wk_progress *progress); /* rows and bytes so far */
-    bool (*cancelled)(void *observer);                             /* as in wk_executor; asked before each task, too */
-    /* In each process before its first task: opens a graph handle of its own and so on. */
+    bool (*cancelled)(void *observer);                             /* as in wk_executor; also polled before each task */
+    /* Called in each process before its first task, for example to open its own graph handle. */
     sluice_status (*open)(const void *spec, wk_executor *executor, void **ret_context, sluice_error *err);
     void (*close)(void *context);
     sluice_status (*task)(void *context, uint32_t phase, uint32_t index, sluice_error *err);
+    /* The job leader's function. A dead leader's successor calls it again from the start. */
     sluice_status (*conduct)(void *context, wk_executor *executor, void *result, sluice_error *err);
 } wk_job;
 
-/* Runs a whole job in this process, one task after the other. */
+/* Runs a whole job in this process, one task at a time. */
 sluice_status wk_run_inline(const wk_job *job, void *result, sluice_error *err);
 
 #endif

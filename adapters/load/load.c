@@ -5,7 +5,7 @@
 #include "adapters/load/load_review.h"
 #include "adapters/load/sync/load_sync.h"
 #include "adapters/registry.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "store/graph/schemas.h"
 #include "worker/ingest/foreign.h"
 #include "worker/ingest/tidy.h"

@@ -2,7 +2,7 @@
  * What a skipping load tells its user: the rows left out, in order of the input, in the rejects file or to whoever
  * asked to be told, and the inputs of which nothing is left.
  *
- * The conductor leaves all of it in the attempt's folder before it arms its write, under the id that the commit will
+ * The leader leaves all of it in the attempt's folder before it arms its write, under the id that the commit will
  * have. So the answer is that of the plan that was published, whoever published it. The rejects file is opened before
  * any work and has its name only once it is whole.
  */

@@ -6,7 +6,7 @@
  * commit. So it can be found again from the state before the commit, as long as that is kept.
  */
 #include "adapters/load/load_mode.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "platform/reason.h"
 #include <inttypes.h>
 #include <stdio.h>

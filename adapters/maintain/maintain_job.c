@@ -1,5 +1,5 @@
 /*
- * Maintenance as a job: what each of its processes opens, which task is what, and what the conductor does from the
+ * Maintenance as a job: what each of its processes opens, which task is what, and what the leader does from the
  * choice to the receipt (adapters/maintain/maintain_job.h).
  */
 #include "adapters/maintain/maintain_job.h"
@@ -224,7 +224,7 @@ static sluice_status take_folders(maintain_job *job, const st_schema *schema, sl
 
 /* ---- the payload half ---- */
 
-/* The list of a conductor that died, if it can be gone on with. */
+/* The list of a leader that died, if it can be gone on with. */
 static sluice_status find_list(maintain_job *job, const st_view *base, sluice_error *err)
 {
     uint32_t lists = 0;
@@ -450,7 +450,7 @@ sluice_status maintain_plan(void *context, co_write *write, sluice_error *err)
     return PF_FAILPOINT(MAINTAIN_AFTER_EDITS, err);
 }
 
-/* ---- conducting ---- */
+/* ---- the leader ---- */
 
 static sluice_status lead(void *context, void *answer, sluice_error *err)
 {

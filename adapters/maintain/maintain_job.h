@@ -5,7 +5,7 @@
  *
  * The payload half chooses what to do by the first base, writes the list, and has it done: a substitution
  * stays good whatever rows change meanwhile, so a restart makes the edits anew and stages nothing again. Tasks open
- * the list's base by its commit. A conductor that takes over goes on with the list that it finds, as long as its base
+ * the list's base by its commit. A leader that takes over goes on with the list that it finds, as long as its base
  * can be opened and its schema is the branch's.
  *
  * The plan half makes one substitution per table of those items that still hold, and reads CO_READ_FRAGMENTS: it meets
@@ -83,9 +83,9 @@ typedef struct maintain_job {
     const maintain_spec *spec;
     maintain_survey survey;
     maintain_work work;
-    lk_lockfile *folders; /* conductor: folder bytes that are held */
-    uint64_t incarnation; /* conductor: of the branch */
-    uint64_t *tables;     /* conductor: of the command, ascending */
+    lk_lockfile *folders; /* leader: folder bytes that are held */
+    uint64_t incarnation; /* leader: of the branch */
+    uint64_t *tables;     /* leader: of the command, ascending */
     uint32_t table_count;
 } maintain_job;
 

@@ -9,7 +9,7 @@
  * So the last bytes of the commit's id are a checksum of the outcome, and rows count as the commit's only if they match it.
  */
 #include "adapters/query/statement.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "platform/bytes.h"
 #include <inttypes.h>
 

@@ -2,7 +2,7 @@
  * The executor whose workers are a caller's scheduler: other processes or machines, which share only the graph's storage.
  * The leader, called the driver, runs no task itself.
  *
- *   driver   co_job_run of a job with a cluster. Each phase is a round: its tasks are cut into batches, and `map` has the
+ *   driver   co_job_run of a job with a cluster. Each phase is a round: its tasks are split into batches, and `map` has the
  *            scheduler turn the text of each batch into that of its result
  *   worker   co_cluster_serve, for one batch. It rebuilds the job from the description that the driver left in the spool
  *

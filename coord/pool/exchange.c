@@ -129,7 +129,7 @@ static sluice_status upload(const co_exchange *exchange, co_result stored, entry
     sluice_status status = pf_write(file, 0, stored.data, stored.length, err);
     if (status == SLUICE_OK)
         status = pf_sync(file, err);
-    (void)pf_close(file, NULL); /* the sync has decided */
+    (void)pf_close(file, NULL); /* the sync has reported any error */
     return status;
 }
 
@@ -312,7 +312,7 @@ static sluice_status open_remote(void *context, const char *path, pf_file **ret_
     return pf_open(exchange->spool.volume, path, PF_READ, ret_file, err);
 }
 
-/* Any reply but success may hide one. The marker's content then tells whose it is. */
+/* A failed request may still have created the marker. Its content then shows the owner. */
 static sluice_status create_marker(pf_objects *objects, const char *key, pf_buffer *stored, sluice_error *err)
 {
     const uint64_t nonce = pf_random_u64();

@@ -1,4 +1,6 @@
-/* See fork.h. */
+/*
+ * Forks workers for one phase that the caller leads (see fork.h).
+ */
 #include "coord/pool/fork.h"
 #include "coord/pool/memory.h"
 #include "platform/process/memory.h"

@@ -2,7 +2,8 @@
  * Phases that the caller leads (see phase.h): the steps of a mutation or merge, and large reads.
  *
  * Workers are forked for one phase. They inherit the caller's memory, which they only read, but none of its handles or
- * locks: each opens the graph and the base again. The caller stays the only leader of a write.
+ * locks: each opens the graph and the base again. The caller stays the only leader of a write, so these workers never
+ * hold a gate or an intent.
  *
  * Crash rule: if its worker dies, a task runs again, so it must not depend on what an earlier try left. In a write it
  * stages files under new names, and those of the other tries are removed with the attempt.
@@ -27,7 +28,7 @@ typedef struct co_tasks {
     uint64_t work; /* of all tasks, in the unit of phase->worker_work */
 } co_tasks;
 
-/* How many workers the caller may have for so much work. 1: use no pool. */
+/* The number of workers that the caller may use for this much work. 1: use no pool. */
 sluice_status co_fork_workers(const co_caller *caller, uint64_t work, uint64_t worker_work, unsigned *ret_workers,
                               sluice_error *err);
 /* The same within a write, whose plan takes part of the memory. *ret_memory is what remains for the pool. */

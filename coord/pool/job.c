@@ -3,7 +3,7 @@
  */
 #include "coord/pool/job.h"
 #include "coord/pool/memory.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -11,7 +11,7 @@
 #include "store/bucket/bucket.h"
 #include <assert.h>
 
-#define LEADER_MARKER "conducted" /* in the spool: a leader has begun the write */
+#define LEADER_MARKER "conducted" /* a file in the spool: a leader has begun the write */
 
 co_request co_job_request(const char *branch, const pf_id *operation)
 {
@@ -43,7 +43,7 @@ static void close_worker(void *context)
     free(self);
 }
 
-/* The job is over. Freeing its large files takes the owner as long as a phase takes many workers, so they do it. */
+/* The job is over. The workers delete its large files, since the owner alone would take as long as a phase. */
 static void end_worker(void *context)
 {
     const worker *self = context;
@@ -153,7 +153,7 @@ sluice_status co_job_write(co_runner *runner, const co_request *request, const c
                                   .uncertain = attempt->uncertain,
                                   .incarnation = attempt->incarnation,
                                   .since = attempt->since};
-    if (!first && !request->operation_given) /* a predecessor's commit is no repetition to the user */
+    if (!first && !request->operation_given) /* the user did not repeat a request that a predecessor committed */
         ret_answer->receipt.repeated = false;
     return SLUICE_OK;
 }
@@ -185,22 +185,23 @@ static sluice_status run_inline(co_job *job, const wk_job *tasks, co_job_answer 
 static void resolve_outcome(const co_job *job, uint64_t incarnation, sluice_error *err)
 {
     const co_request *request = &job->request;
-    co_fate fate;
+    co_commit_outcome outcome;
 
     pf_id_text(&request->operation, err->operation_id);
-    bool known = co_find_fate(job->graph, request->branch, &request->operation, &fate, NULL) == SLUICE_OK;
-    /* A branch that was deleted meanwhile took its receipts along. */
-    if (incarnation != 0 && fate.incarnation != incarnation)
+    bool known = co_find_commit_outcome(job->graph, request->branch, &request->operation, &outcome, NULL) == SLUICE_OK;
+    /* The receipts of a branch that was deleted meanwhile are lost. */
+    if (incarnation != 0 && outcome.incarnation != incarnation)
         known = false;
     /* A commit older than this job may be of another request under the same id. */
-    if (fate.committed && request->operation_given && pf_id_time_ms(&fate.commit) < pf_id_time_ms(&job->attempt.id))
+    if (outcome.committed && request->operation_given &&
+        pf_id_time_ms(&outcome.commit) < pf_id_time_ms(&job->attempt.id))
         known = false;
     if (!known) {
         pf_hint(err, "it may be committed; retry with operation id %s, which applies it at most once",
                 err->operation_id);
-    } else if (fate.committed) {
+    } else if (outcome.committed) {
         err->committed = err->acknowledged = SLUICE_TRUE;
-        pf_id_text(&fate.commit, err->commit_id);
+        pf_id_text(&outcome.commit, err->commit_id);
         pf_hint(err, "it is committed; the same request with operation id %s returns its result", err->operation_id);
     } else {
         err->committed = err->acknowledged = SLUICE_FALSE;

@@ -1,12 +1,18 @@
 /*
  * A write that runs as a job (load, optimize, index), in a pool or in the calling process. Its leader is one of the
- * workers, and another takes over if it dies (see phase.h).
+ * workers, and another takes over if it dies (see phase.h). Its owner is the calling process, which supervises the
+ * pool.
  *
  *   the owner    co_job_run, reads the notes that the job left in its spool, co_job_end
  *   the leader   co_job_write, whose adapter calls co_phase_run
  *
- * Crash rule: a leader can die after it has committed. So once a worker is lost, no error reports `committed` false
- * unless the owner has checked the log after the last worker exited.
+ * Crash rules:
+ *   1. Only the leader takes gates, writes the intent and publishes. Every leader of a job uses the same operation id
+ *      and attempt. A successor starts the write again, and so first recovers its predecessor's intent, which publishes
+ *      or discards it. It then looks for the operation id in the log. If that is committed it returns the receipt, and
+ *      otherwise it plans again. So the job commits at most once.
+ *   2. A leader can die after it has committed. So once a worker is lost, no error reports `committed` false unless the
+ *      owner has checked the log after the last worker exited.
  */
 #ifndef COORD_POOL_JOB_H
 #define COORD_POOL_JOB_H
@@ -53,7 +59,7 @@ typedef struct co_job {
 typedef struct co_job_answer {
     co_receipt receipt;
     bool found;             /* the commit was in the log already, from an earlier job or leader */
-    bool litter, uncertain; /* the rest is the leader's view of the attempt */
+    bool litter, uncertain; /* these four are the leader's view of the attempt */
     uint64_t incarnation, since;
 } co_job_answer;
 

@@ -1,7 +1,9 @@
 /*
- * The supervisor needs little and that little always; the rest is divided evenly, and the kernel holds each worker to
- * its share. Workers that nobody asked for are not started when there is no memory for them: what a job writes does
- * not depend on their number.
+ * Divides a job's memory limit among its processes (see memory.h).
+ *
+ * The supervisor needs a small, constant amount. The rest is divided evenly, and the kernel enforces each worker's
+ * share. Unless the user chose the number of workers, it is reduced to fit the memory, which does not change what the
+ * job writes.
  */
 #include "coord/pool/memory.h"
 #include "platform/process/memory.h"
@@ -10,7 +12,7 @@
 
 #define MIB               (UINT64_C(1) << 20)
 #define SUPERVISOR        (4 * MIB)
-#define WORKER_LEAST      (30 * MIB) /* a batch of rows on its way into a file, and sorting by parts beside it */
+#define WORKER_LEAST      (30 * MIB) /* a batch of rows being written, and a sort that spills */
 #define PART_OF_AVAILABLE 2u         /* without --memory */
 
 static uint64_t least_for(unsigned workers)
@@ -36,7 +38,7 @@ static sluice_status choose(uint64_t given, unsigned asked_workers, unsigned *re
         --*ret_workers;
     uint64_t least = least_for(*ret_workers);
     if (given == 0 && memory < least && least <= available)
-        memory = least; /* half is a courtesy to others, not a need */
+        memory = least; /* leaving half to other programs is only a preference */
     if (memory < least) {
         (void)pf_fail(err, SLUICE_RESOURCE_LIMIT, "%lluM of memory is too little for %u worker%s: the minimum is %lluM",
                       (unsigned long long)(memory / MIB), *ret_workers, *ret_workers == 1 ? "" : "s",

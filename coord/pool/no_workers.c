@@ -1,6 +1,6 @@
 /*
- * The pool (coord/pool/pool.h) of a system without fork: its one worker is the calling process, whose share of memory is
- * only advice.
+ * The pool (coord/pool/pool.h) on a system without fork. The calling process is the only worker, and its share of
+ * memory is not enforced.
  */
 #include "coord/pool/pool.h"
 #include "platform/process/interruption.h"

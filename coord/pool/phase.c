@@ -1,3 +1,6 @@
+/*
+ * Names, stores and reads the results, inputs and notes of a job's tasks (see phase.h).
+ */
 #include "coord/pool/phase.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"

@@ -1,9 +1,12 @@
 /*
- * The pool: one region, its workers, and the supervisor's loop until the job has ended (see coord/pool/pool.h).
+ * The supervisor's main loop, which runs one job with one region and its workers (see coord/pool/pool.h).
  *
- * Crash rules. Worker: see burial.c. Supervisor: its workers are killed with it by the kernel (parent-death signal; the
- * death pipe is the second net), and what they had made durable is settled by recovery. Region damaged: all workers are
- * killed and reaped, a new region with a new epoch is made, and the job is conducted again from what is on disk.
+ * Crash rules:
+ *   - A worker dies: workers.c reaps it, and cleanup.c releases what it held.
+ *   - The supervisor dies: the kernel kills its workers with the parent-death signal, and the death pipe is the
+ *     fallback. The next writer recovers any intent that they left.
+ *   - The region is poisoned: the supervisor kills and reaps all workers, and creates a region with a new epoch. The
+ *     job then restarts from what is on disk.
  */
 #include "coord/pool/supervisor.h"
 #include "platform/check.h"
@@ -13,22 +16,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Every worker is reaped before. */
+/* Workers use the region until they are reaped. */
 static void free_region(co_supervisor *supervisor)
 {
+    PF_ASSERT(!co_workers_remain(supervisor));
     pf_failpoints_share(NULL);
     shm_region_free(&supervisor->region);
 }
 
 static sluice_status make_region(co_supervisor *supervisor, sluice_error *err)
 {
-    const shm_config config = SHM_CONFIG_DEFAULT(supervisor->seat_count);
+    const shm_config config = SHM_CONFIG_DEFAULT(supervisor->slot_count);
+    PF_ASSERT(!co_workers_remain(supervisor)); /* no worker of an earlier region survives */
     PF_TRY(shm_region_make(&config, &supervisor->region, err));
     pf_failpoints_share(supervisor->region.failpoints->passages);
     supervisor->latches[0] = (co_latch_watch){.latch = &supervisor->region.tasks->latch};
     supervisor->latches[1] = (co_latch_watch){.latch = &supervisor->region.gates->latch};
-    for (uint32_t i = 0; i < supervisor->seat_count; i++)
-        supervisor->seats[i] = (co_seat){.state = CO_SEAT_EMPTY, .child = {.pid = -1, .pidfd = -1}};
+    for (uint32_t i = 0; i < supervisor->slot_count; i++)
+        supervisor->slots[i] = (co_worker_slot){.state = CO_WORKER_NONE, .child = {.pid = -1, .pidfd = -1}};
     supervisor->start_failures = 0;
     supervisor->fork_failing_ns = 0;
     if (supervisor->interrupts > 0)
@@ -45,7 +50,7 @@ static void show_progress(co_supervisor *supervisor)
     shm_progress_sum(&supervisor->region, &now.rows, &now.bytes);
     shm_run_progress(&supervisor->region, &now.phase, &now.tasks_done, &now.tasks_total);
     now.phase %= CO_PHASE_IDS;
-    /* What a lost task had counted is taken back; what is shown only grows. */
+    /* A lost task's counts are dropped, but the displayed ones must not decrease. */
     if (now.rows < supervisor->shown.rows)
         now.rows = supervisor->shown.rows;
     if (now.bytes < supervisor->shown.bytes)
@@ -56,19 +61,19 @@ static void show_progress(co_supervisor *supervisor)
                                       (pf_monotonic_ns() - supervisor->began_ns) / 1000000);
 }
 
-/* What all processes have now. A sample: what is gone before the next one is not seen. */
+/* Samples the memory of all processes. A peak between two samples is missed. */
 static void measure_memory(co_supervisor *supervisor)
 {
     uint64_t bytes = pf_memory_of(pf_pid());
-    for (uint32_t i = 0; i < supervisor->seat_count; i++) {
-        if (supervisor->seats[i].state == CO_SEAT_TAKEN)
-            bytes += pf_memory_of(supervisor->seats[i].pid);
+    for (uint32_t i = 0; i < supervisor->slot_count; i++) {
+        if (supervisor->slots[i].state == CO_WORKER_STARTED)
+            bytes += pf_memory_of(supervisor->slots[i].pid);
     }
     if (bytes > supervisor->memory_peak)
         supervisor->memory_peak = bytes;
 }
 
-/* The first signal asks the conductor, which may be past the point where it can; the second one does not ask. */
+/* The first signal asks the leader to cancel, which may be too late. The second one has the workers killed. */
 static sluice_status interrupt(co_supervisor *supervisor, uint32_t signal, sluice_error *err)
 {
     if (++supervisor->interrupts == 1) {
@@ -82,52 +87,53 @@ static sluice_status interrupt(co_supervisor *supervisor, uint32_t signal, sluic
     return SLUICE_CANCELLED;
 }
 
-/* Until the job has ended or the region is damaged. *ret_in_child: this is a worker now. */
-static sluice_status supervise(co_supervisor *supervisor, bool *ret_in_child, wk_place *ret_place, sluice_error *err)
+/* Runs until the job is over or the region is poisoned. *ret_in_child: this process is a newly forked worker. */
+static sluice_status supervise(co_supervisor *supervisor, bool *ret_in_child, wk_setup *ret_setup, sluice_error *err)
 {
     sluice_status outcome;
     uint32_t cell;
     pf_event event;
     while (!shm_job_is_over(&supervisor->region, &outcome, &cell) &&
            shm_region_state(&supervisor->region) == SHM_READY) {
-        PF_TRY(co_seats_start(supervisor, ret_in_child, ret_place, err));
+        PF_TRY(co_workers_start(supervisor, ret_in_child, ret_setup, err));
         if (*ret_in_child)
             return SLUICE_OK;
         int64_t now = pf_monotonic_ns();
         if (now >= supervisor->next_tick_ns) {
             supervisor->next_tick_ns = now + CO_TICK_MS * INT64_C(1000000);
             co_watch_latches(supervisor);
-            co_seats_kill_stopped(supervisor, now);
+            co_workers_kill_stopped(supervisor, now);
             show_progress(supervisor);
             measure_memory(supervisor);
         }
-        int64_t wake_ns = co_seats_next_start(supervisor);
+        int64_t wake_ns = co_workers_next_start(supervisor);
         if (wake_ns > supervisor->next_tick_ns)
             wake_ns = supervisor->next_tick_ns;
         PF_TRY(pf_watch_next(supervisor->watch, (pf_deadline){wake_ns}, &event, err));
-        /* Idle workers leave once the job is over, which may be before its leader has rung the bell. */
+        /* Idle workers exit once the job is over, which may be before the leader has woken the supervisor. */
         supervisor->lost_worker |=
             event.kind == PF_EVENT_CHILD && !shm_job_is_over(&supervisor->region, &outcome, &cell);
         if (event.kind == PF_EVENT_CHILD)
-            PF_TRY(co_seats_reap(supervisor, event.tag, err));
+            PF_TRY(co_workers_reap(supervisor, event.tag, err));
         else if (event.kind == PF_EVENT_INTERRUPT)
             PF_TRY(interrupt(supervisor, event.signal, err));
-        co_bury_ended(supervisor);
+        co_workers_clean_up(supervisor);
     }
     return SLUICE_OK;
 }
 
-/* The job is over: idle workers leave at once. Who does not, and all of them at a signal, are killed by the caller. */
-static sluice_status dismiss(co_supervisor *supervisor, sluice_error *err)
+/* The job is over, so idle workers exit at once. Waits for them until CO_LEAVE_MS or a signal. The caller kills the
+ * rest. */
+static sluice_status await_exits(co_supervisor *supervisor, sluice_error *err)
 {
     pf_deadline deadline = pf_deadline_in_ms(CO_LEAVE_MS);
     pf_event event = {.kind = PF_EVENT_BELL};
     measure_memory(supervisor);
     shm_region_end(&supervisor->region);
-    while (co_seats_taken(supervisor) && event.kind != PF_EVENT_NONE && event.kind != PF_EVENT_INTERRUPT) {
+    while (co_workers_remain(supervisor) && event.kind != PF_EVENT_NONE && event.kind != PF_EVENT_INTERRUPT) {
         PF_TRY(pf_watch_next(supervisor->watch, deadline, &event, err));
         if (event.kind == PF_EVENT_CHILD)
-            PF_TRY(co_seats_reap(supervisor, event.tag, err));
+            PF_TRY(co_workers_reap(supervisor, event.tag, err));
     }
     supervisor->interrupts += event.kind == PF_EVENT_INTERRUPT;
     return SLUICE_OK;
@@ -157,26 +163,26 @@ static bool has_succeeded(const co_supervisor *supervisor)
            shm_job_is_over(&supervisor->region, &outcome, &cell) && outcome == SLUICE_OK;
 }
 
-/* One region's life. *ret_damaged: the job is to be conducted again, in a new one. */
+/* Creates a region and runs the job in it. *ret_damaged: it was poisoned, and the job must restart in a new one. */
 static sluice_status run_in_region(co_supervisor *supervisor, void *result, bool *ret_damaged, pf_id *ret_epoch,
                                    sluice_error *err)
 {
     bool in_child = false;
-    wk_place place;
+    wk_setup setup;
     PF_TRY(make_region(supervisor, err));
-    sluice_status status = co_seats_start(supervisor, &in_child, &place, err);
+    sluice_status status = co_workers_start(supervisor, &in_child, &setup, err);
     const int64_t span = pf_span_begin();
     if (status == SLUICE_OK && !in_child)
-        status = supervise(supervisor, &in_child, &place, err);
+        status = supervise(supervisor, &in_child, &setup, err);
     if (in_child)
-        pf_leave(wk_work(&place));
-    pf_span_end(span, "watch", "pool", supervisor->seat_count);
+        pf_leave(wk_work(&setup));
+    pf_span_end(span, "watch", "pool", supervisor->slot_count);
     *ret_damaged = status == SLUICE_OK && shm_region_state(&supervisor->region) == SHM_POISONED;
     if (status == SLUICE_OK && !*ret_damaged)
-        (void)dismiss(supervisor, NULL); /* whoever is left is killed */
+        (void)await_exits(supervisor, NULL); /* remaining workers are killed below */
     else
         supervisor->lost_worker = true;
-    sluice_status killed = co_seats_kill(supervisor, *ret_damaged ? err : NULL);
+    sluice_status killed = co_workers_kill(supervisor, *ret_damaged ? err : NULL);
     if (*ret_damaged) {
         status = killed;
     } else if (status == SLUICE_OK || has_succeeded(supervisor)) { /* the job's outcome outranks our own errors */
@@ -185,7 +191,7 @@ static sluice_status run_in_region(co_supervisor *supervisor, void *result, bool
         status = take_outcome(supervisor, result, err);
     }
     *ret_epoch = supervisor->region.header->epoch;
-    if (!co_seats_taken(supervisor))
+    if (!co_workers_remain(supervisor))
         free_region(supervisor);
     return status;
 }
@@ -198,22 +204,23 @@ static sluice_status run_job(co_supervisor *supervisor, void *result, sluice_err
         PF_TRY(run_in_region(supervisor, result, &damaged, &epoch, err));
         if (!damaged)
             return SLUICE_OK;
+        PF_ASSERT(supervisor->given_up_count < CO_REGIONS_MAX);
         supervisor->given_up[supervisor->given_up_count++] = epoch;
     }
     return pf_fail(err, SLUICE_INTERNAL, "the job damaged the shared region %u times", CO_REGIONS_MAX);
 }
 
-/* Whoever made the error, this process or a later leader, does not know what a lost worker had committed. */
-static void doubt_outcome(const co_supervisor *supervisor, sluice_error *err)
+/* A lost worker may have committed. The process that reported the error, this one or a later leader, cannot know. */
+static void mark_outcome_unknown(const co_supervisor *supervisor, sluice_error *err)
 {
     if (!supervisor->lost_worker || err->committed == SLUICE_TRUE || err->code == SLUICE_IDEMPOTENCY_CONFLICT)
         return; /* the last two come from the log */
     err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    if (supervisor->options->check_log) /* a second signal asks for no more waiting */
-        *supervisor->options->check_log = !co_seats_taken(supervisor) && supervisor->interrupts < 2;
+    if (supervisor->options->check_log) /* after a second signal, do not wait for that */
+        *supervisor->options->check_log = !co_workers_remain(supervisor) && supervisor->interrupts < 2;
 }
 
-/* What every worker keeps open beside the standard descriptors. */
+/* Lists the descriptors that every worker keeps open, besides the standard ones. */
 static sluice_status list_descriptors(co_supervisor *supervisor, sluice_error *err)
 {
     const wk_job *job = supervisor->job;
@@ -239,7 +246,7 @@ sluice_status co_pool_run(const wk_job *job, const co_pool_options *options, voi
         return pf_fail_memory(err);
     supervisor->job = job;
     supervisor->options = options;
-    supervisor->seat_count = options->workers;
+    supervisor->slot_count = options->workers;
     supervisor->pipe = (pf_death_pipe){.supervisor = -1, .worker = -1};
     supervisor->began_ns = pf_monotonic_ns();
     PF_GOTO(status, done, pf_watch_open(&supervisor->watch, err));
@@ -247,7 +254,7 @@ sluice_status co_pool_run(const wk_job *job, const co_pool_options *options, voi
     PF_GOTO(status, done, list_descriptors(supervisor, err));
     status = run_job(supervisor, result, err);
     if (status != SLUICE_OK && err)
-        doubt_outcome(supervisor, err);
+        mark_outcome_unknown(supervisor, err);
     if (options->peak)
         *options->peak = supervisor->memory_peak;
     if (options->interrupted)

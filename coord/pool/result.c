@@ -1,3 +1,6 @@
+/*
+ * Encodes and decodes the items of a task's result (see result.h).
+ */
 #include "coord/pool/result.h"
 #include "platform/array.h"
 #include "platform/check.h"

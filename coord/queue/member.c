@@ -3,7 +3,7 @@
  * affect only speed.
  */
 #include "coord/queue/combine.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "coord/stages/outcome.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"

@@ -1,7 +1,7 @@
 /* The search for an operation's outcome (coord/stages/outcome.h has the truth table). */
 #include "coord/stages/outcome.h"
 #include "coord/recovery/audit.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "platform/check.h"
 #include "platform/process/tally.h"
 #include "platform/reason.h"
@@ -210,7 +210,7 @@ void co_outcome_accept_branch(co_run *run, const st_control_receipt *receipt, bo
                                 .time_us = receipt->time_us,
                                 .acknowledged = true};
     count_rows(run, &run->receipt);
-    if (run->write.attempt) /* what it staged is named there: also by a conductor that died before this one */
+    if (run->write.attempt) /* what it staged is named there: also by a leader that died before this one */
         run->write.attempt->incarnation = receipt->incarnation;
     run->committed = run->acknowledged = SLUICE_TRUE;
     run->done = true;
@@ -415,15 +415,15 @@ static sluice_status check_never_created(st_graph *graph, const char *branch, co
                : SLUICE_OK;
 }
 
-sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *operation, co_fate *ret_fate,
-                           sluice_error *err)
+sluice_status co_find_commit_outcome(st_graph *graph, const char *branch, const pf_id *operation,
+                                     co_commit_outcome *ret_outcome, sluice_error *err)
 {
     pf_deadline deadline = pf_deadline_in_ms(CO_WAIT_MS);
     uint64_t incarnation = 0;
     st_log *log = NULL;
     st_receipt receipt = {0};
     sluice_error missing = {0};
-    *ret_fate = (co_fate){0};
+    *ret_outcome = (co_commit_outcome){0};
     PF_TRY(st_bucket_fence(st_graph_volume(graph), err));
     PF_TRY(recover_operation(graph, operation, deadline, err));
     sluice_status status = st_ref_read(graph, branch, &incarnation, &missing);
@@ -434,17 +434,17 @@ sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *ope
             *err = missing;
         return status;
     }
-    PF_TRY(co_peek_receipt(graph, incarnation, operation, &log, &ret_fate->committed, &receipt, err));
+    PF_TRY(co_peek_receipt(graph, incarnation, operation, &log, &ret_outcome->committed, &receipt, err));
     /* Only a receipt at or below the watermark is final. A group's leader may still be appending the dead writer's
      * offer, and repairing a suspect log may restore a record. */
-    if (!ret_fate->committed || receipt.generation > st_log_end(log).acknowledged) {
+    if (!ret_outcome->committed || receipt.generation > st_log_end(log).acknowledged) {
         PF_TRY(co_log_settle(graph, log, NULL, deadline, err));
-        PF_TRY(st_receipt_find(graph, log, operation, &ret_fate->committed, &receipt, err));
+        PF_TRY(st_receipt_find(graph, log, operation, &ret_outcome->committed, &receipt, err));
     }
     if (receipt.expired)
         return pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT, "the operation is older than the receipts kept");
-    ret_fate->commit = receipt.commit;
-    ret_fate->incarnation = incarnation;
+    ret_outcome->commit = receipt.commit;
+    ret_outcome->incarnation = incarnation;
     return SLUICE_OK;
 }
 

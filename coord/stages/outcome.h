@@ -10,7 +10,7 @@
  *   a queued offer is withdrawn   the log after the offer's watermark                    co_outcome_of_offer
  *   a write with a caller's id    intents, then as in B                                  co_outcome_after_failure
  *     fails, or one that was offered on an object store
- *   the writer's process is gone  recovery, then the receipts of a durable log           co_find_fate (fate.h)
+ *   the writer's process is gone  recovery, then the receipts of a durable log           commit_outcome.h
  *
  *   finding                                                     result                   committed
  *   a commit of the same request                                its receipt, once durable    true

@@ -22,7 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The first base of the job, also of conductors before this one: nothing that the job staged is named at or before it.
+/* The first base of the job, also of leaders before this one: nothing that the job staged is named at or before it.
  * It is kept in the attempt's folder, unsynced: a power loss ends the job with everybody in it. */
 static sluice_status find_first_base(co_run *run, uint64_t base, sluice_error *err)
 {

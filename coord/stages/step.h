@@ -18,7 +18,7 @@ typedef struct co_write {
     wk_executor *executor;
     co_attempt *attempt;
     st_snapshot *base;    /* pinned, after A */
-    uint32_t plan_number; /* new for each plan, also of another conductor of the job: staged names of a plan carry it */
+    uint32_t plan_number; /* new for each plan, also of another leader of the job: staged names of a plan carry it */
     bool row_records;     /* a small mutation, and the branch's log takes them */
     /* For the plan's small allocations. Reset when the plan is dropped, after `delta`, `reads`, `gates` and `effects` are
      * freed, so nothing that those own may come from it. */

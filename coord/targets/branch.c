@@ -81,7 +81,7 @@ static bool take_turn(co_run *run, pf_lock_mode mode)
 static void await_turn(co_run *run)
 {
     bool vacant = true;
-    lk_look_again(run->locks); /* an earlier pass may have taken long */
+    lk_forget_tests(run->locks); /* an earlier pass may have taken long */
     if (run->reservation.is_long)
         co_run_leave_turn(run);
     if (run->has_turn || run->reservation.is_long)

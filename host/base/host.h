@@ -34,46 +34,46 @@
 #include "store/format/json.h"
 #include "store/format/tree.h"
 
-#define HOST_LINE_MAX          (UINT32_C(1) << 20) /* bytes of a request */
-#define HOST_NODES_MAX         65536u              /* values in a request */
-#define HOST_WORDS_MAX         4096u
-#define HOST_OUTPUT_KEPT       (UINT32_C(256) << 10) /* of each stream of a job, for those who ask later */
-#define HOST_UNSENT_SLOW       (UINT32_C(1) << 20)   /* a client with so much unsent output slows its job down */
-#define HOST_UNSENT_MAX        (UINT32_C(8) << 20)   /* and with so much is disconnected */
-#define HOST_STALLED_MS        30000                 /* or when it takes nothing for so long, or does not end a line */
-#define HOST_TURN_LINES        64u                   /* of one client, before others have their turn, */
-#define HOST_TURN_BYTES        (UINT32_C(64) << 10)  /* or when its answers come to so much */
-#define HOST_KEPT              8u                    /* answers to `status`, each for one user, */
-#define HOST_KEPT_MS           10                    /* which are given again for so long */
-#define HOST_WAITS_MAX         256u                  /* requests of one connection that wait for a job */
-#define HOST_HELD_MAX          512u /* descriptors that the jobs of one graph hold; lines of one user that are not whole */
-#define HOST_HELD_BYTES        (UINT64_C(64) << 20) /* of requests and answers of one user */
-#define HOST_ENDED_KEPT        256u                 /* jobs whose end is remembered */
-#define HOST_LEDGER_SLOTS      512u                 /* jobs of a graph that a killed supervisor leaves to the next */
-#define HOST_COMPANIONS_MAX    63u                  /* of one job */
-#define HOST_REPLIES_MAX       (UINT32_C(1) << 20)  /* bytes, for them */
-#define HOST_RUNNERS_MAX       512u
-#define HOST_GIVEN_UP_MAX      4u /* epochs of a graph's damaged regions that the next one voids */
-#define HOST_TICK_MS           200
-#define HOST_TAKEOVER_MS       2000 /* for the last process of a supervisor that was killed to end */
-#define HOST_CRASHES_MAX       5u   /* of one job's runners */
-#define HOST_DEATHS_MAX        250u /* of one job's runners, by kills from outside */
-#define HOST_FATES_MAX         3u   /* runners that look for what became of a job */
-#define HOST_FATE_MS           60000
-#define HOST_BACKOFF_MS        50
-#define HOST_BACKOFF_MAX       10000
-#define HOST_HTTP_MAX          64u  /* requests at a time */
-#define HOST_SAMPLES           150u /* that are kept */
-#define HOST_RECENT            30u  /* steps that `status` tells */
-#define HOST_SAMPLE_MS         2000
-#define HOST_GATES_SHOWN       64u  /* of a graph */
-#define HOST_EXITS             131u /* exit statuses that are counted */
-#define HOST_SECONDS_BUCKETS   14u
-#define HOST_DETAILED_MAX      256u /* with more graphs, metrics and the page have details only of active ones */
-#define HOST_GRAPH_DESCRIPTORS 16u  /* per open graph, with its part of runners and of graphs opened beyond the limit */
-#define HOST_RUNNER_JOBS       10000u     /* a runner that stays is replaced after so many */
-#define HOST_TOKEN_USER        UINT32_MAX /* the user of a job that a token submitted */
-#define HOST_GATEWAYS          4u         /* the current one, and replaced ones that are finishing their requests */
+#define HOST_LINE_MAX           (UINT32_C(1) << 20) /* bytes of a request */
+#define HOST_NODES_MAX          65536u              /* values in a request */
+#define HOST_WORDS_MAX          4096u
+#define HOST_OUTPUT_KEPT        (UINT32_C(256) << 10) /* of each stream of a job, for those who ask later */
+#define HOST_UNSENT_SLOW        (UINT32_C(1) << 20)   /* a client with so much unsent output slows its job down */
+#define HOST_UNSENT_MAX         (UINT32_C(8) << 20)   /* and with so much is disconnected */
+#define HOST_STALLED_MS         30000                 /* or when it takes nothing for so long, or does not end a line */
+#define HOST_TURN_LINES         64u                   /* of one client, before others have their turn, */
+#define HOST_TURN_BYTES         (UINT32_C(64) << 10)  /* or when its answers come to so much */
+#define HOST_KEPT               8u                    /* answers to `status`, each for one user, */
+#define HOST_KEPT_MS            10                    /* which are given again for so long */
+#define HOST_WAITS_MAX          256u                  /* requests of one connection that wait for a job */
+#define HOST_HELD_MAX           512u /* descriptors that the jobs of one graph hold; lines of one user that are not whole */
+#define HOST_HELD_BYTES         (UINT64_C(64) << 20) /* of requests and answers of one user */
+#define HOST_ENDED_KEPT         256u                 /* jobs whose end is remembered */
+#define HOST_LEDGER_SLOTS       512u                 /* jobs of a graph that a killed supervisor leaves to the next */
+#define HOST_COMPANIONS_MAX     63u                  /* of one job */
+#define HOST_REPLIES_MAX        (UINT32_C(1) << 20)  /* bytes, for them */
+#define HOST_RUNNERS_MAX        512u
+#define HOST_GIVEN_UP_MAX       4u /* epochs of a graph's damaged regions that the next one voids */
+#define HOST_TICK_MS            200
+#define HOST_TAKEOVER_MS        2000 /* for the last process of a supervisor that was killed to end */
+#define HOST_CRASHES_MAX        5u   /* of one job's runners */
+#define HOST_DEATHS_MAX         250u /* of one job's runners, by kills from outside */
+#define HOST_OUTCOME_CHECKS_MAX 3u   /* runners that look for what became of a job */
+#define HOST_OUTCOME_CHECK_MS   60000
+#define HOST_BACKOFF_MS         50
+#define HOST_BACKOFF_MAX        10000
+#define HOST_HTTP_MAX           64u  /* requests at a time */
+#define HOST_SAMPLES            150u /* that are kept */
+#define HOST_RECENT             30u  /* steps that `status` tells */
+#define HOST_SAMPLE_MS          2000
+#define HOST_GATES_SHOWN        64u  /* of a graph */
+#define HOST_EXITS              131u /* exit statuses that are counted */
+#define HOST_SECONDS_BUCKETS    14u
+#define HOST_DETAILED_MAX       256u /* with more graphs, metrics and the page have details only of active ones */
+#define HOST_GRAPH_DESCRIPTORS  16u /* per open graph, with its part of runners and of graphs opened beyond the limit */
+#define HOST_RUNNER_JOBS        10000u     /* a runner that stays is replaced after so many */
+#define HOST_TOKEN_USER         UINT32_MAX /* the user of a job that a token submitted */
+#define HOST_GATEWAYS           4u         /* the current one, and replaced ones that are finishing their requests */
 
 _Static_assert(PF_TALLY_PLACES == HOST_RUNNERS_MAX, "a runner's number is its place in the tallies");
 
@@ -112,8 +112,8 @@ typedef enum host_state { HOST_WAITING, HOST_RUNNING, HOST_COPYING, HOST_ENDED }
 #define HOST_EXIT_CROWDED 259
 
 typedef struct host_answer { /* what a runner says when its job has ended */
-    uint32_t exit, fate;
-    pf_id commit;               /* with its fate */
+    uint32_t exit, outcome;
+    pf_id commit;               /* with its outcome */
     uint32_t code;              /* of a job that failed, */
     char message[256];          /* and its error's message */
     uint32_t of_store;          /* the graph's object store caused that error */
@@ -214,7 +214,8 @@ struct host_job {
     uint64_t keep_until; /* of a removal: until when the graph can be restored, in seconds since 1970 */
     bool repeated;       /* an earlier request did its work */
     bool late;           /* it ran past its deadline */
-    unsigned fates;      /* runners that looked for what became of it: it has failed, and only that is not known yet */
+    unsigned
+        outcome_checks;  /* runners that looked for what became of it: it has failed, and only that is not known yet */
     pf_buffer output[2]; /* what was said so far, up to the bound */
     bool truncated[2];   /* `output` lacks the end of the stream */
     bool binary;         /* its standard output is not text */
@@ -349,9 +350,9 @@ struct host_graph {
     uint64_t device, inode;
     pf_volume *volume;
     lk_lockfile *locks; /* holds the host byte */
-    shm_region region;  /* of its standing runners, when seats > 0 */
-    uint32_t seats;
-    bool seat_taken[SHM_WORKERS_MAX];
+    shm_region region;  /* of its standing runners, if slot_count > 0 */
+    uint32_t slot_count;
+    bool slot_taken[SHM_WORKERS_MAX];
     pf_id given_up[HOST_GIVEN_UP_MAX]; /* epochs of damaged regions, the newest */
     uint32_t given_up_count;
     co_latch_watch latch;                   /* of its gates */
@@ -428,7 +429,7 @@ struct host_runner {
     uint64_t jobs;
     int64_t idle_since_ns, stopped_since_ns, killed_ns;
     uint64_t memory_kills;
-    bool seated; /* `token` is its place in the graph's region */
+    bool has_slot; /* `token` names its slot in the graph's region */
     shm_token token;
     int wait_status; /* of a dead one */
 };

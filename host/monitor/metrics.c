@@ -292,14 +292,14 @@ static void put_maintenance(pf_buffer *page, const host_server *host)
 
 static void put_gates(pf_buffer *page, const host_server *host)
 {
-    shm_gate_look looks[HOST_GATES_SHOWN];
+    shm_gate_status looks[HOST_GATES_SHOWN];
     for (unsigned waits = 0; waits < 2; waits++) {
         const char *name = waits ? "sluice_gate_waiters" : "sluice_gate_holders";
         put_head(page, name, "gauge",
                  waits ? "Persistent runners waiting for a gate." : "Gates held by persistent runners.");
         EACH_DETAILED(graph, host)
         {
-            uint32_t count = graph->seats > 0 ? shm_gates_look(&graph->region, looks, HOST_GATES_SHOWN) : 0;
+            uint32_t count = graph->slot_count > 0 ? shm_gates_status(&graph->region, looks, HOST_GATES_SHOWN) : 0;
             uint64_t sum = 0;
             for (uint32_t i = 0; i < count; i++)
                 sum += waits ? looks[i].waiters : looks[i].holders;

@@ -216,12 +216,12 @@ static void put_gates(pf_buffer *page, const host_server *host, const host_graph
 {
     static const char *const heads[] = {"graph", "gate", "branch", "table", "held", "holders", "waiters"};
     static const char *const kinds[] = {[LK_GATE_SCHEMA] = "schema", [LK_GATE_BRANCH] = "branch", "table"};
-    shm_gate_look looks[HOST_GATES_SHOWN];
+    shm_gate_status looks[HOST_GATES_SHOWN];
     uint32_t all = 0;
     PUT("<h2>Gates</h2>\n");
     for (const host_graph *graph = host->active; graph; graph = graph->active_next) {
-        bool shown = graph->seats > 0 && (!only || only == graph);
-        uint32_t count = shown ? shm_gates_look(&graph->region, looks, HOST_GATES_SHOWN) : 0;
+        bool shown = graph->slot_count > 0 && (!only || only == graph);
+        uint32_t count = shown ? shm_gates_status(&graph->region, looks, HOST_GATES_SHOWN) : 0;
         for (uint32_t i = 0; i < count; i++) {
             if (all++ == 0)
                 put_heads(page, heads, "llrrlrr", sizeof heads / sizeof heads[0]);

@@ -2,7 +2,7 @@
  * An operation in a runner: the checks and limits of a tenant, the run itself, and the outcome of a lost attempt.
  */
 #include "host/runner/task.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "coord/stages/protect.h"
 #include "host/base/host.h"
 #include "host/request/files.h"
@@ -64,16 +64,17 @@ static void apply_task(const co_host_task *task, op_call *call)
 }
 
 /* Branches and checkpoints keep their receipts elsewhere: their outcome stays unknown until the client retries. */
-static void find_fate(co_host_task *task, const op_call *call)
+static void find_outcome(co_host_task *task, const op_call *call)
 {
     st_graph *graph = NULL;
-    co_fate fate = {0};
+    co_commit_outcome outcome = {0};
     if (!has_field(call, "op-id")) {
-        task->fate = CO_FATE_NOTHING;
+        task->outcome = CO_HOST_NOT_COMMITTED;
     } else if (call->op->traits & OP_COMMITS && op_graph_open(call->path, PF_WRITE, &graph, NULL) == SLUICE_OK &&
-               co_find_fate(graph, op_branch(call), &op_arg(call, "op-id")->id, &fate, NULL) == SLUICE_OK) {
-        task->fate = fate.committed ? CO_FATE_COMMITTED : CO_FATE_NOTHING;
-        task->commit = fate.commit;
+               co_find_commit_outcome(graph, op_branch(call), &op_arg(call, "op-id")->id, &outcome, NULL) ==
+                   SLUICE_OK) {
+        task->outcome = outcome.committed ? CO_HOST_COMMITTED : CO_HOST_NOT_COMMITTED;
+        task->commit = outcome.commit;
     }
     st_graph_close(graph);
 }
@@ -104,8 +105,8 @@ static sluice_status check_quota(co_host_task *task, op_call *call, bool frees, 
     sluice_status status = host_quota_admit(task->account, task->quota, call, frees, storage, err);
     if (status != SLUICE_QUOTA)
         return status;
-    find_fate(task, call);
-    if (task->fate != CO_FATE_COMMITTED)
+    find_outcome(task, call);
+    if (task->outcome != CO_HOST_COMMITTED)
         return status;
     pf_error_clear(err);
     pf_allowance_set(NULL);
@@ -142,7 +143,7 @@ static void note_outcome(co_host_task *task, const op_call *call, const sluice_e
 {
     const bool committed = call->receipt.committed || (failure && failure->committed == SLUICE_TRUE);
     const bool unchanged = failure ? failure->committed == SLUICE_FALSE : call->receipt.acknowledged;
-    task->fate = committed ? CO_FATE_COMMITTED : unchanged ? CO_FATE_NOTHING : CO_FATE_UNKNOWN;
+    task->outcome = committed ? CO_HOST_COMMITTED : unchanged ? CO_HOST_NOT_COMMITTED : CO_HOST_OUTCOME_UNKNOWN;
     task->commit = call->receipt.commit;
 }
 
@@ -150,7 +151,7 @@ sluice_status host_task_run(co_host_task *task, op_call *call, sluice_error *err
 {
     apply_task(task, call);
     if (task->looks) {
-        find_fate(task, call);
+        find_outcome(task, call);
         return pf_fail(err, SLUICE_CANCELLED, "the job is not run again");
     }
     pf_buffer records = {0};
@@ -263,10 +264,10 @@ done:
         op_mark_committed(&call, &error);
     const int returns = status == SLUICE_OK ? 0 : return_of(task, &call, &error);
     if (returns == HOST_EXIT_LONG) /* a retry may have found its commit, and been computing its rows again */
-        task->fate = error.committed == SLUICE_FALSE ? CO_FATE_NOTHING
-                     : error.acknowledged == SLUICE_TRUE && pf_id_parse(error.commit_id, &task->commit)
-                         ? CO_FATE_COMMITTED
-                         : CO_FATE_UNKNOWN;
+        task->outcome = error.committed == SLUICE_FALSE ? CO_HOST_NOT_COMMITTED
+                        : error.acknowledged == SLUICE_TRUE && pf_id_parse(error.commit_id, &task->commit)
+                            ? CO_HOST_COMMITTED
+                            : CO_HOST_OUTCOME_UNKNOWN;
     (void)pf_output_close(call.out, false, NULL); /* flushed already, unless the job has failed */
     if (status != SLUICE_OK && !task->looks && !returns) {
         op_send_error(&call, &error);

@@ -7,7 +7,7 @@
 #include "host/base/host.h"
 
 /* What became of a job whose process died, found by the next one. */
-typedef enum co_host_fate { CO_FATE_UNKNOWN, CO_FATE_NOTHING, CO_FATE_COMMITTED } co_host_fate;
+typedef enum co_host_outcome { CO_HOST_OUTCOME_UNKNOWN, CO_HOST_NOT_COMMITTED, CO_HOST_COMMITTED } co_host_outcome;
 
 /* What a runner is asked to do. */
 struct co_host_task {
@@ -37,7 +37,7 @@ struct co_host_task {
     int64_t trial_end_ns; /* in processor time; 0: it has not begun */
     pf_output *out;
     pf_buffer *events; /* of a companion; NULL: they go to standard error */
-    co_host_fate fate;
+    co_host_outcome outcome;
     pf_id commit;
     sluice_error failure; /* set by whoever reports the job's error */
     sluice_error cause;   /* code OK, or what a tenant was not told */

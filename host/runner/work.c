@@ -236,7 +236,8 @@ static int run(work_state *worker, const st_node *params)
                          .executor = worker->graph ? &worker->executor : NULL,
                          .params = params,
                          .looks = worker->order.looks != 0,
-                         .fate = worker->order.looks || worker->order.attempt > 1 ? CO_FATE_UNKNOWN : CO_FATE_NOTHING,
+                         .outcome = worker->order.looks || worker->order.attempt > 1 ? CO_HOST_OUTCOME_UNKNOWN
+                                                                                     : CO_HOST_NOT_COMMITTED,
                          .terminal = is_true(params, "terminal"),
                          .foreign = foreign,
                          .is_scheduled = worker->order.is_scheduled != 0,
@@ -285,7 +286,7 @@ static int run(work_state *worker, const st_node *params)
                                          &worker->replies);
         else
             exit = host_task_serve(&task);
-        worker->answer.fate = (uint32_t)task.fate;
+        worker->answer.outcome = (uint32_t)task.outcome;
         worker->answer.commit = task.commit;
         note_failure(worker, task.cause.code != SLUICE_OK ? &task.cause : &task.failure);
         pf_inputs_confirm_with(-1);

@@ -83,7 +83,7 @@ static void take_answer(host_server *host, host_runner *runner)
     if (answer.output > 0 && answer.output <= HOST_SHORT_OUTPUT)
         host_job_output(host, job, 0, runner->answer.data + sizeof answer, answer.output);
     drain(host, runner);
-    if (job->fates == 0)
+    if (job->outcome_checks == 0)
         runner->graph->crashes = 0;
     runner->job = NULL;
     runner->answer.length = 0;
@@ -105,8 +105,8 @@ static void take_answer(host_server *host, host_runner *runner)
         host_runner_dismiss(host, runner);
     host_runners_trim(host, runner);
     if (answer.exit == HOST_EXIT_LONG && !job->reads) {
-        job->in_doubt |= answer.fate == CO_FATE_UNKNOWN;
-        job->found_commit = answer.fate == CO_FATE_COMMITTED;
+        job->in_doubt |= answer.outcome == CO_HOST_OUTCOME_UNKNOWN;
+        job->found_commit = answer.outcome == CO_HOST_COMMITTED;
         job->commit = answer.commit;
     }
     if (answer.exit == HOST_EXIT_LONG || answer.exit == HOST_EXIT_CROWDED) {
@@ -119,18 +119,18 @@ static void take_answer(host_server *host, host_runner *runner)
         host_job_postpone(host, job);
         return;
     }
-    if (job->fates == 0 && answer.exit != 0) {
+    if (job->outcome_checks == 0 && answer.exit != 0) {
         job->code = answer.code > 0 && answer.code < PF_TALLY_CODES ? (sluice_status)answer.code : SLUICE_INTERNAL;
         (void)snprintf(job->reason, sizeof job->reason, "%.255s", answer.message);
         job->of_store = answer.of_store != 0;
     }
-    if (job->fates > 0) {
-        host_job_fate(host, job, &answer);
+    if (job->outcome_checks > 0) {
+        host_job_outcome(host, job, &answer);
         return;
     }
-    job->hold.committed = answer.fate == CO_FATE_COMMITTED ? SLUICE_TRUE
-                          : answer.fate == CO_FATE_NOTHING ? SLUICE_FALSE
-                                                           : SLUICE_UNKNOWN;
+    job->hold.committed = answer.outcome == CO_HOST_COMMITTED       ? SLUICE_TRUE
+                          : answer.outcome == CO_HOST_NOT_COMMITTED ? SLUICE_FALSE
+                                                                    : SLUICE_UNKNOWN;
     job->commit = answer.commit;
     host_job_end(host, job, (int)(answer.exit & 0xff), NULL);
 }
@@ -213,7 +213,7 @@ static void end_stopped(host_runner *runner)
 {
 #if SLUICE_FAILPOINTS
     if (getenv("SLUICE_FENCE_ONLY")) {
-        host_region_unseat(runner);
+        host_region_revoke(runner);
         host_log("warn", "runner-fenced", "graph=%u", runner->graph->number);
         return;
     }

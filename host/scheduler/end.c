@@ -168,7 +168,7 @@ sluice_status host_job_cancel(host_server *host, host_job *job, sluice_error *er
     job->cancelled = true;
     if (job->runner && job->reads) /* reads do not poll for interrupts, and have nothing to undo */
         host_runner_kill(job->runner);
-    else if (job->runner && job->fates == 0)
+    else if (job->runner && job->outcome_checks == 0)
         pf_child_interrupt(&job->runner->child);
     host_runner_pace(host, job);
     return SLUICE_OK;
@@ -191,7 +191,7 @@ void host_jobs_abort(host_server *host, const host_graph *graph)
         job->cancelled = true;
         if (job->state == HOST_WAITING)
             host_job_end(host, job, 0, &error);
-        else if (job->runner && job->fates == 0)
+        else if (job->runner && job->outcome_checks == 0)
             host_runner_kill(job->runner);
     }
 }

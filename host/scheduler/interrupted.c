@@ -49,7 +49,7 @@ static host_job *read_record(host_graph *graph, const char *text, size_t length)
     job->lane = HOST_POOL;
     job->workers = 1;
     job->reads = true; /* it changes nothing, it looks */
-    job->fates = 1;
+    job->outcome_checks = 1;
     job->start_by_ns = job->end_by_ns = INT64_MAX;
     return job;
 }

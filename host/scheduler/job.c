@@ -143,7 +143,7 @@ uint32_t host_jobs_stuck(const host_server *host, int64_t now)
 const char *host_state_name(const host_job *job)
 {
     if (job->state == HOST_WAITING)
-        return job->fates > 0 ? "settling" : job->attempts > 0 ? "retrying" : "queued";
+        return job->outcome_checks > 0 ? "settling" : job->attempts > 0 ? "retrying" : "queued";
     if (job->state == HOST_RUNNING)
         return job->cancelled ? "cancelling" : "running";
     if (job->state == HOST_COPYING)

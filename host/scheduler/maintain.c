@@ -265,7 +265,7 @@ void host_maintenance_stop(host_server *host, host_graph *graph)
     if (job->state == HOST_WAITING) {
         (void)pf_fail(&error, SLUICE_CANCELLED, "it is no longer needed");
         host_job_end(host, job, 0, &error);
-    } else if (job->runner && job->fates == 0) {
+    } else if (job->runner && job->outcome_checks == 0) {
         pf_child_interrupt(&job->runner->child);
     }
 }
@@ -313,7 +313,7 @@ static void yield_to_user(host_server *host, host_graph *graph)
         return;
     for (const host_job *job = host->newest; job && job != own; job = job->previous) {
         if (job->graph == graph && job->state != HOST_ENDED && job->command == own->command) {
-            if (own->runner && own->fates == 0) /* it polls for interrupts only while it deletes */
+            if (own->runner && own->outcome_checks == 0) /* it polls for interrupts only while it deletes */
                 host_runner_kill(own->runner);
             host_maintenance_stop(host, graph);
             return;

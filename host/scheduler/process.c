@@ -99,7 +99,7 @@ bool host_runner_reap(host_server *host, host_runner *runner)
                              NULL); /* retry at the next event */
         return false;
     }
-    host_region_unseat(runner);
+    host_region_revoke(runner);
     return true;
 }
 
@@ -132,7 +132,7 @@ static bool is_silent(host_server *host, host_runner *runner)
 
 bool host_runner_release(host_server *host, host_runner *runner)
 {
-    if (!is_silent(host, runner) || !host_region_bury(runner))
+    if (!is_silent(host, runner) || !host_region_clean_up(runner))
         return false;
     runner->job = NULL;
     runner->state = HOST_RUNNER_NONE;

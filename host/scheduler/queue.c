@@ -40,7 +40,7 @@ static uint32_t share_of(const host_server *host, const host_graph *graph)
 void host_job_add(host_server *host, host_job *job)
 {
     host_job_link(host, job);
-    job->in_doubt = job->fates > 0; /* from the ledger of a host that was killed */
+    job->in_doubt = job->outcome_checks > 0; /* from the ledger of a host that was killed */
     job->hold.on = job->command->traits & OP_WRITES && !job->low &&
                    (host_acknowledges_copied(host, job->graph) || job->command == &host_remove_def) &&
                    host->config.backup.lag_ms > 0;

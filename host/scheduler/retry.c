@@ -55,25 +55,25 @@ static void end_as_failed(host_server *host, host_job *job)
 
 /* The job has failed, and its processes are gone. Whether it had committed before, another runner finds out: it keeps
  * the job's place. */
-static void look_for_fate(host_server *host, host_job *job)
+static void check_outcome(host_server *host, host_job *job)
 {
-    if (host->over || !job->in_doubt || job->fates++ >= HOST_FATES_MAX) {
+    if (host->over || !job->in_doubt || job->outcome_checks++ >= HOST_OUTCOME_CHECKS_MAX) {
         end_as_failed(host, job);
         return;
     }
-    job->end_by_ns = pf_monotonic_ns() + HOST_FATE_MS * INT64_C(1000000);
+    job->end_by_ns = pf_monotonic_ns() + HOST_OUTCOME_CHECK_MS * INT64_C(1000000);
     if (host_runner_start(host, job, NULL) != SLUICE_OK)
         end_as_failed(host, job);
 }
 
-void host_job_fate(host_server *host, host_job *job, const host_answer *answer)
+void host_job_outcome(host_server *host, host_job *job, const host_answer *answer)
 {
     sluice_error *error = &job->failed;
-    job->in_doubt = answer->fate == CO_FATE_UNKNOWN;
-    if (answer->fate == CO_FATE_NOTHING) {
+    job->in_doubt = answer->outcome == CO_HOST_OUTCOME_UNKNOWN;
+    if (answer->outcome == CO_HOST_NOT_COMMITTED) {
         error->committed = error->acknowledged = SLUICE_FALSE;
         error->hint[0] = '\0';
-    } else if (answer->fate == CO_FATE_COMMITTED) {
+    } else if (answer->outcome == CO_HOST_COMMITTED) {
         job->found_commit = true;
         job->commit = answer->commit;
     }
@@ -87,8 +87,8 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
     host_group_end(host, job, NULL, 0);
     graph->restarts += !(job->reads || job->unrequested) || !job->cancelled;
     job->in_doubt |= !job->reads && !host_is_change(job->command);
-    if (job->fates > 0) {
-        look_for_fate(host, job);
+    if (job->outcome_checks > 0) {
+        check_outcome(host, job);
         return;
     }
     job->crashes += crashed;
@@ -131,5 +131,5 @@ void host_job_lost(host_server *host, host_job *job, bool crashed, const char *h
         pf_set_reason(&error, PF_REASON_OUTPUT_INCOMPLETE);
     }
     job->failed = error;
-    look_for_fate(host, job);
+    check_outcome(host, job);
 }

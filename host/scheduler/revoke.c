@@ -20,7 +20,7 @@ static sluice_status check_again(const host_job *job, const host_token *token, s
 static void review_jobs(host_server *host, bool changed)
 {
     for (host_job *job = host->oldest; job; job = job->next) {
-        if (job->user != HOST_TOKEN_USER || job->state >= HOST_COPYING || job->cancelled || job->fates > 0 ||
+        if (job->user != HOST_TOKEN_USER || job->state >= HOST_COPYING || job->cancelled || job->outcome_checks > 0 ||
             host_is_change(job->command))
             continue;
         sluice_error error = {0};

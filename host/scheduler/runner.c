@@ -22,14 +22,14 @@ static _Noreturn void become_runner(host_server *host, const host_runner *runner
                               .graph_path = runner->graph->config.path,
                               .channel = far[0],
                               .stays = runner->stays,
-                              .region = runner->seated ? &runner->graph->region : NULL,
+                              .region = runner->has_slot ? &runner->graph->region : NULL,
                               .token = runner->token,
                               .account = &runner->graph->shared->account,
                               .graph = runner->graph,
                               .directory = host->config.directory,
                               .given_up = runner->graph->given_up,
                               .given_up_count = runner->graph->given_up_count};
-    host_regions_leave(host, runner->graph, runner->seated);
+    host_regions_leave(host, runner->graph, runner->has_slot);
     pf_tallies_share(&runner->graph->shared->tallies, host_runner_number(host, runner));
     if (pf_descriptor_become(far[1], 1, NULL) != SLUICE_OK || pf_descriptor_become(far[2], 2, NULL) != SLUICE_OK)
         pf_leave(1);
@@ -64,7 +64,7 @@ static sluice_status fork_runner(host_server *host, host_graph *graph, bool stay
     for (unsigned i = 0; i < 3; i++)
         graph->shared->tallies.heaps[host_runner_number(host, runner)][i] = 0;
     if (stays)
-        PF_TRY(host_region_seat(graph, runner, err));
+        PF_TRY(host_region_assign(graph, runner, err));
     PF_GOTO(status, done, pf_socket_pair(channel, err));
     PF_GOTO(status, done, pf_pipe_make(out, err));
     PF_GOTO(status, done, pf_pipe_make(errors, err));
@@ -83,7 +83,7 @@ static sluice_status fork_runner(host_server *host, host_graph *graph, bool stay
     runner->idle_since_ns = pf_monotonic_ns();
     runner->memory_kills = pf_memory_kills();
     channel[0] = out[0] = errors[0] = -1;
-    if (runner->seated)
+    if (runner->has_slot)
         shm_slot_started(&graph->region, runner->token.slot, runner->child.pid);
     status = watch_runner(host, runner, err);
     if (status != SLUICE_OK) { /* no event may announce its exit */
@@ -94,10 +94,10 @@ static sluice_status fork_runner(host_server *host, host_graph *graph, bool stay
         }
     }
 done:
-    if (status != SLUICE_OK && runner->child.pid == 0 && runner->seated) {
-        host_region_unseat(runner); /* nobody has sat there: there is nothing to bury */
-        graph->seat_taken[runner->token.slot] = false;
-        runner->seated = false;
+    if (status != SLUICE_OK && runner->child.pid == 0 && runner->has_slot) {
+        host_region_revoke(runner); /* no process started, so there is nothing to clean up */
+        graph->slot_taken[runner->token.slot] = false;
+        runner->has_slot = false;
     }
     for (unsigned i = 0; i < 2; i++) {
         pf_descriptor_close(&channel[i]);
@@ -117,13 +117,13 @@ static bool is_costly(const host_runner *runner, uint32_t factor)
     return runner->kept_kib > factor * COSTLY_KIB || HOST_MILLISECONDS(runner->kept_ms) > factor * HOST_COSTLY_NS;
 }
 
-static bool has_free_seat(const host_graph *graph)
+static bool has_free_slot(const host_graph *graph)
 {
-    for (uint32_t i = 0; i < graph->seats; i++) {
-        if (!graph->seat_taken[i])
+    for (uint32_t i = 0; i < graph->slot_count; i++) {
+        if (!graph->slot_taken[i])
             return true;
     }
-    return graph->seats == 0; /* the region is made with the first runner */
+    return graph->slot_count == 0; /* the region is made with the first runner */
 }
 
 /* NULL also if a new runner is better. */
@@ -136,7 +136,7 @@ static host_runner *find_idle(host_server *host, const host_graph *graph)
             best = each;
     }
     const uint32_t factor = graph->runners < graph->config.max_jobs ? 1 : CROWDED_FACTOR;
-    return best && is_costly(best, factor) && has_free_seat(graph) ? NULL : best;
+    return best && is_costly(best, factor) && has_free_slot(graph) ? NULL : best;
 }
 
 static host_runner *find_kept(host_server *host, const host_job *job)
@@ -151,7 +151,7 @@ bool host_runner_can_start(const host_server *host, const host_graph *graph)
 {
     if (host_region_is_damaged(graph))
         return false;
-    bool can = has_free_seat(graph);
+    bool can = has_free_slot(graph);
     for (uint32_t i = 0; !can && i < HOST_RUNNERS_MAX; i++)
         can = is_idle(&host->runners[i], graph);
     return can;
@@ -251,7 +251,7 @@ static bool may_share_read(const host_job *job)
 
 sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *err)
 {
-    bool stays = job->lane == HOST_SMALL && job->fates == 0;
+    bool stays = job->lane == HOST_SMALL && job->outcome_checks == 0;
     const char *branches = host_access_branches(job);
     host_order order = {.length = job->length,
                         .branches = branches ? strlen(branches) + 1 : 0,
@@ -264,7 +264,7 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .has_turn = host_has_turn(job),
                         .impatient = stays && job->repeatable,
                         .command = job->command,
-                        .descriptors = job->fates > 0 ? 0 : job->descriptor_count,
+                        .descriptors = job->outcome_checks > 0 ? 0 : job->descriptor_count,
                         .attempt = job->attempts,
                         .workers = job->workers,
                         .foreign = job->user != pf_user(),
@@ -274,14 +274,14 @@ sluice_status host_runner_start(host_server *host, host_job *job, sluice_error *
                         .lacks_retention = !host_is_guest(host) && host_grows_without_retention(job->graph),
                         .is_scheduled = job == job->graph->maintenance.job,
                         .unrequested = job->unrequested,
-                        .looks = job->fates > 0};
+                        .looks = job->outcome_checks > 0};
     memcpy(order.actor, job->actor, sizeof order.actor);
     const bool keeps = host_order_keeps_runner(&order);
     host_runner *home = host_step_home(job);
     host_runner *runner = stays   ? (home && !home->job ? home : find_idle(host, job->graph))
                           : keeps ? find_kept(host, job)
                                   : NULL;
-    if (!runner || (stays && job->needs_new_runner && has_free_seat(job->graph))) {
+    if (!runner || (stays && job->needs_new_runner && has_free_slot(job->graph))) {
         runner = find_free(host);
         if (!runner)
             return pf_fail(err, SLUICE_RESOURCE_LIMIT, "%u processes are running", HOST_RUNNERS_MAX);

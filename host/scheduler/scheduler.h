@@ -42,15 +42,15 @@ int64_t host_turn_held_until(const host_job *job); /* on the schedule clock; 0: 
 /* ---- region.c ---- */
 
 /* Gives a runner that is about to be forked its place, making the region when there is none. */
-sluice_status host_region_seat(host_graph *graph, host_runner *runner, sluice_error *err);
-void host_region_unseat(host_runner *runner); /* once it is reaped */
+sluice_status host_region_assign(host_graph *graph, host_runner *runner, sluice_error *err);
+void host_region_revoke(host_runner *runner); /* once it is reaped */
 /* Gives back what a reaped runner held; false: not yet, a latch is busy. */
-bool host_region_bury(host_runner *runner);
+bool host_region_clean_up(host_runner *runner);
 bool host_region_is_damaged(const host_graph *graph);
 void host_region_free(host_graph *graph);
 void host_regions_tick(host_server *host, int64_t now);
-/* In a forked runner: gives up what is shared with other graphs' runners; also its own region unless it is seated. */
-void host_regions_leave(host_server *host, const host_graph *own, bool seated);
+/* In a forked runner: gives up what is shared with other graphs' runners; also its own region unless it has a slot. */
+void host_regions_leave(host_server *host, const host_graph *own, bool has_slot);
 
 /* ---- ledger.c ---- */
 
@@ -141,7 +141,7 @@ void host_runner_listen(host_server *host, host_runner *runner, unsigned stream,
 bool host_runner_reap(host_server *host, host_runner *runner);
 /* Closes the channel of a reaped runner, which is then HOST_RUNNER_DEAD. */
 void host_runner_close(host_server *host, host_runner *runner);
-/* Frees the number and the seat of a dead runner; false: not yet. */
+/* Frees the number and the slot of a dead runner; false: not yet. */
 bool host_runner_release(host_server *host, host_runner *runner);
 
 /* ---- reply.c ---- */
@@ -194,7 +194,7 @@ void host_runner_send_orders(host_server *host, host_runner *runner);
 void host_job_declined(host_server *host, host_job *job);
 void host_job_postpone(host_server *host, host_job *job); /* the same, with a pause that grows with its wait */
 /* A runner has found out what became of a job that failed: its end. */
-void host_job_fate(host_server *host, host_job *job, const host_answer *answer);
+void host_job_outcome(host_server *host, host_job *job, const host_answer *answer);
 /* Its runner died: once more, or the end. */
 void host_job_lost(host_server *host, host_job *job, bool crashed, const char *how);
 

@@ -46,8 +46,8 @@ static int compare_claims(const void *left, const void *right)
 static bool is_computing(const host_server *host, const host_runner *runner)
 {
     const host_job *job = runner->job;
-    if (job->fates > 0 || !runner->stays)
-        return job->fates == 0 && job->reads;
+    if (job->outcome_checks > 0 || !runner->stays)
+        return job->outcome_checks == 0 && job->reads;
     return !job->commits || job->graph->shared->tallies.places[runner - host->runners] <= SLUICE_PHASE_PREPARE;
 }
 

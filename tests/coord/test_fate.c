@@ -2,7 +2,7 @@
  * "This operation never committed" is decided only under the publish lock.
  */
 #include "coord/branch/branch_impl.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "tests/support/test.h"
 #include "toy.h"
 
@@ -16,17 +16,17 @@ static void a_publisher_in_progress_leaves_a_missing_operation_undecided(void **
     const pf_id missing = pf_id_new();
     lk_lockfile *locks = NULL;
     co_receipt receipt;
-    co_fate fate;
+    co_commit_outcome fate;
 
     ASSERT_OK(toy_write(publisher, &toy, NULL, &receipt, &err));
     ASSERT_OK(co_branch_locks(publisher, receipt.incarnation, &locks, &err));
     ASSERT_OK(lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &err));
-    ASSERT_OK(co_find_fate(observer, "main", &receipt.operation, &fate, &err));
+    ASSERT_OK(co_find_commit_outcome(observer, "main", &receipt.operation, &fate, &err));
     assert_true(fate.committed && pf_id_equal(&fate.commit, &receipt.commit));
-    assert_int_equal(co_find_fate(observer, "main", &missing, &fate, NULL), SLUICE_LIVE_WRITER_CONTENTION);
+    assert_int_equal(co_find_commit_outcome(observer, "main", &missing, &fate, NULL), SLUICE_LIVE_WRITER_CONTENTION);
 
     lk_lockfile_close(locks);
-    ASSERT_OK(co_find_fate(observer, "main", &missing, &fate, &err));
+    ASSERT_OK(co_find_commit_outcome(observer, "main", &missing, &fate, &err));
     assert_false(fate.committed);
     st_graph_close(publisher);
     st_graph_close(observer);

@@ -93,13 +93,13 @@ void sim_store_deliver_all(sim_store *store)
         deliver_one(store);
 }
 
-static sluice_status meet_fate(client *self, const pf_object_request *request, sim_request_fate *ret_fate,
+static sluice_status meet_fate(client *self, const pf_object_request *request, sim_request_fate *ret_outcome,
                                sluice_error *err)
 {
     if (self->dead)
         return pf_fail(err, SLUICE_IO, "this process is dead");
-    *ret_fate = self->fate ? self->fate(self->context, request) : SIM_DELIVERED;
-    self->dead = *ret_fate == SIM_DEATH;
+    *ret_outcome = self->fate ? self->fate(self->context, request) : SIM_DELIVERED;
+    self->dead = *ret_outcome == SIM_DEATH;
     if (self->fate && self->store->late.count > 0 && pf_random_u64() % LATE_ONE_IN == 0)
         deliver_one(self->store);
     return SLUICE_OK;

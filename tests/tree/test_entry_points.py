@@ -29,7 +29,7 @@ ALLOWED = {
         "st_graph_release_history": "reads no state",
         "st_graph_id": "reads no state",
         "st_graph_volume": "reads no state",
-        "co_find_fate": "gets a handle that was just opened",
+        "co_find_commit_outcome": "gets a handle that was just opened",
         "co_copy_compare": "gets a handle that was just opened",
         "co_copy_survey": "gets a handle that was just opened",
         "co_copy_list_uncopied": "gets a handle that was just opened",

@@ -1,6 +1,6 @@
 /* See ops/input/import/recall.h. */
 #include "ops/input/import/recall.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "ops/input/import/syntax.h"
 #include "store/labels/source.h"
 

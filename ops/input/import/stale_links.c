@@ -8,7 +8,7 @@
  * side may be consistent and their combination not.
  */
 #include "ops/input/import/stale_links.h"
-#include "coord/stages/fate.h"
+#include "coord/stages/commit_outcome.h"
 #include "ops/input/import/link_audit.h"
 #include "platform/reason.h"
 #include "store/labels/source.h"

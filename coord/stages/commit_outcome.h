@@ -1,22 +1,22 @@
 /*
- * What became of a write, for those outside it: a supervisor that answers for a dead process, or a retry.
+ * Finds out whether a write committed, from outside it: for a supervisor whose worker died, or for a retry.
  */
-#ifndef COORD_STAGES_FATE_H
-#define COORD_STAGES_FATE_H
+#ifndef COORD_STAGES_COMMIT_OUTCOME_H
+#define COORD_STAGES_COMMIT_OUTCOME_H
 
 #include "coord/base/request.h"
 #include "store/state/state.h"
 
-typedef struct co_fate {
+typedef struct co_commit_outcome {
     bool committed; /* and acknowledged; else it is not, and never will be */
     pf_id commit;
     uint64_t incarnation; /* of the branch that was checked; 0: there is none of this name */
-} co_fate;
+} co_commit_outcome;
 
-/* Settles what dead writers left, and then looks for the operation on the branch (by its name; one that is not there
- * has no commits). Everybody who worked under the operation id has ended before. An error: it cannot be told now. */
-sluice_status co_find_fate(st_graph *graph, const char *branch, const pf_id *operation, co_fate *ret_fate,
-                           sluice_error *err);
+/* Recovers the intents of dead writers, and then looks for the operation on the named branch. A missing branch has no
+ * commits. Every process that used the operation id must have exited. An error means that the outcome is still unknown. */
+sluice_status co_find_commit_outcome(st_graph *graph, const char *branch, const pf_id *operation,
+                                     co_commit_outcome *ret_outcome, sluice_error *err);
 
 /* The operation's receipt in a branch's log as it is now. It takes no lock and settles nothing, so the answer is not
  * final. The graph may be read-only, and owns *ret_log. */
