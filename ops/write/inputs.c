@@ -82,6 +82,7 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
         .trim = op_given(call, "trim"),
         .spelling = {.date_format = op_text(call, "date-format"), .decimal_comma = op_given(call, "decimal-comma")},
         .null_token = op_text(call, "null"),
+        .quoted_nulls = op_given(call, "quoted-nulls"),
         .no_header = op_given(call, "no-header"),
         .header_first_only = op_number(call, "header") == 1,
         .columns = op_text(call, "columns"),

@@ -5,9 +5,10 @@ Each seed makes a dump (support/dumps.py), changes it over several nights, and d
 
     harmless  those of dumps.SYNTAX and dumps.NAMING; "column", a new column; and "late", a file that is imported
               without flags before the night. The sync must pass --strict, and give the model's graph
-    doubtful  "headless", a lost header row; "dangling", a reference without a node, under --omit-dangling; and
-              "late-order", a late file with its columns in another order. The sync must give the model's graph, or
-              fail and commit nothing
+    doubtful  "headless", a lost header row; "dangling", a reference without a node, under --omit-dangling;
+              "late-order", a late file with its columns in another order; "untitled", a lost line of a title;
+              "header", a new header row; and "all-quoted", quotes around every field, also a null.
+              The sync must give the model's graph, or fail and commit nothing
 
 SLUICE_WAYS=A,B draws only those ways, and SLUICE_WAYS=none only clean nights. SLUICE_LENIENT=1 omits --strict, to
 try a release that lacks it.
@@ -28,13 +29,13 @@ from support import dumps
 from support.program import ProgramTest, Result, main, some
 from support.seeds import has_fixed_seed, seeds_of
 
-DOUBTFUL = ("headless", "dangling", "late-order")
+DOUBTFUL = ("headless", "dangling", "late-order", "untitled", "header", "all-quoted")
 ALL_WAYS = (*dumps.SYNTAX, *dumps.NAMING, "column", "late", *DOUBTFUL)
 WAYS = [way for way in os.environ.get("SLUICE_WAYS", ",".join(ALL_WAYS)).split(",") if way != "none"]
 STRICT = [] if os.environ.get("SLUICE_LENIENT") else ["--strict"]
-SEEDS = 300 if os.environ.get("SLUICE_LONG") else 15
+SEEDS = 300 if os.environ.get("SLUICE_LONG") else 16
 NIGHTS = 5  # after the first import
-KINDS = (dumps.Shops, dumps.Payments, dumps.EdgeList)
+KINDS = (dumps.Shops, dumps.Payments, dumps.EdgeList, dumps.Listing)
 
 
 def texts_of(rows: Iterable[dumps.Row]) -> collections.Counter[str]:
@@ -100,11 +101,11 @@ class ImportNights(ProgramTest):
         table.rows += rows
 
     def draw_ways(self, dump: dumps.Dump) -> set[str]:
-        possible = [way for way in WAYS if way != "dangling" or isinstance(dump, dumps.Shops)]
+        possible = [way for way in WAYS if way not in dump.impossible]
         harmless = [way for way in possible if way not in DOUBTFUL]
         doubtful = [way for way in possible if way in DOUBTFUL]
         ways = set(self.random.sample(harmless, min(len(harmless), self.random.choice([0, 1, 2, 3, 4]))))
-        if doubtful and self.random.random() < 0.25:
+        if doubtful and self.random.random() < 0.35:
             ways.add(self.random.choice(doubtful))
         return ways
 

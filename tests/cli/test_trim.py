@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""With --trim, a padded CSV file gives the same rows as the clean one, on every route."""
+"""With --trim, a padded CSV file gives the same rows as the clean one, on every route. --quoted-nulls works alike."""
 
 import gzip
 import json
@@ -43,6 +43,15 @@ class Trim(ProgramTest):
         self.done("import", "G", "P=" + self.write("p.csv", " 'id' , 'a' \n1 , 'x,y' \n  # note\n2,z\n3,z\n"), "--trim",
                   "--comment", "#")
         self.assertEqual([row["a"] for row in self.nodes("G")], ["x,y", "z", "z"])
+
+    def test_quoted_nulls_at_every_offset_of_a_long_row(self) -> None:
+        """Rows are rewritten in pieces of 32 KiB."""
+        lengths = range(32745, 32765)
+        rows = "".join(f'"{length}","{"x" * length}", "NA" ,"",""""\r\n' for length in lengths)
+        self.done("import", "G", "P=" + self.write("p.csv", "id,a,b,c,d\r\n" + rows + '"99999","","y","z",""'),
+                  *FLAGS, "--quoted-nulls")
+        self.assertEqual(self.nodes("G"), [*({"id": length, "a": "x" * length, "d": '"'} for length in lengths),
+                                           {"id": 99999, "b": "y", "c": "z"}])
 
     def test_a_retry_must_repeat_the_flag(self) -> None:
         self.init({"nodes": {"P": {"key": "id", "properties": {"id": "string"}}}})

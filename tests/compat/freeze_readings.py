@@ -26,6 +26,14 @@ FILES = {
     "word-2.csv": "e,f\na,b\n",
     "owes.csv": "payee,payer\n7,8\n",
     "owes-2.csv": "payer,payee\n7,8\n",
+    "road.csv": "2,1\n7,8\n",
+    "road-2.csv": "2,2\n7,8\n8,7\n",
+    "user.csv": "root,x\nu1,y\nu2,z\n",
+    "user-2.csv": "root,w\nu1,y\nu3,z\n",
+    "said.csv": '"id","text"\n"1","a"\n',
+    "said-2.csv": '"id","text"\n"1",""\n',
+    "hint.csv": '"id","text"\n"1",""\n"2","a"\n',
+    "hint-2.csv": '"id","text"\n"1","a"\n"2",""\n',
     "sells.jsonl": '{"seller": 7, "buyer": 8}\n',
     "sells-2.jsonl": '{"buyer": 7, "seller": 8}\n',
 }
@@ -35,12 +43,17 @@ IMPORTS = (
     "song.csv --delimiter ; --quote '",
     "word.csv --no-header --key word=column1",
     "owes.csv --endpoints owes=land:payer,land:payee",
+    "road.csv --skip-lines 1 --no-header --endpoints road=land,land",
+    "user.csv --no-header --columns id,name",
+    "said.csv",
+    "hint.csv --quoted-nulls",
     "sells.jsonl --endpoints sells=land,land",
 )
 NIGHT = "--as-before --mode sync --max-deleted 100% --strict"
-ACCEPTED = f"import G memo-2.csv shop-2.csv song-2.csv word-2.csv owes-2.csv sells-2.jsonl {NIGHT}"
+LATER = "memo-2.csv shop-2.csv song-2.csv word-2.csv owes-2.csv road-2.csv user-2.csv said-2.csv hint-2.csv"
+ACCEPTED = f"import G {LATER} sells-2.jsonl {NIGHT}"
 REFUSED = f"import G land-2.csv {NIGHT}"  # its values had no spaces before
-SCANS = tuple(f"scan G {name}" for name in ("land", "memo", "shop", "IN", "song", "word", "owes", "sells"))
+SCANS = tuple(f"scan G {name}" for name in "land memo shop IN song word owes road user said hint sells".split())
 
 
 class Freezer(Session):  # type: ignore[misc]

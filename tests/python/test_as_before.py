@@ -298,6 +298,12 @@ class NextNight(Nights):
         )
         self.assertEqual(self.edges(), [(1, 2)])
 
+    def test_no_lines_to_skip_replace_the_remembered_ones(self):
+        self.run_import({"t.csv": "Roads\n1,2\n2,3\n"}, skip_lines=1)
+        self.night({"t.csv": "1,2\n2,3\n3,1\n"}, skip_lines=0, strict=True)
+        self.assertEqual(self.edges("t"), [(1, 2), (2, 3), (3, 1)])
+        self.assertNotIn("--skip-lines", self.remembered()["t"])
+
     def test_a_retry_returns_the_first_commit(self):
         first = {"City.csv": CITIES, "Person=staff.csv": "# staff\n" + MONDAY}
         receipts = [

@@ -17,6 +17,7 @@ Row = dict[str, Any]
 
 SYNTAX = ("separator", "spaces", "quotes", "crlf", "bom", "gz", "parts", "jsonl", "dated")
 NAMING = ("case", "spelling", "order")
+WEEKDAYS = "Friday Saturday Sunday Monday Tuesday Wednesday Thursday".split()
 WORDS = "amber birch cedar delta ember fjord grove heath inlet jetty knoll larch marsh north oasis pine".split()
 
 
@@ -27,6 +28,8 @@ class Table:
     identity: tuple[str, ...] = ()  # unique columns, which never change
     endpoints: tuple[str, ...] = ()  # of a table of edges
     rows: list[Row] = dataclasses.field(default_factory=list)
+    is_bare: bool = False  # it has no header row
+    title: list[str] = dataclasses.field(default_factory=list)  # lines, which may show {day} and {weekday}
 
     def draw_row(self) -> Row:
         return {name: draw() for name, draw in self.columns.items()}
@@ -34,6 +37,8 @@ class Table:
 
 class Dump:
     """Its tables are in an order in which each refers only to earlier ones."""
+
+    impossible = {"dangling", "untitled", "header"}  # ways
 
     def __init__(self, generator: random.Random) -> None:
         self.random = generator
@@ -98,6 +103,8 @@ class Dump:
 class Shops(Dump):
     """Foreign keys to a key and to another column, and a list. All ids are small, so a wrong column can fit too."""
 
+    impossible = Dump.impossible - {"dangling"}
+
     def __init__(self, generator: random.Random) -> None:
         super().__init__(generator)
         self.cities = self.add_table(Table("City", {
@@ -136,7 +143,8 @@ class Payments(Dump):
         key = "user_name" if is_text else "id"
         people = self.add_table(Table("Person", {
             key: self.handle if is_text else self.number, "name": lambda: f"{self.phrase()} {self.handle()}",
-            "home_town": self.word}, (key,)), 10)
+            "home_town": lambda: generator.choice([self.word(), self.word(), None])}, (key,)), 10)
+        people.rows[-1]["home_town"] = None
         person = self.reference(people, key)
         columns: dict[str, Callable[[], Any]] = {"payer": person, "payee": person}
         if states_columns:
@@ -167,6 +175,21 @@ class EdgeList(Dump):
         return {"road": edges, "Node": [{"id": key} for key in {edge[end] for edge in edges for end in ("from", "to")}]}
 
 
+class Listing(Dump):
+    """Nodes without a header row, mostly below a dated title. Its flags state both. In some dumps, every column is text."""
+
+    impossible = {"dangling", "headless", "late", "late-order", "column", "jsonl", *NAMING}
+
+    def __init__(self, generator: random.Random) -> None:
+        super().__init__(generator)
+        key = generator.choice([self.handle, self.number])
+        note = lambda: generator.choice([self.word(), self.phrase(), None])  # noqa: E731
+        table = self.add_table(Table("Member", {"id": key, "note": note}, ("id",), is_bare=True), 12)
+        table.rows[-1]["note"] = None
+        table.title = generator.choice([[], ["Members on {day}"], ["Members, {weekday}"], ["{weekday}", "{day}", ""]])
+        self.flags = ["--no-header", "--columns", "id,note", "--skip-lines", str(len(table.title))]
+
+
 def respell(name: str, ways: set[str], generator: random.Random) -> str:
     if name.startswith("note"):
         return name
@@ -179,6 +202,8 @@ def respell(name: str, ways: set[str], generator: random.Random) -> str:
 
 def format_csv(lines: list[list[Any]], ways: set[str], separator: str) -> str:
     def format_cell(value: Any) -> str:
+        if "all-quoted" in ways:
+            return f'"{"" if value is None else value}"'
         if value is None:
             return ""
         is_quoted = separator in str(value) or ("quotes" in ways and isinstance(value, str))
@@ -189,11 +214,20 @@ def format_csv(lines: list[list[Any]], ways: set[str], separator: str) -> str:
 
 
 def save(table: Table, ways: set[str], night: int, generator: random.Random) -> Iterator[tuple[str, bytes]]:
-    """The names and contents of the table's files. The way "headless" omits the header row."""
+    """The names and contents of the table's files.
+
+    The way "headless" omits the header row, "untitled" the first line of the title, and "header" gives a bare table
+    a header row with other names.
+    """
     columns = list(table.columns)
     while "order" in ways and columns == list(table.columns):
         generator.shuffle(columns)
     names = [respell(column, ways, generator) for column in columns]
+    if "header" in ways:
+        names = [generator.choice(WORDS) + "_" + name for name in names]
+    has_header = "header" in ways if table.is_bare else "headless" not in ways
+    title = "".join(line.format(day=f"2019-03-{night + 1:02}", weekday=WEEKDAYS[night % 7]) + "\n"
+                    for line in table.title["untitled" in ways:])
     lines = [[row[column] for column in columns] for row in table.rows]
     separator = generator.choice(";\t|") if "separator" in ways else ","
     parts = {"-part1": lines[:len(lines) // 2], "-part2": lines[len(lines) // 2:]} if "parts" in ways else {"": lines}
@@ -204,7 +238,7 @@ def save(table: Table, ways: set[str], night: int, generator: random.Random) -> 
             text = "".join(json.dumps(dict(zip(names, line)), ensure_ascii=False) + "\n" for line in part)
         else:
             name += ".csv"
-            text = format_csv(part if "headless" in ways else [names, *part], ways, separator)
+            text = title + format_csv([names, *part] if has_header else part, ways, separator)
         if "crlf" in ways:
             text = text.replace("\n", "\r\n")
         data = text.encode("utf-8-sig" if "bom" in ways else "utf-8")

@@ -28,6 +28,7 @@ typedef struct wk_dialect {
     char comment;
     bool cr_lines, whitespace /* runs of it delimit */, skip_blank_rows, short_rows, skip_initial_space;
     bool trim;               /* spaces around a field are not part of it */
+    bool quoted_nulls;       /* quotes do not keep a field from being null */
     uint64_t stated_rows;    /* by the file itself; 0: not stated */
     uint32_t matrix_size[2]; /* of Matrix Market: rows and columns, at most UINT32_MAX; else 0 */
     /* For detection: */

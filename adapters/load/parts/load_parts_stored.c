@@ -91,6 +91,7 @@ static const struct dialect_member {
     {"short_rows", MEMBER_FLAG, offsetof(wk_dialect, short_rows)},
     {"skip_initial_space", MEMBER_FLAG, offsetof(wk_dialect, skip_initial_space)},
     {"trim", MEMBER_FLAG, offsetof(wk_dialect, trim)},
+    {"quoted_nulls", MEMBER_FLAG, offsetof(wk_dialect, quoted_nulls)},
     {"skip_lines", MEMBER_U32, offsetof(wk_dialect, skip_lines)},
     {"stated_rows", MEMBER_U64, offsetof(wk_dialect, stated_rows)},
     {0},

@@ -2,6 +2,7 @@
  * Opens the inputs of an import as tables, and finds their header rows and partitions.
  */
 #include "ops/input/import/recall.h"
+#include "ops/input/import/signs.h"
 #include "ops/input/passes/pass.h"
 #include "platform/files/path.h"
 
@@ -30,7 +31,9 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
         accept_json(job, &inputs[i]);
     job->options.inputs = inputs;
     job->options.input_count = count;
+    PF_TRY(imp_keep_skipped_lines(job, err));
     PF_TRY(imp_open_tables(job, err));
+    PF_TRY(imp_check_signs(job, err));
     return imp_recall_choices(job, err);
 }
 

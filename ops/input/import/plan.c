@@ -36,6 +36,7 @@ static const struct option {
     {"short_rows", OPTION_FLAG, offsetof(wk_dialect, short_rows)},
     {"skip_initial_space", OPTION_FLAG, offsetof(wk_dialect, skip_initial_space)},
     {"trim", OPTION_FLAG, offsetof(wk_dialect, trim)},
+    {"quoted_nulls", OPTION_FLAG, offsetof(wk_dialect, quoted_nulls)},
     {"allow_nul", OPTION_FLAG, offsetof(wk_dialect, allow_nul)},
     {"matrix_rows", OPTION_COUNT, offsetof(wk_dialect, matrix_size[0])},
     {"matrix_columns", OPTION_COUNT, offsetof(wk_dialect, matrix_size[1])},

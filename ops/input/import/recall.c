@@ -194,7 +194,7 @@ static sluice_status recall_syntax(imp_job *job, co_load_input *input, recalled_
     if (stated ? strncmp(stated, reading->dialect.format ? reading->dialect.format : reading->format, 3) != 0
                : strcmp(format, reading->format) != 0)
         forget_syntax(reading, stated ? stated : format);
-    imp_reading_override(reading, &job->options.dialect, imp_option(job, "header"));
+    imp_reading_override(reading, job, &job->options.dialect, true);
     IMP_NEW(job, defaults, 1);
     *defaults = reading->dialect;
     defaults->infers = job->options.dialect.infers;
@@ -481,6 +481,12 @@ sluice_status imp_recall_choices(imp_job *job, sluice_error *err)
 }
 
 /* ---- for inference ---- */
+
+const imp_reading *imp_recalled_reading(const imp_job *job, const imp_table *table)
+{
+    const recalled_input *input = job->recall ? &job->recall->inputs[table->number] : NULL;
+    return input && input->stored ? &input->reading : NULL;
+}
 
 static const imp_reading *reading_of(const imp_job *job, const imp_table *table)
 {

@@ -49,6 +49,8 @@ const struct imp_record *imp_earlier_record(const imp_job *job); /* in which tha
 /* ---- what the record has added ---- */
 
 const struct imp_record *imp_recalled_record(const imp_job *job); /* NULL without --as-before */
+/* The reading that applies to the table, with what the request overrides; NULL. */
+const struct imp_reading *imp_recalled_reading(const imp_job *job, const imp_table *table);
 /* An item of a list such as --link. Unlike the request's own, it need not fit any input. */
 bool imp_is_recalled(const imp_job *job, const char *field, const char *item);
 uint32_t imp_count_recalled_links(const imp_job *job, const char *edges); /* that fill this type */

@@ -70,8 +70,9 @@ bool imp_have_same_target(const imp_reading *a, const imp_reading *b)
     return a->name && b->name ? strcmp(a->name, b->name) == 0 : a->name == b->name;
 }
 
-void imp_reading_override(imp_reading *reading, const wk_dialect *stated, const op_value *header)
+void imp_reading_override(imp_reading *reading, const imp_job *job, const wk_dialect *stated, bool is_delimited)
 {
+    const op_value *header = imp_option(job, "header");
     wk_dialect *dialect = &reading->dialect;
 
     reading->has_stated_delimiter |= stated->delimiter != 0;
@@ -85,7 +86,9 @@ void imp_reading_override(imp_reading *reading, const wk_dialect *stated, const 
     }
     if (stated->no_header)
         reading->header = IMP_HEADER_UNKNOWN;
-    if (header->given) {
+    if (is_delimited && imp_option(job, "skip-lines")->given) /* in a dialect, 0 means that it is not stated */
+        dialect->skip_lines = 0;
+    if (is_delimited && header->given) {
         reading->header = header->number ? IMP_HEADER_FIRST : IMP_HEADER_EACH;
         dialect->no_header = false;
         dialect->columns = NULL;
@@ -213,6 +216,14 @@ static void read_origins(const st_node *root, imp_reading *reading)
         is_recorded ? op_member_bool(root, "stated_no_header") : reading->dialect.columns != NULL;
 }
 
+static imp_signs read_signs(const st_node *root)
+{
+    return (imp_signs){.skipped_word = (uint32_t)op_member_number(root, "skipped_word"),
+                       .is_row_skipped = op_member_bool(root, "skipped_row"),
+                       .odd_word = (uint32_t)op_member_number(root, "odd_word"),
+                       .is_quoted = op_member_bool(root, "quoted")};
+}
+
 static sluice_status read_padded_columns(const imp_record *record, const st_node *root, imp_reading *reading,
                                          sluice_error *err)
 {
@@ -240,6 +251,7 @@ static sluice_status read_reading(void *context, const st_node *root, sluice_err
     PF_TRY(read_types(record, root, "filled", &reading.filled, 0, err));
     PF_TRY(read_decisions(record, root, &reading, err));
     read_origins(root, &reading);
+    reading.signs = read_signs(root);
     PF_TRY(read_padded_columns(record, root, &reading, err));
     PF_TRY(PF_ARENA_RESERVE(record->arena, &record->readings, 1, err));
     record->readings.items[record->readings.count++] = reading;
@@ -314,6 +326,12 @@ static void put_flag(st_json *json, const char *name, bool value)
         op_put_bool(json, name, true);
 }
 
+static void put_word(st_json *json, const char *name, uint32_t word)
+{
+    if (word)
+        op_put_number(json, name, word);
+}
+
 static void put_types(st_json *json, const char *name, const imp_stored_types *types, uint32_t first_position)
 {
     bool any = false;
@@ -357,6 +375,11 @@ static void put_decisions(st_json *json, const void *value)
     put_flag(json, "omit_dangling", reading->omits_dangling);
     put_flag(json, "drop_duplicates", reading->drops_duplicates);
     put_flag(json, "planned", reading->was_planned);
+    /* A flag that is stated for a doubtful line decides what that line is. */
+    put_flag(json, "skipped_row", reading->signs.is_row_skipped);
+    if (reading->signs.is_row_skipped)
+        put_word(json, "skipped_word", reading->signs.skipped_word);
+    put_word(json, "odd_word", reading->signs.odd_word);
     put_types(json, "implied", &reading->implied, 0);
     put_types(json, "keyed", &reading->keyed, 0);
     put_types(json, "positions_0", &reading->numbered, 0);
@@ -394,6 +417,9 @@ static void put_reading(st_json *json, const void *value)
     put_flag(json, "stated_delimiter", reading->has_stated_delimiter);
     put_flag(json, "stated_quote", reading->has_stated_quote);
     put_flag(json, "stated_no_header", reading->has_stated_no_header);
+    put_flag(json, "quoted", reading->signs.is_quoted);
+    if (!reading->signs.is_row_skipped)
+        put_word(json, "skipped_word", reading->signs.skipped_word);
 }
 
 static void put_link(st_json *json, const void *value)
@@ -534,6 +560,7 @@ static const char *add_dialect_flags(const imp_record *record, const char *flags
         {"quote", (char[]){d->quote, '\0'}, d->quote || d->no_quote},
         {"escape", (char[]){d->escape, '\0'}, d->escape},
         {"null", d->null_token, d->null_token},
+        {"quoted-nulls", NULL, d->quoted_nulls},
         {"encoding", d->encoding, d->encoding},
         {"skip-lines", format(record, "%" PRIu32, d->skip_lines), d->skip_lines},
         {"comment", (char[]){d->comment, '\0'}, d->comment},

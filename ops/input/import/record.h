@@ -5,6 +5,7 @@
  *   record.c       notes <-> these structs, and their flags
  *   remember.c     an import -> the notes that its commit changes
  *   recall.c       the record -> the defaults of an import with --as-before (syntax.c)
+ *   signs.c        the look of a file, which shows when those defaults no longer fit
  *   stale_links.c  warnings for the writes that ignore a link
  *
  * Invariant: of a file's path, only a hash of its name is stored. Nothing that is stored names a file.
@@ -48,6 +49,13 @@ typedef enum imp_padding { /* do the names or the values of CSV have spaces arou
 
 #define IMP_MAX_PADDED_COLUMNS 64u /* a full list stands for every column */
 
+typedef struct imp_signs { /* the look of a CSV file (signs.h). A word is a line's first, as a hash that is never 0 */
+    uint32_t skipped_word; /* of the last line that --skip-lines drops; 0: there is none */
+    bool is_row_skipped;   /* that line has the shape of a row */
+    uint32_t odd_word;     /* of a first row under --no-header that is unlike the others; 0: it is like them */
+    bool is_quoted;        /* all text has quotes, so the file may have no way to write null */
+} imp_signs;
+
 typedef struct imp_stored_type {
     const st_type_def *type;
     uint32_t first_position;
@@ -83,6 +91,7 @@ typedef struct imp_reading { /* how the files of one name were read */
     imp_padding padding;
     PF_ARRAY(const char *) padded_columns; /* whose values kept their spaces; up to IMP_MAX_PADDED_COLUMNS */
     bool has_stated_delimiter, has_stated_quote, has_stated_no_header;
+    imp_signs signs; /* of the files for which the flags were stated */
 } imp_reading;
 
 typedef struct imp_record { /* everything lies in the arena, or in the schema */
@@ -123,7 +132,7 @@ const char *imp_forgettable_name(const imp_reading *reading); /* for `imports fo
 /* Those for the edges with this label, if they name columns; NULL. */
 const imp_stored_endpoints *imp_find_endpoint_columns(const imp_reading *reading, const char *label);
 /* Replaces the decisions about a file's syntax by those that a request states. */
-void imp_reading_override(imp_reading *reading, const wk_dialect *stated, const op_value *header);
+void imp_reading_override(imp_reading *reading, const imp_job *job, const wk_dialect *stated, bool is_delimited);
 sluice_status imp_stored_types_add(pf_arena *arena, imp_stored_types *types, imp_stored_type added, sluice_error *err);
 bool imp_stored_types_have(const imp_stored_types *types, const char *name);
 

@@ -13,6 +13,7 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/import/signs.h"
 #include "ops/input/rdf/triples.h"
 #include "platform/files/path.h"
 
@@ -334,6 +335,7 @@ static sluice_status inherit(const recording *r, const imp_reading *earlier, imp
         reading->has_stated_delimiter = earlier->has_stated_delimiter;
         reading->has_stated_quote = earlier->has_stated_quote;
         reading->has_stated_no_header = earlier->has_stated_no_header;
+        reading->signs = earlier->signs;
         reading->padding = earlier->padding;
         reading->padded_columns = earlier->padded_columns; /* observe_padding starts another list */
     } else if (is_csv(reading->format) && !earlier->dialect.no_header) {
@@ -381,6 +383,25 @@ static sluice_status observe_padding(const recording *r, const imp_table *first,
     return SLUICE_OK;
 }
 
+/* Only a first file, or one for which the flag is stated, sets a sign. Otherwise a night that gets a warning and commits would
+ * end that warning. It precedes observe_padding, which makes the reading look recorded. */
+static void observe_signs(const recording *r, const imp_table *first, imp_reading *reading)
+{
+    const wk_dialect *stated = &r->job->options.dialect;
+    imp_signs found = {0}, *kept = &reading->signs;
+
+    for (const imp_table *part = first; part < end_of_tables(r); part = next_part(r, part))
+        imp_add_signs(r->job, part, &found);
+    if (imp_option(r->job, "skip-lines")->given) {
+        kept->skipped_word = found.skipped_word;
+        kept->is_row_skipped = found.is_row_skipped;
+    }
+    if (stated->no_header)
+        kept->odd_word = found.odd_word;
+    if (stated->quote || kept->is_quoted || reading->padding == IMP_PADDING_UNKNOWN)
+        kept->is_quoted = found.is_quoted;
+}
+
 /* The flags that apply to this format. */
 static wk_dialect limit_to_format(imp_job *job, const imp_table *table, wk_dialect stated)
 {
@@ -405,7 +426,9 @@ static sluice_status observe_dialect(const recording *r, const imp_table *table,
 
     if (!is_exception)
         imp_dialect_overlay(&reading->dialect, &used);
-    imp_reading_override(reading, &stated, is_delimited ? imp_option(job, "header") : &(op_value){0});
+    imp_reading_override(reading, job, &stated, is_delimited);
+    if (is_delimited)
+        observe_signs(r, table, reading);
     if (is_delimited && !job->entries && !is_exception)
         observe_syntax(r, table, &used, reading);
     if (reading->padding == IMP_PADDING_UNKNOWN && table->given.defaults && is_delimited &&

@@ -1,85 +1,10 @@
 /* See ops/input/import/syntax.h. */
 #include "ops/input/import/syntax.h"
+#include "ops/input/import/head.h"
 #include "ops/input/import/recall.h"
-#include "worker/ingest/text.h"
-#include "worker/ingest/tidy.h"
 #include <inttypes.h>
 
-#define HEAD_BYTES 65536u /* as many as detection sees */
-
 enum { UNREADABLE = -1, PADDED_NAME = 1, CLEAN_NAME = 2 }; /* the parts of a score */
-
-/* ---- the head of a file ---- */
-
-typedef struct file_head { /* as a table. It must not be moved */
-    imp_table table;
-    wk_source file;
-    uint64_t taken;
-    pf_buffer text;
-    wk_memory_source memory;
-    bool is_partial;
-} file_head;
-
-static sluice_status take_bytes(void *context, void *bytes, size_t length, size_t *ret_got, sluice_error *err)
-{
-    file_head *h = context;
-
-    PF_TRY(h->file.read(h->file.context, h->taken, bytes, length < HEAD_BYTES ? length : HEAD_BYTES, ret_got, err));
-    h->taken += *ret_got;
-    return SLUICE_OK;
-}
-
-static sluice_status keep_bytes(void *context, const void *bytes, size_t length, sluice_error *err)
-{
-    file_head *h = context;
-
-    PF_TRY(pf_buffer_append(&h->text, bytes, length, err));
-    return h->text.length >= HEAD_BYTES ? SLUICE_CANCELLED : SLUICE_OK;
-}
-
-/* close_head follows, also on failure. */
-static sluice_status open_head(imp_job *job, const load_input *file, const wk_dialect *dialect, file_head *h,
-                               sluice_error *err)
-{
-    imp_table *table = &h->table;
-    const wk_flow flow = {h, file->path, take_bytes, keep_bytes};
-    wk_fault fault = {0};
-    wk_packing packing;
-
-    *h = (file_head){.table.given.path = file->path, .file = load_file_source(file)};
-    PF_TRY(wk_dialect_resolve(dialect, file->path, &table->dialect, &table->format, &packing, err));
-    PF_TRY(wk_detect(&h->file, file->path, false, &packing, &table->format, &table->dialect, err));
-    if (table->format != WK_FORMAT_CSV || table->dialect.rival)
-        return pf_fail(err, SLUICE_INPUT_SYNTAX, "the file has no certain delimiter");
-    const sluice_status status = wk_tidy(packing, table->format, &table->dialect, &flow, err);
-    h->is_partial = status == SLUICE_CANCELLED;
-    if (!h->is_partial)
-        PF_TRY(status);
-    while (h->is_partial && h->text.length > 0 && h->text.data[h->text.length - 1] != '\n')
-        h->text.length--;
-    h->memory = (wk_memory_source){h->text.data, h->text.length};
-    table->input =
-        (wk_input){.dialect = &table->dialect, .state = &table->state, .source = wk_source_of_memory(&h->memory)};
-    wk_input_prepare(&table->input, table->format);
-    PF_TRY(wk_text_begin(&table->input.source, &table->input.mark, &fault, err));
-    return fault.present ? pf_fail(err, fault.code, "the file is no text") : imp_table_describe(job, table, err);
-}
-
-static void close_head(file_head *h)
-{
-    imp_table_close(&h->table);
-    pf_buffer_free(&h->text);
-}
-
-/* A dialect that does not fit the file is no error here. */
-static sluice_status fail_unless_misfit(sluice_status status, const sluice_error *cause, sluice_error *err)
-{
-    if (status != SLUICE_CANCELLED && status != SLUICE_RESOURCE_LIMIT)
-        return SLUICE_OK;
-    if (err)
-        *err = *cause;
-    return status;
-}
 
 /* ---- how well a dialect fits ---- */
 
@@ -154,15 +79,15 @@ static sluice_status rate_table(const syntax_choice *c, imp_table *table, dialec
 static sluice_status rate(const syntax_choice *c, const wk_dialect *dialect, dialect_fit *ret_fit, sluice_error *err)
 {
     sluice_error cause = {0};
-    file_head h;
-    sluice_status status = open_head(c->job, c->file, dialect, &h, &cause);
+    imp_head h;
+    sluice_status status = imp_head_open(c->job, c->file, dialect, &h, &cause);
 
     *ret_fit = (dialect_fit){.score = UNREADABLE};
     if (status == SLUICE_OK)
         status = rate_table(c, &h.table, ret_fit, &cause);
     ret_fit->is_partial = h.is_partial;
-    close_head(&h);
-    return fail_unless_misfit(status, &cause, err);
+    imp_head_close(&h);
+    return imp_fail_unless_misfit(status, &cause, err);
 }
 
 /* ---- the other dialects. Each keeps the request's own flags. ---- */
@@ -177,7 +102,8 @@ static void forget_layout(wk_dialect *dialect)
 {
     forget_delimiter(dialect);
     dialect->quote = 0;
-    dialect->skip_lines = 0;
+    if (!dialect->no_header) /* only a header row shows where the table starts */
+        dialect->skip_lines = 0;
 }
 
 static void forget_encoding(wk_dialect *dialect)
@@ -283,11 +209,11 @@ static sluice_status compare_values(void *context, imp_table *table, sluice_erro
     return SLUICE_OK;
 }
 
-static sluice_status compare_heads(const syntax_choice *c, const wk_dialect dialects[2], file_head heads[2],
+static sluice_status compare_heads(const syntax_choice *c, const wk_dialect dialects[2], imp_head heads[2],
                                    value_diff *found, sluice_error *err)
 {
     for (int i = 0; i < 2; i++)
-        PF_TRY(open_head(c->job, c->file, &dialects[i], &heads[i], err));
+        PF_TRY(imp_head_open(c->job, c->file, &dialects[i], &heads[i], err));
     if ((found->columns = heads[0].table.count) != heads[1].table.count || found->columns == 0)
         return SLUICE_OK;
     const uint64_t rows = heads[0].text.length / found->columns + 1; /* at most, of those that have all columns */
@@ -302,11 +228,11 @@ static sluice_status compare_heads(const syntax_choice *c, const wk_dialect dial
 
 static bool has_padded_names(const syntax_choice *c, const wk_dialect *dialect)
 {
-    file_head h;
+    imp_head h;
     const bool is_padded =
-        open_head(c->job, c->file, dialect, &h, NULL) == SLUICE_OK && imp_has_padded_heading(&h.table);
+        imp_head_open(c->job, c->file, dialect, &h, NULL) == SLUICE_OK && imp_has_padded_heading(&h.table);
 
-    close_head(&h);
+    imp_head_close(&h);
     return is_padded;
 }
 
@@ -329,20 +255,20 @@ static sluice_status warn_of_other_values(const syntax_choice *c, const wk_diale
                             (c->reading->padding == IMP_PADDING_UNKNOWN && has_padded_names(c, dialect));
     value_diff found = {.job = c->job};
     sluice_error cause = {0};
-    file_head heads[2] = {0};
+    imp_head heads[2] = {0};
     char word[PF_WORD_BYTES];
 
     if (!may_differ)
         return SLUICE_OK;
     const sluice_status status = compare_heads(c, dialects, heads, &found, &cause);
-    close_head(&heads[0]);
-    close_head(&heads[1]);
+    imp_head_close(&heads[0]);
+    imp_head_close(&heads[1]);
     if (found.difference)
         op_warn(c->job->call, OP_WARN_READING_DOUBTFUL,
                 "warning: %s; state the syntax that you mean with flags such as --delimiter and --quote, or run "
                 "`sluice imports forget GRAPH %s`",
                 found.difference, pf_word(word, imp_forgettable_name(c->reading)));
-    return fail_unless_misfit(status, &cause, err);
+    return imp_fail_unless_misfit(status, &cause, err);
 }
 
 /* ---- the choice ---- */
@@ -381,55 +307,16 @@ static sluice_status choose(const syntax_choice *c, wk_dialect *dialect, bool *r
     return warn_of_other_values(c, dialect, err);
 }
 
-static sluice_status copy_stream(imp_job *job, co_load_input *input, pf_input **stream, sluice_error *err)
-{
-    pf_scratch **copy;
-    char bytes[HEAD_BYTES];
-
-    PF_TRY(PF_ARENA_RESERVE(&job->arena, &job->copies, 1, err));
-    copy = &job->copies.items[job->copies.count];
-    PF_TRY(pf_scratch_open(copy, err));
-    job->copies.count++;
-    for (size_t got = 1; got > 0;) {
-        PF_TRY(imp_check_in(job, err));
-        PF_TRY(pf_input_read(*stream, bytes, sizeof bytes, &got, err));
-        PF_TRY(pf_scratch_append(*copy, bytes, got, err));
-    }
-    input->scratch = *copy;
-    pf_input_close(*stream);
-    *stream = NULL;
-    return pf_scratch_input(*copy, input->path, stream, err);
-}
-
-static bool is_given_twice(const imp_job *job, const co_load_input *input)
-{
-    const co_load_input *inputs = (const void *)job->inputs.data;
-
-    for (size_t i = 0; i < job->inputs.length / sizeof *inputs; i++)
-        if (&inputs[i] != input && strcmp(inputs[i].path, input->path) == 0)
-            return true;
-    return false;
-}
-
 sluice_status imp_choose_syntax(imp_job *job, co_load_input *input, const imp_reading *reading, wk_dialect *dialect,
                                 bool *ret_is_detected, sluice_error *err)
 {
-    load_input file = {.path = input->path, .is_copy = input->scratch != NULL};
-    sluice_status status = SLUICE_OK;
+    load_input file;
 
     *ret_is_detected = false;
-    PF_TRY(input->scratch ? pf_scratch_input(input->scratch, input->path, &file.file, err)
-                          : pf_input_open(input->path, &file.file, err));
-    if (!pf_input_is_regular(file.file)) {
-        if (is_given_twice(job, input)) /* which the loader refuses */
-            goto done;
-        PF_GOTO(status, done, copy_stream(job, input, &file.file, err));
-        file.is_copy = true;
-    }
-    PF_GOTO(status, done, pf_input_identify(file.file, &file.identity, err));
-    status = choose(&(syntax_choice){job, &file, reading, dialect->quote && !reading->has_stated_quote}, dialect,
-                    ret_is_detected, err);
-done:
+    sluice_status status = imp_open_for_head(job, input, &file, err);
+    if (status == SLUICE_OK && file.file)
+        status = choose(&(syntax_choice){job, &file, reading, dialect->quote && !reading->has_stated_quote}, dialect,
+                        ret_is_detected, err);
     pf_input_close(file.file);
     return status;
 }

@@ -1,0 +1,530 @@
+/* See ops/input/import/signs.h. */
+#include "ops/input/import/signs.h"
+#include "ops/input/import/head.h"
+#include "ops/input/import/recall.h"
+#include "ops/table.h"
+#include <inttypes.h>
+
+#define EXAMINED_ROWS    64u
+#define EXAMINED_COLUMNS 32u
+#define BLANK_LINES_MAX  8u /* between a title and its table */
+#define PATTERN_ROWS     2u /* values that must share a trait before its absence counts */
+#define RECURRENCE_ROWS  4u /* likewise, for values that occur several times */
+#define WORD_BYTES       32u
+
+typedef struct imp_looks {
+    uint32_t count;
+    imp_signs *signs; /* by table */
+} imp_looks;
+
+static uint32_t count_own_columns(const imp_table *table)
+{
+    return table->count - table->partition_columns;
+}
+
+static sluice_status scan_first_rows(imp_job *job, imp_table *table,
+                                     sluice_status (*each)(void *context, imp_table *table, sluice_error *err),
+                                     void *context, sluice_error *err)
+{
+    sluice_error cause = {0};
+    const imp_scan scan = {job, table, EXAMINED_ROWS, each, context, .with_malformed = true};
+
+    return imp_fail_unless_misfit(imp_scan_run(&scan, &cause), &cause, err);
+}
+
+/* ---- the shapes of values and rows ---- */
+
+enum {
+    IS_VALUE = 1, /* a cell without it has no trait */
+    IS_TYPED = 2,
+    HAS_DIGIT = 4,
+    HAS_SYMBOL = 8, /* of an address or a path */
+    HAS_SPACE = 16,
+    STARTS_UPPER = 32,
+    STARTS_LOWER = 64,
+    HAS_LOWER = 128,
+    LACKS_LOWER = 256,
+    STRONG_TRAITS = IS_TYPED | HAS_DIGIT | HAS_SYMBOL /* names of columns hardly ever have them */
+};
+
+static bool is_between(char byte, char first, char last)
+{
+    return byte >= first && byte <= last;
+}
+
+static unsigned find_traits(const imp_table *table, const wk_cell *cell)
+{
+    if (cell->kind <= WK_CELL_NULL || imp_is_null_word(cell))
+        return 0;
+    unsigned traits = IS_VALUE;
+    if (wk_nature_of(&table->dialect.spelling, cell).typed)
+        traits |= IS_TYPED;
+    if (is_between(cell->text[0], 'A', 'Z'))
+        traits |= STARTS_UPPER;
+    if (is_between(cell->text[0], 'a', 'z'))
+        traits |= STARTS_LOWER;
+    for (const char *at = cell->text; at < cell->text + cell->length; at++)
+        if (is_between(*at, '0', '9'))
+            traits |= HAS_DIGIT;
+        else if (is_between(*at, 'a', 'z'))
+            traits |= HAS_LOWER;
+        else if (*at == '@' || *at == '/' || *at == ':')
+            traits |= HAS_SYMBOL;
+        else if (*at == ' ')
+            traits |= HAS_SPACE;
+    return traits & HAS_LOWER ? traits : traits | LACKS_LOWER;
+}
+
+/* The first run of letters in the current row, in any case. A row without one has the empty word. */
+static uint32_t hash_first_word(const imp_table *table)
+{
+    char word[WORD_BYTES];
+    size_t length = 0;
+
+    for (uint32_t i = 0; i < count_own_columns(table) && length == 0; i++) {
+        const wk_cell *cell = &table->cells[i];
+        for (size_t at = 0; at < cell->length && length < sizeof word; at++) {
+            const char byte = cell->text[at];
+            if (is_between(byte, 'A', 'Z'))
+                word[length++] = (char)(byte - 'A' + 'a');
+            else if (is_between(byte, 'a', 'z') || (uint8_t)byte > 0x7F)
+                word[length++] = byte;
+            else if (length > 0)
+                break;
+        }
+    }
+    return (uint32_t)pf_xxh64_of(length ? word : "", length) | 1;
+}
+
+typedef struct row_shape {
+    uint64_t line; /* 0: there is no such row */
+    uint32_t fields, filled, word;
+    unsigned traits[EXAMINED_COLUMNS];
+    char shown[WK_SHOWN_ROOM];
+} row_shape;
+
+static void describe_row(imp_job *job, const imp_table *table, row_shape *ret_row)
+{
+    const char *text = "";
+
+    *ret_row = (row_shape){table->line, count_own_columns(table), .word = hash_first_word(table)};
+    for (uint32_t i = 0; i < ret_row->fields && i < EXAMINED_COLUMNS; i++) {
+        const wk_cell *cell = &table->cells[i];
+        ret_row->traits[i] = find_traits(table, cell);
+        ret_row->filled += cell->length > 0;
+        if (strlen(text) <= WK_SHOWN_MAX)
+            text = imp_format(job, "%s%s%.*s", text, i ? (char[]){table->dialect.delimiter, '\0'} : "",
+                              (int)(cell->length <= WK_SHOWN_MAX ? cell->length : WK_SHOWN_MAX + 1), cell->text);
+    }
+    (void)wk_shown(text, strlen(text), ret_row->shown);
+}
+
+typedef struct table_shape { /* of the first rows */
+    imp_job *job;
+    uint32_t rows, columns;
+    row_shape first;
+    struct {
+        unsigned common; /* the traits of all values below the first row */
+        uint32_t count;
+    } below[EXAMINED_COLUMNS];
+    uint64_t values[EXAMINED_ROWS][EXAMINED_COLUMNS]; /* their hashes; 0: null */
+} table_shape;
+
+static sluice_status add_row(void *context, imp_table *table, sluice_error *err)
+{
+    table_shape *shape = context;
+
+    (void)err;
+    if (table->fault)
+        return SLUICE_OK;
+    PF_ASSERT(shape->rows < EXAMINED_ROWS);
+    if (shape->rows == 0)
+        describe_row(shape->job, table, &shape->first);
+    for (uint32_t i = 0; i < shape->columns; i++) {
+        const wk_cell *cell = &table->cells[i];
+        const unsigned traits = find_traits(table, cell);
+        shape->values[shape->rows][i] = traits ? pf_xxh64_of(cell->text, cell->length) | 1 : 0;
+        if (traits && shape->rows > 0)
+            shape->below[i].common = shape->below[i].count++ ? shape->below[i].common & traits : traits;
+    }
+    shape->rows++;
+    return SLUICE_OK;
+}
+
+/* ---- the lines that --skip-lines drops ---- */
+
+static uint32_t count_lines_to_skip(const imp_job *job, const co_load_input *input)
+{
+    return input->format || input->source ? 0 : co_load_dialect(&job->options, input)->skip_lines;
+}
+
+typedef struct line_reader {
+    imp_job *job;
+    row_shape *row;
+} line_reader;
+
+static sluice_status take_line(void *context, imp_table *table, sluice_error *err)
+{
+    const line_reader *reader = context;
+
+    (void)err;
+    reader->row->line = table->line;
+    if (!table->fault)
+        describe_row(reader->job, table, reader->row);
+    table->stop = true;
+    return SLUICE_OK;
+}
+
+/* Reads the last of them that is not blank as if it were the first row. Whichever lines of a title have gone, that one is then a row. */
+static sluice_status read_skipped_line(imp_job *job, const imp_table *table, const load_input *file, row_shape *ret_row,
+                                       sluice_error *err)
+{
+    const uint32_t skipped = table->dialect.skip_lines;
+    wk_dialect dialect = table->dialect;
+
+    dialect.columns = NULL;
+    for (uint32_t back = 1; back <= skipped && back <= BLANK_LINES_MAX; back++) {
+        sluice_error cause = {0};
+        imp_head head;
+        *ret_row = (row_shape){0};
+        dialect.skip_lines = skipped - back;
+        sluice_status status =
+            imp_head_open_as(job, file, job->spec.inputs[table->number].packing, &dialect, &head, &cause);
+        if (status == SLUICE_OK)
+            status = scan_first_rows(job, &head.table, take_line, &(line_reader){job, ret_row}, &cause);
+        imp_head_close(&head);
+        if (status != SLUICE_OK || (ret_row->line > 0 && ret_row->line <= skipped))
+            return imp_fail_unless_misfit(status, &cause, err);
+    }
+    *ret_row = (row_shape){0};
+    return SLUICE_OK;
+}
+
+/* It has the fields of a row. If it has text above typed values, it also has a typed value above others. */
+static bool fits_table(const row_shape *row, const imp_table *table, const table_shape *shape)
+{
+    const uint32_t width = count_own_columns(table);
+    bool agrees = false, contradicts = false;
+
+    if (row->filled == 0 || row->fields > width || (row->fields < width && !table->dialect.short_rows))
+        return false;
+    for (uint32_t i = 0; i < shape->columns; i++) {
+        const unsigned first = shape->first.traits[i], below = shape->below[i].common;
+        const bool has_text = (first && !(first & IS_TYPED)) || (below && !(below & IS_TYPED));
+        if (!row->traits[i] || has_text || !(first | below))
+            continue;
+        agrees |= (row->traits[i] & IS_TYPED) != 0;
+        contradicts |= !(row->traits[i] & IS_TYPED);
+    }
+    return agrees || !contradicts;
+}
+
+/* A spreadsheet pads a title with delimiters, which leaves it the same title. */
+static bool is_known_title(const row_shape *row, const imp_signs *known)
+{
+    return row->word == known->skipped_word && (known->is_row_skipped || row->filled == 1);
+}
+
+static sluice_status check_skipped_line(imp_job *job, const imp_table *table, const table_shape *shape,
+                                        imp_signs *signs, sluice_error *err)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+    co_load_input *inputs = (void *)job->inputs.data;
+    row_shape row = {0};
+    load_input file;
+
+    sluice_status status = imp_open_for_head(job, &inputs[table->number], &file, err);
+    if (status == SLUICE_OK && file.file)
+        status = read_skipped_line(job, table, &file, &row, err);
+    pf_input_close(file.file);
+    PF_TRY(status);
+    signs->skipped_word = row.word;
+    signs->is_row_skipped = fits_table(&row, table, shape);
+    if (!reading || !signs->is_row_skipped || imp_option(job, "skip-lines")->given ||
+        is_known_title(&row, &reading->signs))
+        return SLUICE_OK;
+    op_warn(job->call, OP_WARN_READING_DOUBTFUL,
+            "warning: %s:%" PRIu64
+            ": %s is skipped as a title, as before, but it looks like a row; add --skip-lines N with "
+            "the number of lines above the table, which may be 0",
+            table->given.path, row.line, row.shown);
+    return SLUICE_OK;
+}
+
+/* ---- a first row that may be a header row ---- */
+
+static bool recurs(const table_shape *shape, uint32_t row, uint32_t column)
+{
+    for (uint32_t other = 0; other < shape->rows; other++)
+        for (uint32_t i = 0; other != row && i < shape->columns; i++)
+            if (shape->values[other][i] == shape->values[row][column])
+                return true;
+    return false;
+}
+
+/* As endpoints and categories do. */
+static bool do_all_below_recur(const table_shape *shape, uint32_t column)
+{
+    for (uint32_t row = 1; row < shape->rows; row++)
+        if (shape->values[row][column] && !recurs(shape, row, column))
+            return false;
+    return shape->below[column].count >= RECURRENCE_ROWS;
+}
+
+/* Every cell is text that no other row has. One of them lacks a strong trait of all the values below it, or two lack any trait. */
+static bool is_first_row_odd(const table_shape *shape)
+{
+    uint32_t weight = 0;
+
+    for (uint32_t i = 0; i < shape->columns; i++) {
+        const unsigned own = shape->first.traits[i], lacking = shape->below[i].common & ~own;
+        if (!own || own & IS_TYPED || recurs(shape, 0, i))
+            return false;
+        if (shape->below[i].count < PATTERN_ROWS)
+            continue;
+        if (lacking & STRONG_TRAITS)
+            weight += 2;
+        else if (lacking || do_all_below_recur(shape, i))
+            weight++;
+    }
+    return weight >= 2;
+}
+
+static void check_first_row(imp_job *job, const imp_table *table, const table_shape *shape, imp_signs *signs)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+
+    if (!is_first_row_odd(shape))
+        return;
+    signs->odd_word = shape->first.word;
+    if (!reading || job->options.dialect.no_header || reading->signs.odd_word == signs->odd_word)
+        return;
+    op_warn(job->call, OP_WARN_READING_DOUBTFUL,
+            "warning: %s:%" PRIu64
+            ": %s is read as a row, as before, but it is unlike the others, so it may be a header "
+            "row; add --skip-lines %" PRIu64 " if it is one, and otherwise --no-header",
+            table->given.path, shape->first.line, shape->first.shown, shape->first.line);
+}
+
+/* A header row would show that the lines above it are no rows, and that it is none itself. */
+static sluice_status check_top(imp_job *job, imp_table *table, imp_signs *signs, sluice_error *err)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+    const uint32_t skipped = count_lines_to_skip(job, &job->options.inputs[table->number]);
+    const bool has_title = skipped > 0 && skipped == table->dialect.skip_lines && !table->dialect.matrix_size[0];
+    const bool is_stated =
+        reading ? reading->has_stated_no_header && reading->dialect.no_header : job->options.dialect.no_header;
+    const uint32_t width = count_own_columns(table);
+
+    if (!table->dialect.no_header || (!has_title && !is_stated))
+        return SLUICE_OK;
+    table_shape shape = {job, .columns = width < EXAMINED_COLUMNS ? width : EXAMINED_COLUMNS};
+    PF_TRY(scan_first_rows(job, table, add_row, &shape, err));
+    if (is_stated)
+        check_first_row(job, table, &shape, signs);
+    return has_title ? check_skipped_line(job, table, &shape, signs, err) : SLUICE_OK;
+}
+
+/* ---- quotes around nulls ---- */
+
+static bool is_bare_null(const wk_cell *cell)
+{
+    return cell->kind == WK_CELL_NULL || (cell->kind == WK_CELL_BARE && imp_is_null_word(cell));
+}
+
+/* Some programs quote every field, and others all but numbers. */
+static sluice_status examine_quotes(void *context, imp_table *table, sluice_error *err)
+{
+    bool *is_quoted = context, has_quotes = false, has_bare_text = false;
+
+    (void)err;
+    if (table->fault)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < count_own_columns(table) && !has_bare_text; i++) {
+        const wk_cell *cell = &table->cells[i];
+        has_quotes |= cell->kind == WK_CELL_QUOTED;
+        has_bare_text = cell->kind != WK_CELL_QUOTED && !(find_traits(table, cell) & IS_TYPED);
+    }
+    *is_quoted = has_quotes && !has_bare_text;
+    table->stop = !*is_quoted;
+    return SLUICE_OK;
+}
+
+typedef struct null_search { /* in one table. All but the first two members are tallies */
+    imp_job *job;
+    bool *wanted;        /* by column; NULL: the table is not searched */
+    imp_example *quoted; /* by column: the first field that would be null without its quotes */
+    bool has_bare_null;  /* so the file tells null from text */
+} null_search;
+
+static sluice_status find_nulls(void *context, imp_table *table, sluice_error *err)
+{
+    null_search *search = context;
+    const char *token = table->dialect.null_token;
+
+    (void)err;
+    for (uint32_t i = 0; i < count_own_columns(table) && !table->fault; i++) {
+        const wk_cell *cell = &table->cells[i];
+        search->has_bare_null |= is_bare_null(cell);
+        if (cell->kind != WK_CELL_QUOTED || !search->wanted[i] || search->quoted[i].shown)
+            continue;
+        if (cell->length == 0 || (token && imp_equals((wk_name){cell->text, cell->length}, token)))
+            search->quoted[i] = imp_example_of(search->job, table, cell);
+    }
+    return SLUICE_OK;
+}
+
+static uint64_t count_searched_rows(void *context, const imp_table *table)
+{
+    const null_search *searches = context;
+    return searches[table->number].wanted ? IMP_ALL_ROWS : 0;
+}
+
+static sluice_status search_piece(void *context, imp_piece *piece, sluice_error *err)
+{
+    const imp_table *table = piece->scan.table;
+    null_search *search = (null_search *)context + table->number;
+
+    PF_TRY(imp_tally(search->job, &search->has_bare_null, sizeof search->has_bare_null, imp_merge_flags, err));
+    for (uint32_t i = 0; i < count_own_columns(table); i++)
+        PF_TRY(imp_tally(search->job, &search->quoted[i], sizeof *search->quoted, imp_merge_example, err));
+    piece->scan.each = find_nulls;
+    piece->scan.context = search;
+    piece->scan.with_malformed = true;
+    return imp_scan_run(&piece->scan, err);
+}
+
+/* Other types read "" as null. Release 0.5.0 did not record quotes, but its files had no nulls in a required property. */
+static bool may_take_null_for_text(const imp_reading *reading, const imp_table *table, uint32_t column)
+{
+    const bool is_recorded = reading->padding != IMP_PADDING_UNKNOWN;
+
+    for (uint32_t i = 0; reading->type && i < reading->type->property_count; i++) {
+        const st_property *property = &reading->type->properties[i];
+        if (imp_column_resembles(table, column, property->name))
+            return property->type == ST_STRING && (is_recorded || property->nullable);
+    }
+    return is_recorded;
+}
+
+static sluice_status prepare_search(imp_job *job, const imp_table *table, null_search *search, sluice_error *err)
+{
+    const imp_reading *reading = imp_recalled_reading(job, table);
+
+    if (!reading || reading->signs.is_quoted || job->options.dialect.quote)
+        return SLUICE_OK;
+    search->job = job;
+    for (uint32_t i = 0; i < count_own_columns(table); i++) {
+        if (!may_take_null_for_text(reading, table, i))
+            continue;
+        if (!search->wanted) {
+            IMP_NEW(job, search->wanted, table->count);
+            IMP_NEW(job, search->quoted, table->count);
+        }
+        search->wanted[i] = true;
+    }
+    return SLUICE_OK;
+}
+
+static void warn_of_quoted_null(imp_job *job, const imp_table *table, const null_search *search, imp_signs *signs)
+{
+    uint32_t column = 0;
+    char word[PF_WORD_BYTES];
+
+    for (uint32_t i = 1; i < count_own_columns(table); i++)
+        if (imp_example_precedes(&search->quoted[i], &search->quoted[column]))
+            column = i;
+    if (!search->quoted[column].shown || search->has_bare_null)
+        return;
+    signs->is_quoted = false; /* so that the record does not accept these quotes */
+    op_warn(job->call, OP_WARN_READING_DOUBTFUL,
+            "warning: %s:%" PRIu64 ": column %s: %s is read as text, but it may be null, since this file has quotes "
+            "around all text, which earlier files %s; --quoted-nulls reads it as null, and --quote %s keeps the text "
+            "without this warning",
+            table->given.path, search->quoted[column].line, table->columns[column].name, search->quoted[column].shown,
+            imp_recalled_reading(job, table)->padding == IMP_PADDING_UNKNOWN ? "may not have had" : "did not have",
+            pf_word(word, (char[]){table->dialect.quote, '\0'}));
+}
+
+/* Nulls may be rare, so this reads all rows of the files that have gained their quotes. */
+static sluice_status check_quoted_nulls(imp_job *job, imp_signs *signs, sluice_error *err)
+{
+    sluice_error cause = {0};
+    null_search *searches;
+    bool has_search = false;
+
+    IMP_NEW(job, searches, job->table_count + 1);
+    for (uint32_t i = 0; i < job->table_count; i++) {
+        if (signs[i].is_quoted)
+            PF_TRY(prepare_search(job, &job->tables[i], &searches[i], err));
+        has_search |= searches[i].wanted != NULL;
+    }
+    if (!has_search)
+        return SLUICE_OK;
+    const imp_pass pass = {searches, count_searched_rows, .read = search_piece};
+    const sluice_status status = imp_pass_run(job, &pass, &cause);
+    if (status != SLUICE_OK && status != SLUICE_INPUT_SYNTAX) { /* the import reports that in its proper order */
+        if (err)
+            *err = cause;
+        return status;
+    }
+    for (uint32_t i = 0; i < job->table_count; i++)
+        if (searches[i].wanted)
+            warn_of_quoted_null(job, &job->tables[i], &searches[i], &signs[i]);
+    return SLUICE_OK;
+}
+
+/* ---- the steps ---- */
+
+static bool has_record_of_syntax(const imp_job *job)
+{
+    return job->call->op == &op_import_def && !job->entries && !job->exported;
+}
+
+sluice_status imp_keep_skipped_lines(imp_job *job, sluice_error *err)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+
+    for (uint32_t i = 0; has_record_of_syntax(job) && i < job->options.input_count; i++) {
+        load_input file;
+        if (count_lines_to_skip(job, &inputs[i]) == 0)
+            continue;
+        const sluice_status status = imp_open_for_head(job, &inputs[i], &file, err);
+        pf_input_close(file.file);
+        PF_TRY(status);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status imp_check_signs(imp_job *job, sluice_error *err)
+{
+    if (!has_record_of_syntax(job))
+        return SLUICE_OK;
+    IMP_NEW(job, job->looks, 1);
+    IMP_NEW(job, job->looks->signs, job->table_count + 1);
+    job->looks->count = job->table_count;
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        imp_signs *signs = &job->looks->signs[table->number];
+        if (table->format != WK_FORMAT_CSV)
+            continue;
+        PF_TRY(check_top(job, table, signs, err));
+        if (!table->dialect.quoted_nulls)
+            PF_TRY(scan_first_rows(job, table, examine_quotes, &signs->is_quoted, err));
+    }
+    return check_quoted_nulls(job, job->looks->signs, err);
+}
+
+void imp_add_signs(const imp_job *job, const imp_table *table, imp_signs *signs)
+{
+    if (!job->looks)
+        return;
+    PF_ASSERT(table->number < job->looks->count);
+    const imp_signs *own = &job->looks->signs[table->number];
+    if (!signs->skipped_word) {
+        signs->skipped_word = own->skipped_word;
+        signs->is_row_skipped = own->is_row_skipped;
+    }
+    if (!signs->odd_word)
+        signs->odd_word = own->odd_word;
+    signs->is_quoted |= own->is_quoted;
+}
