@@ -176,7 +176,7 @@ class EdgeList(Dump):
 
 
 class Listing(Dump):
-    """Nodes without a header row, mostly below a dated title. Its flags state both. In some dumps, every column is text."""
+    """Nodes without a header row, mostly below a dated title. In some dumps, every column is text."""
 
     impossible = {"dangling", "headless", "late", "late-order", "column", "jsonl", *NAMING}
 

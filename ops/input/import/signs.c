@@ -271,23 +271,26 @@ static bool do_all_below_recur(const table_shape *shape, uint32_t column)
     return shape->below[column].count >= RECURRENCE_ROWS;
 }
 
-/* Every cell is text that no other row has. One of them lacks a strong trait of all the values below it, or two lack any trait. */
+/* Its values are text that no other row has. One cell lacks a strong trait of all the values below it, or two lack any trait.
+ * A title that is padded with delimiters is odd too. */
 static bool is_first_row_odd(const table_shape *shape)
 {
     uint32_t weight = 0;
 
     for (uint32_t i = 0; i < shape->columns; i++) {
         const unsigned own = shape->first.traits[i], lacking = shape->below[i].common & ~own;
-        if (!own || own & IS_TYPED || recurs(shape, 0, i))
+        if (own & IS_TYPED || (own && recurs(shape, 0, i)))
             return false;
         if (shape->below[i].count < PATTERN_ROWS)
             continue;
-        if (lacking & STRONG_TRAITS)
+        if (!own)
+            weight += shape->below[i].count == shape->rows - 1;
+        else if (lacking & STRONG_TRAITS)
             weight += 2;
         else if (lacking || do_all_below_recur(shape, i))
             weight++;
     }
-    return weight >= 2;
+    return weight >= 2 && shape->first.filled > 0;
 }
 
 static void check_first_row(imp_job *job, const imp_table *table, const table_shape *shape, imp_signs *signs)
@@ -300,9 +303,9 @@ static void check_first_row(imp_job *job, const imp_table *table, const table_sh
     if (!reading || job->options.dialect.no_header || reading->signs.odd_word == signs->odd_word)
         return;
     op_warn(job->call, OP_WARN_READING_DOUBTFUL,
-            "warning: %s:%" PRIu64
-            ": %s is read as a row, as before, but it is unlike the others, so it may be a header "
-            "row; add --skip-lines %" PRIu64 " if it is one, and otherwise --no-header",
+            "warning: %s:%" PRIu64 ": %s is read as a row, as before, but it is unlike the others, so it may be a "
+                                   "title or a header row; add --skip-lines %" PRIu64
+            " if it is one, and otherwise --no-header",
             table->given.path, shape->first.line, shape->first.shown, shape->first.line);
 }
 
