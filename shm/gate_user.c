@@ -61,7 +61,7 @@ static sluice_status hook_enter(void *context, const lk_gate_key *key, const pf_
     shm_gate_answer answer;
     sluice_status status = wait_and_enter(user, key, operation, deadline, &answer, err);
     if (status != SLUICE_OK) {
-        (void)shm_gate_give_up(user->region, &user->token, NULL); /* fails only if the region is unusable */
+        (void)shm_gate_give_up(user->region, &user->token, NULL); /* on failure the wait stays registered */
         return status;
     }
     *ret_orphaned = answer.orphaned;
@@ -72,7 +72,7 @@ static sluice_status hook_enter(void *context, const lk_gate_key *key, const pf_
 static void hook_settle(void *context, const lk_gate_key *key)
 {
     shm_gate_user *user = context;
-    (void)shm_gate_settle(user->region, &user->token, key, NULL); /* a leftover mark costs at most one check */
+    (void)shm_gate_settle(user->region, &user->token, key, NULL); /* a leftover mark blocks nobody */
 }
 
 static void hook_leave(void *context, const lk_gate_key *key)

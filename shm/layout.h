@@ -41,8 +41,8 @@
 
 typedef _Atomic uint64_t shm_word;
 
-/* READY is the last store of shm_region_make. From READY, any process that finds damage sets POISONED, and the
- * supervisor sets ENDING. */
+/* READY is the last store of shm_region_make. From READY, the supervisor sets ENDING. From either, any process that
+ * finds damage sets POISONED, which is final. */
 typedef enum shm_state { SHM_BUILDING, SHM_READY, SHM_POISONED, SHM_ENDING } shm_state;
 
 typedef enum shm_section {

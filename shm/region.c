@@ -159,8 +159,7 @@ shm_state shm_region_state(const shm_region *region)
 
 void shm_region_poison(shm_region *region)
 {
-    uint32_t ready = SHM_READY;
-    atomic_compare_exchange_strong(&region->header->state, &ready, SHM_POISONED);
+    atomic_store(&region->header->state, SHM_POISONED); /* even if it is ending, since workers still take latches */
 }
 
 void shm_region_end(shm_region *region)

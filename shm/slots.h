@@ -47,7 +47,7 @@ void shm_progress_drop(shm_region *region, uint32_t slot);
 void shm_progress_sum(const shm_region *region, uint64_t *ret_rows, uint64_t *ret_bytes);
 
 /* `cell` is a worker's slot, or config.workers for the supervisor. Other processes read the cell only after an edit
- * of the task table has referred to it. */
+ * of the task table has referred to it, or after its worker is reaped. */
 void shm_error_put(shm_region *region, uint32_t cell, const sluice_error *error);
 /* Copies the cell and terminates its strings. `code` replaces the cell's code, and SLUICE_OK becomes INTERNAL. */
 void shm_error_get(const shm_region *region, uint32_t cell, sluice_status code, sluice_error *ret_error);

@@ -366,27 +366,51 @@ sluice_status shm_job_end(shm_region *region, shm_owner owner, sluice_status out
     return change_job(region, owner, SHM_JOB_OVER, outcome, shm_owner_slot(owner), err);
 }
 
-/* ---- without the latch ---- */
+/* ---- reading ---- */
+
+/* A word that is read without the latch may belong to an open edit, which is rolled back if its process dies. So every
+ * value that leads to a decision is read under the latch. Taking it leaves this process's view unchanged. */
+static bool latch_to_read(const shm_region *region)
+{
+    shm_region view = *region;
+    return shm_tasks_latch(&view, NULL) == SLUICE_OK;
+}
+
+static void unlatch_after_read(const shm_region *region)
+{
+    lk_latch_release(&region->tasks->latch, LK_RANK_LATCH_TASKS);
+}
 
 bool shm_job_is_over(const shm_region *region, sluice_status *ret_outcome, uint32_t *ret_cell)
 {
     const shm_tasks *table = region->tasks;
-    if (table->job != SHM_JOB_OVER)
+    if (table->job != SHM_JOB_OVER) /* needs no latch, since no edit restarts a job that is over */
         return false;
-    *ret_outcome = (sluice_status)table->outcome;
-    *ret_cell = (uint32_t)table->outcome_cell;
-    return true;
+    if (!latch_to_read(region))
+        return false;
+    bool over = table->job == SHM_JOB_OVER;
+    if (over) {
+        *ret_outcome = (sluice_status)table->outcome;
+        *ret_cell = (uint32_t)table->outcome_cell;
+    }
+    unlatch_after_read(region);
+    return over;
 }
 
+uint64_t shm_tasks_finished(const shm_region *region)
+{
+    if (!latch_to_read(region))
+        return 0;
+    uint64_t finished = region->tasks->finished_ever;
+    unlatch_after_read(region);
+    return finished;
+}
+
+/* Takes no latch, so these values are only for display. */
 void shm_run_progress(const shm_region *region, uint32_t *ret_phase, uint32_t *ret_done, uint32_t *ret_total)
 {
     const shm_tasks *table = region->tasks;
     *ret_phase = (uint32_t)table->run_phase;
     *ret_done = (uint32_t)table->run_finished;
     *ret_total = (uint32_t)table->run_count;
-}
-
-uint64_t shm_tasks_finished(const shm_region *region)
-{
-    return region->tasks->finished_ever;
 }

@@ -113,8 +113,8 @@ sluice_status shm_tasks_loss(shm_region *region, shm_owner dead, bool crashed, c
 sluice_status shm_tasks_bury(shm_region *region, shm_owner dead, bool crashed, const shm_limits *limits,
                              sluice_error *err);
 
-/* ---- without the latch ---- */
-
+/* shm_job_is_over and shm_tasks_finished see only closed edits. They return false and 0 if the latch stays busy or the
+ * region is poisoned. shm_run_progress takes no latch, and is only for display. */
 bool shm_job_is_over(const shm_region *region, sluice_status *ret_outcome, uint32_t *ret_cell);
 void shm_run_progress(const shm_region *region, uint32_t *ret_phase, uint32_t *ret_done, uint32_t *ret_total);
 uint64_t shm_tasks_finished(const shm_region *region);

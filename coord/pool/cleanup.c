@@ -127,7 +127,7 @@ static void plan_restart(co_supervisor *supervisor, co_worker_slot *worker)
 {
     int64_t now = pf_monotonic_ns();
     PF_ASSERT(worker->state == CO_WORKER_REAPED && worker->backoff_ms <= CO_BACKOFF_LAST_MS);
-    bool progress = shm_tasks_finished(&supervisor->region) != worker->finished_before ||
+    bool progress = shm_tasks_finished(&supervisor->region) > worker->finished_before ||
                     now - worker->started_ns >= CO_STEADY_MS * INT64_C(1000000);
     if (progress)
         worker->backoff_ms = 0;

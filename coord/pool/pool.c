@@ -16,6 +16,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The supervisor's copy of how the job ended. The table may not be readable again: its latch can be busy, or the region
+ * poisoned. */
+typedef struct job_end {
+    bool over;
+    sluice_status outcome;
+    uint32_t cell;
+} job_end;
+
+static bool job_is_over(const co_supervisor *supervisor, job_end *end)
+{
+    if (!end->over)
+        end->over = shm_job_is_over(&supervisor->region, &end->outcome, &end->cell);
+    return end->over;
+}
+
 /* Workers use the region until they are reaped. */
 static void free_region(co_supervisor *supervisor)
 {
@@ -88,13 +103,11 @@ static sluice_status interrupt(co_supervisor *supervisor, uint32_t signal, sluic
 }
 
 /* Runs until the job is over or the region is poisoned. *ret_in_child: this process is a newly forked worker. */
-static sluice_status supervise(co_supervisor *supervisor, bool *ret_in_child, wk_setup *ret_setup, sluice_error *err)
+static sluice_status supervise(co_supervisor *supervisor, job_end *end, bool *ret_in_child, wk_setup *ret_setup,
+                               sluice_error *err)
 {
-    sluice_status outcome;
-    uint32_t cell;
     pf_event event;
-    while (!shm_job_is_over(&supervisor->region, &outcome, &cell) &&
-           shm_region_state(&supervisor->region) == SHM_READY) {
+    while (!job_is_over(supervisor, end) && shm_region_state(&supervisor->region) == SHM_READY) {
         PF_TRY(co_workers_start(supervisor, ret_in_child, ret_setup, err));
         if (*ret_in_child)
             return SLUICE_OK;
@@ -111,8 +124,7 @@ static sluice_status supervise(co_supervisor *supervisor, bool *ret_in_child, wk
             wake_ns = supervisor->next_tick_ns;
         PF_TRY(pf_watch_next(supervisor->watch, (pf_deadline){wake_ns}, &event, err));
         /* Idle workers exit once the job is over, which may be before the leader has woken the supervisor. */
-        supervisor->lost_worker |=
-            event.kind == PF_EVENT_CHILD && !shm_job_is_over(&supervisor->region, &outcome, &cell);
+        supervisor->lost_worker |= event.kind == PF_EVENT_CHILD && !job_is_over(supervisor, end);
         if (event.kind == PF_EVENT_CHILD)
             PF_TRY(co_workers_reap(supervisor, event.tag, err));
         else if (event.kind == PF_EVENT_INTERRUPT)
@@ -139,28 +151,24 @@ static sluice_status await_exits(co_supervisor *supervisor, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status take_outcome(const co_supervisor *supervisor, void *result, sluice_error *err)
+static sluice_status take_outcome(const co_supervisor *supervisor, const job_end *end, void *result, sluice_error *err)
 {
-    sluice_status outcome = SLUICE_INTERNAL;
-    uint32_t cell = 0;
     sluice_error failed;
-    PF_ALWAYS(shm_job_is_over(&supervisor->region, &outcome, &cell));
-    if (outcome == SLUICE_OK) {
+    PF_ALWAYS(end->over);
+    if (end->outcome == SLUICE_OK) {
         memcpy(result, supervisor->region.result->bytes, supervisor->job->result_size);
         return SLUICE_OK;
     }
-    shm_error_get(&supervisor->region, cell, outcome, &failed);
+    shm_error_get(&supervisor->region, end->cell, end->outcome, &failed);
     if (err)
         *err = failed;
     return failed.code;
 }
 
-static bool has_succeeded(const co_supervisor *supervisor)
+static bool has_succeeded(const co_supervisor *supervisor, job_end *end)
 {
-    sluice_status outcome;
-    uint32_t cell;
-    return shm_region_state(&supervisor->region) != SHM_POISONED &&
-           shm_job_is_over(&supervisor->region, &outcome, &cell) && outcome == SLUICE_OK;
+    return shm_region_state(&supervisor->region) != SHM_POISONED && job_is_over(supervisor, end) &&
+           end->outcome == SLUICE_OK;
 }
 
 /* Creates a region and runs the job in it. *ret_damaged: it was poisoned, and the job must restart in a new one. */
@@ -169,11 +177,12 @@ static sluice_status run_in_region(co_supervisor *supervisor, void *result, bool
 {
     bool in_child = false;
     wk_setup setup;
+    job_end end = {0};
     PF_TRY(make_region(supervisor, err));
     sluice_status status = co_workers_start(supervisor, &in_child, &setup, err);
     const int64_t span = pf_span_begin();
     if (status == SLUICE_OK && !in_child)
-        status = supervise(supervisor, &in_child, &setup, err);
+        status = supervise(supervisor, &end, &in_child, &setup, err);
     if (in_child)
         pf_leave(wk_work(&setup));
     pf_span_end(span, "watch", "pool", supervisor->slot_count);
@@ -185,10 +194,10 @@ static sluice_status run_in_region(co_supervisor *supervisor, void *result, bool
     sluice_status killed = co_workers_kill(supervisor, *ret_damaged ? err : NULL);
     if (*ret_damaged) {
         status = killed;
-    } else if (status == SLUICE_OK || has_succeeded(supervisor)) { /* the job's outcome outranks our own errors */
+    } else if (status == SLUICE_OK || has_succeeded(supervisor, &end)) { /* the job's outcome outranks our own errors */
         pf_error_clear(err);
         show_progress(supervisor);
-        status = take_outcome(supervisor, result, err);
+        status = take_outcome(supervisor, &end, result, err);
     }
     *ret_epoch = supervisor->region.header->epoch;
     if (!co_workers_remain(supervisor))
