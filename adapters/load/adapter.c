@@ -18,6 +18,7 @@
  */
 #include "adapters/common/commit.h"
 #include "adapters/load/load_redo.h"
+#include "adapters/load/load_respelled.h"
 #include "adapters/load/load_review.h"
 #include "adapters/load/load_wide.h"
 #include "adapters/registry.h"
@@ -195,6 +196,8 @@ static sluice_status plan_staged_rows(load_job *job, co_write *write, sluice_err
     sluice_status status = redone ? SLUICE_OK : run_full_pass(job, write, err);
     if (status == SLUICE_OK)
         status = declare(job, write, err);
+    if (status == SLUICE_OK)
+        status = load_find_respelled(job, write, err);
     write->base = stored;
     return status;
 }
@@ -236,6 +239,7 @@ static sluice_status make_plan(void *context, co_write *write, sluice_error *err
     const co_load_reads *reads = load_given(job)->spec->options->reads;
 
     job->older = write->delta.schema_identity;
+    job->respelled[0] = '\0';
     if (reads)
         PF_TRY(reads->check(reads->context, write->graph, write->base, err));
     if (job->given)

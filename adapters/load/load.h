@@ -108,6 +108,7 @@ typedef struct co_load_options {
     st_compression compression; /* ST_COMPRESSION_UNSET: that of each type */
     bool index, ignore_unknown, skip_bad_rows, dry_run;
     bool points;              /* $point is a tag even if the schema has no points yet (store/schema/points.h) */
+    bool checks_spelling;     /* of new keys; see co_load_result.respelled */
     uint64_t max_errors;      /* UINT64_MAX: no ceiling */
     const char *rejects_path; /* JSON Lines of the rows left out; NULL: each is named through `reject` */
     pf_id operation;          /* nil: none given */
@@ -144,6 +145,8 @@ static inline const wk_dialect *co_load_dialect(const co_load_options *options, 
     return input->dialect ? input->dialect : input->defaults ? input->defaults : &options->dialect;
 }
 
+#define CO_LOAD_RESPELLED_BYTES 2048u
+
 typedef struct co_load_result {
     co_receipt receipt;
     uint64_t rejected;
@@ -171,11 +174,13 @@ typedef struct co_load_result {
     char mixed[320];          /* sync: why --where passed over stored values of another kind; or empty */
     st_evolution steps;       /* of the schema, unless it is repeated */
     st_schema *older, *newer; /* which the steps point into */
+    /* A line for each type with a new key that seems to be a stored one in another spelling (load_respelled.h). */
+    char respelled[CO_LOAD_RESPELLED_BYTES];
 } co_load_result;
 void co_load_result_free(co_load_result *result); /* its insides; safe on a zeroed one */
 
-/* The members `unknown`, `emptied`, `mixed` and `bare`, as the result of this plan would have them. A binder reports its warnings.
- * Free *ret_result also on failure. */
+/* The members `unknown`, `emptied`, `mixed`, `bare` and `respelled`, as the result of this plan would have them. A binder reports its
+ * warnings. Free *ret_result also on failure. */
 sluice_status co_load_describe(const co_load_plan *plan, co_load_result *ret_result, sluice_error *err);
 
 /* The columns of a type, without its key, whose values a sync keeps in all rows. `_extra` counts if --keep names anything. */

@@ -125,6 +125,7 @@ typedef struct load_job {
     pf_sha256 request;      /* the leader's: the request's digest */
     pf_id outcome;          /* the leader's: under which the last plan noted what it skipped or emptied */
     uint64_t superseded;    /* the leader's: see co_load_result */
+    char respelled[CO_LOAD_RESPELLED_BYTES]; /* likewise, of its last plan */
     /* With a binder (load_bound.h): */
     struct load_job *given; /* has only the spec and the files of the request */
     load_layout *layout;    /* NULL: `spec` is that of the request */
@@ -152,6 +153,7 @@ typedef struct load_answer {
     uint32_t layout; /* of the leader's last plan */
     uint64_t superseded;
     char unknown[WK_UNKNOWN_BYTES];
+    char respelled[CO_LOAD_RESPELLED_BYTES];
 } load_answer;
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */
 

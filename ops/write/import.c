@@ -486,6 +486,7 @@ static sluice_status run_import(op_call *call, sluice_error *err)
     PF_TRY(op_load_options(call, &job.options, err));
     job.options.index = true;
     sluice_status status = imp_open(&job, true, err);
+    job.options.checks_spelling = !job.has_triples; /* ex:Person and ex:person are commonly two terms */
     if (status == SLUICE_OK && job.has_triples)
         status = rdf_check_request(&job, err);
     if (status == SLUICE_OK)

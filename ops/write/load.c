@@ -127,6 +127,8 @@ static void warn(op_call *call, const co_load_result *result)
             op_warn(call, OP_WARN_COLUMN_IGNORED, "--ignore-unknown skipped further columns");
     for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
         warn_of_emptied(call, line, result->receipt.committed);
+    for (const char *line = result->respelled; *line; line = strchr(line, '\n') + 1)
+        op_warn(call, OP_WARN_KEYS_RESPELLED, "warning: %.*s", (int)strcspn(line, "\n"), line);
     if (result->mixed[0])
         op_warn(call, OP_WARN_FILTER_MIXED, "warning: %s; `scan --where` may show other rows than the sync covers",
                 result->mixed);

@@ -115,6 +115,13 @@ class ImportRaces(ProgramTest):  # type: ignore[misc]
         self.make_shops()
         self.assertEqual(self.expect_serial(INSERT, query(SWAP), 2).edges("IN"), [(10, 2), (11, 2), (20, 3)])
 
+    def test_a_strict_import_sees_a_key_that_it_would_respell(self) -> None:
+        self.make_graph("Tag=" + self.write("tags.csv", "id,n\na,1\n"))
+        self.write("tags.csv", "id,n\nB,2\n")
+        for mode in "insert", "upsert":
+            serial = self.expect_serial(f"Tag=tags.csv --strict --mode {mode}", query("CREATE (:Tag {id: 'b', n: 3})"))
+            self.assertEqual(serial.error, "CONSTRAINT_CHECK")
+
     def test_a_link_to_a_value_that_has_gone_is_refused(self) -> None:
         self.make_shops()
         serial = self.expect_serial(INSERT, query("MATCH (c:City {id: 1}) SET c.code = 'OLD'"))

@@ -76,6 +76,21 @@ class Trim(ProgramTest):
             self.assertRegex(result.err, f"refuses the warning {code}: t.csv:10052: ")
             self.assertNotIn("reading all rows", result.err)
 
+    def test_any_import_warns_of_the_rows_after_its_sample(self) -> None:
+        rows = "id,name\n" + "".join(f"k{i},v\n" for i in range(10_050))
+        self.assertNotIn("reading all rows", self.done("import", "G", self.write("t.csv", rows)).err)
+        for last, said in ("late\u00a0,v", "has spaces around it"), ("id,name", "repeats the header row"):
+            self.write("t.csv", f"{rows}{last}\n")
+            for words in ["G", "--as-before", "--mode", "sync"], [f"new{len(said)}"]:
+                self.assertRegex(self.done("import", words[0], "t.csv", *words[1:]).err, f"t.csv:10052: .*{said}")
+
+    def test_padding_beyond_ascii(self) -> None:
+        # Rows of an odd length divide some character between two pieces of the input.
+        ids = range(1000, 4000)
+        rows = "".join(f'\u3000{i:04},\ufeff\u20ac\u00a0\u00e0\u202f ,\u00a0"\u00a0q"\u200b\n' for i in ids)
+        self.done("import", "G", "P=" + self.write("p.csv", "\ufeffid,a\u00a0,b\n" + rows[:-1]), "--trim")
+        self.assertEqual(self.nodes("G"), [{"id": i, "a": "\u20ac\u00a0\u00e0", "b": "\u00a0q"} for i in ids])
+
     def test_a_remembered_quote_stays_while_the_first_rows_use_no_other(self) -> None:
         self.done("import", "G", self.write("t.csv", "'id','name'\n'a 1','old'\n"))
         self.write("t.csv", "id,name\n" + "".join(f"k{i},v\n" for i in range(12_000)) + "'a 1',new\n")

@@ -2,6 +2,7 @@
 
 #include "platform/buffer.h"
 #include "worker/ingest/lexer.h"
+#include "worker/ingest/padding.h"
 #include <errno.h>
 #include <iconv.h>
 #include <string.h>
@@ -17,6 +18,8 @@ typedef struct tidier {
     iconv_t decoder;
     pf_buffer undecoded, out;
     pf_buffer blanks; /* when trimming: those after a field's text, which are dropped unless more text follows */
+    uint8_t character[WK_PADDING_MAX]; /* likewise: the first bytes of one that may be padding */
+    size_t character_length;
     wk_lexer lexer;
     wk_lex_state state;
     uint64_t offset, lines, decoded_lines, rows, delimiters, wanted; /* wanted: fields per row; 0 before the first */
@@ -136,7 +139,8 @@ static sluice_status release_blanks(tidier *t, uint8_t next, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status rewrite(tidier *t, uint8_t byte, sluice_error *err)
+/* `is_padding`: the byte is a part of such a character beyond ASCII. */
+static sluice_status rewrite(tidier *t, uint8_t byte, bool is_padding, sluice_error *err)
 {
     const wk_dialect *d = t->dialect;
     bool blank = byte == ' ' || byte == '\t', after_cr = t->after_cr;
@@ -160,7 +164,7 @@ static sluice_status rewrite(tidier *t, uint8_t byte, sluice_error *err)
     }
     if (byte == ' ' && d->skip_initial_space && t->state == WK_LEX_FIELD_START)
         return SLUICE_OK;
-    if (d->trim && blank && byte != t->lexer.delimiter)
+    if (d->trim && (blank || is_padding) && byte != t->lexer.delimiter)
         return hold_blank(t, byte, err);
     if (t->blanks.length > 0)
         PF_TRY(release_blanks(t, byte, err));
@@ -174,18 +178,47 @@ static sluice_status rewrite(tidier *t, uint8_t byte, sluice_error *err)
     return put(t, byte, err);
 }
 
+static sluice_status take_byte(tidier *t, uint8_t byte, bool is_padding, sluice_error *err)
+{
+    PF_TRY(rewrite(t, byte, is_padding, err));
+    if (++t->offset == 3 && t->out.length == 3 && memcmp(t->out.data, "\xEF\xBB\xBF", 3) == 0) {
+        t->state = WK_LEX_RECORD_START;
+        t->started = t->filled = false;
+        t->out.length = 0;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status release_character(tidier *t, sluice_error *err)
+{
+    const size_t length = t->character_length;
+    const bool is_padding = wk_measure_padding(t->character, length) == length;
+
+    t->character_length = 0;
+    for (size_t i = 0; i < length; i++)
+        PF_TRY(take_byte(t, t->character[i], is_padding, err));
+    return SLUICE_OK;
+}
+
+/* A character may be divided between two pieces of the input, so its bytes wait until the next one begins. */
+static sluice_status take_trimmed_byte(tidier *t, uint8_t byte, sluice_error *err)
+{
+    const bool continues = (byte & 0xC0) == 0x80;
+
+    if (t->character_length > 0 && (!continues || t->character_length == sizeof t->character))
+        PF_TRY(release_character(t, err));
+    if (byte < 0x80)
+        return take_byte(t, byte, false, err);
+    t->character[t->character_length++] = byte;
+    return SLUICE_OK;
+}
+
 static sluice_status give_decoded(tidier *t, const uint8_t *bytes, size_t length, sluice_error *err)
 {
     if (!t->rewrites)
         return length ? t->flow->give(t->flow->context, bytes, length, err) : SLUICE_OK;
-    for (size_t i = 0; i < length; i++) {
-        PF_TRY(rewrite(t, bytes[i], err));
-        if (++t->offset == 3 && t->out.length == 3 && memcmp(t->out.data, "\xEF\xBB\xBF", 3) == 0) {
-            t->state = WK_LEX_RECORD_START;
-            t->started = t->filled = false;
-            t->out.length = 0;
-        }
-    }
+    for (size_t i = 0; i < length; i++)
+        PF_TRY(t->dialect->trim ? take_trimmed_byte(t, bytes[i], err) : take_byte(t, bytes[i], false, err));
     return SLUICE_OK;
 }
 
@@ -241,6 +274,7 @@ static sluice_status run(tidier *t, wk_packing packing, sluice_error *err)
     PF_TRY(wk_unpack(packing, &(wk_flow){.context = t, .name = t->flow->name, .take = take, .give = give}, err));
     if (t->dialect->encoding)
         PF_TRY(t->undecoded.length ? refuse_encoding(t, err) : decode(t, NULL, NULL, err));
+    PF_TRY(release_character(t, err));
     if (t->braces || (t->started && !wk_lex_is_open(t->state) && t->state != WK_LEX_ESCAPE_PLAIN))
         PF_TRY(end_row(t, err));
     if (!t->dialect->stated_rows || t->rows == t->dialect->stated_rows)

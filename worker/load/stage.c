@@ -3,6 +3,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "worker/ingest/hints.h"
+#include "worker/ingest/padding.h"
 #include "worker/ingest/text.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +29,45 @@ typedef struct staging {
     uint64_t unknown; /* of the mapping whose unknown columns were noted last */
     wk_fault fault;   /* of the record at hand */
 } staging;
+
+/* ---- signs that a sample lacked (wk_remap) ---- */
+
+static sluice_status refuse_unlike_sample(sluice_error *err)
+{
+    return pf_fail(err, SLUICE_INPUT_SYNTAX, "a row is unlike those of the sample");
+}
+
+static bool has_padded_text(const st_column *column, uint64_t rows)
+{
+    for (uint32_t i = 0; column->type == ST_STRUCT && i < column->child_count; i++)
+        if (has_padded_text(&column->children[i], rows))
+            return true;
+    for (uint64_t row = 0; column->type == ST_STRING && row < rows; row++) {
+        const st_datum text = st_column_datum(column, row);
+        if (wk_is_padded(text.bytes, text.length))
+            return true;
+    }
+    return false;
+}
+
+static bool has_padded_keys(const st_type_def *type, const st_column *columns, uint64_t rows)
+{
+    if (type->edge)
+        return has_padded_text(&columns[0], rows) || has_padded_text(&columns[1], rows);
+    for (uint32_t i = 0; i < type->key_count; i++)
+        if (has_padded_text(&columns[type->key[i]], rows))
+            return true;
+    return false;
+}
+
+static bool begins_with_heading(const wk_record *record, const char *heading)
+{
+    if (!heading || !record->fields || record->kept == 0)
+        return false;
+    const char *text = (const char *)record->text + record->fields[0].start;
+    const size_t length = record->fields[0].length;
+    return strlen(heading) == length && memcmp(text, heading, length) == 0;
+}
 
 /* ---- batches ---- */
 
@@ -73,7 +113,11 @@ static sluice_status flush_batch(staging *s, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(write_names(s, rows, err));
     PF_TRY(resolve_ends(s, rows, err));
-    PF_TRY(wk_sink_write(s->sink, wk_rows_columns(s->rows, &count), rows, err));
+    const wk_chunk_view *first = &s->stage->inputs->view;
+    const st_column *columns = wk_rows_columns(s->rows, &count);
+    if (first->input->remap.refuses_padded_keys && has_padded_keys(first->columns->type, columns, rows))
+        return refuse_unlike_sample(err);
+    PF_TRY(wk_sink_write(s->sink, columns, rows, err));
     if (s->absent_open)
         PF_TRY(wk_spool_append(&s->absent, wk_rows_absent(s->rows), rows * wk_rows_absent_stride(count), err));
     wk_rows_reset(s->rows);
@@ -178,6 +222,8 @@ static sluice_status take_record(staging *s, uint64_t number, uint64_t *alike, s
     s->seen += input_bytes;
     if (number == 0 && s->input->has_header)
         return SLUICE_OK;
+    if (begins_with_heading(record, s->input->view.input->remap.refused_heading))
+        return refuse_unlike_sample(err);
     if (stage->lines)
         PF_TRY(note_line(s, record, err));
     if (fault->present)

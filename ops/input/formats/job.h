@@ -49,7 +49,9 @@ typedef struct imp_column {
     bool plain;         /* a colon in the heading is part of the name */
     bool ignored;       /* by the plan */
     const char *padded; /* if most of the first rows have text with spaces around it: one of them, quoted; else NULL */
-    uint64_t used_at;   /* the last row in which a mapping read it */
+    /* The same for any padding (worker/ingest/padding.h). It only leads to a warning, never to another syntax. */
+    const char *widely_padded;
+    uint64_t used_at; /* the last row in which a mapping read it */
 
     struct wk_floats *floats; /* if set, a scan puts lists there where it can, and leaves their cells' text empty */
 } imp_column;
@@ -390,7 +392,7 @@ wk_heading imp_split_heading(const imp_column *column, const char *text);
 
 /* ---- padding.c ---- */
 
-bool imp_is_padded(const char *text, size_t length); /* with a space or a tab at either end */
+bool imp_is_padded(const char *text, size_t length); /* with a space or a tab at either end; compare wk_is_padded */
 bool imp_has_padded_heading(const imp_table *table);
 sluice_status imp_mark_padded_columns(imp_job *job, imp_table *table, sluice_error *err); /* of CSV */
 uint32_t imp_find_padded_column(const imp_table *table);                                  /* IMP_NONE */

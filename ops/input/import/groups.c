@@ -7,6 +7,7 @@
  */
 #include "ops/input/import/survey.h"
 #include "worker/ingest/arrow_floats.h"
+#include "worker/ingest/padding.h"
 
 #define GROUPS_MAX     4096u      /* of a table */
 #define FIELDS_MAX     (1u << 20) /* columns of all groups */
@@ -282,7 +283,7 @@ void imp_note_signs(imp_job *job, imp_group *group)
     if (!group->repeated_header.shown && repeats_header(table))
         group->repeated_header = imp_example_of(job, table, table->cells);
     for (uint32_t i = 0; i < table->count; i++)
-        if (imp_is_padded(table->cells[i].text, table->cells[i].length) && !group->fields[i].first_padded.shown)
+        if (wk_is_padded(table->cells[i].text, table->cells[i].length) && !group->fields[i].first_padded.shown)
             group->fields[i].first_padded = imp_example_of(job, table, &table->cells[i]);
 }
 

@@ -5,6 +5,7 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/infer/questions.h"
+#include "worker/ingest/padding.h"
 #include <inttypes.h>
 
 #define LOOPS_AT_LEAST 2u
@@ -50,6 +51,7 @@ static bool holds_text_keys(const imp_group *group, const imp_property *property
 static sluice_status check_padding(imp_inference *in, const imp_group *group, sluice_error *err)
 {
     const imp_table *table = group->source->table;
+    char escaped[WK_ESCAPED_ROOM];
 
     for (uint32_t i = 0; i < table->count && !group->type->has_padded_keys; i++) {
         const imp_field *field = &group->fields[i];
@@ -57,14 +59,15 @@ static sluice_status check_padding(imp_inference *in, const imp_group *group, sl
             continue;
         group->type->has_padded_keys = true;
         const bool may_trim = table->format == WK_FORMAT_CSV && !table->dialect.trim;
-        PF_TRY(imp_add_finding(
-            in, OP_WARN_KEYS_PADDED,
-            imp_format(in->job,
-                       "%s:%" PRIu64 ": column %s: the key %s has spaces around it, so it names another node "
-                       "than without them; %s",
-                       table->given.path, field->first_padded.line, table->columns[i].name, field->first_padded.shown,
-                       may_trim ? IMP_TRIM_HINT : "remove them in the file"),
-            err));
+        PF_TRY(imp_add_finding(in, OP_WARN_KEYS_PADDED,
+                               imp_format(in->job,
+                                          "%s:%" PRIu64
+                                          ": column %s: the key %s has spaces around it, so it names another node "
+                                          "than without them; %s",
+                                          table->given.path, field->first_padded.line, table->columns[i].name,
+                                          wk_reveal_padding(field->first_padded.shown, escaped),
+                                          may_trim ? IMP_TRIM_HINT : "remove them in the file"),
+                               err));
     }
     return SLUICE_OK;
 }

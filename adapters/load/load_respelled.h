@@ -1,0 +1,22 @@
+/*
+ * Finds keys that an input has respelled, and whose nodes the load would therefore replace or double. It changes no row.
+ *
+ * A *pair* is a text key that the plan adds, and a stored key with the same folded form (worker/load/spelling.h) that the
+ * input has neither as a node nor as an endpoint. Where letter case tells the stored keys apart, chance makes some pairs. So
+ * those that differ in case count only if they are far more frequent than among the stored keys.
+ *
+ * The work follows the input, and is bounded. A plan that adds no text key does none. A sync compares with the keys that it
+ * deletes. Other loads compare with a sample of the stored keys, and look up the usual spellings of a few new ones.
+ *
+ * Invariant: if a review may refuse the plan for a pair, the keys of the type are in its read set. Otherwise the read only
+ * leads to a message, and is not worth a conflict.
+ */
+#ifndef ADAPTERS_LOAD_LOAD_RESPELLED_H
+#define ADAPTERS_LOAD_LOAD_RESPELLED_H
+
+#include "adapters/load/load_job.h"
+
+/* The leader, once a plan of staged rows has its outcome: sets job->respelled, if the options ask for it. */
+sluice_status load_find_respelled(load_job *job, co_write *write, sluice_error *err);
+
+#endif

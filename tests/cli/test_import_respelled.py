@@ -1,0 +1,36 @@
+#!/usr/bin/env python3
+"""The warning keys-respelled where the graph is larger than its sample. import_hints.txt has the small cases."""
+
+from collections.abc import Iterable
+
+from support.program import ProgramTest, main
+
+ROWS = 30_000
+
+
+class Respelled(ProgramTest):  # type: ignore[misc]
+    def write_keys(self, keys: Iterable[str]) -> None:
+        self.write("t.csv", "id,n\n" + "".join(f"{key},1\n" for key in keys))
+
+    def night(self, mode: str, keys: Iterable[str]) -> str:
+        """What a strict import has refused, or nothing."""
+        self.write_keys(keys)
+        result = self.run_program("import", "G", "t.csv", "--as-before", "--mode", mode, "--strict", "--dry-run",
+                                  env={"SLUICE_CHECK_READS": "1"})
+        self.assertEqual(result.code, 4 if "keys-respelled" in result.err else 0, result.err)
+        return str(result.err) if result.code else ""
+
+    def test_one_respelled_key_is_found_among_many(self) -> None:
+        keys = [f"Caf\u00e9 No{i}" for i in range(ROWS)]
+        self.write_keys(keys)
+        self.done("import", "G", "t.csv", "--compress")
+        for key in f"CAF\u00c9 NO{ROWS - 1}", f"Cafe\u0301 No{ROWS - 1}", f"'{keys[-1]}'":
+            self.assertIn(f'No{ROWS - 1}", which', self.night("upsert", ["other", key]))
+        self.assertEqual(self.night("upsert", [keys[-1].upper(), keys[-1]]), "")
+        turnover = keys[:ROWS // 2] + [f"new {i}" for i in range(ROWS // 2)]
+        self.assertEqual(self.night("sync", turnover), "")
+        self.assertIn(f'"{keys[-1]}"', self.night("sync", [*turnover, keys[-1].swapcase()]))
+
+
+if __name__ == "__main__":
+    main()

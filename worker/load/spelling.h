@@ -1,0 +1,35 @@
+/*
+ * The spellings of a text key. Programs that save a file may pad a key, put it in quotes, normalize it or change its case.
+ *
+ *   bare form    without padding (worker/ingest/padding.h) or quotes around it
+ *   normal form  that in NFKD, without the characters that Unicode calls ignorable
+ *   folded form  that with its case folded
+ *
+ * The forms only serve warnings, and no key is ever stored or matched by them. So a missing utf8proc is no error: the
+ * characters beyond ASCII then stay as they are.
+ */
+#ifndef WORKER_LOAD_SPELLING_H
+#define WORKER_LOAD_SPELLING_H
+
+#include "platform/buffer.h"
+#include "store/index/unicode.h"
+#include "worker/ingest/header.h"
+
+typedef struct wk_speller { /* scratch; zeroed at first */
+    pf_buffer text;
+    st_points points;
+} wk_speller;
+void wk_speller_free(wk_speller *speller);
+
+wk_name wk_bare_form(wk_name text);
+
+typedef enum wk_key_form { WK_NORMAL_FORM, WK_FOLDED_FORM } wk_key_form;
+/* `key` is valid UTF-8, with a zero between the members of a composite one. */
+sluice_status wk_hash_form(wk_speller *speller, wk_name key, wk_key_form form, uint64_t *ret_hash, sluice_error *err);
+
+/* The spellings that a text most probably had before. All but the first are made from the bare form in NFC. */
+typedef enum wk_usual { WK_BARE, WK_COMPOSED, WK_DECOMPOSED, WK_LOWER, WK_UPPER, WK_CAPITALIZED, WK_USUALS } wk_usual;
+/* Replaces the content of `out`. */
+sluice_status wk_spell_as_usual(wk_speller *speller, wk_name text, wk_usual usual, pf_buffer *out, sluice_error *err);
+
+#endif
