@@ -10,8 +10,9 @@
  * and it is 0 if that merge added both changes. Each term is the sum over the rows of one diff, so no row is looked up.
  * Twins share one residue.
  *
- * Residues are kept in a fixed number of slots, by the hash of row and property. So memory is bounded. A collision with a
- * miscounted counter can add a conflict; where all merges have summed, it changes nothing.
+ * Residues are kept in a fixed number of slots, so memory is bounded. Each counter owns a slot, by the hash of its row and
+ * property. Only once the slots are nearly full do counters share them. To share one with a miscounted counter can add a
+ * conflict; where all merges have summed, it changes nothing.
  *
  * Nothing is read unless both sides have merged since their base. If gc has expired what the audit of a side needs, that
  * side is trusted only for the counters whose rule the merge bases already stored.
@@ -26,6 +27,7 @@
 #include <math.h>
 
 #define SLOTS     (1u << 16)
+#define PROBES    32u
 #define DIFFS_MAX (2 * MRG_ANCESTORS_MAX) /* for the base of one earlier merge */
 
 typedef struct findings { /* of one side */
@@ -36,6 +38,7 @@ typedef struct findings { /* of one side */
 
 struct mrg_doubts {
     findings sides[MRG_ANCESTORS];
+    uint64_t *owners; /* by slot, for all earlier merges: the hash of a counter, or 0 */
 };
 
 typedef struct slot {
@@ -51,6 +54,7 @@ typedef PF_ARRAY(earlier_merge) earlier_merges;
 typedef struct audit {
     mrg_job *job;
     slot *slots;
+    uint64_t *owners;
     uint32_t diffs; /* read for the current merge */
     uint64_t steps;
     mrg_room room;
@@ -87,9 +91,29 @@ static uint64_t read_token(const mrg_item *twin)
     return token;
 }
 
-static uint32_t slot_of(uint64_t row, const char *property)
+static uint64_t hash_counter(uint64_t row, const char *property)
 {
-    return (uint32_t)(st_mix(row + pf_xxh64_of(property, strlen(property))) % SLOTS);
+    return st_mix(row + pf_xxh64_of(property, strlen(property))) | UINT64_C(1) << 63; /* never 0 */
+}
+
+/* The counter's own slot, or else a free one, or else the one that it shares. */
+static uint32_t find_slot(const uint64_t *owners, uint64_t counter)
+{
+    for (uint32_t i = 0; i < PROBES; i++) {
+        const uint32_t index = (uint32_t)((counter + i) % SLOTS);
+        if (owners[index] == counter || owners[index] == 0)
+            return index;
+    }
+    return (uint32_t)(counter % SLOTS);
+}
+
+static uint32_t claim_slot(audit *of, uint64_t row, const char *property)
+{
+    const uint64_t counter = hash_counter(row, property);
+    const uint32_t index = find_slot(of->owners, counter);
+    if (of->owners[index] == 0)
+        of->owners[index] = counter;
+    return index;
 }
 
 static slot *find_root(slot *slots, uint32_t index)
@@ -138,12 +162,12 @@ static sluice_status add_row(audit *of, st_table_reader *reader, uint64_t place,
         if (value.kind != QY_INTEGER && !(qy_has_kind(value, QY_NUMBERS) && isfinite(value.real)))
             continue;
         const double number = value.kind == QY_INTEGER ? (double)value.integer : value.real;
-        slot *root = find_root(of->slots, slot_of(row, name));
+        slot *root = find_root(of->slots, claim_slot(of, row, name));
         root->residue += sign * number;
         root->tolerance += fabs(number) * (item->type == ST_FLOAT32 ? (double)FLT_EPSILON : DBL_EPSILON) +
                            fabs(root->residue) * DBL_EPSILON;
         for (size_t k = element.count; element.items[--k].kind == MRG_TWIN;)
-            join_slot(of->slots, root, slot_of(read_token(&element.items[k]), name));
+            join_slot(of->slots, root, claim_slot(of, read_token(&element.items[k]), name));
     }
     return SLUICE_OK;
 }
@@ -365,6 +389,8 @@ sluice_status mrg_audit_merges(mrg_job *job, const st_history *target, sluice_er
             goto done;
     }
     PF_GOTO(status, done, PF_NEW(of.slots, SLOTS, err));
+    PF_GOTO(status, done, PF_ARENA_NEW(&job->write->arena, doubts->owners, SLOTS, err));
+    of.owners = doubts->owners;
     /* One side without a doubt suffices, so the one with fewer merges goes first. */
     for (uint32_t i = 0; i < MRG_ANCESTORS; i++) {
         const uint32_t side = i ^ (merges[MRG_SOURCE].count < merges[MRG_TARGET].count);
@@ -383,15 +409,15 @@ done:
 
 /* ---- one row ---- */
 
-static bool is_miscounted(const findings *found, const uint64_t rows[MRG_ANCESTORS], const mrg_element sides[CO_SIDES],
-                          const char *property)
+static bool is_miscounted(const findings *found, const uint64_t *owners, const uint64_t rows[MRG_ANCESTORS],
+                          const mrg_element sides[CO_SIDES], const char *property)
 {
     for (co_merge_side side = CO_SIDE_OURS; side < CO_SIDES; side++)
         for (size_t i = sides[side].count; i-- > 0 && sides[side].items[i].kind == MRG_TWIN;)
-            if (st_bit(found->miscounted, slot_of(read_token(&sides[side].items[i]), property)))
+            if (st_bit(found->miscounted, find_slot(owners, hash_counter(read_token(&sides[side].items[i]), property))))
                 return true;
-    return st_bit(found->miscounted, slot_of(rows[MRG_TARGET], property)) ||
-           st_bit(found->miscounted, slot_of(rows[MRG_SOURCE], property));
+    return st_bit(found->miscounted, find_slot(owners, hash_counter(rows[MRG_TARGET], property))) ||
+           st_bit(found->miscounted, find_slot(owners, hash_counter(rows[MRG_SOURCE], property)));
 }
 
 static bool bases_store_sum(const mrg_job *job, const char *property)
@@ -419,7 +445,7 @@ sluice_status mrg_doubt_base(const mrg_job *job, mrg_room *room, const mrg_table
             continue;
         for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
             const findings *found = &job->doubts->sides[side];
-            if (is_miscounted(found, rows, sides, name))
+            if (is_miscounted(found, job->doubts->owners, rows, sides, name))
                 miscounted++;
             else
                 suspected += found->is_incomplete && !bases_store_sum(job, name);
