@@ -6,17 +6,19 @@
 #include "platform/digest.h"
 #include "store/read/place.h"
 #include "store/schema/convert.h"
+#include "store/state/assignments.h"
 #include "store/state/trailer.h"
 #include <inttypes.h>
 #include <stdio.h>
 
-#define INCREMENTS_MARK "increments\n" /* holds for any counters */
+#define INCREMENTS_MARK ST_MERGE_MARK "\n" /* holds for any counters */
 #define MARK_BYTES      40u
 
 typedef struct counter_search { /* in one commit */
     mrg_job *job;
     bool only_summed; /* the counters that the plan may have summed, also in inserted rows; else all that are updated */
-    bool with_inserted; /* if not only_summed: also in every inserted row */
+    bool with_inserted;         /* if not only_summed: also in every inserted row */
+    st_assignments assignments; /* of statements or a mutation; else zero */
     st_snapshot *before, *after;
     const st_type_def *type; /* of the merged schema */
     mrg_room room;
@@ -30,6 +32,88 @@ static bool is_searched(const mrg_job *job, uint32_t type, bool only_summed)
     if (only_summed && !job->aligned)
         return job->tables[type].has_summed;
     return mrg_has_rule(job, job->tables[type].type, ST_SETTLE_SUM);
+}
+
+/* ---- may statements or a mutation have assigned a counter? ---- */
+
+typedef bool key_test(const st_assignments *assignments, uint64_t key);
+
+static bool holds_for_column(const st_assignments *assignments, key_test *test, const st_type_def *type,
+                             const char *property)
+{
+    const int column = type ? st_type_find_property(type, property) : -1;
+    return column >= 0 && test(assignments, st_property_key(type->table, type->properties[column].id));
+}
+
+/* A column that both sides have added may have another id on each. */
+static bool holds_on_a_side(const counter_search *search, key_test *test, const st_type_def *type, const char *property)
+{
+    bool holds = holds_for_column(&search->assignments, test, type, property);
+    for (uint32_t side = 0; !holds && mrg_stored_side(search->job, side); side++) {
+        const st_schema *schema = st_snapshot_view(mrg_stored_side(search->job, side))->schema;
+        holds = holds_for_column(&search->assignments, test, st_schema_find_table(schema, type->table), property);
+    }
+    return holds;
+}
+
+static bool is_incremented(const counter_search *search, const st_type_def *type, const char *property)
+{
+    const uint64_t without_column = st_property_key(type->table, pf_xxh64_of(property, strlen(property)));
+    return st_only_increments(&search->assignments, without_column) ||
+           holds_on_a_side(search, st_only_increments, type, property);
+}
+
+static bool is_column_of_a_side(const void *context, uint64_t table, uint64_t column)
+{
+    const mrg_job *job = context;
+    bool is_known = false;
+    for (uint32_t side = 0; !is_known && mrg_stored_side(job, side); side++) {
+        const st_type_def *type = st_schema_find_table(st_snapshot_view(mrg_stored_side(job, side))->schema, table);
+        is_known = type && st_type_find_property_id(type, column) >= 0;
+    }
+    return is_known;
+}
+
+/* A later merge may sum the first values of the rows that this one brings. */
+static bool sums_first_values(const counter_search *search)
+{
+    return !search->only_summed || search->job->sums.lack_base;
+}
+
+static bool may_assign_in(const counter_search *search, const st_type_def *type, bool with_spilled)
+{
+    const mrg_job *job = search->job;
+    const bool may_assign_spilled = with_spilled && holds_on_a_side(search, st_may_assign, type, ST_PROPERTY_EXTRA);
+    for (unsigned origin = 0; origin < MRG_ORIGINS; origin++)
+        for (uint32_t i = 0; i < job->rules[origin].count; i++) {
+            const char *property = job->rules[origin].items[i].property;
+            if (!mrg_may_sum(job, type, property))
+                continue;
+            if (sums_first_values(search) && st_may_assign_first(&search->assignments, property))
+                return true;
+            if (!is_incremented(search, type, property) &&
+                (may_assign_spilled || holds_on_a_side(search, st_may_assign, type, property)))
+                return true;
+        }
+    return false;
+}
+
+/* The type of the merged schema that the edit changes, if it has counters; else NULL. */
+static const st_type_def *find_searched(const mrg_job *job, const st_commit_edit *edit, bool only_summed)
+{
+    const st_schema *schema = mrg_schema(job);
+    const st_type_def *type = st_schema_find_table(schema, edit->table);
+    return type && is_searched(job, (uint32_t)(type - schema->types), only_summed) ? type : NULL;
+}
+
+static bool may_set_counter(const counter_search *search, const st_commit *commit, bool with_spilled)
+{
+    for (uint32_t i = 0; i < commit->edit_count; i++) {
+        const st_type_def *type = find_searched(search->job, &commit->edits[i], search->only_summed);
+        if (type && may_assign_in(search, type, with_spilled))
+            return true;
+    }
+    return false;
 }
 
 /* ---- has a commit changed a counter? ---- */
@@ -46,6 +130,9 @@ static sluice_status compare_counters(counter_search *search, const mrg_element 
             continue;
         const char *name = mrg_name_in(reader->schema, reader->type, item->name.bytes, mrg_schema(search->job));
         if (!(mrg_rules_of(search->job, search->type, sides, name) & MRG_SETTLEMENT(ST_SETTLE_SUM)))
+            continue;
+        const bool is_new = !sides[CO_SIDE_OURS].exists;
+        if (is_new ? !st_may_assign_first(&search->assignments, name) : is_incremented(search, search->type, name))
             continue;
         const mrg_item *counterpart = mrg_element_find(other, MRG_PROPERTY, item->name.bytes);
         PF_TRY(mrg_item_term(&search->room, item, &terms[0], err));
@@ -138,17 +225,37 @@ sluice_status mrg_may_have_changed_counter(mrg_job *job, const st_reach *commit,
     return SLUICE_OK;
 }
 
-/* ---- the mark of a merge ---- */
+static bool is_of_kind(const st_commit *commit, const char *kind)
+{
+    return strcmp(commit->kind, kind) == 0;
+}
 
 /* Not a merge, whose commits are judged themselves. */
-static bool states_values(const st_commit *commit)
+static bool writes_values(const st_commit *commit)
 {
-    static const char *const others[] = {"query", "mutate", "merge", "optimize", "index", AD_PURGE_KIND};
-    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
-        if (strcmp(commit->kind, others[i]) == 0)
-            return false;
-    return commit->edit_count > 0;
+    return commit->edit_count > 0 && !is_of_kind(commit, "merge") && !is_of_kind(commit, "optimize") &&
+           !is_of_kind(commit, "index") && !is_of_kind(commit, AD_PURGE_KIND);
 }
+
+/* Statements and mutations are many, and gc expires them early. So their rows are compared only if their metadata leaves a
+ * doubt. */
+static sluice_status search_write(counter_search *search, const st_reach *place, const st_record *record,
+                                  const st_commit *commit, sluice_error *err)
+{
+    const mrg_job *job = search->job;
+    const st_known_columns known = {is_column_of_a_side, job};
+    if (!is_of_kind(commit, "query") && !is_of_kind(commit, "mutate"))
+        return search_commit(search, place, err);
+    PF_TRY(st_assignments_read(job->graph, record, commit, place->index, known, &search->assignments, err));
+    if (!may_set_counter(search, commit, true))
+        return SLUICE_OK;
+    PF_TRY(search_commit(search, place, err));
+    if (search->only_summed && !job->sums.has_spilled && !job->aligned)
+        search->has_expired &= may_set_counter(search, commit, false);
+    return SLUICE_OK;
+}
+
+/* ---- the mark of a merge ---- */
 
 /* With NULL, for any property. Unlike mrg_has_sums, it holds before any type has the property, as when a fast-forward brings
  * the first counter. */
@@ -177,7 +284,7 @@ static const char *format_mark(const mrg_job *job, char mark[MARK_BYTES])
                            rule->settlement == ST_SETTLE_SUM ? "sum" : "other");
             digest += pf_xxh64_of(text, strlen(text));
         }
-    (void)snprintf(mark, MARK_BYTES, "increments of %016" PRIx64 "\n", digest);
+    (void)snprintf(mark, MARK_BYTES, ST_MERGE_MARK " of %016" PRIx64 "\n", digest);
     return mark;
 }
 
@@ -185,22 +292,13 @@ static sluice_status is_unmarked_merge(const mrg_job *job, const st_record *reco
                                        bool *ret_is, sluice_error *err)
 {
     char own_mark[MARK_BYTES];
-    st_generation generation = {0};
-    st_attachments attachments = {0};
-    const void *mark = NULL;
-    size_t length = 0;
-    *ret_is = false;
-    if (commit->merged_count == 0)
-        return SLUICE_OK;
-    sluice_status status = st_manifest_decode(record, &generation, &attachments, err);
-    if (status == SLUICE_OK)
-        status = st_trailer_find(record, &attachments, commit, INCREMENTS_MARK, &mark, &length, err);
-    if (status == SLUICE_OK && length == 0)
-        status = st_trailer_find(record, &attachments, commit, format_mark(job, own_mark), &mark, &length, err);
-    *ret_is = length == 0;
-    st_attachments_free(&attachments);
-    st_generation_free(&generation);
-    return status;
+    bool has_mark = commit->merged_count == 0;
+    if (!has_mark)
+        PF_TRY(st_merge_has_mark(job->graph, record, commit, INCREMENTS_MARK, &has_mark, err));
+    if (!has_mark)
+        PF_TRY(st_merge_has_mark(job->graph, record, commit, format_mark(job, own_mark), &has_mark, err));
+    *ret_is = !has_mark;
+    return SLUICE_OK;
 }
 
 /* Sets *has_removed if gc has removed a branch that the merge has brought. */
@@ -225,9 +323,9 @@ static sluice_status judge_new_commit(void *context, const st_reach *place, cons
     new_commits *all = context;
     counter_search search = {.job = all->job, .with_inserted = true};
     bool is_unmarked = false;
-    if (states_values(commit)) {
-        all->states_values = true;
-        PF_TRY(search_commit(&search, place, err));
+    if (writes_values(commit)) {
+        PF_TRY(search_write(&search, place, record, commit, err));
+        all->states_values |= !st_assigns_nothing(&search.assignments);
         all->may_set_counter |= search.found.type || search.has_expired;
     }
     PF_TRY(is_unmarked_merge(all->job, record, commit, &is_unmarked, err));
@@ -257,6 +355,7 @@ typedef struct doubt {
     mrg_job *job;
     bool has_expired;
     bool has_unmarked_merge; /* that has edited a table with counters */
+    bool has_deletion;       /* by a commit that has edited such a table */
     mrg_counter counter;     /* that the commit below has changed; its type is NULL until there is one */
     pf_id commit;
     char kind[sizeof((st_commit){0}).kind];
@@ -264,12 +363,9 @@ typedef struct doubt {
 
 static bool edits_counters(const mrg_job *job, const st_commit *commit)
 {
-    const st_schema *schema = mrg_schema(job);
-    for (uint32_t i = 0; i < commit->edit_count; i++) {
-        const st_type_def *type = st_schema_find_table(schema, commit->edits[i].table);
-        if (type && is_searched(job, (uint32_t)(type - schema->types), true))
+    for (uint32_t i = 0; i < commit->edit_count; i++)
+        if (find_searched(job, &commit->edits[i], true))
             return true;
-    }
     return false;
 }
 
@@ -290,9 +386,10 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
     counter_search search = {.job = found->job, .only_summed = true};
     if (!edits_counters(found->job, commit))
         return SLUICE_OK;
-    if (!states_values(commit))
+    found->has_deletion |= commit->deleted > 0;
+    if (!writes_values(commit))
         return judge_merge(found, record, commit, err);
-    PF_TRY(search_commit(&search, place, err));
+    PF_TRY(search_write(&search, place, record, commit, err));
     found->has_expired |= search.has_expired;
     found->counter = search.found;
     found->commit = commit->id;
@@ -359,6 +456,8 @@ sluice_status mrg_warn_of_sums(mrg_job *job, const st_history *target, sluice_er
         (void)snprintf(cause, sizeof cause, "commit %s, of the kind %s, has set it", id, found.kind);
         return warn_of_counter(job, &found.counter, cause, err);
     }
+    if (job->sums.recreated.type && found.has_deletion) /* without one, both sides have added the row */
+        return warn_of_counter(job, &job->sums.recreated, "its row was deleted and created again", err);
     if (job->sums.negative.type)
         return warn_of_counter(job, &job->sums.negative,
                                "the sum is negative although neither side's value is, as after a reset", err);

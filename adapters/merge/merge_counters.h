@@ -1,14 +1,14 @@
 /*
  * What earlier commits have done to the *counters* of a merge or an undo: the properties with the rule `sum`.
  *
- * That rule adds changes, which is right only if each is an increment. A statement or a mutation is taken for one, since no
- * commit records how a value was computed. Every other write states its values: a load, a sync, a revert and an undo.
- * So once a value was summed, the commits that the sides do not share are searched, and the merge warns unless none of
- * those writes has changed a counter. If gc has expired what would show that, it warns too.
+ * That rule adds changes, which is right only if each is an increment. A change counts as one only if its commit says so
+ * (store/state/assignments.h). Every other write states its values.
+ * So once a value was summed, the commits that the sides do not share are searched, and the merge warns if one of them has
+ * stated another value for a counter. If gc has expired what would show that, it warns too.
  * A counter that takes the source's value counts as summed too, if the target has rewritten its row since the base.
- * A reset by a statement shows only in the values: the merge warns of a negative sum of three values that are not negative.
+ * Two resets show only in the rows: one that was deleted and created again, and a negative sum of values that are not negative.
  *
- * The search reads the metadata of each such commit, and compares the rows of the writes that state values.
+ * The search reads the metadata of each such commit, and compares the rows of those that may have stated a counter.
  *
  * Any gc removes a branch that was merged and deleted. So a merge under this rule whose new commits state no counter gets a
  * *mark* in its trailer (store/state/trailer.h), and later searches need none of those commits. If they state other values,

@@ -344,7 +344,7 @@ static void count_settled(comparing *with, const mrg_verdict *verdict)
 {
     with->job->result->settled++;
     if (verdict->is_sum)
-        mrg_note_sum(with->job, with->block->table, verdict->item->name.bytes, !with->elements[CO_SIDE_BASE].exists);
+        mrg_note_sum(with->job, with->block->table, verdict->item->name.bytes, with->elements);
     if (verdict->turns_negative)
         mrg_name_counter(&with->job->sums.negative, with->table->type, verdict->item->name.bytes);
 }
@@ -524,7 +524,7 @@ static sluice_status note_if_taken(void *context, const mrg_item *const items[CO
     if (!is_kept)
         PF_TRY(mrg_item_same(&with->room, items[CO_SIDE_OURS], items[CO_SIDE_THEIRS], &is_kept, err));
     if (!is_kept)
-        mrg_note_sum(with->job, with->block->table, any->name.bytes, false);
+        mrg_note_sum(with->job, with->block->table, any->name.bytes, with->elements);
     return SLUICE_OK;
 }
 

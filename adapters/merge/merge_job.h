@@ -113,8 +113,10 @@ typedef struct mrg_counter { /* a property with the rule `sum` */
 
 typedef struct mrg_sums { /* the values that this rule has settled */
     mrg_counter first;
-    mrg_counter negative; /* the first whose sum is negative, although none of its three values is */
-    bool lack_base;       /* some are of rows that both sides have added */
+    mrg_counter negative;  /* the first whose sum is negative, although none of its three values is */
+    mrg_counter recreated; /* the first whose row has another id on a side than in the base */
+    bool has_spilled;      /* some are not in a column */
+    bool lack_base;        /* some are of rows that both sides have added */
 } mrg_sums;
 
 typedef struct mrg_job {

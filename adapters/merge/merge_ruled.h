@@ -53,7 +53,7 @@ typedef struct mrg_verdict {
 sluice_status mrg_settle(const mrg_ruling *ruling, const mrg_item *const items[CO_SIDES], bool clashes,
                          mrg_verdict *ret_verdict, sluice_error *err);
 /* Records in job->sums and the table that a value of the result counts as summed (merge_counters.h). */
-void mrg_note_sum(mrg_job *job, mrg_table *table, const char *property, bool lacks_base);
+void mrg_note_sum(mrg_job *job, mrg_table *table, const char *property, const mrg_element sides[CO_SIDES]);
 /* Keeps a counter that is named already. */
 void mrg_name_counter(mrg_counter *counter, const st_type_def *type, const char *property);
 /* The rules that suit the values of the target and the source. Either may be NULL. */

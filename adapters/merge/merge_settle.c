@@ -319,11 +319,18 @@ void mrg_name_counter(mrg_counter *counter, const st_type_def *type, const char 
     (void)snprintf(counter->property, sizeof counter->property, "%s", property);
 }
 
-void mrg_note_sum(mrg_job *job, mrg_table *table, const char *property, bool lacks_base)
+void mrg_note_sum(mrg_job *job, mrg_table *table, const char *property, const mrg_element sides[CO_SIDES])
 {
+    const uint64_t base_id = sides[CO_SIDE_BASE].row_id;
     table->has_summed = true;
-    job->sums.lack_base |= lacks_base;
+    job->sums.lack_base |= !sides[CO_SIDE_BASE].exists;
     mrg_name_counter(&job->sums.first, table->type, property);
+    for (co_merge_side side = 0; side < CO_SIDES; side++) {
+        const mrg_item *item = mrg_element_find(&sides[side], MRG_PROPERTY, property);
+        job->sums.has_spilled |= item && item->tagged;
+        if (base_id && sides[side].row_id && sides[side].row_id != base_id)
+            mrg_name_counter(&job->sums.recreated, table->type, property);
+    }
 }
 
 sluice_status mrg_suitable_rules(mrg_room *room, const mrg_item *ours, const mrg_item *theirs,

@@ -100,6 +100,21 @@ static sluice_status run_task(void *context, co_task *task, sluice_error *err)
     return status;
 }
 
+/* The types in `found` are addresses in the worker. */
+static void collect_sums(mrg_sums *sums, mrg_table *table, const mrg_sums *found)
+{
+    if (!found->first.type)
+        return;
+    table->has_summed = true;
+    sums->lack_base |= found->lack_base;
+    sums->has_spilled |= found->has_spilled;
+    mrg_name_counter(&sums->first, table->type, found->first.property);
+    if (found->negative.type)
+        mrg_name_counter(&sums->negative, table->type, found->negative.property);
+    if (found->recreated.type)
+        mrg_name_counter(&sums->recreated, table->type, found->recreated.property);
+}
+
 static sluice_status collect_table(void *context, uint32_t task, co_result *result, sluice_error *err)
 {
     const changed_tables *changed = context;
@@ -116,10 +131,7 @@ static sluice_status collect_table(void *context, uint32_t task, co_result *resu
     job->result->deleted += done->deleted;
     job->result->settled += done->settled;
     table->combines = done->combines;
-    if (done->sums.first.type) /* which is an address in the worker */
-        mrg_note_sum(job, table, done->sums.first.property, done->sums.lack_base);
-    if (done->sums.negative.type)
-        mrg_name_counter(&job->sums.negative, table->type, done->sums.negative.property);
+    collect_sums(&job->sums, table, &done->sums);
     for (uint32_t i = 0; mrg_set_of(table, i); i++)
         PF_TRY(co_take_rows(result, mrg_set_of(table, i), err));
     PF_TRY(co_take_adds(result, &table->written, err));

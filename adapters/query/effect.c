@@ -166,6 +166,8 @@ sluice_status ad_plan_effect(const ad_writer *writer, co_write *write, const qy_
                              sluice_error *err)
 {
     effect_rows rows = {effect, writer->options, {ad_limits_step, writer->limits}, spool};
+    /* The effect of a redo covers only the stale rows. */
+    PF_TRY(qy_effect_mark(&writer->effect, st_snapshot_view(write->base)->schema, &write->delta, err));
     PF_TRY(effect->schema ? plan_with_schema(write, &rows, err) : plan_rows(&rows, write, err));
     for (size_t i = 0; i < effect->probes.count; i++)
         PF_TRY(add_read(write, &effect->probes.items[i], err));

@@ -168,6 +168,8 @@ static sluice_status run_again(rerun *state, bool *ret_done, sluice_error *err)
     for (side *at = state->sides; at < state->sides + 2; at++)
         PF_TRY(run_side(state, at, err));
     PF_TRY(replace_outcome(state, err));
+    /* On their new values, the stale rows may have taken another branch of the statement. */
+    PF_TRY(qy_effect_add_written(&state->redo->writer->effect, state->sides[1].run.graph, err));
     return ad_redo_plan_graph(state->redo, state->sides[1].run.graph, err);
 }
 

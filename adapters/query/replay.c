@@ -9,10 +9,8 @@
 #include "store/format/fields.h"
 #include "store/state/trailer.h"
 
-#define FORMAT "sluice-replay/1"
-
 static const st_field replay_fields[] = {
-    ST_FIELD_FORMAT(FORMAT),
+    ST_FIELD_FORMAT(ST_REPLAY_FORMAT),
     ST_FIELD_U64(ad_replay, first, "first", .min = 1),
     ST_FIELD_ID(ad_replay, base, "base", .presence = ST_OPTIONAL),
     ST_FIELD_LIST(ad_replay, clocks_ns, clock_count, "clocks", .item = ST_AS_TIME, .presence = ST_OPTIONAL),
@@ -53,7 +51,7 @@ static sluice_status decode_replay(const st_record *record, const st_attachments
     const void *bytes = NULL;
     size_t length = 0;
     replay->of_other_kind = strcmp(commit->kind, ad_query.kind) != 0;
-    PF_TRY(st_trailer_find(record, attachments, commit, "{\"format\":\"" FORMAT "\"", &bytes, &length, err));
+    PF_TRY(st_trailer_find(record, attachments, commit, ST_REPLAY_PREFIX, &bytes, &length, err));
     return length > 0 ? st_fields_decode(replay_fields, bytes, length, replay, err) : SLUICE_OK;
 }
 

@@ -137,7 +137,7 @@ static sluice_status move_segment(gc_job *gc, st_log *log, const st_log_segment 
     sluice_error local = {0};
     sluice_status status = segment->collected || PF_SABOTAGE(lineage_not_kept)
                                ? SLUICE_OK
-                               : st_log_keep_lineage(log, segment->number, st_generation_compact, NULL, &local);
+                               : st_log_keep_lineage(log, segment->number, st_generation_compact, gc->graph, &local);
     if (status == SLUICE_CORRUPT) { /* verify tells what; the other segments can go */
         gc->report.damaged++;
         return SLUICE_OK;

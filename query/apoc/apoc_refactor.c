@@ -163,10 +163,10 @@ const qy_procedure qy_apoc_refactorings[] = {
      .body = "UNWIND range(1, size($nodes) - 1) AS i WITH $nodes[i - 1] AS a, $nodes[i] AS b "
              "FOREACH (x IN CASE WHEN $config.avoidDuplicates THEN [1] END | MERGE (a)-[:$($type)]->(b)) "
              "FOREACH (x IN CASE WHEN $config.avoidDuplicates THEN [] ELSE [1] END | CREATE (a)-[:$($type)]->(b))"},
-    {"apoc.atomic.add", ATOMIC({"value", "NUMBER"}), UPDATED("old + $value"),
+    {"apoc.atomic.add", ATOMIC({"value", "NUMBER"}), UPDATED("e[$propertyName] + $value"),
      .description = "Adds to a property.",
      .example = "MATCH (p:Person) CALL apoc.atomic.add(p, 'born', 1) YIELD newValue RETURN newValue"},
-    {"apoc.atomic.subtract", ATOMIC({"value", "NUMBER"}), UPDATED("old - $value"),
+    {"apoc.atomic.subtract", ATOMIC({"value", "NUMBER"}), UPDATED("e[$propertyName] - $value"),
      .description = "Subtracts from a property.",
      .example = "MATCH (p:Person) CALL apoc.atomic.subtract(p, 'born', 1) YIELD newValue RETURN newValue"},
     {"apoc.atomic.concat", ATOMIC({"value", "STRING"}), UPDATED("toString(old) + $value"),

@@ -145,6 +145,7 @@ sluice_status qy_graph_effect_without_writes(qy_graph *graph, qy_effect *ret_eff
     PF_TRY(qy_record_read_rows(graph, err));
     PF_TRY(qy_links_record(graph, err));
     PF_TRY(qy_use_written_rows(graph, err));
+    PF_TRY(qy_effect_add_written(ret_effect, graph, err));
     PF_TRY(PF_ARRAY_EXTEND(&ret_effect->probes, graph->probes.items, graph->probes.count, err));
     graph->probes.count = 0; /* their hashes have moved */
     ret_effect->usage = qy_usage_end(graph);

@@ -6,6 +6,7 @@
 #define QUERY_GRAPH_EFFECT_H
 
 #include "query/graph/graph.h"
+#include "query/graph/increments.h"
 
 typedef enum qy_probe_kind {
     QY_PROBE_TABLE,   /* all rows; no hashes */
@@ -53,6 +54,7 @@ typedef struct qy_effect {
     PF_ARRAY(qy_write) writes; /* deletions first, and nodes before edges */
     PF_ARRAY(qy_probe) probes;
     qy_value_probes values;
+    qy_written_properties written;
     struct qy_usage *usage; /* query/graph/usage.h; NULL if it was not recorded */
     pf_arena arena;
 } qy_effect;

@@ -127,6 +127,7 @@ struct qy_graph {
     const qy_rule_command *definition; /* valid if this statement has added a constraint */
     uint64_t next_id, statement;
     qy_changes changes;
+    qy_written_properties written;
     qy_index_changes index_changes;
     const char *index_warning;      /* of this statement, in `arena`; or NULL */
     struct qy_savepoint *savepoint; /* NULL until the first one (graph_undo.h) */

@@ -107,6 +107,7 @@ static sluice_status put_default(qy_graph *graph, qy_ref ref, uint32_t column, s
 {
     const st_property *property = &qy_table_of(graph, ref)->type->properties[column];
     const st_column_spec spec = {.name = property->name, .type = property->type, .nullable = true};
+    qy_name name = {.text = property->name, .length = (uint32_t)strlen(property->name)};
     st_column_builder *builder = NULL;
     st_column view;
     qy_value value;
@@ -115,6 +116,7 @@ static sluice_status put_default(qy_graph *graph, qy_ref ref, uint32_t column, s
     PF_GOTO(status, done, st_value_append(&property->default_value, builder, err));
     st_builder_view(builder, &view);
     PF_GOTO(status, done, qy_from_column(&(qy_context){.arena = &graph->scratch, .err = err}, &view, 0, &value));
+    PF_GOTO(status, done, qy_note_written(graph, ref, &name, value, false, err));
     status = qy_put_cell(graph, ref, (int)column, value, err);
 done:
     st_column_builder_free(builder);
@@ -125,6 +127,7 @@ static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_r
 {
     const st_type_def *type = table->type;
     qy_use_table(graph, table, QY_CREATES_ROWS);
+    graph->written.has_new_rows = true;
     PF_TRY(touch(graph, qy_row(table, QY_NEW_ROW | table->pending.count), ret_row, err));
     PF_TRY(log_undo(graph, *ret_row, EXISTENCE, NULL, err));
     PF_TRY(mark_unchecked(graph, *ret_row, err));
@@ -275,7 +278,8 @@ static sluice_status check_same_key(qy_graph *graph, qy_ref ref, int column, qy_
     return status;
 }
 
-sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, sluice_error *err)
+static sluice_status set_property(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, bool is_increment,
+                                  sluice_error *err)
 {
     qy_table *table = qy_table_of(graph, element);
     qy_value old = value;
@@ -287,6 +291,7 @@ sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_va
                                  : qy_place_value(graph, element, name, &value, &target, err));
     if (old.kind == QY_NULL)
         return SLUICE_OK;
+    PF_TRY(qy_note_written(graph, element, name, value, is_increment, err));
     graph->changes.properties_set++;
     if (!(element.id & QY_NEW_ROW))
         qy_use_property(graph, table, name, QY_USE_WRITTEN);
@@ -296,6 +301,16 @@ sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_va
     if (column >= 0)
         PF_TRY(qy_put_cell(graph, element, column, target == column ? value : qy_null(), err));
     return put_extra(graph, element, name, target == column ? qy_null() : value, err);
+}
+
+sluice_status qy_graph_set(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, sluice_error *err)
+{
+    return set_property(graph, element, name, value, false, err);
+}
+
+sluice_status qy_graph_increment(qy_graph *graph, qy_ref element, qy_name *name, qy_value value, sluice_error *err)
+{
+    return set_property(graph, element, name, value, true, err);
 }
 
 static sluice_status set_entry(qy_graph *graph, qy_ref element, qy_value key, qy_value value, sluice_error *err)

@@ -121,12 +121,15 @@ static sluice_status attach_changes(generation_build *build, const st_changes *c
     return attach_scratch(build, ret_number, err);
 }
 
+/* One attachment for each part (trailer.h). */
 static sluice_status attach_trailer(generation_build *build, const pf_buffer *trailer, sluice_error *err)
 {
     uint32_t number;
-    return trailer->length > 0
-               ? st_attach(&build->space->listed, build->bytes, trailer->data, trailer->length, &number, err)
-               : SLUICE_OK;
+    for (size_t at = 0, length; at < trailer->length; at += length + 1) {
+        length = strnlen((const char *)trailer->data + at, trailer->length - at);
+        PF_TRY(st_attach(&build->space->listed, build->bytes, trailer->data + at, length, &number, err));
+    }
+    return SLUICE_OK;
 }
 
 /* ---- commits ---- */

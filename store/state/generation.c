@@ -3,6 +3,7 @@
  */
 #include "platform/check.h"
 #include "store/log/horizon.h"
+#include "store/state/assignments.h"
 #include "store/state/change.h"
 #include "store/state/manifest.h"
 #include "store/state/manifest_parts.h"
@@ -223,18 +224,31 @@ bool st_manifest_mentions(const st_record *record, const pf_id *id)
     return memmem(record->manifest, record->manifest_length, text, PF_ID_TEXT - 1) != NULL;
 }
 
+/* Replaces the number of each change set by the commit's summary (assignments.h). */
+static sluice_status summarize_commits(st_graph *graph, const st_record *record, st_generation *generation,
+                                       sluice_error *err)
+{
+    for (uint32_t i = 0; i < generation->commit_count; i++) {
+        uint32_t summary = 0;
+        PF_TRY(st_commit_summarize(graph, record, &generation->commits[i], i, &summary, err));
+        generation->commits[i].changes_attachment = summary;
+    }
+    return SLUICE_OK;
+}
+
+/* `context` is the st_graph. */
 sluice_status st_generation_compact(void *context, const st_record *record, pf_buffer *ret_manifest, sluice_error *err)
 {
     st_generation generation = {0};
     const st_attachments none = {0};
-    (void)context;
+    sluice_status status;
     PF_TRY(st_generation_decode(record, &generation, err));
     generation.page_count = 0;
     generation.skip_count = 0;
-    for (uint32_t i = 0; i < generation.commit_count; i++)
-        generation.commits[i].changes_attachment = 0;
-    sluice_status status = st_is_row_record(record) ? st_row_manifest_encode(&generation, &none, ret_manifest, err)
-                                                    : st_manifest_encode(&generation, NULL, &none, ret_manifest, err);
+    PF_GOTO(status, done, summarize_commits(context, record, &generation, err));
+    status = st_is_row_record(record) ? st_row_manifest_encode(&generation, &none, ret_manifest, err)
+                                      : st_manifest_encode(&generation, NULL, &none, ret_manifest, err);
+done:
     st_generation_free(&generation);
     return status;
 }

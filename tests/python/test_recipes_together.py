@@ -1,12 +1,12 @@
 """The nightly job, agents on branches and embeddings work in one graph.
 
 Each seed draws a sequence of the steps in STEPS, and compares `main` with a model after each. No step may be refused,
-so no branch is stranded. A counter may differ from the model only after the warning sum-doubtful.
+so no branch is stranded. The model of a counter replays its increments and assignments in the order of their merges,
+without those that are undone. A counter may differ from it only after the warning sum-doubtful.
 
 SLUICE_LENIENT=1 omits --strict, to try a release that lacks it.
 """
 
-import collections
 import copy
 import csv
 import dataclasses
@@ -26,7 +26,8 @@ import sluice  # noqa: E402
 
 SEEDS = 200 if os.environ.get("SLUICE_LONG") else 4
 STEP_COUNT = 40
-STEPS = {"night": 4, "undo_night": 3, "work": 8, "merge": 7, "undo_merge": 6, "embed": 3, "index": 1, "clean_up": 1}
+STEPS = {"night": 4, "undo_night": 3, "work": 8, "merge": 7, "undo_merge": 6, "embed": 3, "index": 1, "clean_up": 1,
+         "assign": 2}
 STRICT = {} if os.environ.get("SLUICE_LENIENT") else {"strict": True}
 LASTING = (1, 2)  # the shops that no night removes, and that the agents visit
 # The values that a column may take, from the first night on. Each stage needs more of the schema than the one before.
@@ -44,6 +45,15 @@ Dump = dict[int, dict[str, Any]]
 Fact = tuple[int, str]  # a shop and its tag, which no other shop has
 
 
+@dataclasses.dataclass(eq=False)
+class Count:
+    """A write to the visits of a shop or of its note."""
+
+    label: str
+    shop: int
+    total: int | None = None  # None: it adds 1
+
+
 def vector_of(name: str) -> list[float]:
     return [len(name) / 4, ord(name[-1]), 0.5]  # exact as float32
 
@@ -52,7 +62,7 @@ def vector_of(name: str) -> list[float]:
 class Agent:
     branch: str
     inherited: set[Fact]  # merging one of these again leaves no trace
-    visits: collections.Counter[int] = dataclasses.field(default_factory=collections.Counter)
+    counts: list[Count] = dataclasses.field(default_factory=list)
     facts: set[Fact] = dataclasses.field(default_factory=set)
     last_commit: str | None = None
     merge_commit: str | None = None
@@ -66,7 +76,7 @@ class Story:
         self.reached: set[str] = set()
         self.stages = dict.fromkeys(DRIFT, 0)
         self.dump: Dump = {shop: self.draw_shop(shop) for shop in range(1, 7)}
-        self.visits = collections.Counter(dict.fromkeys(LASTING, 0))
+        self.counts: list[Count] = []
         self.bringers: dict[Fact, list[Agent]] = {}
         self.vectors: dict[str, dict[int, list[float]]] = {label: {} for label in LABELS}
         self.agents: list[Agent] = []
@@ -133,13 +143,28 @@ class Story:
         unmerged = sorted(fact for other in self.agents for fact in other.facts - agent.facts)
         shop, tag = fact = self.random.choice([*unmerged, (shop, f"tag {shop}.{self.branch_count // 3}")])
         agent.last_commit = self.graph.query(VISIT, {"shop": shop, "tag": tag}, branch=agent.branch).receipt.commit
-        agent.visits[shop] += 1
+        agent.counts += [Count(label, shop) for label in LABELS]
         agent.facts |= {fact} - agent.inherited
+
+    def assign(self) -> None:
+        """Sets a counter to a total that it has read and raised, on main or on an agent's branch."""
+        agent = self.random.choice([None, *self.agents, *self.agents])
+        branch = agent.branch if agent else "main"
+        label, shop = self.random.choice(LABELS), self.random.choice(LASTING)
+        total = self.read_property(label, "visits", branch)[shop] + 100
+        if label == "Shop" and self.random.random() < 0.5:
+            self.graph.mutate([{"op": "update", "node": label, "key": shop, "set": {"visits": total}}], branch=branch)
+        else:
+            self.graph.query(f"MATCH (n:{label} {{id: {shop}}}) SET n.visits = {total}", branch=branch)
+        (agent.counts if agent else self.counts).append(Count(label, shop, total))
 
     def merge(self) -> None:
         agent = self.agents.pop(self.random.randrange(len(self.agents)))
-        agent.merge_commit = self.graph.merge(agent.branch, delete_source=True).receipt.commit
-        self.visits.update(agent.visits)
+        receipt = self.graph.merge(agent.branch, delete_source=True).receipt
+        agent.merge_commit = receipt.commit
+        self.counts += agent.counts
+        if self.accept_doubtful_sums(receipt):
+            self.reached.add("a merge adds an assignment")
         for fact in agent.facts:
             self.bringers.setdefault(fact, []).append(agent)
         self.undoable_merges.append(agent)
@@ -148,8 +173,8 @@ class Story:
         sharing = [each for each in self.undoable_merges if any(len(self.bringers[fact]) > 1 for fact in each.facts)]
         agent = self.random.choice(sharing or self.undoable_merges)
         self.undoable_merges.remove(agent)
-        self.graph.undo(agent.merge_commit)
-        self.visits.subtract(agent.visits)
+        self.counts = [count for count in self.counts if count not in agent.counts]
+        self.accept_doubtful_sums(self.graph.undo(agent.merge_commit))
         for fact in agent.facts:
             self.bringers[fact].remove(agent)
             if self.bringers[fact]:
@@ -167,8 +192,7 @@ class Story:
         except sluice.MergeConflict:
             return
         self.reached.add("an increment is undone twice")
-        if "sum-doubtful" in [warning.code for warning in getattr(receipt, "coded_warnings", ())]:
-            self.visits = collections.Counter(self.read_property("Shop", "visits"))
+        self.accept_doubtful_sums(receipt)
 
     def embed(self) -> None:
         label = self.random.choice(LABELS)
@@ -193,8 +217,25 @@ class Story:
 
     # ---- the comparison ----
 
-    def read_property(self, label: str, name: str) -> dict[int, Any]:
-        return dict(self.graph.query(f"MATCH (n:{label}) WHERE n.{name} IS NOT NULL RETURN n.id, n.{name}"))
+    def read_property(self, label: str, name: str, branch: str = "main") -> dict[int, Any]:
+        text = f"MATCH (n:{label}) WHERE n.{name} IS NOT NULL RETURN n.id, n.{name}"
+        return dict(self.graph.query(text, branch=branch))
+
+    def replay_counts(self, label: str) -> dict[int, int]:
+        visits = dict.fromkeys(LASTING, 0)
+        for count in self.counts:
+            if count.label == label:
+                visits[count.shop] = visits[count.shop] + 1 if count.total is None else count.total
+        return visits
+
+    def accept_doubtful_sums(self, receipt: sluice.Receipt) -> bool:
+        """After the warning, the model takes the graph's counts. Returns whether any was wrong."""
+        if "sum-doubtful" not in [warning.code for warning in getattr(receipt, "coded_warnings", ())]:
+            return False
+        wrong = [Count(label, shop, total) for label in LABELS
+                 for shop, total in self.read_property(label, "visits").items() - self.replay_counts(label).items()]
+        self.counts += wrong
+        return bool(wrong)
 
     def compare(self) -> None:
         equal, ask = self.test.assertEqual, self.graph.query
@@ -204,7 +245,7 @@ class Story:
         equal(sorted(map(tuple, ask("MATCH (s:Shop)-[:HAS]->(t) RETURN s.id, t.name"))), sorted(self.bringers))
         equal(sorted(row[0] for row in ask("MATCH (t:Tag) RETURN t.name")), sorted(tag for _, tag in self.bringers))
         for label, vectors in self.vectors.items():
-            equal(self.read_property(label, "visits"), dict(self.visits))
+            equal(self.read_property(label, "visits"), self.replay_counts(label))
             equal(self.read_property(label, "v"), vectors)
             if self.is_indexed and vectors:
                 rows = self.graph.to_arrow(label, columns=["id", "v"]).to_pylist()
@@ -244,7 +285,7 @@ class RecipesTogether(ProgramTest):
                 reached |= story.reached
                 passed += 1
         if has_fixed_seed() and passed == len(seeds):
-            self.assertEqual(len(reached), 6, reached)
+            self.assertEqual(len(reached), 7, reached)
 
 
 if __name__ == "__main__":

@@ -74,7 +74,8 @@ static void remove_closed_segments(scene *at)
     char path[128];
     ASSERT_OK(st_log_segments(at->fixture.log, &segments, &count, &err));
     for (size_t i = 0; i + 1 < count; i++) {
-        ASSERT_OK(st_log_keep_lineage(at->fixture.log, segments[i].number, st_generation_compact, NULL, &err));
+        ASSERT_OK(
+            st_log_keep_lineage(at->fixture.log, segments[i].number, st_generation_compact, at->fixture.graph, &err));
         st_log_segment_path(at->fixture.log, segments[i].number, path);
         ASSERT_OK(pf_remove(st_graph_volume(at->fixture.graph), path, &err));
     }

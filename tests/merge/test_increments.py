@@ -1,0 +1,136 @@
+"""A change counts as an increment only if its commit says so. cases/sums.txt has more histories."""
+
+import logging
+import os
+import uuid
+
+from support.program import ProgramTest, main
+
+import support.package  # noqa: F401
+import sluice
+
+ADD = "MATCH (p:P {id: 1}) SET p.n = p.n + 5"
+INCREMENTS = [
+    "SET p.n = p.n - 2",
+    "SET p.n = 1 + p.n + p.id * 2",
+    "SET p.n = coalesce(p.n, 0) + $five, p.m = 3",
+    "SET p[$name] = p[$name] + 1",
+    "CALL apoc.atomic.add(p, 'n', 5) YIELD newValue RETURN newValue",
+    "MATCH (q:P) SET q.n = q.n + 1",  # one of them has no value
+    "SET p.n = p.n + 1 CREATE (:P {id: $fresh, n: 7})",
+]
+ASSIGNMENTS = [
+    "SET p.n = 15",
+    "SET p += {n: 15}",
+    "SET p.n = p.n * 2",
+    "SET p.n = p.n + p.n",
+    "SET p.n = 25 - p.n",
+    "SET p.n = p.id + 14",
+    "SET p.n = coalesce(p.n, 100) + 1",
+    "SET p.n = p.n + 1 SET p.n = 15",
+    "SET p.m = coalesce(p.m, 0) + 1, p.n = 15",
+    "MATCH (q:P {id: 2}) SET p.n = coalesce(q.n, 0) + 15",
+]
+FIRST_INCREMENTS = [
+    "SET p.n = coalesce(p.n, 0) + 5, p.m = 3",
+    "ON CREATE SET p.n = 0 SET p.n = p.n + 5",
+    "ON CREATE SET p.n = $five ON MATCH SET p.n = p.n + $five",
+]
+FIRST_ASSIGNMENTS = [
+    "SET p.n = 15",
+    "ON CREATE SET p.n = 100 SET p.n = p.n + 5",
+    "ON CREATE SET p.n = 100 ON MATCH SET p.n = p.n + 5",
+]
+
+
+class Increments(ProgramTest):
+    def setUp(self):
+        super().setUp()
+        logging.getLogger("sluice").setLevel(logging.ERROR)
+        self.graph = self.enterContext(sluice.Graph.create(self.path("G")))
+        self.graph.query("CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE")
+        self.graph.query("CREATE (:P {id: 1, n: 10, m: 0}), (:P {id: 2})")
+        self.graph.set_merge_rules({"n": "sum"})
+        self.fresh = 100
+
+    def warns(self, source, target="main"):
+        receipt = self.graph.merge(source, into=target).receipt
+        return [warning.code for warning in receipt.coded_warnings] == ["sum-doubtful"]
+
+    def warns_after(self, write):
+        sides = [f"{side}{self.fresh}" for side in "ab"]
+        for side in sides:
+            self.graph.create_branch(side)
+            self.fresh += 1
+            write(side)
+        return self.warns(*sides)
+
+    def check_statements(self, start, quiet, doubtful):
+        for clause in quiet + doubtful:
+
+            def write(branch, text=f"{start} {clause}"):
+                self.graph.query(text, {"five": 5, "name": "n", "fresh": self.fresh}, branch=branch)
+
+            with self.subTest(clause):
+                self.assertEqual(self.warns_after(write), clause in doubtful)
+
+    def test_stored_rows(self):
+        self.check_statements("MATCH (p:P {id: 1})", INCREMENTS, ASSIGNMENTS)
+
+    def test_rows_that_both_sides_create(self):
+        self.check_statements("MERGE (p:P {id: 3})", FIRST_INCREMENTS, FIRST_ASSIGNMENTS)
+
+    def test_transactions_under_an_operation_id(self):
+        for second, is_doubtful in ("p.m = 1", False), ("p.n = 20", True):
+
+            def write(branch, second=second):
+                operation = str(uuid.uuid4())
+                for _ in range(2):  # the retry needs the replay data beside the mark
+                    with self.graph.transaction(branch=branch, operation=operation) as transaction:
+                        transaction.query(ADD)
+                        transaction.query(f"MATCH (p:P {{id: 1}}) SET {second}, p.at = datetime()")
+                        transaction.query("MATCH (p:P {id: 1}) REMOVE p.at")
+
+            self.assertEqual(self.warns_after(write), is_doubtful)
+
+    def fill_segment(self):
+        """Returns the path of the next one."""
+        log = self.path("G/branches/1/log")
+        before = set(os.listdir(log))
+        while not (added := set(os.listdir(log)) - before):
+            self.graph.query("MERGE (f:Filler) SET f.text = $text", {"text": os.urandom(16000).hex()})
+        return os.path.join(log, added.pop())
+
+    def test_a_lineage_remembers_what_was_assigned(self):
+        """gc keeps the segment with the merge bases, and replaces the next by its lineage."""
+        for branch in "open", "merged":
+            self.graph.create_branch(branch)
+            self.graph.query(ADD, branch=branch)
+        self.graph.query("MATCH (p:P {id: 1}) SET p.m = p.m + 1", branch="open")
+        self.graph.query("MERGE (p:P {id: 3}) SET p.n = coalesce(p.n, 0) + 1", branch="open")
+        segment = self.fill_segment()
+        self.graph.query(f"{ADD}, p.m = 5")
+        self.graph.query("MERGE (p:P {id: 3}) SET p.n = coalesce(p.n, 0) + 1")
+        self.graph.merge("merged", delete_source=True)
+        self.fill_segment()
+        self.graph.optimize(workers=0)
+        self.graph.gc(keep=1)
+        self.assertFalse(os.path.exists(segment))
+        self.done("merge", "G", "open", "--rule", "m=max", "--strict", "--dry-run")
+        self.assertIn("gc has expired", self.done("merge", "G", "open", "--rule", "m=sum", "--dry-run").err)
+
+    def test_a_miscounted_counter_casts_no_doubt_on_another(self):
+        """Each side discards the shared increment of other rows, so every base is known."""
+        self.graph.query("UNWIND range(1000, 2999) AS i CREATE (:P {id: i, n: 0})")
+        for branch, rows, amount in ("shared", "true", 1), ("a", "p.id < 2000", 2), ("b", "p.id >= 2000", 2):
+            self.graph.create_branch(branch)
+            self.graph.query(f"MATCH (p:P) WHERE p.id >= 1000 AND {rows} SET p.n = p.n + {amount}", branch=branch)
+        for branch in "ab":
+            self.graph.merge("shared", into=branch, rules={"n": "ours"})
+        self.graph.merge("b", into="a")
+        counts = self.graph.query("MATCH (p:P) WHERE p.id >= 1000 RETURN p.n, count(*)", branch="a")
+        self.assertEqual(list(counts), [(2, 2000)])
+
+
+if __name__ == "__main__":
+    main()
