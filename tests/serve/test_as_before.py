@@ -53,6 +53,15 @@ class AsBefore(ApiTest):
         for path in filter(pathlib.Path.is_file, pathlib.Path(self.path("G")).rglob("*")):
             self.assertNotRegex(path.read_bytes(), b"private|secret", path)
 
+    def test_a_stated_default_replaces_the_record(self):
+        self.environment["SLUICE_TOKEN"] = "G-admin"
+        self.host("G")
+        self.sluice("import", self.url(), self.write("road.csv", "Roads\n1,2\n2,3\n"), "--skip-lines", "1")
+        self.sluice("import", self.url(), self.write("road.csv", "1,2\n2,3\n3,1\n"), "--skip-lines", "0",
+                    "--as-before", "--mode", "sync", "--strict")
+        self.assertEqual(len(self.sluice("scan", "G", "road", "--json").lines), 3)
+        self.assertNotIn("--skip-lines", self.sluice("imports", "show", "G").out)
+
 
 if __name__ == "__main__":
     main()

@@ -178,7 +178,8 @@ class EdgeList(Dump):
 class Listing(Dump):
     """Nodes without a header row, mostly below a dated title. In some dumps, every column is text."""
 
-    impossible = {"dangling", "headless", "late", "late-order", "column", "jsonl", *NAMING}
+    # Spaces after delimiters are detected by the first row, which may lack its note here.
+    impossible = {"dangling", "headless", "late", "late-order", "column", "jsonl", "spaces", *NAMING}
 
     def __init__(self, generator: random.Random) -> None:
         super().__init__(generator)

@@ -75,25 +75,33 @@ static unsigned find_traits(const imp_table *table, const wk_cell *cell)
     return traits & HAS_LOWER ? traits : traits | LACKS_LOWER;
 }
 
-/* The first run of letters in the current row, in any case. A row without one has the empty word. */
+static bool is_letter(char byte)
+{
+    return is_between(byte, 'a', 'z') || is_between(byte, 'A', 'Z') || (uint8_t)byte > 0x7F;
+}
+
+static uint32_t hash_word(const char *word, size_t length)
+{
+    return (uint32_t)pf_xxh64_of(word, length) | 1;
+}
+
+/* The first run of letters in the current row, in any case. A digit after it counts as 0, so that the key item7 differs from the
+ * title "Item list". A row without letters has the empty word. */
 static uint32_t hash_first_word(const imp_table *table)
 {
-    char word[WORD_BYTES];
+    char word[WORD_BYTES + 1] = "";
     size_t length = 0;
 
     for (uint32_t i = 0; i < count_own_columns(table) && length == 0; i++) {
-        const wk_cell *cell = &table->cells[i];
-        for (size_t at = 0; at < cell->length && length < sizeof word; at++) {
-            const char byte = cell->text[at];
-            if (is_between(byte, 'A', 'Z'))
-                word[length++] = (char)(byte - 'A' + 'a');
-            else if (is_between(byte, 'a', 'z') || (uint8_t)byte > 0x7F)
-                word[length++] = byte;
-            else if (length > 0)
-                break;
-        }
+        const char *at = table->cells[i].text, *end = at + table->cells[i].length;
+        while (at < end && !is_letter(*at))
+            at++;
+        for (; at < end && is_letter(*at) && length < WORD_BYTES; at++)
+            word[length++] = (char)(is_between(*at, 'A', 'Z') ? *at - 'A' + 'a' : *at);
+        if (at < end && is_between(*at, '0', '9'))
+            word[length++] = '0';
     }
-    return (uint32_t)pf_xxh64_of(length ? word : "", length) | 1;
+    return hash_word(word, length);
 }
 
 typedef struct row_shape {
@@ -219,10 +227,10 @@ static bool fits_table(const row_shape *row, const imp_table *table, const table
     return agrees || !contradicts;
 }
 
-/* A spreadsheet pads a title with delimiters, which leaves it the same title. */
+/* A title may gain the shape of a row by padding or by another delimiter. Only its word then shows that it is the same. */
 static bool is_known_title(const row_shape *row, const imp_signs *known)
 {
-    return row->word == known->skipped_word && (known->is_row_skipped || row->filled == 1);
+    return row->word == known->skipped_word && (known->is_row_skipped || row->word != hash_word("", 0));
 }
 
 static sluice_status check_skipped_line(imp_job *job, const imp_table *table, const table_shape *shape,
@@ -304,8 +312,7 @@ static void check_first_row(imp_job *job, const imp_table *table, const table_sh
         return;
     op_warn(job->call, OP_WARN_READING_DOUBTFUL,
             "warning: %s:%" PRIu64 ": %s is read as a row, as before, but it is unlike the others, so it may be a "
-                                   "title or a header row; add --skip-lines %" PRIu64
-            " if it is one, and otherwise --no-header",
+            "title or a header row; add --skip-lines %" PRIu64 " if it is one, and otherwise --no-header",
             table->given.path, shape->first.line, shape->first.shown, shape->first.line);
 }
 

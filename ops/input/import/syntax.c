@@ -27,6 +27,7 @@ typedef struct dialect_fit {
 
 typedef struct row_signs {
     bool is_first_malformed, has_quotes;
+    uint64_t rows, malformed;
 } row_signs;
 
 static sluice_status examine_row(void *context, imp_table *table, sluice_error *err)
@@ -34,6 +35,8 @@ static sluice_status examine_row(void *context, imp_table *table, sluice_error *
     row_signs *signs = context;
 
     (void)err;
+    signs->rows++;
+    signs->malformed += table->fault != NULL;
     signs->is_first_malformed |= table->fault && table->row == 1;
     for (uint32_t i = 0; i < table->count && !table->fault; i++)
         signs->has_quotes |= table->cells[i].kind == WK_CELL_QUOTED;
@@ -59,7 +62,8 @@ static sluice_status rate_table(const syntax_choice *c, imp_table *table, dialec
     found.uses_quotes = signs.has_quotes;
     found.quote = table->dialect.quote;
     found.has_padding = imp_find_padded_column(table) != IMP_NONE;
-    const bool is_malformed = table->dialect.columns && signs.is_first_malformed; /* stated names fit any file */
+    const bool has_misfits = signs.is_first_malformed || signs.malformed * 2 > signs.rows;
+    const bool is_malformed = table->dialect.columns && has_misfits; /* stated names fit any file */
     if (is_malformed || (table->count == 1 && !c->reading->has_one_column))
         return SLUICE_OK;
     for (uint32_t i = 0; i < table->count; i++) {
