@@ -163,7 +163,8 @@ class Story:
         receipt = self.graph.merge(agent.branch, delete_source=True).receipt
         agent.merge_commit = receipt.commit
         self.counts += agent.counts
-        if self.accept_doubtful_sums(receipt):
+        if corrections := self.accept_doubtful_sums(receipt):
+            agent.counts += corrections  # which an undo of this merge removes too
             self.reached.add("a merge adds an assignment")
         for fact in agent.facts:
             self.bringers.setdefault(fact, []).append(agent)
@@ -228,14 +229,14 @@ class Story:
                 visits[count.shop] = visits[count.shop] + 1 if count.total is None else count.total
         return visits
 
-    def accept_doubtful_sums(self, receipt: sluice.Receipt) -> bool:
-        """After the warning, the model takes the graph's counts. Returns whether any was wrong."""
+    def accept_doubtful_sums(self, receipt: sluice.Receipt) -> list[Count]:
+        """After the warning, the model takes the graph's counts. Returns those that were wrong."""
         if "sum-doubtful" not in [warning.code for warning in getattr(receipt, "coded_warnings", ())]:
-            return False
+            return []
         wrong = [Count(label, shop, total) for label in LABELS
                  for shop, total in self.read_property(label, "visits").items() - self.replay_counts(label).items()]
         self.counts += wrong
-        return bool(wrong)
+        return wrong
 
     def compare(self) -> None:
         equal, ask = self.test.assertEqual, self.graph.query
