@@ -1,12 +1,13 @@
 /* See graph_move.h. */
 #include "query/graph/graph_move.h"
+#include "platform/test_switch.h"
 #include "query/graph/graph_impl.h"
 #include "store/labels/spilled_vectors.h"
 #include "store/schema/extra.h"
 #include "store/schema/grow.h"
 
 /* The numbers that a new index moves at most. More might exceed a host's time limit, so that the index could not be created. */
-#define MOVED_ITEMS_MAX 20000000u
+#define MOVED_ITEMS_MAX 20000000
 
 typedef struct mover {
     qy_name name;
@@ -112,7 +113,8 @@ static sluice_status move_table(qy_graph *graph, qy_table *table, vector_moves *
 
 sluice_status qy_move_vectors(qy_graph *graph, const st_rule *index, sluice_error *err)
 {
-    vector_moves all = {index, .room = st_room_for_move(graph->snapshot), .items = MOVED_ITEMS_MAX};
+    vector_moves all = {index, .room = st_room_for_move(graph->snapshot),
+                        .items = (uint64_t)pf_test_switch("SLUICE_TEST_MOVED_ITEMS", MOVED_ITEMS_MAX)};
     char text[ST_UNINDEXED_WARNING_BYTES];
 
     for (uint32_t i = 0; i < graph->schema->type_count; i++) {

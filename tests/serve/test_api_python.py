@@ -4,13 +4,15 @@ import concurrent.futures
 import datetime
 import os
 import signal
+import subprocess
+import sys
 import unittest
 from unittest import mock
 
 import pyarrow
 from gateway import ApiTest, rows
 from serving import insert
-from support.program import TIMEOUT
+from support.program import TIMEOUT, descendants, process_state, workers
 
 import support.package  # noqa: F401
 import sluice  # noqa: E402
@@ -40,6 +42,29 @@ class Connect(ApiTest):
         with self.assertRaises(sluice.SluiceError) as caught:
             function(*arguments, **options)
         return caught.exception.code
+
+    def test_a_job_finishes_although_its_program_is_killed(self):
+        """The package sends a file itself. It sends a pattern through the command, which ends with the program."""
+        self.graphs("G")
+        self.configure_api("G")
+        for key, write in (1, "graph.load({'P': 'p.csv'})"), (2, "graph.load({'P': 'p*.csv'})"):
+            self.serve(env={"SLUICE_FAILPOINT": "prepare.after_plan=stop"})
+            self.write("p.csv", f"id,v\n{key},a\n")
+            text = f"import sluice; graph = sluice.connect('{self.url()}', token='G-admin'); {write}"
+            variables = {**self.environment, "PYTHONPATH": support.package.SOURCE}
+            with subprocess.Popen([sys.executable, "-c", text], cwd=self.folder, env=variables) as program:
+                try:
+                    runner = self.stopped_among(program, lambda _: workers(self.server.pid))
+                    commands = descendants(program.pid)
+                finally:
+                    program.kill()
+            self.assertEqual(len(commands), key - 1)
+            self.until("its command ends", lambda: all(process_state(each) in ("", "Z") for each in commands))  # noqa: B023
+            self.assertEqual(self.jobs()[-1]["state"], "running")
+            os.kill(runner, signal.SIGCONT)
+            self.until("the job is done", lambda: self.jobs()[-1]["state"] == "done")
+            self.assertEqual(self.keys(), [1, 2][:key])
+            self.end()
 
     def test_import_plans_and_many_files(self):
         remote, plan = self.open(), self.path("plan.json")
