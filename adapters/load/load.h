@@ -166,6 +166,7 @@ typedef struct co_load_result {
         char text[640]; /* of the first one */
     } * bare;
     char *unknown;   /* the columns that ignore_unknown skipped, one on each line; NULL: none */
+    char *rounded;   /* the lines of wk_rounding_list (worker/ingest/rounding.h); NULL: none */
     bool is_planned; /* from co_load_describe, so it has no counts */
     bool declined;   /* by the binder; nothing was loaded */
     bool compared;   /* with the stored rows, as in a sync; then even the receipt of a dry run has all counts */
@@ -179,7 +180,7 @@ typedef struct co_load_result {
 } co_load_result;
 void co_load_result_free(co_load_result *result); /* its insides; safe on a zeroed one */
 
-/* The members `unknown`, `emptied`, `mixed`, `bare` and `respelled`, as the result of this plan would have them. A binder reports its
+/* The members `unknown`, `rounded`, `emptied`, `mixed`, `bare` and `respelled`, as the result of this plan would have them. A binder reports its
  * warnings. Free *ret_result also on failure. */
 sluice_status co_load_describe(const co_load_plan *plan, co_load_result *ret_result, sluice_error *err);
 

@@ -14,7 +14,7 @@
  *   | rejects    | plan    | a staged item                  | the messages for its skipped rows     |
  *   | index      | plan    | a direction of a cover         | its adjacency file (load_index.c)     |
  *
- * A payload is the schema and compression of staged rows; nearly always there is one. A plan is a base and a payload; each
+ * A payload is the schema, compression and watched columns of staged rows; nearly always there is one. A plan is a base and a payload; each
  * conflict and each leader makes a new one. A process has at most one of each open. Whatever it derives from them is
  * read on first use, by a function named *_get, and is dropped with them.
  */
@@ -152,7 +152,7 @@ typedef struct load_answer {
     pf_sha256 request, older;
     uint32_t layout; /* of the leader's last plan */
     uint64_t superseded;
-    char unknown[WK_UNKNOWN_BYTES];
+    char unknown[WK_UNKNOWN_BYTES], rounded[WK_UNKNOWN_BYTES];
     char respelled[CO_LOAD_RESPELLED_BYTES];
 } load_answer;
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */
@@ -212,6 +212,8 @@ sluice_status load_names_probes(load_job *job, sluice_error *err);
 /* load_payload.c: the columns of the inputs under a schema */
 extern const co_input load_payload_input;
 bool load_is_named(const load_job *job, const st_type_def *type); /* by an input */
+/* Appends the ids of the named types' vector columns that nobody has declared, and that have no value (worker/ingest/rounding.h). */
+sluice_status load_find_empty_vectors(const load_spec *spec, st_snapshot *base, pf_buffer *ids, sluice_error *err);
 /* Opens the payload of this schema: an earlier leader's, or a new one. */
 sluice_status load_payload_begin(load_job *job, st_snapshot *snapshot, sluice_error *err);
 

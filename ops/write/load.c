@@ -110,6 +110,24 @@ static void warn_of_emptied(op_call *call, const char *line, bool is_committed)
     op_warn_with(call, OP_WARN_VALUES_REMOVED, "emptied", name, text);
 }
 
+/* `line` is one of co_load_result.rounded. The last may stand for further ones. */
+static void warn_of_rounded(op_call *call, const char *line, bool is_committed)
+{
+    const int type = (int)strcspn(line, "\t\n");
+
+    if (line[type] != '\t') {
+        op_warn(call, OP_WARN_VALUE_ROUNDED, "warning: the load rounds further vectors to float32");
+        return;
+    }
+    const char *name = line + type + 1;
+    const int length = (int)strcspn(name, "\n");
+    op_warn(call, OP_WARN_VALUE_ROUNDED,
+            "warning: the load %s the first vectors of %.*s.%.*s to float32, a type that nobody has declared; to keep "
+            "all digits, %sload after this statement: CALL sluice.moveValues('%.*s', '%.*s', 'list<float64>')",
+            is_committed ? "rounded" : "would round", type, line, length, name,
+            is_committed ? "undo it, and repeat the " : "", type, line, length, name);
+}
+
 /* Of a result, or of a plan. A warning with a risk may use only the members that co_load_describe sets. */
 static void warn(op_call *call, const co_load_result *result)
 {
@@ -125,6 +143,8 @@ static void warn(op_call *call, const co_load_result *result)
                     line);
         else
             op_warn(call, OP_WARN_COLUMN_IGNORED, "--ignore-unknown skipped further columns");
+    for (const char *line = result->rounded; line && *line; line = strchr(line, '\n') + 1)
+        warn_of_rounded(call, line, result->receipt.committed);
     for (const char *line = result->emptied; line && *line; line = strchr(line, '\n') + 1)
         warn_of_emptied(call, line, result->receipt.committed);
     for (const char *line = result->respelled; *line; line = strchr(line, '\n') + 1)

@@ -2,6 +2,7 @@
 #include "store/labels/spilled_vectors.h"
 #include "platform/volume/allowance.h"
 #include "platform/volume/free_space.h"
+#include "store/arrow/list.h"
 #include "store/labels/extra_scan.h"
 #include "store/read/reader.h"
 #include "store/schema/placement.h"
@@ -75,13 +76,29 @@ bool st_vector_fits_exactly(const st_node *member, st_type column)
     return fits;
 }
 
+bool st_number_needs_float64(double number)
+{
+    const bool is_float32 = is_within_float32(number) && (double)(float)number == number;
+    return isfinite(number) && !is_float32 && !reads_back_from_float32(number);
+}
+
 bool st_vector_needs_float64(const st_node *list)
 {
     for (const st_node *item = list->first; item; item = item->next) {
         double number = 0;
-        if (!read_number(item, &number) || (is_within_float32(number) && (double)(float)number == number))
-            continue;
-        if (!reads_back_from_float32(number))
+        if (read_number(item, &number) && st_number_needs_float64(number))
+            return true;
+    }
+    return false;
+}
+
+bool st_items_need_float64(st_datum list)
+{
+    for (st_datum item; st_items_next(ST_EXACT_VECTORS, &list, &item);) {
+        double number = 0;
+        if (item.bytes)
+            memcpy(&number, item.bytes, sizeof number);
+        if (st_number_needs_float64(number))
             return true;
     }
     return false;

@@ -64,6 +64,8 @@ typedef struct wk_columns { /* of an input, under a schema */
     bool named[2];         /* its ends are load-local names, */
     const char *spaces[3]; /* of the rows, of the ends: put before the names (NULL: nothing) */
     wk_mapping mapping;    /* where all records have the same columns; else each record has its own */
+    const uint64_t *empty_vectors; /* ids of the properties to watch (rounding.h) */
+    size_t empty_vector_count;
 } wk_columns;
 
 /* For wk_mapping_make. */

@@ -13,6 +13,7 @@
 #include "worker/ingest/hints.h"
 #include "worker/ingest/natural.h"
 #include "worker/ingest/quick.h"
+#include "worker/ingest/rounding.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -201,6 +202,7 @@ void wk_rows_free(wk_rows *rows)
     for (unsigned i = 0; i < 3; i++)
         st_column_builder_free(rows->names[i]);
     free(rows->quick);
+    free(rows->has_rounded);
     pf_buffer_free(&rows->room.buffer);
     pf_buffer_free(&rows->absent);
     free(rows);
@@ -371,6 +373,17 @@ static void hint_at_text(const wk_rows *rows, const wk_target *target, st_type t
         wk_hint(fault, "%s; %s", own, flag);
 }
 
+static sluice_status watch_rounding(wk_rows *rows, const wk_target *target, const char *text, size_t length,
+                                    sluice_error *err)
+{
+    st_datum exact;
+
+    if (!wk_rounding_is_watched(rows, target))
+        return SLUICE_OK;
+    PF_TRY(parse_spelled(rows, target, ST_LIST_OF(ST_FLOAT64), text, length, &exact, err));
+    return wk_rounding_note(rows, target, exact, err);
+}
+
 sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *text, size_t length, wk_fault *fault,
                            sluice_error *err)
 {
@@ -397,7 +410,8 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
         if (parse_list_with_nul(rows, text, length, &value, &error) == SLUICE_OK)
             return wk_rows_datum(rows, target, &slot, value, fault, err);
     } else if (parse_spelled(rows, target, slot.spec->type, text, length, &value, &error) == SLUICE_OK) {
-        return wk_rows_datum(rows, target, &slot, value, fault, err);
+        PF_TRY(wk_rows_datum(rows, target, &slot, value, fault, err));
+        return st_vector_length(slot.spec->type) ? watch_rounding(rows, target, text, length, err) : SLUICE_OK;
     }
     PF_TRY(wk_rows_reject(target, &error, fault, err));
     hint_at_text(rows, target, slot.spec->type, text, length, fault);

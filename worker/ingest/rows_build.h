@@ -36,6 +36,7 @@ struct wk_rows {
     wk_quick *quick;             /* per column, then per member of from and to */
     size_t null_length;          /* of the dialect's word for null */
     pf_buffer absent;            /* of partial columns: per row, bits of the columns that no value came for */
+    bool *has_rounded;           /* per column (rounding.h); NULL: none has */
 };
 
 /* Where the values of a target go: for formats whose values have types. Each value is checked behind its append. */

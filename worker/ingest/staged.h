@@ -28,6 +28,7 @@ typedef struct wk_staged {
     bool lines_listed;        /* some record does not begin on the line that its number says: the lines are in a file */
     st_edit_add add;          /* add.fragment.rows 0: nothing was written */
     char unknown[WK_UNKNOWN_BYTES]; /* the columns that --ignore-unknown skipped (wk_unknown_add) */
+    char rounded[WK_UNKNOWN_BYTES]; /* the columns of wk_rounding_list */
     /* Of rows that a plan made from those of the chunk (worker/load/complete.h): */
     bool updates; /* they stand in the base and are written anew */
     char
