@@ -90,6 +90,50 @@ static sluice_status read_row(writer *out, const mrg_move *move, sluice_error *e
     return move->token ? mrg_element_add_twin(&out->room, &out->element, move->token, err) : SLUICE_OK;
 }
 
+/* The side's own column for a property of the merged schema, if the row keeps its type; else -1. */
+static int find_kept_column(const mrg_job *job, const mrg_move *move, uint32_t property)
+{
+    if (!move->keeps_types)
+        return -1;
+    const st_schema *schema = st_snapshot_view(mrg_stored_side(job, move->side))->schema;
+    const st_type_def *type = &mrg_schema(job)->types[move->to], *own = st_schema_find_table(schema, type->table);
+    int at = mrg_rival(mrg_schema(job), type, property, schema);
+    if (at < 0)
+        at = st_type_find_property_id(own, type->properties[property].id);
+    return at >= 0 && !st_type_reads_as(own->properties[at].type, type->properties[property].type) ? at : -1;
+}
+
+static sluice_status open_stored(const mrg_job *job, uint32_t side, const mrg_move *move, st_table_reader **ret_reader,
+                                 sluice_error *err)
+{
+    return st_table_reader_get(mrg_stored_side(job, side), mrg_schema(job)->types[move->from].table, ret_reader, err);
+}
+
+/* Appends the values of the columns that keep their types, and takes them out of the element. */
+static sluice_status put_kept_columns(writer *out, const mrg_move *move, sluice_error *err)
+{
+    const st_type_def *type = &mrg_schema(out->job)->types[move->to];
+    const uint32_t ends = type->edge ? 2 : 0;
+    mrg_element *element = &out->element;
+    st_table_reader *stored = NULL;
+    PF_TRY(open_stored(out->job, move->side, move, &stored, err));
+    for (uint32_t i = 0; i < type->property_count; i++) {
+        const int own = find_kept_column(out->job, move, i);
+        st_row_key cell;
+        if (own < 0)
+            continue;
+        PF_TRY(mrg_read_cell(stored, move->place, ends + (uint32_t)own, &cell, err));
+        PF_TRY(st_append_from(out->builders[ends + i], cell.columns[0], cell.row, err));
+        const mrg_item *item = mrg_element_find(element, MRG_PROPERTY, type->properties[i].name);
+        if (!item)
+            continue;
+        const size_t at = (size_t)(item - element->items);
+        out->bytes += item->value.length;
+        memmove(element->items + at, item + 1, (--element->count - at) * sizeof *item);
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status put_row(writer *out, const mrg_move *move, sluice_error *err)
 {
     const st_type_def *type = &mrg_schema(out->job)->types[move->to];
@@ -98,6 +142,8 @@ static sluice_status put_row(writer *out, const mrg_move *move, sluice_error *er
     st_row_key end;
     pf_id commit;
     PF_TRY(read_row(out, move, err));
+    if (move->keeps_types)
+        PF_TRY(put_kept_columns(out, move, err));
     PF_TRY(mrg_element_cells(&out->room, &out->element, type, &cells, err));
     if (st_has_generated_key(type))
         cells[type->key[0]] = (st_datum){&move->id, sizeof move->id};
@@ -108,7 +154,8 @@ static sluice_status put_row(writer *out, const mrg_move *move, sluice_error *er
                                 : st_append_from(builder, end.columns[0], end.row, err));
     }
     for (uint32_t i = 0; i < type->property_count; i++) {
-        PF_TRY(st_append_datum(out->builders[ends + i], cells[i], err));
+        if (find_kept_column(out->job, move, i) < 0)
+            PF_TRY(st_append_datum(out->builders[ends + i], cells[i], err));
         out->bytes += cells[i].length;
     }
     PF_TRY(mrg_row_commit(out->reader, move->place, &commit, err));
@@ -141,6 +188,24 @@ static sluice_status show_fragment(writer *out, const mrg_move *first, size_t ro
     return status;
 }
 
+static sluice_status keep_types(writer *out, const mrg_move *move, sluice_error *err)
+{
+    st_table_reader *stored = NULL;
+    PF_TRY(open_stored(out->job, move->side, move, &stored, err));
+    const uint32_t ends = stored->type->edge ? 2 : 0;
+    for (uint32_t i = ends; i < out->count; i++) {
+        const int own = find_kept_column(out->job, move, i - ends);
+        if (own >= 0)
+            out->specs[i].type = stored->type->properties[own].type;
+    }
+    return SLUICE_OK;
+}
+
+static bool shares_fragment(const mrg_move *one, const mrg_move *two)
+{
+    return one->side == two->side && one->to == two->to && one->keeps_types == two->keeps_types;
+}
+
 /* Of the first of these rows. */
 static sluice_status write_fragment(writer *out, const mrg_move *first, size_t count, size_t *ret_rows,
                                     sluice_error *err)
@@ -149,11 +214,13 @@ static sluice_status write_fragment(writer *out, const mrg_move *first, size_t c
     sluice_status status;
     PF_GOTO(status, done,
             mrg_copy_specs(out->job, &mrg_schema(out->job)->types[first->to], &out->specs, &out->count, err));
+    if (first->keeps_types)
+        PF_GOTO(status, done, keep_types(out, first, err));
     PF_GOTO(status, done, PF_NEW(out->builders, (size_t)out->count + 2, err));
     for (uint32_t i = 0; i < out->count + 2; i++)
         PF_GOTO(status, done, st_column_builder_new(&out->specs[i], &out->builders[i], err));
-    for (out->bytes = 0; rows < count && rows < FRAGMENT_ROWS && out->bytes < FRAGMENT_BYTES &&
-                         first[rows].side == first->side && first[rows].to == first->to;
+    for (out->bytes = 0;
+         rows < count && rows < FRAGMENT_ROWS && out->bytes < FRAGMENT_BYTES && shares_fragment(first, &first[rows]);
          rows++)
         PF_GOTO(status, done, put_row(out, &first[rows], err));
     *ret_rows = rows;
@@ -189,11 +256,69 @@ static int compare_moves(const void *a, const void *b)
     const mrg_move *one = a, *two = b;
     if (one->side != two->side)
         return pf_compare_u32(&one->side, &two->side);
-    return one->to != two->to ? pf_compare_u32(&one->to, &two->to) : pf_compare_u64(&one->row_id, &two->row_id);
+    if (one->to != two->to)
+        return pf_compare_u32(&one->to, &two->to);
+    if (one->keeps_types != two->keeps_types)
+        return one->keeps_types ? 1 : -1;
+    return pf_compare_u64(&one->row_id, &two->row_id);
 }
 
-/* A closed type gets no `_extra` for a displaced value that does not convert, so that is a conflict. */
-static sluice_status fit_row(writer *out, const mrg_move *move, sluice_error *err)
+/* Has the base every column of the source's row that needs a conversion, with the same type? */
+static bool has_kept_columns(const mrg_job *job, const mrg_move *move, const st_type_def *source,
+                             const st_type_def *base)
+{
+    for (uint32_t i = 0; i < mrg_schema(job)->types[move->to].property_count; i++) {
+        const int own = find_kept_column(job, move, i);
+        if (own < 0)
+            continue;
+        const int old = base ? st_type_find_property_id(base, source->properties[own].id) : -1;
+        if (old < 0 || base->properties[old].type != source->properties[own].type)
+            return false;
+    }
+    return true;
+}
+
+/* Has each merge base this version of the source's row, with those columns? */
+static sluice_status is_unchanged(const mrg_job *job, const mrg_move *move, bool *ret_is, sluice_error *err)
+{
+    st_table_reader *source = NULL, *base = NULL;
+    pf_id ours, before;
+    PF_TRY(open_stored(job, MRG_SOURCE, move, &source, err));
+    PF_TRY(mrg_row_commit(source, move->place, &ours, err));
+    *ret_is = false;
+    for (uint32_t side = MRG_ANCESTORS; side < MRG_ANCESTORS + job->base_count; side++) {
+        const st_schema *schema = st_snapshot_view(mrg_stored_side(job, side))->schema;
+        uint32_t fragment = 0;
+        uint64_t position = 0;
+        bool found = false;
+        if (!has_kept_columns(job, move, source->type, st_schema_find_table(schema, source->table)))
+            return SLUICE_OK;
+        PF_TRY(open_stored(job, side, move, &base, err));
+        PF_TRY(st_reader_find_row(base, move->row_id, &found, &fragment, &position, err));
+        if (!found || st_table_reader_row_is_dead(base, fragment, position))
+            return SLUICE_OK;
+        PF_TRY(mrg_row_commit(base, ST_PLACE(fragment, position), &before, err));
+        if (!pf_id_equal(&ours, &before))
+            return SLUICE_OK;
+    }
+    *ret_is = true;
+    return SLUICE_OK;
+}
+
+/* Invariant 5. */
+static sluice_status keep_or_report(writer *out, mrg_move *move, const mrg_item *inexact, sluice_error *err)
+{
+    bool may_keep = move->side >= MRG_ANCESTORS;
+    move->keeps_types = out->job->retyped = true;
+    if (!may_keep)
+        PF_TRY(is_unchanged(out->job, move, &may_keep, err));
+    if (may_keep)
+        return SLUICE_OK;
+    return mrg_report_inexact(out->job, out->reader, move->place, inexact->name.bytes, inexact->type, inexact->value,
+                              err);
+}
+
+static sluice_status fit_row(writer *out, mrg_move *move, sluice_error *err)
 {
     mrg_job *job = out->job;
     const st_type_def *type = &mrg_schema(job)->types[move->to];
@@ -204,7 +329,7 @@ static sluice_status fit_row(writer *out, const mrg_move *move, sluice_error *er
         if (item->kind == MRG_PROPERTY)
             PF_TRY(mrg_item_fits(&out->room, item, mrg_schema(job), type, &fits, err));
         if (!fits)
-            return mrg_report_inexact(job, out->reader, move->place, item->name.bytes, item->type, item->value, err);
+            return keep_or_report(out, move, item, err);
     }
     return mrg_element_fit(job, &out->room, &out->element, type, err);
 }
@@ -214,7 +339,7 @@ static sluice_status move_rows(mrg_job *job, mrg_moves *moves, sluice_error *err
     writer out = {.job = job, .room.hides_remains = job->revives};
     sluice_status status = SLUICE_OK;
     for (size_t i = 0; i < moves->count; i++) {
-        const mrg_move *move = &moves->items[i];
+        mrg_move *move = &moves->items[i];
         PF_GOTO(status, done, hide_row(job, move, err));
         const bool keeps_cells = move->from == move->to && !move->displaced && !move->token;
         if (keeps_cells && !job->retyped) /* an ancestor's value may not convert */

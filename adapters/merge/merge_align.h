@@ -9,6 +9,8 @@
  *   2. Rewritten rows are in memory only, so they are copied and never adopted. Nothing here is durable.
  *   3. A row that gets another key gets another row id.
  *   4. If the merged schema cannot hold a row, job->grown is set, and alignment starts again under that schema.
+ *   5. A closed type cannot spill a value that does not convert. If no merge can take that row, because it is an ancestor's or
+ *      the source has not changed it, its columns keep their own types (merge_convert.h). Otherwise it is a conflict.
  */
 #ifndef ADAPTERS_MERGE_MERGE_ALIGN_H
 #define ADAPTERS_MERGE_MERGE_ALIGN_H
@@ -25,6 +27,7 @@ typedef struct mrg_move {
     uint32_t side;     /* mrg_stored_side */
     uint32_t from, to; /* types of the merged schema */
     bool displaced;    /* some values have columns or names that only the side's own schema has */
+    bool keeps_types;  /* invariant 5 */
     bool rewired[2];   /* this endpoint gets the key in `ends` */
     bool reversed;     /* after that, the endpoints change places */
     uint64_t place;

@@ -20,6 +20,7 @@
  * takes from one side.
  */
 #include "adapters/merge/merge_audit.h"
+#include "adapters/merge/merge_floats.h"
 #include "adapters/merge/merge_ruled.h"
 #include "platform/check.h"
 #include "store/arrow/bits.h"
@@ -50,6 +51,8 @@ typedef struct comparing {
     row source, base, target;
     bool has_extra, has_elements;
     bool has_rules, has_sums; /* for some row of the table */
+    bool mixes_floats;
+    mrg_floats floats;
     mrg_room room;
     mrg_element elements[CO_SIDES];
     bool clashed; /* these */
@@ -368,6 +371,7 @@ static sluice_status settle_item(void *context, const mrg_item *const items[CO_S
         *chosen = NULL;
         return SLUICE_OK;
     }
+    PF_TRY(mrg_floats_choose(&with->floats, items, &clashes, chosen, err));
     PF_TRY(mrg_settle(&ruling, items, clashes, &verdict, err));
     if (verdict.is_settled) {
         count_settled(with, &verdict);
@@ -558,9 +562,9 @@ static sluice_status decide_properties(comparing *with, sluice_error *err)
     const mrg_table *table = with->table;
     const co_merge_rule rule = with->job->options->rule;
     uint8_t *marks = mrg_marks(with->block, with->change);
-    const bool as_element =
-        with->has_rules || (with->has_elements && (with->base.exists || mrg_pairs_rows(with->job, table->type) ||
-                                                   with->job->options->by_property));
+    const bool is_paired =
+        with->base.exists || mrg_pairs_rows(with->job, table->type) || with->job->options->by_property;
+    const bool as_element = with->has_rules || with->mixes_floats || (with->has_elements && is_paired);
     bool met[CLASH + 1] = {0};
     memset(marks, 0, with->block->stride);
     for (uint32_t i = table->ends; i < table->count; i++) {
@@ -595,10 +599,15 @@ static sluice_status decide_presence(comparing *with, sluice_error *err)
     const mrg_element *sides = with->elements;
     bool keeps = same_row(with->table, &with->source, &with->base);
     bool takes = same_row(with->table, &with->target, &with->base);
-    if ((!keeps && !takes && with->has_elements) || (with->has_rules && with->job->base_count > 1)) {
+    const bool may_be_equal = with->has_elements || with->mixes_floats;
+    if ((!keeps && !takes && may_be_equal) || (with->has_rules && with->job->base_count > 1)) {
         PF_TRY(read_elements(with, err));
         PF_TRY(mrg_element_same(&with->room, &sides[CO_SIDE_BASE], &sides[CO_SIDE_THEIRS], &keeps, err));
         PF_TRY(mrg_element_same(&with->room, &sides[CO_SIDE_BASE], &sides[CO_SIDE_OURS], &takes, err));
+        if (!keeps && !takes)
+            PF_TRY(mrg_floats_same_element(&with->floats, &sides[CO_SIDE_BASE],
+                                           &sides[with->source.exists ? CO_SIDE_THEIRS : CO_SIDE_OURS],
+                                           with->source.exists ? &keeps : &takes, err));
         PF_TRY(read_base(with, with->job->base, &with->base, err)); /* its fragments may have been closed */
     }
     if (!keeps && (takes || rule == CO_MERGE_THEIRS))
@@ -633,6 +642,8 @@ sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err)
     with.has_extra = st_type_spills(table->type);
     with.has_elements = mrg_pairs_rows(job, table->type) || with.has_extra ||
                         (!table->type->edge && st_type_stores_labels(table->type));
+    with.mixes_floats = mrg_mixes_floats(job, table->type);
+    with.floats = (mrg_floats){job, &with.room, table->type};
     with.has_rules = mrg_has_rule(job, table->type, ST_SETTLE_NONE);
     with.has_sums = mrg_has_rule(job, table->type, ST_SETTLE_SUM);
     with.values = calloc((size_t)(ANCESTORS + job->ancestor_count) * table->count + 1, sizeof(st_row_cursor *));

@@ -25,6 +25,7 @@
  *   merge_successors.c rows without a key that one side has replaced and the other has edited
  *   merge_decide.c    what comes of a row that both sides may have changed
  *   merge_element.c   such a row as labels and properties, which merge one by one
+ *   merge_floats.c    a float32 that the sides store in columns of different widths
  *   merge_ruled.c     which rule applies to such a property
  *   merge_settle.c    the value that the rule gives
  *   merge_audit.c     counters that earlier merges on both sides have not summed

@@ -83,7 +83,8 @@ static sluice_status judge_applying(search *s, const st_record *record, const st
                                     sluice_error *err)
 {
     (void)record, (void)index, (void)err;
-    if (strcmp(commit->kind, "schema") == 0)
+    /* A load that rewrites a table has this kind too, but only a load inserts or updates rows. */
+    if (strcmp(commit->kind, "schema") == 0 && commit->inserted + commit->updated == 0)
         s->found = CERTAIN;
     return SLUICE_OK;
 }

@@ -3,6 +3,7 @@
 #include "adapters/merge/merge_history.h"
 #include "adapters/merge/undo_job.h"
 #include "store/labels/first_value.h"
+#include "store/labels/spilled_vectors.h"
 #include "store/schema/constant.h"
 #include "store/schema/grow.h"
 #include "worker/ingest/widen.h"
@@ -148,9 +149,24 @@ static sluice_status is_automatic(const contest *of, uint32_t side, bool *ret_is
     return *ret_is ? SLUICE_OK : has_reverted_growth(of, side, ret_is, err);
 }
 
+/* --evolve infers these from the format of a file. It widens no list, but a list<float64> holds both. */
+static bool has_added_float_lists(const contest *of)
+{
+    const st_type ours = of->sides[MRG_TARGET]->type, theirs = of->sides[MRG_SOURCE]->type;
+    if (of->base || (ours != ST_EXACT_VECTORS && theirs != ST_EXACT_VECTORS))
+        return false;
+    const st_type other = ours == ST_EXACT_VECTORS ? theirs : ours;
+    return st_type_has_items(other) && st_type_item(other) == ST_FLOAT32;
+}
+
 static sluice_status choose_after_two_changes(const contest *of, st_type *ret_type, bool *ret_found, sluice_error *err)
 {
     st_property joined = {.type = of->sides[MRG_TARGET]->type};
+    *ret_found = has_added_float_lists(of);
+    if (*ret_found) {
+        *ret_type = ST_EXACT_VECTORS;
+        return SLUICE_OK;
+    }
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
         PF_TRY(is_automatic(of, side, ret_found, err));
         if (!*ret_found)
@@ -266,13 +282,13 @@ static sluice_status give_way(typed_sides *all, uint64_t table, uint64_t loser, 
     return st_schema_retire_rival(all->copies[MRG_TARGET], loser, err);
 }
 
-/* Has the other side dropped this column of a base, rather than joined it with its own? */
+/* Has the other side dropped this column of a base for good, rather than undone it or joined it with its own? */
 static bool was_dropped(const st_schema_sides *sides, uint64_t table, uint64_t id, const st_schema *other)
 {
     bool is_old = false;
     for (uint32_t i = 0; i < sides->base_count; i++)
         is_old |= mrg_find_property(sides->bases[i], table, id) != NULL;
-    return is_old && !st_schema_is_undone(other, id);
+    return is_old && !st_schema_is_undone(other, id) && !st_merge_revives(sides, id);
 }
 
 static sluice_status join_rivals(contest *of, typed_sides *all, sluice_error *err)

@@ -14,6 +14,7 @@
  * A column's id depends on its first type, so two sides of a closed graph can add one column under two ids. If the table above
  * gives them a type, they are *joined*: the source's gives way to the target's, and merge_align.c converts its values. The merged
  * schema marks the id that gave way, so that later merges can distinguish it from a column that was dropped and added again.
+ * A column that one side has undone and added again is joined too, once it is revived (merge_revived.c).
  */
 #ifndef ADAPTERS_MERGE_MERGE_TYPES_H
 #define ADAPTERS_MERGE_MERGE_TYPES_H

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 import warnings
 from typing import Any, Callable
 from unittest import mock
 
+import pyarrow
 import support.package  # noqa: F401
 from support.program import ProgramTest, main
 
@@ -72,6 +74,20 @@ class MovedVectors(ProgramTest):
             self.assertEqual(result.warnings + self.graph.query(index()).warnings, [])
             self.assertEqual(len(self.graph.query(NEAR, {"vector": WIDE}).all()), 2)
             self.graph.verify()
+
+    def test_a_statement_moves_only_so_many_numbers(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_MOVED_ITEMS="4"))
+        self.create(WIDE, NARROW)
+        self.assertEqual((self.graph.query(index()).warnings, self.column()), ([], [WIDE, NARROW]))
+        self.create(WIDE, NARROW, WIDE)
+        (warning,) = self.graph.query(index()).warnings
+        self.assertEqual((self.column(), self.values()), ([None] * 3, [WIDE, NARROW, WIDE]))
+        self.assertEqual(len(self.graph.query(NEAR, {"vector": WIDE}).all()), 3)
+        self.follow(warning)
+        self.assertEqual(self.column(), [WIDE, NARROW, WIDE])
+        self.create(WIDE, NARROW, WIDE)
+        self.graph.apply_schema(self.declare())
+        self.assertEqual(self.column(), [WIDE, NARROW, WIDE])
 
     def test_relationships_move_in_a_transaction(self) -> None:
         self.create(rows=1)
@@ -215,6 +231,68 @@ class MovedVectors(ProgramTest):
                 self.assertEqual(self.graph.schema()["nodes"]["Doc"]["properties"]["v"], column)
         self.put(WIDE)  # a column with values keeps its type
         self.assertEqual(self.values(), [[0.12345679, 1.5], NARROW])
+
+    def load(self, vector: list[Any], item: Any = None, **options: Any) -> list[Any]:
+        """Into the type, from Arrow if the items have a type, and else from CSV. Returns the warnings."""
+        if item:
+            rows: Any = pyarrow.table({"id": [7], "v": pyarrow.array([vector], pyarrow.list_(item))})
+        else:
+            rows = self.path(self.write("rows.csv", f'id,v\n7,"{vector}"\n'))
+        return list(self.graph.load({"Doc": rows}, **options).coded_warnings)
+
+    def test_a_first_load_by_type_warns_if_it_rounds(self) -> None:
+        self.enterContext(mock.patch.dict(os.environ, SLUICE_TEST_WIDE_TABLES="1"))
+        for item, mode in (None, "insert"), (pyarrow.float64(), "insert"), (pyarrow.float64(), "upsert"):
+            self.create(rows=1)
+            self.graph.query(index())
+            with self.assertRaisesRegex(sluice.SluiceError, "value-rounded.* would round .* Doc.v"):
+                self.load(WIDE, item, mode=mode, strict=True)
+            (warning,) = self.load(WIDE, item, mode=mode)
+            self.assertEqual((warning.code, self.values()), ("value-rounded", [None, [0.12345679, 1.5]]))
+            self.graph.undo("head")
+            self.graph.query(warning.text[warning.text.index("CALL ") :])
+            self.assertEqual((self.load(WIDE, item, mode=mode, strict=True), self.values()), ([], [None, WIDE]))
+
+    def test_float32_that_was_chosen_causes_no_warning(self) -> None:
+        self.create(rows=1)
+        self.graph.query(index())
+        widened = pyarrow.array(WIDE, pyarrow.float32()).to_pylist()
+        for vector, item in (NARROW, None), (widened, None), (widened, pyarrow.float64()), (WIDE, pyarrow.float32()):
+            self.assertEqual(self.load(vector, item, dry_run=True), [])
+        self.put(NARROW)
+        self.assertEqual(self.load(WIDE), [])
+        self.create(rows=1)
+        self.graph.query(index().replace("}}", ", `vector.property_type`: 'vector'}}"))
+        self.assertEqual(self.load(WIDE), [])
+        self.create(rows=1)
+        self.graph.apply_schema(self.declare("vector<2>?"))
+        self.assertEqual(self.load(WIDE), [])
+
+    def test_a_closed_graph_joins_vectors_with_lists_of_float64(self) -> None:
+        def evolve(branch: str, ids: list[int], vectors: list[Any], type: Any) -> None:
+            rows = pyarrow.table({"id": ids, "v": pyarrow.array(vectors, type)})
+            self.graph.load({"Doc": rows}, mode="upsert", evolve=True, branch=branch)
+
+        for narrow, wide in ("main", "b"), ("b", "main"):
+            schema = {"nodes": {"Doc": {"key": "id", "properties": {"id": "int64"}}}}
+            self.graph = self.enterContext(sluice.Graph.temporary(schema))
+            self.graph.create_branch("b")
+            evolve(narrow, [0, 1], [NARROW, [0.25, 1.5]], pyarrow.list_(pyarrow.float32(), 2))
+            evolve(wide, [0, 2], [NARROW, WIDE], pyarrow.list_(pyarrow.float64()))
+            self.graph.merge("b")
+            first = NARROW if wide == "main" else [0.10000000149011612, 1.5]
+            self.assertEqual(self.values(), [first, [0.25, 1.5], WIDE])
+            self.graph.verify()
+
+    def test_the_remedy_for_rounding_quotes_names(self) -> None:
+        name = "it's"
+        self.create(rows=1)
+        self.graph.query(index().replace("d.v", f"d.`{name}`"))
+        rows = {"Doc": [{"id": 7, "new": 1, name: WIDE}]}
+        (warning,) = self.graph.load(rows, dry_run=True).coded_warnings
+        self.graph.query(warning.text[warning.text.index("CALL ") :])
+        self.graph.load(rows, strict=True)
+        self.assertEqual(self.column(name=name), [None, WIDE])
 
     def test_embed_warns_of_another_length_than_the_index_has(self) -> None:
         self.create(rows=2)

@@ -92,6 +92,9 @@ class Cases(ProgramTest):
     def test_moved_vectors(self):
         self.run_file("moved_vectors.txt")
 
+    def test_embeddings(self):
+        self.run_file("embeddings.txt")
+
     def test_kept_rows(self):
         self.run_file("kept.txt")
 
