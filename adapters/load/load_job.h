@@ -152,9 +152,10 @@ typedef struct load_answer {
     pf_sha256 request, older;
     uint32_t layout; /* of the leader's last plan */
     uint64_t superseded;
-    char unknown[WK_UNKNOWN_BYTES], rounded[WK_UNKNOWN_BYTES];
+    char unknown[WK_UNKNOWN_BYTES], rounded[WK_ROUNDED_BYTES];
     char respelled[CO_LOAD_RESPELLED_BYTES];
 } load_answer;
+_Static_assert(sizeof(load_answer) <= WK_RESULT_MAX, "it is the result of a job");
 #define LOAD_DRY_ROWS "dry-rows" /* the note of a dry run: per input, the rows of its type if it is the first of them */
 
 /* load_job.c */

@@ -20,7 +20,7 @@ void load_answer_plan(const load_job *job, load_answer *answer)
     for (uint32_t i = 0; job->spec->options->ignore_unknown && i < job->catalogue.count; i++)
         wk_unknown_add(answer->unknown, job->catalogue.items[i].unknown);
     for (uint32_t i = 0; i < job->catalogue.count; i++)
-        wk_unknown_add(answer->rounded, job->catalogue.items[i].rounded);
+        wk_lines_add(answer->rounded, sizeof answer->rounded, job->catalogue.items[i].rounded);
 }
 
 sluice_status load_read_doubts(const load_spec *spec, const wk_spool *spool, const load_answer *answer,

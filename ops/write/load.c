@@ -116,7 +116,8 @@ static void warn_of_rounded(op_call *call, const char *line, bool is_committed)
     const int type = (int)strcspn(line, "\t\n");
 
     if (line[type] != '\t') {
-        op_warn(call, OP_WARN_VALUE_ROUNDED, "warning: the load rounds further vectors to float32");
+        op_warn(call, OP_WARN_VALUE_ROUNDED,
+                "warning: the load rounds the first vectors of further properties to float32");
         return;
     }
     const char *name = line + type + 1;

@@ -5,7 +5,6 @@
 #include "platform/check.h"
 #include "store/labels/spilled_vectors.h"
 #include "worker/ingest/rows_build.h"
-#include "worker/ingest/staged.h"
 
 bool wk_rounding_is_watched(const wk_rows *rows, const wk_target *target)
 {
@@ -49,7 +48,7 @@ static sluice_status put_line(pf_buffer *line, const char *type, const char *pro
     return pf_buffer_append(line, "\n", sizeof "\n", err);
 }
 
-sluice_status wk_rounding_list(const wk_rows *rows, char *lines, sluice_error *err)
+sluice_status wk_rounding_list(const wk_rows *rows, char lines[WK_ROUNDED_BYTES], sluice_error *err)
 {
     pf_buffer line = {0};
     sluice_status status = SLUICE_OK;
@@ -58,7 +57,7 @@ sluice_status wk_rounding_list(const wk_rows *rows, char *lines, sluice_error *e
         if (!rows->has_rounded[i])
             continue;
         PF_GOTO(status, done, put_line(&line, rows->columns->type->name, rows->specs[i].name, err));
-        wk_unknown_add(lines, (const char *)line.data);
+        wk_lines_add(lines, WK_ROUNDED_BYTES, (const char *)line.data);
     }
 done:
     pf_buffer_free(&line);

@@ -128,7 +128,7 @@ done:
     return status;
 }
 
-void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines)
+void wk_lines_add(char *list, size_t size, const char *lines)
 {
     static const char more[] = "...\n";
 
@@ -139,7 +139,7 @@ void wk_unknown_add(char list[WK_UNKNOWN_BYTES], const char *lines)
             at = strchr(at, '\n') + 1;
         if (*at)
             continue;
-        if ((size_t)(at - list) + length + sizeof more > WK_UNKNOWN_BYTES)
+        if ((size_t)(at - list) + length + sizeof more > size)
             memcpy(at, more, sizeof more);
         else
             *(char *)mempcpy(at, lines, length) = '\0';
