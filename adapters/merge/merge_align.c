@@ -336,7 +336,7 @@ static sluice_status fit_row(writer *out, mrg_move *move, sluice_error *err)
 
 static sluice_status move_rows(mrg_job *job, mrg_moves *moves, sluice_error *err)
 {
-    writer out = {.job = job, .room.hides_remains = job->revives};
+    writer out = {.job = job, .room = {.hides_remains = job->revives, .aligning = job}};
     sluice_status status = SLUICE_OK;
     for (size_t i = 0; i < moves->count; i++) {
         mrg_move *move = &moves->items[i];

@@ -164,6 +164,19 @@ static sluice_status add_cell(mrg_room *room, mrg_element *element, const st_pro
     return SLUICE_OK;
 }
 
+/* Has the merge dropped the target's column as the source did, and then grown another of that name? The target's values
+ * are then gone. An ancestor must not show them either, or an equal value of the source would count as no change. */
+static bool is_regrown(const mrg_job *job, const st_type_def *type, uint32_t property)
+{
+    const st_schema *target = st_snapshot_view(mrg_stored_side(job, MRG_TARGET))->schema;
+    const st_schema *source = st_snapshot_view(mrg_stored_side(job, MRG_SOURCE))->schema;
+    const st_type_def *theirs = st_schema_find_table(source, type->table);
+    if (!theirs || st_type_find_property_id(theirs, type->properties[property].id) >= 0)
+        return false;
+    return mrg_rival(mrg_schema(job), type, property, target) >= 0 &&
+           mrg_rival(mrg_schema(job), type, property, source) < 0;
+}
+
 sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table_reader *stored, uint64_t place,
                                mrg_element *ret_element, sluice_error *err)
 {
@@ -177,6 +190,8 @@ sluice_status mrg_element_read(mrg_room *room, st_table_reader *reader, st_table
         const uint32_t property = rival < 0 ? i : (uint32_t)rival;
         st_row_key cell;
         if (room->hides_remains && stored && rival < 0 && st_property_has_remains(&type->properties[i], stored->schema))
+            continue;
+        if (rival >= 0 && room->aligning && is_regrown(room->aligning, type, i))
             continue;
         PF_TRY(mrg_read_cell(from, place, ends + property, &cell, err));
         if (st_column_is_null(cell.columns[0], cell.row))
