@@ -32,7 +32,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FOOTER_SHARE 80u /* the footer is rarely a larger part of the file */
+#define FOOTER_SHARE 80u  /* the footer is rarely a larger part of the file */
+#define FILTER_AHEAD 256u /* bytes; the hashes of a batch mostly ascend, so the filter is prefetched that far ahead */
 
 struct st_run {
     pf_volume *volume;
@@ -543,29 +544,99 @@ sluice_status st_run_may_contain(st_run *run, uint64_t hash, bool *ret_may, slui
     return release_run(run, status);
 }
 
-/* A hash has the same bits in every filter, so they are computed once, and compared in 64-bit words. */
-uint32_t st_runs_skip_absent(st_run *const *runs, uint32_t first, uint32_t count, uint64_t hash)
+st_sought_hash st_sought_hash_of(uint64_t hash)
 {
     uint32_t bits[RUN_FILTER_WORDS] = {0};
-    uint64_t wanted[4], block[4];
-    _Static_assert(sizeof block == RUN_FILTER_BLOCK, "a block is four words");
+    st_sought_hash sought = {.hash = hash};
+    _Static_assert(sizeof sought.bits == RUN_FILTER_BLOCK, "a block is four words");
     run_filter_add(bits, hash);
-    memcpy(wanted, bits, sizeof wanted);
+    memcpy(sought.bits, bits, sizeof bits);
+    return sought;
+}
+
+static inline bool block_has(const uint8_t *block, const st_sought_hash *sought)
+{
+    typedef uint64_t half __attribute__((vector_size(RUN_FILTER_BLOCK / 2)));
+    half low, high, wanted_low, wanted_high;
+    memcpy(&low, block, sizeof low);
+    memcpy(&high, block + sizeof low, sizeof high);
+    memcpy(&wanted_low, &sought->bits[0], sizeof low);
+    memcpy(&wanted_high, &sought->bits[2], sizeof high);
+    const half missing = (wanted_low & ~low) | (wanted_high & ~high);
+    return (missing[0] | missing[1]) == 0;
+}
+
+static bool has_mapped_filter(const st_run *run)
+{
+    return run->map.data && !run->map.is_partial && run->footer.entries > 0;
+}
+
+uint32_t st_runs_skip_absent(st_run *const *runs, uint32_t first, uint32_t count, uint64_t hash)
+{
+    const st_sought_hash sought = st_sought_hash_of(hash);
     for (uint32_t i = first; i < count; i++) {
         const st_run *run = runs[i];
-        if (!run || !run->map.data || run->map.is_partial || run->footer.entries == 0)
+        if (!run || !has_mapped_filter(run))
             return i;
         const uint64_t at = locate_filter(run, hash);
         if (!run->checked[at / ST_BLOCK])
             return i;
-        memcpy(block, run->map.data + at, sizeof block);
         __builtin_prefetch(run->map.data + at + 2 * RUN_FILTER_BLOCK); /* a load asks in ascending order */
-        const uint64_t missing =
-            (wanted[0] & ~block[0]) | (wanted[1] & ~block[1]) | (wanted[2] & ~block[2]) | (wanted[3] & ~block[3]);
-        if (missing == 0)
+        if (block_has(run->map.data + at, &sought))
             return i;
     }
     return count;
+}
+
+static void prefetch_entry(const st_run *run, uint64_t hash)
+{
+    const uint64_t fence = fences_below(run, hash);
+    if (!run->offsets || fence == 0 || fence == run->footer.fences)
+        return;
+    const uint64_t from = (uint64_t)run->offsets[fence - 1] * RUN_OFFSET_UNIT;
+    const uint64_t to = (uint64_t)run->offsets[fence] * RUN_OFFSET_UNIT;
+    const uint64_t base = run->fences[fence - 1], limit = run->fences[fence];
+    if (base < hash && hash < limit)
+        st_packet_prefetch(run->map.data + from, to - from, (unsigned)run->footer.position_bits,
+                           (double)(hash - base) / (double)(limit - base));
+}
+
+/* Returns how many it selected, or UINT32_MAX if it met a block that is not verified yet. No branch depends on the
+ * filter, so its reads overlap. */
+static uint32_t select_by_filter(const st_run *run, const st_sought_hash *sought, uint32_t count,
+                                 uint32_t *restrict ret_selected)
+{
+    const uint8_t *data = run->map.data, *checked = run->checked;
+    const uint64_t offset = run->footer.filter_offset, blocks = run->footer.filter_blocks;
+    size_t selected = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const uint64_t at = offset + run_filter_block_of(sought[i].hash, blocks) * RUN_FILTER_BLOCK;
+        if (!checked[at / ST_BLOCK])
+            return UINT32_MAX;
+        __builtin_prefetch(data + at + FILTER_AHEAD);
+        ret_selected[selected] = i;
+        selected += block_has(data + at, &sought[i]);
+    }
+    return (uint32_t)selected;
+}
+
+sluice_status st_run_select(st_run *run, const st_sought_hash *sought, uint32_t count, uint32_t *ret_selected,
+                            uint32_t *ret_count, sluice_error *err)
+{
+    *ret_count = has_mapped_filter(run) ? select_by_filter(run, sought, count, ret_selected) : UINT32_MAX;
+    if (*ret_count != UINT32_MAX) {
+        for (uint32_t i = 0; i < *ret_count; i++)
+            prefetch_entry(run, sought[ret_selected[i]].hash);
+        return SLUICE_OK;
+    }
+    *ret_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        bool may = false;
+        PF_TRY(st_run_may_contain(run, sought[i].hash, &may, err));
+        if (may)
+            ret_selected[(*ret_count)++] = i;
+    }
+    return SLUICE_OK;
 }
 
 /* ---- verify ---- */

@@ -175,6 +175,19 @@ void st_packet_find(const st_packet *packet, uint64_t hash, uint64_t limit, unsi
         ret_entries[i] = (st_run_entry){hash, st_get_bits(packet->positions, *ret_first + i, packet->position_bits)};
 }
 
+void st_packet_prefetch(const uint8_t *bytes, uint64_t length, unsigned position_bits, double fraction)
+{
+    const uint64_t hashes = ST_PACKET_HEAD + 8 * words_of(ST_RUN_PACKET);
+    const uint64_t position_bytes = bytes_of((uint64_t)ST_RUN_PACKET * position_bits);
+
+    if (length < hashes + position_bytes)
+        return;
+    const uint64_t positions = length - position_bytes;
+    __builtin_prefetch(bytes);
+    __builtin_prefetch(bytes + hashes + (uint64_t)(fraction * (double)(positions - hashes)));
+    __builtin_prefetch(bytes + positions + (uint64_t)(fraction * (double)position_bytes));
+}
+
 static inline bool is_first(const st_packet *packet, unsigned entry)
 {
     return packet->firsts[entry / 8] >> entry % 8 & 1;

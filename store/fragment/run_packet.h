@@ -47,6 +47,9 @@ unsigned st_packet_seek(const st_packet *packet, uint64_t hash);
  * `limit`. */
 void st_packet_find(const st_packet *packet, uint64_t hash, uint64_t limit, unsigned *ret_first, unsigned *ret_end,
                     st_run_entry *ret_entries);
+/* Prefetches what st_packet_find will probably read of a full packet, for a hash that lies at `fraction` (0 to 1) of its
+ * range. The bytes are not read, so they need not be verified. */
+void st_packet_prefetch(const uint8_t *bytes, uint64_t length, unsigned position_bits, double fraction);
 /* Unpacks entries [first, end). */
 void st_packet_unpack(const st_packet *packet, unsigned first, unsigned end, st_run_entry *ret_entries);
 /* Is it packed as st_packet_pack would have done it (order, form, widths, zeros)? Adds the bits that its positions

@@ -302,6 +302,7 @@ static sluice_status run_new(checking *c, sluice_error *err)
     uint64_t hash, next;
     wk_place place;
 
+    PF_TRY(wk_lookup_follow(c->lookup_base, c->stream, NULL, c->exact, err));
     while (wk_stream_peek(c->stream, &hash)) {
         c->places.count = 0;
         PF_TRY(find_in(c->lookup_base, hash, c->exact, &c->places, err));
@@ -365,6 +366,7 @@ static sluice_status run_ends(checking *c, sluice_error *err)
     uint64_t hash, next;
     wk_place place;
 
+    PF_TRY(wk_lookup_follow(c->lookup_base, c->stream, c->exact ? c->lookup_load : NULL, c->exact, err));
     while (wk_stream_peek(c->stream, &hash)) {
         c->places.count = 0;
         PF_TRY(find_in(c->lookup_load, hash, c->exact, &c->places, err));

@@ -375,8 +375,34 @@ sluice_status wk_places_add(wk_places *places, const wk_place *place, sluice_err
 
 /* ---- look-ups ---- */
 
+#define BATCH_HASHES     512u /* so that a batch stays in the fastest cache */
+#define BATCH_MIN_HASHES 64u  /* from which batches pay for reading the asker's entries twice, */
+#define BATCH_MIN_RUNS   4u   /* and from so many runs */
+
+typedef struct answer {
+    uint64_t hash;
+    uint64_t position; /* of the first entry */
+    uint32_t fragment;
+    uint32_t entries; /* a hash with several is probed again when it is asked for */
+} answer;
+
+typedef struct batch {
+    wk_stream *coming; /* the asker's hashes after this batch */
+    wk_stream *known;  /* NULL, or hashes that will not be asked for */
+    bool one;
+    answer answers[BATCH_HASHES]; /* in ascending order */
+    uint32_t count, next;
+    st_sought_hash sought[BATCH_HASHES]; /* in the runs that are still to be probed */
+    uint32_t answer_of[BATCH_HASHES];
+    uint32_t sought_count;
+    wk_places found; /* by one probe */
+} batch;
+
 struct wk_lookup {
     wk_side *side;
+    wk_range range;
+    bool gains_by_batches;
+    batch *batch;      /* NULL: each hash is probed alone */
     wk_stream *stream; /* walked; or NULL, */
     source *sources;   /* and these are probed */
     st_run **runs;     /* of the probed sources */
@@ -420,6 +446,8 @@ static sluice_status prepare_probing(wk_lookup *lookup, st_run_use use, uint64_t
 {
     if (use == ST_RUN_KEY && wk_side_is_base(lookup->side) && expected > lookup->count)
         pf_items_sort(lookup->sources, lookup->count, sizeof *lookup->sources, by_size_descending);
+    lookup->gains_by_batches =
+        (use == ST_RUN_KEY || use == ST_RUN_UNIQUE) && expected >= BATCH_MIN_HASHES && lookup->count >= BATCH_MIN_RUNS;
     lookup->runs = calloc((size_t)lookup->count + 1, sizeof(st_run *));
     if (lookup->runs == NULL)
         return pf_fail_memory(err);
@@ -437,6 +465,7 @@ sluice_status wk_lookup_open(wk_side *side, st_run_use use, uint32_t unique, wk_
     if (lookup == NULL)
         return pf_fail_memory(err);
     lookup->side = side;
+    lookup->range = range;
     status = open_sources(side, use, unique, &lookup->sources, &lookup->count, err);
     if (status == SLUICE_OK &&
         expected * probe_cost(use, lookup->count) >= estimate(lookup->sources, lookup->count, range)) {
@@ -457,6 +486,12 @@ void wk_lookup_close(wk_lookup *lookup)
 {
     if (lookup == NULL)
         return;
+    if (lookup->batch) {
+        wk_stream_close(lookup->batch->coming);
+        wk_stream_close(lookup->batch->known);
+        wk_places_free(&lookup->batch->found);
+        free(lookup->batch);
+    }
     wk_stream_close(lookup->stream);
     close_sources(lookup->sources, lookup->count);
     free(lookup->runs);
@@ -480,12 +515,6 @@ static sluice_status find_walking(wk_lookup *lookup, uint64_t hash, bool one, wk
 
 static sluice_status probe(wk_lookup *lookup, source *s, uint64_t hash, bool one, wk_places *places, sluice_error *err)
 {
-    bool may = true;
-
-    if (s->in.run)
-        PF_TRY(st_run_may_contain(s->in.run, hash, &may, err));
-    if (!may)
-        return SLUICE_OK;
     PF_TRY(seek(s, (wk_range){hash, hash}, err));
     for (;; s->at++) {
         if (s->at == s->end)
@@ -501,17 +530,129 @@ static sluice_status probe(wk_lookup *lookup, source *s, uint64_t hash, bool one
     }
 }
 
-sluice_status wk_lookup_find(wk_lookup *lookup, uint64_t hash, bool one, wk_places *places, sluice_error *err)
+static sluice_status find_probing(wk_lookup *lookup, uint64_t hash, bool one, wk_places *places, sluice_error *err)
 {
-    uint32_t before = places->count;
+    const uint32_t before = places->count;
 
-    if (lookup->stream)
-        return find_walking(lookup, hash, one, places, err);
     for (uint32_t i = 0; i < lookup->count && !(one && places->count > before); i++) {
+        bool may = true;
         i = st_runs_skip_absent(lookup->runs, i, lookup->count, hash);
         if (i == lookup->count)
             break;
-        PF_TRY(probe(lookup, &lookup->sources[i], hash, one, places, err));
+        if (lookup->runs[i])
+            PF_TRY(st_run_may_contain(lookup->runs[i], hash, &may, err));
+        if (may)
+            PF_TRY(probe(lookup, &lookup->sources[i], hash, one, places, err));
     }
     return SLUICE_OK;
+}
+
+/* ---- look-ups in batches: one run after the other is probed for many hashes, so that the reads of memory overlap.
+ * No answer depends on this, since a hash that is not in the batch is probed alone. ---- */
+
+/* Opens another stream over runs that are open already, and borrows them. */
+static sluice_status borrow_stream(wk_side *side, const source *lenders, uint32_t count, wk_range range,
+                                   wk_stream **ret_stream, sluice_error *err)
+{
+    source *sources = NULL;
+
+    PF_TRY(PF_NEW(sources, (size_t)count + 1, err));
+    for (uint32_t i = 0; i < count; i++) {
+        sources[i].in = lenders[i].in;
+        sources[i].in.own = false;
+        sources[i].fragment = lenders[i].fragment;
+    }
+    return make_stream(side, sources, count, range, ret_stream, err);
+}
+
+sluice_status wk_lookup_follow(wk_lookup *lookup, const wk_stream *asker, const wk_lookup *asked_first, bool one,
+                               sluice_error *err)
+{
+    if (!lookup || !lookup->gains_by_batches)
+        return SLUICE_OK;
+    PF_ASSERT(!lookup->batch && !lookup->stream);
+    PF_TRY(PF_NEW(lookup->batch, 1, err));
+    lookup->batch->one = one;
+    PF_TRY(borrow_stream(asker->side, asker->sources, asker->count, lookup->range, &lookup->batch->coming, err));
+    if (!asked_first)
+        return SLUICE_OK;
+    const source *known = asked_first->stream ? asked_first->stream->sources : asked_first->sources;
+    return borrow_stream(asked_first->side, known, asked_first->count, lookup->range, &lookup->batch->known, err);
+}
+
+/* Replaces the batch by the coming hashes from `first` on. */
+static sluice_status gather_batch(batch *b, uint64_t first, sluice_error *err)
+{
+    uint64_t hash, known;
+
+    b->count = b->next = 0;
+    PF_TRY(wk_stream_skip(b->coming, first, err));
+    while (b->count < BATCH_HASHES && wk_stream_peek(b->coming, &hash)) {
+        PF_TRY(wk_stream_skip_hash(b->coming, hash, err));
+        if (b->known)
+            PF_TRY(wk_stream_skip(b->known, hash, err));
+        if (b->known && wk_stream_peek(b->known, &known) && known == hash)
+            continue;
+        b->answers[b->count] = (answer){.hash = hash};
+        b->sought[b->count] = st_sought_hash_of(hash);
+        b->answer_of[b->count] = b->count;
+        b->count++;
+    }
+    b->sought_count = b->count;
+    return SLUICE_OK;
+}
+
+static sluice_status probe_batch(wk_lookup *lookup, source *s, sluice_error *err)
+{
+    batch *b = lookup->batch;
+    uint32_t selected[BATCH_HASHES], count = 0;
+
+    if (s->in.run)
+        PF_TRY(st_run_select(s->in.run, b->sought, b->sought_count, selected, &count, err));
+    for (; !s->in.run && count < b->sought_count; count++)
+        selected[count] = count;
+    while (count > 0) { /* from the end, since the last hash takes the place of one that is settled */
+        const uint32_t at = selected[--count];
+        answer *own = &b->answers[b->answer_of[at]];
+        b->found.count = 0;
+        PF_TRY(probe(lookup, s, own->hash, b->one, &b->found, err));
+        if (b->found.count == 0)
+            continue;
+        *own = (answer){own->hash, b->found.items[0].position, s->fragment, own->entries + b->found.count};
+        if (b->one || own->entries > 1) {
+            b->sought_count--;
+            b->sought[at] = b->sought[b->sought_count];
+            b->answer_of[at] = b->answer_of[b->sought_count];
+        }
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status find_in_batch(wk_lookup *lookup, uint64_t hash, wk_places *places, sluice_error *err)
+{
+    batch *b = lookup->batch;
+
+    while (b->next < b->count && b->answers[b->next].hash < hash)
+        b->next++;
+    if (b->next == b->count) {
+        PF_TRY(gather_batch(b, hash, err));
+        for (uint32_t i = 0; i < lookup->count && b->sought_count > 0; i++)
+            PF_TRY(probe_batch(lookup, &lookup->sources[i], err));
+    }
+    const answer *own = &b->answers[b->next];
+    if (b->count == 0 || own->hash != hash || own->entries > 1)
+        return find_probing(lookup, hash, b->one, places, err);
+    if (own->entries == 0)
+        return SLUICE_OK;
+    return wk_places_add(places, &(wk_place){lookup->side, own->fragment, own->position}, err);
+}
+
+sluice_status wk_lookup_find(wk_lookup *lookup, uint64_t hash, bool one, wk_places *places, sluice_error *err)
+{
+    if (lookup->stream)
+        return find_walking(lookup, hash, one, places, err);
+    if (!lookup->batch)
+        return find_probing(lookup, hash, one, places, err);
+    PF_ASSERT(one == lookup->batch->one);
+    return find_in_batch(lookup, hash, places, err);
 }

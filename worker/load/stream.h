@@ -67,6 +67,11 @@ typedef struct wk_lookup wk_lookup;
 sluice_status wk_lookup_open(wk_side *side, st_run_use use, uint32_t unique, wk_range range, uint64_t expected,
                              wk_lookup **ret_lookup, sluice_error *err);
 void wk_lookup_close(wk_lookup *lookup); /* NULL allowed */
+/* Announces that the hashes of `asker` will be asked for, always with this `one`, except for those that `asked_first` has
+ * (NULL allowed). They can then be probed in batches. Both must have the lookup's range, and stay open until its last
+ * wk_lookup_find. `lookup` may be NULL. */
+sluice_status wk_lookup_follow(wk_lookup *lookup, const wk_stream *asker, const wk_lookup *asked_first, bool one,
+                               sluice_error *err);
 /* Appends every live entry with this hash. Hashes must be asked for in ascending order. `one`: the first is enough. */
 sluice_status wk_lookup_find(wk_lookup *lookup, uint64_t hash, bool one, wk_places *places, sluice_error *err);
 
