@@ -41,6 +41,8 @@ typedef struct st_ipc_writer st_ipc_writer;
 /* Puts the magic (file) and the schema. Specs are copied. `metadata` is the schema's own, NULL for none. */
 sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_spec *specs, uint32_t count,
                                 const st_arrow_pairs *metadata, st_ipc_writer **ret_writer, sluice_error *err);
+/* From now on, a batch that compresses its commit ids also compresses its row ids. */
+void st_ipc_compress_row_ids(st_ipc_writer *writer);
 /* Puts one record batch: columns in the order of the specs, each of `rows` values of its type (INTERNAL
  * otherwise). There may be rows without any column. Unpacking vectors may split it into several. */
 sluice_status st_ipc_write(st_ipc_writer *writer, const st_column *columns, uint64_t rows, sluice_error *err);
@@ -74,6 +76,8 @@ typedef struct st_ipc_owned {
     size_t room;
 } st_ipc_owned;
 void st_ipc_owned_free(st_ipc_owned *owned); /* safe on a zeroed one */
+/* An aligned block that counts as decompressed; NULL if there is no memory. */
+void *st_ipc_owned_add(st_ipc_owned *owned, uint64_t size);
 
 /* A record batch and where its body lies. */
 typedef struct st_ipc_body {

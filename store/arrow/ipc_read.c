@@ -86,6 +86,14 @@ static void *own(st_ipc_owned *owned, uint64_t size)
     return block;
 }
 
+void *st_ipc_owned_add(st_ipc_owned *owned, uint64_t size)
+{
+    void *block = own(owned, size);
+    if (block)
+        owned->unpacked += size;
+    return block;
+}
+
 /* ---- numbers ---- */
 
 static uint32_t flat_buffers(st_type type)
@@ -162,10 +170,9 @@ static sluice_status decompress(reader *in, plain *buffer, uint64_t maximum, uin
     }
     if (size > maximum)
         return pf_fail(err, SLUICE_CORRUPT, "buffer %u has an impossible length", number);
-    uint8_t *bytes = own(in->owned, size);
+    uint8_t *bytes = st_ipc_owned_add(in->owned, size);
     if (!bytes)
         return pf_fail_memory(err);
-    in->owned->unpacked += size;
     PF_TRY(st_codec_unpack(&in->owned->codec, in->body->batch->codec, stored.bytes, stored.length, bytes, size, err));
     *buffer = (plain){bytes, size};
     return SLUICE_OK;

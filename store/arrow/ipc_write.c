@@ -57,6 +57,7 @@ typedef struct piece {
 
 struct st_ipc_writer {
     st_ipc_options options;
+    bool compresses_row_ids; /* in a batch that has a codec */
     st_arrow_schema schema;
     st_column_spec *specs;
     uint32_t count;
@@ -187,6 +188,7 @@ sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_s
     if (!writer)
         return pf_fail_memory(err);
     writer->options = *options;
+    writer->compresses_row_ids = options->compress_ids;
     PF_GOTO(status, failed, copy_specs(writer, specs, count, err));
     PF_GOTO(status, failed, allocate(writer, err));
     PF_GOTO(status, failed, st_arrow_schema_from_specs(specs, count, &writer->schema, err));
@@ -207,6 +209,11 @@ sluice_status st_ipc_writer_new(const st_ipc_options *options, const st_column_s
 failed:
     st_ipc_writer_free(writer);
     return status;
+}
+
+void st_ipc_compress_row_ids(st_ipc_writer *writer)
+{
+    writer->compresses_row_ids = true;
 }
 
 void st_ipc_writer_free(st_ipc_writer *writer)
@@ -419,11 +426,11 @@ static bool needs_codec(const st_ipc_writer *writer)
 }
 
 /* In a batch that has a codec. */
-static bool should_compress(const st_ipc_options *options, content kind)
+static bool should_compress(const st_ipc_writer *writer, content kind)
 {
-    if (options->compress)
+    if (writer->options.compress)
         return kind != VECTORS;
-    return kind == COMMITS || kind == DECIMALS || (kind == ROW_IDS && options->compress_ids);
+    return kind == COMMITS || kind == DECIMALS || (kind == ROW_IDS && writer->compresses_row_ids);
 }
 
 static sluice_status put_buffer(st_ipc_writer *writer, const uint8_t *bytes, size_t length, sluice_error *err)
@@ -495,7 +502,7 @@ sluice_status st_ipc_write_rows(st_ipc_writer *writer, const st_column *columns,
     writer->batch.codec = has_codec ? ST_ARROW_ZSTD : ST_ARROW_PLAIN;
     for (uint32_t i = 0; i < writer->buffers; i++) {
         piece *part = &writer->pieces[i];
-        if (has_codec && should_compress(&writer->options, part->content))
+        if (has_codec && should_compress(writer, part->content))
             PF_TRY(compress_piece(writer, part, err));
         else
             part->marked = has_codec && part->length > 0;

@@ -10,6 +10,7 @@
 #include "store/arrow/ipc.h"
 #include "store/fragment/bounds.h"
 #include "store/fragment/compression.h"
+#include "store/fragment/id_ranges.h"
 #include "store/fragment/row_block.h"
 #include "store/fragment/sealed.h"
 #include "store/fragment/thin_footer.h"
@@ -63,10 +64,12 @@ struct st_fragment {
     fg_thin *thin; /* NULL: it borrows nothing */
     stored_batch *batches;
     uint32_t batch_count;
-    pf_xxh128 *messages;  /* of the schema, then of each batch */
-    pf_xxh128 *checksums; /* of each buffer of each batch */
-    st_column *cache;     /* of each column of each batch, where it is ready */
-    st_bounds *bounds;    /* of each own column of each batch; NULL: the footer has none */
+    pf_xxh128 *messages;    /* of the schema, then of each batch */
+    pf_xxh128 *checksums;   /* of each buffer of each batch */
+    st_column *cache;       /* of each column of each batch, where it is ready */
+    st_bounds *bounds;      /* of each own column of each batch; NULL: the footer has none */
+    st_id_ranges id_ranges; /* empty: the footer lists none */
+    uint32_t id_column;     /* that they describe */
     column_state *states;
     char *block_sums;     /* as in the footer; NULL: it has none */
     bool *checked_blocks; /* these two only if it was opened from a partial copy */

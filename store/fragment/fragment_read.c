@@ -196,6 +196,22 @@ static sluice_status take_bounds(const st_fragment *fragment, const st_arrow_foo
     return SLUICE_OK;
 }
 
+/* After the batches and columns are known. */
+static sluice_status take_id_ranges(st_fragment *fragment, const st_arrow_pairs *pairs, sluice_error *err)
+{
+    uint32_t length;
+    const char *text = st_arrow_pairs_find(pairs, ST_ID_RANGES_KEY, &length);
+    if (!text)
+        return SLUICE_OK;
+    const int column = st_fragment_find_name(fragment, ST_FRAGMENT_ROW_ID);
+    if (column < 0 || fragment->specs[column].type != ST_ROW_ID)
+        return st_sealed_damaged(err, fragment->path, "it lists row ids, but has no column of them");
+    fragment->id_column = (uint32_t)column;
+    PF_ERROR(inner);
+    const sluice_status status = st_id_ranges_parse(text, length, fragment->rows, &fragment->id_ranges, &inner);
+    return blame(fragment, status, &inner, err);
+}
+
 /* An unknown setting counts as none, since no answer depends on it. */
 static void take_form(st_fragment *fragment, const st_arrow_pairs *pairs)
 {
@@ -267,6 +283,7 @@ static sluice_status open_mapped(st_fragment *fragment, uint64_t table, const st
     }
     take_form(fragment, &footer.metadata);
     PF_GOTO(status, done, take_batches(fragment, &footer, err));
+    PF_GOTO(status, done, take_id_ranges(fragment, &footer.metadata, err));
     status = fg_ranges_prepare(fragment, &footer.metadata, err);
 done:
     st_arrow_footer_free(&footer);
@@ -498,6 +515,7 @@ void st_fragment_close(st_fragment *fragment)
     free(fragment->messages);
     free(fragment->checksums);
     free(fragment->bounds);
+    PF_ARRAY_FREE(&fragment->id_ranges);
     free(fragment->cache);
     free(fragment->states);
     st_unpacked_remove(fragment->owned.unpacked);
@@ -532,6 +550,14 @@ st_bounds st_fragment_bounds(const st_fragment *fragment, uint32_t batch, uint32
     if (column >= own && fragment->thin->bounds)
         return fragment->thin->bounds[batch * (fragment->columns - own) + column - own];
     return column < own && fragment->bounds ? fragment->bounds[batch * own + column] : (st_bounds){0, ST_RANK_MAX};
+}
+
+bool st_fragment_find_listed_id(const st_fragment *fragment, uint64_t position, uint64_t *ret_id)
+{
+    if (fragment->id_ranges.count == 0 || position >= fragment->rows)
+        return false;
+    st_id_ranges_fill(&fragment->id_ranges, position, 1, ret_id);
+    return true;
 }
 
 uint32_t st_fragment_columns(const st_fragment *fragment)
@@ -714,7 +740,7 @@ uint64_t st_fragment_memory(const st_fragment *fragment)
     uint64_t file =
         sizeof *fragment + fragment->columns * (sizeof(st_column_spec) + 64) + fragment->batch_count * batch;
 
-    return file * (1 + fg_lender_count(fragment));
+    return file * (1 + fg_lender_count(fragment)) + fragment->id_ranges.count * sizeof(st_id_range);
 }
 
 /* ---- columns ---- */
@@ -765,12 +791,29 @@ sluice_status fg_read_column(st_fragment *fragment, uint32_t number, uint32_t co
     return read_column(fragment, number, column, false, owned, ret_column, err);
 }
 
+static sluice_status compute_row_ids(st_fragment *fragment, uint32_t batch, st_column *ret_column, sluice_error *err)
+{
+    const stored_batch *in = &fragment->batches[batch];
+    uint64_t *ids = st_ipc_owned_add(&fragment->owned, in->rows * sizeof *ids);
+
+    if (!ids)
+        return pf_fail_memory(err);
+    st_id_ranges_fill(&fragment->id_ranges, in->first_row, in->rows, ids);
+    *ret_column = (st_column){.type = ST_ROW_ID, .length = in->rows, .values = ids};
+    return SLUICE_OK;
+}
+
 sluice_status fg_cache_column(st_fragment *fragment, uint32_t batch, uint32_t column, bool is_sparse, sluice_error *err)
 {
     const size_t at = (size_t)batch * fragment->columns + column;
     const st_ipc_owned before = fragment->owned;
+    const bool is_listed = fragment->id_ranges.count > 0 && column == fragment->id_column;
+    sluice_status status;
 
-    sluice_status status = read_column(fragment, batch, column, is_sparse, &fragment->owned, &fragment->cache[at], err);
+    if (is_listed && !is_sparse && fragment->batches[batch].layout.codec == ST_ARROW_ZSTD)
+        status = compute_row_ids(fragment, batch, &fragment->cache[at], err);
+    else
+        status = read_column(fragment, batch, column, is_sparse, &fragment->owned, &fragment->cache[at], err);
     st_unpacked_add(fragment->owned.unpacked - before.unpacked);
     PF_TRY(status);
     fragment->states[at].ready = !is_sparse;

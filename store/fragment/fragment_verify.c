@@ -1,5 +1,6 @@
 /*
- * Checks the parts of a fragment that readers skip or trust: its schema message, padding and bounds, and all its columns.
+ * Checks the parts of a fragment that readers skip or trust: its schema message, padding, bounds and listed row ids, and all
+ * its columns.
  */
 #include "store/fragment/fragment_impl.h"
 
@@ -11,6 +12,16 @@ static sluice_status verify_start(st_fragment *fragment, sluice_error *err)
     if (memcmp(fragment->map.data, start, sizeof start) != 0)
         return st_sealed_damaged(err, fragment->path, "it does not begin as an Arrow file");
     return fg_check_message(fragment, 0, ST_IPC_FILE_START, end - ST_IPC_FILE_START, err);
+}
+
+static bool has_listed_ids(const st_fragment *fragment, const stored_batch *in, const st_column *column)
+{
+    const uint64_t *ids = column->values;
+
+    for (uint64_t row = 0, listed = 0; row < in->rows; row++)
+        if (!st_fragment_find_listed_id(fragment, in->first_row + row, &listed) || listed != ids[row])
+            return false;
+    return column->nulls == 0;
 }
 
 static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice_error *err)
@@ -27,6 +38,9 @@ static sluice_status verify_batch(st_fragment *fragment, uint32_t number, sluice
         sluice_status status = fg_read_column(fragment, number, i, &owned, &column, err);
         if (status == SLUICE_OK && !st_bounds_hold(st_fragment_bounds(fragment, number, i), &column))
             status = st_sealed_damaged(err, fragment->path, "batch %u has a value outside its bounds", number);
+        const bool is_listed = fragment->id_ranges.count > 0 && i == fragment->id_column;
+        if (status == SLUICE_OK && is_listed && !has_listed_ids(fragment, in, &column))
+            status = st_sealed_damaged(err, fragment->path, "batch %u has other row ids than the footer lists", number);
         st_ipc_owned_free(&owned);
         PF_TRY(status);
     }

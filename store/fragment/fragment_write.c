@@ -11,6 +11,7 @@
 #include "store/fragment/bounds.h"
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/id_ranges.h"
 #include "store/fragment/sealed.h"
 #include "store/fragment/thin_footer.h"
 #include "store/fragment/written.h"
@@ -30,6 +31,10 @@ struct st_fragment_writer {
     pf_buffer bounds;
     pf_buffer bounded;        /* for each column of a file: is it a property? */
     const st_thin_file *thin; /* NULL: it borrows nothing */
+    bool lists_ids;           /* of this column: */
+    uint32_t id_column;
+    st_id_ranges id_ranges;
+    pf_buffer id_text;
     st_fragment_info info;
     uint32_t columns;
     st_compression compression;
@@ -98,6 +103,8 @@ static void writer_free(st_fragment_writer *writer)
     pf_buffer_free(&writer->type);
     pf_buffer_free(&writer->bounds);
     pf_buffer_free(&writer->bounded);
+    PF_ARRAY_FREE(&writer->id_ranges);
+    pf_buffer_free(&writer->id_text);
     free(writer);
 }
 
@@ -204,6 +211,14 @@ sluice_status st_fragment_create_at(pf_volume *volume, const char *path, uint64_
     return SLUICE_OK;
 }
 
+void st_fragment_list_row_ids(st_fragment_writer *writer, uint32_t id_column)
+{
+    PF_ASSERT(writer->info.explicit_ids && writer->info.rows == 0 && !writer->info.attached && !writer->thin);
+    writer->lists_ids = true;
+    writer->id_column = id_column;
+    st_ipc_compress_row_ids(writer->ipc);
+}
+
 static sluice_status note_rows(st_fragment_writer *writer, uint64_t rows, sluice_error *err)
 {
     char text[24];
@@ -215,6 +230,10 @@ static sluice_status write_batch(st_fragment_writer *writer, const st_column *co
 {
     PF_TRY(st_ipc_write_rows(writer->ipc, columns, rows, err));
     PF_TRY(note_rows(writer, rows.count, err));
+    if (writer->lists_ids) {
+        const uint64_t *ids = columns[writer->id_column].values;
+        PF_TRY(st_id_ranges_add(&writer->id_ranges, ids + rows.first, rows.count, err));
+    }
     for (size_t i = 0; i < writer->bounded.length; i++) {
         const st_column slice = st_column_slice(&columns[i], rows.first, rows.count);
         PF_TRY(st_bounds_append(writer->bounded.data[i] ? &slice : NULL, rows.count, &writer->bounds, err));
@@ -252,13 +271,17 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
     static char rows[] = ST_FRAGMENT_KEY_ROWS, heads[] = ST_FRAGMENT_KEY_HEADS, sums[] = ST_FRAGMENT_KEY_SUMS,
                 type[] = ST_FRAGMENT_KEY_TYPE, bounds[] = ST_BOUNDS_KEY, compression[] = ST_FRAGMENT_KEY_COMPRESSION;
     static char thin[] = ST_THIN_KEY, thin_bounds[] = ST_THIN_KEY_BOUNDS, blocks[] = ST_FRAGMENT_KEY_BLOCKS;
+    static char id_ranges[] = ST_ID_RANGES_KEY;
     char setting[32];
     if (writer->failed != SLUICE_OK)
         return pf_fail(err, writer->failed, "an earlier batch of this fragment failed");
-    if (writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length >= UINT32_MAX)
+    PF_TRY(st_id_ranges_format(&writer->id_ranges, &writer->id_text, err));
+    const size_t batch_bytes =
+        writer->rows.length + writer->messages.length + writer->checksums.length + writer->bounds.length;
+    if (batch_bytes + writer->id_text.length >= UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the footer of a file would be too large");
-    st_arrow_pair pairs[9] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
-                              pair_of(sums, &writer->checksums)};
+    st_arrow_pair pairs[10] = {pair_of(rows, &writer->rows), pair_of(heads, &writer->messages),
+                               pair_of(sums, &writer->checksums)};
     uint32_t count = 3;
     finish_blocks(writer);
     if (writer->blocks.length > 0)
@@ -267,6 +290,8 @@ static sluice_status put_footer(st_fragment_writer *writer, sluice_error *err)
         pairs[count++] = pair_of(type, &writer->type);
     if (writer->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)
         pairs[count++] = pair_of(bounds, &writer->bounds);
+    if (writer->id_text.length > 0)
+        pairs[count++] = pair_of(id_ranges, &writer->id_text);
     if (writer->thin)
         pairs[count++] = pair_of(thin, &writer->thin->footer);
     if (writer->thin && writer->thin->bounds.length > 0 && writer->info.rows >= ST_BOUNDS_ROWS)

@@ -3,6 +3,7 @@
  */
 #include "platform/array.h"
 #include "platform/check.h"
+#include "store/fragment/id_ranges.h"
 #include "store/read/cell.h"
 #include "store/read/reader.h"
 #include "store/state/list.h"
@@ -36,6 +37,8 @@ sluice_status st_reader_row_id(st_table_reader *reader, uint32_t fragment, uint6
         return SLUICE_OK;
     }
     PF_TRY(st_table_reader_fragment(reader, fragment, &opened, err));
+    if (st_fragment_find_listed_id(opened, position, ret_row))
+        return SLUICE_OK;
     st_fragment_locate(opened, position, &batch, &row);
     PF_TRY(id_column(reader, opened, batch, row, &ids, err));
     *ret_row = ((const uint64_t *)ids.values)[row];

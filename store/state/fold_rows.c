@@ -18,6 +18,7 @@
 #include "store/fragment/compression.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/heap.h"
+#include "store/fragment/id_ranges.h"
 #include "store/fragment/key.h"
 #include "store/fragment/row_block.h"
 #include "store/fragment/sorter.h"
@@ -40,6 +41,7 @@
  * narrow row. So where copies are rationed, the first batch of a large fragment is short. */
 #define SHORT_ROWS  1024u
 #define SHORT_SHARE 8u
+#define RANGE_ROWS  512u /* in a listed range of row ids, at least and on average, so that the footer stays small */
 
 #define GROUP_WRITTEN (ST_GROUPS_MAX + 1) /* marks the item of a new fragment */
 
@@ -73,6 +75,7 @@ typedef struct group_writer {
     bool has_adjacency_runs; /* adjacency replaces the endpoint runs */
     uint64_t *end_hashes[2]; /* for adjacency: of `from` and `to`, by position */
     uint64_t rows, written, pending;
+    uint64_t id_ranges;    /* of consecutive row ids, at most */
     uint64_t low, high;    /* row ids so far */
     st_column_spec *specs; /* shallow copies of the layout, then _row_id and _commit */
     st_column_builder **builders;
@@ -178,6 +181,8 @@ static sluice_status collect_source(void *context, st_item *item, sluice_error *
     for (uint32_t i = 0; i < item->add.run_count; i++)
         mover->out.has_adjacency_runs |= st_run_is_adjacency(&item->add.runs[i].info, NULL);
     mover->out.rows += st_item_live_rows(item);
+    const bool has_gaps = item->high - item->low != item->add.fragment.rows - 1;
+    mover->out.id_ranges += has_gaps ? st_item_live_rows(item) : 1 + item->dead_count;
     return st_item_live_rows(item) > 0 ? PF_ARRAY_PUSH(&mover->out.sources, err, (source){.item = item}) : SLUICE_OK;
 }
 
@@ -271,6 +276,27 @@ static sluice_status find_largest_file(st_list *list, st_list_node *node, st_lar
     return SLUICE_OK;
 }
 
+static bool has_short_batch(const st_row_mover *mover)
+{
+    return mover->is_rationed && mover->out.rows / SHORT_SHARE >= SHORT_ROWS;
+}
+
+/* Row ids would double a rationed copy of narrow rows, such as edges without properties. It compresses them if their
+ * ranges can be listed (id_ranges.h), since readers would be slower otherwise. */
+static bool should_list_row_ids(const st_row_mover *mover)
+{
+    uint64_t row_bytes = 0;
+    if (!has_short_batch(mover) || mover->out.id_ranges > mover->out.rows / RANGE_ROWS)
+        return false;
+    for (uint32_t i = 0; i < mover->layout_count; i++) {
+        const st_type type = mover->out.specs[i].type;
+        if (st_type_has_offsets(type) || type == ST_STRUCT)
+            return false;
+        row_bytes += st_type_width(type);
+    }
+    return row_bytes <= sizeof(uint64_t);
+}
+
 static sluice_status create_files(st_row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
@@ -290,13 +316,18 @@ static sluice_status create_files(st_row_mover *mover, sluice_error *err)
     for (uint32_t i = 0; i < mover->type->unique_count; i++)
         add->runs[add->run_count++] = (st_run_ref){.use = ST_RUN_UNIQUE, .unique = mover->type->uniques[i].id};
     PF_TRY(st_sorter_open(mover->volume, NULL, add->run_count, out->rows, &out->sorter, err));
-    const uint64_t id_bytes = compression == ST_COMPRESSION_UNSET ? out->rows * sizeof(uint64_t) : 0;
+    const bool lists_ids = should_list_row_ids(mover);
+    const bool has_plain_ids = compression == ST_COMPRESSION_UNSET && !lists_ids;
+    const uint64_t id_bytes = has_plain_ids ? out->rows * sizeof(uint64_t) : 0;
     if (out->last_file)
         pf_duplicate_mark(st_add_base_name(&out->first_file->add), out->last_file->add.fragment.name, id_bytes, mark);
     if (snprintf(name, sizeof name, "%s%s.arrow", out->stem, mark) >= (int)sizeof name)
         name_file(out, "arrow", name, sizeof name);
-    return st_fragment_create(mover->volume, mover->list->table, name, out->specs, mover->layout_count + 2, compression,
-                              &out->writer, err);
+    PF_TRY(st_fragment_create(mover->volume, mover->list->table, name, out->specs, mover->layout_count + 2, compression,
+                              &out->writer, err));
+    if (lists_ids)
+        st_fragment_list_row_ids(out->writer, mover->layout_count);
+    return SLUICE_OK;
 }
 
 static bool feeds_adjacency(const group_writer *out, const st_run_ref *run)
@@ -368,7 +399,7 @@ static sluice_status write_batch(st_row_mover *mover, sluice_error *err)
 
 static bool is_batch_full(const st_row_mover *mover)
 {
-    const bool is_short = mover->is_rationed && mover->out.written == 0 && mover->out.rows / SHORT_SHARE >= SHORT_ROWS;
+    const bool is_short = mover->out.written == 0 && has_short_batch(mover);
     uint64_t bytes = 0;
     if (is_short && mover->out.pending >= SHORT_ROWS)
         return true;

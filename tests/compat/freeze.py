@@ -23,8 +23,8 @@ from compat import clients, freeze_copies, freeze_receipts, interfaces, services
 from compat.recording import RELEASES, pack, shape
 
 # Each has a script freeze_TOPIC.py.
-TOPICS = ("blocks borrowed dropped failover imports increments joined merge_rules notes parts pattern_ids points rdf "
-          "readings replay undo").split()
+TOPICS = ("blocks borrowed dropped failover id_ranges imports increments joined merge_rules notes parts pattern_ids "
+          "points rdf readings replay undo").split()
 VALUES = {
     "bool": True,
     "int32": -(2**31),

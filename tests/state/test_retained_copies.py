@@ -9,7 +9,7 @@ import support.package  # noqa: F401
 
 import sluice
 
-SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "int64"}}}}
+SCHEMA = {"nodes": {"N": {"key": "id", "properties": {"id": "int64"}}}, "edges": {"E": {"from": "N", "to": "N"}}}
 ROWS = 300
 
 
@@ -81,11 +81,47 @@ class RetainedCopies(ProgramTest):  # type: ignore[misc]
         self.assertEqual(self.graph.to_arrow("N").num_rows, 120 * 270)
         self.clean()
 
-    def test_a_copy_of_narrow_rows_compresses_their_commit_ids(self) -> None:
+    def test_a_copy_of_narrow_rows_compresses_their_ids(self) -> None:
         self.append(17, 4000)
         sizes = sorted(path.stat().st_size for path in Path(self.path("G")).glob("tables/*/fragments/*.*.arrow"))
-        self.assertEqual([size // (8 * 4000) for size in sizes], [16, 32])  # the first copy was not rationed
+        self.assertEqual([size // (8 * 4000) for size in sizes], [9, 32])  # the first copy was not rationed
         self.expect_rows()
+
+    def load_edges(self, loads: int, rows: int) -> None:
+        """The nodes of each load leave a gap in the row ids of the edges."""
+        for _ in range(loads):
+            keys = range(self.rows_loaded, self.rows_loaded + rows)
+            edges = pyarrow.table({"from": keys, "to": keys})
+            self.graph.load({"N": pyarrow.table({"id": keys}), "E": edges}, workers=0)
+            self.rows_loaded += rows
+
+    def read_id_ranges(self) -> list[bytes]:
+        """Of the copies of edges that list them."""
+        files = (pyarrow.ipc.open_file(path) for path in Path(self.path("G")).glob("tables/*/fragments/*.*.arrow"))
+        return [text for file in files if "from" in file.schema.names if (text := file.metadata.get(b"sluice.id_ranges"))]
+
+    def test_edges_keep_their_ids_in_a_copy_that_lists_them(self) -> None:
+        self.load_edges(15, 3000)
+        self.graph.query("MATCH (:N {id: 40000})-[e]->() DELETE e")
+        by_hop = "MATCH (n:N)-[e]->() WHERE n.id IN [0, 30000, 32999, 33000, 39999, 40001] RETURN elementId(e) AS id"
+        before, hops = self.graph.to_arrow("E", columns=["_row_id", "from"]), self.graph.query(by_hop).to_arrow()
+        self.assertEqual(self.read_id_ranges(), [])
+        self.load_edges(2, 3000)
+        (ranges,) = self.read_id_ranges()
+        self.assertEqual(ranges.count(b"+"), 8)
+        self.assertTrue(self.graph.to_arrow("E", columns=["_row_id", "from"]).slice(0, len(before)).equals(before))
+        self.assertEqual(self.graph.query(by_hop).to_arrow(), hops)
+        for each in hops["id"].to_pylist():
+            self.graph.query("MATCH ()-[e]->() WHERE elementId(e) = $id DELETE e", {"id": each})
+        self.assertEqual(self.graph.count("E"), self.rows_loaded - 1 - 6)
+        self.assertEqual(self.graph.query(by_hop).to_arrow().num_rows, 0)
+        self.clean()
+
+    def test_row_ids_with_many_gaps_are_not_listed(self) -> None:
+        self.load_edges(15, 3000)
+        self.graph.query("MATCH (n:N)-[e]->() WHERE n.id % 100 = 0 DELETE e")
+        self.load_edges(2, 3000)
+        self.assertEqual((len(self.list_copies()), self.read_id_ranges()), (4, []))
 
 
 if __name__ == "__main__":
