@@ -1,7 +1,6 @@
 /*
  * Finds the columns of CSV whose names or values have spaces around them, as where a space follows each delimiter.
  */
-#include "worker/ingest/padding.h"
 #include "ops/input/formats/job.h"
 
 #define EXAMINED_ROWS 32u
@@ -20,8 +19,7 @@ bool imp_has_padded_heading(const imp_table *table)
 }
 
 typedef struct padding_tally {
-    uint32_t values;                /* that are not empty, and the heading if it is padded */
-    uint32_t padded, widely_padded; /* of those */
+    uint32_t padded, plain; /* the values, and the heading if it is padded */
     bool has_empty;
 } padding_tally;
 
@@ -44,26 +42,22 @@ static sluice_status count_padding(void *context, imp_table *table, sluice_error
             tally->has_empty = true;
             continue;
         }
-        tally->values++;
-        if (cell->kind != WK_CELL_BARE || !wk_is_padded(cell->text, cell->length) ||
-            wk_nature_of(&table->dialect.spelling, cell).typed)
+        if (cell->kind != WK_CELL_BARE || !imp_is_padded(cell->text, cell->length) ||
+            wk_nature_of(&table->dialect.spelling, cell).typed) {
+            tally->plain++;
             continue;
-        imp_column *column = &table->columns[i];
-        const bool has_spaces = imp_is_padded(cell->text, cell->length);
-        tally->widely_padded++;
-        tally->padded += has_spaces;
-        if (!column->widely_padded)
-            column->widely_padded = imp_format(scan->job, "%s", wk_shown(cell->text, cell->length, shown));
-        if (has_spaces && !column->padded)
-            column->padded = imp_format(scan->job, "%s", wk_shown(cell->text, cell->length, shown));
+        }
+        tally->padded++;
+        if (!table->columns[i].padded)
+            table->columns[i].padded = imp_format(scan->job, "%s", wk_shown(cell->text, cell->length, shown));
     }
     return SLUICE_OK;
 }
 
 /* All empty cells together count as one plain value, so that a single space in a sparse column proves nothing. */
-static bool is_majority(const padding_tally *tally, uint32_t padded)
+static bool is_mostly_padded(const padding_tally *tally)
 {
-    return padded > tally->values - padded + tally->has_empty;
+    return tally->padded > tally->plain + tally->has_empty;
 }
 
 /* An error in these rows recurs when they are imported, in its proper order among the others. */
@@ -73,16 +67,11 @@ sluice_status imp_mark_padded_columns(imp_job *job, imp_table *table, sluice_err
 
     IMP_NEW(job, scan.tallies, table->count + 1);
     for (uint32_t i = 0; i < table->count; i++)
-        if (imp_is_padded(table->columns[i].heading, strlen(table->columns[i].heading)))
-            scan.tallies[i] = (padding_tally){.values = 1, .padded = 1, .widely_padded = 1};
+        scan.tallies[i].padded = imp_is_padded(table->columns[i].heading, strlen(table->columns[i].heading));
     (void)imp_scan_run(&(imp_scan){job, table, EXAMINED_ROWS, count_padding, &scan, .with_malformed = true}, NULL);
-    for (uint32_t i = 0; i < table->count; i++) {
-        const padding_tally *tally = &scan.tallies[i];
-        if (!is_majority(tally, tally->padded))
+    for (uint32_t i = 0; i < table->count; i++)
+        if (!is_mostly_padded(&scan.tallies[i]))
             table->columns[i].padded = NULL;
-        if (!is_majority(tally, tally->widely_padded))
-            table->columns[i].widely_padded = NULL;
-    }
     return SLUICE_OK;
 }
 
