@@ -59,9 +59,9 @@ static unsigned find_traits(const imp_table *table, const wk_cell *cell)
     unsigned traits = IS_VALUE;
     if (wk_nature_of(&table->dialect.spelling, cell).typed)
         traits |= IS_TYPED;
-    if (is_between(cell->text[0], 'A', 'Z'))
+    if (cell->length > 0 && is_between(cell->text[0], 'A', 'Z'))
         traits |= STARTS_UPPER;
-    if (is_between(cell->text[0], 'a', 'z'))
+    if (cell->length > 0 && is_between(cell->text[0], 'a', 'z'))
         traits |= STARTS_LOWER;
     for (const char *at = cell->text; at < cell->text + cell->length; at++)
         if (is_between(*at, '0', '9'))
