@@ -2,6 +2,7 @@
 #include "adapters/load/load_respelled.h"
 #include "adapters/load/sync/load_sync.h"
 #include "store/fragment/unpacked.h"
+#include "store/labels/rule_values.h"
 #include "store/read/row_cursor.h"
 #include "store/schema/labels.h"
 #include "store/value/value.h"
@@ -32,11 +33,18 @@ typedef struct key_pair {
     bool is_in_input; /* the stored key, so it is no pair after all */
 } key_pair;
 
-typedef struct comparison { /* of one node type */
-    load_job *job;
+typedef struct key_holder { /* a node type, and its columns that hold the keys */
     const st_type_def *type;
     wk_run_plan key;
     st_table_reader *reader;
+    const st_row_set *vanished; /* all stored rows that the input lacks; NULL: they are not known */
+} key_holder;
+
+typedef struct comparison { /* of the keys of one node type, or the values of one unique constraint */
+    load_job *job;
+    const char *name;
+    PF_ARRAY(key_holder) holders;
+    const key_holder *holder; /* whose keys are being read */
     PF_ARRAY(kept_text) added;
     pf_number_map added_by_form;
     PF_ARRAY(key_pair) pairs;
@@ -49,6 +57,11 @@ typedef struct comparison { /* of one node type */
 
 /* `key` has a zero between its members, and lasts for the call. */
 typedef sluice_status key_fn(comparison *c, wk_name key, sluice_error *err);
+
+static const key_holder *end_of_holders(const comparison *c)
+{
+    return c->holders.items + c->holders.count;
+}
 
 /* ---- reading keys ---- */
 
@@ -82,7 +95,7 @@ static sluice_status visit_key(comparison *c, key_cursor *cursor, uint64_t place
     const wk_key *key = &cursor->key;
 
     if (wk_side_is_base(cursor->side) && place >= cursor->end && st_unpacked_is_over_budget())
-        st_reader_drop_unpacked(c->reader);
+        st_reader_drop_unpacked(c->holder->reader);
     PF_TRY(move_cursor(cursor, place, err));
     c->text.length = 0;
     for (uint32_t i = 0; i < key->count; i++) {
@@ -118,7 +131,7 @@ static sluice_status open_side(const comparison *c, const key_source *source, wk
 static uint64_t count_rows(const comparison *c, const key_source *source, const wk_side *side, uint32_t fragment)
 {
     if (!source->rows)
-        return st_table_reader_list(c->reader)->fragments[fragment].fragment.rows;
+        return st_table_reader_list(c->holder->reader)->fragments[fragment].fragment.rows;
     return source->rows->items[wk_side_item(side, fragment)].add.fragment.rows;
 }
 
@@ -174,14 +187,27 @@ static sluice_status visit_sample(comparison *c, const key_source *source, uint6
     return status;
 }
 
+static sluice_status visit_stored(comparison *c, uint64_t most, key_fn *each, bool *ret_is_complete, sluice_error *err)
+{
+    return visit_sample(c, &(key_source){c->holder->type, .plan = &c->holder->key}, most, each, ret_is_complete, err);
+}
+
+static sluice_status visit_staged(comparison *c, const key_source *source, uint64_t most, key_fn *each,
+                                  sluice_error *err)
+{
+    bool is_complete;
+
+    return load_is_named(c->job, source->type) ? visit_sample(c, source, most, each, &is_complete, err) : SLUICE_OK;
+}
+
 static sluice_status visit_places(comparison *c, const st_row_set *places, key_fn *each, sluice_error *err)
 {
     st_row_iterator rows = {.set = places};
-    key_cursor cursor = {.plan = &c->key};
+    key_cursor cursor = {.plan = &c->holder->key};
     sluice_status status = SLUICE_OK;
     uint64_t place;
 
-    PF_TRY(wk_side_of_base(c->job->plan.base, c->type, &cursor.side, err));
+    PF_TRY(wk_side_of_base(c->job->plan.base, c->holder->type, &cursor.side, err));
     for (uint64_t i = 0; i < DELETED_MAX && status == SLUICE_OK && st_row_next(&rows, &place); i++)
         status = visit_key(c, &cursor, place, each, err);
     wk_side_close(cursor.side);
@@ -240,19 +266,26 @@ static sluice_status match_stored(comparison *c, wk_name key, sluice_error *err)
     return PF_ARRAY_PUSH(&c->pairs, err, pair);
 }
 
+static sluice_status note_match(void *found, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    (void)fragment, (void)position, (void)err;
+    *stop = *(bool *)found = true;
+    return SLUICE_OK;
+}
+
 static sluice_status probe_spelling(comparison *c, wk_name key, sluice_error *err)
 {
+    const key_holder *holder = c->holder;
     st_column_builder *builder = NULL;
     st_column column;
-    uint32_t fragment;
-    uint64_t position;
     bool found = false;
     sluice_status status;
 
     PF_TRY(st_column_builder_new(&(st_column_spec){.type = ST_STRING}, &builder, err));
     PF_GOTO(status, done, st_value_parse(&(st_column_spec){.type = ST_STRING}, key.text, key.length, builder, err));
     st_builder_view(builder, &column);
-    status = st_table_find_key(c->reader, (const st_column *[]){&column}, 1, 0, &found, &fragment, &position, err);
+    status = st_table_each_match(holder->reader, holder->key.use, holder->key.unique, (const st_column *[]){&column}, 1,
+                                 0, note_match, &found, err);
 done:
     st_column_builder_free(builder);
     return found && status == SLUICE_OK ? match_stored(c, key, err) : status;
@@ -298,12 +331,12 @@ static sluice_status match_sample(comparison *c, sluice_error *err)
     bool is_complete;
 
     for (uint32_t i = 0; i < staged->count && most < STORED_KEYS_MAX; i++)
-        if (staged->items[i].table == c->type->table)
+        if (staged->items[i].table == c->holder->type->table)
             most += STORED_PER_ROW * staged->items[i].add.fragment.rows;
     if (most > STORED_KEYS_MAX)
         most = STORED_KEYS_MAX;
-    PF_TRY(visit_sample(c, &(key_source){c->type, .plan = &c->key}, most, match_stored, &is_complete, err));
-    return is_complete || c->key.count > 1 ? SLUICE_OK : probe_usual_spellings(c, err);
+    PF_TRY(visit_stored(c, most, match_stored, &is_complete, err));
+    return is_complete || c->holder->key.count > 1 ? SLUICE_OK : probe_usual_spellings(c, err);
 }
 
 /* ---- ruling pairs out ---- */
@@ -318,20 +351,20 @@ static sluice_status note_in_input(comparison *c, wk_name key, sluice_error *err
     return SLUICE_OK;
 }
 
-/* An import lists only those endpoints as nodes that the graph lacks, so the edges count too. */
-static sluice_status search_input(comparison *c, sluice_error *err)
+/* An import lists only those endpoints as nodes that the graph lacks, so the edges count too. They name no unique values. */
+static sluice_status search_input(comparison *c, const key_holder *holder, sluice_error *err)
 {
     const st_schema *schema = c->job->payload.schema;
     const wk_catalogue *staged = &c->job->catalogue;
-    bool is_complete;
 
-    PF_TRY(visit_sample(c, &(key_source){c->type, &c->key, staged}, ALL_KEYS, note_in_input, &is_complete, err));
+    PF_TRY(visit_staged(c, &(key_source){holder->type, &holder->key, staged}, ALL_KEYS, note_in_input, err));
+    if (holder->key.use != ST_RUN_KEY)
+        return SLUICE_OK;
     for (const st_type_def *edge = schema->types; edge < schema->types + schema->type_count; edge++)
         for (uint32_t end = 0; edge->edge && end < 2; end++) {
             const wk_run_plan endpoint = {.columns = {end}, .count = 1};
-            if (&schema->types[end ? edge->to : edge->from] == c->type && load_is_named(c->job, edge))
-                PF_TRY(visit_sample(c, &(key_source){edge, &endpoint, staged}, ALL_KEYS, note_in_input, &is_complete,
-                                    err));
+            if (&schema->types[end ? edge->to : edge->from] == holder->type)
+                PF_TRY(visit_staged(c, &(key_source){edge, &endpoint, staged}, ALL_KEYS, note_in_input, err));
         }
     return SLUICE_OK;
 }
@@ -361,8 +394,8 @@ static sluice_status is_case_chance(comparison *c, bool *ret_is_chance, sluice_e
     bool is_complete;
 
     if (pairs > 0 && c->stored_sampled == 0)
-        PF_TRY(visit_sample(c, &(key_source){c->type, .plan = &c->key}, NEW_KEYS_MAX, note_stored_form, &is_complete,
-                            err));
+        for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++)
+            PF_TRY(visit_stored(c, NEW_KEYS_MAX, note_stored_form, &is_complete, err));
     const uint64_t repeated = c->stored_sampled - c->stored_forms.count;
     *ret_is_chance = pairs * c->stored_sampled <= CHANCE_FACTOR * c->added.count * repeated;
     return SLUICE_OK;
@@ -386,7 +419,7 @@ static sluice_status show_key(comparison *c, const key_pair *pair, kept_text kep
 
     c->text.length = 0;
     PF_TRY(pf_buffer_append(&c->text, text_of(c, kept).text, kept.length + 1, err));
-    for (size_t i = 0; i < kept.length && c->key.count > 1; i++)
+    for (size_t i = 0; i < kept.length && c->holders.items[0].key.count > 1; i++)
         if (c->text.data[i] == '\0')
             c->text.data[i] = ',';
     if (pair->differs_in_case)
@@ -420,86 +453,187 @@ static sluice_status report(comparison *c, size_t count, sluice_error *err)
     if (count > 1)
         (void)snprintf(others, sizeof others, " (likewise at least %zu more)", count - 1);
     const size_t used = strlen(c->job->respelled), room = sizeof c->job->respelled - used;
-    const int length = snprintf(
-        c->job->respelled + used, room,
-        "%s: the new key %s differs only in spelling from the stored key %s, which the input lacks, but names "
-        "another node%s; %s\n",
-        c->type->name, added, stored, others, choose_remedy(text_of(c, pair->added), text_of(c, pair->stored)));
+    const int length =
+        snprintf(c->job->respelled + used, room,
+                 "%s: the new key %s differs only in spelling from the stored key %s, which the input lacks, but names "
+                 "another node%s; %s\n",
+                 c->name, added, stored, others, choose_remedy(text_of(c, pair->added), text_of(c, pair->stored)));
     if (length < 0 || (size_t)length >= room)
         c->job->respelled[used] = '\0';
     return SLUICE_OK;
 }
 
-/* ---- all types ---- */
+/* ---- one comparison ---- */
+
+static bool may_refuse(load_job *job)
+{
+    return load_given(job)->spec->options->review.approve != NULL;
+}
+
+static sluice_status open_holder(const load_job *job, key_holder *holder, uint64_t *lacking, sluice_error *err)
+{
+    const co_load_options *options = job->spec->options;
+    uint64_t rows = 0;
+
+    if (options->mode == CO_LOAD_SYNC && !options->where && job->scoped.count == 0 && load_is_named(job, holder->type))
+        holder->vanished = load_sync_of(job, holder->type)->vanished;
+    PF_TRY(st_snapshot_count(job->plan.base, holder->type, &rows, err));
+    *lacking += holder->vanished ? st_row_set_count(holder->vanished) : rows;
+    return st_table_reader_get(job->plan.base, holder->type->table, &holder->reader, err);
+}
+
+static sluice_status add_reads(const key_holder *holder, co_write *write, sluice_error *err)
+{
+    const st_type_def *type = holder->type;
+    co_read read = {CO_READ_ROW, {.table = type->table, .property = type->properties[type->key[0]].id, .whole = true}};
+
+    PF_TRY(co_read_set_add(&write->reads, &read, err));
+    for (uint32_t i = 0; holder->key.use != ST_RUN_KEY && i < holder->key.count; i++) { /* an update can change these */
+        read =
+            (co_read){CO_READ_ROW,
+                      {.table = type->table, .property = type->properties[holder->key.columns[i]].id, .whole = true}};
+        PF_TRY(co_read_set_add(&write->reads, &read, err));
+    }
+    return SLUICE_OK;
+}
 
 static sluice_status compare_keys(comparison *c, co_write *write, sluice_error *err)
 {
     load_job *job = c->job;
-    const co_load_options *options = job->spec->options;
-    const bool covers_all = options->mode == CO_LOAD_SYNC && !options->where && job->scoped.count == 0;
-    const st_row_set *vanished = covers_all ? load_sync_of(job, c->type)->vanished : NULL;
-    uint64_t stored = 0;
+    uint64_t lacking = 0; /* stored rows that the input may lack */
     size_t count = 0;
-    bool is_complete;
+    bool is_sampled = false;
 
-    PF_TRY(st_snapshot_count(job->plan.base, c->type, &stored, err));
-    if (stored == 0 || (vanished && st_row_set_count(vanished) == 0))
+    for (size_t i = 0; i < c->holders.count; i++) {
+        PF_TRY(open_holder(job, &c->holders.items[i], &lacking, err));
+        is_sampled |= !c->holders.items[i].vanished;
+    }
+    if (lacking == 0 && !(is_sampled && may_refuse(job))) /* otherwise, that there is none is a read too */
         return SLUICE_OK;
-    PF_TRY(st_table_reader_get(job->plan.base, c->type->table, &c->reader, err));
-    PF_TRY(
-        visit_sample(c, &(key_source){c->type, &c->key, job->plan.added}, NEW_KEYS_MAX, note_added, &is_complete, err));
+    for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++)
+        PF_TRY(visit_staged(c, &(key_source){c->holder->type, &c->holder->key, job->plan.added}, NEW_KEYS_MAX,
+                            note_added, err));
     if (c->added.count == 0)
         return SLUICE_OK;
-    const co_read keys = {
-        CO_READ_ROW, {.table = c->type->table, .property = c->type->properties[c->type->key[0]].id, .whole = true}};
-    if (!covers_all && load_given(job)->spec->options->review.approve) /* such a sync has read every row */
-        PF_TRY(co_read_set_add(&write->reads, &keys, err));
-    PF_TRY(vanished ? visit_places(c, vanished, match_stored, err) : match_sample(c, err));
+    for (c->holder = c->holders.items; c->holder < end_of_holders(c); c->holder++) {
+        const st_row_set *vanished = c->holder->vanished;
+        if (!vanished && may_refuse(job)) /* a sync of the whole type has read every row */
+            PF_TRY(add_reads(c->holder, write, err));
+        PF_TRY(vanished ? visit_places(c, vanished, match_stored, err) : match_sample(c, err));
+    }
     PF_TRY(count_telling_pairs(c, &count, err));
-    if (count > 0 && !vanished) {
-        PF_TRY(search_input(c, err));
+    if (count > 0 && is_sampled) {
+        for (size_t i = 0; i < c->holders.count; i++)
+            PF_TRY(search_input(c, &c->holders.items[i], err));
         PF_TRY(count_telling_pairs(c, &count, err));
     }
     return count > 0 ? report(c, count, err) : SLUICE_OK;
 }
 
-static sluice_status examine_type(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+static void free_comparison(comparison *c)
 {
-    comparison c = {job, type, .key = {ST_RUN_KEY, .count = type->key_count}};
+    PF_ARRAY_FREE(&c->holders);
+    PF_ARRAY_FREE(&c->added);
+    PF_ARRAY_FREE(&c->pairs);
+    pf_number_map_free(&c->added_by_form);
+    pf_number_map_free(&c->pairs_by_stored);
+    pf_number_map_free(&c->stored_forms);
+    pf_buffer_free(&c->texts);
+    pf_buffer_free(&c->text);
+    pf_buffer_free(&c->usual);
+    wk_speller_free(&c->speller);
+}
+
+/* ---- all keys and constraints ---- */
+
+static bool has_text(const st_type_def *type, const wk_run_plan *key)
+{
+    for (uint32_t i = 0; i < key->count; i++)
+        if (type->properties[key->columns[i]].type == ST_STRING)
+            return true;
+    return false;
+}
+
+static sluice_status examine_key(load_job *job, const st_type_def *type, co_write *write, sluice_error *err)
+{
+    key_holder holder = {type, .key = {ST_RUN_KEY, .count = type->key_count}};
+    comparison c = {job, .name = type->name};
 
     for (uint32_t i = 0; i < type->key_count; i++)
-        c.key.columns[i] = type->key[i];
-    const sluice_status status = compare_keys(&c, write, err);
-    PF_ARRAY_FREE(&c.added);
-    PF_ARRAY_FREE(&c.pairs);
-    pf_number_map_free(&c.added_by_form);
-    pf_number_map_free(&c.pairs_by_stored);
-    pf_number_map_free(&c.stored_forms);
-    pf_buffer_free(&c.texts);
-    pf_buffer_free(&c.text);
-    pf_buffer_free(&c.usual);
-    wk_speller_free(&c.speller);
+        holder.key.columns[i] = type->key[i];
+    if (!has_text(type, &holder.key) || !load_is_named(job, type))
+        return SLUICE_OK;
+    sluice_status status = PF_ARRAY_PUSH(&c.holders, err, holder);
+    if (status == SLUICE_OK)
+        status = compare_keys(&c, write, err);
+    free_comparison(&c);
     return status;
 }
 
-static bool has_text_key(const st_type_def *type)
+/* The rows of a shared type, or those that have the label besides their type's, lie among nodes of other labels. */
+static bool is_identified_by(const st_type_def *type, const st_rule *rule)
 {
-    for (uint32_t i = 0; !type->edge && i < type->key_count; i++)
-        if (type->properties[type->key[i]].type == ST_STRING)
-            return !st_has_generated_key(type);
-    return false;
+    for (uint32_t i = 0; !rule->scope.type && i < rule->scope.count; i++)
+        if (!st_type_has_label(type, rule->scope.labels[i]))
+            return false;
+    return !type->shared && st_has_generated_key(type) && st_rule_tuple(rule, type);
+}
+
+static sluice_status list_holders(comparison *c, const st_rule *rule, bool *ret_is_named, sluice_error *err)
+{
+    const st_snapshot *base = c->job->plan.base;
+    const st_schema *schema = st_snapshot_view(base)->schema;
+
+    for (uint32_t t = 0; (t = st_rule_next_type(base, rule, t)) < schema->type_count; t++) {
+        const st_type_def *type = st_schema_find_table(c->job->payload.schema, schema->types[t].table);
+        if (!type || !is_identified_by(type, rule))
+            continue;
+        key_holder holder = {type, .key = {ST_RUN_UNIQUE, st_rule_tuple(rule, type)->id, .count = rule->count}};
+        for (uint32_t i = 0; i < rule->count; i++)
+            holder.key.columns[i] = (uint32_t)st_type_find_property(type, rule->properties[i]);
+        if (!has_text(type, &holder.key))
+            continue;
+        *ret_is_named |= load_is_named(c->job, type);
+        PF_TRY(PF_ARRAY_PUSH(&c->holders, err, holder));
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status examine_constraint(load_job *job, const st_rule *rule, co_write *write, sluice_error *err)
+{
+    comparison c = {job, .name = rule->scope.type ? rule->scope.type : rule->scope.labels[0]};
+    bool is_named = false;
+
+    sluice_status status = list_holders(&c, rule, &is_named, err);
+    if (status == SLUICE_OK && is_named)
+        status = compare_keys(&c, write, err);
+    free_comparison(&c);
+    return status;
+}
+
+static bool checks_spelling(load_job *job)
+{
+    const co_load_mode mode = job->spec->options->mode;
+    return load_given(job)->spec->options->checks_spelling && mode != CO_LOAD_OVERWRITE && mode != CO_LOAD_DELETE;
+}
+
+bool load_may_refuse_respelled(load_job *job)
+{
+    return checks_spelling(job) && may_refuse(job);
 }
 
 sluice_status load_find_respelled(load_job *job, co_write *write, sluice_error *err)
 {
     const st_schema *schema = job->payload.schema;
-    const co_load_mode mode = job->spec->options->mode;
 
     PF_ASSERT(job->plan.base && !job->wide && !job->respelled[0]);
-    if (!load_given(job)->spec->options->checks_spelling || mode == CO_LOAD_OVERWRITE || mode == CO_LOAD_DELETE)
+    if (!checks_spelling(job))
         return SLUICE_OK;
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count; type++)
-        if (has_text_key(type) && load_is_named(job, type))
-            PF_TRY(examine_type(job, type, write, err));
+        if (!type->edge)
+            PF_TRY(examine_key(job, type, write, err));
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
+        if (rule->kind == ST_RULE_UNIQUE && !rule->scope.edges && (rule->scope.type || rule->scope.count > 0))
+            PF_TRY(examine_constraint(job, rule, write, err));
     return SLUICE_OK;
 }

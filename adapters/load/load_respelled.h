@@ -1,6 +1,8 @@
 /*
  * Finds keys that an input has respelled, and whose nodes the load would therefore replace or double. It changes no row.
  *
+ * A *key* is that of a node type. For the types whose key is generated, it is the value of a unique constraint of their label.
+ *
  * A *pair* is a text key that the plan adds, and a stored key with the same folded form (worker/load/spelling.h) that the
  * input has neither as a node nor as an endpoint. Where letter case tells the stored keys apart, chance makes some pairs. So
  * those that differ in case count only if they are far more frequent than among the stored keys.
@@ -18,5 +20,7 @@
 
 /* The leader, once a plan of staged rows has its outcome: sets job->respelled, if the options ask for it. */
 sluice_status load_find_respelled(load_job *job, co_write *write, sluice_error *err);
+/* Then the load must stage its rows, since the records of a wide load are not examined. */
+bool load_may_refuse_respelled(load_job *job);
 
 #endif

@@ -4,13 +4,15 @@
  * Under a large schema, a load by label is wide if it goes into at least LEAST_TABLES tables, if its bound rows average
  * at most ST_ATTACHED_EDIT_MAX bytes for each, and if they and their records fit the parts of the memory below. Some
  * such loads are staged all the same, for example those that have --where, delete nodes, have composite keys, update by
- * declared keys or violate a constraint. takes_records, here and in load_wide_records.c, has the conditions.
+ * declared keys or violate a constraint. takes_records, here and in load_wide_records.c, has the conditions. A strict import
+ * is staged too (load_respelled.h).
  *
  * In builds with failpoints, SLUICE_TEST_WIDE_TABLES replaces LEAST_TABLES.
  */
 #include "adapters/load/load_wide.h"
 #include "adapters/common/commit.h"
 #include "adapters/common/growth.h"
+#include "adapters/load/load_respelled.h"
 #include "adapters/load/sync/load_sync.h"
 #include "platform/join.h"
 #include "platform/process/memory.h"
@@ -81,7 +83,7 @@ sluice_status load_wide_open(load_job *job, st_snapshot *base, sluice_error *err
     const co_load_options *options = job->spec->options;
     const st_schema *schema = load_schema(job->spec, base);
     const wk_executor *executor = job->runner.executor;
-    bool needs_staging = !takes_records(options, schema);
+    bool needs_staging = !takes_records(options, schema) || load_may_refuse_respelled(job);
 
     PF_ASSERT(job->layout && !job->wide);
     if (!needs_staging)

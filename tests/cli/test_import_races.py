@@ -122,6 +122,13 @@ class ImportRaces(ProgramTest):  # type: ignore[misc]
             serial = self.expect_serial(f"Tag=tags.csv --strict --mode {mode}", query("CREATE (:Tag {id: 'b', n: 3})"))
             self.assertEqual(serial.error, "CONSTRAINT_CHECK")
 
+    def test_a_strict_import_sees_the_first_key_of_a_type(self) -> None:
+        self.init({"nodes": {"Tag": {"key": "id", "properties": {"id": "string", "n": "int64"}}}})
+        mirror(self.path("G"), self.path("before"))
+        self.write("tags.csv", "id,n\nB,2\n")
+        serial = self.expect_serial("Tag=tags.csv --strict", query("CREATE (:Tag {id: 'b', n: 3})"))
+        self.assertEqual(serial.error, "CONSTRAINT_CHECK")
+
     def test_a_link_to_a_value_that_has_gone_is_refused(self) -> None:
         self.make_shops()
         serial = self.expect_serial(INSERT, query("MATCH (c:City {id: 1}) SET c.code = 'OLD'"))

@@ -31,6 +31,26 @@ class Respelled(ProgramTest):  # type: ignore[misc]
         self.assertEqual(self.night("sync", turnover), "")
         self.assertIn(f'"{keys[-1]}"', self.night("sync", [*turnover, keys[-1].swapcase()]))
 
+    def test_a_unique_value_under_a_label_is_found_among_many(self) -> None:
+        self.done("init", "G", "--open")
+        self.done("query", "G", "CREATE CONSTRAINT FOR (t:T) REQUIRE t.id IS UNIQUE")
+        self.write_keys(f"k{i}" for i in range(ROWS))
+        self.done("import", "G", ":T=t.csv")
+        self.write_keys([f"K{ROWS - 1}"])
+        result = self.run_program("import", "G", ":T=t.csv", "--mode", "upsert", "--strict",
+                                  env={"SLUICE_CHECK_READS": "1"})
+        self.assertIn(f'refuses the warning keys-respelled: T: the new key "K{ROWS - 1}"', result.err)
+
+    def test_a_strict_import_that_could_be_wide_is_checked(self) -> None:
+        self.environment.update(SLUICE_TEST_LARGE_SCHEMAS="1", SLUICE_TEST_WIDE_TABLES="1")
+        self.done("init", "G", "--open")
+        self.done("query", "G", "CREATE CONSTRAINT FOR (t:T) REQUIRE t.id IS UNIQUE")
+        self.done("query", "G", "CREATE (:T {id: 'a', n: 1})")
+        self.write_keys(["A"])
+        for mode in "upsert", "sync":
+            result = self.run_program("import", "G", ":T=t.csv", "--mode", mode, "--strict")
+            self.assertIn("refuses the warning keys-respelled", result.err)
+
 
 if __name__ == "__main__":
     main()

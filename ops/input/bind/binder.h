@@ -89,6 +89,7 @@ typedef struct bind_field { /* a column of an input */
     bool warned;                   /* in this task */
     bool has_namesake;             /* likewise, warned that a stored node has its value as another kind */
     bool has_rounded;              /* likewise, warned of a number that may have lost digits */
+    bool has_padding;              /* likewise, warned of a padded key */
     bool is_discarded;             /* in this task, by a later input of an upsert */
     const st_column_spec *scanned; /* the property's column in a scan of the label, or NULL */
     const char *member;            /* st_source_member of that */

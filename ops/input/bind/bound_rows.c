@@ -12,6 +12,7 @@
 #include "store/labels/first_value.h"
 #include "store/schema/open_hint.h"
 #include "store/schema/pattern_ids.h"
+#include "worker/ingest/padding.h"
 #include "worker/ingest/widen.h"
 #include <inttypes.h>
 
@@ -431,6 +432,37 @@ static void warn_of_rounding(bind_state *binder, uint32_t column, st_type of)
               field->name, field->name);
 }
 
+static bool is_constrained(const bind_input *input, const char *property)
+{
+    for (size_t r = 0; r < input->rules.count; r++)
+        for (uint32_t i = 0; i < input->rules.items[r]->count; i++)
+            if (strcmp(input->rules.items[r]->properties[i], property) == 0)
+                return true;
+    return false;
+}
+
+/* Only an import checks its result. */
+static void warn_of_padded_key(bind_state *binder, uint32_t column)
+{
+    const bind_input *input = binder->input;
+    const imp_table *table = input->table;
+    bind_field *field = &input->fields.items[column];
+    const wk_cell *cell = &table->cells[column];
+    char shown[WK_SHOWN_ROOM], escaped[WK_ESCAPED_ROOM];
+
+    if (field->has_padding || binder->job->schema_only || field->value.type != ST_STRING ||
+        !wk_is_padded(cell->text, cell->length) || !is_constrained(input, field->name))
+        return;
+    field->has_padding = true;
+    const bool may_trim = table->format == WK_FORMAT_CSV && !table->dialect.trim;
+    BIND_WARN(binder, OP_WARN_KEYS_PADDED, bind_subject(input, "padded", field->name),
+              "warning: %s:%" PRIu64 ": column %s: the key %s has spaces around it, so it names another node "
+              "than without them; %s",
+              table->given.path, table->line, table->columns[column].name,
+              wk_reveal_padding(wk_shown(cell->text, cell->length, shown), escaped),
+              may_trim ? IMP_TRIM_HINT : "remove them in the file");
+}
+
 static sluice_status put_property(bind_state *binder, segment *own, uint32_t column, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -444,6 +476,8 @@ static sluice_status put_property(bind_state *binder, segment *own, uint32_t col
     if (!value->present)
         return put_cell(binder, &own->pending, cell->kind == WK_CELL_ABSENT ? cell : &(wk_cell){.kind = WK_CELL_NULL},
                         err);
+    if (field->identifies && !input->edge)
+        warn_of_padded_key(binder, column);
     if (value->type == ST_STRING || value->type == ST_JSON)
         PF_TRY(bind_check_near_point(binder, column, err));
     if (!bind_has_usual_kind(field))

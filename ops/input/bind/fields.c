@@ -20,7 +20,6 @@
 #include "ops/write/inputs.h"
 #include "store/format/mix.h"
 #include "store/labels/first_value.h"
-#include "worker/ingest/padding.h"
 
 /* ---- what the graph has ---- */
 
@@ -218,16 +217,6 @@ static void warn_of_similar_names(const bind_state *binder, const bind_field *fi
 {
     warn_of_similar_rule(binder, field);
     warn_of_similar_property(binder, field);
-}
-
-static void warn_of_padded_keys(const bind_state *binder, const imp_column *column)
-{
-    char escaped[WK_ESCAPED_ROOM];
-
-    op_warn(binder->job->call, OP_WARN_KEYS_PADDED,
-            "warning: %s: column %s: the key %s has spaces around it, so it names another node than without them; %s",
-            binder->input->table->given.path, column->name, wk_reveal_padding(column->widely_padded, escaped),
-            IMP_TRIM_HINT);
 }
 
 /* Other names stand for types, which convert. The output of `scan` has no tags. */
@@ -432,8 +421,6 @@ static sluice_status open_property(bind_state *binder, uint32_t column, bind_fie
         op_warn(binder->job->call, OP_WARN_PROPERTY_NEW, "%s.%s is a new property; --ignore-unknown skips such columns",
                 input->name, field->name);
     field->identifies = has_rule(binder, field->name) || (!input->edge && is_key_member(binder, field->name));
-    if (field->identifies && input->table->columns[column].widely_padded)
-        warn_of_padded_keys(binder, &input->table->columns[column]);
     if (field->role == BIND_PROPERTY && bind_has_point_heading(field))
         return bind_open_points(binder, field, err);
     field->heading = imp_format(binder->job, "%s%s", field->name, field->heading + field->parts.name.length);

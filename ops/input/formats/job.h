@@ -49,9 +49,7 @@ typedef struct imp_column {
     bool plain;         /* a colon in the heading is part of the name */
     bool ignored;       /* by the plan */
     const char *padded; /* if most of the first rows have text with spaces around it: one of them, quoted; else NULL */
-    /* The same for any padding (worker/ingest/padding.h). It only leads to a warning, never to another syntax. */
-    const char *widely_padded;
-    uint64_t used_at; /* the last row in which a mapping read it */
+    uint64_t used_at;   /* the last row in which a mapping read it */
 
     struct wk_floats *floats; /* if set, a scan puts lists there where it can, and leaves their cells' text empty */
 } imp_column;
